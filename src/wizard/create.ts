@@ -4,6 +4,7 @@ import { tryReadSiteFile } from '../files/read-site-file.ts';
 import { maskConfigSecrets } from '../flannel/compare-config.ts';
 import type { NewSite } from '../init/new-site.ts';
 import type { InitOptions } from '../init/options.ts';
+import { rejectPlaceholderFlags } from '../init/placeholders.ts';
 import type { Question } from '../init/question.ts';
 import { renderSiteFile } from '../init/render-site.ts';
 import type { SiteDraft } from '../init/site-draft.ts';
@@ -24,7 +25,9 @@ import { prepareInterview } from './script.ts';
 
 /** Runs `init`: writes a new site file, or adds BIG-IPs to an existing one if the user chooses to. */
 export async function runWizard(flags: InitOptions, context: WizardContext): Promise<ExitCode> {
-  const { runtime, providers } = context;
+  const { runtime, providers, optionNames } = context;
+  rejectPlaceholderFlags(flags, optionNames);
+
   const { file = DEFAULT_SITE_FILE_NAME } = flags;
   const isInteractive = canPrompt(runtime) && !flags.yes;
   const fileExists = file !== '-' && siteFileExists(file, runtime.cwd);

@@ -1,4 +1,5 @@
 import type { Answers } from '../init/answers.ts';
+import { describePlaceholder } from '../init/placeholders.ts';
 import type { Question } from '../init/question.ts';
 import { CliError, EXIT } from '../model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
@@ -25,6 +26,12 @@ export interface InterviewScript {
  * the id of the prompt to return to.
  */
 export const GO_BACK = '<';
+
+/** A request to return to an earlier prompt. Only input at a prompt can make it, never a flag or a default. */
+interface BackRequest {
+  /** The id of the prompt to return to. An empty id means the last prompt. */
+  readonly targetId: string;
+}
 
 /**
  * Runs the prompts of `init`. Each value comes from a flag, from the user's input, or from the
@@ -74,8 +81,8 @@ export class Interview {
       if (question.warning !== undefined) this.print(`warning: ${question.warning}`);
 
       const answer = (await this.takeFlagValue(question)) ?? (await this.obtainAnswer(question));
-      if (answer.startsWith(GO_BACK)) this.goBack(answer.slice(GO_BACK.length));
-      else this.#answers.set(question.id, answer);
+      if (typeof answer === 'string') this.#answers.set(question.id, answer);
+      else this.goBack(answer.targetId);
     }
 
     if (this.#unanswered.length > 0) throw this.createMissingValuesError();
@@ -131,12 +138,14 @@ export class Interview {
     return warning;
   }
 
-  private async obtainAnswer(question: Question): Promise<string> {
+  private async obtainAnswer(question: Question): Promise<string | BackRequest> {
     if (this.isInteractive && question.isSettled && question.note) this.print(question.note);
     if (!this.isInteractive || question.isSettled) return this.takeDefault(question);
 
     const answer = await this.prompt(question);
-    if (answer.startsWith(GO_BACK)) return answer;
+    const isBackRequest = question.choices ? answer.startsWith(GO_BACK) : answer === GO_BACK;
+    if (isBackRequest) return { targetId: answer.slice(GO_BACK.length) };
+
     // An accepted default is not remembered, because changing an earlier value may change the default.
     if (answer === question.initial) this.#previousInput.delete(question.id);
     else this.#previousInput.set(question.id, answer);
@@ -187,7 +196,7 @@ export class Interview {
     if (input === GO_BACK) {
       return this.#promptedIds.length > 0 ? null : 'Cannot go back from the first prompt.';
     }
-    const error = await this.validate(question, input);
+    const error = describePlaceholder(input) ?? (await this.validate(question, input));
     if (error !== null) return escapeUnprintable(error);
     const warning = await this.findNewWarning(question, input);
     return warning && escapeUnprintable(`${warning} Press Enter again to use this value anyway.`);
