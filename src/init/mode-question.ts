@@ -11,8 +11,9 @@ import {
   type InitFacts,
   isStaticRoutesSelected,
 } from './answers.ts';
+import { listNodeIpv4Addresses } from './node-addresses.ts';
 import type { Question } from './question.ts';
-import { findSelfIpInNodeNetwork, listNodeIpv4Addresses } from './suggest-self-ip.ts';
+import { findSelfIpInNodeNetwork } from './suggest-self-ip.ts';
 
 const MODES = [
   { value: 'static-routes', name: "Static routes: requires a self IP in the nodes' network" },

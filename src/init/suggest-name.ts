@@ -1,6 +1,7 @@
-import { filterNodeLeases } from '../leases/bigip-lease.ts';
-import { addressToString, parseAddress } from '../net/address.ts';
+import { addressToString } from '../net/address.ts';
+import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
 import type { InitFacts } from './answers.ts';
+import { listNodeLeases } from './node-addresses.ts';
 
 /**
  * Suggests a different site name if the routes on the BIG-IPs show a conflict. Each route records
@@ -37,9 +38,10 @@ export function suggestOtherSiteName(
 }
 
 /** Collects the addresses of this cluster's nodes. The set is empty if the nodes were not read. */
-function collectNodeAddresses({ cluster, etcdState }: InitFacts): ReadonlySet<string> {
-  const addresses = cluster
-    ? cluster.nodes.flatMap((node) => node.internalIPs.flatMap((text) => parseAddress(text) ?? []))
-    : filterNodeLeases(etcdState?.leases ?? [], []).flatMap((lease) => lease.addresses);
+function collectNodeAddresses(facts: InitFacts): ReadonlySet<string> {
+  const addresses = listNodeLeases(facts).flatMap((lease) => [
+    ...listLeaseNodeAddresses(lease, 4),
+    ...listLeaseNodeAddresses(lease, 6),
+  ]);
   return new Set(addresses.map(addressToString));
 }

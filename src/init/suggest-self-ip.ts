@@ -1,18 +1,7 @@
-import { filterNodeLeases } from '../leases/bigip-lease.ts';
 import { parseBigipSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
-import { containsAddress, parseIpv4 } from '../net/address.ts';
+import { containsAddress } from '../net/address.ts';
 import type { InitFacts } from './answers.ts';
-
-/** Returns one list of IPv4 addresses for each running node. Nodes without an IPv4 address are omitted. */
-export function listNodeIpv4Addresses(facts: InitFacts): readonly (readonly bigint[])[] {
-  const { etcdState, cluster } = facts;
-  const addressesByNode = cluster
-    ? cluster.nodes.map((node) => node.internalIPs.flatMap((text) => parseIpv4(text) ?? []))
-    : filterNodeLeases(etcdState?.leases ?? [], []).map(({ addresses }) =>
-        addresses.filter(({ family }) => family === 4).map(({ value }) => value),
-      );
-  return addressesByNode.filter((addresses) => addresses.length > 0);
-}
+import { listNodeIpv4Addresses } from './node-addresses.ts';
 
 /**
  * Finds the BIG-IP self IP whose network contains the most nodes. Returns undefined if no self IP

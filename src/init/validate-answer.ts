@@ -18,6 +18,7 @@ import {
   type InitFacts,
   isStaticRoutesSelected,
 } from './answers.ts';
+import { listNodeIpv4Addresses, listNodeLeases } from './node-addresses.ts';
 import type { Question } from './question.ts';
 import {
   findDraftErrorAt,
@@ -25,7 +26,6 @@ import {
   type SiteDraft,
   validateDraftBigipField,
 } from './site-draft.ts';
-import { listNodeIpv4Addresses } from './suggest-self-ip.ts';
 
 /**
  * Validates the input at one `init` prompt against the site file rules and the running nodes.
@@ -120,7 +120,10 @@ function rejectAddressInUse(input: string, { bigips }: SiteDraft, facts: InitFac
   if (owner)
     return `${input} is already the self IP of ${owner.name}. Each BIG-IP needs its own non-floating self IP.`;
 
-  const isNodeAddress = address !== null && listNodeIpv4Addresses(facts).flat().includes(address);
+  // flannel's public-ip annotation is not compared, because the Node that represents this BIG-IP has it too.
+  const isNodeAddress = listNodeLeases(facts)
+    .flatMap(({ addresses }) => addresses)
+    .some(({ family, value }) => family === 4 && value === address);
   return isNodeAddress ? `${input} is the IP of a node. Use the BIG-IP's self IP.` : null;
 }
 

@@ -1,0 +1,34 @@
+// `init` sees the nodes as the planner does, so that its suggestions agree with the plan of `diff`.
+
+import type { Lease } from '../flannel/lease.ts';
+import { filterNodeLeases } from '../leases/bigip-lease.ts';
+import { buildLeasesFromNodes } from '../leases/from-nodes.ts';
+import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
+import type { DiscoveredCluster, InitFacts } from './answers.ts';
+import { validateDraft } from './site-draft.ts';
+
+/** Reading the Nodes requires a site, but does not depend on its cluster CIDR, which may still be unknown. */
+const PLACEHOLDER_CIDR = '198.18.0.0/16';
+
+/** Lists the leases of the running nodes, from Kubernetes or from etcd. */
+export function listNodeLeases({ cluster, etcdState }: InitFacts): readonly Lease[] {
+  return filterNodeLeases(cluster ? buildClusterLeases(cluster) : (etcdState?.leases ?? []), []);
+}
+
+/**
+ * Returns, for each running node, the IPv4 addresses from which the planner chooses the next hop:
+ * the Node's InternalIPs and flannel's public IP. Nodes without an IPv4 address are omitted.
+ */
+export function listNodeIpv4Addresses(facts: InitFacts): readonly (readonly bigint[])[] {
+  return listNodeLeases(facts)
+    .map((lease) => listLeaseNodeAddresses(lease, 4).map(({ value }) => value))
+    .filter((addresses) => addresses.length > 0);
+}
+
+function buildClusterLeases({ cni, nodes }: DiscoveredCluster): readonly Lease[] {
+  const network = cni === 'flannel' ? { Network: PLACEHOLDER_CIDR } : [PLACEHOLDER_CIDR];
+  const draft = { name: 'site', etcd: {}, kubernetes: {}, cni, network, bigips: [] };
+  const { draft: site } = validateDraft(draft);
+  if (site === null) throw new Error(`Failed to build an empty site for ${cni}.`);
+  return buildLeasesFromNodes(nodes, site);
+}
