@@ -24,11 +24,14 @@ export const FILLABLE_KEYS = ['publicIP', 'vtepMAC', 'selfIP'] as const;
 
 type FillableKey = (typeof FILLABLE_KEYS)[number];
 
+/** The key that `init fill` adds once the user has accepted an untrusted certificate. */
+export const FINGERPRINT_KEY = 'management.fingerprint';
+
 const KEY_ORDER = ['name', 'subnet', ...FILLABLE_KEYS];
 
 /** A change to one key of a BIG-IP entry in the site file. */
 export interface FieldUpdate {
-  readonly key: FillableKey;
+  readonly key: FillableKey | typeof FINGERPRINT_KEY;
   /** The current value in the site file. Null if the key is missing. */
   readonly before: string | null;
   readonly after: string;
@@ -104,6 +107,8 @@ export function applyFieldUpdates(
 }
 
 function computeEdits({ key, after }: FieldUpdate, entry: SourceNode, text: string): TextEdit[] {
+  if (key === FINGERPRINT_KEY) return insertFingerprint(after, entry, text);
+
   const existingField = findDirectField(entry, key);
   if (existingField !== undefined) return editStringValue(text, existingField.value, after);
 
@@ -111,6 +116,12 @@ function computeEdits({ key, after }: FieldUpdate, entry: SourceNode, text: stri
     .map((precedingKey) => findDirectField(entry, precedingKey))
     .findLast((field) => field !== undefined);
   return anchor === undefined ? [] : insertFieldsAfter(anchor, [[key, after]], entry, text);
+}
+
+function insertFingerprint(fingerprint: string, entry: SourceNode, text: string): TextEdit[] {
+  const management = findDirectField(entry, 'management')?.value;
+  const url = management && findDirectField(management, 'url');
+  return url ? insertFieldsAfter(url, [['fingerprint', fingerprint]], management, text) : [];
 }
 
 /**

@@ -27,6 +27,7 @@ import { buildModeQuestion } from './mode-question.ts';
 import type { Question } from './question.ts';
 import { parseDraftNetworkConfig } from './site-draft.ts';
 import { suggestOtherSiteName } from './suggest-name.ts';
+import { describeUntrustedCertificate } from './untrusted-certificate.ts';
 
 const SITE_NAME_PROMPT = 'Site name:';
 
@@ -300,7 +301,7 @@ function* generateFingerprintQuestion(
     enablesDiscovery: true,
     // A user who passes the fingerprint as a flag has already verified it.
     ...(!facts.flagAnswers.has(id) && {
-      warning: `The certificate of ${url} is not signed by a CA that this host trusts. Its fingerprint is ${fingerprint}. Compare it with the output of this command on the BIG-IP:\n  openssl x509 -noout -fingerprint -sha256 -in /config/httpd/conf/ssl.crt/server.crt`,
+      warning: describeUntrustedCertificate(url, fingerprint),
     }),
   };
 }

@@ -3,6 +3,7 @@ import { readTextInput } from '../files/text-file.ts';
 import {
   computeFieldUpdates,
   FILLABLE_KEYS,
+  FINGERPRINT_KEY,
   type FieldUpdate,
   parseBigipEntries,
 } from '../init/fill.ts';
@@ -32,6 +33,11 @@ export interface FillProviders {
   createUnmanagedError(name: string, alternative: string): CliError;
   /** Parses tmsh output into a device state. Returns null if the output does not include the tunnel. */
   parseTmshOutput(text: string, names: DeviceNames): Promise<DeviceState | null>;
+  /**
+   * Asks the user about a BIG-IP's certificate, if nothing else can verify it. Returns the
+   * fingerprint that the user accepted, otherwise null.
+   */
+  askAboutCertificate(management: ManagementEndpoint): Promise<string | null>;
   /** Reads BIG-IPs through iControl REST. The paths of CA files are relative to `siteFolder`. */
   readBigips(
     bigips: readonly { name: string; names: DeviceNames; management: ManagementEndpoint }[],
@@ -130,13 +136,21 @@ async function readFromDevices(
   siteFolder: string,
   providers: FillProviders,
 ): Promise<BigipFillResult[]> {
+  const acceptedFingerprints = await askAboutCertificates(entries, providers);
   const managedBigips = entries.flatMap((entry) => {
     const { management, names } = readEntryManagement(entry);
-    return management ? [{ name: entry.name, names, management }] : [];
+    if (management === null) return [];
+    const fingerprint = acceptedFingerprints.get(entry) ?? management.fingerprint;
+    return [{ name: entry.name, names, management: { ...management, fingerprint } }];
   });
   const observed = await providers.readBigips(managedBigips, siteFolder);
 
   return entries.map((entry) => {
+    // An accepted fingerprint is stored even if the read fails, because `apply` needs it too.
+    const fingerprint = acceptedFingerprints.get(entry);
+    const fingerprintUpdates: FieldUpdate[] = fingerprint
+      ? [{ key: FINGERPRINT_KEY, before: null, after: fingerprint }]
+      : [];
     try {
       const result = observed.bigips.get(entry.name);
       if (result === undefined) {
@@ -144,12 +158,27 @@ async function readFromDevices(
       }
       const { device } = unwrapReadResult(result);
       assertTunnelExists(device, entry);
-      return { ...entry, fills: computeFieldUpdates(entry.node, device), error: null };
+      const fills = [...computeFieldUpdates(entry.node, device), ...fingerprintUpdates];
+      return { ...entry, fills, error: null };
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
-      return { ...entry, fills: [], error };
+      return { ...entry, fills: fingerprintUpdates, error };
     }
   });
+}
+
+/** Asks about one BIG-IP at a time, so that each prompt follows the fingerprint that it refers to. */
+async function askAboutCertificates(
+  entries: readonly BigipEntry[],
+  providers: FillProviders,
+): Promise<ReadonlyMap<BigipEntry, string>> {
+  const acceptedFingerprints = new Map<BigipEntry, string>();
+  for (const entry of entries) {
+    const { management } = readEntryManagement(entry);
+    const fingerprint = management && (await providers.askAboutCertificate(management));
+    if (fingerprint !== null) acceptedFingerprints.set(entry, fingerprint);
+  }
+  return acceptedFingerprints;
 }
 
 function assertTunnelExists(device: DeviceState, entry: BigipEntry): void {

@@ -9,6 +9,7 @@ import {
   splitKubeconfigPaths,
 } from '../../providers/kubernetes/kubeconfig-paths.ts';
 import { KubernetesProvider } from '../../providers/kubernetes/provider.ts';
+import { confirmCertificate } from '../../wizard/confirm-certificate.ts';
 import type { WizardProviders } from '../../wizard/context.ts';
 import type { FillProviders } from '../../wizard/read-field-updates.ts';
 import {
@@ -37,18 +38,31 @@ export const WIZARD_PROVIDERS: WizardProviders = {
   resolveEtcd: resolveEtcdConnection,
   openCluster,
   readPodSubnets,
-  bigipTimeout: ({ timeout = '10s' }) => parseDuration(timeout, 'timeout'),
+  bigipTimeout: parseBigipTimeout,
   canGetBigipCredentials,
   promptForUsername: promptForBigipUser,
   warnInsecure: warnAboutInsecureTls,
 };
 
 /** Creates the functions through which `init fill` reads BIG-IPs. */
-export function createFillProviders(flags: BigipFlags, runtime: Runtime): FillProviders {
+export function createFillProviders(
+  flags: BigipFlags & Pick<InitOptions, 'yes'>,
+  runtime: Runtime,
+): FillProviders {
   return {
     assertKnownNames: requireKnownBigips,
     createUnmanagedError: unmanagedBigipError,
     parseTmshOutput: readDeviceFromPastedOutput,
+    async askAboutCertificate({ url, ca, fingerprint }) {
+      if (flags.insecure || ca !== null || fingerprint !== null) return null;
+      requireBigipCredentials(flags, runtime);
+
+      const { fetchServerCertificate } = await import('../../providers/bigip/connection.ts');
+      const certificate = await fetchServerCertificate(url, parseBigipTimeout(flags));
+      if (certificate === null || certificate.isTrusted) return null;
+      const isAccepted = await confirmCertificate(url, certificate.fingerprint, flags, runtime);
+      return isAccepted ? certificate.fingerprint : null;
+    },
     readBigips(managedBigips, folder) {
       const createProvider = createBigipProviderFactory(flags, folder, runtime);
       const bigips = new Map(
@@ -61,6 +75,10 @@ export function createFillProviders(flags: BigipFlags, runtime: Runtime): FillPr
       return withProviders({ ...NO_PROVIDERS, bigips }, runtime, (providers) => providers.read());
     },
   };
+}
+
+function parseBigipTimeout({ timeout = '10s' }: Pick<InitOptions, 'timeout'>): number {
+  return parseDuration(timeout, 'timeout');
 }
 
 async function readPodSubnets(flags: InitOptions, runtime: Runtime): Promise<ObservedState> {
