@@ -5,6 +5,7 @@ import type { Subnet } from '../net/address.ts';
 import { checkNetworkConfig } from '../site/check-network.ts';
 import { type IgnoredFinding, selectReportedFindings } from '../site/ignore.ts';
 import { readSiteDocument } from '../site/read-site.ts';
+import { checkUnusedAllocationKeys } from '../site/rules/unused-allocation-keys.ts';
 import type { Site } from '../site/site.ts';
 import {
   computeCorrectionEdits,
@@ -134,7 +135,7 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
 }
 
 function runNetworkRules(
-  { parsed, excerpt: { text }, mustBeText, isForRecentFlannel }: EmbeddedConfig,
+  { parsed, excerpt: { text }, mustBeText, inKubernetes, isForRecentFlannel }: EmbeddedConfig,
   options: LintOptions,
 ): Pick<LintResult, 'findings' | 'ignored'> {
   if (!parsed.ok) return { findings: toSyntaxFindings(parsed, true), ignored: [] };
@@ -151,7 +152,10 @@ function runNetworkRules(
 
   const { api = isForRecentFlannel ? 'v3' : 'auto', release, reserved = [], ignore = [] } = options;
   const withBigip = reserved.length > 0;
-  const { findings } = checkNetworkConfig(root, { api, release, reserved, withBigip, base: '' });
+  const findings = [
+    ...checkNetworkConfig(root, { api, release, reserved, withBigip, base: '' }).findings,
+    ...(inKubernetes ? checkUnusedAllocationKeys(root) : []),
+  ];
 
   const ignoreEntries = ignore.map((rule) => ({ rule, place: null, reason: '--ignore', path: '' }));
   const { findings: reported, ignored } = selectReportedFindings(findings, ignoreEntries, root);

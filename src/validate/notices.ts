@@ -4,6 +4,7 @@ import { type FileFinding, fileError, fileWarning, type RuleId } from '../model/
 import type { Subnet } from '../net/address.ts';
 import { pluralize } from '../util/wording.ts';
 import type { CheckedDocument } from './document.ts';
+import { explainUncheckedFiles, type UncheckedFiles } from './unchecked-files.ts';
 
 interface FileSummary extends Pick<CheckedDocument, 'kind' | 'ignored'> {
   readonly file: string;
@@ -13,11 +14,12 @@ interface FileSummary extends Pick<CheckedDocument, 'kind' | 'ignored'> {
 interface RunSummary {
   readonly files: readonly FileSummary[];
   readonly skipped: number;
+  readonly unchecked: UncheckedFiles;
 }
 
 /** Reports `--ignore` and `--bigip-subnet` flags that had no effect, and a run of `validate` that found no file to check. */
 export function checkValidateArguments(
-  { files, skipped }: RunSummary,
+  { files, skipped, unchecked }: RunSummary,
   bigipSubnets: readonly Subnet[],
   ignoredRules: readonly RuleId[],
 ): FileFinding[] {
@@ -37,8 +39,10 @@ export function checkValidateArguments(
     notices.push(fileWarning('unused-option', '', message, fix));
   }
   if (files.length === 0) {
-    const message = `No site file or flannel network config was found (${pluralize(skipped, 'file')} skipped).`;
-    const fix = 'Check the directory path.';
+    const { message, fix } = explainUncheckedFiles(unchecked) ?? {
+      message: `No site file or flannel network config was found (${pluralize(skipped, 'file')} skipped).`,
+      fix: 'Check the directory path.',
+    };
     notices.push(fileError('no-files', '', message, fix));
   }
   return notices;

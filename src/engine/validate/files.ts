@@ -13,6 +13,8 @@ import type { Runtime } from '../../output/runtime.ts';
 import { mayNeedValidation } from '../../validate/detect.ts';
 import { type CheckedDocument, checkDocument } from '../../validate/document.ts';
 import type { LintOptions } from '../../validate/lint.ts';
+import { explainUncheckedFiles, type UncheckedFiles } from '../../validate/unchecked-files.ts';
+import { findUnsearchedFiles } from './unsearched-files.ts';
 
 export interface ValidateFilesOptions {
   readonly rules: LintOptions;
@@ -26,6 +28,8 @@ export interface ValidateFilesOptions {
 export interface CheckedFiles extends Omit<ValidationResult, 'notices'> {
   /** The files that were found in folders but not validated. */
   readonly skippedFiles: readonly SkippedFile[];
+  /** The files that explain why nothing was checked. It matters only if `files` is empty. */
+  readonly unchecked: UncheckedFiles;
 }
 
 interface SkippedFile {
@@ -58,14 +62,20 @@ export async function validateFiles(
   }
 
   const { dryRun } = options;
-  const countSkipped = (reason: FileSkipReason) =>
-    skippedFiles.filter((skippedFile) => skippedFile.reason === reason).length;
+  const listSkipped = (reason: FileSkipReason) =>
+    skippedFiles.filter((skippedFile) => skippedFile.reason === reason).map(({ file }) => file);
+  // Only files in folders are skipped, so every name is a folder if no file was checked.
+  const { templates, markdown } = await findUnsearchedFiles(
+    files.length === 0 ? names : [],
+    runtime,
+  );
   return {
     files,
     skippedFiles,
+    unchecked: { templates: [...listSkipped('template'), ...templates], markdown },
     skipped: skippedFiles.length,
-    templates: countSkipped('template'),
-    large: countSkipped('large'),
+    templates: listSkipped('template').length,
+    large: listSkipped('large').length,
     fixed: dryRun ? 0 : changedCount,
     fixable: dryRun ? changedCount : 0,
   };
@@ -90,7 +100,16 @@ async function checkFile(
 ): Promise<CheckedFile | FileSkipReason> {
   const { file } = foundFile;
   if ('problem' in foundFile) {
-    return buildUnreadableResult(file, LOOKUP_FINDINGS[foundFile.problem](file), runtime);
+    const { problem } = foundFile;
+    const explanation =
+      problem === 'nothing-in-folder'
+        ? explainUncheckedFiles(await findUnsearchedFiles([file], runtime))
+        : null;
+    return buildUnreadableResult(
+      file,
+      { ...LOOKUP_FINDINGS[problem](file), ...explanation },
+      runtime,
+    );
   }
 
   const isFromFolder = foundFile.from === 'folder';

@@ -131,8 +131,35 @@ describe('a manifest for flannel that keeps its leases in Kubernetes', () => {
       'the arguments of its image',
       started({ image: 'ghcr.io/flannel-io/flannel:v0.28.9', args: ['--kube-subnet-mgr'] }),
     ],
-  ])('is recognised by %s, and gets no etcd-only findings', (_, text) => {
-    expect(rulesOf(text)).toEqual([true, []]);
+  ])('is recognised by %s, and gets only the warning about SubnetMax', (_, text) => {
+    expect(rulesOf(text)).toEqual([true, ['key-unread']]);
+  });
+
+  const withKeys = (keys: object) =>
+    manifest(JSON.stringify({ Network: '10.128.0.0/9', ...keys, Backend: { Type: 'vxlan' } }));
+  const DUAL_STACK = { EnableIPv6: true, IPv6Network: 'fd00::/48' };
+
+  it.each([
+    [
+      { SubnetMin: '10.130.0.0', SubnetMax: '10.200.0.0', SubnetLen: 20 },
+      ['/SubnetMin', '/SubnetMax', '/SubnetLen'],
+    ],
+    [{ SubnetLen: 24 }, []],
+    [{ SubnetLen: 0 }, []],
+    [{ ...DUAL_STACK, IPv6SubnetLen: 64 }, []],
+    [{ ...DUAL_STACK, IPv6SubnetLen: 80 }, ['/IPv6SubnetLen']],
+  ])('with %j gets warnings about %j', (keys, paths) => {
+    const { findings } = checkDocument(withKeys(keys), 'x.yaml');
+    expect(findings).toMatchObject(
+      paths.map((path) => ({ rule: 'key-unread', severity: 'warning', path })),
+    );
+  });
+
+  it('accepts --ignore for the warning about an allocation key', () => {
+    const { findings, ignored } = checkDocument(withKeys({ SubnetLen: 20 }), 'x.yaml', {
+      ignore: ['key-unread'],
+    });
+    expect([findings.length, ignored.length]).toEqual([0, 1]);
   });
 
   it.each([

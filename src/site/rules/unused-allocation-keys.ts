@@ -1,0 +1,34 @@
+import { decodeConfig } from '../../flannel/config-fields.ts';
+import { type FileFinding, fileWarning } from '../../model/finding.ts';
+import { formatPointerSegment, type SourceNode } from '../../syntax/ast.ts';
+
+/**
+ * flannel's allocation settings, each with the kube-controller-manager flag that has the intended effect. A subnet
+ * length that equals the default of Kubernetes is harmless, because the nodes get subnets of that length anyway.
+ */
+const ALLOCATION_SETTINGS = [
+  { field: 'SubnetMin', flag: '--cluster-cidr' },
+  { field: 'SubnetMax', flag: '--cluster-cidr' },
+  { field: 'SubnetLen', flag: '--node-cidr-mask-size', kubernetesDefault: 24n },
+  { field: 'IPv6SubnetMin', flag: '--cluster-cidr' },
+  { field: 'IPv6SubnetMax', flag: '--cluster-cidr' },
+  { field: 'IPv6SubnetLen', flag: '--node-cidr-mask-size-ipv6', kubernetesDefault: 64n },
+] as const;
+
+/** Warns about allocation settings in the network config of a flannel that runs with `--kube-subnet-mgr`. */
+export function checkUnusedAllocationKeys(root: SourceNode): FileFinding[] {
+  const decoded = decodeConfig(root);
+  if (decoded === null) return [];
+
+  return ALLOCATION_SETTINGS.flatMap((setting) => {
+    const assignment = decoded[setting.field].at(-1);
+    // flannel treats null and a length of 0 as unset. An invalid value has its own error.
+    if (assignment?.value === undefined || assignment.value === 0n) return [];
+    if ('kubernetesDefault' in setting && assignment.value === setting.kubernetesDefault) return [];
+
+    const { key } = assignment.entry;
+    const message = `${key} does not affect the nodes' subnets. With --kube-subnet-mgr, flannel uses the podCIDR that Kubernetes allocates to each Node.`;
+    const fix = `Remove ${key}. To control the subnets of new Nodes, set ${setting.flag} on kube-controller-manager.`;
+    return [fileWarning('key-unread', formatPointerSegment(key), message, fix)];
+  });
+}
