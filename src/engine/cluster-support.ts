@@ -3,11 +3,9 @@
  * No routes are planned without them, and every command reports the same explanation as `init`.
  */
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
+import { addClusterWarning } from '../leases/cluster-verdict.ts';
 import type { CniEvidence } from '../leases/cni-evidence.ts';
-import {
-  checkClusterIsSupported,
-  mayBeUnsupportedCluster,
-} from '../leases/unsupported-clusters.ts';
+import { findUnsupportedCluster, mayBeUnsupportedCluster } from '../leases/unsupported-clusters.ts';
 import { CliError } from '../model/errors.ts';
 import type { CniName } from '../model/kube-node.ts';
 import { getKnownPods } from '../model/pod.ts';
@@ -18,7 +16,7 @@ import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
 
 type ClusterProvider = KubernetesProvider | NodeListProvider;
 
-/** Returns the observed state, with the Nodes marked as failed if the cluster is of an unsupported kind. */
+/** Returns the observed state, with the Nodes marked as failed if the cluster is certainly of an unsupported kind. */
 export async function rejectUnsupportedCluster(
   observed: ObservedState,
   cluster: ClusterProvider,
@@ -27,11 +25,17 @@ export async function rejectUnsupportedCluster(
   if (!needsSupportEvidence(observed, cluster)) return observed;
 
   const evidence = await readClusterEvidence(cluster, observed);
-  const why = evidence && checkClusterIsSupported(evidence, declaredCni);
-  if (why === null) return observed;
+  const verdict = evidence && findUnsupportedCluster(evidence, declaredCni);
+  if (verdict === null) return observed;
 
-  const address = cluster.isFile ? undefined : cluster.address;
-  return { ...observed, nodes: { state: 'failed', at: cluster.at, address, why } };
+  if (verdict.isCertain) {
+    const address = cluster.isFile ? undefined : cluster.address;
+    return { ...observed, nodes: { state: 'failed', at: cluster.at, address, why: verdict.error } };
+  }
+
+  const { nodes } = observed;
+  if (nodes.state !== 'failed') return observed;
+  return { ...observed, nodes: { ...nodes, why: addClusterWarning(nodes.why, verdict.warning) } };
 }
 
 /** Returns whether the cluster may be of an unsupported kind, judging by what has already been read. */

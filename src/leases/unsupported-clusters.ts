@@ -5,9 +5,15 @@
  * annotations or leftover objects do not count if the pod IPs show that a supported plugin allocates them.
  */
 import { CNI_DRIVERS } from '../cni/registry.ts';
-import { type CliError, UnsupportedClusterError } from '../model/errors.ts';
 import { type CniName, type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { getKnownPods, type Pod } from '../model/pod.ts';
+import { truncatedList } from '../util/wording.ts';
+import {
+  rejectCluster,
+  type UnsupportedClusterTexts,
+  type UnsupportedClusterVerdict,
+  warnAboutCluster,
+} from './cluster-verdict.ts';
 import type { CniEvidence } from './cni-evidence.ts';
 import { isVirtualKubeletNode } from './from-nodes.ts';
 import {
@@ -29,7 +35,7 @@ interface ClusterFacts extends CniEvidence {
   readonly arePodsInNodeSubnets: boolean;
 }
 
-interface UnsupportedClusterKind {
+interface UnsupportedClusterKind extends UnsupportedClusterTexts {
   /** Returns whether the Nodes make this kind possible. It spares other clusters the requests for more evidence. */
   isPossible(nodes: readonly KubeNode[]): boolean;
   /** True if `findEvidence` also decides for a cluster whose pod IPs are in the subnets of their nodes. */
@@ -40,19 +46,16 @@ interface UnsupportedClusterKind {
   readonly platform?: { matches(node: KubeNode): boolean; readonly hint: string };
   /** Returns a sentence that states what was found, or null if the cluster is not of this kind. */
   findEvidence(facts: ClusterFacts): string | null;
-  /** Names the kind, and says whether it is unsupported or needs no routes. */
-  readonly summary: string;
-  readonly reason: string;
-  /** Tells the user what to do instead. */
-  readonly alternative: string;
 }
 
 const AZURE_POD_NETWORK_LABEL = 'kubernetes.azure.com/podnetwork-type';
+const KUBE_OVN_PREFIX = 'ovn.kubernetes.io/';
 const GKE_LABEL = 'cloud.google.com/gke-nodepool';
 
 /** Builds the texts for a plugin whose pod IPs belong to the cloud's network. */
-function describeCloudNetwork(plugin: string, network: string) {
+function describeCloudNetwork(plugin: string, network: string): UnsupportedClusterTexts {
   return {
+    plugin,
     summary: `flannel-bigip is not needed, because this cluster uses ${plugin}.`,
     reason: `The ${network} already routes pod IPs, so the BIG-IP needs no per-node routes or tunnel.`,
     alternative: `Make sure that the BIG-IP has a route to the pod IPs through the ${network}'s gateway, and that the cloud's firewall rules allow its traffic. Then run CIS with --pool-member-type=cluster.`,
@@ -62,9 +65,10 @@ function describeCloudNetwork(plugin: string, network: string) {
 /** The first kind with evidence wins. */
 const UNSUPPORTED_CLUSTER_KINDS: readonly UnsupportedClusterKind[] = [
   {
-    isPossible: (nodes) => nodes.some((node) => hasAnnotation(node, 'ovn.kubernetes.io/')),
+    isPossible: (nodes) => nodes.some((node) => hasAnnotation(node, KUBE_OVN_PREFIX)),
     canMatchNodeSubnets: true,
     findEvidence: findKubeOvnEvidence,
+    plugin: 'Kube-OVN',
     summary: 'Kube-OVN is not supported.',
     reason:
       'Kube-OVN allocates pod IPs per namespace instead of per node, so per-node routes cannot reach the pods.',
@@ -100,6 +104,7 @@ const UNSUPPORTED_CLUSTER_KINDS: readonly UnsupportedClusterKind[] = [
       everyMachine(nodes, ({ labels }) => labels[AZURE_POD_NETWORK_LABEL] === 'overlay'),
     isCertainWithoutPods: true,
     findEvidence: () => `The Nodes have the label ${AZURE_POD_NETWORK_LABEL}=overlay.`,
+    plugin: 'Azure CNI Overlay',
     summary: 'Azure CNI Overlay is not supported.',
     reason: 'Its pod IPs cannot be reached from outside the cluster.',
     alternative: NODE_PORT_FIX,
@@ -124,7 +129,8 @@ const UNSUPPORTED_CLUSTER_KINDS: readonly UnsupportedClusterKind[] = [
       hint: 'The Nodes belong to OpenShift and have no OVN-Kubernetes annotations, so the plugin is probably OpenShift SDN.',
     },
     findEvidence: ({ hasHostSubnets }) =>
-      hasHostSubnets ? 'The cluster stores its pod subnets in HostSubnet objects.' : null,
+      hasHostSubnets ? 'The cluster has the resource type HostSubnet.' : null,
+    plugin: 'OpenShift SDN',
     summary: 'OpenShift SDN is not supported.',
     reason: 'Its pods are reachable only through its own kind of VXLAN tunnel.',
     alternative: `Set up that tunnel as F5's CIS documentation describes (--openshift-sdn-name), or migrate the cluster to OVN-Kubernetes, which is supported. Alternatively, use NodePort Services.`,
@@ -132,6 +138,7 @@ const UNSUPPORTED_CLUSTER_KINDS: readonly UnsupportedClusterKind[] = [
   {
     isPossible: (nodes) => findIndicatedCni(nodes) === 'calico',
     findEvidence: findCalicoEtcdEvidence,
+    plugin: "Calico's etcd datastore",
     summary: "Calico's etcd datastore is not supported.",
     reason: "The nodes' address blocks are in Calico's etcd, which flannel-bigip does not read.",
     alternative:
@@ -140,28 +147,14 @@ const UNSUPPORTED_CLUSTER_KINDS: readonly UnsupportedClusterKind[] = [
 ];
 
 /**
- * Returns the error for a cluster that needs no per-node routes or that they cannot serve, and otherwise null.
+ * Returns the verdict on a cluster that may need no per-node routes or that they may not serve, and otherwise null.
  *
  * @param declaredCni the plugin that the site file names, if there is a site file
  */
-export function checkClusterIsSupported(
+export function findUnsupportedCluster(
   evidence: CniEvidence,
   declaredCni?: CniName,
-): CliError | null {
-  return findClusterRejection(evidence, declaredCni)?.error ?? null;
-}
-
-export interface ClusterRejection {
-  readonly error: CliError;
-  /** False if more pod IPs could still show that a supported plugin allocates them. */
-  readonly isCertain: boolean;
-}
-
-/** Works like {@link checkClusterIsSupported}, and also returns how reliable the rejection is. */
-export function findClusterRejection(
-  evidence: CniEvidence,
-  declaredCni?: CniName,
-): ClusterRejection | null {
+): UnsupportedClusterVerdict | null {
   const { nodes, candidates } = evidence;
   const pods = getKnownPods(evidence.pods);
   const arePodsInNodeSubnets = [...candidates.values()].some((cniNodes) =>
@@ -173,10 +166,8 @@ export function findClusterRejection(
   for (const kind of listPossibleKinds(nodes, arePodsInNodeSubnets)) {
     const found = kind.findEvidence(facts);
     if (found === null) continue;
-    const error = new UnsupportedClusterError(`${kind.summary} ${found} ${kind.reason}`, {
-      fix: kind.alternative,
-    });
-    return { error, isCertain: kind.isCertainWithoutPods ?? hasConclusivePodIps(evidence) };
+    const isCertain = kind.isCertainWithoutPods ?? hasConclusivePodIps(evidence);
+    return isCertain ? rejectCluster(kind, found) : warnAboutCluster(kind, found, evidence);
   }
   return null;
 }
@@ -199,7 +190,7 @@ export function suggestPlatformDefault(
 }
 
 /**
- * Returns whether it is worth reading the evidence for {@link checkClusterIsSupported}.
+ * Returns whether it is worth reading the evidence for {@link findUnsupportedCluster}.
  *
  * @param nodes the Nodes with the pod subnets of the site's CNI plugin
  */
@@ -228,13 +219,18 @@ function doSubnetsExplainPods(nodes: readonly KubeNode[], pods: readonly Pod[]):
 }
 
 function findKubeOvnEvidence(facts: ClusterFacts): string | null {
-  const { nodes, pods, indicatedCni, arePodsInNodeSubnets } = facts;
+  const { nodes, pods, indicatedCni, declaredCni, arePodsInNodeSubnets } = facts;
+  // flannel's subnets may be in an etcd that was not read, so pod IPs that are allocated per node must suffice.
+  const doPodsFitFlannel =
+    declaredCni === 'flannel' && findAdjacentPodsOnDifferentNodes(pods) === null;
   // Kube-OVN also annotates Nodes when it provides only secondary networks.
-  const isOtherCniConfirmed = arePodsInNodeSubnets && hasEnoughPodSamples(pods, nodes);
+  const isOtherCniConfirmed =
+    (arePodsInNodeSubnets || doPodsFitFlannel) && hasEnoughPodSamples(pods, nodes);
   const mayBeKubeOvn = indicatedCni === undefined || CNI_DRIVERS[indicatedCni].chainsWithKubeOvn;
-  return mayBeKubeOvn && !isOtherCniConfirmed
-    ? 'The Nodes have ovn.kubernetes.io/ annotations.'
-    : null;
+  if (!mayBeKubeOvn || isOtherCniConfirmed) return null;
+
+  const annotatedNodes = nodes.filter((node) => hasAnnotation(node, KUBE_OVN_PREFIX));
+  return `Found ${KUBE_OVN_PREFIX} annotations on ${nameNodes(annotatedNodes)}.`;
 }
 
 function findCloudPodIpEvidence(facts: ClusterFacts): string | null {
@@ -243,8 +239,9 @@ function findCloudPodIpEvidence(facts: ClusterFacts): string | null {
 
 /** With static block allocation, Azure CNI takes pod IPs from another subnet of the virtual network than the nodes' IPs. */
 function findAzureBlockEvidence({ nodes }: ClusterFacts): string | null {
-  return everyMachine(nodes, ({ labels }) => labels[AZURE_POD_NETWORK_LABEL] === 'vnetblock')
-    ? `The Nodes have the label ${AZURE_POD_NETWORK_LABEL}=vnetblock.`
+  const hasLabel = ({ labels }: KubeNode) => labels[AZURE_POD_NETWORK_LABEL] === 'vnetblock';
+  return everyMachine(nodes, hasLabel)
+    ? `Found the label ${AZURE_POD_NETWORK_LABEL}=vnetblock on ${nameNodes(nodes.filter(hasLabel))}.`
     : null;
 }
 
@@ -255,7 +252,9 @@ function findEniConfigEvidence(facts: ClusterFacts): string | null {
       key.endsWith('.amazonaws.com/eniConfig'),
     );
   const isInUse = facts.pods.length > 0 && everyMachine(facts.nodes, namesEniConfig);
-  return isInUse && !mayHaveUnreadSubnets(facts) ? 'Every Node names an ENIConfig.' : null;
+  return isInUse && !mayHaveUnreadSubnets(facts)
+    ? `Found a reference to an ENIConfig on ${nameNodes(facts.nodes.filter(namesEniConfig))}.`
+    : null;
 }
 
 /** Returns whether the pod IPs may come from node subnets that were not read, such as flannel's leases in etcd. */
@@ -277,12 +276,17 @@ function findCalicoEtcdEvidence(facts: ClusterFacts): string | null {
   // Without pod IPs, nothing contradicts a site file for host-local IPAM, or for a plugin that has replaced Calico.
   if (pods.length === 0 && declaredCni !== undefined && declaredCni !== 'calico') return null;
 
+  const calicoNodes = nameNodes(nodes.filter(({ network }) => network === 'calico'));
   if (!candidates.has('calico') && !readErrors.has('calico')) {
-    return 'Calico runs on the Nodes, but the cluster does not have the resource type BlockAffinity.';
+    return `Calico runs on ${calicoNodes}, but the cluster does not have the resource type BlockAffinity.`;
   }
   // A node list may simply omit the BlockAffinities, so their absence only supports the other evidence.
   if (!isNodeList || !readErrors.has('calico') || pods.length === 0) return null;
-  return 'Calico runs on the Nodes, but has not annotated them as it does with the Kubernetes datastore. The pod IPs are outside the podCIDRs, and the node list has no BlockAffinities. If `kubectl get blockaffinities.crd.projectcalico.org` lists any, add them to the node list and try again.';
+  return `Calico runs on ${calicoNodes}, but no Node has the annotations that Calico writes with the Kubernetes datastore. The pod IPs are outside the podCIDRs, and the node list has no BlockAffinities. If \`kubectl get blockaffinities.crd.projectcalico.org\` lists any, add them to the node list and try again.`;
+}
+
+function nameNodes(nodes: readonly KubeNode[]): string {
+  return `${nodes.length === 1 ? 'Node' : 'Nodes'} ${truncatedList(nodes.map(({ name }) => name))}`;
 }
 
 function findIndicatedCni(nodes: readonly KubeNode[]): CniName | undefined {

@@ -1,9 +1,6 @@
 import { needsSupportEvidence, readClusterEvidence } from '../engine/cluster-support.ts';
-import {
-  type ClusterRejection,
-  findClusterRejection,
-  hasConclusivePodIps,
-} from '../leases/unsupported-clusters.ts';
+import type { UnsupportedClusterVerdict } from '../leases/cluster-verdict.ts';
+import { findUnsupportedCluster, hasConclusivePodIps } from '../leases/unsupported-clusters.ts';
 import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
 import type { Condition } from './log.ts';
 import type { Reconciler, RoundResult, WatchSession } from './session.ts';
@@ -15,10 +12,10 @@ const RECHECK_INTERVAL_MS = 300_000;
  * Reports a cluster that `apply` rejects as unsupported, and decides whether `watch` may write its routes.
  *
  * The evidence is read once per session. It is read again only while routes are blocked, or before a write if too few
- * pod IPs were known. A rejection that is not certain only warns, because it could stop a working site.
+ * pod IPs were known. A verdict that is not certain only warns, because it could stop a working site.
  */
 export class ClusterSupportMonitor implements Reconciler {
-  #rejection: ClusterRejection | null = null;
+  #verdict: UnsupportedClusterVerdict | null = null;
   /** True once enough pod IPs were known and the cluster was not rejected. */
   #isConfirmed = false;
   #lastReadAt: number | null = null;
@@ -30,16 +27,16 @@ export class ClusterSupportMonitor implements Reconciler {
   ) {}
 
   async round(): Promise<RoundResult> {
-    const rejection = await this.getRejection(false);
-    return { conditions: rejection ? [describeRejection(rejection)] : [], isDone: true };
+    const verdict = await this.getVerdict(false);
+    return { conditions: verdict ? [describeVerdict(verdict)] : [], isDone: true };
   }
 
   /** Returns whether routes may be written. It waits for the evidence if that is being read. */
   async allowsRoutes(): Promise<boolean> {
-    return !(await this.getRejection(true))?.isCertain;
+    return !(await this.getVerdict(true))?.isCertain;
   }
 
-  private async getRejection(isBeforeWrite: boolean): Promise<ClusterRejection | null> {
+  private async getVerdict(isBeforeWrite: boolean): Promise<UnsupportedClusterVerdict | null> {
     const { session, provider } = this;
     if (this.#isConfirmed) return null;
     // If the Nodes were never read, only the displayed state has the error, which may be a missing custom resource.
@@ -52,13 +49,13 @@ export class ClusterSupportMonitor implements Reconciler {
       this.#latestRead = this.read();
     }
     await this.#latestRead;
-    return this.#rejection;
+    return this.#verdict;
   }
 
   private isReadDue(isBeforeWrite: boolean): boolean {
     if (this.#lastReadAt === null) return true;
     const isOutdated = performance.now() - this.#lastReadAt >= RECHECK_INTERVAL_MS;
-    return isOutdated && (isBeforeWrite || this.#rejection?.isCertain === true);
+    return isOutdated && (isBeforeWrite || this.#verdict?.isCertain === true);
   }
 
   /** Updates the verdict. If the evidence cannot be read, the previous verdict remains. */
@@ -67,22 +64,26 @@ export class ClusterSupportMonitor implements Reconciler {
     const evidence = await readClusterEvidence(provider, session.observed);
     if (evidence === null) return;
 
-    const wasRejected = this.#rejection !== null;
-    this.#rejection = findClusterRejection(evidence, session.watched.site.cni);
-    this.#isConfirmed = this.#rejection === null && hasConclusivePodIps(evidence);
-    if (wasRejected || this.#rejection !== null) session.updateObserved({});
+    const hadVerdict = this.#verdict !== null;
+    this.#verdict = findUnsupportedCluster(evidence, session.watched.site.cni);
+    this.#isConfirmed = this.#verdict === null && hasConclusivePodIps(evidence);
+    if (hadVerdict || this.#verdict !== null) session.updateObserved({});
   }
 }
 
-function describeRejection({ error, isCertain }: ClusterRejection): Condition {
+function describeVerdict(verdict: UnsupportedClusterVerdict): Condition {
   const about = 'cluster support';
-  const { message: reason, fix } = error;
-  if (isCertain) return { about, message: 'Not writing routes for this cluster', reason, fix };
+  if (verdict.isCertain) {
+    const { message: reason, fix } = verdict.error;
+    return { about, message: 'Not writing routes for this cluster', reason, fix };
+  }
+
+  const { message, fix } = verdict.warning;
   return {
     about,
     message: 'This cluster may be unsupported',
-    reason: `${reason} Too few pod IPs are known to confirm this, so watch still writes routes.`,
-    fix: `Make sure that watch may list EndpointSlices, then send it SIGHUP to check again. If the result is confirmed, use the following alternative. ${fix}`,
+    reason: `${message} watch still writes routes.`,
+    fix: `${fix} To repeat this check, send SIGHUP to watch.`,
     level: 'warn',
     isHarmless: true,
   };

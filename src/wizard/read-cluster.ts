@@ -285,7 +285,7 @@ export class ClusterReader {
    * @param pods the pods that were read, or a string that explains why they were not
    */
   private announceCni(
-    { cni, nodes, proof }: DetectedCni,
+    { cni, nodes, proof, warning }: DetectedCni,
     pods: CniEvidence['pods'],
     location: string,
   ): void {
@@ -306,6 +306,7 @@ export class ClusterReader {
         `Could not confirm the CNI plugin, because the IPs of the pods behind Services were not read: ${withFullStop(pods)}`,
       );
     }
+    if (warning) this.print(`warning: ${warning.message}\n${warning.fix}`);
   }
 
   private print(text: string): void {

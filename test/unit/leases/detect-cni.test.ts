@@ -83,9 +83,14 @@ it.each<[string, Cluster, string]>([
     'Pod IPs in this cluster are not allocated from per-node subnets, so per-node routes cannot reach the pods. For example, 10.244.0.1 runs on node-1, but 10.244.0.2 runs on node-2.',
   ],
   [
-    'Kube-OVN below Cilium, without pods',
+    "Cilium with Kube-OVN's annotations, without pods",
     { ...CHAINED, annotations: { 'ovn.kubernetes.io/allocated': 'true' }, ips: () => [] },
-    'Kube-OVN is not supported. The Nodes have ovn.kubernetes.io/ annotations. Kube-OVN allocates pod IPs per namespace instead of per node, so per-node routes cannot reach the pods.',
+    'cilium: null',
+  ],
+  [
+    'Kube-OVN below Cilium',
+    { ...CHAINED, annotations: { 'ovn.kubernetes.io/allocated': 'true' }, ips: apart },
+    'Kube-OVN is not supported. Found ovn.kubernetes.io/ annotations on Nodes node-1, node-2, node-3. Kube-OVN allocates pod IPs per namespace instead of per node, so per-node routes cannot reach the pods.',
   ],
   [
     'flannel with etcd, annotated for CIS',

@@ -40,7 +40,10 @@ it('does not assume pod-cidr if the pods of several nodes are all outside the po
 
 it('recognises Azure CNI with static block allocation', () => {
   const labels = { 'kubernetes.azure.com/podnetwork-type': 'vnetblock' };
-  expect(detectClusterCni(evidenceOf({ cloud: 'azure', labels }))).toMatchObject({
+  const pods = Object.fromEntries(
+    [1, 2, 3, 4, 5].map((pod) => [`10.60.0.${pod}`, `node-${1 + (pod % 2)}`]),
+  );
+  expect(detectClusterCni(evidenceOf({ cloud: 'azure', labels }, pods))).toMatchObject({
     message: expect.stringContaining('uses Azure CNI'),
   });
 });

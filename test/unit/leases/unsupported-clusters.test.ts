@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
-import { checkClusterIsSupported } from '../../../src/leases/unsupported-clusters.ts';
+import { detectClusterCni, explainUnidentifiedCni } from '../../../src/leases/detect-cni.ts';
+import { findUnsupportedCluster } from '../../../src/leases/unsupported-clusters.ts';
+import { getKnownPods } from '../../../src/model/pod.ts';
 import { parseNodeList } from '../../../src/providers/kubernetes/parse-node-list.ts';
 import {
   buildCluster,
@@ -8,14 +10,82 @@ import {
   UNSUPPORTED_CLUSTERS,
 } from '../../support/kubernetes/unsupported-clusters.ts';
 
-function check(shape: ClusterShape) {
+function buildEvidence(shape: ClusterShape) {
   const { nodes, slices } = buildCluster(shape);
   const items = [...nodes, ...slices, ...(shape.objects?.items ?? [])];
-  return checkClusterIsSupported(parseNodeList(JSON.stringify({ kind: 'List', items }), 'nodes'));
+  return parseNodeList(JSON.stringify({ kind: 'List', items }), 'nodes');
 }
 
-it.each(Object.entries(UNSUPPORTED_CLUSTERS))('recognises %s', (name, shape) => {
-  expect(check(shape)).toMatchObject({ exit: 1, message: expect.stringContaining(name) });
+const check = (shape: ClusterShape) => findUnsupportedCluster(buildEvidence(shape));
+const rejectionOf = (name: string) => ({
+  isCertain: true,
+  error: { exit: 1, message: expect.stringContaining(name) },
+});
+
+const KUBE_OVN_WITHOUT_PODS = UNSUPPORTED_CLUSTERS['Kube-OVN'];
+const KUBE_OVN: ClusterShape = {
+  ...KUBE_OVN_WITHOUT_PODS,
+  podIp: (node, pod) => `10.16.0.${2 * pod + node}`,
+};
+
+it.each(Object.entries({ ...UNSUPPORTED_CLUSTERS, 'Kube-OVN': KUBE_OVN }))(
+  'rejects %s',
+  (name, shape) => {
+    expect(check(shape)).toMatchObject(rejectionOf(name));
+  },
+);
+
+it.each<[string, ClusterShape, string]>([
+  ['Kube-OVN', KUBE_OVN, 'ovn.kubernetes.io/ annotations on Nodes node-1'],
+  ['the AWS VPC CNI', UNSUPPORTED_CLUSTERS['AWS VPC CNI'], 'on the node 10.1.10.1'],
+  [
+    'Azure CNI',
+    { cloud: 'azure', labels: { 'kubernetes.azure.com/podnetwork-type': 'vnetblock' } },
+    'vnetblock on Nodes node-1',
+  ],
+  ['OpenShift SDN', UNSUPPORTED_CLUSTERS['OpenShift SDN'], 'HostSubnet'],
+  [
+    "Calico's etcd datastore",
+    UNSUPPORTED_CLUSTERS["Calico's etcd datastore"],
+    'Calico runs on Nodes node-1',
+  ],
+])('only warns about %s if four pod IPs are known', (plugin, shape, observation) => {
+  const evidence = buildEvidence(shape);
+  const verdict = findUnsupportedCluster({
+    ...evidence,
+    pods: getKnownPods(evidence.pods).slice(0, 4),
+  });
+  expect(verdict).toMatchObject({
+    isCertain: false,
+    warning: {
+      severity: 'warning',
+      message: expect.stringMatching(`^This cluster may use ${plugin}\\. .*${observation}`),
+      fix: expect.stringContaining('five pods'),
+    },
+  });
+});
+
+it('does not take a flannel site for Kube-OVN if its pod IPs are allocated per node', () => {
+  const evidence = buildEvidence({ ...KUBE_OVN, podIp: (node, pod) => `10.99.${node}.${pod}` });
+  expect(findUnsupportedCluster(evidence, 'flannel')).toBeNull();
+  expect(findUnsupportedCluster(buildEvidence(KUBE_OVN), 'flannel')).toMatchObject(
+    rejectionOf('Kube-OVN'),
+  );
+});
+
+it('detects a supported plugin with a warning if the evidence is inconclusive', () => {
+  expect(detectClusterCni(buildEvidence(KUBE_OVN_WITHOUT_PODS))).toMatchObject({
+    cni: 'pod-cidr',
+    warning: { message: expect.stringContaining('may use Kube-OVN') },
+  });
+});
+
+it('mentions inconclusive evidence if no plugin is identified', () => {
+  const evidence = buildEvidence({ ...KUBE_OVN_WITHOUT_PODS, hasPodCidr: false });
+  expect(detectClusterCni(evidence)).toBeNull();
+  expect(explainUnidentifiedCni(evidence, 'in nodes').message).toMatch(
+    /^Could not identify.* may use Kube-OVN/,
+  );
 });
 
 const inVpc = (node: number, pod: number) => `10.1.10.${16 * node + pod}`;
@@ -33,7 +103,7 @@ it.each<[string, ClusterShape]>([
     { labels: { 'k8s.amazonaws.com/eniConfig': 'a' }, podIp: (n, pod) => `100.64.${pod}.${n}` },
   ],
 ])('recognises the AWS VPC CNI %s', (_, shape) => {
-  expect(check({ cloud: 'aws', ...shape })?.message).toContain('AWS VPC CNI');
+  expect(check({ cloud: 'aws', ...shape })).toMatchObject(rejectionOf('AWS VPC CNI'));
 });
 
 it.each<[string, ClusterShape]>([
