@@ -12,6 +12,7 @@ import { isFreeOfErrors } from '../../output/reports/report.ts';
 import { formatValidationSummary } from '../../output/reports/text.ts';
 import { type Runtime, writeLine } from '../../output/runtime.ts';
 import { detectStyle } from '../../output/terminal/style.ts';
+import { isUnusedAllocationKeyWarning } from '../../site/rules/unused-allocation-keys.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
 import { checkBigipSubnetFlagApplies, checkValidateArguments } from '../../validate/notices.ts';
 import type { CheckedFiles, FileSkipReason } from './files.ts';
@@ -33,8 +34,11 @@ export async function reportValidation(
 ): Promise<ExitCode> {
   if (options.verbose) printFileList(checked, runtime);
 
+  // An unused allocation key stays a warning, because earlier releases accepted such a ConfigMap with `--strict`.
   const applyStrictMode = <F extends FileFinding>(finding: F): F =>
-    options.strict ? { ...finding, severity: 'error' } : finding;
+    options.strict && !isUnusedAllocationKeyWarning(finding)
+      ? { ...finding, severity: 'error' }
+      : finding;
   const validation = {
     ...checked,
     files: checked.files.map((file) => ({ ...file, findings: file.findings.map(applyStrictMode) })),

@@ -1,4 +1,5 @@
 import { decodeConfig } from '../../flannel/config-fields.ts';
+import { foldKey } from '../../flannel/go-decode.ts';
 import { type FileFinding, fileWarning } from '../../model/finding.ts';
 import { formatPointerSegment, type SourceNode } from '../../syntax/ast.ts';
 
@@ -31,4 +32,10 @@ export function checkUnusedAllocationKeys(root: SourceNode): FileFinding[] {
     const fix = `Remove ${key}. To control the subnets of new Nodes, set ${setting.flag} on kube-controller-manager.`;
     return [fileWarning('key-unread', formatPointerSegment(key), message, fix)];
   });
+}
+
+/** Returns whether a finding comes from {@link checkUnusedAllocationKeys}. */
+export function isUnusedAllocationKeyWarning({ rule, path }: FileFinding): boolean {
+  const key = foldKey(path.slice(1));
+  return rule === 'key-unread' && ALLOCATION_SETTINGS.some(({ field }) => foldKey(field) === key);
 }
