@@ -4,6 +4,7 @@ import {
   retireEtcdStore,
   showCutover,
 } from '../engine/jobs/migrate.ts';
+import { type Advice, advise, citeCommand } from '../model/advice.ts';
 import { usageError } from '../model/errors.ts';
 import { defineCommand, type ParsedFlags } from './command.ts';
 import { resolveEtcdAccess } from './connect/providers.ts';
@@ -54,10 +55,11 @@ export const migrateCommand = defineCommand({
     const direction = parseDirection(flags);
     const { runtime } = context;
     const loaded = await loadOptionalSite(flags, runtime);
-    const access = await resolveEtcdAccess(flags, loaded, runtime, {
+    const etcdAccess = await resolveEtcdAccess(flags, loaded, runtime, {
       readOtherStore: 'always',
       readTtls: true,
     });
+    const access = { ...etcdAccess, v2UnavailableFix: adviseOnUnavailableV2Store(direction) };
     if (access.connection.endpoints.some((endpoint) => endpoint.startsWith('file:'))) {
       throw usageError(
         'migrate requires a live etcd, because a file has no separate v2 and v3 stores.',
@@ -94,4 +96,15 @@ function parseDirection({
     'migrate requires a source store and a different target store.',
     'Pass --from v2 --to v3, or --from v3 --to v2.',
   );
+}
+
+/** Says how to continue if etcd does not serve the v2 API, which every form of `migrate` needs. */
+function adviseOnUnavailableV2Store({ from, to }: MigrationDirection): Advice {
+  const enableV2 = 'Start etcd (3.5 or older) with --enable-v2.';
+  if (from === 'v3') return `${enableV2} etcd 3.6 and later have no v2 store.`;
+  if (to === 'v2') return `${enableV2} etcd 3.6 and later have no v2 store to retire.`;
+
+  const restoreFlags = ['--etcd-api', 'v3', '--other-cluster', '--include-nodes'];
+  const restore = citeCommand('restore', 'FILE', ...restoreFlags);
+  return advise`${enableV2} etcd 3.6 and later have no v2 store. There, restore a backup of the v2 store with ${restore}.`;
 }

@@ -15,6 +15,7 @@ export type StoreFailure =
   | 'tls-file'
   | 'no-leader'
   | 'busy'
+  | 'server-error'
   | 'auth-failed'
   | 'auth-needed'
   | 'permission-denied'
@@ -31,6 +32,7 @@ const TRANSIENT_FAILURES: readonly StoreFailure[] = [
   'timeout',
   'no-leader',
   'busy',
+  'server-error',
 ];
 
 /** A failure to read or write the store that holds flannel's keys. */
@@ -45,6 +47,13 @@ export class StoreError extends CliError {
 
   get transient(): boolean {
     return TRANSIENT_FAILURES.includes(this.failure);
+  }
+}
+
+/** etcd does not serve the v2 API: it runs without `--enable-v2`, or is version 3.6 or later. */
+export class V2UnavailableError extends StoreError {
+  constructor(message: string, options: CliErrorOptions) {
+    super('api-off', message, options);
   }
 }
 

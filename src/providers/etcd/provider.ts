@@ -8,6 +8,7 @@ import {
   subnetsFolder,
 } from '../../flannel/snapshot.ts';
 import type { BackupDocument } from '../../generated/documents.ts';
+import type { Advice } from '../../model/advice.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import type {
@@ -19,7 +20,7 @@ import type {
   WriteResult,
 } from '../../model/state.ts';
 import type { EtcdConnection } from './connection.ts';
-import { StoreError } from './errors.ts';
+import { StoreError, V2UnavailableError } from './errors.ts';
 import { type OpenStore, openOtherStore, openStore } from './open-store.ts';
 import type { KeyStore } from './store.ts';
 import { watchStore } from './watch.ts';
@@ -29,6 +30,8 @@ export interface EtcdProviderOptions {
   readonly api: EtcdApi;
   /** The flag or setting that selected `api`, for error messages. */
   readonly apiSource: string;
+  /** The fix to report if etcd does not serve the v2 API. The default fix recommends `--etcd-api`. */
+  readonly v2UnavailableFix?: Advice;
   /**
    * Returns a connection with other credentials after etcd rejected the previous ones.
    *
@@ -98,6 +101,16 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
   }
 
   async read(): Promise<ObservedEtcd> {
+    try {
+      return await this.readStores();
+    } catch (error) {
+      const { v2UnavailableFix: fix } = this.access;
+      if (fix === undefined || !(error instanceof V2UnavailableError)) throw error;
+      throw new V2UnavailableError(error.message, { fix, cause: error });
+    }
+  }
+
+  private async readStores(): Promise<ObservedEtcd> {
     this.#writtenConfigRevision = undefined;
     const { store, snapshot, bothStoresHaveKeys } = this.#store
       ? { store: this.#store, snapshot: await this.#store.read(), bothStoresHaveKeys: false }

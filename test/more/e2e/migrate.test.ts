@@ -3,7 +3,7 @@ import path from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { runBuiltCli } from '../../support/cli/built-cli.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
-import { startEtcd } from '../../support/etcd/server.ts';
+import { type Etcd, startEtcd } from '../../support/etcd/server.ts';
 import { createEtcdTestClient, type EtcdTestClient } from '../../support/etcd/test-client.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { CONFIG_VALUE, ETCD_PREFIX, LEASE_VALUE, nodeLease } from '../../support/sites.ts';
@@ -258,9 +258,30 @@ it('fails with a hint about --enable-v2 if etcd does not serve the v2 API', asyn
   for (const stores of [
     ['--from', 'v2', '--to', 'v3'],
     ['--from', 'v3', '--to', 'v2'],
+    ['--retire', 'v2'],
   ]) {
     const result = await runBuiltCli(['migrate', ...stores, '--endpoints', endpoint]);
     expect(result).toEndWith(1, { stdout: '' });
     expect(result.stderr.startsWith(off)).toBe(true);
+    expect(result.stderr).toContain('etcd 3.6 and later have no v2 store');
+    expect(result.stderr).not.toContain('pass --etcd-api');
   }
+});
+
+it('advises a restore command that fills an etcd without a v2 store from a v2 backup', async () => {
+  const upgraded = await startEtcd();
+  onTestFinished(() => upgraded.stop());
+  const cwd = temporaryFolder();
+  const runOn = ({ endpoints }: Etcd, ...args: string[]) =>
+    runBuiltCli([...args, '--endpoints', endpoints.join(',')], { cwd });
+  const v2 = createEtcdTestClient(etcd, 'v2');
+  await v2.fill(RESERVED);
+  for (const n of NODES) await v2.put(subnet(n), nodeValue(n), 600);
+  expect(await runOn(etcd, 'backup', 'FILE', '--etcd-api', 'v2')).toEndWith(0);
+
+  const { stderr } = await runOn(upgraded, 'migrate', '--from', 'v2', '--to', 'v3');
+  const [, advised = ''] = /`flannel-bigip (restore [^`]+)`/.exec(stderr) ?? [];
+
+  expect(await runOn(upgraded, ...advised.split(' '), '--yes', '--settle', '0')).toEndWith(0);
+  expect(await createEtcdTestClient(upgraded, 'v3').all()).toEqual({ ...RESERVED, ...LIVING });
 });

@@ -55,6 +55,31 @@ describe('a folder of the v2 store', () => {
   });
 });
 
+describe("removing flannel's folders", () => {
+  const exists = async (key: string) => (await fetch(`${etcd.endpoints[0]}/v2/keys${key}`)).ok;
+
+  it('deletes the empty folders of the prefix and their empty parents', async () => {
+    await http.send('PUT', '/retired/network/subnets', { dir: 'true' });
+    await open('/retired/network').removeFolders();
+    expect(await exists('/retired')).toBe(false);
+  });
+
+  it('continues after a run that deleted only the innermost folder', async () => {
+    await http.send('PUT', '/interrupted/network', { dir: 'true' });
+    await open('/interrupted/network').removeFolders();
+    expect(await exists('/interrupted')).toBe(false);
+  });
+
+  it.each(['visible', '_hidden'])('retains a parent folder that has the key %s', async (name) => {
+    const parent = `/shared-${name}`;
+    await http.send('PUT', `${parent}/network/subnets`, { dir: 'true' });
+    await http.put(`${parent}/${name}`, 'of another program');
+    await open(`${parent}/network`).removeFolders();
+    expect(await exists(`${parent}/network`)).toBe(false);
+    expect(await exists(`${parent}/${name}`)).toBe(true);
+  });
+});
+
 describe("etcd's error", () => {
   it('102 is reported for a folder in place of the config key', async () => {
     await http.put('/folder/config/nested', 'no config');

@@ -93,7 +93,7 @@ export class V2Client {
   async send(
     endpoint: string,
     timeoutMs: number,
-    method: 'GET' | 'PUT',
+    method: 'GET' | 'PUT' | 'DELETE',
     key: string,
     query: string,
     form?: URLSearchParams,

@@ -9,8 +9,15 @@ import {
   noLeaderError,
   notEtcdError,
   StoreError,
+  V2UnavailableError,
 } from '../errors.ts';
 import { isV2Node, type V2Node } from './node.ts';
+
+/** The error codes with which etcd reports a failure of the server instead of a problem with the request. */
+const SERVER_ERROR_CODES = [300, 301, 400];
+
+/** The longest explanation from etcd that an error message quotes. */
+const MAX_REASON_LENGTH = 200;
 
 /** A reply of etcd's v2 API: a node or an error code. */
 export interface V2Reply {
@@ -28,7 +35,7 @@ export interface V2Reply {
  */
 export function parseV2Reply(
   endpoint: string,
-  response: Dispatcher.ResponseData,
+  response: Pick<Dispatcher.ResponseData, 'statusCode' | 'headers'>,
   text: string,
   hasCredentials: boolean,
 ): V2Reply {
@@ -40,11 +47,14 @@ export function parseV2Reply(
     throw explainNonJsonReply(endpoint, response.statusCode, text);
   }
 
-  const { node, errorCode, message } = (body ?? {}) as Record<string, unknown>;
+  const { node, errorCode, message, cause } = (body ?? {}) as Record<string, unknown>;
   if (response.statusCode === 401) throw unauthorizedError(host, hasCredentials);
   const code = typeof errorCode === 'number' ? errorCode : null;
-  if (code !== null)
-    rejectStoreLevelError(endpoint, response.statusCode, code, String(message ?? ''));
+  if (response.statusCode >= 500 || (code !== null && SERVER_ERROR_CODES.includes(code))) {
+    const reason = [message, cause].filter((part) => typeof part === 'string' && part !== '');
+    throw explainServerError(endpoint, response.statusCode, reason.join(': '));
+  }
+  if (code !== null) rejectStoreLevelError(endpoint, code, String(message ?? ''));
   // Another server that replies in JSON must not be mistaken for etcd.
   if (code === null && !isV2Node(node)) throw notEtcdError(endpoint, `HTTP ${response.statusCode}`);
 
@@ -76,7 +86,7 @@ function unauthorizedError(host: string, hasCredentials: boolean): StoreError {
 function explainNonJsonReply(endpoint: string, status: number, text: string): StoreError {
   const host = extractHostAndPort(endpoint);
   if (status === 404) {
-    return new StoreError('api-off', `etcd at ${host} does not serve the v2 API.`, {
+    return new V2UnavailableError(`etcd at ${host} does not serve the v2 API.`, {
       fix: 'Start etcd (3.5 or older) with --enable-v2. For flannel v0.18 or later, pass --etcd-api v3 instead.',
     });
   }
@@ -85,26 +95,34 @@ function explainNonJsonReply(endpoint: string, status: number, text: string): St
   }
   if (status === 429) return etcdBusyError(endpoint);
   if (status >= 500) {
-    return new StoreError(
-      'no-leader',
-      `etcd at ${host} is currently unavailable (HTTP ${status}).`,
-      {
-        fix: 'Check the etcd members and the network between them.',
-      },
-    );
+    // The HTML error page of a proxy adds nothing to the status.
+    const isHtml = text.trimStart().startsWith('<');
+    return explainServerError(endpoint, status, isHtml ? '' : text);
   }
   return notEtcdError(endpoint, `HTTP ${status}`);
 }
 
 /**
- * Throws for error codes that concern the cluster, permissions or the folder layout, rather than the state of the
- * key.
+ * Builds the error for a request that failed inside etcd. etcd uses error 300 for every internal failure, so only
+ * its explanation shows whether the cluster has lost its leader.
+ *
+ * @param reason the explanation in the reply, which may be empty
  */
-function rejectStoreLevelError(endpoint: string, status: number, code: number, text: string): void {
+function explainServerError(endpoint: string, status: number, reason: string): StoreError {
+  if (/\bno leader\b/i.test(reason)) return noLeaderError(endpoint, new Error(reason));
+
+  const quotedReason = reason.replace(/\s+/g, ' ').trim().slice(0, MAX_REASON_LENGTH);
+  const details = quotedReason === '' ? `HTTP ${status}` : `HTTP ${status}, "${quotedReason}"`;
+  return new StoreError(
+    'server-error',
+    `etcd at ${extractHostAndPort(endpoint)} could not complete the request (${details}).`,
+    { fix: 'Check the health and the logs of the etcd members.' },
+  );
+}
+
+/** Throws for error codes that concern permissions or the folder layout, rather than the state of the key. */
+function rejectStoreLevelError(endpoint: string, code: number, text: string): void {
   const host = extractHostAndPort(endpoint);
-  if (code === 300 || code === 301 || code === 400 || status >= 500) {
-    throw noLeaderError(endpoint, new Error(text));
-  }
   if (code === 110) {
     throw new StoreError(
       'permission-denied',

@@ -16,6 +16,7 @@ import type { V2Reply } from './replies.ts';
 
 const COMPARE_FAILED = 101;
 const NODE_EXISTS = 105;
+const FOLDER_NOT_EMPTY = 108;
 
 /** How long to wait for an expired key to disappear. etcd removes expired keys about twice per second. */
 const EXPIRY_TIMEOUT_MS = 3_000;
@@ -195,16 +196,27 @@ export class V2Store implements KeyStore {
     for (let depth = segments.length; depth > 0; depth--) {
       const folder = `/${segments.slice(0, depth).join('/')}`;
       const { node } = await this.readKey(folder);
-      if (node?.dir !== true || (node.nodes ?? []).length > 0) return;
-
-      // Let the folder expire instead of deleting it, so that a folder that another client has just recreated survives.
-      const form = new URLSearchParams({ dir: 'true', ttl: '1', prevExist: 'true' });
-      await this.#client.endpoints.run((endpoint, timeoutMs) =>
-        this.#client.send(endpoint, timeoutMs, 'PUT', folder, '', form),
-      );
-      const deadline = Date.now() + EXPIRY_TIMEOUT_MS;
-      while ((await this.readKey(folder)).node && Date.now() < deadline) await sleep(100);
+      // An interrupted run may have removed this folder, but not its parents.
+      if (node === null) continue;
+      if (node.dir !== true || (node.nodes ?? []).length > 0) return;
+      if (!(await this.removeFolderIfEmpty(folder))) return;
     }
+  }
+
+  /**
+   * Deletes a folder, and returns false if etcd rejects that because the folder has content. Unlike a key, a folder
+   * cannot be left to expire, because etcd 3.5.30 fails to give it a TTL.
+   */
+  private async removeFolderIfEmpty(folder: string): Promise<boolean> {
+    const { errorCode } = await this.#client.endpoints.run((endpoint, timeoutMs) =>
+      this.#client.send(endpoint, timeoutMs, 'DELETE', folder, '?dir=true'),
+    );
+    if (errorCode === null || errorCode === KEY_NOT_FOUND) return true;
+    if (errorCode === FOLDER_NOT_EMPTY) return false;
+    throw new StoreError(
+      'refused',
+      `etcd rejected the request to delete the folder ${folder} (error ${errorCode}).`,
+    );
   }
 
   /**
