@@ -1,10 +1,11 @@
 import { showLeases, watchLeases } from '../engine/jobs/list-leases.ts';
+import { createOptionalNodeReader } from '../engine/jobs/list-node-names.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../engine/providers.ts';
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { usageError } from '../model/errors.ts';
 import { EtcdProvider } from '../providers/etcd/provider.ts';
 import { defineCommand } from './command.ts';
-import { openNodesAsLeaseSource } from './connect/nodes.ts';
+import { openNodesAsLeaseSource, openNodesForAnnotations } from './connect/nodes.ts';
 import { resolveEtcdAccess } from './connect/providers.ts';
 import { loadSiteForListing } from './connect/site-file.ts';
 import { runListBigips } from './list-bigips.ts';
@@ -83,12 +84,22 @@ export const listLeasesCommand = defineCommand({
         ? openNodesAsLeaseSource(flags, loaded, runtime)
         : new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime, readOptions));
     const access = { ...NO_PROVIDERS, [leaseProvider.name]: openForReading(leaseProvider) };
+
+    const nodesRole = leaseProvider.name === 'etcd' ? 'look' : null;
+    const { provider: nodesProvider } = openNodesForAnnotations(flags, loaded, nodesRole, runtime);
+    const readNodes = createOptionalNodeReader(nodesProvider, runtime);
     return withProviders(access, runtime, async (providers) => {
       const { output } = flags;
       if (flags.watch) {
-        return watchLeases(leaseProvider, loaded?.site ?? null, output === 'json', runtime);
+        return watchLeases(
+          leaseProvider,
+          loaded?.site ?? null,
+          output === 'json',
+          runtime,
+          readNodes,
+        );
       }
-      return showLeases(leaseProvider, loaded, output, readOptions.readTtls, providers);
+      return showLeases(leaseProvider, loaded, output, readOptions.readTtls, providers, readNodes);
     });
   },
 });

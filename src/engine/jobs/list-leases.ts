@@ -1,7 +1,7 @@
 import { type LeaseListing, listLeases } from '../../list/lease-list.ts';
 import { diffLeaseListings } from '../../list/list-changes.ts';
 import { EXIT, type ExitCode, usageError } from '../../model/errors.ts';
-import { inferCniFromNodes } from '../../model/kube-node.ts';
+import { inferCniFromNodes, type KubeNode } from '../../model/kube-node.ts';
 import { type ObservedState, type Provider, unwrapReadResult } from '../../model/state.ts';
 import {
   createListChangeFormatter,
@@ -14,6 +14,7 @@ import { detectStyle } from '../../output/terminal/style.ts';
 import type { Site } from '../../site/site.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
 import type { ProviderSet } from '../providers.ts';
+import type { NodeReader } from './list-node-names.ts';
 
 /** A site and its file. The file name is empty if the site was derived from the cluster. */
 interface SiteSource {
@@ -28,12 +29,15 @@ export async function showLeases(
   output: 'table' | 'wide' | 'map' | 'json' | 'yaml',
   withTtls: boolean,
   providers: ProviderSet,
+  readNodesForNames: NodeReader,
 ): Promise<ExitCode> {
   const observed = await providers.read();
   // This throws if the leases could not be read.
   unwrapReadResult<unknown>(observed[provider.name]);
 
-  const options = { output, withTtls, location: provider.at };
+  // The map shows no node names.
+  const nodesForNames = output === 'map' ? [] : await readNodesForNames();
+  const options = { output, withTtls, location: provider.at, nodesForNames };
   await printLeaseList(observed, resolveSite(loaded, observed), options, providers.runtime);
   return EXIT.done;
 }
@@ -62,6 +66,7 @@ export async function watchLeases(
   site: Site | null,
   isJson: boolean,
   runtime: Runtime,
+  readNodesForNames: NodeReader,
 ): Promise<ExitCode> {
   if (!provider.follow) {
     throw usageError('Cannot watch Nodes that are read from a file.', 'Omit --watch.');
@@ -75,6 +80,7 @@ export async function watchLeases(
   runtime.stdout.once('error', () => outputClosed.abort());
   const updates = provider.follow(outputClosed.signal);
 
+  const listWithNodeNames = createNamedLeaseLister(site, readNodesForNames);
   let previousListing: LeaseListing | null = null;
   let isDisconnected = false;
   let next = await showWhileWaiting(runtime, `Waiting for ${provider.at}`, updates.next());
@@ -89,7 +95,8 @@ export async function watchLeases(
     if (isDisconnected) logStatus(`Reconnected to ${provider.at}.`);
     isDisconnected = false;
 
-    const currentListing = listLeases({ ...EMPTY_STATE, [provider.name]: result }, site);
+    const observed = { ...EMPTY_STATE, [provider.name]: result };
+    const currentListing = await listWithNodeNames(observed, previousListing);
     const changes = diffLeaseListings(previousListing, currentListing);
     previousListing = currentListing;
     if (changes.length > 0) {
@@ -100,4 +107,23 @@ export async function watchLeases(
     }
   }
   return EXIT.done;
+}
+
+/** Returns a function that lists the leases with node names. It reads the Nodes again only if a new lease needs a name. */
+function createNamedLeaseLister(site: Site | null, readNodes: NodeReader) {
+  let nodes: readonly KubeNode[] = [];
+  return async (observed: ObservedState, previous: LeaseListing | null): Promise<LeaseListing> => {
+    const listing = listLeases(observed, site, nodes);
+    if (!hasNewLeaseWithoutName(previous, listing)) return listing;
+    nodes = await readNodes();
+    return listLeases(observed, site, nodes);
+  };
+}
+
+/** Returns whether a lease was added that belongs to no known Node or BIG-IP. Its Node may have just joined. */
+function hasNewLeaseWithoutName(previous: LeaseListing | null, current: LeaseListing): boolean {
+  const previousKeys = new Set(previous?.leases.map(({ key }) => key));
+  return current.leases.some(
+    ({ key, name, node }) => name === null && node === null && !previousKeys.has(key),
+  );
 }

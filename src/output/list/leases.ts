@@ -101,7 +101,7 @@ export function formatLeaseList(
 
   // The optional columns are empty for CNI plugins other than flannel.
   const hasNoFlannelData = leases.every(
-    ({ node, backendType }) => node !== null && backendType === null,
+    ({ node, backendType, expires }) => node !== null && backendType === null && expires === null,
   );
   const { header, row } = selectLeaseColumns({ ...options, isNarrow: hasNoFlannelData && !wide });
   // With `-o wide`, no column is omitted or truncated, however narrow the terminal is.

@@ -1,5 +1,6 @@
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { listLeases } from '../../list/lease-list.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { writeDocument } from '../formats/json-yaml.ts';
@@ -13,16 +14,18 @@ interface LeaseListOptions {
   readonly withTtls: boolean;
   /** The address from which the leases were read. */
   readonly location: string;
+  /** The Nodes whose names are shown for the leases in etcd. */
+  readonly nodesForNames: readonly KubeNode[];
 }
 
 /** Prints the leases in the requested format. */
 export async function printLeaseList(
   observed: ObservedState,
   site: Site | null,
-  { output, withTtls, location }: LeaseListOptions,
+  { output, withTtls, location, nodesForNames }: LeaseListOptions,
   { stdout, env }: Runtime,
 ): Promise<void> {
-  const { keys: etcdKeys, leases } = listLeases(observed, site);
+  const { keys: etcdKeys, leases } = listLeases(observed, site, nodesForNames);
   if (output === 'json' || output === 'yaml') {
     await writeDocument(stdout, output, leaseListToJson(leases));
     return;
