@@ -16,6 +16,7 @@ import { wrapLine } from '../terminal/width.ts';
 import { formatProviderChanges } from './change-groups.ts';
 import { formatChangeLines } from './change-lines.ts';
 import { computeNetChanges, type NetChange } from './net-changes.ts';
+import { describePendingValues } from './pending-values.ts';
 import { listDistinctReadErrors } from './read-errors.ts';
 import { REPLACEMENT_KINDS } from './route-replacements.ts';
 
@@ -60,7 +61,7 @@ export function formatPlan(
   options: PlanTextOptions,
   style: Style,
 ): string {
-  const changes = computeNetChanges(plan.changes);
+  const changes = computeNetChanges(plan.changes.map(describePendingValues));
   const sections = [
     ...(options.showsReadErrors ? buildReadErrorSections(observed, style) : []),
     ...buildChangeSections(changes, observed, style),

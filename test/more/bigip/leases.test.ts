@@ -28,7 +28,10 @@ describe('apply of a whole site', () => {
       const all = ['--kubeconfig', api.kubeconfig('admin')];
       const diff = await site.run(['diff', ...all]);
       expect(diff).toEndWith(2, {
-        stdout: ['+ subnets/10.244.100.0-24    bigip-1, MAC will be read from bigip-1'],
+        stdout: [
+          '+ subnets/10.244.100.0-24    bigip-1, MAC will be read from bigip-1',
+          'BackendData.VtepMAC    (assigned by the BIG-IP)\n',
+        ],
       });
       // In the order in which it is written: nothing leads to a tunnel that is not there yet.
       expect(diff.stdout.match(/^(bigip-1|etcd|nodes)(?=,|$)/gm)).toEqual([

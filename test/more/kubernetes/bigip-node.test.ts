@@ -82,6 +82,17 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     });
   });
 
+  it('is planned with descriptions of its future addresses and MAC, and with placeholders in JSON', async () => {
+    const site = siteOf('    cis: false\n');
+    const { stdout: text } = await site.run(['diff']);
+    const { stdout: json } = await site.run(['diff', '-o', 'json']);
+    expect(text).toContain("(IP 1 of the BIG-IP's future subnet)");
+    expect(text).toContain('{"VtepMAC":(assigned by the BIG-IP)}');
+    expect(text).not.toMatch(/podCIDR\+|"device"/);
+    expect(json).toMatch(/podCIDR\+1\b/);
+    expect(json).not.toMatch(/future subnet|assigned by/);
+  });
+
   it('gets the declared subnet, unless a Node has it', async () => {
     const taken = siteOf('    subnet: 10.244.23.0/24\n');
     expect(await taken.run(['apply', '--yes'])).toEndWith(1, {

@@ -1,0 +1,51 @@
+// Two values can be unknown when a plan is made: the MAC of a tunnel that the plan creates, and the addresses in a
+// subnet that Kubernetes has yet to allocate. Changes hold placeholders for them, which JSON output and saved plans
+// retain. The text of a plan describes these values instead.
+
+import type { Attributes } from '../../model/bigip/attributes.ts';
+import type { Change, DeviceChange } from '../../model/change.ts';
+import { MAC_FROM_DEVICE } from '../../site/site.ts';
+
+const PENDING_MAC = '(assigned by the BIG-IP)';
+
+/** Matches a placeholder such as `podCIDR+10`, which stands for the address at offset 10 in the future subnet. */
+const ADDRESS_PLACEHOLDER = /podCIDR\+(\d+)/g;
+
+/** Returns a copy of a change for display, with a description in place of each placeholder. */
+export function describePendingValues(change: Change): Change {
+  if (change.kind === 'device') {
+    return change.awaitsSubnet ? describeAwaitedAddresses(change) : change;
+  }
+  if (!('awaits' in change) || !change.awaits) return change;
+
+  const fields = change.fields.map((field) => ({ ...field, after: describeMac(field.after) }));
+  return { ...change, fields };
+}
+
+/** Replaces the MAC placeholder in the field of a lease, or in the JSON of a Node's `backend-data` annotation. */
+function describeMac(value: unknown): unknown {
+  if (typeof value !== 'string') return value;
+  if (value === MAC_FROM_DEVICE) return PENDING_MAC;
+  return value.replace(`"${MAC_FROM_DEVICE}"`, PENDING_MAC);
+}
+
+function describeAwaitedAddresses(change: DeviceChange): DeviceChange {
+  const { object, after, fields } = change;
+  return {
+    ...change,
+    object: describeAddresses(object),
+    after: after && describeAttributes(after),
+    fields: fields.map((field) => ({ ...field, after: describeAddresses(field.after) })),
+  };
+}
+
+function describeAttributes(attributes: Attributes): Attributes {
+  return Object.fromEntries(
+    Object.entries(attributes).map(([name, value]) => [name, describeAddresses(value)]),
+  );
+}
+
+function describeAddresses<T>(value: T): T | string {
+  if (typeof value !== 'string') return value;
+  return value.replace(ADDRESS_PLACEHOLDER, "(IP $1 of the BIG-IP's future subnet)");
+}
