@@ -12,6 +12,7 @@ import {
   type PlanTextOptions,
 } from '../output/plan/plan-text.ts';
 import { canPrompt, type Runtime, writeLine } from '../output/runtime.ts';
+import { hasSharedDestination } from '../output/shared-destination.ts';
 import { askConfirmation, askTypedConfirmation, reportDeclined } from '../output/terminal/ask.ts';
 import { detectStyle } from '../output/terminal/style.ts';
 import { writeWrapped } from '../output/terminal/write-wrapped.ts';
@@ -19,8 +20,6 @@ import { describeRequiredRestarts } from '../plan/etcd/restart.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 import { pluralize } from '../util/wording.ts';
 import {
-  combineRejectionsAndReadError,
-  findIncompletePlanError,
   findRejections,
   listBackupsWithOldValues,
   listFailedProviders,
@@ -30,6 +29,7 @@ import {
 } from './failures.ts';
 import { findInterruptedRunBackups } from './interrupted-runs.ts';
 import type { Job } from './job.ts';
+import { buildPlanRefusal } from './plan-refusal.ts';
 import type { ProviderSet } from './providers.ts';
 import { buildRollbackCommands } from './rollback-commands.ts';
 import { type WriteOutcome, writeChanges } from './write.ts';
@@ -146,8 +146,7 @@ class JobRun {
 
     // This error is thrown last, so that the changes to unaffected providers are still written.
     const readError = summarizeReadFailures(observed, this.providers.access, plan.changes);
-    const error =
-      combineRejectionsAndReadError(rejections, readError) ?? findIncompletePlanError(plan);
+    const error = buildPlanRefusal(plan, rejections, readError, this.isPlanVisibleWithErrors());
 
     if (isAnythingRead(observed)) this.printPlan(changes.length > 0);
     if (changes.length === 0) {
@@ -165,6 +164,12 @@ class JobRun {
       return finishRun(error);
     }
     return runtime.whileWriting(() => this.write(changes, error));
+  }
+
+  /** Returns whether the user sees the plan directly above an error, which then need not repeat the plan. */
+  private isPlanVisibleWithErrors(): boolean {
+    const isPlanPrinted = this.options.output !== 'json' && isAnythingRead(this.report.observed);
+    return isPlanPrinted && hasSharedDestination(this.runtime);
   }
 
   private reportNoChanges(error: CliError | null): void {
@@ -199,7 +204,8 @@ class JobRun {
     const impact = risks.map(formatRiskSentence).join(' ');
     const heading = formatPlanHeading(report.observed, this.#textOptions);
     if (yes) {
-      const message = `The plan contains a disruptive change, so --yes is not sufficient. ${impact}`;
+      const refusal = 'The plan contains a disruptive change, so --yes is not sufficient.';
+      const message = this.isPlanVisibleWithErrors() ? refusal : `${refusal} ${impact}`;
       throw new CliError(message, { exit: EXIT.usage, fix: confirmHint });
     }
 

@@ -1,0 +1,45 @@
+// A printed plan already contains its errors and their fixes. If the user sees the plan next to the error that ends
+// the run, that error only refers to the plan. Otherwise, as with `-o json` or `> plan.txt`, it gives the reasons.
+
+import type { Plan } from '../model/change.ts';
+import { CliError } from '../model/errors.ts';
+import {
+  combineRejectionsAndReadError,
+  findIncompletePlanError,
+  type findRejections,
+} from './failures.ts';
+
+type Rejections = Readonly<ReturnType<typeof findRejections>>;
+
+const PLAN_REFERENCE = 'See the errors in the plan above.';
+
+/**
+ * Builds the error for a plan that cannot be applied completely. Returns null if nothing prevents that.
+ *
+ * @param isPlanVisible true if the plan is printed to the same destination as the error
+ */
+export function buildPlanRefusal(
+  plan: Plan,
+  rejections: Rejections,
+  readError: CliError | null,
+  isPlanVisible: boolean,
+): CliError | null {
+  const reasons = isPlanVisible ? replaceReasonsShownInPlan(rejections, plan) : rejections;
+  const error = combineRejectionsAndReadError(reasons, readError);
+  if (error !== null) return error;
+
+  const incompletePlanError = findIncompletePlanError(plan);
+  if (incompletePlanError === null || !isPlanVisible) return incompletePlanError;
+  return new CliError(`Some changes cannot be made. ${PLAN_REFERENCE}`);
+}
+
+/** Replaces the rejections that are findings of the plan with one reference to the plan for each provider. */
+function replaceReasonsShownInPlan(rejections: Rejections, { findings }: Plan): Rejections {
+  const shownMessages = new Set(findings.map(({ message }) => message));
+  const shownRejections = rejections.filter(({ why }) => shownMessages.has(why));
+  const providerNames = new Set(shownRejections.map(({ place }) => place));
+  return [
+    ...rejections.filter(({ why }) => !shownMessages.has(why)),
+    ...[...providerNames].map((place) => ({ place, why: PLAN_REFERENCE })),
+  ];
+}
