@@ -73,7 +73,14 @@ export function expandCheckPrefixes(only: string | undefined, site: Site): strin
 /** Returns whether `--only` explicitly selects checks of this host. The name of a BIG-IP never selects them. */
 export function selectsHostChecks(selectors: readonly string[], { bigips }: Site): boolean {
   const isBigipName = (selector: string) => bigips.some(({ name }) => name === selector);
-  const isHostSelector = (selector: string) =>
-    selector === 'host' || selector === 'packets' || selector.startsWith('linux-');
   return selectors.some((selector) => !isBigipName(selector) && isHostSelector(selector));
+}
+
+/** Returns whether `--only` selects checks of this host and nothing else. */
+export function selectsOnlyHostChecks(only: string | undefined): boolean {
+  return only?.split(',').every(isHostSelector) ?? false;
+}
+
+function isHostSelector(selector: string): boolean {
+  return ['host', 'packets', 'linux'].includes(selector) || selector.startsWith('linux-');
 }

@@ -1,14 +1,20 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { type FlanneldSettings, readFlanneldEnvironment } from '../flannel/flanneld-environment.ts';
-import { listUnitEnvironmentFiles } from '../flannel/flanneld-start.ts';
+import { isSystemdUnit, readEnvironmentVariables } from '../flannel/flanneld-start.ts';
 import { CliError } from '../model/errors.ts';
+import {
+  findServiceUnit,
+  readServiceUnit,
+  type ServiceUnit,
+  SYSTEMD_UNIT_FOLDERS,
+} from './service-units.ts';
 import { readFileText } from './text-file.ts';
 
 /** The paths of flanneld's environment file on RHEL and on Debian. */
 const DEFAULT_ENVIRONMENT_FILES = ['/etc/sysconfig/flanneld', '/etc/default/flanneld'];
 
-const SYSTEMD_OVERRIDE_FOLDER = '/etc/systemd/system';
+export const DEFAULT_FLANNELD_UNIT = 'flanneld.service';
 
 /** A file that configures or starts flanneld, with the etcd settings that it contains. */
 export interface FlanneldFile {
@@ -30,12 +36,8 @@ export function findFlanneldFile(
   defaultFiles: readonly string[] = DEFAULT_ENVIRONMENT_FILES,
 ): FlanneldFile | null {
   if (explicitFile !== undefined) {
-    const text = [explicitFile, ...listDropInFiles(path.resolve(cwd, explicitFile))]
-      .map((file) => readFileText(file, cwd))
-      .join('\n');
-    const environmentFiles = listUnitEnvironmentFiles(text).filter((file) => existsSync(file));
-    const variables = environmentFiles.map((file) => readFileText(file, cwd)).join('\n');
-    return { file: explicitFile, settings: readFlanneldEnvironment(text, variables) };
+    const { text, environmentText } = readServiceUnit(explicitFile, cwd);
+    return { file: explicitFile, settings: readFlanneldEnvironment(text, environmentText) };
   }
 
   for (const file of defaultFiles) {
@@ -45,20 +47,50 @@ export function findFlanneldFile(
   return null;
 }
 
-/** Lists the drop-in files of a systemd unit in the order in which systemd reads them. */
-function listDropInFiles(unitPath: string): string[] {
-  if (!unitPath.endsWith('.service')) return [];
-  const isVendorUnit = /^\/(usr\/)?lib\/systemd\/system\//.test(unitPath);
-  const unitPaths = [
-    unitPath,
-    ...(isVendorUnit ? [path.join(SYSTEMD_OVERRIDE_FOLDER, path.basename(unitPath))] : []),
-  ];
-  return unitPaths
-    .map((name) => `${name}.d`)
-    .filter((folder) => existsSync(folder))
-    .flatMap((folder) => readdirSync(folder).map((name) => path.join(folder, name)))
-    .filter((file) => file.endsWith('.conf'))
-    .sort((a, b) => (path.basename(a) < path.basename(b) ? -1 : 1));
+/** The configuration of this node's flanneld. The paths of its certificates are absolute. */
+export interface LocalFlanneld extends FlanneldFile {
+  /** The files from which flanneld gets environment variables. */
+  readonly environmentFiles: readonly string[];
+  /** The variables that those files assign. */
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/**
+ * Finds the configuration of this node's flanneld in its systemd unit. If the unit sets no etcd endpoints, a
+ * distribution's environment file that sets them takes precedence. Returns null if there is neither.
+ */
+export function findLocalFlanneld(
+  unitName = DEFAULT_FLANNELD_UNIT,
+  unitFolders = SYSTEMD_UNIT_FOLDERS,
+): LocalFlanneld | null {
+  const unit = findServiceUnit(unitName, unitFolders);
+  const fromUnit = unit && describeFlanneld(unit);
+  if (fromUnit?.settings.endpoints !== undefined) return fromUnit;
+
+  const defaultFile = findFlanneldFile(undefined, '/');
+  return defaultFile ? readLocalFlanneld(defaultFile.file, '/') : fromUnit;
+}
+
+/**
+ * Reads the configuration of this node's flanneld from a systemd unit or an environment file.
+ *
+ * @throws CliError if the file cannot be read
+ */
+export function readLocalFlanneld(file: string, cwd: string): LocalFlanneld {
+  const source = readServiceUnit(file, cwd);
+  if (isSystemdUnit(source.text)) return describeFlanneld(source);
+  const environmentFiles = [path.resolve(cwd, file)];
+  return describeFlanneld({ ...source, environmentFiles, environmentText: source.text });
+}
+
+function describeFlanneld(unit: ServiceUnit): LocalFlanneld {
+  const { file, text, environmentFiles, environmentText, workingDirectory } = unit;
+  const settings = { ...readFlanneldEnvironment(text, environmentText) };
+  for (const name of ['ca', 'cert', 'key'] as const) {
+    if (settings[name]) settings[name] = path.resolve(workingDirectory, settings[name]);
+  }
+  const environment = Object.fromEntries(readEnvironmentVariables(environmentText));
+  return { file, settings, environmentFiles, environment };
 }
 
 /** Returns null if the file does not exist or cannot be read, for example because it requires root. */

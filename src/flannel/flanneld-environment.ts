@@ -1,4 +1,4 @@
-import { readFlanneldStart } from './flanneld-start.ts';
+import { findLastFlagValue, readFlanneldStart } from './flanneld-start.ts';
 import { splitShellWords } from './shell-words.ts';
 
 /** flanneld's settings for etcd, as written in its environment file (e.g. `/etc/sysconfig/flanneld`). */
@@ -47,7 +47,7 @@ export function readFlanneldEnvironment(text: string, environmentFileText = ''):
   const argumentLists = [...[...variables.values()].map(splitShellWords), commandWords];
 
   const settings = Object.entries(FLAG_BY_SETTING).map(([setting, flag]) => {
-    const variableSuffix = flag.toUpperCase().replaceAll('-', '_');
+    const variableSuffix = toVariableSuffix(flag);
     const variableNames = [
       `FLANNELD_${variableSuffix}`,
       `FLANNEL_${variableSuffix}`,
@@ -71,18 +71,17 @@ function isUsableValue(value: string, setting: string): boolean {
   return setting === 'password' || !/\$|(^|\s)-/.test(value);
 }
 
-/** Returns the value of a flag in flanneld's arguments. If the flag is repeated, the last value wins, as in Go. */
-function findLastFlagValue(
-  argumentLists: readonly (readonly string[])[],
-  flag: string,
-): string | undefined {
-  const values = argumentLists.flatMap((words) =>
-    words.map((word, index) => {
-      const match = /^--?([\w-]+)(?:=(.*))?$/s.exec(word);
-      if (match?.[1] !== flag) return undefined;
-      const nextWord = words[index + 1];
-      return match[2] ?? (nextWord?.startsWith('-') ? undefined : nextWord);
-    }),
-  );
-  return values.findLast((value) => value !== undefined);
+/** Converts settings into the environment variables with which flanneld accepts them. */
+export function formatFlanneldVariables(
+  settings: Readonly<Partial<Record<keyof FlanneldSettings, string | undefined>>>,
+): Record<string, string> {
+  const variables = Object.entries(FLAG_BY_SETTING).flatMap(([setting, flag]) => {
+    const value = settings[setting as keyof FlanneldSettings];
+    return value === undefined ? [] : [[`FLANNELD_${toVariableSuffix(flag)}`, value]];
+  });
+  return Object.fromEntries(variables);
+}
+
+function toVariableSuffix(flag: string): string {
+  return flag.toUpperCase().replaceAll('-', '_');
 }

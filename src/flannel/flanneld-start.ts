@@ -21,12 +21,25 @@ const MANIFEST_PATTERN = /^[ \t]*(-[ \t]|[{[]|"?[\w-]+"?:([ \t]|$))/m;
  * @param environmentFileText the content of the environment files that a systemd unit refers to
  */
 export function readFlanneldStart(text: string, environmentFileText: string): FlanneldStart {
-  if (SYSTEMD_UNIT_PATTERN.test(text)) return readUnit(text, environmentFileText);
+  if (isSystemdUnit(text)) return readUnitStart(text, environmentFileText);
   const fromManifest = MANIFEST_PATTERN.test(text) ? readManifest(text) : null;
   return fromManifest ?? readShellLines(text);
 }
 
-const ASSIGNMENT = /^[ \t]*(?:export[ \t]+)?([A-Za-z_]\w*)=(.*)$/;
+/** Returns whether a text is a systemd unit or a drop-in. */
+export function isSystemdUnit(text: string): boolean {
+  return SYSTEMD_UNIT_PATTERN.test(text);
+}
+
+/** Returns the variables that an environment file assigns. */
+export function readEnvironmentVariables(text: string): ReadonlyMap<string, string> {
+  return readShellLines(text).variables;
+}
+
+/** Matches an assignment whose quoted value may span several lines, or else one line. */
+const LOGICAL_LINE = /^[ \t]*(?:export[ \t]+)?\w+=(?:"[^"]*"|'[^']*')[ \t]*$|^.+/gm;
+
+const ASSIGNMENT = /^[ \t]*(?:export[ \t]+)?([A-Za-z_]\w*)=(.*)$/s;
 
 /** Matches a line that starts with a flag, as in MicroK8s argument files, or a script line that runs flanneld. */
 const ARGUMENT_LINE = /^[ \t]*-|^[^#]*\bflanneld\s/;
@@ -41,7 +54,7 @@ const MICROK8S_VARIABLES = new Map([['SNAP_DATA', '/var/snap/microk8s/current']]
 function readShellLines(text: string): FlanneldStart {
   const variables = new Map<string, string>();
   const words: string[] = [];
-  for (const line of text.replace(/\\[ \t]*\n/g, '').split('\n')) {
+  for (const line of text.replace(/\\[ \t]*\n/g, '').match(LOGICAL_LINE) ?? []) {
     const [, name, value = ''] = ASSIGNMENT.exec(line) ?? [];
     if (name !== undefined) variables.set(name, splitShellWords(value).join(' '));
     else if (ARGUMENT_LINE.test(line)) words.push(...splitShellWords(line));
@@ -69,19 +82,26 @@ function parseUnitSettings(text: string): ReadonlyMap<string, readonly string[]>
 
 /** Lists the paths in the `EnvironmentFile=` settings of a systemd unit. Returns none if the text is not a unit. */
 export function listUnitEnvironmentFiles(text: string): string[] {
-  if (!SYSTEMD_UNIT_PATTERN.test(text)) return [];
+  if (!isSystemdUnit(text)) return [];
   const fileSettings = parseUnitSettings(text).get('EnvironmentFile') ?? [];
   return fileSettings.flatMap(splitShellWords).map((file) => file.replace(/^-/, ''));
 }
 
-function readUnit(text: string, environmentFileText: string): FlanneldStart {
+/** Returns the absolute `WorkingDirectory=` of a systemd unit. The default is the root folder. */
+export function findUnitWorkingDirectory(text: string): string {
+  const folder = parseUnitSettings(text).get('WorkingDirectory')?.at(-1)?.replace(/^-/, '');
+  return folder?.startsWith('/') ? folder : '/';
+}
+
+/** Extracts the variables and the expanded command line of any systemd service. */
+export function readUnitStart(text: string, environmentFileText: string): FlanneldStart {
   const settings = parseUnitSettings(text);
   const assignments = (settings.get('Environment') ?? []).flatMap(splitShellWords);
   const inlineVariables = assignments.flatMap((assignment) => {
     const [, name, value = ''] = /^(\w+)=(.*)$/s.exec(assignment) ?? [];
     return name === undefined ? [] : [[name, value] as const];
   });
-  const variables = new Map([...inlineVariables, ...readShellLines(environmentFileText).variables]);
+  const variables = new Map([...inlineVariables, ...readEnvironmentVariables(environmentFileText)]);
 
   const commandWords = (settings.get('ExecStart') ?? []).flatMap(splitShellWords);
   const words = commandWords.flatMap((word) => {
@@ -90,6 +110,22 @@ function readUnit(text: string, environmentFileText: string): FlanneldStart {
     return /^\$\w+$/.test(word) ? splitShellWords(expandedWord) : [expandedWord];
   });
   return { variables, words };
+}
+
+/** Returns the value of a flag in lists of arguments. If the flag is repeated, the last value wins, as in Go. */
+export function findLastFlagValue(
+  argumentLists: readonly (readonly string[])[],
+  flag: string,
+): string | undefined {
+  const values = argumentLists.flatMap((words) =>
+    words.map((word, index) => {
+      const match = /^--?([\w-]+)(?:=(.*))?$/s.exec(word);
+      if (match?.[1] !== flag) return undefined;
+      const nextWord = words[index + 1];
+      return match[2] ?? (nextWord?.startsWith('-') ? undefined : nextWord);
+    }),
+  );
+  return values.findLast((value) => value !== undefined);
 }
 
 /** A container spec in a manifest, or a fragment of one. */

@@ -6,7 +6,7 @@ import {
   isProviderNeededForChecks,
   selectsHostChecks,
 } from '../doctor/check-selection.ts';
-import { type Diagnosis, diagnose } from '../doctor/diagnose.ts';
+import { type Diagnosis, diagnose, diagnoseWithoutSiteFile } from '../doctor/diagnose.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../doctor/scope.ts';
 import {
   EXCLUDED_PROVIDER,
@@ -67,6 +67,7 @@ export async function diagnoseLive(
   const cisVersion = flags.cisVersion ?? site.kubernetes.cisVersion ?? null;
   const access = await openDoctorProviders(context, isSelected, flags, pingOptions);
   const formatCommand = await loadCommandFormatter();
+  const runChecks = context.hasSiteFile ? diagnose : diagnoseWithoutSiteFile;
   return withProviders(access, runtime, async (providers) => {
     const deadline = Date.now() + timeLimitMs;
     for (;;) {
@@ -77,7 +78,7 @@ export async function diagnoseLive(
       const takenAt = runtime.now().toISOString();
       const observations = { site, findings, observed, pings, cisCalls, takenAt, cisVersion };
 
-      const diagnosis = diagnose(observations, formatCommand);
+      const diagnosis = runChecks(observations, formatCommand);
       const checks = filterSelectedChecks(diagnosis.checks, isSelected);
       if (isHealthy(checks) || Date.now() + RECHECK_INTERVAL_MS > deadline) {
         return { ...diagnosis, checks };

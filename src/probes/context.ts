@@ -10,6 +10,8 @@ import type { Site } from '../site/site.ts';
 export interface ProbeContext {
   readonly runtime: Runtime;
   readonly site: Site;
+  /** If false, `site` is a placeholder, and only this host can be checked. */
+  readonly hasSiteFile: boolean;
   readonly findings: readonly FileFinding[];
   /** Loads the function that formats a suggested command line, repeating this run's connection options. */
   loadCommandFormatter(): Promise<(args: string) => string>;

@@ -1,18 +1,62 @@
-import { DOCTOR_SELECTORS, expandCheckPrefixes } from '../../doctor/check-selection.ts';
+import {
+  DOCTOR_SELECTORS,
+  expandCheckPrefixes,
+  selectsOnlyHostChecks,
+} from '../../doctor/check-selection.ts';
 import {
   NO_PROVIDERS,
   openForReading,
   requireSupportedCluster,
   withProviders,
 } from '../../engine/providers.ts';
+import { CliError, EXIT } from '../../model/errors.ts';
 import type { ProviderFilter } from '../../plan/options.ts';
 import type { ProbeContext } from '../../probes/context.ts';
 import type { Site } from '../../site/site.ts';
 import type { CommandContext } from '../command.ts';
 import { canGetBigipCredentials, NO_CREDENTIALS_REASON } from './bigips.ts';
+import { isEtcdSettingOverridden } from './etcd-connection.ts';
+import { inheritFlanneldSettings } from './local-flanneld.ts';
 import { openNodesAsLeaseSource } from './nodes.ts';
 import { type ConnectionFlags, openSiteProviders, parseProviderFilter } from './providers.ts';
-import type { LoadedSiteDraft } from './site-file.ts';
+import {
+  type LoadedSiteDraft,
+  loadOptionalSiteDraft,
+  loadPlaceholderSite,
+  loadSiteDraft,
+  type SiteFlags,
+} from './site-file.ts';
+
+/**
+ * Loads the site file and creates the context for `doctor`. If `--only` selects only checks of this
+ * host, the site file is optional, and the local flanneld supplies the etcd settings.
+ *
+ * @throws CliError (exit 3) if there is no site file, and the checks cannot run without one
+ */
+export async function loadProbeContext(
+  flags: ConnectionFlags & SiteFlags,
+  context: CommandContext,
+): Promise<ProbeContext> {
+  const { runtime } = context;
+  if (!selectsOnlyHostChecks(flags.only)) {
+    return createProbeContext(flags, await loadSiteDraft(flags, runtime), context);
+  }
+
+  const loaded = await loadOptionalSiteDraft(flags, runtime);
+  const flanneldRuntime = inheritFlanneldSettings(flags, loaded?.site ?? null, runtime);
+  if (!loaded && !flanneldRuntime && !isEtcdSettingOverridden('endpoints', flags, runtime)) {
+    throw new CliError(
+      `No site file was found in ${runtime.cwd}, and flanneld's etcd settings were not found on this host.`,
+      {
+        exit: EXIT.invalid,
+        fix: 'Run the command as root on a node, or pass --endpoints or --file.',
+      },
+    );
+  }
+
+  const draft = loaded ?? { ...(await loadPlaceholderSite('etcd', flags, runtime)), findings: [] };
+  return createProbeContext(flags, draft, { ...context, runtime: flanneldRuntime ?? runtime });
+}
 
 /** Creates the context through which `doctor` opens and reads the providers of a site. */
 export function createProbeContext(
@@ -24,6 +68,7 @@ export function createProbeContext(
   return {
     runtime,
     site,
+    hasSiteFile: loaded.file !== '',
     findings,
     loadCommandFormatter,
     selectChecks: (only) => parseCheckFilter(only, site),

@@ -96,7 +96,16 @@ export interface LoadedSiteDraft extends LoadedSite {
  * Loads the site file for `doctor`, even if it violates rules, and returns the findings with it.
  */
 export async function loadSiteDraft(flags: SiteFlags, runtime: Runtime): Promise<LoadedSiteDraft> {
-  const siteFile = (await readSiteFile(flags, runtime)) ?? throwMissingSiteFile(runtime);
+  return (await loadOptionalSiteDraft(flags, runtime)) ?? throwMissingSiteFile(runtime);
+}
+
+/** Loads the site file as `loadSiteDraft` does, but returns null if there is none. */
+export async function loadOptionalSiteDraft(
+  flags: SiteFlags,
+  runtime: Runtime,
+): Promise<LoadedSiteDraft | null> {
+  const siteFile = await readSiteFile(flags, runtime);
+  if (siteFile === null) return null;
   const { draft, findings } = siteFile.checked;
   const site = applyNodeListFlags(draft ?? requireValidSite(siteFile, runtime), flags, runtime);
   return { ...siteFile, site, findings };
@@ -167,21 +176,34 @@ export async function loadSiteForListing(
   }
 
   if (loaded !== null || flags.nodeList === undefined) return loaded;
+  return loadPlaceholderSite('kubernetes', flags, runtime);
+}
+
+/**
+ * Creates a minimal site for a command that runs without a site file. It has no BIG-IPs and no
+ * cluster CIDR, and its `file` is empty.
+ */
+export async function loadPlaceholderSite(
+  subnetManager: 'etcd' | 'kubernetes',
+  flags: SiteFlags,
+  runtime: Runtime,
+): Promise<LoadedSite> {
+  const text = JSON.stringify({
+    apiVersion: 'flannel-bigip/v1',
+    kind: 'Site',
+    name: 'nodes',
+    subnetManager,
+    network: { EnableIPv4: false, Backend: { Type: 'vxlan' } },
+    ignore: [{ rule: 'range-empty', reason: 'unknown' }],
+  });
   const { checkDocument } = await import('../../validate/document.ts');
-  const checked = checkDocument(PLACEHOLDER_SITE_FILE, '', { api: 'v3' });
-  const siteFile = { file: '', text: PLACEHOLDER_SITE_FILE, folder: runtime.cwd, checked };
+  const checked = checkDocument(text, '', { api: 'v3' });
+  const siteFile = { file: '', text, folder: runtime.cwd, checked };
   return {
     ...siteFile,
     site: applyNodeListFlags(requireValidSite(siteFile, runtime), flags, runtime),
   };
 }
-
-/**
- * A minimal site file for `list --node-list`. It has no cluster CIDR, since Nodes do not reveal it.
- */
-const PLACEHOLDER_SITE_FILE = `{ "apiVersion": "flannel-bigip/v1", "kind": "Site", "name": "nodes", "subnetManager": "kubernetes",
-  "network": { "EnableIPv4": false, "Backend": { "Type": "vxlan" } },
-  "ignore": [{ "rule": "range-empty", "reason": "unknown" }] }`;
 
 /**
  * Parses the site file in a support bundle, and returns the site together with its findings.

@@ -6,9 +6,9 @@ import { EXIT } from '../../model/errors.ts';
 import { writeDiagnosis } from '../../output/doctor/write.ts';
 import { diagnoseLive } from '../../probes/collect.ts';
 import { type CommandContext, defineCommand } from '../command.ts';
-import { createProbeContext, parseCheckFilter } from '../connect/doctor.ts';
+import { loadProbeContext, parseCheckFilter } from '../connect/doctor.ts';
 import { parseDuration } from '../connect/duration.ts';
-import { loadSiteDraft, parseBundledSiteDraft } from '../connect/site-file.ts';
+import { parseBundledSiteDraft } from '../connect/site-file.ts';
 import { defineOutputOption } from '../options.ts';
 import { doctorBundleCommand } from './bundle.ts';
 import { DIAGNOSIS_OPTIONS } from './options.ts';
@@ -36,7 +36,7 @@ export const doctorCommand = defineCommand({
     ['flannel-bigip doctor', 'Run all checks (the host checks require root on a node)'],
     [
       'flannel-bigip doctor --only host --wait 2m',
-      'Wait up to 2 minutes for this node to become healthy',
+      'Wait up to 2 minutes for this node to become healthy (needs no site file)',
     ],
     [
       'flannel-bigip doctor -o html > site.html',
@@ -49,11 +49,7 @@ export const doctorCommand = defineCommand({
     const limit = flags.wait === undefined ? 0 : parseDuration(flags.wait, 'wait');
     const diagnosis =
       flags.from === undefined
-        ? await diagnoseLive(
-            flags,
-            createProbeContext(flags, await loadSiteDraft(flags, context.runtime), context),
-            { limit },
-          )
+        ? await diagnoseLive(flags, await loadProbeContext(flags, context), { limit })
         : await diagnoseArchive(flags.from, flags.only, context);
     await writeDiagnosis(diagnosis, flags.output, context.runtime);
 

@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { annotateLocalNode } from '../../engine/jobs/node-annotate.ts';
+import type { Runtime } from '../../output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { KubernetesProvider } from '../../providers/kubernetes/provider.ts';
 import { defineCommand } from '../command.ts';
@@ -61,15 +62,7 @@ export const nodeAnnotateCommand = defineCommand({
     const loaded = await loadOptionalSite(flags, runtime);
     const etcd = new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime));
 
-    const usesServiceAccount = flags.kubeconfig === undefined && isRunningInPod(runtime);
-    const nodes = new KubernetesProvider({
-      kubeconfig: usesServiceAccount
-        ? null
-        : path.resolve(runtime.cwd, flags.kubeconfig ?? KUBELET_KUBECONFIG),
-      context: flags.context,
-      ...createCredentialPluginContext(runtime, parseDuration(flags.timeout ?? '10s', 'timeout')),
-      names: flags.node ?? [runtime.env['NODE_NAME'] ?? ''].filter(Boolean),
-    });
+    const nodes = openLocalNode(flags, runtime);
 
     const { wait } = flags;
     const waitLimit = wait === undefined ? null : { text: wait, ms: parseDuration(wait, 'wait') };
@@ -81,3 +74,23 @@ export const nodeAnnotateCommand = defineCommand({
     );
   },
 });
+
+interface LocalNodeFlags {
+  readonly kubeconfig: string | undefined;
+  readonly timeout: string | undefined;
+  readonly context?: string | undefined;
+  readonly node?: readonly string[] | undefined;
+}
+
+/** Opens this host's Node with the kubelet's credentials, or with those that the flags select. */
+export function openLocalNode(flags: LocalNodeFlags, runtime: Runtime): KubernetesProvider {
+  const usesServiceAccount = flags.kubeconfig === undefined && isRunningInPod(runtime);
+  return new KubernetesProvider({
+    kubeconfig: usesServiceAccount
+      ? null
+      : path.resolve(runtime.cwd, flags.kubeconfig ?? KUBELET_KUBECONFIG),
+    context: flags.context,
+    ...createCredentialPluginContext(runtime, parseDuration(flags.timeout ?? '10s', 'timeout')),
+    names: flags.node ?? [runtime.env['NODE_NAME'] ?? ''].filter(Boolean),
+  });
+}

@@ -1,6 +1,7 @@
 import { repairHost } from '../../engine/jobs/node-repair.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { defineCommand } from '../command.ts';
+import { inheritFlanneldSettings } from '../connect/local-flanneld.ts';
 import { resolveEtcdAccess } from '../connect/providers.ts';
 import { loadOptionalSite } from '../connect/site-file.ts';
 import {
@@ -30,7 +31,9 @@ export const nodeRepairCommand = defineCommand({
   ],
   async run(flags, { runtime }) {
     const loaded = await loadOptionalSite(flags, runtime);
-    const etcd = new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime));
-    return repairHost(loaded?.site ?? null, etcd, flags, runtime);
+    const site = loaded?.site ?? null;
+    const etcdRuntime = inheritFlanneldSettings(flags, site, runtime) ?? runtime;
+    const etcd = new EtcdProvider(await resolveEtcdAccess(flags, loaded, etcdRuntime));
+    return repairHost(site, etcd, flags, runtime);
   },
 });

@@ -1,10 +1,19 @@
 import path from 'node:path';
-import { findFlanneldFile } from '../../files/flanneld-environment.ts';
+import { Parser } from 'yargs/helpers';
+import {
+  DEFAULT_FLANNELD_UNIT,
+  findLocalFlanneld,
+  readLocalFlanneld,
+} from '../../files/flanneld-environment.ts';
+import { findKubeletKubeconfig } from '../../files/kubelet-unit.ts';
 import { currentExecutableCommand } from '../../files/runtime.ts';
+import { SYSTEMD_UNIT_FOLDERS } from '../../files/service-units.ts';
+import type { FlanneldSettings } from '../../flannel/flanneld-environment.ts';
 import { usageError } from '../../model/errors.ts';
 import type { Runtime } from '../../output/runtime.ts';
 import type { SystemdUnitSettings } from '../../plan/host/systemd-units.ts';
 import type { ParsedFlags } from '../command.ts';
+import type { EtcdFlags } from '../connect/etcd-connection.ts';
 import { ETCD_OPTIONS } from '../options.ts';
 import { KUBELET_KUBECONFIG } from './annotate.ts';
 import { STATE_DIR_OPTION } from './pin-mac.ts';
@@ -19,7 +28,7 @@ export const SYSTEMD_UNIT_OPTIONS = {
   'flanneld-unit': {
     type: 'string',
     describe: "Name of flanneld's systemd unit (default flanneld.service)",
-    default: 'flanneld.service',
+    default: DEFAULT_FLANNELD_UNIT,
   },
   'kubelet-unit': {
     type: 'string',
@@ -28,8 +37,7 @@ export const SYSTEMD_UNIT_OPTIONS = {
   },
   kubeconfig: {
     type: 'string',
-    describe: `Kubeconfig file of the kubelet (default ${KUBELET_KUBECONFIG})`,
-    default: KUBELET_KUBECONFIG,
+    describe: `Kubeconfig file of the kubelet (default: from the kubelet's unit, or ${KUBELET_KUBECONFIG})`,
   },
   executable: {
     type: 'string',
@@ -39,7 +47,7 @@ export const SYSTEMD_UNIT_OPTIONS = {
   'flanneld-env': {
     type: 'string',
     describe:
-      'Environment file of flanneld, which supplies defaults for the etcd options (default /etc/sysconfig/flanneld or /etc/default/flanneld)',
+      "Environment file or unit file of flanneld, which supplies defaults for the etcd options (default: flanneld's unit, /etc/sysconfig/flanneld or /etc/default/flanneld)",
   },
   endpoints: { ...ETCD_OPTIONS.endpoints, describe: 'Comma-separated client URLs' },
   cacert: ETCD_OPTIONS.cacert,
@@ -54,35 +62,44 @@ export const SYSTEMD_UNIT_OPTIONS = {
   'etcd-api': ETCD_OPTIONS['etcd-api'],
 } as const;
 
+/** The settings of the units, with the details that a trial run needs. */
+export interface ResolvedUnitSettings extends SystemdUnitSettings {
+  /** The parsed form of `etcd`. */
+  readonly etcdFlags: EtcdFlags;
+  /** The variables that the annotation units get from `environmentFiles`. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** True if flanneld has an etcd password that the annotation units do not get. */
+  readonly isPasswordOmitted: boolean;
+}
+
 /**
- * Builds the settings of the systemd units from the flags and from flanneld's environment file.
+ * Builds the settings of the systemd units from the flags, and from the units of flanneld and the kubelet.
  *
- * @throws CliError if the flags disable every unit, or the environment file is unreadable
+ * @throws CliError if the flags disable every unit, or the file in `--flanneld-env` is unreadable
  */
 export function resolveUnitSettings(
-  flags: ParsedFlags<typeof SYSTEMD_UNIT_OPTIONS>,
+  flags: ParsedFlags<typeof SYSTEMD_UNIT_OPTIONS> & { readonly unitDir: string },
   { cwd }: Runtime,
-): SystemdUnitSettings {
+): ResolvedUnitSettings {
   if (flags.noPin && flags.noAnnotate) {
     throw usageError(
       '--no-pin and --no-annotate cannot be used together, because no unit would remain.',
     );
   }
 
-  const flanneldFile = findFlanneldFile(flags.flanneldEnv, cwd);
-  const { endpoints, ca, cert, key, prefix, user } = flanneldFile?.settings ?? {};
-  // Paths must be absolute, because systemd starts the units in a different working directory.
-  const toAbsolute = (file: string | undefined) => file && path.resolve(cwd, file);
-  const etcdFlags = {
-    endpoints: flags.endpoints ?? endpoints,
-    cacert: toAbsolute(flags.cacert) ?? ca,
-    cert: toAbsolute(flags.cert) ?? cert,
-    key: toAbsolute(flags.key) ?? key,
-    prefix: flags.prefix ?? prefix,
-    user: flags.user ?? user,
-    'password-file': toAbsolute(flags.passwordFile),
-    'etcd-api': flags.etcdApi,
-  };
+  const unitFolders = [path.resolve(cwd, flags.unitDir), ...SYSTEMD_UNIT_FOLDERS];
+  const flanneld =
+    flags.flanneldEnv === undefined
+      ? findLocalFlanneld(flags.flanneldUnit, unitFolders)
+      : readLocalFlanneld(flags.flanneldEnv, cwd);
+  const kubeconfig =
+    flags.kubeconfig ?? findKubeletKubeconfig(flags.kubeletUnit, unitFolders) ?? KUBELET_KUBECONFIG;
+
+  const etcdFlags = mergeEtcdFlags(flags, flanneld?.settings ?? {}, cwd);
+  const password = flanneld?.settings.password;
+  const environment = flanneld?.environment ?? {};
+  const getsPassword =
+    flags.passwordFile !== undefined || environment['FLANNELD_ETCD_PASSWORD'] === password;
 
   return {
     command:
@@ -92,10 +109,36 @@ export function resolveUnitSettings(
     stateFolder: path.resolve(cwd, flags.stateDir),
     flanneldUnit: flags.flanneldUnit,
     kubeletUnit: flags.kubeletUnit,
-    kubeconfig: path.resolve(cwd, flags.kubeconfig),
-    environmentFile: flanneldFile?.file ?? null,
-    etcd: Object.entries(etcdFlags).flatMap(([flag, value]) => (value ? [`--${flag}`, value] : [])),
+    kubeconfig: path.resolve(cwd, kubeconfig),
+    environmentFiles: flanneld?.environmentFiles ?? [],
+    environment,
+    flanneldFile: flanneld?.file ?? null,
+    etcdFlags,
+    etcd: Object.entries(etcdFlags).flatMap(([flag, value]) =>
+      value ? [`--${Parser.decamelize(flag)}`, value] : [],
+    ),
+    isPasswordOmitted: password !== undefined && !getsPassword,
     pin: !flags.noPin,
     annotate: !flags.noAnnotate,
+  };
+}
+
+/** Returns the etcd flags of the annotation units. A flag of this command overrides flanneld's setting. */
+function mergeEtcdFlags(
+  flags: ParsedFlags<typeof SYSTEMD_UNIT_OPTIONS>,
+  { endpoints, ca, cert, key, prefix, user }: FlanneldSettings,
+  cwd: string,
+) {
+  // Paths must be absolute, because systemd starts the units in a different working directory.
+  const toAbsolute = (file: string | undefined) => file && path.resolve(cwd, file);
+  return {
+    endpoints: flags.endpoints ?? endpoints,
+    cacert: toAbsolute(flags.cacert) ?? ca,
+    cert: toAbsolute(flags.cert) ?? cert,
+    key: toAbsolute(flags.key) ?? key,
+    prefix: flags.prefix ?? prefix,
+    user: flags.user ?? user,
+    passwordFile: toAbsolute(flags.passwordFile),
+    etcdApi: flags.etcdApi,
   };
 }

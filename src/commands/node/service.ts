@@ -1,11 +1,17 @@
-import { installUnits, readUnitStatuses, uninstallUnits } from '../../engine/jobs/node-service.ts';
+import {
+  installUnits,
+  readUnitStatuses,
+  requireSystemd,
+  uninstallUnits,
+} from '../../engine/jobs/node-service.ts';
 import { EXIT } from '../../model/errors.ts';
 import { writeDocument } from '../../output/formats/json-yaml.ts';
-import { printUnitFiles, writeUnitStatuses } from '../../output/node/units.ts';
+import { printUnitFiles, writeUnitProblems, writeUnitStatuses } from '../../output/node/units.ts';
 import { buildSystemdUnits } from '../../plan/host/systemd-units.ts';
 import { defineCommand } from '../command.ts';
 import { defineOutputOption, YES_OPTION } from '../options.ts';
 import { resolveUnitSettings, SYSTEMD_UNIT_OPTIONS } from './service-settings.ts';
+import { findUnitProblems } from './service-trial.ts';
 
 const UNIT_DIR_OPTION = {
   'unit-dir': {
@@ -32,10 +38,16 @@ const installCommand = defineCommand({
   options: { ...SYSTEMD_UNIT_OPTIONS, ...UNIT_DIR_OPTION, ...YES_OPTION },
   examples: [
     ['flannel-bigip node service install', 'Install the units (run on each node as root)'],
+    [
+      'flannel-bigip node service install --flanneld-unit flannel.service',
+      'Take the etcd settings from a unit with another name',
+    ],
   ],
   async run(flags, { runtime }) {
-    const units = buildSystemdUnits(resolveUnitSettings(flags, runtime));
-    return installUnits(units, flags.unitDir, flags, runtime);
+    const settings = resolveUnitSettings(flags, runtime);
+    requireSystemd();
+    writeUnitProblems(await findUnitProblems(settings, runtime), runtime);
+    return installUnits(settings, flags.unitDir, flags.yes, runtime);
   },
 });
 

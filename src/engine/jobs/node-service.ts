@@ -5,24 +5,25 @@ import {
   writeUnitFile,
 } from '../../files/unit-files.ts';
 import { CliError, EXIT, type ExitCode } from '../../model/errors.ts';
-import { printUnitFiles, type UnitStatus } from '../../output/node/units.ts';
+import { type UnitStatus, writeUnitSummary } from '../../output/node/units.ts';
 import { type Runtime, writeLine } from '../../output/runtime.ts';
 import { askConfirmation, reportDeclined } from '../../output/terminal/ask.ts';
 import {
   BOOT_UNIT_NAMES,
+  buildSystemdUnits,
   SYSTEMD_UNIT_NAMES,
-  type SystemdUnit,
+  type SystemdUnitSettings,
 } from '../../plan/host/systemd-units.ts';
 import { isSystemdHost, runSystemctl } from '../../providers/host/systemd.ts';
 
 /** Writes and enables the given systemd units, and removes any other flannel-bigip units. */
 export async function installUnits(
-  units: readonly SystemdUnit[],
+  settings: SystemdUnitSettings,
   folder: string,
-  options: { readonly yes: boolean | undefined; readonly noPin: boolean | undefined },
+  yes: boolean | undefined,
   runtime: Runtime,
 ): Promise<ExitCode> {
-  requireSystemd();
+  const units = buildSystemdUnits(settings);
   const names = units.map(({ name }) => name);
   const changedUnits = units.filter(({ name, text }) => readUnitFile(folder, name) !== text);
   const obsoleteNames = listInstalledUnits(folder).filter((name) => !names.includes(name));
@@ -34,12 +35,12 @@ export async function installUnits(
     return EXIT.done;
   }
 
-  printUnitFiles(changedUnits, folder, runtime);
+  if (changedUnits.length > 0) writeUnitSummary(changedUnits, settings, folder, runtime);
   const question = [
     ...(changedUnits.length > 0 ? ['Install these units?'] : []),
     ...(obsoleteNames.length > 0 ? [`Remove ${obsoleteNames.join(', ')}?`] : []),
   ].join(' ');
-  if (!options.yes && !(await askConfirmation(runtime, question, 'Pass --yes to confirm.'))) {
+  if (!yes && !(await askConfirmation(runtime, question, 'Pass --yes to confirm.'))) {
     return reportDeclined('installed', runtime);
   }
 
@@ -57,7 +58,7 @@ export async function installUnits(
     runtime.stdout,
     `Installed and enabled: ${bootUnits.join(', ')}. The units will run at the next boot.`,
   );
-  if (!options.noPin) {
+  if (settings.pin) {
     writeLine(
       runtime.stdout,
       'Run `flannel-bigip node pin-mac` now, while flanneld is running, to save the current MAC address.',
@@ -126,7 +127,8 @@ function listInstalledUnits(folder: string): string[] {
   return SYSTEMD_UNIT_NAMES.filter((name) => readUnitFile(folder, name) !== null);
 }
 
-function requireSystemd(): void {
+/** @throws CliError (exit 1) if this host does not run systemd */
+export function requireSystemd(): void {
   if (isSystemdHost()) return;
   throw new CliError('This host does not use systemd. Nothing was changed.', {
     fix: 'Run `flannel-bigip node service print` to see the commands to set up in your init system.',

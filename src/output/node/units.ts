@@ -1,8 +1,11 @@
 import path from 'node:path';
-import type { SystemdUnit } from '../../plan/host/systemd-units.ts';
+import { formatErrorWithFix } from '../../model/errors.ts';
+import type { SystemdUnit, SystemdUnitSettings } from '../../plan/host/systemd-units.ts';
+import { escapeUnprintable } from '../../util/printable.ts';
 import { type Runtime, writeLine } from '../runtime.ts';
 import { detectStyle } from '../terminal/style.ts';
 import { formatTable } from '../terminal/table.ts';
+import { writeWrapped } from '../terminal/write-wrapped.ts';
 
 /** A row of `node service status`. The property names are released JSON fields. */
 export interface UnitStatus {
@@ -33,4 +36,43 @@ export function printUnitFiles(
   { stdout }: Runtime,
 ): void {
   for (const { name, text } of units) writeLine(stdout, `# ${path.join(folder, name)}\n${text}`);
+}
+
+/** Prints what each unit does, and how the annotation units connect to etcd and Kubernetes. */
+export function writeUnitSummary(
+  units: readonly SystemdUnit[],
+  settings: SystemdUnitSettings,
+  folder: string,
+  { stdout }: Runtime,
+): void {
+  const nameWidth = Math.max(...units.map(({ name }) => name.length));
+  const lines = [
+    `Units to install in ${folder}:`,
+    ...units.map(({ name, purpose }) => `  ${name.padEnd(nameWidth)}  ${purpose}`),
+    ...(settings.annotate ? describeConnections(settings) : []),
+    'To see the unit files, run `flannel-bigip node service print` with the same flags.',
+  ];
+  writeLine(stdout, lines.map(escapeUnprintable).join('\n'));
+}
+
+function describeConnections({ flanneldFile, etcd, kubeconfig }: SystemdUnitSettings): string[] {
+  return [
+    'Settings for annotating:',
+    `  flanneld    ${flanneldFile ?? 'no configuration found'}`,
+    `  etcd        ${etcd.join(' ') || 'the default endpoint and prefix'}`,
+    `  kubeconfig  ${kubeconfig}`,
+  ];
+}
+
+/** A reason why a unit would fail at boot. The fix names flags of `node service install`. */
+export interface UnitProblem {
+  readonly message: string;
+  readonly fix: string;
+}
+
+/** Prints each problem as a warning. */
+export function writeUnitProblems(problems: readonly UnitProblem[], runtime: Runtime): void {
+  for (const problem of problems) {
+    writeWrapped(runtime.stderr, `warning: ${formatErrorWithFix(problem)}`, runtime.env);
+  }
 }

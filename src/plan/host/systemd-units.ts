@@ -7,8 +7,10 @@ export interface SystemdUnitSettings {
   readonly flanneldUnit: string;
   readonly kubeletUnit: string;
   readonly kubeconfig: string;
-  /** flanneld's environment file, if the etcd settings are available only there. Otherwise null. */
-  readonly environmentFile: string | null;
+  /** flanneld's environment files, which may supply the etcd password. */
+  readonly environmentFiles: readonly string[];
+  /** The file that supplied defaults for the etcd flags, if any. */
+  readonly flanneldFile: string | null;
   /** The flags for connecting to etcd. */
   readonly etcd: readonly string[];
   readonly pin: boolean;
@@ -17,6 +19,8 @@ export interface SystemdUnitSettings {
 
 export interface SystemdUnit {
   readonly name: string;
+  /** Says when the unit runs and what it does. */
+  readonly purpose: string;
   readonly text: string;
 }
 
@@ -38,6 +42,9 @@ export const SYSTEMD_UNIT_NAMES = [
   'flannel-bigip-annotate-again.service',
 ] as const;
 
+/** The time limit for each request of the annotation units. */
+export const ANNOTATE_TIMEOUT = '5s';
+
 /** Allows reading all files, because etcd's certificates may belong to a dedicated user, as with Kubespray. */
 const READ_ALL_FILES_CAPABILITY = 'CapabilityBoundingSet=CAP_DAC_READ_SEARCH';
 
@@ -51,11 +58,18 @@ export const BOOT_UNIT_NAMES = SYSTEMD_UNIT_NAMES.slice(0, 2);
 export function buildSystemdUnits(settings: SystemdUnitSettings): SystemdUnit[] {
   const [pinName, annotateName, retryName] = SYSTEMD_UNIT_NAMES;
   const units: SystemdUnit[] = [];
-  if (settings.pin) units.push({ name: pinName, text: renderPinUnit(settings) });
+  if (settings.pin) {
+    const purpose = `Restores the MAC address before ${settings.flanneldUnit} starts`;
+    units.push({ name: pinName, purpose, text: renderPinUnit(settings) });
+  }
   if (settings.annotate) {
     units.push(
-      { name: annotateName, text: renderAnnotateUnit(settings, retryName) },
-      { name: retryName, text: renderRetryUnit(settings) },
+      {
+        name: annotateName,
+        purpose: `Annotates the Node before ${settings.kubeletUnit} starts`,
+        text: renderAnnotateUnit(settings, retryName),
+      },
+      { name: retryName, purpose: 'Retries if annotating fails', text: renderRetryUnit(settings) },
     );
   }
   return units;
@@ -99,7 +113,7 @@ OnFailure=${retryUnit}
 Type=oneshot
 ExecStart=${renderAnnotateCommand(settings, '20s')}
 TimeoutStartSec=45
-${renderEnvironmentFile(settings)}${renderSandboxing(settings)}
+${renderEnvironmentFiles(settings)}${renderSandboxing(settings)}
 ${READ_ALL_FILES_CAPABILITY}
 
 [Install]
@@ -118,20 +132,20 @@ Type=exec
 ExecStart=${renderAnnotateCommand(settings, '60s')}
 Restart=on-failure
 RestartSec=10
-${renderEnvironmentFile(settings)}${renderSandboxing(settings)}
+${renderEnvironmentFiles(settings)}${renderSandboxing(settings)}
 ${READ_ALL_FILES_CAPABILITY}
 `;
 }
 
 function renderAnnotateCommand(settings: SystemdUnitSettings, wait: string): string {
   const { kubeconfig, stateFolder, etcd: etcdFlags } = settings;
-  const command = ['node', 'annotate', '--yes', '--wait', wait, '--timeout', '5s'];
+  const command = ['node', 'annotate', '--yes', '--wait', wait, '--timeout', ANNOTATE_TIMEOUT];
   const pathFlags = ['--kubeconfig', kubeconfig, '--backup-dir', `${stateFolder}/backups`];
   return renderCommandLine(settings, [...command, ...pathFlags, ...etcdFlags]);
 }
 
-function renderEnvironmentFile({ environmentFile }: SystemdUnitSettings): string {
-  return environmentFile === null ? '' : `EnvironmentFile=-${escapeSpecifiers(environmentFile)}\n`;
+function renderEnvironmentFiles({ environmentFiles }: SystemdUnitSettings): string {
+  return environmentFiles.map((file) => `EnvironmentFile=-${escapeSpecifiers(file)}\n`).join('');
 }
 
 /** Returns the sandboxing directives. MemoryDenyWriteExecute is omitted, because V8 generates code at run time. */

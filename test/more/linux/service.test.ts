@@ -1,8 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CLI_COMMAND, runCli, temporaryFolder } from '../../support/cli/process.ts';
+import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
+import { clusterStoreJson } from '../../support/kubernetes/cluster.ts';
+import { nodeObject } from '../../support/kubernetes/nodes.ts';
 
 const PIN = 'flannel-bigip-pin-mac.service';
 const ANNOTATE = 'flannel-bigip-annotate.service';
@@ -113,12 +116,16 @@ describe('node service on a host', () => {
   const calls = () =>
     readFileSync(path.join(folder, 'calls'), 'utf8').trim().split('\n').filter(Boolean);
 
-  /** Runs it as on a host that systemd runs, with a systemctl that writes down how it was called. */
+  /** Runs the command as on a systemd host without a network. Its systemctl records how it was called. */
   function onSystemd(...args: string[]) {
+    return runOnSystemd('-mn', args);
+  }
+
+  function runOnSystemd(namespaces: string, args: readonly string[], variables = {}) {
     writeFileSync(path.join(folder, 'calls'), '');
     const script = `mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && exec "$@"`;
-    const command = ['unshare', '-m', 'sh', '-c', script, 'sh', ...CLI_COMMAND] as const;
-    const env = { PATH: `${folder}:${process.env['PATH']}` };
+    const command = ['unshare', namespaces, 'sh', '-c', script, 'sh', ...CLI_COMMAND] as const;
+    const env = { ...variables, PATH: `${folder}:${process.env['PATH']}` };
     return runCli(['node', 'service', ...args, '--unit-dir', `${folder}/units`], { command, env });
   }
 
@@ -131,9 +138,12 @@ describe('node service on a host', () => {
 
   it('installs, shows, changes and uninstalls', async () => {
     const nothing = { stdout: ['No changes.'], stderr: '' };
-    expect(await onSystemd('install', '--yes')).toEndWith(0, { stderr: '' });
+    const warnings = {
+      stderr: ['--endpoints', "Pass the kubelet's kubeconfig with --kubeconfig."],
+    };
+    expect(await onSystemd('install', '--yes')).toEndWith(0, warnings);
     expect(calls()).toEqual(['daemon-reload', `enable ${PIN} ${ANNOTATE}`]);
-    expect(await onSystemd('install', '--yes')).toEndWith(0, nothing);
+    expect(await onSystemd('install', '--yes')).toEndWith(0, { ...nothing, ...warnings });
     expect(calls()).toEqual([]);
     const told = await onSystemd('status', '-o', 'json');
     expect(told).toEndWith(0, { stderr: '' });
@@ -152,6 +162,72 @@ describe('node service on a host', () => {
     expect(calls()).toEqual([`disable --now ${PIN}`, 'daemon-reload']);
     expect(await onSystemd('uninstall', '--yes')).toEndWith(0, nothing);
     expect(units()).toEqual([]);
+  });
+
+  describe('with flanneld and the kubelet installed as binaries', () => {
+    let api: ApiServer;
+    let kubeconfig: string;
+    beforeEach(async () => {
+      api = await startApiServer([nodeObject(21)]);
+      writeFileSync(path.join(folder, 'etcd.json'), clusterStoreJson([21]));
+      kubeconfig = api.kubeconfig('system:node:node-21');
+      writeService('kubelet', `--v=4 \\\n--kubeconfig=${kubeconfig}`);
+    });
+    afterEach(() => api.stop());
+
+    function writeService(name: string, options: string, variables = ''): void {
+      writeFileSync(path.join(folder, name), `OPTIONS="${options}"\n${variables}`);
+      writeFileSync(
+        path.join(folder, 'units', `${name}.service`),
+        `[Service]\nEnvironmentFile=-${folder}/${name}\nExecStart=/opt/kubernetes/bin/${name} $OPTIONS\n`,
+      );
+    }
+
+    function install(flanneldOptions: string, variables = '', ...args: string[]) {
+      const endpoints = `--etcd-endpoints=file:${folder}/etcd.json`;
+      writeService('flanneld', `${endpoints} \\\n${flanneldOptions}`, variables);
+      // The units do not inherit the shell's variables, so the trial run must ignore this one.
+      return runOnSystemd('-m', ['install', '--yes', ...args], { NODE_NAME: 'another-node' });
+    }
+
+    it('takes the settings from their units, tries them without writing, and prints a summary', async () => {
+      const result = await install('--ip-masq');
+
+      expect(result).toEndWith(0, { stdout: [`--endpoints file:${folder}/etcd.json`], stderr: '' });
+      expect(result.stdout.split('\n').length).toBeLessThan(15);
+      expect(api.requests.map(({ verb, name }) => `${verb} ${name}`)).toEqual(['get node-21']);
+      const unit = readFileSync(path.join(folder, 'units', ANNOTATE), 'utf8');
+      expect(unit).toContain(`--kubeconfig ${kubeconfig} `);
+      expect(unit).toContain(`--endpoints file:${folder}/etcd.json\n`);
+      expect(unit).toContain(`\nEnvironmentFile=-${folder}/flanneld\n`);
+    });
+
+    it.each([
+      ['--prefix', '/elsewhere'],
+      ['--kubeconfig', '/missing/kubelet.conf'],
+      ['--executable', '/missing/flannel-bigip'],
+    ])('warns about a wrong %s, names that flag, and still installs', async (flag, value) => {
+      expect(await install('', '', flag, value)).toEndWith(0, { stderr: ['warning: ', flag] });
+      expect(units()).toContain(ANNOTATE);
+    });
+
+    it("warns that a password in flanneld's arguments is not passed on", async () => {
+      const options = '--etcd-username=flannel --etcd-password=secret';
+      const result = await install(options);
+
+      expect(result).toEndWith(0, { stderr: ['password is not passed on', '--password-file'] });
+      const unit = readFileSync(path.join(folder, 'units', ANNOTATE), 'utf8');
+      expect(unit + result.stdout + result.stderr).not.toContain('secret');
+
+      writeFileSync(path.join(folder, 'password'), 'secret\n');
+      const fixed = await install(options, '', '--password-file', `${folder}/password`);
+      expect(fixed).toEndWith(0, { stderr: '' });
+    });
+
+    it('does not warn about a password that the unit gets from the environment file', async () => {
+      const result = await install('--etcd-username=flannel', 'FLANNELD_ETCD_PASSWORD=secret\n');
+      expect(result).toEndWith(0, { stderr: '' });
+    });
   });
 
   it('asks before it installs', async () => {

@@ -36,6 +36,12 @@ async function meaningOf(line: string): Promise<string> {
   }
 }
 
+/** `node service` applies its default kubeconfig after parsing, because it first looks at the kubelet's unit. */
+function omitKubeconfigDefault(line: string): string {
+  if (!line.includes('=> node service ')) return line;
+  return line.replace(',"kubeconfig":"/etc/kubernetes/kubelet.conf"', '');
+}
+
 /** The timeout is long because each release has hundreds of command lines. */
 const LONG = 120_000;
 
@@ -50,7 +56,7 @@ describe('the command lines of earlier releases', { timeout: LONG }, () => {
     }
     // The recorded wording of a usage error may change, but the line must still be rejected.
     const expected = lines.map((line) =>
-      line.replace(/=> refused: .*/, '=> refused with exit code 64'),
+      omitKubeconfigDefault(line).replace(/=> refused: .*/, '=> refused with exit code 64'),
     );
     expect(now).toEqual(expected);
   });

@@ -1,0 +1,121 @@
+/** Tries what the annotation unit will do at boot, without writing, so that a wrong setting shows during installation. */
+
+import { existsSync } from 'node:fs';
+import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
+import { CliError, EXIT } from '../../model/errors.ts';
+import type { ObservedState } from '../../model/state.ts';
+import type { UnitProblem } from '../../output/node/units.ts';
+import type { Runtime } from '../../output/runtime.ts';
+import { ANNOTATE_TIMEOUT } from '../../plan/host/systemd-units.ts';
+import { planLocalNodeAnnotations } from '../../plan/nodes/local-node.ts';
+import { StoreError } from '../../providers/etcd/errors.ts';
+import { EtcdProvider } from '../../providers/etcd/provider.ts';
+import { resolveEtcdAccess } from '../connect/providers.ts';
+import { openLocalNode } from './annotate.ts';
+import type { ResolvedUnitSettings } from './service-settings.ts';
+
+const ENDPOINTS_FIX =
+  "Pass etcd's client URLs with --endpoints, or the file that has flanneld's options with --flanneld-env.";
+const TLS_FIX = "Pass etcd's certificates with --cacert, --cert and --key.";
+const CREDENTIALS_FIX = 'Pass the etcd credentials with --user and --password-file.';
+const KEYS_FIX =
+  'If flanneld is running, check that --prefix and --etcd-api select the keys that it uses.';
+const GENERAL_ETCD_FIX = 'Check --endpoints, --cacert, --cert, --key, --prefix and --etcd-api.';
+const KUBECONFIG_FIX = "Pass the kubelet's kubeconfig with --kubeconfig.";
+
+const OMITTED_PASSWORD: UnitProblem = {
+  message:
+    "flanneld's etcd password is not passed on to the annotation unit, because every user can read a unit file.",
+  fix: 'Save the password in a file that only root can read, and pass that file with --password-file.',
+};
+
+const FIX_BY_STORE_FAILURE: Partial<Record<StoreError['failure'], string>> = {
+  'tls-file': TLS_FIX,
+  'tls-untrusted': TLS_FIX,
+  'tls-expired': TLS_FIX,
+  'tls-client-certificate': TLS_FIX,
+  'auth-needed': CREDENTIALS_FIX,
+  'auth-failed': CREDENTIALS_FIX,
+  'permission-denied': CREDENTIALS_FIX,
+  'api-off': KEYS_FIX,
+};
+
+/** Lists the reasons why the units would fail if they ran now. It does not wait for flanneld's VXLAN device. */
+export async function findUnitProblems(
+  settings: ResolvedUnitSettings,
+  runtime: Runtime,
+): Promise<UnitProblem[]> {
+  const problems: UnitProblem[] = settings.command
+    .filter((file) => !existsSync(file))
+    .map((file) => ({
+      message: `The units run ${file}, which does not exist.`,
+      fix: 'Pass the path of flannel-bigip with --executable.',
+    }));
+  if (!settings.annotate) return problems;
+
+  // A unit starts in the root folder, has no terminal, and gets variables only from its environment files.
+  const env = { PATH: runtime.env['PATH'], ...settings.environment, CI: 'true' };
+  return [...problems, ...(await tryAnnotating(settings, { ...runtime, cwd: '/', env }))];
+}
+
+async function tryAnnotating(
+  settings: ResolvedUnitSettings,
+  runtime: Runtime,
+): Promise<UnitProblem[]> {
+  const [etcd, nodes] = await Promise.allSettled([
+    settings.isPasswordOmitted ? null : readEtcd(settings, runtime),
+    readLocalNode(settings, runtime),
+  ]);
+  if (etcd.status === 'fulfilled' && etcd.value !== null && nodes.status === 'fulfilled') {
+    return tryPlanning({ ...nodes.value, etcd: etcd.value.etcd });
+  }
+
+  const problems = settings.isPasswordOmitted ? [OMITTED_PASSWORD] : [];
+  if (etcd.status === 'rejected') {
+    problems.push(describeFailure(etcd.reason, chooseEtcdFix(etcd.reason, settings)));
+  }
+  if (nodes.status === 'rejected') problems.push(describeFailure(nodes.reason, KUBECONFIG_FIX));
+  return problems;
+}
+
+async function readEtcd(
+  { etcdFlags }: ResolvedUnitSettings,
+  runtime: Runtime,
+): Promise<ObservedState> {
+  const flags = { ...etcdFlags, timeout: ANNOTATE_TIMEOUT };
+  const etcd = openForReading(new EtcdProvider(await resolveEtcdAccess(flags, null, runtime)));
+  const observed = await withProviders({ ...NO_PROVIDERS, etcd }, runtime, (set) => set.read());
+  if (observed.etcd.state === 'failed') throw observed.etcd.why;
+  return observed;
+}
+
+async function readLocalNode(
+  { kubeconfig }: ResolvedUnitSettings,
+  runtime: Runtime,
+): Promise<ObservedState> {
+  const nodes = openForReading(openLocalNode({ kubeconfig, timeout: ANNOTATE_TIMEOUT }, runtime));
+  const observed = await withProviders({ ...NO_PROVIDERS, nodes }, runtime, (set) => set.read());
+  if (observed.nodes.state === 'failed') throw observed.nodes.why;
+  return observed;
+}
+
+function tryPlanning(observed: ObservedState): UnitProblem[] {
+  try {
+    planLocalNodeAnnotations(observed, null);
+    return [];
+  } catch (error) {
+    return [describeFailure(error, KEYS_FIX)];
+  }
+}
+
+function chooseEtcdFix(error: unknown, { etcdFlags }: ResolvedUnitSettings): string {
+  if (error instanceof StoreError) return FIX_BY_STORE_FAILURE[error.failure] ?? ENDPOINTS_FIX;
+  // Other errors occur before connecting, for example if a user has no password.
+  return etcdFlags.user === undefined ? GENERAL_ETCD_FIX : CREDENTIALS_FIX;
+}
+
+/** Converts an expected failure of the trial into a problem. An interrupt or a bug is thrown again. */
+function describeFailure(error: unknown, fix: string): UnitProblem {
+  if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
+  return { message: `A trial run of the annotation unit failed. ${error.message}`, fix };
+}

@@ -1,0 +1,81 @@
+/** Reads the systemd units of other programs, such as flanneld and the kubelet, in the way that systemd loads them. */
+
+import { existsSync, readdirSync } from 'node:fs';
+import path from 'node:path';
+import { findUnitWorkingDirectory, listUnitEnvironmentFiles } from '../flannel/flanneld-start.ts';
+import { CliError } from '../model/errors.ts';
+import { readFileText } from './text-file.ts';
+
+/** The folders in which systemd looks for units, from the highest priority to the lowest (systemd.unit(5)). */
+export const SYSTEMD_UNIT_FOLDERS: readonly string[] = [
+  '/etc/systemd/system',
+  '/run/systemd/system',
+  '/usr/local/lib/systemd/system',
+  '/usr/lib/systemd/system',
+  '/lib/systemd/system',
+];
+
+export interface ServiceUnit {
+  readonly file: string;
+  /** The content of the unit file, followed by that of its drop-ins. */
+  readonly text: string;
+  /** The unit's environment files, without those that do not exist. */
+  readonly environmentFiles: readonly string[];
+  readonly environmentText: string;
+  /** The folder against which the service resolves relative paths. */
+  readonly workingDirectory: string;
+}
+
+/**
+ * Finds a unit by its name, such as `kubelet.service`. Returns null if it does not exist, or if one of its files
+ * cannot be read, for example because that requires root.
+ */
+export function findServiceUnit(name: string, folders: readonly string[]): ServiceUnit | null {
+  const file = folders.map((folder) => path.join(folder, name)).find(existsSync);
+  if (file === undefined) return null;
+  try {
+    return readServiceUnit(file, '/', folders);
+  } catch (error) {
+    if (error instanceof CliError) return null;
+    throw error;
+  }
+}
+
+/**
+ * Reads a unit file with its drop-ins and environment files.
+ *
+ * @param searchFolders the folders that may have drop-ins for the unit, if the unit is in one of them
+ * @throws CliError if one of the files cannot be read
+ */
+export function readServiceUnit(
+  file: string,
+  cwd: string,
+  searchFolders = SYSTEMD_UNIT_FOLDERS,
+): ServiceUnit {
+  const { dir: folder, base: name } = path.parse(path.resolve(cwd, file));
+  const dropInFolders = searchFolders.includes(folder) ? searchFolders : [folder];
+  const dropIns = name.endsWith('.service') ? listDropInFiles(name, dropInFolders) : [];
+  const concatenate = (files: readonly string[]) =>
+    files.map((part) => readFileText(part, cwd)).join('\n');
+
+  const text = concatenate([file, ...dropIns]);
+  const environmentFiles = listUnitEnvironmentFiles(text).filter(existsSync);
+  return {
+    file,
+    text,
+    environmentFiles,
+    environmentText: concatenate(environmentFiles),
+    workingDirectory: findUnitWorkingDirectory(text),
+  };
+}
+
+/** Lists a unit's drop-ins in the order of their names. A drop-in hides those of the same name in later folders. */
+function listDropInFiles(unitName: string, folders: readonly string[]): string[] {
+  const files = folders
+    .map((folder) => path.join(folder, `${unitName}.d`))
+    .filter(existsSync)
+    .flatMap((folder) => readdirSync(folder).map((name) => path.join(folder, name)))
+    .filter((file) => file.endsWith('.conf'));
+  const fileByName = new Map(files.toReversed().map((file) => [path.basename(file), file]));
+  return [...fileByName].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, file]) => file);
+}
