@@ -1,6 +1,7 @@
 import { MANAGED_ANNOTATIONS } from '../flannel/annotations.ts';
 import { decodeSnapshot, type Snapshot } from '../flannel/snapshot.ts';
 import { CliError } from '../model/errors.ts';
+import type { Finding } from '../model/finding.ts';
 import type { HostState } from '../model/host.ts';
 import type { KubeNode } from '../model/kube-node.ts';
 import type { ExternalGateways, Pod, ServiceSlice } from '../model/pod.ts';
@@ -47,6 +48,8 @@ export interface SupportBundleRecord {
   readonly waysOut?: ExternalGateways | string;
   /** Holds the network config from flannel's ConfigMap, if it was read. Bundles from flannel-bigip 0.4 and earlier omit this field. */
   readonly flannelConfig?: string;
+  /** Holds the warning that the cluster may be unsupported. Bundles from flannel-bigip 0.5 and earlier omit this field. */
+  readonly clusterWarning?: Finding;
   /** Holds the CIS Deployments and their arguments, or the reason why they were not read. */
   readonly cisCalls: Observations['cisCalls'];
   readonly host: RecordedResult<HostState>;
@@ -98,6 +101,7 @@ export function createBundleRecord(
     ...(observed.serviceSlices ? { serviceSlices: observed.serviceSlices } : {}),
     ...(observed.waysOut === undefined ? {} : { waysOut: observed.waysOut }),
     ...(observed.flannelConfig ? { flannelConfig: observed.flannelConfig } : {}),
+    ...(observed.clusterWarning ? { clusterWarning: observed.clusterWarning } : {}),
     host: encodeResult(observed.host, (host) => ({
       ...host,
       subnetEnv: keepFlannelVariables(host.subnetEnv),
@@ -158,6 +162,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     serviceSlices: record.serviceSlices ?? 'the support bundle does not include them',
     ...(waysOut === undefined ? {} : { waysOut }),
     ...(flannelConfig === undefined ? {} : { flannelConfig }),
+    ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),
     host: decodeResult(host, (value) => value),
   };
 }

@@ -16,7 +16,10 @@ import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
 
 type ClusterProvider = KubernetesProvider | NodeListProvider;
 
-/** Returns the observed state, with the Nodes marked as failed if the cluster is certainly of an unsupported kind. */
+/**
+ * Returns the observed state, with the Nodes marked as failed if the cluster is certainly of an unsupported kind. If the
+ * evidence is inconclusive, the state gets a warning instead.
+ */
 export async function rejectUnsupportedCluster(
   observed: ObservedState,
   cluster: ClusterProvider,
@@ -34,7 +37,7 @@ export async function rejectUnsupportedCluster(
   }
 
   const { nodes } = observed;
-  if (nodes.state !== 'failed') return observed;
+  if (nodes.state !== 'failed') return { ...observed, clusterWarning: verdict.warning };
   return { ...observed, nodes: { ...nodes, why: addClusterWarning(nodes.why, verdict.warning) } };
 }
 

@@ -10,6 +10,7 @@ import type { DeviceState } from './bigip/device-state.ts';
 import type { FdbRecord } from './bigip/objects.ts';
 import type { Change } from './change.ts';
 import type { CliError } from './errors.ts';
+import type { Finding } from './finding.ts';
 import type { HostState, PacketDrops } from './host.ts';
 import type { KubeNode } from './kube-node.ts';
 import type { ExternalGateways, Pod, ServiceSlice } from './pod.ts';
@@ -87,6 +88,8 @@ export interface ObservedState {
   readonly serviceSlices?: readonly ServiceSlice[] | string;
   /** The external gateways of OVN-Kubernetes. A string explains why they could not be read. Absent if not requested. */
   readonly waysOut?: ExternalGateways | string;
+  /** Set if inconclusive evidence suggests that the cluster is of an unsupported kind. */
+  readonly clusterWarning?: Finding;
   /** The last known lease of each BIG-IP, by the BIG-IP's name. Only `watch` sets this. */
   readonly lastLeases?: ReadonlyMap<string, LeaseValue>;
   /** The `doctor` checks that cannot run because their data is missing, as in an old support bundle. */

@@ -31,8 +31,12 @@ export function planLeaseStores(
   only: ProviderFilter,
   options: LeaseOptions,
 ): Plan[] {
+  // This warning concerns every route, so `--only` does not hide it.
+  const { clusterWarning } = observed;
+  const warningPlan = { ...EMPTY_PLAN, findings: clusterWarning ? [clusterWarning] : [] };
   if (storesSubnetsInKubernetes(site)) {
-    return only('nodes') ? planKubernetesLeases(site, observed, devicePlans, options) : [];
+    const plans = only('nodes') ? planKubernetesLeases(site, observed, devicePlans, options) : [];
+    return [warningPlan, ...plans];
   }
 
   const { etcd } = observed;
@@ -53,6 +57,7 @@ export function planLeaseStores(
       : EMPTY_PLAN,
     only('nodes') ? planNodeAnnotations(site, observed, options) : EMPTY_PLAN,
     ...wrongStorePlans,
+    warningPlan,
   ];
 }
 

@@ -80,6 +80,63 @@ bigips:
   ).toEqual([]);
 });
 
+it.each([
+  ['--kubeconfig', 'kubeconfig'],
+  ['--node-list', 'nodeList'],
+] as const)(
+  'every command warns about a leftover annotation and continues, with %s',
+  async (flag, key) => {
+    const { kubeconfig, nodeList } = await serve(UNSUPPORTED_CLUSTERS['Kube-OVN']);
+    const source = key === 'nodeList' ? 'nodes.json' : kubeconfig;
+    const bigip = await startBigip();
+    const site = new BigIpSite([bigip], {
+      'nodes.json': nodeList,
+      'flannel-bigip.yaml': `${siteFileHeader('manual')}cni: pod-cidr
+kubernetes: { ${key}: ${source} }
+network: [10.244.0.0/16]
+bigips:
+  - name: bigip-1
+    mode: static-routes
+    publicIP: 10.1.10.245
+    management: { url: "${bigip.url}", ca: ${bigip.ca} }
+`,
+    });
+
+    const expectWarning = async (args: readonly string[], status: number) => {
+      const result = await site.run(args);
+      const output = `${result.stdout} ${result.stderr}`.replace(/[\s#]+/g, ' ');
+      expect(result).toEndWith(status);
+      expect(output).toMatch(/may use Kube-OVN\. Found .* on Nodes node-1.*would settle this/);
+      return output;
+    };
+
+    await expectWarning(['init', '--yes', '--without-bigip', '-f', 'new.yaml', flag, source], 0);
+    expect(await expectWarning(['diff', '--tmsh'], 2)).toMatch(/create net route .*10\.244\.2\.0/);
+    await expectWarning(['diff', '--only', 'bigip-1'], 2);
+    await expectWarning(['apply', '--yes'], 0);
+    await expectWarning(['diff'], 0);
+    await expectWarning(['doctor'], 0);
+    expect(await site.run(['doctor', 'bundle', 'case.tar.gz'])).toEndWith(0);
+    await expectWarning(['doctor', '--from', 'case.tar.gz'], 0);
+  },
+);
+
+it('adds inconclusive evidence to the error if the pod subnets cannot be read', async () => {
+  const { kubeconfig } = await serve({ reason: 'CalicoIsUp' });
+  const site = new BigIpSite([await startBigip()], {
+    'flannel-bigip.yaml': `${siteFileHeader('manual')}cni: calico
+kubernetes: { kubeconfig: ${kubeconfig} }
+network: [10.244.0.0/16]
+bigips: [{ name: bigip-1, mode: static-routes, publicIP: 10.1.10.245 }]
+`,
+  });
+  const result = await site.run(['diff']);
+  expect(result).toEndWith(1);
+  expect(`${result.stdout} ${result.stderr}`.replace(/\s+/g, ' ')).toMatch(
+    /resource type BlockAffinity\. This cluster may use Calico's etcd datastore/,
+  );
+});
+
 it('init assumes flannel with etcd for an unidentified CNI plugin only if something points to etcd', async () => {
   const { kubeconfig } = await serve({ cloud: 'aws', podIp: (n, pod) => `10.244.${n}.${pod}` });
   const { stdin, stderr } = process;
