@@ -2,6 +2,7 @@
  * Runs the built CLI through `diff`, `apply`, `diff` and `remove`. The site has one node, whose
  * lease is in a file, so no etcd or cluster is involved.
  */
+
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,6 +10,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+import { buildVlanEntryPath } from '../../src/model/bigip/route-domain-vlans.ts';
 import { CliError, EXIT } from '../../src/model/errors.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
 import { nodeLease, storeWith } from '../support/sites.ts';
@@ -37,6 +39,7 @@ const BIGIP_NAME = 'lab';
 const PATH_PREFIX = pathInPartition('');
 /** The `object` of the change that saves the configuration. */
 const SAVE_STEP = 'sys config';
+const VLAN_LIST_ENTRY = buildVlanEntryPath(pathInPartition('test'), pathInPartition(TUNNEL));
 
 const NETWORK_CONFIG = {
   Network: CLUSTER_CIDR,
@@ -182,7 +185,9 @@ export function requireChangesInPartition(
 }
 
 function listCreatedObjects(changes: readonly PlannedChange[]) {
-  return changes.map(({ object, after }) => {
+  // The tunnel's entry in the route domain needs no cleanup, because the suite deletes both objects.
+  const objectChanges = changes.filter(({ object }) => object !== VLAN_LIST_ENTRY);
+  return objectChanges.map(({ object, after }) => {
     const [, collection] =
       Object.entries(COLLECTION_BY_FIELD).find(([field]) => after?.[field] !== undefined) ?? [];
     if (collection) return { collection, name: object.slice(PATH_PREFIX.length) };

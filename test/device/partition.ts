@@ -6,7 +6,11 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DeviceClient } from '../../src/providers/bigip/client.ts';
-import { DeviceError, isDeviceRejection } from '../../src/providers/bigip/errors.ts';
+import {
+  DeviceError,
+  isDeviceRejection,
+  isVlanNotReady,
+} from '../../src/providers/bigip/errors.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
 import { partitionUrl, TM_URL } from '../../src/providers/bigip/urls.ts';
 
@@ -16,9 +20,6 @@ export const NON_FLOATING = '/Common/traffic-group-local-only';
 
 const MAX_ATTEMPTS = 3;
 const RETRY_DELAY_MS = 1_000;
-
-/** A VLAN that has just joined a route domain rejects self IPs for a moment. */
-const VLAN_NOT_READY = /01070712:.*(netlink|device index|ioctl)/i;
 
 interface CleanupStep {
   readonly method: 'PATCH' | 'DELETE';
@@ -168,10 +169,7 @@ export class TestPartition {
 
   async #write(method: 'POST' | 'PATCH' | 'DELETE', url: string, body?: RestObject) {
     this.signal.throwIfAborted();
-    const reply = await retry(
-      () => this.client.write(method, url, body),
-      ({ message }) => VLAN_NOT_READY.test(message),
-    );
+    const reply = await retry(() => this.client.write(method, url, body), isVlanNotReady);
     if (reply !== null) return reply;
     throw new DeviceError('refused', `The BIG-IP rejected ${method} ${url} (HTTP 404).`);
   }

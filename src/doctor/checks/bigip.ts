@@ -2,6 +2,7 @@ import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
 import type { Change, DeviceChange, Plan } from '../../model/change.ts';
 import type { Finding, RuleId } from '../../model/finding.ts';
 import type { ObservedBigip, ReadResult } from '../../model/state.ts';
@@ -305,12 +306,18 @@ function describeDrift(id: CheckId, name: string, changes: readonly DeviceChange
   const state = areAllMissing ? 'missing' : 'out of sync with the site file';
   const { expected, found } = formatExpectedAndFound(firstChange?.fields ?? []);
   return {
-    message: `${name}: ${firstChange?.object}${others} ${state}.`,
+    message: `${name}: ${firstChange && describeObject(firstChange)}${others} ${state}.`,
     subjects: [name],
     expected,
     found: areAllMissing ? undefined : found,
     advice: id === 'bigip-arp' && !areAllMissing ? RUN_WATCH_ADVICE : undefined,
   };
+}
+
+function describeObject({ target, object }: DeviceChange): string {
+  if (target !== 'route-domain-vlan') return object;
+  const { routeDomain, tunnel } = splitVlanEntryPath(object);
+  return `the entry for ${tunnel} in the VLAN list of route domain ${routeDomain}`;
 }
 
 /** Returns the changes that delete routes to nodes without a lease. Deletions that are part of a replacement are excluded. */

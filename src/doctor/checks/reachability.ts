@@ -31,6 +31,7 @@ export const CHECK_ID_BY_RESOURCE_KIND: Readonly<Record<ResourceKind, CheckId | 
   db: null,
   profile: null,
   tunnel: null,
+  'route-domain-vlan': 'bigip-self-ip',
   'self-ip': 'bigip-self-ip',
   fdb: 'bigip-fdb',
   'fdb-record': 'bigip-fdb',

@@ -7,6 +7,7 @@ import type {
   Folder,
   Named,
   PoolMember,
+  RouteDomain,
   SelfIp,
   StaticRoute,
   Tunnel,
@@ -66,6 +67,8 @@ export interface DeviceState {
   readonly hasOnboarding?: boolean;
   /** The default route domains of partitions. Absent in support bundles of release 0.3 and earlier. */
   readonly routeDomains?: RouteDomains;
+  /** The route domains with their VLAN lists. Absent if only route domain 0 is in use, and in support bundles of release 0.5 and earlier. */
+  readonly routeDomainVlans?: readonly Named<RouteDomain>[];
 }
 
 /** The default route domain of each partition. Partitions that use route domain 0 are omitted. */

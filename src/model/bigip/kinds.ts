@@ -9,6 +9,7 @@ import type {
   ArpEntry,
   FdbRecord,
   Folder,
+  RouteDomain,
   SelfIp,
   StaticRoute,
   Tunnel,
@@ -20,6 +21,8 @@ interface AttributesByKind {
   db: { readonly value: string };
   profile: VxlanProfile;
   tunnel: Tunnel;
+  /** A tunnel's entry in the VLAN list of a route domain. Its path is `ROUTE-DOMAIN TUNNEL`. */
+  'route-domain-vlan': Pick<RouteDomain, 'id'>;
   'self-ip': SelfIp;
   /** The whole forwarding database (FDB) of a tunnel. */
   fdb: { readonly records: readonly FdbRecord[] };
@@ -99,6 +102,13 @@ export const RESOURCE_KINDS: {
       },
       profile: {},
     },
+  },
+  'route-domain-vlan': {
+    label: 'VLAN list entry',
+    tmshComponent: 'net route-domain',
+    followsNodes: false,
+    holdsOtherObjects: false,
+    attributes: { id: {} },
   },
   'self-ip': {
     label: 'self IP',

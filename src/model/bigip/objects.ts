@@ -34,6 +34,13 @@ export interface SelfIp {
   readonly trafficGroup: string;
 }
 
+/** A route domain (`net route-domain`). Its name need not be its ID. */
+export interface RouteDomain {
+  readonly id: number;
+  /** The full paths of the VLANs and tunnels in the route domain. */
+  readonly vlans: readonly string[];
+}
+
 /** A record in a tunnel's forwarding database (FDB). It maps a VTEP MAC to an underlay address. */
 export interface FdbRecord {
   readonly mac: string;

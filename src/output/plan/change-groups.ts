@@ -4,13 +4,14 @@
  */
 
 import { getObjectName, getParentFolder } from '../../model/bigip/full-paths.ts';
+import { splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
 import type { ChangeAction, DeviceChange } from '../../model/change.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapAfterLabel, wrapLine } from '../terminal/width.ts';
 import type { NetChange } from './net-changes.ts';
 import { describeRoute, describeRouteLocation } from './route-lines.ts';
 
-/** A change to a route, ARP entry or FDB record, prepared for display. */
+/** A change to a route, ARP entry, FDB record or VLAN list entry, prepared for display. */
 interface Entry {
   readonly nouns: readonly [singular: string, plural: string];
   /** The folder or tunnel that contains the entry, as a phrase such as `in /Common`. */
@@ -40,7 +41,7 @@ const ACTION_COLOURS = {
  * If an identical list was already printed for another BIG-IP, only its title is repeated.
  *
  * @param providerByGroupText maps each printed list to the provider that had it first; this function adds to it
- * @param formatSingleChange formats a change to anything but a route, ARP entry or FDB record
+ * @param formatSingleChange formats a change to an object that is not printed in a list
  */
 export function formatProviderChanges(
   changes: readonly NetChange[],
@@ -86,7 +87,7 @@ function groupChanges(changes: readonly NetChange[]): ChangeGroup[] {
   return [...groups.values()];
 }
 
-/** Returns null unless the change concerns a route, an ARP entry or an FDB record. */
+/** Returns null unless the change concerns a route, an ARP entry, an FDB record or a VLAN list entry. */
 function toEntry(change: NetChange): Entry | null {
   if (change.kind !== 'device') return null;
   const { target, object, before, after, replacement } = change;
@@ -118,6 +119,15 @@ function toEntry(change: NetChange): Entry | null {
         location: `on ${tunnel}`,
         name: mac,
         details: formatAttributeChange(change, 'endpoint'),
+      };
+    }
+    case 'route-domain-vlan': {
+      const { routeDomain, tunnel } = splitVlanEntryPath(object);
+      return {
+        nouns: ['VLAN list entry', 'VLAN list entries'],
+        location: `in route domain ${routeDomain}`,
+        name: tunnel,
+        details: 'tunnel',
       };
     }
     case 'db':

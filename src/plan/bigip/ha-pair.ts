@@ -103,7 +103,8 @@ function createMissingPeerWarning(
  * Orders changes so that the standby unit of an HA pair is written first, and the active unit only if that succeeded.
  *
  * The order also keeps ConfigSync from copying a change too early. ConfigSync for tunnels is turned off before either unit gets a
- * tunnel, and a route is deleted from a synchronized folder only after both units have temporary routes.
+ * tunnel, and a route is deleted from a synchronized folder only after both units have temporary routes. The VLAN list of a route
+ * domain is changed only while both units have the tunnel, and neither has a self IP that is yet to be deleted from it.
  *
  * @param isBlocked returns true if an error prevents all writes to a BIG-IP, in which case its active peer does not wait for it
  */
@@ -138,9 +139,10 @@ export function orderStandbyFirst(
   const standbyFirst = schedules.toSorted(
     (a, b) => Number(a.waitsForStandby) - Number(b.waitsForStandby),
   );
-  const stageByStage = [0, 1, 2].flatMap((index) =>
+  const stageCount = Math.max(0, ...schedules.map(({ stages }) => stages.length));
+  const stageByStage = Array.from({ length: stageCount }, (_, index) =>
     standbyFirst.flatMap(({ stages }) => stages[index] ?? []),
-  );
+  ).flat();
 
   // ConfigSync for tunnels is turned off before all other changes, and turned on (and then saved) after them.
   const bigipsEnablingSync = new Set(changes.filter(enablesTunnelSync).map(({ place }) => place));
@@ -161,14 +163,58 @@ function enablesTunnelSync(change: Change): boolean {
 }
 
 /**
- * Splits the changes of a BIG-IP into three stages for recreating routes: the preparation, the
- * deletion of the old routes, and the rest. The HA peer's changes also determine which routes are
- * recreated, because an interrupted run may have left the units at different stages.
+ * Splits the changes of a BIG-IP into stages. Both units of an HA pair finish a stage before either
+ * starts the next. The peer's changes also determine the stages, because an interrupted run may have
+ * left the units at different ones.
  */
 function splitIntoStages(
   changes: readonly Change[],
   peerChanges: readonly Change[],
 ): readonly (readonly Change[])[] {
+  const boundaries = [
+    ...findVlanListBoundaries(changes, peerChanges),
+    ...findRouteBoundaries(changes, peerChanges),
+  ].toSorted((a, b) => a - b);
+  return [0, ...boundaries].map((start, index) => changes.slice(start, boundaries[index]));
+}
+
+/**
+ * Returns the indexes at which a stage starts because the VLAN list of a route domain changes. A
+ * tunnel joins the list after both units have created it. It leaves the list after both units have
+ * deleted its self IPs, and before either deletes the tunnel.
+ */
+function findVlanListBoundaries(
+  changes: readonly Change[],
+  peerChanges: readonly Change[],
+): readonly number[] {
+  if (peerChanges.length === 0) return [];
+  const listActions = new Set(
+    [...changes, ...peerChanges]
+      .filter((change) => isDeviceChange(change, 'route-domain-vlan'))
+      .map(({ action }) => action),
+  );
+  // A tunnel that leaves and rejoins the list is being recreated. That is done on one unit after the
+  // other, so that a failure on the standby unit does not leave the active unit without a tunnel.
+  if (listActions.size !== 1) return [];
+
+  const findTunnelChange = (action: Change['action']) =>
+    changes.findIndex((change) => isDeviceChange(change, 'tunnel') && change.action === action);
+  if (listActions.has('create')) return [findTunnelChange('create') + 1];
+
+  const tunnelDeletion = findTunnelChange('delete');
+  const end = tunnelDeletion < 0 ? changes.length : tunnelDeletion;
+  const start = changes.findIndex((change) => isDeviceChange(change, 'route-domain-vlan'));
+  return [start < 0 ? end : start, end];
+}
+
+/**
+ * Returns the indexes at which a stage starts because routes are recreated. The stages are the
+ * preparation, the deletion of the old routes, and the rest.
+ */
+function findRouteBoundaries(
+  changes: readonly Change[],
+  peerChanges: readonly Change[],
+): readonly number[] {
   const routeChanges = [...peerChanges, ...changes].filter((change) =>
     isDeviceChange(change, 'route'),
   );
@@ -195,7 +241,7 @@ function splitIntoStages(
     replacedNetworks.has(change.after?.['network']);
 
   const start = changes.findIndex((change) => isReplaced(change) || isReplacement(change));
-  if (start < 0) return [changes];
+  if (start < 0) return [];
   const end = Math.max(start, changes.findLastIndex(isReplaced) + 1);
-  return [changes.slice(0, start), changes.slice(start, end), changes.slice(end)];
+  return [start, end];
 }

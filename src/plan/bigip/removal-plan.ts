@@ -20,6 +20,7 @@ import { pluralize, truncatedList } from '../../util/wording.ts';
 import { type DesiredDevice, findSelfIpOnTunnel } from './desired.ts';
 import { isOwnedArpEntry, listOwnedRoutes } from './routes/ownership.ts';
 import { buildDeleteSteps, getObjectAttributes } from './step.ts';
+import { planRouteDomainLeave } from './vxlan/route-domain.ts';
 import { planFdbReplacement } from './vxlan/vtep.ts';
 
 /**
@@ -50,6 +51,7 @@ export function planVtepRemoval(
     ...(tunnel
       ? [
           ...planFdbReplacement(tunnel.path, device.fdb, []),
+          ...planRouteDomainLeave(device, tunnel.path),
           ...buildDeleteSteps('tunnel', [tunnel]),
         ]
       : []),

@@ -1,6 +1,7 @@
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { ResourceKind } from '../../model/bigip/kinds.ts';
 import type { FdbRecord } from '../../model/bigip/objects.ts';
+import { setVlanEntry, splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
 import type { ManualStep } from '../../model/finding.ts';
 
 /** The lists in `DeviceState` whose objects are identified by their full path. */
@@ -13,6 +14,7 @@ interface DeviceDraft {
   tunnel: DeviceState['tunnel'];
   tunnelProfile: DeviceState['tunnelProfile'];
   configsync: DeviceState['configsync'];
+  routeDomainVlans?: NonNullable<DeviceState['routeDomainVlans']>;
   fdbByMac: Map<string, FdbRecord>;
   /** The objects of each list by path. A list is copied when the first change affects it. */
   readonly changedLists: Map<ListName, Map<string, object>>;
@@ -31,6 +33,12 @@ const SIMULATORS: Readonly<Record<ResourceKind, Simulator>> = {
     draft.tunnel = applyToObject(draft.tunnel, change);
     draft.tunnelProfile = null;
     draft.fdbByMac = new Map();
+    // A BIG-IP drops a deleted tunnel from its route domain.
+    if (change.after === null) placeTunnelInRouteDomain(draft, change.object, null);
+  },
+  'route-domain-vlan': (draft, { object: path, after }) => {
+    const { routeDomain, tunnel } = splitVlanEntryPath(path);
+    placeTunnelInRouteDomain(draft, tunnel, after === null ? null : routeDomain);
   },
   'self-ip': createListSimulator('selfIps'),
   fdb: (draft, { after }) => {
@@ -91,6 +99,20 @@ function createListSimulator(name: ListName): Simulator {
       applyToObject(objectsByPath.get(change.object), change),
     );
   };
+}
+
+/** Makes a tunnel a member of only the route domain with this path, or of none if the path is null. */
+function placeTunnelInRouteDomain(
+  draft: DeviceDraft,
+  tunnelPath: string,
+  routeDomainPath: string | null,
+): void {
+  const routeDomains = draft.routeDomainVlans ?? draft.original.routeDomainVlans;
+  if (routeDomains === undefined) return;
+  draft.routeDomainVlans = routeDomains.map((routeDomain) => ({
+    ...routeDomain,
+    vlans: setVlanEntry(routeDomain.vlans, tunnelPath, routeDomain.path === routeDomainPath),
+  }));
 }
 
 /** Returns the object with the change applied, or null if the change deletes it. */

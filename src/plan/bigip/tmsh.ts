@@ -7,6 +7,7 @@ import {
   type ResourceKind,
 } from '../../model/bigip/kinds.ts';
 import type { FdbRecord } from '../../model/bigip/objects.ts';
+import { splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
 import type { ManualStep } from '../../model/finding.ts';
 import { ownValue } from '../../util/json-object.ts';
 
@@ -44,6 +45,7 @@ function renderCommand({ target, object, before, after }: ManualStep): string | 
   if (target === 'saved-config') return null;
   const component = RESOURCE_KINDS[target].tmshComponent;
 
+  if (target === 'route-domain-vlan') return renderVlanListCommand(object, after !== null);
   if (target === 'fdb') {
     const records = (after?.['records'] ?? []) as readonly FdbRecord[];
     const entries = records.map(
@@ -63,6 +65,12 @@ function renderCommand({ target, object, before, after }: ManualStep): string | 
   if (after === null) return `delete ${component} ${formatTmshName(object)}`;
   const verb = before === null ? 'create' : 'modify';
   return `${verb} ${component} ${formatTmshName(object)} ${renderOptions(target, after)}`;
+}
+
+function renderVlanListCommand(entryPath: string, isAdded: boolean): string {
+  const { routeDomain, tunnel } = splitVlanEntryPath(entryPath);
+  const verb = isAdded ? 'add' : 'delete';
+  return `modify net route-domain ${formatTmshName(routeDomain)} vlans ${verb} { ${tunnel} }`;
 }
 
 function renderOptions(kind: ResourceKind, attributes: Attributes): string {

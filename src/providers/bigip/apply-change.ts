@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type Attributes,
   matchesAttributes,
@@ -8,7 +9,7 @@ import { getAttributeDefinitions, getExternalAttributeName } from '../../model/b
 import { type FdbRecord, mergeFdbRecords } from '../../model/bigip/objects.ts';
 import type { DeviceChange } from '../../model/change.ts';
 import type { DeviceClient } from './client.ts';
-import { DeviceError } from './errors.ts';
+import { DeviceError, isVlanNotReady } from './errors.ts';
 import {
   getStringField,
   parseRestArpEntry,
@@ -21,6 +22,7 @@ import {
 } from './objects.ts';
 import { hasInlineFdbRecordsOnly, readEndpointRouteDomain, readFdbRecords } from './read-device.ts';
 import type { RestObject } from './reply.ts';
+import { readVlanEntry, writeVlanEntry } from './route-domains.ts';
 import {
   collectionUrl,
   extractPartition,
@@ -30,13 +32,15 @@ import {
 } from './urls.ts';
 
 /** The kinds of BIG-IP object that have their own URL in iControl REST. */
-type ObjectKind = Exclude<ResourceKind, 'fdb' | 'saved-config'>;
+type ObjectKind = Exclude<ResourceKind, 'fdb' | 'route-domain-vlan' | 'saved-config'>;
 
 /**
  * The maximum number of attempts for a write to a BIG-IP. A write is repeated if its reply was
  * lost.
  */
 const MAX_WRITE_ATTEMPTS = 3;
+
+const VLAN_READY_DELAY_MS = 1_000;
 
 const PARSERS: Readonly<Record<ObjectKind, (body: RestObject, routeDomain: number) => object>> = {
   profile: parseRestProfile,
@@ -64,20 +68,37 @@ export async function applyDeviceChange(client: DeviceClient, change: DeviceChan
 
   let current = change.action === 'create' ? null : await readCurrentAttributes(client, change);
   for (let attempt = 1; ; attempt++) {
-    if (isAlreadyApplied(change, current)) return;
-    if (!isUnchangedSincePlan(change, current)) throw conflictError(client, change);
+    if (!needsWrite(client, change, current)) return;
     try {
       await writeChange(client, change, current);
       return;
     } catch (error) {
+      if (attempt === MAX_WRITE_ATTEMPTS) throw error;
+      await waitForRetry(error);
       // After a lost reply or a concurrent write, only a new read shows whether to write again.
-      const needsReread = error instanceof DeviceError && ['lost', 'conflict'].includes(error.kind);
-      if (attempt === MAX_WRITE_ATTEMPTS || !needsReread) throw error;
       current = await readCurrentAttributes(client, change).catch(() => {
         throw error;
       });
     }
   }
+}
+
+/** Resolves when a failed write may be tried again. Rethrows the error if another attempt cannot help. */
+async function waitForRetry(error: unknown): Promise<void> {
+  if (isVlanNotReady(error)) return sleep(VLAN_READY_DELAY_MS);
+  const isRetryable = error instanceof DeviceError && ['lost', 'conflict'].includes(error.kind);
+  if (!isRetryable) throw error;
+}
+
+/** @throws DeviceError of kind `conflict` if the object is neither as the plan expects nor as it should become */
+function needsWrite(
+  client: DeviceClient,
+  change: DeviceChange,
+  current: Attributes | null,
+): boolean {
+  if (isAlreadyApplied(change, current)) return false;
+  if (!isUnchangedSincePlan(change, current)) throw conflictError(client, change);
+  return true;
 }
 
 function isAlreadyApplied(change: DeviceChange, current: Attributes | null): boolean {
@@ -144,6 +165,7 @@ async function readCurrentAttributes(
 ): Promise<Attributes | null> {
   if (kind === 'saved-config') return null;
   if (kind === 'fdb') return { records: await readFdbRecords(client, path) };
+  if (kind === 'route-domain-vlan') return readVlanEntry(client, path);
 
   const body = await client.get(buildObjectUrl(kind, path));
   if (body === null) return null;
@@ -161,6 +183,7 @@ async function writeChange(
 ): Promise<void> {
   const { action, target: kind, object: path, after } = change;
   if (kind === 'saved-config') return;
+  if (kind === 'route-domain-vlan') return writeVlanEntry(client, change);
   if (kind === 'fdb') {
     const retainedRecords = isFdbRestore(change) ? getFdbRecords(current) : [];
     return replaceFdbTable(client, path, mergeFdbRecords(retainedRecords, getFdbRecords(after)));

@@ -10,6 +10,7 @@ import type {
   FdbRecord,
   Folder,
   Named,
+  RouteDomain,
   SelfIp,
   StaticRoute,
   Tunnel,
@@ -29,6 +30,12 @@ export function getCollectionItems(body: RestObject | null): RestObject[] {
 export function getStringField(body: RestObject, field: string): string {
   const value = body[field];
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
+}
+
+/** Returns a list field as strings. iControl REST omits a list that is empty. */
+export function getStringListField(body: RestObject, field: string): readonly string[] {
+  const values = body[field];
+  return Array.isArray(values) ? values.map(String) : [];
 }
 
 /** Returns an object's `address` field, with a `%N` suffix unless its route domain is 0. */
@@ -115,6 +122,15 @@ export function parseRestRoute(body: RestObject, defaultDomain: number): Named<S
     ...(body['blackhole'] === true ? { blackhole: true } : {}),
     ...(mtu > 0 ? { mtu } : {}),
     description: getStringField(body, 'description') || null,
+  };
+}
+
+/** Parses a route domain from an iControl REST reply. */
+export function parseRestRouteDomain(body: RestObject): Named<RouteDomain> {
+  return {
+    path: getFullPath(body),
+    id: Number(body['id'] ?? 0),
+    vlans: getStringListField(body, 'vlans'),
   };
 }
 

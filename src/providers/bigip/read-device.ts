@@ -20,6 +20,7 @@ import { isDeviceRejection } from './errors.ts';
 import {
   getCollectionItems,
   getStringField,
+  getStringListField,
   parseRestAddress,
   parseRestArpEntry,
   parseRestFdbRecord,
@@ -31,6 +32,7 @@ import {
 } from './objects.ts';
 import { checkMacIsReadable, readTunnelMac } from './read-mac.ts';
 import type { RestObject } from './reply.ts';
+import { readRouteDomains } from './route-domains.ts';
 import {
   collectionUrl,
   DEVICE_GROUPS_URL,
@@ -80,6 +82,16 @@ export async function readDevice(
   const folders = units.length > 1 ? await readFolders(client, names.partition) : [];
   const folderPaths = folders.map(({ path }) => path);
   const virtualAddresses = await client.list(VIRTUAL_ADDRESSES_URL);
+  const selfIps = await readCollection(client, collectionUrl('self-ip'), parseRestSelfIp);
+  const routeDomains = await readDefaultRouteDomains(client, [partitionPrefix, ...folderPaths]);
+
+  // If the site file names no route domain, it is later derived from one of the other values.
+  const usesRouteDomains = [
+    names.routeDomain,
+    parseRouteDomain(tunnel?.localAddress ?? ''),
+    ...selfIps.map(({ address }) => parseRouteDomain(address)),
+    ...Object.values(routeDomains),
+  ].some((id) => id !== 0);
 
   return {
     version,
@@ -92,7 +104,7 @@ export async function readDevice(
     otherTunnels: tunnels.filter(
       (other) => other !== tunnel && !BUILT_IN_TUNNELS.includes(other.path),
     ),
-    selfIps: await readCollection(client, collectionUrl('self-ip'), parseRestSelfIp),
+    selfIps,
     fdb: tunnel === null ? [] : await readFdbRecords(client, tunnel.path),
     arp: arpEntries.filter(({ path }) => path.startsWith(partitionPrefix)),
     addressesInUse: [
@@ -102,7 +114,8 @@ export async function readDevice(
     ],
     routes: await readCollection(client, collectionUrl('route'), parseRestRoute),
     folders,
-    routeDomains: await readDefaultRouteDomains(client, [partitionPrefix, ...folderPaths]),
+    routeDomains,
+    ...(usesRouteDomains ? { routeDomainVlans: await readRouteDomains(client) } : {}),
     members: withPools ? await readPoolMembers(client) : [],
     ...(await readSnatSettings(client, virtualAddresses)),
     mac: tunnel === null ? null : await readMacIfPermitted(client, tunnel.path, needsMac),
@@ -310,11 +323,6 @@ function getSnatSetting(virtualServer: RestObject): RestObject {
 
 function isForwarding(virtualServer: RestObject): boolean {
   return Boolean(virtualServer['ipForward'] || virtualServer['l2Forward']);
-}
-
-function getStringListField(body: RestObject, field: string): readonly string[] {
-  const values = body[field];
-  return Array.isArray(values) ? values.map(String) : [];
 }
 
 function parseVirtualServer(

@@ -179,11 +179,11 @@ function classifyOtherError(
 }
 
 function suggestFix(deviceMessage: string): string {
-  if (/^01070734:/.test(deviceMessage)) {
-    return "Check the BIG-IP's response. Make sure that management.routeDomain in the site file is the tunnel's route domain.";
-  }
   if (/vlans in the associated route domain/.test(deviceMessage)) {
     return 'Add the tunnel to its route domain:\n  tmsh modify net route-domain N vlans add { TUNNEL }';
+  }
+  if (/^01070734:/.test(deviceMessage)) {
+    return "Check the BIG-IP's response. Make sure that management.routeDomain in the site file is the tunnel's route domain.";
   }
   return "Check the BIG-IP's response for the cause.";
 }

@@ -12,6 +12,7 @@ export const TM_URL = '/mgmt/tm';
 export const DEVICES_URL = `${TM_URL}/cm/device`;
 export const DEVICE_GROUPS_URL = `${TM_URL}/cm/device-group?expandSubcollections=true`;
 export const PARTITIONS_URL = `${TM_URL}/auth/partition?$select=name,fullPath,defaultRouteDomain`;
+export const ROUTE_DOMAINS_URL = `${TM_URL}/net/route-domain?$select=name,fullPath,id,vlans`;
 export const POOLS_URL = `${TM_URL}/ltm/pool?expandSubcollections=true`;
 export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,pool,rules,ipForward,l2Forward,sourceAddressTranslation`;
 export const SNAT_POOLS_URL = `${TM_URL}/ltm/snatpool`;

@@ -38,6 +38,7 @@ describe.each(Object.entries(DOMAINS))('with a partition and a route domain (%s)
   async function started(mode: string) {
     const one = await device();
     one.put('auth/partition', { name: 'k8s', defaultRouteDomain: usual });
+    one.put('net/route-domain', { name: 'k8s', id: 2, vlans: ['/Common/internal'] });
     // Of two self IPs with that address, the one counts that is in the partition's domain.
     const isUsual = usual === Number(publicIP.slice(1));
     if (!isUsual && !given.management) one.drop('net/self/~Common~underlay');

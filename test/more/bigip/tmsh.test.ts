@@ -320,6 +320,7 @@ bigips: [{ name: bigip-1, mode: static-routes, publicIP: ${publicIP} }]
 
   it('reads a BIG-IP with a management URL, and prints full paths and route domains', async () => {
     const one = await device({ peer: 'bigip-2.example.com' });
+    one.put('net/route-domain', { name: 'blue', id: 2 });
     const management = ['partition: k8s', 'tunnel: net', 'routeDomain: 2'];
     const text = bigipSiteYaml([one], { management });
     const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
@@ -327,6 +328,7 @@ bigips: [{ name: bigip-1, mode: static-routes, publicIP: ${publicIP} }]
     expect(stdout).toContain(`modify sys db iptunnel.configsync value disable
 create net tunnels vxlan /k8s/fl-vxlan port 8472 flooding-type none
 create net tunnels tunnel /k8s/net key 1 local-address 10.1.10.245%2 profile /k8s/fl-vxlan
+modify net route-domain blue vlans add { /k8s/net }
 create net self /k8s/10.244.100.10 address 10.244.100.10%2/16 vlan /k8s/net allow-service none`);
   });
 });

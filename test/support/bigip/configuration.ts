@@ -14,6 +14,11 @@ export function fdbRecordsCollection(tunnel: string): string {
   return `net/fdb/tunnel/${tunnel.replaceAll('/', '~')}/records`;
 }
 
+/** Returns the VLAN list of a route domain, which the API omits if it is empty. */
+export function listVlans(routeDomain: JsonFields | null): readonly string[] {
+  return (routeDomain?.['vlans'] ?? []) as readonly string[];
+}
+
 /** The running and the saved configuration of a simulated BIG-IP. */
 export class SimulatorConfiguration {
   /** The running configuration, keyed by collection and full path. */
@@ -63,12 +68,21 @@ export class SimulatorConfiguration {
     this.#macReadCounts.set(fullPath, 0);
   }
 
-  /** Removes an object. Removing a tunnel also removes its FDB records and its MAC. */
+  /** Removes an object. Removing a tunnel also removes its FDB records, its MAC and its entry in a route domain. */
   remove(collection: string, fullPath: string): void {
     this.#objects.delete(`${collection} ${fullPath}`);
+    if (collection === TUNNELS || collection === 'net/vlan') this.#dropFromRouteDomains(fullPath);
     if (collection !== TUNNELS) return;
     this.#macs.delete(fullPath);
     this.clear(fdbRecordsCollection(fullPath));
+  }
+
+  #dropFromRouteDomains(vlanPath: string): void {
+    for (const routeDomain of this.all('net/route-domain')) {
+      if (!listVlans(routeDomain).includes(vlanPath)) continue;
+      const vlans = listVlans(routeDomain).filter((vlan) => vlan !== vlanPath);
+      this.set('net/route-domain', { ...routeDomain, vlans });
+    }
   }
 
   clear(collection: string): void {

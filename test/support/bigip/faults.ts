@@ -46,6 +46,9 @@ export function buildFaultResponse(
 const FAULT_RESPONSES: Readonly<
   Record<FaultWithResponse, (path: string, user: string) => SimulatorResponse>
 > = {
+  '400-vlan-not-ready': () =>
+    restError(400, '01070712:3: Cannot get device index for the VLAN (stand-in) - ioctl failed')
+      .answer,
   '503-html': () => ({ status: 503, body: htmlErrorPage('Configuration Utility restarting...') }),
   '503-json': () => restError(503, 'The service is busy (stand-in): try again later.').answer,
   '503-task': () => restError(503, 'There is an active asynchronous task executing.').answer,

@@ -20,7 +20,8 @@ export interface BigIpFault {
    * How the request fails.
    *
    * `hang` never responds. `role` is the error for an action that the user's role does not permit.
-   * `503-task` is the response while AS3 is busy.
+   * `503-task` is the response while AS3 is busy. `400-vlan-not-ready` rejects a self IP whose VLAN
+   * has only just joined a route domain.
    *
    * Apache sends `502-page` if the REST daemon exits during the request. It also sends `401-page`,
    * occasionally even for a valid token.
@@ -29,6 +30,7 @@ export interface BigIpFault {
    * LDAP is unavailable. `401-provider` is the response to a login on some 11.6 versions.
    */
   readonly answer:
+    | '400-vlan-not-ready'
     | '503-html'
     | '503-json'
     | '503-task'

@@ -1,4 +1,4 @@
-import type { ConfigObject, SimulatorConfiguration } from './configuration.ts';
+import { type ConfigObject, listVlans, type SimulatorConfiguration } from './configuration.ts';
 import { NEXT_HOP_FIELDS } from './kinds.ts';
 import { networkContainsAddress, parseSimulatorAddress, type SimulatorAddress } from './parsing.ts';
 import { restError, unrecordedError } from './responses.ts';
@@ -36,14 +36,11 @@ export const OBJECT_VALIDATORS: Readonly<Record<string, Validator>> = {
   },
   'net/self': (selfIp, others, configuration) => {
     const { address, vlan } = selfIp;
-    const vlanExists =
-      vlan === '/Common/internal' ||
-      configuration.get('net/vlan', `${vlan}`) ||
-      configuration.get('net/tunnels/tunnel', `${vlan}`);
-    if (!vlanExists) throw danglingReferenceError(selfIp, 'vlan');
+    if (!hasVlanOrTunnel(String(vlan), configuration)) throw danglingReferenceError(selfIp, 'vlan');
     const selfAddress = configuration.addressOf(selfIp, address);
     if (selfAddress === null || selfAddress.prefix === null)
       throw unrecordedError(`address ${address} has no prefix length`);
+    checkVlanInRouteDomain(selfIp, configuration.all('net/route-domain'), configuration);
     for (const other of others) {
       const otherAddress = configuration.addressOf(other, other['address']);
       if (otherAddress === null || otherAddress.domain !== selfAddress.domain) continue;
@@ -67,7 +64,39 @@ export const OBJECT_VALIDATORS: Readonly<Record<string, Validator>> = {
     if (!isMac(mac)) throw unrecordedError(`macAddress ${mac} is no MAC address`);
   },
   'net/route': checkRoute,
+  'net/route-domain': (routeDomain, _, configuration) => {
+    if (!listVlans(routeDomain).every((vlan) => hasVlanOrTunnel(vlan, configuration)))
+      throw danglingReferenceError(routeDomain, 'vlans');
+    const previousVlans = listVlans(configuration.get('net/route-domain', routeDomain.fullPath));
+    for (const selfIp of configuration.all('net/self')) {
+      if (previousVlans.includes(String(selfIp['vlan'])))
+        checkVlanInRouteDomain(selfIp, [routeDomain], configuration);
+    }
+  },
 };
+
+function hasVlanOrTunnel(fullPath: string, configuration: SimulatorConfiguration): boolean {
+  return (
+    fullPath === '/Common/internal' ||
+    configuration.get('net/vlan', fullPath) !== null ||
+    configuration.get('net/tunnels/tunnel', fullPath) !== null
+  );
+}
+
+/** Rejects a self IP whose VLAN or tunnel is not in the address's route domain. Route domain 0 is not checked. */
+function checkVlanInRouteDomain(
+  selfIp: ConfigObject,
+  routeDomains: readonly ConfigObject[],
+  configuration: SimulatorConfiguration,
+): void {
+  const domain = configuration.addressOf(selfIp, selfIp['address'])?.domain ?? 0;
+  const routeDomain = routeDomains.find(({ id }) => id === domain) ?? null;
+  if (domain === 0 || listVlans(routeDomain).includes(String(selfIp['vlan']))) return;
+  // Only the last words of this message are known from a real device.
+  throw unrecordedError(
+    `the vlan of self IP (${selfIp.fullPath}) must be one of the vlans in the associated route domain`,
+  );
+}
 
 function isMac(text: unknown): boolean {
   return /^[0-9a-f]{2}(:[0-9a-f]{2}){5}$/.test(String(text));

@@ -2,6 +2,7 @@ import type { Attributes } from '../../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import type { ResourceKind } from '../../../model/bigip/kinds.ts';
 import { type Named, TUNNEL_CONFIGSYNC_VARIABLE } from '../../../model/bigip/objects.ts';
+import { buildVlanEntryPath } from '../../../model/bigip/route-domain-vlans.ts';
 import { getObjectAttributes } from '../step.ts';
 
 type PathAndAttributes = readonly [path: string, attributes: Attributes];
@@ -15,6 +16,10 @@ const OBJECT_FINDERS: Readonly<
   ],
   profile: ({ tunnelProfile, profile }) => pairWithPaths([tunnelProfile, profile]),
   tunnel: ({ tunnel, otherTunnels }) => pairWithPaths([tunnel, ...otherTunnels]),
+  'route-domain-vlan': ({ routeDomainVlans = [] }) =>
+    routeDomainVlans.flatMap(({ path, id, vlans }) =>
+      vlans.map((vlan): PathAndAttributes => [buildVlanEntryPath(path, vlan), { id }]),
+    ),
   'self-ip': ({ selfIps }) => pairWithPaths(selfIps),
   fdb: ({ tunnel, fdb }) => (tunnel === null ? [] : [[tunnel.path, { records: fdb }]]),
   'fdb-record': ({ tunnel, fdb }) =>

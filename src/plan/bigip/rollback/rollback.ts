@@ -1,6 +1,7 @@
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { advise, citeCommand } from '../../../model/advice.ts';
 import type { RollbackEntry } from '../../../model/backup.ts';
+import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import { type Attributes, matchesAttributes } from '../../../model/bigip/attributes.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../../model/bigip/full-paths.ts';
@@ -18,6 +19,7 @@ import { resolveDeviceNames } from '../desired.ts';
 import { collectLeasedNetworks } from '../routes/ownership.ts';
 import { simulateChanges } from '../simulate.ts';
 import { buildDeviceStep, type DeviceStep, toManualSteps } from '../step.ts';
+import { planRouteDomainJoin } from '../vxlan/route-domain.ts';
 import { planFdbReplacement } from '../vxlan/vtep.ts';
 import { createAttributeLookup } from './current-attributes.ts';
 import { listChangedRoutePaths, reportIncompleteRouteRollbacks } from './findings.ts';
@@ -158,9 +160,9 @@ function interleaveSteps(
   const simulateStepsSoFar = () =>
     simulateChanges(device, toManualSteps(plans.flatMap(({ steps }) => steps)));
   const revert = ({ step }: Reversal) => {
-    const currentDevice = RESOURCE_KINDS[step.target].holdsOtherObjects
-      ? simulateStepsSoFar()
-      : device;
+    const dependsOnEarlierSteps =
+      RESOURCE_KINDS[step.target].holdsOtherObjects || step.target === 'self-ip';
+    const currentDevice = dependsOnEarlierSteps ? simulateStepsSoFar() : device;
     plans.push(adaptStepToDevice(step, currentDevice, device.fdb, bigip.name));
   };
 
@@ -264,8 +266,8 @@ function countAppliedChanges(
 }
 
 /**
- * Adapts a rollback step for an FDB, a tunnel or a folder, because other objects may have been
- * added to it since the backup.
+ * Adapts a rollback step to what the backup does not record. For example, other objects may have
+ * been added to an FDB, a tunnel or a folder since the backup.
  *
  * @param device the state of the BIG-IP just before this step
  * @param initialRecords the tunnel's FDB records before the first step of the rollback
@@ -289,6 +291,12 @@ function adaptStepToDevice(
       createTunnelInUseError(path, selfIp.path, bigipName),
     );
     return { steps: [...planFdbReplacement(path, device.fdb, []), step], findings };
+  }
+  if (target === 'self-ip' && before === null && device.tunnel?.path === after?.['vlan']) {
+    // Backups of release 0.5 and earlier do not record that the tunnel was in a route domain.
+    const routeDomain = parseRouteDomain(String(after?.['address']));
+    const joinSteps = planRouteDomainJoin(device, String(after?.['vlan']), routeDomain);
+    return { steps: [...joinSteps, step], findings: [] };
   }
 
   const deletesFolder = target === 'folder' && after === null;

@@ -179,7 +179,9 @@ function planTunnelLeftoverRemoval(
 }
 
 function createTunnelLeftoversWarning(removalSteps: readonly DeviceStep[]): Finding {
-  const paths = removalSteps.filter(({ action }) => action === 'delete').map(({ path }) => path);
+  const paths = removalSteps
+    .filter(({ action, target }) => action === 'delete' && target !== 'route-domain-vlan')
+    .map(({ path }) => path);
   const message = `Objects of the old VXLAN tunnel remain: ${truncatedList(paths.toReversed(), 4)}.`;
   const fix = advise`Apply all other changes first. If CIS is running, restart it without --flannel-name. Then run ${citeCommand('apply', '--prune')}.`;
   return liveWarning('other-mode-left', removalSteps[0]?.path ?? '', message, fix);

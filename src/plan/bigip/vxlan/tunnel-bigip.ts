@@ -16,6 +16,7 @@ import {
   listTunnelRoutes,
 } from '../routes/ownership.ts';
 import { buildDeleteSteps, type StepPlan } from '../step.ts';
+import { checkRouteDomainJoin } from './route-domain.ts';
 import { planTunnelEntries } from './tunnel-entries.ts';
 import { planVtep, type VtepPlan } from './vtep.ts';
 
@@ -63,6 +64,7 @@ export function planTunnelBigip(task: DevicePlanTask<TunnelBigIp>): StepPlan {
   const mayRecreate = task.replace && !isLeaseStoreUnreachable;
   const findings = [
     ...vtep.findings,
+    ...checkRouteDomainJoin(vtep.steps, device, task.canMoveRoutes),
     ...entries.findings,
     ...(vtep.recreateReason === null || mayRecreate
       ? []

@@ -32,6 +32,7 @@ import {
   hasSameKeyAndLocalAddress,
   stripMask,
 } from '../desired.ts';
+import { simulateChanges } from '../simulate.ts';
 import {
   buildCreateStep,
   buildDeleteSteps,
@@ -39,6 +40,7 @@ import {
   type DeviceStep,
   toManualSteps,
 } from '../step.ts';
+import { planRouteDomainJoin, planRouteDomainLeave } from './route-domain.ts';
 
 /** The steps that give a BIG-IP its VXLAN profile, its tunnel and the tunnel's self IP. */
 export interface VtepPlan {
@@ -67,13 +69,15 @@ export function planVtep(
   const recreateReason = findRecreateReason(desired, device);
   const isRecreated = recreateReason !== null;
   const records = mergeFdbRecords(device.fdb, options.lostRecords ?? []);
-  const afterTeardown = isRecreated ? { ...device, tunnel: null, fdb: [] } : device;
+  const teardownSteps = isRecreated ? planTunnelTeardown(device) : [];
+  const afterTeardown = simulateChanges(device, toManualSteps(teardownSteps));
 
   const steps = [
     ...planConfigsync(device, options),
-    ...(isRecreated ? planTunnelTeardown(device) : []),
+    ...teardownSteps,
     ...planProfile(desired, device),
     ...(afterTeardown.tunnel === null ? [buildCreateStep('tunnel', desired.tunnel)] : []),
+    ...planRouteDomainJoin(afterTeardown, desired.tunnel.path, desired.names.routeDomain),
     ...planSelfIp(desired, afterTeardown),
     ...planFdbReplacement(desired.tunnel.path, afterTeardown.fdb, records),
   ];
@@ -125,6 +129,7 @@ export function planTunnelTeardown(device: DeviceState): DeviceStep[] {
   return [
     ...buildDeleteSteps('self-ip', sortFloatingFirst(listTunnelSelfIps(device))),
     ...planFdbReplacement(tunnel.path, device.fdb, []),
+    ...planRouteDomainLeave(device, tunnel.path),
     ...buildDeleteSteps('tunnel', [tunnel]),
   ];
 }

@@ -68,7 +68,7 @@ function buildCollectionUrl(kind: string): string {
 function toRestObject({ kind, path, folder, fields }: ListedObject): RestObject {
   if (kind === 'sys db') return fields;
 
-  const { port, records, sourceAddressTranslation: snat } = fields;
+  const { port, records, vlans, sourceAddressTranslation: snat } = fields;
   const body: Record<string, unknown> = {
     ...fields,
     fullPath: path,
@@ -78,6 +78,9 @@ function toRestObject({ kind, path, folder, fields }: ListedObject): RestObject 
     ...(typeof fields['interface'] === 'string' ? { tmInterface: fields['interface'] } : {}),
     ...(ENABLED_FLAG_VALUES.has(fields['blackhole']) ? { blackhole: true } : {}),
     records: isBlock(records) ? parseFdbRecords(records) : [],
+    ...(isBlock(vlans)
+      ? { vlans: vlans.map((name) => resolveTmshPath(String(name), folder)) }
+      : {}),
     ...(isBlock(snat)
       ? { sourceAddressTranslation: resolveReferences(parseTmshFields(snat, false), folder) }
       : {}),

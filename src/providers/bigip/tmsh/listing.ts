@@ -14,7 +14,13 @@ import { parseTmshListing, type TmshListing } from './parse.ts';
 /** Builds the shell command that lists all objects that flannel-bigip manages on this BIG-IP. */
 export function buildTmshListCommand(bigip: BigIp, site: Site): string {
   const hasRoutes = hasPodRoutes(bigip);
-  const tunnelKinds = ['net tunnels vxlan', 'net tunnels tunnel', 'net self'];
+  const { partition, routeDomain } = resolveDeviceNames(bigip);
+  const tunnelKinds = [
+    'net tunnels vxlan',
+    'net tunnels tunnel',
+    'net self',
+    ...(routeDomain === 0 ? [] : ['net route-domain']),
+  ];
   const kinds = [
     ...(bigip.mode === 'vxlan' ? tunnelKinds : []),
     ...(bigip.mode === 'vxlan' && !bigip.cis ? ['net fdb tunnel', 'net arp'] : []),
@@ -22,7 +28,7 @@ export function buildTmshListCommand(bigip: BigIp, site: Site): string {
   ];
 
   // By default tmsh lists only one folder, but an HA pair stores its routes in a separate folder.
-  const isInCommon = resolveDeviceNames(bigip).partition === 'Common';
+  const isInCommon = partition === 'Common';
   const isSingleFolder = isInCommon && !(hasRoutes && site.bigips.length > 1);
   return isSingleFolder
     ? kinds.map(buildCommonListCommand).join('; ')
@@ -78,6 +84,8 @@ export function describeListingAssumptions(
   const assumptions = new Set<string>();
   for (const { target, object, before } of changes) {
     if (before !== null || target === 'saved-config' || target === 'folder') continue;
+    // The plan has its own warning for a route domain that is not listed.
+    if (target === 'route-domain-vlan') continue;
 
     const kind = RESOURCE_KINDS[target].tmshComponent;
     const folder = getParentFolder(object);

@@ -1,0 +1,89 @@
+// Plans the tunnel's entry in the VLAN list of its route domain. The list of route domain 0 is left to the BIG-IP.
+
+import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
+import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
+import { buildVlanEntryPath, splitVlanEntryPath } from '../../../model/bigip/route-domain-vlans.ts';
+import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
+import { buildDeviceStep, type DeviceStep } from '../step.ts';
+
+/** Plans adding a tunnel to the VLAN list of a route domain, unless the tunnel is already in it. */
+export function planRouteDomainJoin(
+  device: DeviceState,
+  tunnelPath: string,
+  id: number,
+): DeviceStep[] {
+  const selfIpDomains = listTunnelSelfIps(device).map(({ address }) => parseRouteDomain(address));
+  // A tunnel is in only one route domain, so adding it to this one would cut off its other self IPs.
+  const servesOtherDomain = selfIpDomains.some((selfIpDomain) => selfIpDomain !== id);
+  if (id === 0 || servesOtherDomain) return [];
+
+  const routeDomain = device.routeDomainVlans?.find((candidate) => candidate.id === id);
+  // If the list was not read, an existing self IP proves that the tunnel is in it.
+  const isListed = routeDomain?.vlans.includes(tunnelPath) ?? selfIpDomains.length > 0;
+  if (isListed) return [];
+
+  const path = buildVlanEntryPath(routeDomain?.path ?? `/Common/${id}`, tunnelPath);
+  return [buildDeviceStep('route-domain-vlan', path, null, { id })];
+}
+
+/** Plans removing a tunnel from the VLAN list of its route domain. Its self IPs must be deleted first. */
+export function planRouteDomainLeave(
+  { routeDomainVlans = [] }: DeviceState,
+  tunnelPath: string,
+): DeviceStep[] {
+  return routeDomainVlans
+    .filter(({ id, vlans }) => id !== 0 && vlans.includes(tunnelPath))
+    .map(({ id, path }) =>
+      buildDeviceStep('route-domain-vlan', buildVlanEntryPath(path, tunnelPath), { id }, null),
+    );
+}
+
+/**
+ * Reports what may go wrong if the steps add a tunnel to a route domain.
+ *
+ * @param includesPeers true if every unit of the device group is written in this run
+ */
+export function checkRouteDomainJoin(
+  steps: readonly DeviceStep[],
+  device: DeviceState,
+  includesPeers: boolean,
+): Finding[] {
+  const join = steps.find(
+    ({ target, action }) => target === 'route-domain-vlan' && action === 'create',
+  );
+  if (join === undefined) return [];
+
+  const { routeDomain, tunnel } = splitVlanEntryPath(join.path);
+  const id = Number(join.after?.['id']);
+  const mayPrecedePeerTunnel = device.peers.length > 0 && !includesPeers;
+  return [
+    ...checkRouteDomainExists(device, id, routeDomain),
+    ...(mayPrecedePeerTunnel ? [createPeerTunnelWarning(id, tunnel)] : []),
+  ];
+}
+
+function checkRouteDomainExists(
+  { routeDomainVlans = [] }: DeviceState,
+  id: number,
+  assumedPath: string,
+): Finding[] {
+  const knownIds = routeDomainVlans.map((routeDomain) => routeDomain.id);
+  if (knownIds.includes(id)) return [];
+
+  // Route domain 0 always exists, so a list without it is incomplete.
+  if (knownIds.includes(0)) {
+    const message = `The BIG-IP lists no route domain with the ID ${id}.`;
+    const fix = 'Create the route domain, or correct management.routeDomain in the site file.';
+    return [liveError('route-domain-vlans', undefined, message, fix)];
+  }
+  const message = `Assuming that route domain ${id} is named ${assumedPath}, because the BIG-IP's route domains were not read.`;
+  const fix =
+    'Check the name with `tmsh list net route-domain`. For `diff --tmsh`, include that output on standard input.';
+  return [liveWarning('route-domain-vlans', assumedPath, message, fix)];
+}
+
+function createPeerTunnelWarning(id: number, tunnelPath: string): Finding {
+  const message = `ConfigSync copies the VLAN list of route domain ${id} to the HA peer, and fails if the peer does not have the tunnel ${tunnelPath}.`;
+  const fix = 'Create the tunnel on both units before you add it to the route domain.';
+  return liveWarning('route-domain-vlans', tunnelPath, message, fix);
+}

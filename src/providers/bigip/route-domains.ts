@@ -1,0 +1,67 @@
+import type { Attributes } from '../../model/bigip/attributes.ts';
+import type { Named, RouteDomain } from '../../model/bigip/objects.ts';
+import { setVlanEntry, splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
+import type { DeviceChange } from '../../model/change.ts';
+import type { DeviceClient, DeviceReader } from './client.ts';
+import { DeviceError, isDeviceRejection } from './errors.ts';
+import { parseRestRouteDomain } from './objects.ts';
+import { objectUrl, ROUTE_DOMAINS_URL } from './urls.ts';
+
+/** Reads all route domains with their VLAN lists. Returns none if the user's role may not list them. */
+export async function readRouteDomains(client: DeviceReader): Promise<Named<RouteDomain>[]> {
+  try {
+    return (await client.list(ROUTE_DOMAINS_URL)).map(parseRestRouteDomain);
+  } catch (error) {
+    if (!isDeviceRejection(error)) throw error;
+    return [];
+  }
+}
+
+/** Reads a tunnel's entry in the VLAN list of a route domain. Returns null if the tunnel is not in the list. */
+export async function readVlanEntry(
+  client: DeviceClient,
+  entryPath: string,
+): Promise<Attributes | null> {
+  const { routeDomain: path, tunnel } = splitVlanEntryPath(entryPath);
+  const routeDomain = await readRouteDomain(client, path);
+  return routeDomain?.vlans.includes(tunnel) ? { id: routeDomain.id } : null;
+}
+
+/**
+ * Adds a tunnel to the VLAN list of a route domain, or removes it. A PATCH replaces the whole list, so the list is read
+ * immediately before the write. That keeps the VLANs that other users have added since the plan was made.
+ *
+ * @throws DeviceError if the route domain is missing, or has another ID than the plan expects
+ */
+export async function writeVlanEntry(
+  client: DeviceClient,
+  { object: entryPath, before, after }: DeviceChange,
+): Promise<void> {
+  const { routeDomain: path, tunnel } = splitVlanEntryPath(entryPath);
+  const expectedId = Number((after ?? before)?.['id']);
+  const shouldBeListed = after !== null;
+
+  const routeDomain = await readRouteDomain(client, path);
+  if (routeDomain?.id !== expectedId) throw missingRouteDomainError(client, path, expectedId);
+  // ConfigSync may already have copied this change from the HA peer.
+  if (routeDomain.vlans.includes(tunnel) === shouldBeListed) return;
+
+  const vlans = setVlanEntry(routeDomain.vlans, tunnel, shouldBeListed);
+  const reply = await client.write('PATCH', objectUrl('route-domain-vlan', path), { vlans });
+  if (reply === null) throw missingRouteDomainError(client, path, expectedId);
+}
+
+async function readRouteDomain(
+  client: DeviceClient,
+  path: string,
+): Promise<Named<RouteDomain> | null> {
+  const body = await client.get(objectUrl('route-domain-vlan', path));
+  return body === null ? null : parseRestRouteDomain(body);
+}
+
+function missingRouteDomainError({ host }: DeviceClient, path: string, id: number): DeviceError {
+  const message = `The BIG-IP at ${host} has no route domain ${path} with the ID ${id}.`;
+  return new DeviceError('refused', message, {
+    fix: 'Run `flannel-bigip diff` to review the current state, then run the same command again.',
+  });
+}
