@@ -224,6 +224,21 @@ describe('an HA pair in a route domain', () => {
     expect(await site.run(['diff'])).toEndWith(0);
   });
 
+  it('deletes both self IPs before remove changes a VLAN list', async () => {
+    const { site, writes } = await startPair();
+    await site.run(APPLY_TO_PAIR);
+    writes.length = 0;
+    expect(await site.run(['remove', 'bigip-1', 'bigip-2', ...CONFIRM])).toEndWith(0);
+    expect(writes).toEqual([
+      'standby DELETE self',
+      'active DELETE self',
+      'standby PATCH route-domain',
+      'active PATCH route-domain',
+      'standby DELETE tunnels/tunnel',
+      'active DELETE tunnels/tunnel',
+    ]);
+  });
+
   it('warns if only one unit is selected', async () => {
     const { site } = await startPair();
     expect(await site.run([...APPLY_TO_PAIR, '--dry-run', '--only', 'bigip-1'])).toEndWith(0, {
