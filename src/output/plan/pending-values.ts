@@ -4,12 +4,10 @@
 
 import type { Attributes } from '../../model/bigip/attributes.ts';
 import type { Change, DeviceChange } from '../../model/change.ts';
+import { AWAITED_ADDRESS_PATTERN } from '../../plan/bigip/vxlan/awaited-subnet.ts';
 import { MAC_FROM_DEVICE } from '../../site/site.ts';
 
 const PENDING_MAC = '(assigned by the BIG-IP)';
-
-/** Matches a placeholder such as `podCIDR+10`, which stands for the address at offset 10 in the future subnet. */
-const ADDRESS_PLACEHOLDER = /podCIDR\+(\d+)/g;
 
 /** Returns a copy of a change for display, with a description in place of each placeholder. */
 export function describePendingValues(change: Change): Change {
@@ -47,5 +45,5 @@ function describeAttributes(attributes: Attributes): Attributes {
 
 function describeAddresses<T>(value: T): T | string {
   if (typeof value !== 'string') return value;
-  return value.replace(ADDRESS_PLACEHOLDER, "(IP $1 of the BIG-IP's future subnet)");
+  return value.replace(AWAITED_ADDRESS_PATTERN, "(IP $1 of the BIG-IP's future subnet)");
 }

@@ -10,7 +10,7 @@ import { VXLAN_ONLY_KEYS } from '../../../site/read-bigip.ts';
 const IPV4_PATTERN = /\b\d{1,3}(?:\.\d{1,3}){3}\b/g;
 
 /** Matches a placeholder such as `podCIDR+10`, which stands for the address at offset 10 in the future subnet. */
-const PLACEHOLDER_PATTERN = /podCIDR\+(\d+)/g;
+export const AWAITED_ADDRESS_PATTERN = /podCIDR\+(\d+)/g;
 
 interface SplitChanges {
   readonly immediate: readonly Change[];
@@ -72,7 +72,7 @@ export function resolveAwaitedAddresses(
 ): DeviceChange | Finding {
   let isTooSmall = false;
   const { awaitsSubnet: _, ...resolvedChange } = mapChangeStrings(change, (text) =>
-    text.replace(PLACEHOLDER_PATTERN, (_match, offset: string) => {
+    text.replace(AWAITED_ADDRESS_PATTERN, (_match, offset: string) => {
       const value = subnet.base + BigInt(offset);
       isTooSmall ||= !containsAddress(subnet, value);
       return formatAddress(4, value);
