@@ -37,6 +37,7 @@ const ETCD_KEY_BY_FLAG = {
   cert: 'cert',
   key: 'key',
   user: 'user',
+  'password-file': 'passwordFile',
   prefix: 'prefix',
   'etcd-api': 'api',
 } as const;
@@ -95,6 +96,8 @@ function findUnusedConnectionFlags(
   const explain = (name: string) => {
     if (isExistingFile) return 'Adding a BIG-IP does not change the existing connection settings.';
     if (kubernetes?.nodeList !== undefined) return 'The Nodes are read from --node-list instead.';
+    if (name === 'password-file')
+      return 'Later commands cannot read that path. Use a regular file.';
     if (name === 'node-list') return 'A node list is not used when the leases are in etcd.';
     if (name === 'context') return 'No kubeconfig has that context. Pass --kubeconfig.';
     return 'The connection to etcd does not use it.';

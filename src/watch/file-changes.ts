@@ -30,9 +30,9 @@ export function createSiteFileCheck(
 /** Returns a function that checks whether a TLS file, password file or kubeconfig has changed since this call. */
 export function createCredentialChangeCheck(
   access: ProviderAccess,
-  flags: { passwordFile?: string | undefined; bigipPasswordFile?: string | undefined },
+  flags: { bigipPasswordFile?: string | undefined },
 ): WatchedSite['haveCredentialsChanged'] {
-  const tls = getActiveProvider(access.etcd)?.access.connection.tls;
+  const { tls, passwordFile } = getActiveProvider(access.etcd)?.access.connection ?? {};
   const kubeconfigs = splitKubeconfigPaths(
     getKubernetesProvider(access)?.access.kubeconfig ?? '',
     '/',
@@ -41,7 +41,7 @@ export function createCredentialChangeCheck(
     tls?.ca,
     tls?.cert,
     tls?.key,
-    flags.passwordFile,
+    passwordFile,
     flags.bigipPasswordFile,
     ...kubeconfigs,
   ];

@@ -210,6 +210,10 @@ export class EtcdQuestions {
     );
     const { ca, cert, key } = connection.tls;
     const user = getInput('user')?.replace(/:.*/s, '');
+    // A path such as /dev/stdin or /dev/fd/63 provides the password only to this process.
+    const { passwordFile } = connection;
+    const isReusable =
+      passwordFile !== undefined && !/^\/(dev\/(stdin|fd)|proc)\b/.test(passwordFile);
     return {
       endpoints: [firstEndpoint, ...otherEndpoints],
       api,
@@ -218,6 +222,7 @@ export class EtcdQuestions {
       ...(cert === undefined ? {} : { cert: rebase(cert, getInput('cert')) }),
       ...(key === undefined ? {} : { key: rebase(key, getInput('key')) }),
       ...(user === undefined ? {} : { user }),
+      ...(isReusable ? { passwordFile: rebase(passwordFile, getInput('password-file')) } : {}),
     };
   }
 }

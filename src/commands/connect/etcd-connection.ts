@@ -101,15 +101,18 @@ export async function resolveEtcdConnection(
   const hasTlsFiles = Object.values(tls).some((file) => file !== undefined);
 
   const user = resolveSetting('user', etcd.user);
-  if (user === undefined && flags.passwordFile !== undefined) {
-    throw usageError('--password-file requires an etcd user name.', 'Pass --user.');
+  const passwordFile = lookUpPasswordFile(user, flags, runtime, site);
+  if (passwordFile) {
+    origins.push({ option: 'password-file', value: passwordFile.value, from: passwordFile.from });
   }
 
   const endpointUrls = parseEndpoints(endpoints, runtime.cwd, hasTlsFiles);
   const isFile = endpointUrls.some((endpoint) => endpoint.startsWith('file:'));
   const api = resolveSetting('etcd-api', etcd.api);
   const needsNoPassword = user === undefined || isFile || options.offline;
-  const sharedCredentials = needsNoPassword ? null : createSharedCredentials(user, flags, runtime);
+  const sharedCredentials = needsNoPassword
+    ? null
+    : createSharedCredentials(user, passwordFile, runtime);
 
   const connection = {
     endpoints: endpointUrls,
@@ -119,6 +122,7 @@ export async function resolveEtcdConnection(
     settle: parseDuration(flags.settle ?? '500ms', 'settle'),
     tls,
     credentials: sharedCredentials && (await sharedCredentials.get()),
+    passwordFile: passwordFile && path.resolve(passwordFile.baseFolder, passwordFile.value),
     proxy: flags.useEnvProxy && !isFile ? resolveProxy(endpointUrls, runtime, origins) : null,
   };
 
@@ -175,6 +179,32 @@ function lookUpSetting(
     from: site?.from ?? 'site file',
     baseFolder: site?.folder ?? runtime.cwd,
   };
+}
+
+/** Finds the password file. A password in the environment overrides the file that the site file names. */
+function lookUpPasswordFile(
+  user: ResolvedSetting | undefined,
+  { passwordFile }: EtcdFlags,
+  runtime: Runtime,
+  site: DeclaredEtcdSettings | null,
+): ResolvedSetting | undefined {
+  if (passwordFile !== undefined) {
+    if (user === undefined)
+      throw usageError('--password-file requires an etcd user name.', 'Pass --user.');
+    return { value: passwordFile, from: '--password-file', baseFolder: runtime.cwd };
+  }
+  if (user === undefined || site?.etcd.passwordFile === undefined) return undefined;
+
+  const isOtherUser = site.etcd.user !== undefined && site.etcd.user !== user.value;
+  if (isOtherUser || findEnvironmentPassword(user.value, runtime) !== undefined) return undefined;
+  return { value: site.etcd.passwordFile, from: 'site file', baseFolder: site.folder };
+}
+
+/** @param user the user setting, which may have the form `name:password` */
+function findEnvironmentPassword(user: string, { env }: Runtime): string | undefined {
+  const [, ...passwordParts] = user.split(':');
+  if (passwordParts.length > 0) return passwordParts.join(':');
+  return env['ETCDCTL_PASSWORD'] || env['FLANNELD_ETCD_PASSWORD'] || undefined;
 }
 
 /** Normalizes a prefix as flanneld does: Go's `path.Join` drops repeated and trailing slashes. */
@@ -283,7 +313,7 @@ function describeEndpointOverride(
 
 function createSharedCredentials(
   { value, from }: ResolvedSetting,
-  flags: EtcdFlags,
+  passwordFile: ResolvedSetting | undefined,
   runtime: Runtime,
 ): SharedCredentials<{ user: string; password: string }> {
   const [user = '', ...passwordParts] = value.split(':');
@@ -294,12 +324,10 @@ function createSharedCredentials(
     );
   }
 
-  const { passwordFile } = flags;
-  const { ETCDCTL_PASSWORD, FLANNELD_ETCD_PASSWORD } = runtime.env;
-  const environmentPassword =
-    passwordParts.length > 0 ? passwordParts.join(':') : ETCDCTL_PASSWORD || FLANNELD_ETCD_PASSWORD;
   const configuredPassword =
-    passwordFile === undefined ? environmentPassword : readPasswordFile(passwordFile, runtime.cwd);
+    passwordFile === undefined
+      ? findEnvironmentPassword(value, runtime)
+      : readPasswordFile(passwordFile.value, passwordFile.baseFolder);
 
   const alternatives = '--password-file or ETCDCTL_PASSWORD';
   const load = async () => ({

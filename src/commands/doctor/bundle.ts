@@ -1,9 +1,11 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
 import { EXIT } from '../../model/errors.ts';
 import { writeSupportBundle } from '../../probes/bundle.ts';
 import { diagnoseLive } from '../../probes/collect.ts';
 import { defineCommand } from '../command.ts';
 import { createProbeContext } from '../connect/doctor.ts';
-import { loadSiteDraft } from '../connect/site-file.ts';
+import { type LoadedSite, loadSiteDraft } from '../connect/site-file.ts';
 import { DIAGNOSIS_OPTIONS } from './options.ts';
 
 export const doctorBundleCommand = defineCommand({
@@ -28,7 +30,14 @@ export const doctorBundleCommand = defineCommand({
     const { runtime } = context;
     const loaded = await loadSiteDraft(flags, runtime);
     const diagnosis = await diagnoseLive(flags, createProbeContext(flags, loaded, context));
-    await writeSupportBundle(flags, loaded.text, diagnosis, runtime);
+    const passwordFile = flags.passwordFile ?? findDeclaredPasswordFile(loaded);
+    await writeSupportBundle({ ...flags, passwordFile }, loaded.text, diagnosis, runtime);
     return EXIT.done;
   },
 });
+
+/** Returns the path of the site file's etcd password file, if that file exists on this host. */
+function findDeclaredPasswordFile({ site, folder }: LoadedSite): string | undefined {
+  const file = site.etcd.passwordFile && path.resolve(folder, site.etcd.passwordFile);
+  return file && existsSync(file) ? file : undefined;
+}

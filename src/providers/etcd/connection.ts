@@ -18,6 +18,8 @@ export interface EtcdConnection {
   readonly settle: number;
   readonly tls: TlsFiles;
   readonly credentials: { readonly user: string; readonly password: string } | null;
+  /** The absolute path of the file that contains the password, if a file provides it. */
+  readonly passwordFile?: string | undefined;
   /** The proxy to connect through, or null to connect directly. */
   readonly proxy: HttpProxy | null;
 }

@@ -61,7 +61,7 @@ describe('the message of a finding', () => {
       'api: v3',
       'api: v3\n  Type: v3',
       'Unknown key "Type" in etcd',
-      'Use one of these keys: endpoints, api, prefix, ca, cert, key, user.',
+      'Use one of these keys: endpoints, api, prefix, ca, cert, key, user, passwordFile.',
     ],
     [
       'name: bigip-1',
