@@ -1,6 +1,7 @@
 import { main } from './cli/main.ts';
 import { EXIT } from './model/errors.ts';
 import { clearProgress } from './output/terminal/progress.ts';
+import { systemClock } from './system-clock.ts';
 
 // Tests import `main` from the bundle to run commands inside the test process.
 export { main };
@@ -87,7 +88,7 @@ export async function start(): Promise<void> {
     onHangUp(listener) {
       process.on('SIGHUP', listener);
     },
-    now: () => new Date(),
+    clock: systemClock,
   });
   process.exitCode = hasOutputFailed && exitCode === EXIT.done ? EXIT.failed : exitCode;
 }

@@ -20,7 +20,7 @@ export async function reportError(
 
   if (usesJsonLog(argv)) {
     const { createWatchLogger } = await import('../watch/log.ts');
-    const log = createWatchLogger(runtime.stderr, 'json', runtime.now);
+    const log = createWatchLogger(runtime.stderr, 'json', runtime.clock);
     log('error', error.message, { fix: error.fix, exitCode: error.exit, stack });
   } else {
     writeLine(runtime.stderr, formatError(error, runtime));

@@ -65,7 +65,7 @@ const backupPruneCommand = defineCommand({
     const folder = resolveBackupFolder(flags.backupDir, runtime.env, runtime.cwd);
     const backups = listBackups(folder);
     const retention = parseRetention(flags.keep, flags.olderThan);
-    const outdated = selectOutdatedBackups(backups, retention, runtime.now());
+    const outdated = selectOutdatedBackups(backups, retention, runtime.clock.now());
     if (!flags.dryRun) deleteBackups(outdated.map(({ file }) => file));
 
     if (flags.output === 'json')

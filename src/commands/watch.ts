@@ -81,7 +81,7 @@ export const watchCommand = defineCommand({
     const formatCommand = await loadCommandFormatter();
     const logFormat = flags.logFormat === 'json' ? 'json' : 'text';
     const log = createCommandRenderingLogger(
-      createWatchLogger(runtime.stderr, logFormat, runtime.now),
+      createWatchLogger(runtime.stderr, logFormat, runtime.clock),
       formatCommand,
     );
     const { stderr, forgetWarnings } = createWarningStream(log);
@@ -119,7 +119,7 @@ export const watchCommand = defineCommand({
       return { site, only, access, isSiteFileUnchanged, haveCredentialsChanged };
     };
 
-    const page = createWatchPage(formatCommand, runtime.now);
+    const page = createWatchPage(formatCommand, runtime.clock);
     await runtime.serve((signal) =>
       watchSite(openSite, { ...flags, pruneAfterMs, page }, log, serviceRuntime, signal),
     );

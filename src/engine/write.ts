@@ -122,7 +122,7 @@ class ChangeWriter {
 
     const { observed, runtime } = this;
     const changes = this.changes.filter((change) => change.place === provider.name);
-    const backup = await provider.backUp?.(changes, observed, runtime.now());
+    const backup = await provider.backUp?.(changes, observed, runtime.clock.now());
     if (backup) {
       const folder = resolveBackupFolder(backupDir, runtime.env, runtime.cwd);
       const nameSuffix = backup.kind === 'Backup' ? undefined : provider.name;

@@ -1,4 +1,5 @@
 import type { Readable, Writable } from 'node:stream';
+import type { Clock } from '../util/clock.ts';
 
 interface Terminal {
   readonly isTTY?: boolean;
@@ -27,7 +28,7 @@ export interface Runtime {
   beforeExit(work: () => Promise<void>): () => void;
   /** Calls the listener on each SIGHUP, instead of letting the signal terminate the process. */
   onHangUp(listener: () => void): void;
-  now(): Date;
+  readonly clock: Clock;
 }
 
 /** Returns whether the user can answer prompts: stdin and stderr are terminals, and this is not a CI job. */

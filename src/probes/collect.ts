@@ -75,7 +75,7 @@ export async function diagnoseLive(
       const observed = skipHostUnlessNode(state, site, isDeclaredNode);
       const pings = await pingPodsFromBigips(providers, observed, site, pingOptions.targets);
       const cisCalls = await readCisDeployments(providers, observed);
-      const takenAt = runtime.now().toISOString();
+      const takenAt = runtime.clock.now().toISOString();
       const observations = { site, findings, observed, pings, cisCalls, takenAt, cisVersion };
 
       const diagnosis = runChecks(observations, formatCommand);

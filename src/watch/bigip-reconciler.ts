@@ -79,7 +79,7 @@ export class BigipReconciler implements Reconciler {
     readonly managesRoutes: boolean,
     readonly clusterSupport: ClusterSupportMonitor | null = null,
   ) {
-    this.#restores = new RestoreHistory(session.service.runtime.now);
+    this.#restores = new RestoreHistory(session.clock);
   }
 
   /** Reads the BIG-IP again, unless the previous read failed. */
@@ -119,7 +119,7 @@ export class BigipReconciler implements Reconciler {
 
   round(): Promise<RoundResult> {
     return this.runExclusively(async () => {
-      const isPollDue = performance.now() - this.#lastReadAt >= this.#pollIntervalMs;
+      const isPollDue = this.session.clock.monotonicMs() - this.#lastReadAt >= this.#pollIntervalMs;
       const needsPools =
         hasRecentPageVisitor(this.session.service) && !this.#didLastReadIncludePools;
       const isReadDue = isPollDue || needsPools;
@@ -178,7 +178,7 @@ export class BigipReconciler implements Reconciler {
     WATCH_METRICS.credentialsRejected.set({ bigip: name }, areCredentialsRejected ? 1 : 0);
     if (error !== null) WATCH_METRICS.unreachableNodes.remove({ bigip: name });
 
-    this.#lastReadAt = performance.now();
+    this.#lastReadAt = this.session.clock.monotonicMs();
     this.#pollIntervalMs = Math.min(this.#pollIntervalMs * 2, RESYNC_INTERVAL_MS);
     session.updateObserved({
       bigips: new Map(session.observed.bigips).set(name, result),
@@ -353,8 +353,9 @@ export class BigipReconciler implements Reconciler {
       return task;
     }
 
-    this.#waitingForStandbySince ??= performance.now();
-    if (performance.now() - this.#waitingForStandbySince < STANDBY_GRACE_MS) return null;
+    this.#waitingForStandbySince ??= this.session.clock.monotonicMs();
+    if (this.session.clock.monotonicMs() - this.#waitingForStandbySince < STANDBY_GRACE_MS)
+      return null;
     const objection = `The standby unit ${pendingStandbys.join(', ')} must be updated first.`;
     return { changes: [], objection };
   }
@@ -367,10 +368,11 @@ export class BigipReconciler implements Reconciler {
     const { session, provider } = this;
     const unsavedSince = session.service.unsavedSince.get(provider.name);
     if (unsavedSince === undefined) return [];
-    const isDue = isShuttingDown || performance.now() - this.#lastSaveAt >= SAVE_INTERVAL_MS;
+    const isDue =
+      isShuttingDown || this.session.clock.monotonicMs() - this.#lastSaveAt >= SAVE_INTERVAL_MS;
     if (!isDue) return this.#saveConditions;
 
-    this.#lastSaveAt = performance.now();
+    this.#lastSaveAt = this.session.clock.monotonicMs();
     const changes = stepsToChanges(provider.name, [], { begun: unsavedSince, records: [] });
     const task = { changes, objection: null };
     const about = `the saved configuration of ${provider.name}`;

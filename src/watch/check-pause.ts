@@ -1,5 +1,5 @@
 /** Limits how much time `watch` spends on the checks of its status page, which take seconds with thousands of nodes. */
-import { hasRecentPageVisitor, sleepUnlessAborted, type WatchSession } from './session.ts';
+import { hasRecentPageVisitor, type WatchSession } from './session.ts';
 
 /** The pause is this many times as long as the checks, so that they rarely delay the reconcilers. */
 const PAUSE_FACTOR = { withVisitor: 20, withoutVisitor: 100 };
@@ -16,24 +16,24 @@ const REEVALUATION_INTERVAL_MS = 250;
 export async function pauseAfterChecks(
   session: WatchSession,
   checkDurationMs: number,
-  sleep = sleepUnlessAborted,
 ): Promise<void> {
+  const { clock } = session;
   const { signal } = session.abortController;
-  const startedAt = performance.now();
+  const startedAt = clock.monotonicMs();
   while (!signal.aborted) {
-    const remainingMs = startedAt + getPauseMs(session, checkDurationMs) - performance.now();
+    const remainingMs = startedAt + getPauseMs(session, checkDurationMs) - clock.monotonicMs();
     if (remainingMs <= 0) return;
-    await sleep(Math.min(remainingMs, REEVALUATION_INTERVAL_MS), signal);
+    await clock.sleep(Math.min(remainingMs, REEVALUATION_INTERVAL_MS), signal);
   }
 }
 
 function getPauseMs(session: WatchSession, checkDurationMs: number): number {
-  const { service, writesInProgress, lastWriteAt } = session;
+  const { service, clock, writesInProgress, lastWriteAt } = session;
   const factor = PAUSE_FACTOR[hasRecentPageVisitor(service) ? 'withVisitor' : 'withoutVisitor'];
   const pauseMs = factor * checkDurationMs;
 
   const { hasLoggedInSync, all: conditions } = service.conditions;
-  const isQuiet = writesInProgress === 0 && performance.now() - lastWriteAt >= QUIET_PERIOD_MS;
+  const isQuiet = writesInProgress === 0 && clock.monotonicMs() - lastWriteAt >= QUIET_PERIOD_MS;
   const mayHaveConverged = !hasLoggedInSync && isQuiet && conditions.length === 0;
   return mayHaveConverged ? Math.min(pauseMs, MAX_PAUSE_UNTIL_IN_SYNC_MS) : pauseMs;
 }

@@ -45,7 +45,7 @@ export class ClusterSupportMonitor implements Reconciler {
     if (!needsSupportEvidence(observed, provider)) return null;
 
     if (this.isReadDue(isBeforeWrite)) {
-      this.#lastReadAt = performance.now();
+      this.#lastReadAt = this.session.clock.monotonicMs();
       this.#latestRead = this.read();
     }
     await this.#latestRead;
@@ -54,7 +54,7 @@ export class ClusterSupportMonitor implements Reconciler {
 
   private isReadDue(isBeforeWrite: boolean): boolean {
     if (this.#lastReadAt === null) return true;
-    const isOutdated = performance.now() - this.#lastReadAt >= RECHECK_INTERVAL_MS;
+    const isOutdated = this.session.clock.monotonicMs() - this.#lastReadAt >= RECHECK_INTERVAL_MS;
     return isOutdated && (isBeforeWrite || this.#verdict?.isCertain === true);
   }
 

@@ -8,7 +8,6 @@ import {
   combineRoundResults,
   type Reconciler,
   type RoundResult,
-  sleepUnlessAborted,
   type WatchSession,
 } from './session.ts';
 
@@ -20,12 +19,12 @@ export class LeaseReconciler implements Reconciler {
   ) {}
 
   async round(): Promise<RoundResult> {
-    const { watched, abortController, service } = this.session;
+    const { watched, abortController, service, clock } = this.session;
     const etcd = watched.access.etcd.provider;
     const driftedTasks = this.planTasks().filter(({ changes }) => changes.length > 0);
     if (driftedTasks.length > 0 && !this.session.areWritesDisabled) {
       // Wait before writing, because flannel v0.18.0 to v0.21.2 processes only the first of several events that arrive together.
-      if (etcd) await sleepUnlessAborted(etcd.access.connection.settle, abortController.signal);
+      if (etcd) await clock.sleep(etcd.access.connection.settle, abortController.signal);
       // Read the BIG-IP again, because the changed lease may be correct if the tunnel was recreated with a new MAC.
       const activeTasks = driftedTasks.filter(
         ({ bigip }) => !service.leaseRestores.isSuspended(bigip),

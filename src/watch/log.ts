@@ -1,6 +1,7 @@
 import type { Writable } from 'node:stream';
 import type { Advice } from '../model/advice.ts';
 import type { ActiveCondition } from '../model/watch-status.ts';
+import type { Clock } from '../util/clock.ts';
 import { escapeUnprintable, escapeUnprintableLines } from '../util/printable.ts';
 
 type Level = 'info' | 'warn' | 'error';
@@ -12,10 +13,10 @@ export type WatchLogger = (level: Level, message: Advice, fields?: Fields) => vo
 export function createWatchLogger(
   stream: Writable,
   format: 'json' | 'text',
-  now: () => Date,
+  clock: Clock,
 ): WatchLogger {
   return (level, message, fields = {}) => {
-    const time = now().toISOString();
+    const time = clock.now().toISOString();
     const line =
       format === 'json'
         ? JSON.stringify({ level, time, msg: message, ...fields }, escapeJsonField)
@@ -82,7 +83,7 @@ export class ConditionTracker {
 
   constructor(
     readonly write: WatchLogger,
-    readonly now: () => Date,
+    readonly clock: Clock,
   ) {}
 
   /** Logs a problem or a change. The next in-sync status is then logged again. */
@@ -113,7 +114,7 @@ export class ConditionTracker {
 
       const { message, reason, fix } = condition;
       if (level !== null) this.log(level, message, { ...logFields, reason, fix });
-      return { ...rendered, since: this.now() };
+      return { ...rendered, since: this.clock.now() };
     });
     this.#byReporter.set(reporter, current);
   }

@@ -80,7 +80,9 @@ export class NodeReconciler implements Reconciler {
     if (written === null) return { conditions, isDone: false };
 
     if (written.length > 0 && lastLeaseChangeAt !== this.#lastProcessedLeaseChangeAt) {
-      WATCH_METRICS.annotationDelay.observe((performance.now() - lastLeaseChangeAt) / 1000);
+      WATCH_METRICS.annotationDelay.observe(
+        (this.session.clock.monotonicMs() - lastLeaseChangeAt) / 1000,
+      );
     }
     this.#lastProcessedLeaseChangeAt = lastLeaseChangeAt;
     WATCH_METRICS.annotationFailures.inc(changes.length - written.length);

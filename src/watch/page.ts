@@ -2,6 +2,7 @@ import { filterSelectedChecks } from '../doctor/check-selection.ts';
 import { type Diagnosis, diagnose } from '../doctor/diagnose.ts';
 import { type ProblemStartTimes, updateProblemStartTimes } from '../doctor/problem-start-times.ts';
 import { isWatchedSiteInSync, renderWatchPage } from '../output/doctor/html/watch-page.ts';
+import type { Clock } from '../util/clock.ts';
 import type { WatchPage } from './watch.ts';
 
 /**
@@ -9,10 +10,7 @@ import type { WatchPage } from './watch.ts';
  *
  * @param formatCommand expands arguments to a flannel-bigip command line for suggested fixes
  */
-export function createWatchPage(
-  formatCommand: (args: string) => string,
-  now: () => Date,
-): WatchPage {
+export function createWatchPage(formatCommand: (args: string) => string, clock: Clock): WatchPage {
   let diagnosis: Diagnosis | null = null;
   let startTimes: ProblemStartTimes = new Map();
   return {
@@ -23,7 +21,7 @@ export function createWatchPage(
         findings: [],
         pings: new Map(),
         cisCalls: [],
-        takenAt: now().toISOString(),
+        takenAt: clock.now().toISOString(),
         cisVersion: site.kubernetes.cisVersion ?? null,
       };
       const fullDiagnosis = diagnose(observations, formatCommand);
@@ -34,7 +32,7 @@ export function createWatchPage(
         providerNames.includes(name),
       );
       diagnosis = { ...fullDiagnosis, checks };
-      startTimes = updateProblemStartTimes(startTimes, checks, now());
+      startTimes = updateProblemStartTimes(startTimes, checks, clock.now());
       return isWatchedSiteInSync({ diagnosis, since: startTimes, conditions });
     },
     render: (conditions, restored, autoReload) =>
@@ -44,7 +42,7 @@ export function createWatchPage(
         conditions,
         restored,
         autoReload,
-        now: now(),
+        now: clock.now(),
       }),
   };
 }

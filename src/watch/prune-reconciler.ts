@@ -50,7 +50,7 @@ class PruneReconciler implements Reconciler {
   }
 
   async round(): Promise<RoundResult> {
-    const startedAt = performance.now();
+    const startedAt = this.session.clock.monotonicMs();
     const dueSubnets = findDueSubnets(this.#timers, startedAt);
     if (dueSubnets.size > 0) {
       this.#conditions = await this.prune(dueSubnets, startedAt);
@@ -63,7 +63,7 @@ class PruneReconciler implements Reconciler {
   }
 
   getMaxDelayMs(): number {
-    return Math.min(...this.#timers.values()) - performance.now();
+    return Math.min(...this.#timers.values()) - this.session.clock.monotonicMs();
   }
 
   private updateTimers(): void {
@@ -71,13 +71,18 @@ class PruneReconciler implements Reconciler {
     // While a watch is disconnected, a node could join and leave unnoticed.
     const isWatching = session.isConnected('kubernetes') && session.isConnected('etcd');
     const subnets = isWatching ? this.listAbandonedSubnets(session.observed) : [];
-    this.#timers = updatePruneTimers(this.#timers, subnets, performance.now(), this.pruneAfterMs);
+    this.#timers = updatePruneTimers(
+      this.#timers,
+      subnets,
+      this.session.clock.monotonicMs(),
+      this.pruneAfterMs,
+    );
   }
 
   /** Schedules the next attempt for subnets that were not pruned. Each attempt reads all Nodes and pools, so attempts are spaced out. */
   private postponeTimers(subnets: ReadonlySet<string>): void {
     const delayMs = Math.min(Math.max(this.pruneAfterMs, RETRY_INTERVAL_MS), RESYNC_INTERVAL_MS);
-    this.setTimers([...subnets], performance.now() + delayMs);
+    this.setTimers([...subnets], this.session.clock.monotonicMs() + delayMs);
   }
 
   private setTimers(subnets: readonly string[], dueAt: number): void {
@@ -156,7 +161,10 @@ class PruneReconciler implements Reconciler {
     const returned = this.listAbandonedSubnets({ ...current, nodes, etcd }, names).filter(
       (subnet) => !stillAbandoned.has(subnet),
     );
-    this.setTimers(returned, performance.now() + Math.max(this.pruneAfterMs, RETRY_INTERVAL_MS));
+    this.setTimers(
+      returned,
+      this.session.clock.monotonicMs() + Math.max(this.pruneAfterMs, RETRY_INTERVAL_MS),
+    );
   }
 }
 

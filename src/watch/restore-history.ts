@@ -1,3 +1,4 @@
+import type { Clock } from '../util/clock.ts';
 import { groupBy } from '../util/group-by.ts';
 
 const CONTESTED_AFTER_RESTORES = 3;
@@ -13,16 +14,20 @@ export class RestoreHistory {
   #restores: { readonly object: string; readonly key: string; readonly at: number }[] = [];
   readonly #suspended = new Set<string>();
 
-  constructor(readonly now: () => Date) {}
+  constructor(readonly clock: Clock) {}
 
   /** Records that an object was restored to `value`. Restores to different values are counted separately. */
   record(object: string, value: unknown = null): void {
-    this.#restores.push({ object, key: JSON.stringify([object, value]), at: this.now().getTime() });
+    this.#restores.push({
+      object,
+      key: JSON.stringify([object, value]),
+      at: this.clock.monotonicMs(),
+    });
   }
 
   /** Lists the objects that were restored three times in ten minutes, because another client keeps changing them. */
   listContested(): string[] {
-    const windowStart = this.now().getTime() - WINDOW_MS;
+    const windowStart = this.clock.monotonicMs() - WINDOW_MS;
     this.#restores = this.#restores.filter(({ at }) => at > windowStart);
 
     return [...groupBy(this.#restores, ({ key }) => key).values()]

@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { getActiveProvider, type ProviderAccess, type ProviderSet } from '../engine/providers.ts';
 import { type WriteOutcome, writeChanges } from '../engine/write.ts';
 import type { LeaseValue } from '../flannel/lease.ts';
@@ -11,6 +10,7 @@ import type { Runtime } from '../output/runtime.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import type { LoginHistory } from '../providers/bigip/login-history.ts';
 import type { Site } from '../site/site.ts';
+import type { Clock } from '../util/clock.ts';
 import { capitalizeSentence } from '../util/wording.ts';
 import { countAppliedChange, countDryRunChange, WATCH_METRICS } from './health.ts';
 import type { Condition, ConditionTracker } from './log.ts';
@@ -59,7 +59,7 @@ export interface WatchService {
   readonly unsavedSince: Map<string, string>;
   /** Lists the latest writes for the status page, newest first. */
   recentRestores: readonly RestoredObjects[];
-  /** Holds the `performance.now()` time of the last request for the status page. */
+  /** Holds the monotonic time of the last request for the status page. */
   lastPageVisitAt: number;
   /** Runs when the status page is requested after a period without visitors. */
   onFirstPageVisit: () => void;
@@ -97,10 +97,10 @@ const FIRST_READ_PENDING = new CliError('The first read has not finished yet.');
  */
 export class WatchSession {
   observed: ObservedState;
-  /** Holds the `performance.now()` time at which a lease or the network config last changed. */
+  /** Holds the monotonic time at which a lease or the network config last changed. */
   lastLeaseChangeAt = 0;
   writesInProgress = 0;
-  /** Holds the `performance.now()` time at which the last write ended. */
+  /** Holds the monotonic time at which the last write ended. */
   lastWriteAt = Number.NEGATIVE_INFINITY;
   /** Aborting this controller wakes every loop that is waiting for a change of the observed state. */
   #wakeUp = new AbortController();
@@ -141,10 +141,14 @@ export class WatchSession {
     abortController.signal.addEventListener('abort', () => this.updateObserved({}));
   }
 
+  get clock(): Clock {
+    return this.service.runtime.clock;
+  }
+
   /** Merges an update into the observed state and wakes all reconcilers. An empty update only wakes them. */
   updateObserved(update: Partial<ObservedState>): void {
     this.observed = { ...this.observed, ...update };
-    if (update.etcd) this.lastLeaseChangeAt = performance.now();
+    if (update.etcd) this.lastLeaseChangeAt = this.clock.monotonicMs();
     for (const listener of this.#observedChangeListeners) listener();
     this.#wakeUp.abort();
     this.#wakeUp = new AbortController();
@@ -161,7 +165,7 @@ export class WatchSession {
       const stateChanged = this.#wakeUp.signal;
       const isDone = await round();
       const delayMs = isDone || this.service.dryRun ? RESYNC_INTERVAL_MS : RETRY_INTERVAL_MS;
-      await sleepUnlessAborted(
+      await this.clock.sleep(
         Math.max(0, Math.min(delayMs, getMaxDelayMs?.() ?? delayMs)),
         stateChanged,
       );
@@ -260,7 +264,7 @@ export class WatchSession {
     this.writesInProgress++;
     const outcome = changes.length === 0 ? null : await this.write(task, isShuttingDown);
     this.writesInProgress--;
-    if (outcome !== null) this.lastWriteAt = performance.now();
+    if (outcome !== null) this.lastWriteAt = this.clock.monotonicMs();
 
     const attempted = outcome?.written ?? [];
     const succeeded = attempted.filter(({ status }) => status === 'done');
@@ -296,7 +300,7 @@ export class WatchSession {
       .filter(({ change }) => !isDeviceChange(change, 'saved-config'))
       .map(({ change }) => change.object);
     if (objects.length === 0) return;
-    const restore = { about, objects, at: service.runtime.now() };
+    const restore = { about, objects, at: this.clock.now() };
     service.recentRestores = [restore, ...service.recentRestores].slice(0, MAX_RECENT_RESTORES);
   }
 
@@ -306,7 +310,10 @@ export class WatchSession {
       if (change.kind !== 'device' || !['done', 'unknown'].includes(status)) continue;
       const { place: bigipName, target } = change;
       if (target !== 'saved-config') {
-        unsavedSince.set(bigipName, unsavedSince.get(bigipName) ?? runtime.now().toISOString());
+        unsavedSince.set(
+          bigipName,
+          unsavedSince.get(bigipName) ?? runtime.clock.now().toISOString(),
+        );
       } else if (status === 'done') {
         unsavedSince.delete(bigipName);
       }
@@ -416,11 +423,6 @@ export function checkPauseFile({ pause: file, conditions }: WatchService): boole
 }
 
 /** Returns whether the status page was requested recently. BIG-IP pools are read only in that case, because there can be thousands. */
-export function hasRecentPageVisitor({ lastPageVisitAt }: WatchService): boolean {
-  return performance.now() - lastPageVisitAt < PAGE_VISIT_TIMEOUT_MS;
-}
-
-/** Waits for the delay to pass. If the signal is aborted, it returns early instead of throwing. */
-export async function sleepUnlessAborted(delayMs: number, signal: AbortSignal): Promise<void> {
-  await sleep(delayMs, undefined, { signal }).catch(() => undefined);
+export function hasRecentPageVisitor({ runtime, lastPageVisitAt }: WatchService): boolean {
+  return runtime.clock.monotonicMs() - lastPageVisitAt < PAGE_VISIT_TIMEOUT_MS;
 }

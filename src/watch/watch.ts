@@ -30,7 +30,6 @@ import {
   checkPauseFile,
   hasRecentPageVisitor,
   RETRY_INTERVAL_MS,
-  sleepUnlessAborted,
   type WatchedSite,
   type WatchService,
   WatchSession,
@@ -75,13 +74,13 @@ export async function watchSite(
 ): Promise<void> {
   const service: WatchService = {
     runtime,
-    conditions: new ConditionTracker(log, runtime.now),
+    conditions: new ConditionTracker(log, runtime.clock),
     dryRun,
     pause,
     backupDir,
     pruneAfterMs,
     lastLeases: new Map(),
-    leaseRestores: new RestoreHistory(runtime.now),
+    leaseRestores: new RestoreHistory(runtime.clock),
     loginHistory: new LoginHistory(true),
     unsavedSince: new Map(),
     recentRestores: [],
@@ -127,7 +126,7 @@ export async function watchSite(
           fix: error.fix,
         },
       ]);
-      await sleepUnlessAborted(RETRY_INTERVAL_MS, sessionController.signal);
+      await runtime.clock.sleep(RETRY_INTERVAL_MS, sessionController.signal);
     }
   }
   log('info', 'Stopped');
@@ -146,7 +145,7 @@ function getReadiness(service: WatchService, hasStarted: boolean) {
 /** Records a request for the status page, and returns its HTML. */
 function handlePageVisit(service: WatchService, page: WatchPage, autoReload: boolean): string {
   const isFirstVisit = !hasRecentPageVisitor(service);
-  service.lastPageVisitAt = performance.now();
+  service.lastPageVisitAt = service.runtime.clock.monotonicMs();
   if (isFirstVisit) service.onFirstPageVisit();
   return page.render(listCurrentConditions(service), service.recentRestores, autoReload);
 }
@@ -219,7 +218,7 @@ async function updateStatusPage(session: WatchSession, page: WatchPage): Promise
   const { watched, service } = session;
   // The same event also wakes the reconcilers. Yield once, so that they can report their problems first.
   await nextEventLoopTurn();
-  const startedAt = performance.now();
+  const startedAt = session.clock.monotonicMs();
   const isInSync = page.update(
     watched.site,
     session.getStateForDisplay(),
@@ -230,7 +229,7 @@ async function updateStatusPage(session: WatchSession, page: WatchPage): Promise
   const isIdle = session.writesInProgress === 0;
   if (isIdle) service.conditions.reportSyncStatus(isInSync);
 
-  await pauseAfterChecks(session, performance.now() - startedAt);
+  await pauseAfterChecks(session, session.clock.monotonicMs() - startedAt);
   return isIdle;
 }
 
@@ -258,7 +257,7 @@ async function endSessionOnFileChange(session: WatchSession): Promise<void> {
   const { watched, abortController } = session;
   const { signal } = abortController;
   while (!signal.aborted) {
-    await sleepUnlessAborted(RETRY_INTERVAL_MS, signal);
+    await session.clock.sleep(RETRY_INTERVAL_MS, signal);
     if (signal.aborted) return;
     if (session.shouldReloadCredentials || !(await watched.isSiteFileUnchanged())) {
       abortController.abort();
@@ -275,7 +274,7 @@ async function followEtcd(session: WatchSession): Promise<void> {
       if (!(error instanceof CliError)) throw error;
       if (!signal.aborted) session.recordConnectionStatus('etcd', error);
     });
-    await sleepUnlessAborted(RETRY_INTERVAL_MS, signal);
+    await session.clock.sleep(RETRY_INTERVAL_MS, signal);
   }
 }
 

@@ -5,9 +5,11 @@
  * - It acts as the node's management network, by forwarding ports to the simulated servers that
  *   listen on the lab's loopback interface.
  */
+
 import net from 'node:net';
 import path from 'node:path';
 import type { main } from '../../src/cli/main.ts';
+import { systemClock } from '../../src/system-clock.ts';
 import { runInProcess } from '../support/cli/in-process.ts';
 import { pipeSockets } from './pipe.ts';
 
@@ -29,7 +31,7 @@ for (const port of ports) {
 }
 
 process.on('message', async ({ words, env }: AgentRequest) => {
-  const context = { cwd: folder, env, now: () => new Date() };
+  const context = { cwd: folder, env, clock: systemClock };
   process.send?.(await runInProcess(words, context, bundle.main));
 });
 process.send?.('ready');

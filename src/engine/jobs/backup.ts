@@ -32,7 +32,7 @@ export function saveBackup(
     const observed = await providers.read();
     const { keys, ttls } = unwrapReadResult(observed.etcd);
     const location = observed.etcd.state === 'read' ? observed.etcd.at : '';
-    const document = createEtcdBackup(keys.snapshot, location, runtime.now(), ttls);
+    const document = createEtcdBackup(keys.snapshot, location, runtime.clock.now(), ttls);
     if (file === '-') {
       await writeDocument(runtime.stdout, 'json', document);
       return EXIT.done;

@@ -18,7 +18,7 @@ export async function savePlan(
   file: string,
   runtime: Runtime,
 ): Promise<void> {
-  const document = buildPlanDocument(plan, origin, runtime.now());
+  const document = buildPlanDocument(plan, origin, runtime.clock.now());
   await writePrivateJson(path.resolve(runtime.cwd, file), document);
 }
 

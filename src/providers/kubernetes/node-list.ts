@@ -5,6 +5,7 @@ import type { CisDeployment } from '../../model/cis.ts';
 import { CliError } from '../../model/errors.ts';
 import type { CniName, KubeNode } from '../../model/kube-node.ts';
 import type { Provider } from '../../model/state.ts';
+import type { Clock } from '../../util/clock.ts';
 import { formatTimeAgo } from '../../util/wording.ts';
 import type { NodeListContents } from './parse-node-list.ts';
 import type { ClusterDetails } from './provider.ts';
@@ -30,7 +31,7 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
    */
   constructor(
     readonly file: string,
-    readonly runtime: FileReadRuntime & { now(): Date },
+    readonly runtime: FileReadRuntime & { readonly clock: Clock },
     readonly cni: CniName | null = 'flannel',
   ) {}
 
@@ -85,7 +86,7 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
     const evidence = parseNodeList(text, this.at, this.cni ?? 'flannel');
 
     const stat = statSync(path.resolve(runtime.cwd, file), { throwIfNoEntry: false });
-    if (stat) this.#ageSuffix = `, written ${formatTimeAgo(stat.mtime, runtime.now())}`;
+    if (stat) this.#ageSuffix = `, written ${formatTimeAgo(stat.mtime, runtime.clock.now())}`;
     return evidence;
   }
 }

@@ -2,6 +2,7 @@ import path from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import type { main } from '../../../src/cli/main.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { cleanEnvironment } from '../etcd/server.ts';
 import { waitUntil } from '../wait.ts';
 import { createTestRuntime, runInProcess } from './in-process.ts';
@@ -25,7 +26,7 @@ export function runBuiltCli(
   args: readonly string[],
   { cwd = temporaryFolder(), env = {}, input = '' }: Options = {},
 ) {
-  const runtimeOptions = { cwd, input, env: buildEnvironment(cwd, env), now: () => new Date() };
+  const runtimeOptions = { cwd, input, env: buildEnvironment(cwd, env), clock: systemClock };
   return runInProcess(args, runtimeOptions, builtCli.main);
 }
 
@@ -63,7 +64,7 @@ export async function runWithPromptsInProcess(
   const runtime = createTestRuntime({
     cwd,
     env: { ...buildEnvironment(cwd, env), TERM: 'xterm' },
-    now: () => new Date(),
+    clock: systemClock,
     stdin,
     stdout: createTerminalStream(),
     stderr: createTerminalStream(),

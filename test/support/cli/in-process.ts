@@ -1,13 +1,16 @@
 import { Readable, Writable } from 'node:stream';
 import type { main } from '../../../src/cli/main.ts';
 import type { Runtime } from '../../../src/output/runtime.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 
-/** The CLI's runtime. By default it has no files, input or environment, and the time is 1970. */
+const CLOCK_AT_1970: Runtime['clock'] = { ...systemClock, now: () => new Date(0) };
+
+/** The CLI's runtime. By default it has no files, input or environment, and its date is fixed at 1970. */
 interface RuntimeOptions {
   readonly cwd?: string;
   readonly input?: string;
   readonly env?: Runtime['env'];
-  readonly now?: Runtime['now'];
+  readonly clock?: Runtime['clock'];
 }
 
 /**
@@ -17,7 +20,7 @@ interface RuntimeOptions {
  */
 export async function runInProcess(
   args: readonly string[],
-  { cwd = '/nonexistent', input = '', env = {}, now = () => new Date(0) }: RuntimeOptions = {},
+  { cwd = '/nonexistent', input = '', env = {}, clock = CLOCK_AT_1970 }: RuntimeOptions = {},
   program?: typeof main,
 ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
   const output = { stdout: '', stderr: '' };
@@ -34,11 +37,11 @@ export async function runInProcess(
     stderr: captureStream('stderr'),
   };
   const runMain = program ?? (await import('../../../src/cli/main.ts')).main;
-  const code = await runMain(args, createTestRuntime({ ...streams, cwd, env, now }));
+  const code = await runMain(args, createTestRuntime({ ...streams, cwd, env, clock }));
   return { code, ...output };
 }
 
-type RequiredRuntimeField = 'cwd' | 'env' | 'now' | 'stdin' | 'stdout' | 'stderr';
+type RequiredRuntimeField = 'cwd' | 'env' | 'clock' | 'stdin' | 'stdout' | 'stderr';
 
 /** Creates a runtime that never delivers a signal to the CLI. */
 export function createTestRuntime(fields: Pick<Runtime, RequiredRuntimeField>): Runtime {

@@ -5,11 +5,12 @@ import { CliError } from '../../../src/model/errors.ts';
 import type { Runtime } from '../../../src/output/runtime.ts';
 import { runInProcess } from '../../support/cli/in-process.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 
 /** Returns what is printed for an error. With `columns`, standard error is a terminal. */
 async function printError(error: unknown, argv = ['apply'], columns?: number): Promise<string> {
   const stderr = Object.assign(new PassThrough(), { isTTY: columns !== undefined, columns });
-  const runtime = { stderr, env: { NO_COLOR: '1' }, now: () => new Date(0) };
+  const runtime = { stderr, env: { NO_COLOR: '1' }, clock: new FakeClock() };
   await reportError(error, argv, runtime as unknown as Runtime);
   return String(stderr.read());
 }

@@ -1,37 +1,43 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { pauseAfterChecks } from '../../../src/watch/check-pause.ts';
 import { ConditionTracker } from '../../../src/watch/log.ts';
 import type { WatchSession } from '../../../src/watch/session.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 
 /** The checks take about this long with 5,000 nodes. */
 const CHECK_DURATION_MS = 1_500;
 
 function createSession() {
-  const conditions = new ConditionTracker(
-    () => undefined,
-    () => new Date(0),
-  );
+  const clock = new FakeClock();
   return {
+    clock,
     abortController: new AbortController(),
     writesInProgress: 0,
     lastWriteAt: Number.NEGATIVE_INFINITY,
-    service: { conditions, lastPageVisitAt: Number.NEGATIVE_INFINITY },
+    service: {
+      runtime: { clock },
+      conditions: new ConditionTracker(() => undefined, clock),
+      lastPageVisitAt: Number.NEGATIVE_INFINITY,
+    },
   };
 }
 
-/** Returns the length of the pause in seconds, on a clock that advances by one second whenever the pause sleeps. */
+/** Returns the length of the pause in seconds. `onSecond` is called just before each second ends. */
 async function measurePause(
   session: ReturnType<typeof createSession>,
   onSecond?: (second: number) => void,
 ): Promise<number> {
-  let second = 0;
-  const clock = vi.spyOn(performance, 'now').mockImplementation(() => second * 1000);
-  onTestFinished(() => clock.mockRestore());
-
-  await pauseAfterChecks(session as unknown as WatchSession, CHECK_DURATION_MS, async () => {
-    second++;
-    onSecond?.(second);
+  let isPausing = true;
+  void pauseAfterChecks(session as unknown as WatchSession, CHECK_DURATION_MS).then(() => {
+    isPausing = false;
   });
+
+  let second = 0;
+  while (isPausing) {
+    await session.clock.advance(999);
+    onSecond?.(++second);
+    await session.clock.advance(1);
+  }
   return second;
 }
 

@@ -3,17 +3,18 @@ import { expect, it } from 'vitest';
 import { advise, citeCommand } from '../../../src/model/advice.ts';
 import { ConditionTracker, createWatchLogger } from '../../../src/watch/log.ts';
 import { createCommandRenderingLogger } from '../../../src/watch/service-log.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 
 const TIME = '2026-03-01T08:35:19.000Z';
 
 function logCondition(format: 'text' | 'json'): string {
   const stream = new PassThrough({ encoding: 'utf8' });
-  const now = () => new Date(TIME);
+  const clock = new FakeClock(new Date(TIME));
   const log = createCommandRenderingLogger(
-    createWatchLogger(stream, format, now),
+    createWatchLogger(stream, format, clock),
     (name) => `flannel-bigip ${name} --file s.yaml`,
   );
-  new ConditionTracker(log, now).update('reporter', [
+  new ConditionTracker(log, clock).update('reporter', [
     {
       about: 'routes',
       message: 'Failed to reconcile the routes',

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
+import { systemClock } from '../../../src/system-clock.ts';
 import { RestoreHistory } from '../../../src/watch/restore-history.ts';
 
 function createHistory(restoreTimes: readonly number[]) {
   const clock = { time: 0 };
-  const history = new RestoreHistory(() => new Date(clock.time));
+  const history = new RestoreHistory({ ...systemClock, monotonicMs: () => clock.time });
   for (const time of restoreTimes) {
     clock.time = time;
     history.record('lease');

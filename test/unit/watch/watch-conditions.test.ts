@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { systemClock } from '../../../src/system-clock.ts';
 import { ConditionTracker } from '../../../src/watch/log.ts';
 
 const LEASE = { about: 'lease', message: 'The lease is missing' };
@@ -7,10 +8,10 @@ const ROUTES = { about: 'routes', message: 'A route is missing' };
 function createTracker() {
   const logged: string[] = [];
   let time = 0;
-  const tracker = new ConditionTracker(
-    (_level, message) => logged.push(message.toString()),
-    () => new Date(time++),
-  );
+  const tracker = new ConditionTracker((_level, message) => logged.push(message.toString()), {
+    ...systemClock,
+    now: () => new Date(time++),
+  });
   return { tracker, logged };
 }
 

@@ -1,0 +1,14 @@
+/**
+ * The source of time and timers. `start.ts` supplies the system's clock, and tests supply a fake one. No other file may
+ * read the time or start a timer directly, which `npm run check` enforces.
+ */
+export interface Clock {
+  /** Returns the calendar time, which jumps if the system's time is corrected. */
+  now(): Date;
+  /** Returns the milliseconds since an arbitrary starting point. The value never jumps, so use it for intervals and deadlines. */
+  monotonicMs(): number;
+  /** Waits for the delay to pass. If the signal is aborted, it returns early instead of throwing. */
+  sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
+  /** Returns a signal that aborts with a `TimeoutError` after the delay. It does not keep the process alive. */
+  timeoutSignal(delayMs: number): AbortSignal;
+}
