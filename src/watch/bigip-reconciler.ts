@@ -11,7 +11,6 @@ import { DeviceError } from '../providers/bigip/errors.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
 import { truncatedList } from '../util/wording.ts';
 import type { ClusterSupportMonitor } from './cluster-support.ts';
-import { WATCH_METRICS } from './health.ts';
 import type { Condition } from './log.ts';
 import {
   createBigipTask,
@@ -175,8 +174,8 @@ export class BigipReconciler implements Reconciler {
     const error = result.state === 'failed' ? result.why : null;
     session.recordConnectionStatus(name, error);
     const areCredentialsRejected = error instanceof DeviceError && error.kind === 'refused-login';
-    WATCH_METRICS.credentialsRejected.set({ bigip: name }, areCredentialsRejected ? 1 : 0);
-    if (error !== null) WATCH_METRICS.unreachableNodes.remove({ bigip: name });
+    this.session.metrics.credentialsRejected.set({ bigip: name }, areCredentialsRejected ? 1 : 0);
+    if (error !== null) this.session.metrics.unreachableNodes.remove({ bigip: name });
 
     this.#lastReadAt = this.session.clock.monotonicMs();
     this.#pollIntervalMs = Math.min(this.#pollIntervalMs * 2, RESYNC_INTERVAL_MS);
@@ -224,8 +223,8 @@ export class BigipReconciler implements Reconciler {
     const { watched, observed } = this.session;
     const labels = { bigip: this.provider.name };
     const staleRoutes = listStaleRoutes(labels.bigip, watched.site, observed);
-    if (staleRoutes === null) WATCH_METRICS.staleRoutes.remove(labels);
-    else WATCH_METRICS.staleRoutes.set(labels, staleRoutes.length);
+    if (staleRoutes === null) this.session.metrics.staleRoutes.remove(labels);
+    else this.session.metrics.staleRoutes.set(labels, staleRoutes.length);
   }
 
   /** Reports objects that another client repeatedly reverts. Each write succeeds, so no error reveals the conflict. */
@@ -287,7 +286,7 @@ export class BigipReconciler implements Reconciler {
     const { name } = this.provider;
     const { observed } = this.session;
     for (const { nodes: totalNodes, now: reachableNodes } of plan.reach ?? []) {
-      WATCH_METRICS.unreachableNodes.set({ bigip: name }, totalNodes - reachableNodes);
+      this.session.metrics.unreachableNodes.set({ bigip: name }, totalNodes - reachableNodes);
     }
 
     this.updateStaleRouteMetric();

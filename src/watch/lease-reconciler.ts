@@ -2,7 +2,6 @@ import { findBigipForLease } from '../leases/bigip-lease.ts';
 import { getObservedLeases } from '../leases/leases.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { describeRequiredRestarts } from '../plan/etcd/restart.ts';
-import { WATCH_METRICS } from './health.ts';
 import { createLeaseTasks, type LeaseTask } from './policy.ts';
 import {
   combineRoundResults,
@@ -38,7 +37,9 @@ export class LeaseReconciler implements Reconciler {
       .filter(
         ({ bigip, objection }) => objection === null || !this.session.isAwaitingFirstRead(bigip),
       );
-    WATCH_METRICS.unrestoredLeases.set(tasks.filter(({ objection }) => objection !== null).length);
+    this.session.metrics.unrestoredLeases.set(
+      tasks.filter(({ objection }) => objection !== null).length,
+    );
 
     const results: RoundResult[] = [];
     for (const task of tasks) results.push(await this.restore(task));

@@ -11,7 +11,6 @@ import {
   watchNodes,
 } from '../providers/kubernetes/watch-nodes.ts';
 import { groupBy } from '../util/group-by.ts';
-import { WATCH_METRICS } from './health.ts';
 import { isAutoApplicable, type ReconcileTask } from './policy.ts';
 import {
   combineRoundResults,
@@ -64,7 +63,7 @@ export class NodeReconciler implements Reconciler {
       return { conditions: [], isDone: true };
     }
 
-    WATCH_METRICS.nodes.set(nodes.size);
+    this.session.metrics.nodes.set(nodes.size);
     const observed = { ...session.observed, nodes: this.toReadResult(nodes) };
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.logFindings(plan);
@@ -80,12 +79,12 @@ export class NodeReconciler implements Reconciler {
     if (written === null) return { conditions, isDone: false };
 
     if (written.length > 0 && lastLeaseChangeAt !== this.#lastProcessedLeaseChangeAt) {
-      WATCH_METRICS.annotationDelay.observe(
+      this.session.metrics.annotationDelay.observe(
         (this.session.clock.monotonicMs() - lastLeaseChangeAt) / 1000,
       );
     }
     this.#lastProcessedLeaseChangeAt = lastLeaseChangeAt;
-    WATCH_METRICS.annotationFailures.inc(changes.length - written.length);
+    this.session.metrics.annotationFailures.inc(changes.length - written.length);
 
     // Update the cache immediately, because the watch event for each write arrives later.
     for (const { change } of written) {
@@ -151,14 +150,14 @@ export class NodeReconciler implements Reconciler {
 
   /** Counts the plan's findings in the metrics, and logs those that the previous round did not have. */
   private logFindings({ findings }: Plan): void {
-    WATCH_METRICS.findings.reset();
+    this.session.metrics.findings.reset();
     for (const { rule, severity, message, fix } of findings) {
-      WATCH_METRICS.findings.inc({ rule });
+      this.session.metrics.findings.inc({ rule });
       if (this.#loggedMessages.has(message)) continue;
 
       const level = severity === 'error' ? 'error' : 'warn';
       this.session.service.conditions.log(level, message, { rule, fix });
-      if (rule === 'stale-arp-entry') WATCH_METRICS.staleArpEntries.inc();
+      if (rule === 'stale-arp-entry') this.session.metrics.staleArpEntries.inc();
     }
     this.#loggedMessages = new Set(findings.map(({ message }) => message));
   }

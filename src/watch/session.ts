@@ -12,8 +12,8 @@ import type { LoginHistory } from '../providers/bigip/login-history.ts';
 import type { Site } from '../site/site.ts';
 import type { Clock } from '../util/clock.ts';
 import { capitalizeSentence } from '../util/wording.ts';
-import { countAppliedChange, countDryRunChange, WATCH_METRICS } from './health.ts';
 import type { Condition, ConditionTracker } from './log.ts';
+import { countAppliedChange, type WatchMetrics } from './metrics.ts';
 import type { ReconcileTask } from './policy.ts';
 import type { RestoreHistory } from './restore-history.ts';
 
@@ -42,6 +42,7 @@ export interface WatchedSite {
 export interface WatchService {
   readonly runtime: Runtime;
   readonly conditions: ConditionTracker;
+  readonly metrics: WatchMetrics;
   /** True if changes are only logged and counted, and never written. */
   readonly dryRun: boolean | undefined;
   /** Names a file whose existence pauses all writes. */
@@ -134,15 +135,19 @@ export class WatchSession {
     };
 
     service.conditions.reset();
-    WATCH_METRICS.connected.reset();
-    WATCH_METRICS.credentialsRejected.reset();
-    WATCH_METRICS.unreachableNodes.reset();
-    WATCH_METRICS.staleRoutes.reset();
+    service.metrics.connected.reset();
+    service.metrics.credentialsRejected.reset();
+    service.metrics.unreachableNodes.reset();
+    service.metrics.staleRoutes.reset();
     abortController.signal.addEventListener('abort', () => this.updateObserved({}));
   }
 
   get clock(): Clock {
     return this.service.runtime.clock;
+  }
+
+  get metrics(): WatchMetrics {
+    return this.service.metrics;
   }
 
   /** Merges an update into the observed state and wakes all reconcilers. An empty update only wakes them. */
@@ -199,8 +204,8 @@ export class WatchSession {
    * @param error null if the source responded
    */
   recordConnectionStatus(source: string, error: CliError | null): void {
-    const { conditions } = this.service;
-    WATCH_METRICS.connected.set({ source }, error === null ? 1 : 0);
+    const { conditions, metrics } = this.service;
+    metrics.connected.set({ source }, error === null ? 1 : 0);
     const reporter = formatConnectionReporter(source);
     const hasRecovered = error === null && conditions.hasConditions(reporter);
     conditions.update(reporter, error === null ? [] : [describeConnectionFailure(source, error)]);
@@ -293,7 +298,7 @@ export class WatchSession {
         ? 'Saved the running configuration'
         : `${capitalizeSentence(action)}d ${object}`;
       service.conditions.log('info', message, fields);
-      countAppliedChange(change);
+      countAppliedChange(service.metrics, change);
     }
 
     const objects = succeeded
@@ -339,7 +344,7 @@ export class WatchSession {
       const { place, action, object, before, after } = change;
       const fields = { place, before: formatLogValue(before), after: formatLogValue(after) };
       this.service.conditions.log('info', `Would ${action} ${object}`, fields);
-      countDryRunChange(change);
+      this.metrics.dryRunChanges.inc({ place });
     }
     this.#loggedDryRunChanges.set(about, new Set(changesByKey.keys()));
   }

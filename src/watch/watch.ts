@@ -23,6 +23,7 @@ import { ClusterSupportMonitor } from './cluster-support.ts';
 import { serveHealth } from './health.ts';
 import { LeaseReconciler } from './lease-reconciler.ts';
 import { type Condition, ConditionTracker, type WatchLogger } from './log.ts';
+import { createWatchMetrics } from './metrics.ts';
 import { NodeReconciler } from './node-reconciler.ts';
 import { createPruneReconcilers } from './prune-reconciler.ts';
 import { RestoreHistory } from './restore-history.ts';
@@ -75,6 +76,7 @@ export async function watchSite(
   const service: WatchService = {
     runtime,
     conditions: new ConditionTracker(log, runtime.clock),
+    metrics: createWatchMetrics(),
     dryRun,
     pause,
     backupDir,
@@ -93,6 +95,7 @@ export async function watchSite(
   if (listen !== undefined) {
     await serveHealth(
       listen,
+      service.metrics,
       () => getReadiness(service, hasStarted),
       (autoReload) => handlePageVisit(service, page, autoReload),
       signal,

@@ -5,7 +5,7 @@ import { diffLeaseListings } from '../../src/list/list-changes.ts';
 import { formatListChangesAsJsonLines } from '../../src/output/list/lease-events.ts';
 import { cutoverToJson } from '../../src/output/migrate/cutover.ts';
 import { pinResultsToJson } from '../../src/output/node/pin.ts';
-import { WATCH_METRICS } from '../../src/watch/health.ts';
+import { createWatchMetrics } from '../../src/watch/metrics.ts';
 import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
 import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
@@ -110,7 +110,7 @@ it.each([
       .split('\n')
       .map((line) => JSON.parse(line)),
   ],
-  ['metrics', Object.fromEntries(WATCH_METRICS.registry.getMetricsAsArray().map(nameOf))],
+  ['metrics', Object.fromEntries(createWatchMetrics().registry.getMetricsAsArray().map(nameOf))],
 ])('keeps the fields that %s had in release 0.1', (name, document) => {
   expectReleased(name, document);
 });

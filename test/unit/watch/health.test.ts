@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { serveHealth } from '../../../src/watch/health.ts';
+import { createWatchMetrics } from '../../../src/watch/metrics.ts';
 import { freePorts } from '../../support/network/ports.ts';
 
 /** @returns what a path answers at an address of this host */
@@ -7,7 +8,13 @@ async function serving(host: string, notes: readonly string[], page: () => strin
   const [port] = await freePorts(1);
   const server = new AbortController();
   onTestFinished(() => server.abort());
-  await serveHealth(`${host}:${port}`, () => ({ isReady: false, notes }), page, server.signal);
+  await serveHealth(
+    `${host}:${port}`,
+    createWatchMetrics(),
+    () => ({ isReady: false, notes }),
+    page,
+    server.signal,
+  );
   return async (path: string, address = '127.0.0.1') => {
     const answer = await fetch(`http://${address}:${port}${path}`);
     return `${answer.status} ${await answer.text()}`;

@@ -1,6 +1,7 @@
 import net from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { serveHealth } from '../../../src/watch/health.ts';
+import { createWatchMetrics } from '../../../src/watch/metrics.ts';
 import { listenOnFreePort } from '../../support/network/ports.ts';
 
 it('explains how to change the address if the port is in use', async () => {
@@ -9,7 +10,13 @@ it('explains how to change the address if the port is in use', async () => {
   const address = `127.0.0.1:${await listenOnFreePort(otherServer)}`;
 
   const getReadiness = () => ({ isReady: true, notes: [] });
-  const serving = serveHealth(address, getReadiness, () => '', new AbortController().signal);
+  const serving = serveHealth(
+    address,
+    createWatchMetrics(),
+    getReadiness,
+    () => '',
+    new AbortController().signal,
+  );
 
   await expect(serving).rejects.toMatchObject({
     exit: 1,
