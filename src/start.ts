@@ -1,4 +1,5 @@
 import { main } from './cli/main.ts';
+import { optimizeForLowMemory } from './files/runtime.ts';
 import { EXIT } from './model/errors.ts';
 import { clearProgress } from './output/terminal/progress.ts';
 import { systemClock } from './system-clock.ts';
@@ -76,6 +77,7 @@ export async function start(): Promise<void> {
       }
     },
     async serve(work) {
+      optimizeForLowMemory();
       isServing = true;
       return work(interrupt.signal).finally(() => {
         isServing = false;

@@ -1,5 +1,4 @@
 import { getKubernetesProvider } from '../engine/providers.ts';
-import { optimizeForLowMemory } from '../files/runtime.ts';
 import { EXIT, usageError } from '../model/errors.ts';
 import { canPrompt } from '../output/runtime.ts';
 import { createCredentialChangeCheck, createSiteFileCheck } from '../watch/file-changes.ts';
@@ -76,7 +75,6 @@ export const watchCommand = defineCommand({
       import('../watch/log.ts'),
       import('../watch/page.ts'),
     ]);
-    optimizeForLowMemory();
 
     const formatCommand = await loadCommandFormatter();
     const logFormat = flags.logFormat === 'json' ? 'json' : 'text';
