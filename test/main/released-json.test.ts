@@ -10,7 +10,7 @@ import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
 import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
-import { listed, liveOf, node, PREFIX } from '../unit/snapshots.ts';
+import { buildSnapshot, listEtcdLeases, node, PREFIX } from '../unit/snapshots.ts';
 
 /** What each document of release 0.1 had: names of fields by where they are, as that release wrote them. */
 const RELEASED: Record<string, Record<string, string>> = JSON.parse(
@@ -91,7 +91,7 @@ const NODE = {
 } as const;
 const CUTOVER = { from: 'v2', to: 'v3', prefix: PREFIX, isPrepared: true, shortest: 9 } as const;
 
-const LISTED = listed(liveOf({ leases: [node(1)] }));
+const LISTED = listEtcdLeases(buildSnapshot({ leases: [node(1)] }));
 
 it.each([
   [

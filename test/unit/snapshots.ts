@@ -51,7 +51,7 @@ export const RESERVATION =
   '{"PublicIP":"10.1.10.245","BackendType":"vxlan","BackendData":{"VtepMAC":"00:0c:29:2e:db:2e"}}';
 
 /** A site that must be without errors. */
-export function siteOf(
+export function buildSite(
   parts: {
     network?: object;
     bigips?: readonly object[];
@@ -61,12 +61,12 @@ export function siteOf(
     kubernetes?: object;
   } = {},
 ): Site {
-  const { network = NETWORK, bigips = [BIGIP], ...more } = parts;
+  const { network = NETWORK, bigips = [BIGIP], ...otherFields } = parts;
   const document = {
     apiVersion: 'flannel-bigip/v1',
     kind: 'Site',
     name: 'site-a',
-    ...more,
+    ...otherFields,
     network,
     bigips,
   };
@@ -107,14 +107,14 @@ export function node(n: number, value: object | string = {}, name = `10.244.${n}
   return stored(`subnets/${name}`, text, { expires: true });
 }
 
-export interface LiveParts {
+export interface SnapshotParts {
   readonly api?: StoreApi;
   /** The text of `config` or its document; null when there is none. */
   readonly config?: object | string | null;
   readonly leases?: readonly StoredKey[];
 }
 
-export function liveOf(parts: LiveParts = {}): DecodedSnapshot {
+export function buildSnapshot(parts: SnapshotParts = {}): DecodedSnapshot {
   const { api = 'v3', config = NETWORK, leases = [] } = parts;
   const text = typeof config === 'string' ? config : JSON.stringify(config);
   const snapshot: Snapshot = {
@@ -129,33 +129,40 @@ export function liveOf(parts: LiveParts = {}): DecodedSnapshot {
 }
 
 /** What was read of etcd, whose other store may hold something too. */
-export function etcdOf(keys: DecodedSnapshot, other: DecodedSnapshot | null = null): ObservedEtcd {
+export function buildObservedEtcd(
+  keys: DecodedSnapshot,
+  other: DecodedSnapshot | null = null,
+): ObservedEtcd {
   return { keys, other, ttls: new Map(), otherTtls: new Map(), networks: [] };
 }
 
 /** What was read where etcd alone is looked at. */
-export function etcdAlone(
+export function buildEtcdOnlyState(
   keys: DecodedSnapshot,
-  at = 'etcd v3 at https://10.1.10.151:2379',
+  location = 'etcd v3 at https://10.1.10.151:2379',
 ): ObservedState {
   const skipped = { state: 'skipped', why: 'nobody asks for it' } as const;
-  const etcd = { state: 'read', at, value: etcdOf(keys) } as const;
+  const etcd = { state: 'read', at: location, value: buildObservedEtcd(keys) } as const;
   return { etcd, nodes: skipped, host: skipped, bigips: new Map() };
 }
 
 /** What `list` shows of leases in etcd. */
-export function listed(keys: DecodedSnapshot, site: Site | null = null): LeaseListing {
-  return listLeases(etcdAlone(keys), site);
+export function listEtcdLeases(keys: DecodedSnapshot, site: Site | null = null): LeaseListing {
+  return listLeases(buildEtcdOnlyState(keys), site);
 }
 
 /** What has to change in etcd, by whatever options a test names. */
-export function planKeys(site: Site, live: ObservedEtcd, options: Partial<EtcdPlanOptions> = {}) {
+export function planKeys(
+  site: Site,
+  observedEtcd: ObservedEtcd,
+  options: Partial<EtcdPlanOptions> = {},
+) {
   const nodes = { state: 'skipped', why: 'nobody asks for them' } as const;
-  const toBeMade = new Set<string>();
-  return planDeclaredKeys(site, live, {
+  const pendingTunnels = new Set<string>();
+  return planDeclaredKeys(site, observedEtcd, {
     ...DEFAULT_APPLY_OPTIONS,
     bigipsNeedingOldLease: [],
-    pendingTunnels: toBeMade,
+    pendingTunnels,
     nodes,
     ...options,
   });

@@ -11,7 +11,7 @@ import {
   checkDocument,
 } from '../../../src/validate/document.ts';
 import { PLAIN } from '../../unit/output/plain.ts';
-import { BARE, DUAL, PAIR, SITE } from '../../unit/site/rules/sites.ts';
+import { DUAL, PAIR, SITE, STANDALONE_CONFIG } from '../../unit/site/rules/sites.ts';
 import { hostileJson, hostileText, jsonText } from './hostile.ts';
 import { malformed } from './malformed.ts';
 import { expectPrintable, printReports } from './printed.ts';
@@ -22,7 +22,7 @@ const recorded = JSON.parse(readFileSync('test/data/flannel-config-cases.json', 
 };
 
 const CONFIGS = [
-  BARE,
+  STANDALONE_CONFIG,
   ...recorded.configs.filter((one) => one['v0.12'].ok && one['v0.20'].ok).map((one) => one.config),
 ];
 
@@ -36,12 +36,12 @@ const SITES = [
 ];
 
 const MANIFESTS = [
-  `apiVersion: v1\nkind: ConfigMap\ndata:\n  net-conf.json: |\n    ${BARE.replaceAll('\n', '\n    ')}\n`,
-  `kind: Namespace\napiVersion: v1\n---\nkind: ConfigMap\napiVersion: v1\ndata:\n  net-conf.json: ${JSON.stringify(BARE)}\n`,
+  `apiVersion: v1\nkind: ConfigMap\ndata:\n  net-conf.json: |\n    ${STANDALONE_CONFIG.replaceAll('\n', '\n    ')}\n`,
+  `kind: Namespace\napiVersion: v1\n---\nkind: ConfigMap\napiVersion: v1\ndata:\n  net-conf.json: ${JSON.stringify(STANDALONE_CONFIG)}\n`,
   JSON.stringify({
     apiVersion: 'v1',
     kind: 'List',
-    items: [{ apiVersion: 'v1', kind: 'ConfigMap', data: { 'net-conf.json': BARE } }],
+    items: [{ apiVersion: 'v1', kind: 'ConfigMap', data: { 'net-conf.json': STANDALONE_CONFIG } }],
   }),
 ];
 
@@ -53,7 +53,16 @@ const SITE_KEYS = [
 ];
 
 const LEAVES = [
-  ...['flannel-bigip/v1', 'Site', 'ConfigMap', 'List', 'v1', 'vxlan', '10.244.0.0/16', BARE],
+  ...[
+    'flannel-bigip/v1',
+    'Site',
+    'ConfigMap',
+    'List',
+    'v1',
+    'vxlan',
+    '10.244.0.0/16',
+    STANDALONE_CONFIG,
+  ],
   ...['10.244.10.0', '10.1.10.245', '00:0c:29:2e:db:2e', 'fd00::/48', 'range-small'],
 ];
 

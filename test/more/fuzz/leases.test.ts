@@ -11,13 +11,13 @@ import { importNetworkConfig, importReservations } from '../../../src/init/impor
 import { planMigration, planStoreRetirement } from '../../../src/plan/etcd/migrate.ts';
 import { planEtcdRestore } from '../../../src/plan/etcd/restore.ts';
 import {
-  etcdOf,
+  buildObservedEtcd,
+  buildSite,
   NETWORK,
   node,
   PREFIX,
   planKeys,
   RESERVATION,
-  siteOf,
 } from '../../unit/snapshots.ts';
 import { hostileJson, hostileText, jsonText } from './hostile.ts';
 import { malformed } from './malformed.ts';
@@ -102,7 +102,7 @@ const live: fc.Arbitrary<DecodedSnapshot> = fc
     }),
   );
 
-const SITE = siteOf();
+const SITE = buildSite();
 const NO_TTLS = new Map<string, number>();
 
 describe('arbitrary data in the store', () => {
@@ -131,7 +131,7 @@ describe('arbitrary data in the store', () => {
   });
 
   fuzz('plans against it can be made and shown', fc.tuple(live, live), 60, ([now, other]) => {
-    printPlan(planKeys(SITE, etcdOf(now, other), { prune: true, rewrite: true }), now);
+    printPlan(planKeys(SITE, buildObservedEtcd(now, other), { prune: true, rewrite: true }), now);
     printPlan(planEtcdRestore(other, now, true), now);
     printPlan(planStoreRetirement(now, other), now);
     const sides = { source: now, target: other, sourceTtls: NO_TTLS, targetTtls: NO_TTLS };

@@ -13,7 +13,7 @@ import { REPORT_FORMATTERS } from '../../../src/output/reports/index.ts';
 import { detectStyle } from '../../../src/output/terminal/style.ts';
 import type { Site } from '../../../src/site/site.ts';
 import type { checkDocument } from '../../../src/validate/document.ts';
-import { etcdAlone, listed } from '../../unit/snapshots.ts';
+import { buildEtcdOnlyState, listEtcdLeases } from '../../unit/snapshots.ts';
 
 /** Without colour: every control character in the output comes from outside. */
 const STYLE = detectStyle({}, { LANG: 'C.UTF-8' });
@@ -47,11 +47,11 @@ export async function printReports(
 
 /** `list` in all of its forms. */
 export function printList(live: DecodedSnapshot, site: Site | null): void {
-  const { leases, keys } = listed(live, site);
+  const { leases, keys } = listEtcdLeases(live, site);
   const shows = { wide: true, ttl: true, emptyMessage: `under ${live.snapshot.prefix}` };
   expectPrintable(formatLeaseList(leases, shows, STYLE));
   expectPrintable(
-    formatAddressMaps(etcdAlone(live), site, STYLE) ?? explainMissingMap(keys, 'etcd'),
+    formatAddressMaps(buildEtcdOnlyState(live), site, STYLE) ?? explainMissingMap(keys, 'etcd'),
   );
   expectPrintable(formatJson(leaseListToJson(leases), 2));
   expectPrintable(formatYaml(leaseListToJson(leases)));
@@ -60,7 +60,7 @@ export function printList(live: DecodedSnapshot, site: Site | null): void {
 
 /** A plan in all of its forms. */
 export function printPlan(plan: Plan, keys: DecodedSnapshot): void {
-  const live = etcdAlone(keys);
+  const live = buildEtcdOnlyState(keys);
   const report = {
     outcome: 'differs',
     site: 'site',

@@ -17,15 +17,15 @@ import { FileStore } from '../../../src/providers/etcd/file-store.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
 import { PLAIN } from '../../unit/output/plain.ts';
 import {
-  etcdOf,
-  liveOf,
+  buildObservedEtcd,
+  buildSite,
+  buildSnapshot,
   NETWORK,
   node,
   PREFIX,
   planKeys,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../../unit/snapshots.ts';
 import { DEEP, hostileJson, hostileText, jsonText } from './hostile.ts';
 import { malformed } from './malformed.ts';
@@ -34,7 +34,7 @@ import { fuzz } from './runs.ts';
 
 const NOW = new Date('2024-05-01T12:00:00Z');
 const base64 = (text: string) => Buffer.from(text).toString('base64');
-const LIVE = liveOf({
+const LIVE = buildSnapshot({
   leases: [node(12), node(13), reservation('10.244.200.0-24', RESERVATION.replace('245', '9'))],
 });
 const { snapshot } = LIVE;
@@ -123,7 +123,7 @@ const storeText = fc.oneof(
   { weight: 1, arbitrary: hostileText },
 );
 
-const SITE = siteOf();
+const SITE = buildSite();
 
 describe('a malformed store file', () => {
   const file = path.join(temporaryFolder(), 'store\u001b[2J.json');
@@ -137,7 +137,7 @@ describe('a malformed store file', () => {
       try {
         const live = decodeSnapshot(await new FileStore(file, PREFIX, 1_000).read());
         printList(live, SITE);
-        printPlan(planKeys(SITE, etcdOf(live), { prune: true }), live);
+        printPlan(planKeys(SITE, buildObservedEtcd(live), { prune: true }), live);
       } catch (error) {
         if (!(error instanceof CliError)) throw error;
         expect({ name: error.name, exit: error.exit }).toEqual({
@@ -206,7 +206,7 @@ describe('a malformed backup', () => {
 });
 
 const PLAN = JSON.stringify(
-  buildEtcdPlanDocument(planKeys(SITE, etcdOf(LIVE), { prune: true }), {
+  buildEtcdPlanDocument(planKeys(SITE, buildObservedEtcd(LIVE), { prune: true }), {
     site: 'site',
     store: 'etcd v3',
     snapshot,

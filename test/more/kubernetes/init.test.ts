@@ -17,7 +17,7 @@ import { leaseNode, nodeObject } from '../../support/kubernetes/nodes.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
 import { ApiStatusError } from '../../support/kubernetes/status.ts';
 import { freePorts } from '../../support/network/ports.ts';
-import { liveOf, node } from '../../unit/snapshots.ts';
+import { buildSnapshot, node } from '../../unit/snapshots.ts';
 
 const device = useBigipSimulators();
 const NODES = [leaseNode(151, 23), leaseNode(152, 61)];
@@ -132,13 +132,13 @@ describe('init when flannel stores its leases in Kubernetes', () => {
         world as unknown as Runtime,
         WIZARD_PROVIDERS,
       ).find();
-    expect(await besideEtcd(liveOf({ leases: [node(20)] }))).toBeNull();
+    expect(await besideEtcd(buildSnapshot({ leases: [node(20)] }))).toBeNull();
     expect(await besideEtcd(null)).toMatchObject({ kubernetes: { kubeconfig, context: 'test' } });
     // The same for another pod network.
     const subnets = { 'k8s.ovn.org/node-subnets': '{"default":"10.48.4.0/23"}' };
     for (const { metadata } of api.store.all()) api.store.remove(metadata.name);
     api.store.create(nodeObject(153, { annotations: subnets }));
-    expect(await besideEtcd(liveOf({ leases: [node(20)] }))).toBeNull();
+    expect(await besideEtcd(buildSnapshot({ leases: [node(20)] }))).toBeNull();
     expect(await besideEtcd(null)).toMatchObject({ cni: 'ovn-kubernetes' });
   });
 
@@ -195,7 +195,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
       await serve(NODES);
       api.configMaps.set('kube-system/configmaps/kube-flannel-cfg', { 'net-conf.json': CONFIG });
       expect(await find({})).toMatchObject({ network: { Network: '10.244.0.0/16' } });
-      expect(await find({}, liveOf({ leases: [node(20)] }))).toBeNull();
+      expect(await find({}, buildSnapshot({ leases: [node(20)] }))).toBeNull();
     });
 
     it('recognises flannel without a ConfigMap only in an explicitly selected cluster', async () => {
@@ -203,7 +203,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
       expect(await find({})).toBeNull();
       const named = { context: 'test' };
       expect(await find(named)).toMatchObject({ kubernetes: { context: 'test' } });
-      expect(await find(named, liveOf({ leases: [node(20)] }))).toBeNull();
+      expect(await find(named, buildSnapshot({ leases: [node(20)] }))).toBeNull();
     });
 
     it('recognises flannel by the FlannelIsUp condition, or by a backend other than vxlan', async () => {

@@ -15,7 +15,7 @@ import {
   UNSUPPORTED_CLUSTERS,
 } from '../../support/kubernetes/unsupported-clusters.ts';
 import { siteFileHeader } from '../../support/sites.ts';
-import { liveOf, node } from '../../unit/snapshots.ts';
+import { buildSnapshot, node } from '../../unit/snapshots.ts';
 
 const startBigip = useBigipSimulators();
 
@@ -159,7 +159,7 @@ it('init assumes flannel with etcd for an unidentified CNI plugin only if someth
     fix: expect.stringMatching(/--endpoints.*`cni`/),
   });
   expect(await find('host', null)).toBeNull();
-  expect(await find(null, liveOf({ leases: [node(20)] }))).toBeNull();
+  expect(await find(null, buildSnapshot({ leases: [node(20)] }))).toBeNull();
 });
 
 it('init asks for etcd if the annotated Nodes in a node list have no podCIDR', async () => {

@@ -19,8 +19,8 @@ import { startHost } from '../../support/network/host.ts';
 import { copyReleasedFiles, RELEASES } from '../../support/released.ts';
 import { ETCD_PREFIX } from '../../support/sites.ts';
 import { kubeNode, read as seen } from '../../unit/doctor/observations.ts';
-import { TRUE } from '../../unit/plan/bigip/states.ts';
-import { etcdAlone, liveOf, siteOf } from '../../unit/snapshots.ts';
+import { IN_SYNC_DEVICE } from '../../unit/plan/bigip/states.ts';
+import { buildEtcdOnlyState, buildSite, buildSnapshot } from '../../unit/snapshots.ts';
 
 const CONFIG = `${ETCD_PREFIX}/config`;
 const LEASE = `${ETCD_PREFIX}/subnets/10.244.100.0-24`;
@@ -117,17 +117,20 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
     });
     // What the Node has since then, if the release has kept that.
     const written = kept[0]?.objects[0]?.after as KubeNode['annotations'] | undefined;
-    const selfIps = TRUE.selfIps.map((one) => ({ ...one, path: '/Common/10.244.100.10' }));
-    const device = { ...TRUE, selfIps: selfIps.slice(-1) };
+    const selfIps = IN_SYNC_DEVICE.selfIps.map((one) => ({
+      ...one,
+      path: '/Common/10.244.100.10',
+    }));
+    const device = { ...IN_SYNC_DEVICE, selfIps: selfIps.slice(-1) };
     const live = {
-      ...etcdAlone(liveOf()),
+      ...buildEtcdOnlyState(buildSnapshot()),
       bigips: new Map([['bigip-1', seen({ device, unsaved: null })]]),
       nodes: seen([
         kubeNode(11, { name: 'node-151', ...(written ? { annotations: written } : {}) }),
       ]),
     };
 
-    const { changes } = planObjectRollback(kept, siteOf(), live);
+    const { changes } = planObjectRollback(kept, buildSite(), live);
 
     expect(changes.map(({ object, after }) => [object, after])).toEqual([
       ['node-151', expect.objectContaining({ 'flannel.alpha.coreos.com/public-ip': '10.1.10.99' })],

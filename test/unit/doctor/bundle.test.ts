@@ -4,10 +4,10 @@ import { diagnose } from '../../../src/doctor/diagnose.ts';
 import { parseBundleRecord } from '../../../src/doctor/parse-bundle.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { unwrapReadResult } from '../../../src/model/state.ts';
-import { device, diagnosed, failed, host, kubeNode, read } from './observations.ts';
+import { device, diagnoseSite, failed, host, kubeNode, read } from './observations.ts';
 
 /** What a bundle carries from one machine to another. */
-function carried(seen: ReturnType<typeof diagnosed>) {
+function carried(seen: ReturnType<typeof diagnoseSite>) {
   const record = parseBundleRecord(
     JSON.stringify(createBundleRecord('site: text', seen, ['s3cret'])),
   );
@@ -16,7 +16,7 @@ function carried(seen: ReturnType<typeof diagnosed>) {
 }
 
 it('a support bundle gives the same check results as the live site', () => {
-  const seen = diagnosed({
+  const seen = diagnoseSite({
     ...{ host: read(host({ flanneld: 'stopped' })), nodes: failed('no route') },
     pods: 'it was not allowed',
   });
@@ -31,7 +31,7 @@ it('a support bundle omits secrets, labels and unrelated annotations', () => {
   const subnetEnv = { path: '/run/flannel/subnet.env', text: 'FLANNEL_MTU=1450\nTOKEN=s3cret\n' };
   const annotations = { ...kubeNode(11).annotations, 'example.com/note': 'theirs' };
   const nodes = read([kubeNode(11, { annotations, labels: { team: 'theirs' } }), kubeNode(12)]);
-  const text = JSON.stringify(carried(diagnosed({ nodes, host: read(host({ subnetEnv })) })));
+  const text = JSON.stringify(carried(diagnoseSite({ nodes, host: read(host({ subnetEnv })) })));
   expect(text).toContain('FLANNEL_MTU=1450');
   expect(text).not.toMatch(/s3cret|theirs/);
 });
@@ -41,13 +41,13 @@ it('fills in podCIDRs from podCIDR when reading an old support bundle', () => {
     const { podCIDRs: _, ...rest } = node;
     return rest as typeof node;
   });
-  const { nodes } = decodeObservedState(carried(diagnosed({ nodes: read(old) })));
+  const { nodes } = decodeObservedState(carried(diagnoseSite({ nodes: read(old) })));
   expect(unwrapReadResult(nodes).map(({ podCIDRs }) => podCIDRs)).toEqual([['10.244.11.0/24'], []]);
 });
 
 it('expands the virtual server paths in a support bundle from release 0.2', () => {
   const unit = { ...device(), automap: ['/k8s/web'] as unknown as DeviceState['automap'] };
-  const { bigips } = decodeObservedState(carried(diagnosed({ bigip: read(unit) })));
+  const { bigips } = decodeObservedState(carried(diagnoseSite({ bigip: read(unit) })));
   const reading = bigips.get('bigip-1');
   expect(reading?.state === 'read' && reading.value.device.automap).toEqual([
     { path: '/k8s/web', trafficGroup: '/Common/traffic-group-1', rules: [], pool: null },
@@ -56,7 +56,7 @@ it('expands the virtual server paths in a support bundle from release 0.2', () =
 
 it("a support bundle stores flannel's network config, which shows the VXLAN port", () => {
   const flannelConfig = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan","Port":4789}}';
-  const seen = diagnosed({});
+  const seen = diagnoseSite({});
   const bundle = carried({ ...seen, observed: { ...seen.observed, flannelConfig } });
   expect(decodeObservedState(bundle).flannelConfig).toBe(flannelConfig);
 });

@@ -5,8 +5,8 @@ import { checkBigipToPods } from '../../../src/doctor/checks/probe-results.ts';
 import { selectProbeTargets } from '../../../src/doctor/probe-targets.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { BigipPingResults } from '../../../src/model/state.ts';
-import { BIGIP, siteOf } from '../snapshots.ts';
-import { device, diagnosed, kubeNode, macOf, NOT_READ, read } from './observations.ts';
+import { BIGIP, buildSite } from '../snapshots.ts';
+import { device, diagnoseSite, kubeNode, macOf, NOT_READ, read } from './observations.ts';
 
 const STALE_FDB = [
   { mac: macOf(11), endpoint: '10.1.10.11', description: null },
@@ -15,7 +15,7 @@ const STALE_FDB = [
 
 it('names stale annotations instead of a CIS restart when the site has no kubeconfig', () => {
   const bigip = read(device({ fdb: STALE_FDB }));
-  const failure = findFirstFailure(diagnosed({ bigip, nodes: NOT_READ, host: NOT_READ }).checks);
+  const failure = findFirstFailure(diagnoseSite({ bigip, nodes: NOT_READ, host: NOT_READ }).checks);
   expect(failure?.id).toBe('bigip-fdb');
   expect(failure?.advice).toMatch(/annotations.*kubernetes\.kubeconfig/);
   expect(JSON.stringify(failure)).not.toMatch(/restart/i);
@@ -23,7 +23,7 @@ it('names stale annotations instead of a CIS restart when the site has no kubeco
 
 it('advises a CIS restart when the annotations are known to be correct', () => {
   const bigip = read(device({ fdb: STALE_FDB }));
-  expect(findFirstFailure(diagnosed({ bigip, host: NOT_READ }).checks)?.advice).toContain(
+  expect(findFirstFailure(diagnoseSite({ bigip, host: NOT_READ }).checks)?.advice).toContain(
     'Restart CIS',
   );
 });
@@ -34,7 +34,7 @@ function checkTraffic(pings: Partial<BigipPingResults>) {
     return { pool: `/k8s/pool-${n}`, address: `10.244.${n}.2`, monitored: 'down' as const };
   });
   const state = device({ members });
-  const diagnosis = diagnosed({ bigip: read(state), host: NOT_READ });
+  const diagnosis = diagnoseSite({ bigip: read(state), host: NOT_READ });
   const { site, observed: live } = diagnosis;
   const list = new CheckResults((words) => words);
   const shared = { ...diagnosis, results: list, leases: getObservedLeases(live, site) ?? [] };
@@ -66,10 +66,16 @@ it.each([
   [{ Port: 8472 }, false],
 ])('names an assumed port when the tunnel is silent: Backend has %j', (port, isAssumed) => {
   const network = { Network: '10.244.0.0/16', Backend: { Type: 'vxlan', ...port } };
-  const site = siteOf({ subnetManager: 'kubernetes', network, bigips: [BIGIP] });
+  const site = buildSite({ subnetManager: 'kubernetes', network, bigips: [BIGIP] });
   const nodes = read([kubeNode(11, { podCIDR: '10.244.11.0/24', podCIDRs: ['10.244.11.0/24'] })]);
   const state = device({ members: [] });
-  const diagnosis = diagnosed({ site, nodes, etcd: NOT_READ, host: NOT_READ, bigip: read(state) });
+  const diagnosis = diagnoseSite({
+    site,
+    nodes,
+    etcd: NOT_READ,
+    host: NOT_READ,
+    bigip: read(state),
+  });
   const list = new CheckResults((words) => words);
   const pings = { answers: { '10.244.11.2': false }, drops: null, failure: null };
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { diagnose } from '../../../src/doctor/diagnose.ts';
 import { extractCisDeployments } from '../../../src/providers/kubernetes/workloads.ts';
-import { siteOf } from '../snapshots.ts';
+import { buildSite } from '../snapshots.ts';
 import { kubeNode, NOT_READ, read } from './observations.ts';
 
-const site = siteOf({
+const site = buildSite({
   cni: 'pod-cidr',
   network: { Network: '10.244.0.0/16' },
   bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }],

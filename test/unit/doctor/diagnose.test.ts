@@ -4,19 +4,19 @@ import { fileError } from '../../../src/model/finding.ts';
 import {
   BIGIP,
   BIGIP_KEY,
+  buildSite,
+  buildSnapshot,
   DUAL_BIGIP,
   DUAL_NETWORK,
-  liveOf,
   NETWORK,
   node,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../snapshots.ts';
 import {
   BIGIP_MAC,
   device,
-  diagnosed,
+  diagnoseSite,
   failed,
   healthySlices,
   host,
@@ -24,23 +24,23 @@ import {
   kubeNode,
   LEASES,
   link,
+  listProblemIds,
   macOf,
   NOT_READ,
   type Parts,
   read,
-  told,
   trace,
 } from './observations.ts';
 
-function etcd(parts: Parameters<typeof liveOf>[0]): Parts {
-  return { keys: liveOf({ leases: LEASES, ...parts }) };
+function etcd(parts: Parameters<typeof buildSnapshot>[0]): Parts {
+  return { keys: buildSnapshot({ leases: LEASES, ...parts }) };
 }
 
 const ETCD_ALONE: Parts = { host: NOT_READ, nodes: NOT_READ, bigip: NOT_READ };
 
 describe('a healthy site', () => {
   it('passes every applicable check, in report order', () => {
-    const { checks } = diagnosed({ serviceSlices: healthySlices() });
+    const { checks } = diagnoseSite({ serviceSlices: healthySlices() });
     expect(checks.map(({ id, status }) => ({ id, status }))).toEqual(
       CHECKS.map(({ id }) => {
         const isOfRoutes = id === 'bigip-routes' || id === 'bigip-way-back';
@@ -58,7 +58,7 @@ describe('a system that was not read', () => {
     ['a host that cannot be read', { host: failed('the program ip is missing') }, ['linux-node']],
     ['only etcd selected', ETCD_ALONE, []],
   ])('with %s, fails only the connection check and skips its dependents', (_what, parts, ids) => {
-    const { checks } = diagnosed(parts);
+    const { checks } = diagnoseSite(parts);
     const skipped = checks.filter(({ status }) => status === 'skip');
     expect(idsOf(checks, 'fail')).toEqual(ids);
     expect(skipped.length).toBeGreaterThan(0);
@@ -76,12 +76,12 @@ describe('a range that includes the subnet of a BIG-IP', () => {
     ...fileError('range-includes-bigip', '/network', 'it does', 'Set SubnetMax.'),
     correction: { fields: { SubnetMax: '10.244.99.0' } },
   };
-  const site = siteOf();
+  const site = buildSite();
   const declared = { ...site, network: { ...site.network, text: JSON.stringify(config) } };
   const parts = { ...ETCD_ALONE, site: declared, findings: [finding] };
   const found = (n: number) => {
-    const keys = liveOf({ config, leases: [node(n), reservation(BIGIP_KEY, RESERVATION)] });
-    return diagnosed({ ...parts, keys }).checks.find(({ id }) => id === 'site-file');
+    const keys = buildSnapshot({ config, leases: [node(n), reservation(BIGIP_KEY, RESERVATION)] });
+    return diagnoseSite({ ...parts, keys }).checks.find(({ id }) => id === 'site-file');
   };
 
   it('has a non-disruptive fix if no node is outside the corrected range', () => {
@@ -110,7 +110,7 @@ it.each([
   ['a node without a lease gets a flanneld restart', host().flanneld, 'systemctl restart flanneld'],
 ] as const)('a host that is %s', (_, flanneld, command) => {
   const bare = host({ flanneld, links: [], subnetEnv: { path: '/run', text: null } });
-  const { checks } = diagnosed({ host: read(bare), nodes: NOT_READ, bigip: NOT_READ });
+  const { checks } = diagnoseSite({ host: read(bare), nodes: NOT_READ, bigip: NOT_READ });
   const found = checks.filter(({ id }) => id === 'linux-node' || id === 'linux-flanneld');
   expect(found.flatMap(({ remediation: cure }) => cure?.commands ?? [])).toEqual(
     command ? [command] : [],
@@ -132,23 +132,23 @@ it.each([
   const { flanneld } = host();
   if (typeof flanneld === 'string') throw new Error('it does not run');
   const deaf = host({ flanneld: { ...flanneld, ...parts }, routes: [], neighbours: [], fdb: [] });
-  const { checks } = diagnosed({ host: read(deaf), bigip: NOT_READ });
+  const { checks } = diagnoseSite({ host: read(deaf), bigip: NOT_READ });
   expect(findFirstFailure(checks)?.remediation?.commands).toEqual(commands);
 });
 
 describe('the etcd v2 and v3 stores', () => {
-  const v2 = (parts = {}) => liveOf({ api: 'v2', config: null, ...parts });
+  const v2 = (parts = {}) => buildSnapshot({ api: 'v2', config: null, ...parts });
 
   it('warns about flannel keys in the unused store', () => {
-    expect(told({ other: v2({ leases: [node(30)] }) })).toEqual({
+    expect(listProblemIds({ other: v2({ leases: [node(30)] }) })).toEqual({
       failed: [],
       warned: ['etcd-store'],
     });
   });
 
   it("fails with a single fix if the BIG-IP's lease is in the unused store", () => {
-    const { checks } = diagnosed({
-      keys: liveOf({ leases: [node(11), node(12)] }),
+    const { checks } = diagnoseSite({
+      keys: buildSnapshot({ leases: [node(11), node(12)] }),
       other: v2({ leases: [reservation(BIGIP_KEY, RESERVATION)] }),
       host: NOT_READ,
     });
@@ -160,8 +160,8 @@ describe('the etcd v2 and v3 stores', () => {
   });
 
   it('suggests the other store if the node leases are there', () => {
-    const { checks } = diagnosed({
-      keys: liveOf({ leases: [reservation(BIGIP_KEY, RESERVATION)] }),
+    const { checks } = diagnoseSite({
+      keys: buildSnapshot({ leases: [reservation(BIGIP_KEY, RESERVATION)] }),
       other: v2({ leases: [node(11), node(12)] }),
       ...ETCD_ALONE,
     });
@@ -174,7 +174,7 @@ describe('the etcd v2 and v3 stores', () => {
 
 describe('an empty etcd prefix', () => {
   it('gets no command, because apply would create a second network under a misspelled prefix', () => {
-    const { checks } = diagnosed(etcd({ config: null, leases: [] }));
+    const { checks } = diagnoseSite(etcd({ config: null, leases: [] }));
     const fault = findFirstFailure(checks);
 
     expect({ id: fault?.id, remediation: fault?.remediation }).toEqual({
@@ -186,7 +186,7 @@ describe('an empty etcd prefix', () => {
 });
 
 it('shows the blocking error and its fix instead of suggesting apply', () => {
-  const { checks } = diagnosed({
+  const { checks } = diagnoseSite({
     ...etcd({ leases: [node(20, { PublicIP: '10.1.10.245' })] }),
     ...ETCD_ALONE,
   });
@@ -198,7 +198,7 @@ it('shows the blocking error and its fix instead of suggesting apply', () => {
 
 it('warns that deleting an unparsable key interrupts traffic with etcd v3', () => {
   const cureOn = (api: 'v2' | 'v3') => {
-    const { checks } = diagnosed(etcd({ api, leases: [...LEASES, reservation('bigip', 'x')] }));
+    const { checks } = diagnoseSite(etcd({ api, leases: [...LEASES, reservation('bigip', 'x')] }));
     return findFirstFailure(checks)?.remediation?.interrupts;
   };
 
@@ -246,13 +246,13 @@ describe('problems in etcd', () => {
       ['etcd-config'],
     ],
   ])('%s', (_what, parts, ids, commands) => {
-    const { checks } = diagnosed({ ...parts, ...ETCD_ALONE });
+    const { checks } = diagnoseSite({ ...parts, ...ETCD_ALONE });
     expect(idsOf(checks, 'fail')).toEqual(ids);
     if (commands) expect(findFirstFailure(checks)?.remediation?.commands).toEqual(commands);
   });
 
   it('suggests static routes instead of changing a running host-gw backend', () => {
-    const { checks } = diagnosed(etcd({ config: { ...NETWORK, Backend: { Type: 'host-gw' } } }));
+    const { checks } = diagnoseSite(etcd({ config: { ...NETWORK, Backend: { Type: 'host-gw' } } }));
     const fault = findFirstFailure(checks);
     expect({ remediation: fault?.remediation, advice: fault?.advice }).toEqual({
       remediation: undefined,
@@ -263,7 +263,7 @@ describe('problems in etcd', () => {
 
   it('reports a wrong VNI as a config failure, and not as a device failure', () => {
     const config = { ...NETWORK, Backend: { Type: 'vxlan', VNI: 100 } };
-    const { checks } = diagnosed(etcd({ config }));
+    const { checks } = diagnoseSite(etcd({ config }));
     expect(idsOf(checks, 'fail')).toEqual(['etcd-config']);
     expect(findFirstFailure(checks)).toMatchObject({
       expected: 'Backend.VNI 1',
@@ -274,7 +274,7 @@ describe('problems in etcd', () => {
 
   it('does not suggest deleting reservations that may belong to nodes', () => {
     const leases = [...LEASES, ...[110, 111].map((n) => reservation(`10.244.${n}.0-24`, lease(n)))];
-    const { checks } = diagnosed({ ...etcd({ leases }), ...ETCD_ALONE });
+    const { checks } = diagnoseSite({ ...etcd({ leases }), ...ETCD_ALONE });
     const warnings = checks.filter(({ status }) => status === 'warn');
     expect(warnings.map(({ id, remediation: cure }) => [id, cure?.commands])).toEqual([
       ['etcd-leases', undefined],
@@ -282,11 +282,11 @@ describe('problems in etcd', () => {
   });
 
   it("fails if the lease's MAC differs from the tunnel's with vtepMAC: device", () => {
-    const site = siteOf({
+    const site = buildSite({
       bigips: [{ ...BIGIP, vtepMAC: 'device', management: { url: 'https://10.1.20.4' } }],
     });
     const bigip = read(device({ mac: '00:0c:29:00:00:01' }));
-    expect(told({ bigip, site }).failed).toEqual(['etcd-bigip-lease']);
+    expect(listProblemIds({ bigip, site }).failed).toEqual(['etcd-bigip-lease']);
   });
 });
 
@@ -321,11 +321,11 @@ describe("the local node's kernel state", () => {
       neighbours: [...healthy.neighbours.slice(1), neighbour],
       fdb: [...healthy.fdb.slice(1), { mac: mac6, dst: 'fd00:10:1::245', dev, isPermanent: true }],
     });
-    const site = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
+    const site = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
     const parts = { ...etcd({ config: DUAL_NETWORK, leases }), nodes: NOT_READ, bigip: NOT_READ };
-    expect(told({ ...parts, host: read(state), site }).failed).toEqual(['linux-route']);
+    expect(listProblemIds({ ...parts, host: read(state), site }).failed).toEqual(['linux-route']);
     const whole = host({ ...state, routes: [...state.routes, route] });
-    expect(told({ ...parts, host: read(whole), site }).failed).toEqual([]);
+    expect(listProblemIds({ ...parts, host: read(whole), site }).failed).toEqual([]);
   });
 
   it('expects underlay routes and no ARP or FDB entries with DirectRouting', () => {
@@ -339,14 +339,14 @@ describe("the local node's kernel state", () => {
       neighbours: [],
       fdb: [],
     });
-    const site = siteOf({ network: config });
-    expect(told({ ...etcd({ config }), host: read(state), site }).failed).toEqual([]);
+    const site = buildSite({ network: config });
+    expect(listProblemIds({ ...etcd({ config }), host: read(state), site }).failed).toEqual([]);
   });
 
   it('reports many missing entries as one failure with one fix', () => {
     const nodes = Array.from({ length: 60 }, (_, i) => node(i + 11));
     const leases = [...nodes, reservation(BIGIP_KEY, RESERVATION)];
-    const { checks } = diagnosed({ ...etcd({ leases }), nodes: NOT_READ, bigip: NOT_READ });
+    const { checks } = diagnoseSite({ ...etcd({ leases }), nodes: NOT_READ, bigip: NOT_READ });
     expect(idsOf(checks, 'fail')).toEqual(['linux-flanneld']);
     expect(findFirstFailure(checks)?.remediation?.commands).toEqual([
       'flannel-bigip node repair',
@@ -356,7 +356,11 @@ describe("the local node's kernel state", () => {
 
   it('does not report stale entries when the leases belong to another network', () => {
     const others = [node(71, {}, '10.244.71.0-24'), reservation(BIGIP_KEY, RESERVATION)];
-    const { checks } = diagnosed({ ...etcd({ leases: others }), nodes: NOT_READ, bigip: NOT_READ });
+    const { checks } = diagnoseSite({
+      ...etcd({ leases: others }),
+      nodes: NOT_READ,
+      bigip: NOT_READ,
+    });
     expect(idsOf(checks, 'fail')).toEqual(['linux-node']);
     expect(checks.filter(({ message }) => message.includes('for deleted leases'))).toEqual([]);
   });
@@ -380,7 +384,7 @@ describe("the local node's kernel state", () => {
   ])(
     "with %s, suggests recreating the device with the lease's MAC while flanneld is stopped",
     (_what, links, removal) => {
-      const { checks } = diagnosed({ host: read(host({ links })) });
+      const { checks } = diagnoseSite({ host: read(host({ links })) });
       expect(findFirstFailure(checks)).toMatchObject({
         id: 'linux-device',
         remediation: {
@@ -398,19 +402,19 @@ describe("the local node's kernel state", () => {
   it('accepts a node behind NAT, whose lease has a non-local IP', () => {
     const leases = [node(11, { PublicIP: '203.0.113.11' }), ...LEASES.slice(1)];
     const parts = { ...etcd({ leases }), nodes: NOT_READ, bigip: NOT_READ };
-    expect(told(parts)).toEqual({ failed: [], warned: [] });
+    expect(listProblemIds(parts)).toEqual({ failed: [], warned: [] });
   });
 
   it('skips the bridge check if no bridge exists yet', () => {
     const links = healthy.links.filter(({ name }) => name !== 'docker0');
-    const { checks } = diagnosed({ host: read(host({ links })) });
+    const { checks } = diagnoseSite({ host: read(host({ links })) });
     expect(checks.filter(({ id }) => id === 'linux-bridge')).toMatchObject([{ status: 'skip' }]);
     expect(idsOf(checks, 'fail')).toEqual([]);
   });
 
   it('warns about strict rp_filter on the flannel device', () => {
     const rpFilter = { all: 1, eth0: 0, 'flannel.1': 0 };
-    expect(told({ host: read(host({ rpFilter })) })).toEqual({
+    expect(listProblemIds({ host: read(host({ rpFilter })) })).toEqual({
       failed: [],
       warned: ['linux-rp-filter'],
     });
@@ -454,7 +458,9 @@ describe('lost pings', () => {
       [],
     ],
   ])('are a failure if they are lost %s', (_what, parts, failedIds, warned) => {
-    expect(told({ bigip: unheard, host: read(host({ traces: [trace(parts)] })) })).toEqual({
+    expect(
+      listProblemIds({ bigip: unheard, host: read(host({ traces: [trace(parts)] })) }),
+    ).toEqual({
       failed: failedIds,
       warned,
     });
@@ -478,13 +484,13 @@ describe('lost pings', () => {
     ],
   ])('with healthy monitors are %s', (_what, parts, failedIds, warned) => {
     const traces = [trace({ pings: lost, underlay: answers, ...parts })];
-    expect(told({ host: read(host({ traces })) })).toEqual({ failed: failedIds, warned });
+    expect(listProblemIds({ host: read(host({ traces })) })).toEqual({ failed: failedIds, warned });
   });
 
   it('are not attributed to an unreachable API server', () => {
     const traces = [trace({ pings: lost, underlay: answers })];
     const parts = { bigip: unheard, host: read(host({ traces })), nodes: failed('no route') };
-    expect(told(parts).failed).toEqual(['nodes-reachable', 'packets']);
+    expect(listProblemIds(parts).failed).toEqual(['nodes-reachable', 'packets']);
   });
 
   it('identify the iptables rule, and the fix inserts an ACCEPT rule before it', () => {
@@ -493,7 +499,7 @@ describe('lost pings', () => {
       { tool: 'iptables', table: 'filter', chain: 'FORWARD', rule, number: 4, packets: 6 },
     ];
     const traces = [trace({ pings: lost, droppedBy, underlay: answers })];
-    const { checks } = diagnosed({ bigip: unheard, host: read(host({ traces })) });
+    const { checks } = diagnoseSite({ bigip: unheard, host: read(host({ traces })) });
     expect(findFirstFailure(checks)).toMatchObject({
       id: 'linux-packet-filter',
       found: `iptables: ${rule} (6 packets)`,
@@ -523,7 +529,10 @@ describe('lost pings', () => {
     const moved = { sent: 9, received: 0, unsent: 0, misrouted: 0, filtered };
     const nftChains = [{ hook: 'input', name }];
     const parts = { pings: lost, droppedBy: [], underlay: answers, moved, nftChains };
-    const { checks } = diagnosed({ bigip: unheard, host: read(host({ traces: [trace(parts)] })) });
+    const { checks } = diagnoseSite({
+      bigip: unheard,
+      host: read(host({ traces: [trace(parts)] })),
+    });
     const fault = findFirstFailure(checks);
     expect({ id: fault?.id, commands: fault?.remediation?.commands[0] }).toEqual({
       id,
@@ -535,9 +544,9 @@ describe('lost pings', () => {
     const parts = { pings: lost, droppedBy: [], underlay: answers };
     const advice = (Port: number) => {
       const network = { ...NETWORK, Backend: { Type: 'vxlan', Port } };
-      const site = siteOf({ network });
+      const site = buildSite({ network });
       const state = read(host({ traces: [trace(parts)] }));
-      const { checks } = diagnosed({ bigip: unheard, host: state, site });
+      const { checks } = diagnoseSite({ bigip: unheard, host: state, site });
       return checks.find(({ id }) => id === 'packets')?.advice ?? '';
     };
     expect(advice(8472)).toContain('VMware NSX');
@@ -552,7 +561,7 @@ describe('lost pings', () => {
           .flatMap((one) => [one, one]),
       }),
     ];
-    const { checks } = diagnosed({
+    const { checks } = diagnoseSite({
       bigip: unheard,
       host: read(host({ traces, isRoot: false, pod: null })),
     });
@@ -570,7 +579,7 @@ describe('flanneld', () => {
       ['systemctl restart flanneld'],
     ],
   ] as const)('%s', (_what, flanneld, commands) => {
-    const { checks } = diagnosed({ host: read(host({ flanneld })) });
+    const { checks } = diagnoseSite({ host: read(host({ flanneld })) });
     expect(findFirstFailure(checks)).toMatchObject({
       id: 'linux-flanneld',
       remediation: { commands },
@@ -580,8 +589,10 @@ describe('flanneld', () => {
   it('fails for a missing network config only if etcd has one', () => {
     const complaint = "Couldn't fetch network config: 100: Key not found";
     const state = read(host({ flanneld: { since: '', release: null, complaint } }));
-    expect(told({ host: state }).failed).toEqual(['linux-flanneld']);
-    expect(told({ host: state, ...etcd({ config: null }) }).failed).toEqual(['etcd-config']);
+    expect(listProblemIds({ host: state }).failed).toEqual(['linux-flanneld']);
+    expect(listProblemIds({ host: state, ...etcd({ config: null }) }).failed).toEqual([
+      'etcd-config',
+    ]);
   });
 });
 
@@ -624,13 +635,16 @@ describe('Node annotations, taints and readiness', () => {
       ['nodes-cis'],
     ],
   ])('%s', (_what, parts, failedIds, warnedIds) => {
-    expect(told({ bigip: NOT_READ, ...parts })).toEqual({ failed: failedIds, warned: warnedIds });
+    expect(listProblemIds({ bigip: NOT_READ, ...parts })).toEqual({
+      failed: failedIds,
+      warned: warnedIds,
+    });
   });
 
   it('prefers a CIS upgrade to removing a taint, and never removes the taint of an unreachable node', () => {
     const noExecute = ['node.kubernetes.io/unreachable', 'dedicated'];
     const nodes = read([kubeNode(11, { noExecute, isReady: false }), kubeNode(12)]);
-    const { checks } = diagnosed({ nodes, cisVersion: '2.4.1' });
+    const { checks } = diagnoseSite({ nodes, cisVersion: '2.4.1' });
     const found = checks.filter(({ id }) => id === 'nodes-cis');
     expect(found.map(({ remediation, advice }) => ({ remediation, advice }))).toEqual([
       {
@@ -649,7 +663,7 @@ describe('Node annotations, taints and readiness', () => {
     const leases = Array.from({ length: 30 }, (_, i) => node(i + 11));
     const nodes = read(Array.from({ length: 30 }, (_, i) => kubeNode(i + 11, { annotations: {} })));
     const parts = { ...etcd({ leases: [...leases, ...LEASES.slice(2)] }), nodes };
-    const { checks } = diagnosed({ ...parts, host: NOT_READ, bigip: NOT_READ });
+    const { checks } = diagnoseSite({ ...parts, host: NOT_READ, bigip: NOT_READ });
     expect(checks.filter(({ status }) => status === 'fail')).toMatchObject([
       { id: 'nodes-annotations', remediation: { commands: ['flannel-bigip apply'] } },
     ]);
@@ -675,12 +689,12 @@ describe("the BIG-IP's tunnel and FDB", () => {
       ['bigip-tunnel'],
     ],
   ])('%s', (_what, parts, failedIds) => {
-    expect(told({ bigip: read(device(parts)) }).failed).toEqual(failedIds);
+    expect(listProblemIds({ bigip: read(device(parts)) }).failed).toEqual(failedIds);
   });
 
   it('suggests apply for missing FDB records without CIS', () => {
-    const site = siteOf({ bigips: [{ ...BIGIP, cis: false }] });
-    const { checks } = diagnosed({
+    const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
+    const { checks } = diagnoseSite({
       bigip: read(device({ fdb: [], arp: [] })),
       nodes: NOT_READ,
       site,
@@ -717,13 +731,13 @@ describe('pool health', () => {
       'fail',
     ],
   ])('follows the monitors: %s', (_what, members, status) => {
-    const { checks } = diagnosed({ bigip: read(device({ members })) });
+    const { checks } = diagnoseSite({ bigip: read(device({ members })) });
     expect(checks.find(({ id }) => id === 'bigip-pools')?.status).toBe(status);
   });
 
   it('suggests disabling checksum offload if monitors fail while pings succeed', () => {
     const members = [member('10.244.11.2', 'down'), member('10.244.12.2', 'down')];
-    const { checks } = diagnosed({ bigip: read(device({ members })) });
+    const { checks } = diagnoseSite({ bigip: read(device({ members })) });
     expect(findFirstFailure(checks)).toMatchObject({
       id: 'bigip-pools',
       advice: expect.stringContaining('ethtool -K flannel.1 tx-checksum-ip-generic off'),

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { CHECKS, type CheckId } from '../../../src/doctor/check.ts';
-import { BARE } from '../plan/bigip/states.ts';
-import { BIGIP, liveOf, siteOf } from '../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { BIGIP, buildSite, buildSnapshot } from '../snapshots.ts';
 import {
   device,
-  diagnosed,
+  diagnoseSite,
   failed,
   healthySlices,
   host,
@@ -56,7 +56,7 @@ const NEEDS: Readonly<Record<CheckId, readonly ('etcd' | 'host' | 'nodes' | 'big
 };
 
 const management = { url: 'https://10.1.20.4' };
-const FROM_DEVICE = siteOf({ bigips: [{ ...BIGIP, vtepMAC: 'device', management }] });
+const FROM_DEVICE = buildSite({ bigips: [{ ...BIGIP, vtepMAC: 'device', management }] });
 
 const nodes = [11, 12];
 
@@ -64,7 +64,7 @@ const nodes = [11, 12];
 const WAYS = {
   'a tunnel managed by CIS': { serviceSlices: healthySlices() },
   'a tunnel without CIS': {
-    site: siteOf({ bigips: [{ ...BIGIP, cis: false }] }),
+    site: buildSite({ bigips: [{ ...BIGIP, cis: false }] }),
     bigip: read(
       device({
         fdb: nodes.map((n) => ({
@@ -82,12 +82,12 @@ const WAYS = {
     ),
   },
   'static routes': {
-    site: siteOf({
+    site: buildSite({
       bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245', management }],
     }),
-    keys: liveOf({ leases: LEASES.slice(0, 2) }),
+    keys: buildSnapshot({ leases: LEASES.slice(0, 2) }),
     bigip: read({
-      ...BARE,
+      ...UNCONFIGURED_DEVICE,
       routes: nodes.map((n) => ({
         path: `/Common/flannel-10.244.${n}.0-24`,
         network: `10.244.${n}.0/24`,
@@ -97,7 +97,7 @@ const WAYS = {
     }),
   },
   OpenShift: {
-    site: siteOf({
+    site: buildSite({
       ...{ cni: 'ovn-kubernetes', network: { Network: '10.244.0.0/16' } },
       bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245', management }],
     }),
@@ -106,11 +106,11 @@ const WAYS = {
     nodes: read(
       nodes.map((n) => kubeNode(n, { podCIDRs: [`10.244.${n}.0/24`], network: 'ovn-kubernetes' })),
     ),
-    bigip: read({ ...BARE, members: device().members }),
+    bigip: read({ ...UNCONFIGURED_DEVICE, members: device().members }),
   },
 } satisfies Record<string, Parts>;
 
-const passed = (parts: Parts) => idsOf(diagnosed(parts).checks, 'pass');
+const passed = (parts: Parts) => idsOf(diagnoseSite(parts).checks, 'pass');
 
 describe('a check does not pass if its input was not read', () => {
   it('every check passes in at least one healthy site', () => {
@@ -139,7 +139,7 @@ it.each<[id: CheckId, parts: Parts]>([
   ['bigip-fdb', { etcd: failed('it does not answer'), bigip: read(device({ fdb: [] })) }],
   ['bigip-arp', { etcd: failed('it does not answer'), bigip: read(device({ arp: [] })) }],
 ])('%s has one result for a BIG-IP without entries', (id, parts) => {
-  expect(diagnosed(parts).checks.filter((one) => one.id === id)).toHaveLength(1);
+  expect(diagnoseSite(parts).checks.filter((one) => one.id === id)).toHaveLength(1);
 });
 
 describe('a check passes only for objects that exist', () => {
@@ -155,25 +155,33 @@ describe('a check passes only for objects that exist', () => {
     pings: trace.pings.map((ping) => ({ ...ping, ...unsent })),
   }));
   it.each<[what: string, parts: Parts, ids: CheckId[]]>([
-    ['network config', { ...cis, keys: liveOf({ config: null, leases: LEASES }) }, ['etcd-config']],
+    [
+      'network config',
+      { ...cis, keys: buildSnapshot({ config: null, leases: LEASES }) },
+      ['etcd-config'],
+    ],
     [
       'lease of the BIG-IP',
-      { ...cis, keys: liveOf({ leases: LEASES.slice(0, 2) }) },
+      { ...cis, keys: buildSnapshot({ leases: LEASES.slice(0, 2) }) },
       ['etcd-bigip-lease'],
     ],
     [
       'lease of the BIG-IP, whose MAC would come from a tunnel that was not read',
-      { site: FROM_DEVICE, keys: liveOf({ leases: LEASES.slice(0, 2) }), bigip: NOT_READ },
+      { site: FROM_DEVICE, keys: buildSnapshot({ leases: LEASES.slice(0, 2) }), bigip: NOT_READ },
       ['etcd-bigip-lease'],
     ],
     [
       'lease of the BIG-IP, and no tunnel',
-      { site: FROM_DEVICE, keys: liveOf({ leases: LEASES.slice(0, 2) }), bigip: read(BARE) },
+      {
+        site: FROM_DEVICE,
+        keys: buildSnapshot({ leases: LEASES.slice(0, 2) }),
+        bigip: read(UNCONFIGURED_DEVICE),
+      },
       ['etcd-bigip-lease', 'bigip-tunnel', 'bigip-self-ip', 'bigip-fdb', 'bigip-arp'],
     ],
     [
       'lease of a node',
-      { ...cis, keys: liveOf({ leases: LEASES.slice(2) }) },
+      { ...cis, keys: buildSnapshot({ leases: LEASES.slice(2) }) },
       ['etcd-store', 'etcd-leases', 'linux-node', 'nodes-lease', 'nodes-annotations'],
     ],
     ['Node', { ...cis, nodes: read([]) }, ['nodes-lease', 'nodes-annotations', 'nodes-cis']],
@@ -187,7 +195,7 @@ describe('a check passes only for objects that exist', () => {
     ['ARP entry of CIS', { ...cis, bigip: read(device({ arp: [] })) }, ['bigip-arp']],
     ['FDB record', { ...own, bigip: read(device({ fdb: [], arp: [] })) }, ['bigip-fdb']],
     ['ARP entry', { ...own, bigip: read(device({ fdb: [], arp: [] })) }, ['bigip-arp']],
-    ['route', { ...routed, bigip: read(BARE) }, ['bigip-routes']],
+    ['route', { ...routed, bigip: read(UNCONFIGURED_DEVICE) }, ['bigip-routes']],
     ['pool member', { ...cis, bigip: read(device({ members: [] })) }, ['bigip-pools']],
     [
       'flannel device',

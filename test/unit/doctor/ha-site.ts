@@ -4,8 +4,15 @@ import { filterDeviceChanges } from '../../../src/model/change.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import { simulateChanges } from '../../../src/plan/bigip/simulate.ts';
-import { BARE } from '../plan/bigip/states.ts';
-import { etcdOf, liveOf, NETWORK, node, reservation, siteOf } from '../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import {
+  buildObservedEtcd,
+  buildSite,
+  buildSnapshot,
+  NETWORK,
+  node,
+  reservation,
+} from '../snapshots.ts';
 import { failed, NOT_READ, read } from './observations.ts';
 
 export interface HaSiteOptions {
@@ -36,7 +43,7 @@ export function diagnoseHaSite({ mode, nodeCount = 3, lostNodes = [], standby }:
       cis: false,
     }),
   }));
-  const site = siteOf({ network, bigips });
+  const site = buildSite({ network, bigips });
 
   const nodeNumbers = Array.from({ length: nodeCount }, (_, index) => 11 + index);
   const reservations = (mode === 'vxlan' ? UNITS : []).map((unit) => {
@@ -49,7 +56,7 @@ export function diagnoseHaSite({ mode, nodeCount = 3, lostNodes = [], standby }:
   });
   const leases = [...nodeNumbers.map((number) => node(number)), ...reservations];
   const observe = (devices: readonly (DeviceState | null)[]): ObservedState => ({
-    etcd: read(etcdOf(liveOf({ config: network, leases }))),
+    etcd: read(buildObservedEtcd(buildSnapshot({ config: network, leases }))),
     nodes: NOT_READ,
     host: NOT_READ,
     bigips: new Map(
@@ -93,13 +100,16 @@ export function diagnoseHaSite({ mode, nodeCount = 3, lostNodes = [], standby }:
 function buildEmptyDevice(unit: number, nodeNumbers: readonly number[]): DeviceState {
   const isActive = unit === 1;
   return {
-    ...BARE,
+    ...UNCONFIGURED_DEVICE,
     hostname: `bigip-${unit}.example.com`,
     failoverState: isActive ? 'active' : 'standby',
     peers: [
       { hostname: `bigip-${3 - unit}.example.com`, failoverState: isActive ? 'standby' : 'active' },
     ],
-    selfIps: BARE.selfIps.map((underlay) => ({ ...underlay, address: `${selfIp(unit)}/24` })),
+    selfIps: UNCONFIGURED_DEVICE.selfIps.map((underlay) => ({
+      ...underlay,
+      address: `${selfIp(unit)}/24`,
+    })),
     members: nodeNumbers.map((number) => ({
       pool: '/Common/web',
       address: `10.244.${number}.2`,

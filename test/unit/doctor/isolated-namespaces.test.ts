@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { selectProbeTargets } from '../../../src/doctor/probe-targets.ts';
 import { isBlocking } from '../../../src/model/finding.ts';
 import { collectExternalGateways } from '../../../src/providers/kubernetes/ovn-gateways.ts';
-import { BARE } from '../plan/bigip/states.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { evaluateOpenShift } from './openshift-cluster.ts';
 
 const TENANT_POD = { node: 'node-11', ip: '10.244.11.30', service: 'tenant/db' };
@@ -56,5 +56,7 @@ it('warns about the namespace if no pools are known', () => {
 
 it('does not ping pods in the namespace', () => {
   const { site, observed } = evaluateOpenShift(CLUSTER);
-  expect(selectProbeTargets('bigip-1', BARE, observed, site)).toMatchObject([{ pods: [SHOP_POD] }]);
+  expect(selectProbeTargets('bigip-1', UNCONFIGURED_DEVICE, observed, site)).toMatchObject([
+    { pods: [SHOP_POD] },
+  ]);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { diagnosed, host, idsOf, link, read } from './observations.ts';
+import { diagnoseSite, host, idsOf, link, read } from './observations.ts';
 
 const WORKSTATION = host({
   links: [link('eth0', { addresses: [{ address: '192.0.2.7', length: 24 }] })],
@@ -15,7 +15,7 @@ const WORKSTATION = host({
 });
 
 it('reports only that a host is not a node, and suggests no changes to it', () => {
-  const { checks } = diagnosed({ host: read(WORKSTATION) });
+  const { checks } = diagnoseSite({ host: read(WORKSTATION) });
   expect(idsOf(checks, 'fail')).toEqual(['linux-node']);
   expect(JSON.stringify(checks)).not.toMatch(/sysctl|start flanneld/);
 });

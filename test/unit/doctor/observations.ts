@@ -13,8 +13,15 @@ import type {
   ReadResult,
 } from '../../../src/model/state.ts';
 import type { Site } from '../../../src/site/site.ts';
-import { TRUE } from '../plan/bigip/states.ts';
-import { BIGIP_KEY, liveOf, node, RESERVATION, reservation, siteOf } from '../snapshots.ts';
+import { IN_SYNC_DEVICE } from '../plan/bigip/states.ts';
+import {
+  BIGIP_KEY,
+  buildSite,
+  buildSnapshot,
+  node,
+  RESERVATION,
+  reservation,
+} from '../snapshots.ts';
 
 /** A healthy site for tests to break: nodes 11 and 12 of `10.1.10.N`, doctor runs on 11. */
 export const BIGIP_MAC = '00:0c:29:2e:db:2e';
@@ -122,7 +129,7 @@ export function device(parts: Partial<DeviceState> = {}): DeviceState {
     macAddress: macOf(n),
     description: null,
   }));
-  return { ...TRUE, fdb, arp, members, ...parts };
+  return { ...IN_SYNC_DEVICE, fdb, arp, members, ...parts };
 }
 
 export function read<T>(value: T, at = 'there'): ReadResult<T> {
@@ -165,23 +172,23 @@ export interface Parts {
 const TAGS = `"><script>alert(1)</script><img src="https://example.com/x">\u001b[31m&amp;`;
 
 /** Names that want to be markup. */
-export const MARKUP: Parts = {
-  keys: liveOf({ leases: [...LEASES, reservation(TAGS, TAGS)] }),
+export const PARTS_WITH_MARKUP: Parts = {
+  keys: buildSnapshot({ leases: [...LEASES, reservation(TAGS, TAGS)] }),
   nodes: read([kubeNode(11, { name: TAGS }), kubeNode(12)], TAGS),
 };
 
 /** The diagnosis of a site, commands written without any flags. */
-export function diagnosed(parts: Parts = {}) {
-  const { keys = liveOf({ leases: LEASES }), other = null, cisVersion = '2.16.1' } = parts;
-  const { bigip = read(device()), site = siteOf() } = parts;
-  const unit: ReadResult<ObservedBigip> =
+export function diagnoseSite(parts: Parts = {}) {
+  const { keys = buildSnapshot({ leases: LEASES }), other = null, cisVersion = '2.16.1' } = parts;
+  const { bigip = read(device()), site = buildSite() } = parts;
+  const observedBigip: ReadResult<ObservedBigip> =
     bigip.state === 'read' ? read({ device: bigip.value, unsaved: null }) : bigip;
   const answers = Object.fromEntries(
     [11, 12]
       .flatMap((n) => [`10.244.${n}.0`, `10.244.${n}.2`])
       .map((address) => [address, !parts.silent?.includes(address)]),
   );
-  const seen: Observations = {
+  const observations: Observations = {
     site,
     findings: parts.findings ?? [],
     pings: new Map([['bigip-1', { answers, drops: null, failure: null, ...parts.pings }]]),
@@ -193,21 +200,21 @@ export function diagnosed(parts: Parts = {}) {
         parts.etcd ?? read({ keys, other, ttls: new Map(), otherTtls: new Map(), networks: [] }),
       nodes: parts.nodes ?? read([kubeNode(11), kubeNode(12)]),
       host: parts.host ?? read(host()),
-      bigips: new Map([['bigip-1', unit]]),
+      bigips: new Map([['bigip-1', observedBigip]]),
       ...(parts.pods === undefined ? {} : { pods: parts.pods }),
       ...(parts.serviceSlices === undefined ? {} : { serviceSlices: parts.serviceSlices }),
     },
   };
-  return diagnose(seen, (words) => `flannel-bigip ${words}`);
+  return diagnose(observations, (words) => `flannel-bigip ${words}`);
 }
 
 /** The ids of checks with a status, each once and in their order. */
 export function idsOf(checks: readonly Check[], status: CheckStatus): string[] {
-  return [...new Set(checks.filter((one) => one.status === status).map(({ id }) => id))];
+  return [...new Set(checks.filter((check) => check.status === status).map(({ id }) => id))];
 }
 
 /** What failed and what was worth a warning. */
-export function told(parts: Parts = {}) {
-  const { checks } = diagnosed(parts);
+export function listProblemIds(parts: Parts = {}) {
+  const { checks } = diagnoseSite(parts);
   return { failed: idsOf(checks, 'fail'), warned: idsOf(checks, 'warn') };
 }

@@ -4,8 +4,8 @@ import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../src/model/kube-node.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
-import { BARE } from '../plan/bigip/states.ts';
-import { siteOf } from '../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { buildSite } from '../snapshots.ts';
 import { kubeNode, NOT_READ, read } from './observations.ts';
 
 export function buildOpenShiftNode(parts: Partial<KubeNode> = {}): KubeNode {
@@ -26,13 +26,16 @@ export function evaluateOpenShift(
   device: Partial<DeviceState> | null = {},
   kubernetes: object = {},
 ) {
-  const site = siteOf({
+  const site = buildSite({
     cni: 'ovn-kubernetes',
     kubernetes,
     network: { Network: '10.244.0.0/16' },
     bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }],
   });
-  const bigip = read({ device: { ...BARE, routes: [ROUTE], ...device }, unsaved: null });
+  const bigip = read({
+    device: { ...UNCONFIGURED_DEVICE, routes: [ROUTE], ...device },
+    unsaved: null,
+  });
   const observed: ObservedState = {
     etcd: NOT_READ,
     host: NOT_READ,

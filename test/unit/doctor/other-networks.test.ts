@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { Pod } from '../../../src/model/pod.ts';
 import type { BigipPingResults } from '../../../src/model/state.ts';
-import { BARE } from '../plan/bigip/states.ts';
-import { siteOf } from '../snapshots.ts';
-import { diagnosed, idsOf, kubeNode, NOT_READ, read } from './observations.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { buildSite } from '../snapshots.ts';
+import { diagnoseSite, idsOf, kubeNode, NOT_READ, read } from './observations.ts';
 
 const BIGIP = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' };
-const SITE = siteOf({
+const SITE = buildSite({
   ...{ cni: 'ovn-kubernetes', network: { Network: '10.244.0.0/16' } },
   bigips: [BIGIP],
 });
@@ -16,7 +16,7 @@ const SITE = siteOf({
 function unit(monitored: 'up' | 'down'): DeviceState {
   const numbers = [11, 12];
   return {
-    ...BARE,
+    ...UNCONFIGURED_DEVICE,
     routes: numbers.map((n) => ({
       path: `/Common/pods-site-a-10.244.${n}.0-24`,
       network: `10.244.${n}.0/24`,
@@ -41,7 +41,7 @@ function checksOf(monitored: 'up' | 'down') {
     });
   });
   const parts = { site: SITE, nodes: read(nodes), host: NOT_READ, etcd: NOT_READ };
-  return diagnosed({ ...parts, bigip: read(unit(monitored)) }).checks;
+  return diagnoseSite({ ...parts, bigip: read(unit(monitored)) }).checks;
 }
 
 it('suggests a return path, with its impact, if a whole pool is down on OVN-Kubernetes', () => {
@@ -65,7 +65,7 @@ it('only warns about a subnet that two Nodes claim if pod IPs show the owner', (
   });
   const pods = [{ node: 'node-11', ip: '10.244.11.7', service: 'k8s/web' }];
   const parts = { site: SITE, nodes: read(nodes), host: NOT_READ, etcd: NOT_READ, pods };
-  const { checks } = diagnosed({ ...parts, bigip: read(unit('up')) });
+  const { checks } = diagnoseSite({ ...parts, bigip: read(unit('up')) });
   expect(idsOf(checks, 'fail')).toEqual([]);
   expect(idsOf(checks, 'warn')).toEqual(['nodes-lease']);
 });
@@ -75,7 +75,7 @@ it('reports once that the CNI plugin differs from the site file', () => {
     kubeNode(n, { podCIDRs: [`10.244.${n}.0/24`], annotations: {}, network: 'calico' }),
   );
   const parts = { site: SITE, nodes: read(nodes), host: NOT_READ, etcd: NOT_READ };
-  const { checks } = diagnosed({ ...parts, bigip: read(unit('up')) });
+  const { checks } = diagnoseSite({ ...parts, bigip: read(unit('up')) });
   expect(checks.filter(({ rule }) => rule === 'network-differs')).toHaveLength(1);
   const routes = checks.find(({ id }) => id === 'bigip-routes');
   expect(routes).toMatchObject({ status: 'skip', because: 'nodes-lease' });
@@ -83,7 +83,7 @@ it('reports once that the CNI plugin differs from the site file', () => {
 
 describe('right after the first apply', () => {
   const numbers = [11, 12, 13];
-  const site = siteOf({ cni: 'calico', network: ['10.244.0.0/16'], bigips: [BIGIP] });
+  const site = buildSite({ cni: 'calico', network: ['10.244.0.0/16'], bigips: [BIGIP] });
   const nodes = numbers.map((n) =>
     kubeNode(n, { podCIDRs: [`10.244.${n}.0/24`], annotations: {}, network: 'calico' }),
   );
@@ -106,9 +106,9 @@ describe('right after the first apply', () => {
   }
 
   function judged(pods: readonly Pod[] | string, pings: Partial<BigipPingResults>) {
-    const bigip = read({ ...BARE, routes, members });
+    const bigip = read({ ...UNCONFIGURED_DEVICE, routes, members });
     const seen = { site, nodes: read(nodes), host: NOT_READ, etcd: NOT_READ, bigip, pods, pings };
-    const { checks } = diagnosed(seen);
+    const { checks } = diagnoseSite(seen);
     expect(idsOf(checks, 'fail').filter((id) => id !== 'bigip-to-pods')).toEqual([]);
     return checks.filter(({ id }) => id === 'bigip-to-pods');
   }

@@ -7,14 +7,14 @@ import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';
 import { extractServiceSlice } from '../../../src/providers/kubernetes/endpoint-slices.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
-import { BARE } from '../plan/bigip/states.ts';
-import { siteOf } from '../snapshots.ts';
-import { diagnosed, kubeNode, NOT_READ, type Parts, read } from './observations.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { buildSite } from '../snapshots.ts';
+import { diagnoseSite, kubeNode, NOT_READ, type Parts, read } from './observations.ts';
 
 const [A, B, C, GONE] = ['10.244.11.2', '10.244.12.2', '10.244.12.3', '10.244.11.77'];
 const [A6, B6] = ['fd00:244:0:11::2', 'fd00:244:0:12::2'];
 
-const site = siteOf({
+const site = buildSite({
   cni: 'pod-cidr',
   network: { Network: '10.244.0.0/16', EnableIPv6: true, IPv6Network: 'fd00:244::/56' },
   bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }],
@@ -39,8 +39,8 @@ function pool(addresses: string[], monitored: PoolMember['monitored'] = null): P
 }
 
 function diagnoseDevice(device: Partial<DeviceState>, parts: Parts) {
-  const bigip = read({ ...BARE, routes, ...device });
-  return diagnosed({ site, nodes, etcd: NOT_READ, host: NOT_READ, bigip, ...parts });
+  const bigip = read({ ...UNCONFIGURED_DEVICE, routes, ...device });
+  return diagnoseSite({ site, nodes, etcd: NOT_READ, host: NOT_READ, bigip, ...parts });
 }
 
 function checkPools(device: Partial<DeviceState>, serviceSlices: ServiceSlice[]) {

@@ -8,25 +8,25 @@ import type { Site } from '../../../src/site/site.ts';
 import { PLAIN } from '../output/plain.ts';
 import {
   BIGIP_KEY,
-  liveOf,
+  buildSite,
+  buildSnapshot,
   NETWORK,
   node,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../snapshots.ts';
-import { diagnosed, host, kubeNode, NOT_READ, type Parts, read } from './observations.ts';
+import { diagnoseSite, host, kubeNode, NOT_READ, type Parts, read } from './observations.ts';
 
 /** Situations that people have reported, as etcd and the Nodes were: the first fault is the cause, and its cure ends it. */
 const OURS = reservation(BIGIP_KEY, RESERVATION);
 const BARE = { annotations: {} };
-const ROUTED = siteOf({
+const ROUTED = buildSite({
   bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }],
 });
 
 function found(leases: readonly StoredKey[], parts: Parts = {}) {
-  const keys = liveOf({ leases });
-  const { checks } = diagnosed({ keys, host: NOT_READ, bigip: NOT_READ, ...parts });
+  const keys = buildSnapshot({ leases });
+  const { checks } = diagnoseSite({ keys, host: NOT_READ, bigip: NOT_READ, ...parts });
   return {
     fault: findFirstFailure(checks),
     warnings: checks.filter(({ status }) => status === 'warn'),
@@ -44,7 +44,7 @@ function withNodes(text: string | undefined): Site {
     name,
     ip,
   ]);
-  return { ...siteOf(), kubernetes: { nodes: Object.fromEntries(entries) } };
+  return { ...buildSite(), kubernetes: { nodes: Object.fromEntries(entries) } };
 }
 
 describe("nodes whose flanneld uses a different interface than the Node's IP", () => {
@@ -92,10 +92,10 @@ describe("nodes whose flanneld uses a different interface than the Node's IP", (
 
 describe('a range without a free subnet', () => {
   const config = { ...NETWORK, SubnetMax: '10.244.13.0' };
-  const site = siteOf({ network: config });
+  const site = buildSite({ network: config });
   const nodes = read([10, 11, 14].map((n) => kubeNode(n)));
   const look = (leases: readonly StoredKey[]) =>
-    found(leases, { keys: liveOf({ config, leases }), nodes, site });
+    found(leases, { keys: buildSnapshot({ config, leases }), nodes, site });
 
   it.each([
     ['without a TTL', false, ''],
@@ -124,7 +124,7 @@ describe('a range without a free subnet', () => {
   it('suggests widening the range if all leases are in use', () => {
     const all = [10, 11, 12, 13].map((n) => kubeNode(n));
     const leases = [10, 11, 12, 13].map((n) => node(n));
-    const parts = { keys: liveOf({ config, leases }), site };
+    const parts = { keys: buildSnapshot({ config, leases }), site };
     const { fault } = found([], { ...parts, nodes: read([...all, kubeNode(14)]) });
     expect(fault).toMatchObject({ id: 'etcd-range', advice: expect.stringContaining('Widen') });
   });
@@ -137,8 +137,8 @@ describe('a node whose lease expired and whose subnet was reallocated', () => {
   it.each(['stopped', host().flanneld] as const)(
     'must delete subnet.env before flanneld restarts (flanneld: %j)',
     (flanneld) => {
-      const keys = liveOf({ leases });
-      const { checks } = diagnosed({ keys, host: read(host({ flanneld })), nodes: NOT_READ });
+      const keys = buildSnapshot({ leases });
+      const { checks } = diagnoseSite({ keys, host: read(host({ flanneld })), nodes: NOT_READ });
       expect(findFirstFailure(checks)).toMatchObject({
         id: 'linux-node',
         message:
@@ -150,7 +150,8 @@ describe('a node whose lease expired and whose subnet was reallocated', () => {
 
   it('gets no restart command with etcd v2, where flannel would reclaim the subnet', () => {
     const nodes = read([11, 12, 13].map((n) => kubeNode(n)));
-    const cureOn = (api: 'v2' | 'v3') => found([], { keys: liveOf({ api, leases }), nodes }).fault;
+    const cureOn = (api: 'v2' | 'v3') =>
+      found([], { keys: buildSnapshot({ api, leases }), nodes }).fault;
     expect(cureOn('v2')?.remediation).toBeUndefined();
     expect(cureOn('v2')?.advice).toContain('delete the file');
     expect(cureOn('v3')?.remediation?.commands).toEqual([
@@ -173,8 +174,8 @@ describe('a node that has reserved its subnet, as flannel documents it', () => {
       observed: live,
       site,
       checks,
-    } = diagnosed({
-      keys: liveOf({ leases }),
+    } = diagnoseSite({
+      keys: buildSnapshot({ leases }),
       host: NOT_READ,
       ...parts,
     });

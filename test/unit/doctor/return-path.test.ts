@@ -8,12 +8,12 @@ import {
   collectExternalGateways,
   type ExternalRoutePolicy,
 } from '../../../src/providers/kubernetes/ovn-gateways.ts';
-import { BARE } from '../plan/bigip/states.ts';
-import { siteOf } from '../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { buildSite } from '../snapshots.ts';
 import { idsOf, kubeNode, NOT_READ, read } from './observations.ts';
 
 const SELF_IP = '10.1.10.245';
-const SITE = siteOf({
+const SITE = buildSite({
   cni: 'ovn-kubernetes',
   network: { Network: '10.244.0.0/16' },
   bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: SELF_IP }],
@@ -60,7 +60,9 @@ function buildLive(
     etcd: NOT_READ,
     host: NOT_READ,
     nodes: read([NODE]),
-    bigips: new Map([['bigip-1', read({ device: { ...BARE, routes, members }, unsaved: null })]]),
+    bigips: new Map([
+      ['bigip-1', read({ device: { ...UNCONFIGURED_DEVICE, routes, members }, unsaved: null })],
+    ]),
     pods: [POD],
     waysOut: collectExternalGateways(policies, [{ metadata: { name: 'shop' } }]),
   };

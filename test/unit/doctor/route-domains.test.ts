@@ -2,15 +2,21 @@ import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import { planRoutesRemoval, planVtepRemoval } from '../../../src/plan/bigip/removal-plan.ts';
-import { BARE, DESIRED, routesOf, TRUE, siteOf as tunnelSite } from '../plan/bigip/states.ts';
-import { liveOf, siteOf } from '../snapshots.ts';
-import { diagnosed, idsOf, LEASES, NOT_READ, type Parts, read } from './observations.ts';
+import {
+  DESIRED,
+  IN_SYNC_DEVICE,
+  planFirstBigipRoutes,
+  buildEditedSite as tunnelSite,
+  UNCONFIGURED_DEVICE,
+} from '../plan/bigip/states.ts';
+import { buildSite, buildSnapshot } from '../snapshots.ts';
+import { diagnoseSite, idsOf, LEASES, NOT_READ, type Parts, read } from './observations.ts';
 
-const site = siteOf({
+const site = buildSite({
   bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }],
 });
 const leases = LEASES.slice(0, 2);
-const keys = liveOf({ leases });
+const keys = buildSnapshot({ leases });
 const routes = [11, 12].map((n) => ({
   path: `/Common/flannel-10.244.${n}.0-24`,
   network: `10.244.${n}.0/24`,
@@ -23,8 +29,8 @@ function poolMembers(suffix: string, monitored: PoolMember['monitored']): PoolMe
 }
 
 function failedChecks(device: Partial<DeviceState>, parts: Parts = {}) {
-  const bigip = read({ ...BARE, routes, ...device });
-  const { checks } = diagnosed({ site, keys, nodes: NOT_READ, host: NOT_READ, bigip, ...parts });
+  const bigip = read({ ...UNCONFIGURED_DEVICE, routes, ...device });
+  const { checks } = diagnoseSite({ site, keys, nodes: NOT_READ, host: NOT_READ, bigip, ...parts });
   return idsOf(checks, 'fail');
 }
 
@@ -44,7 +50,10 @@ describe('pool members of another cluster with the same pod network in another r
     const trafficGroup = '/Common/traffic-group-1';
     const floating = { path: '/Common/ext', address: '10.9.0.5/24', vlan: '/Common/ext' };
     const device = {
-      selfIps: [...BARE.selfIps, { ...floating, allowService: 'none', trafficGroup }],
+      selfIps: [
+        ...UNCONFIGURED_DEVICE.selfIps,
+        { ...floating, allowService: 'none', trafficGroup },
+      ],
       automap: [{ path: '/k8s/web', trafficGroup, rules: [], pool: '/k8s/web' }],
     };
     expect(failedChecks({ ...device, members: poolMembers('', 'up') })).toEqual(['bigip-self-ip']);
@@ -58,14 +67,23 @@ describe('pool members of another cluster with the same pod network in another r
     'count as users of routes and tunnels only in their own route domain: "%s"',
     (suffix, count) => {
       const members = poolMembers(suffix, 'up');
-      const routeRemoval = planRoutesRemoval({ ...BARE, routes, members }, site, true);
+      const routeRemoval = planRoutesRemoval(
+        { ...UNCONFIGURED_DEVICE, routes, members },
+        site,
+        true,
+      );
       expect(routeRemoval.findings).toHaveLength(count);
-      const tunnelRemoval = planVtepRemoval(DESIRED, { ...TRUE, members }, tunnelSite(), false);
+      const tunnelRemoval = planVtepRemoval(
+        DESIRED,
+        { ...IN_SYNC_DEVICE, members },
+        tunnelSite(),
+        false,
+      );
       expect(tunnelRemoval.findings).toHaveLength(count);
 
       const outdatedRoutes = routes.map((route) => ({ ...route, gateway: '10.1.10.99' }));
-      const device = { ...BARE, routes: outdatedRoutes, members };
-      const { dangers } = routesOf(site, device, keys.leases);
+      const device = { ...UNCONFIGURED_DEVICE, routes: outdatedRoutes, members };
+      const { dangers } = planFirstBigipRoutes(site, device, keys.leases);
       expect(dangers.filter((risk) => risk.includes('to a different node'))).toHaveLength(count);
     },
   );

@@ -5,25 +5,25 @@ import { selectFollowUpPings } from '../../../src/doctor/checks/probe-results.ts
 import { selectInitialPings, selectProbeTargets } from '../../../src/doctor/probe-targets.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { routedBigips } from '../../../src/site/site.ts';
-import { BARE, TRUE } from '../plan/bigip/states.ts';
-import { BIGIP, liveOf, NETWORK, node, siteOf } from '../snapshots.ts';
+import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { BIGIP, buildSite, buildSnapshot, NETWORK, node } from '../snapshots.ts';
 import {
-  diagnosed,
+  diagnoseSite,
   host,
   idsOf,
   kubeNode,
   LEASES,
+  listProblemIds,
   macOf,
   NOT_READ,
   type Parts,
   read,
-  told,
 } from './observations.ts';
 
 describe('a BIG-IP with static routes', () => {
   const management = { url: 'https://10.1.20.4' };
   const routed = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245', management };
-  const site = siteOf({ bigips: [routed] });
+  const site = buildSite({ bigips: [routed] });
   const routes = [11, 12].map((n) => ({
     path: `/LOCAL_ONLY/flannel-10.244.${n}.0-24`,
     network: `10.244.${n}.0/24`,
@@ -32,7 +32,7 @@ describe('a BIG-IP with static routes', () => {
   }));
   const parts: Parts = {
     site,
-    keys: liveOf({ leases: LEASES.slice(0, 2) }),
+    keys: buildSnapshot({ leases: LEASES.slice(0, 2) }),
     nodes: NOT_READ,
     host: NOT_READ,
   };
@@ -47,30 +47,34 @@ describe('a BIG-IP with static routes', () => {
       ['bigip-routes'],
     ],
   ])('%s', (_what, live, silent, ids) => {
-    const bigip = read({ ...BARE, routes: live });
-    expect(told({ ...parts, bigip, silent }).failed).toEqual(ids);
+    const bigip = read({ ...UNCONFIGURED_DEVICE, routes: live });
+    expect(listProblemIds({ ...parts, bigip, silent }).failed).toEqual(ids);
   });
 
   it('uses the VLAN of its self IP, and ignores other route domains', () => {
     const [bigip] = routedBigips(site);
-    const others = BARE.selfIps.map((one) => ({ ...one, address: '10.1.10.245%7/24', vlan: '/x' }));
-    const device = { ...BARE, selfIps: [...others, ...BARE.selfIps] };
+    const others = UNCONFIGURED_DEVICE.selfIps.map((one) => ({
+      ...one,
+      address: '10.1.10.245%7/24',
+      vlan: '/x',
+    }));
+    const device = { ...UNCONFIGURED_DEVICE, selfIps: [...others, ...UNCONFIGURED_DEVICE.selfIps] };
     expect(bigip && listNodeFacingVlans(bigip, device, site)).toEqual(['/Common/internal']);
   });
 
   it('needs a floating self IP in each node VLAN, and lists the source IPs of both', () => {
     const moved = routes.map((one, i) => (i === 0 ? one : { ...one, gateway: '10.1.20.12' }));
-    const [own] = BARE.selfIps;
+    const [own] = UNCONFIGURED_DEVICE.selfIps;
     if (own === undefined) throw new Error('it has no self IP');
     const second = { ...own, path: '/Common/b', address: '10.1.20.245/24', vlan: '/Common/b' };
     const trafficGroup = '/Common/traffic-group-1';
     const floating = { ...own, path: '/Common/flannel-traffic-group-1', trafficGroup };
-    const keys = liveOf({ leases: [node(11), node(12, { PublicIP: '10.1.20.12' })] });
-    const checks = (selfIps: typeof BARE.selfIps) => {
+    const keys = buildSnapshot({ leases: [node(11), node(12, { PublicIP: '10.1.20.12' })] });
+    const checks = (selfIps: typeof UNCONFIGURED_DEVICE.selfIps) => {
       const automap = [{ path: '/k8s/web', trafficGroup, rules: [], pool: '/k8s/web' }];
       const members = [{ pool: '/k8s/web', address: '10.244.12.2', monitored: 'up' as const }];
-      const bigip = read({ ...BARE, selfIps, routes: moved, automap, members });
-      return diagnosed({ ...parts, keys, bigip }).checks;
+      const bigip = read({ ...UNCONFIGURED_DEVICE, selfIps, routes: moved, automap, members });
+      return diagnoseSite({ ...parts, keys, bigip }).checks;
     };
     expect(checks([own, second]).find(({ id }) => id === 'bigip-self-ip')?.message).toMatch(
       /10.1.10.245\/32.*10.1.20.245\/32/,
@@ -88,25 +92,28 @@ describe('a BIG-IP with static routes', () => {
       address: `10.244.${n}.2`,
       monitored: 'up' as const,
     }));
-    const bigip = read({ ...BARE, routes, members });
-    expect(told({ ...parts, bigip, silent: ['10.244.12.0', '10.244.12.2'] }).failed).toEqual([]);
+    const bigip = read({ ...UNCONFIGURED_DEVICE, routes, members });
+    expect(
+      listProblemIds({ ...parts, bigip, silent: ['10.244.12.0', '10.244.12.2'] }).failed,
+    ).toEqual([]);
   });
 
   it('pings no flannel device where the backend has none', () => {
     const network = { ...NETWORK, Backend: { Type: 'host-gw' } };
     const seen = {
-      site: siteOf({ network, bigips: [routed] }),
-      keys: liveOf({ config: network, leases: LEASES.slice(0, 2) }),
-      bigip: read({ ...BARE, routes }),
+      site: buildSite({ network, bigips: [routed] }),
+      keys: buildSnapshot({ config: network, leases: LEASES.slice(0, 2) }),
+      bigip: read({ ...UNCONFIGURED_DEVICE, routes }),
       silent: ['10.244.11.0', '10.244.12.0'],
     };
-    expect(told({ ...parts, ...seen }).failed).toEqual([]);
+    expect(listProblemIds({ ...parts, ...seen }).failed).toEqual([]);
   });
 
   it('does not suggest deleting the route to a node whose lease has expired', () => {
-    const keys = liveOf({ leases: LEASES.slice(0, 1) });
+    const keys = buildSnapshot({ leases: LEASES.slice(0, 1) });
     const checks = (nodes: ObservedState['nodes']) =>
-      diagnosed({ ...parts, keys, nodes, bigip: read({ ...BARE, routes }) }).checks;
+      diagnoseSite({ ...parts, keys, nodes, bigip: read({ ...UNCONFIGURED_DEVICE, routes }) })
+        .checks;
     expect(idsOf(checks(NOT_READ), 'fail')).toEqual([]);
     const warnings = checks(NOT_READ).filter(({ status }) => status === 'warn');
     expect(warnings.map(({ id, remediation: cure }) => [id, cure])).toEqual([
@@ -119,9 +126,13 @@ describe('a BIG-IP with static routes', () => {
   });
 
   it('only warns about a stale route while pool members behind it are up', () => {
-    const keys = liveOf({ leases: LEASES.slice(0, 1) });
+    const keys = buildSnapshot({ leases: LEASES.slice(0, 1) });
     const members = [{ pool: '/k8s/web', address: '10.244.12.2', monitored: 'up' as const }];
-    const { checks } = diagnosed({ ...parts, keys, bigip: read({ ...BARE, routes, members }) });
+    const { checks } = diagnoseSite({
+      ...parts,
+      keys,
+      bigip: read({ ...UNCONFIGURED_DEVICE, routes, members }),
+    });
     expect(checks.filter(({ status }) => status === 'warn')).toMatchObject([
       { id: 'bigip-routes', message: expect.stringContaining('have no flannel lease: 10.1.10.12') },
     ]);
@@ -129,8 +140,12 @@ describe('a BIG-IP with static routes', () => {
 
   it('shows the impact if the suggested apply would also delete a route to pool members', () => {
     const members = [{ pool: '/k8s/web', address: '10.244.12.2', monitored: null }];
-    const bigip = read({ ...BARE, routes: routes.slice(1), members });
-    const { checks } = diagnosed({ ...parts, keys: liveOf({ leases: LEASES.slice(0, 1) }), bigip });
+    const bigip = read({ ...UNCONFIGURED_DEVICE, routes: routes.slice(1), members });
+    const { checks } = diagnoseSite({
+      ...parts,
+      keys: buildSnapshot({ leases: LEASES.slice(0, 1) }),
+      bigip,
+    });
     expect(findFirstFailure(checks)?.remediation?.interrupts).toContain(
       'would lose its route to 10.244.12.0/24',
     );
@@ -143,24 +158,27 @@ describe('a BIG-IP with static routes', () => {
       trafficGroup: '/Common/traffic-group-local-only',
     };
     const peers = [{ hostname: 'b.example.com', failoverState: 'standby' }];
-    const { checks } = diagnosed({ ...parts, bigip: read({ ...BARE, peers, folders: [folder] }) });
+    const { checks } = diagnoseSite({
+      ...parts,
+      bigip: read({ ...UNCONFIGURED_DEVICE, peers, folders: [folder] }),
+    });
     expect(findFirstFailure(checks)).toMatchObject({ rule: 'folder-synchronised' });
     expect(checks.filter(({ remediation: cure }) => cure !== undefined)).toEqual([]);
   });
 
   it('reports that the nodes respond if there is no pod to ping', () => {
-    const { checks } = diagnosed({ ...parts, bigip: read({ ...BARE, routes }) });
+    const { checks } = diagnoseSite({ ...parts, bigip: read({ ...UNCONFIGURED_DEVICE, routes }) });
     expect(checks.find(({ id }) => id === 'bigip-to-pods')?.message).toContain(
       'The nodes respond, but no pod',
     );
   });
 
   const onNode = (state: Parameters<typeof host>[0], providerID?: string) =>
-    diagnosed({
+    diagnoseSite({
       site: { ...site, subnetManager: 'kubernetes' },
       nodes: read([11, 12].map((n) => kubeNode(n, { podCIDRs: [`10.244.${n}.0/24`], providerID }))),
       host: read(host({ traces: [], ...state })),
-      bigip: read({ ...BARE, routes }),
+      bigip: read({ ...UNCONFIGURED_DEVICE, routes }),
     });
 
   it('suggests restarting the flannel pod instead of a service', () => {
@@ -181,11 +199,11 @@ describe('a BIG-IP with static routes', () => {
 
   it('reports Nodes from the wrong cluster, and does not suggest apply', () => {
     const other = kubeNode(99, { podCIDRs: ['10.244.11.0/24'] });
-    const { checks } = diagnosed({
+    const { checks } = diagnoseSite({
       ...parts,
       site: { ...site, subnetManager: 'kubernetes' },
       nodes: read([other]),
-      bigip: read({ ...BARE, routes }),
+      bigip: read({ ...UNCONFIGURED_DEVICE, routes }),
     });
     expect(findFirstFailure(checks)).toMatchObject({ rule: 'other-cluster' });
     expect(checks.filter(({ remediation: cure }) => cure !== undefined)).toEqual([]);
@@ -200,24 +218,29 @@ describe('a BIG-IP with static routes', () => {
   ])('checks a CIS that runs with %s', (_what, args, status) => {
     const nodes = read([kubeNode(11)]);
     const cisCalls = [{ ...call, ...args }];
-    const { checks } = diagnosed({ ...parts, nodes, cisCalls, bigip: read({ ...BARE, routes }) });
+    const { checks } = diagnoseSite({
+      ...parts,
+      nodes,
+      cisCalls,
+      bigip: read({ ...UNCONFIGURED_DEVICE, routes }),
+    });
     expect(checks.find(({ id }) => id === 'nodes-cis')).toMatchObject({ status });
   });
 
   it.each<[what: string, NonNullable<Parts['bigip']>, advice: string]>([
     [
       'immediately',
-      read({ ...BARE, routes }),
+      read({ ...UNCONFIGURED_DEVICE, routes }),
       'Restart CIS without --flannel-name and with --agent=as3.',
     ],
     [
       'after apply has created the routes',
-      read({ ...BARE, routes: routes.slice(1) }),
+      read({ ...UNCONFIGURED_DEVICE, routes: routes.slice(1) }),
       'Run `flannel-bigip apply` first. Then restart CIS without --flannel-name and with --agent=as3.',
     ],
   ])('suggests a single restart of a CIS that used a tunnel, %s', (_what, bigip, advice) => {
     const cisCalls = [{ ...call, tunnel: 'fl-tunnel', agent: 'cccl' }];
-    const { checks } = diagnosed({ ...parts, nodes: read([kubeNode(11)]), cisCalls, bigip });
+    const { checks } = diagnoseSite({ ...parts, nodes: read([kubeNode(11)]), cisCalls, bigip });
     expect(checks.find(({ id }) => id === 'nodes-cis')).toMatchObject({ status: 'warn', advice });
   });
 });
@@ -225,7 +248,7 @@ describe('a BIG-IP with static routes', () => {
 describe('a BIG-IP with routes through its tunnel', () => {
   const description = 'flannel-bigip site-a';
   const unit = (macs: readonly string[], ofRecords = description as string | null) => ({
-    ...TRUE,
+    ...IN_SYNC_DEVICE,
     fdb: [11, 12].map((n) => ({ mac: macOf(n), endpoint: `10.1.10.${n}`, description: ofRecords })),
     arp: macs.map((macAddress, i) => ({
       path: `/Common/flannel-site-a-10.244.100.${i + 11}`,
@@ -244,10 +267,10 @@ describe('a BIG-IP with routes through its tunnel', () => {
 
   it('only warns about the route and entries of a node without a lease', () => {
     const [first, , own] = LEASES;
-    const keys = liveOf({ leases: [first, own].filter((one) => one !== undefined) });
-    const site = siteOf({ bigips: [{ ...BIGIP, cis: false }] });
+    const keys = buildSnapshot({ leases: [first, own].filter((one) => one !== undefined) });
+    const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
     const bigip = read(unit([macOf(11), macOf(12)]));
-    const { checks } = diagnosed({ ...alone, site, keys, bigip });
+    const { checks } = diagnoseSite({ ...alone, site, keys, bigip });
     expect(idsOf(checks, 'fail')).toEqual([]);
     expect(checks.filter(({ status }) => status === 'warn')).toMatchObject([
       { message: 'bigip-1 has stale routes to nodes that have no flannel lease: 10.1.10.12.' },
@@ -255,9 +278,9 @@ describe('a BIG-IP with routes through its tunnel', () => {
   });
 
   it('pings node IPs, not next hops, if the flannel devices do not reply', () => {
-    const site = siteOf({ bigips: [{ ...BIGIP, cis: false }] });
+    const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
     const device = unit([macOf(11), macOf(12)]);
-    const { observed: live } = diagnosed({ ...alone, site, bigip: read(device) });
+    const { observed: live } = diagnoseSite({ ...alone, site, bigip: read(device) });
     const tried = selectProbeTargets('bigip-1', device, live, site);
     const answers = Object.fromEntries(selectInitialPings(tried).map((ip) => [ip, false]));
     expect(answers).toEqual({ '10.244.11.0': false, '10.244.12.0': false });
@@ -266,9 +289,9 @@ describe('a BIG-IP with routes through its tunnel', () => {
   });
 
   it("recommends watch if a next hop's ARP entry has an old MAC", () => {
-    const site = siteOf({ bigips: [{ ...BIGIP, podRoutes: true }] });
+    const site = buildSite({ bigips: [{ ...BIGIP, podRoutes: true }] });
     const bigip = read(unit([macOf(11), macOf(99)], null));
-    expect(findFirstFailure(diagnosed({ ...alone, site, bigip }).checks)).toMatchObject({
+    expect(findFirstFailure(diagnoseSite({ ...alone, site, bigip }).checks)).toMatchObject({
       id: 'bigip-arp',
       remediation: { commands: ['flannel-bigip apply'] },
       advice: expect.stringContaining('Run `flannel-bigip watch` as a service'),
@@ -276,8 +299,8 @@ describe('a BIG-IP with routes through its tunnel', () => {
   });
 
   it('reports the missing FDB records of CIS as the cause of missing routes', () => {
-    const site = siteOf({ bigips: [{ ...BIGIP, podRoutes: true }] });
-    const { checks } = diagnosed({ ...alone, site, bigip: read({ ...unit([]), fdb: [] }) });
+    const site = buildSite({ bigips: [{ ...BIGIP, podRoutes: true }] });
+    const { checks } = diagnoseSite({ ...alone, site, bigip: read({ ...unit([]), fdb: [] }) });
     expect(idsOf(checks, 'fail')).toEqual(['bigip-fdb']);
     expect(idsOf(checks, 'warn')).toEqual(['bigip-routes']);
   });

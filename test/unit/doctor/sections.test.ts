@@ -5,9 +5,9 @@ import { doctorReportToJson } from '../../../src/output/doctor/json.ts';
 import { formatDoctorJunit } from '../../../src/output/doctor/junit.ts';
 import { formatDoctorReport } from '../../../src/output/doctor/text.ts';
 import { PLAIN } from '../output/plain.ts';
-import { BARE } from '../plan/bigip/states.ts';
-import { liveOf, siteOf } from '../snapshots.ts';
-import { diagnosed, healthySlices, LEASES, NOT_READ, read } from './observations.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { buildSite, buildSnapshot } from '../snapshots.ts';
+import { diagnoseSite, healthySlices, LEASES, NOT_READ, read } from './observations.ts';
 
 const ROUTED_BIGIPS = [1, 2].map((n) => ({
   name: `bigip-${n}`,
@@ -33,10 +33,10 @@ it('lists every check under exactly one heading, in report order', () => {
 });
 
 describe('host checks on a host that is not a node', () => {
-  const routed = diagnosed({
-    site: siteOf({ bigips: ROUTED_BIGIPS.slice(0, 1) }),
-    keys: liveOf({ leases: LEASES.slice(0, 2) }),
-    bigip: read(BARE),
+  const routed = diagnoseSite({
+    site: buildSite({ bigips: ROUTED_BIGIPS.slice(0, 1) }),
+    keys: buildSnapshot({ leases: LEASES.slice(0, 2) }),
+    bigip: read(UNCONFIGURED_DEVICE),
     host: NOT_READ,
   });
 
@@ -46,7 +46,7 @@ describe('host checks on a host that is not a node', () => {
   });
 
   it('are shown and counted in VXLAN mode', () => {
-    const vxlan = diagnosed({ host: NOT_READ, serviceSlices: healthySlices() });
+    const vxlan = diagnoseSite({ host: NOT_READ, serviceSlices: healthySlices() });
     expect(listDisplaySections(vxlan).map(({ title }) => title)).toContain('This node');
     expect(formatDoctorReport(vxlan.checks, PLAIN)).toContain(
       '13 not checked (run doctor as root on a node)',
@@ -69,7 +69,7 @@ describe('host checks on a host that is not a node', () => {
 });
 
 describe('results of both devices of an HA pair', () => {
-  const { bigips } = siteOf({ bigips: ROUTED_BIGIPS });
+  const { bigips } = buildSite({ bigips: ROUTED_BIGIPS });
 
   function listMessages(describeFailure: (n: number) => Partial<Check>): string[] {
     const checks = [1, 2].map(

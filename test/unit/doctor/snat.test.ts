@@ -4,7 +4,7 @@ import { checkRoutedSnat, checkTunnelSnat } from '../../../src/doctor/checks/sna
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../src/model/bigip/objects.ts';
 import { vxlanBigips } from '../../../src/site/site.ts';
-import { BIGIP, etcdAlone, liveOf, siteOf } from '../snapshots.ts';
+import { BIGIP, buildEtcdOnlyState, buildSite, buildSnapshot } from '../snapshots.ts';
 import { device, read } from './observations.ts';
 
 const OTHER_GROUP = '/Common/traffic-group-2';
@@ -66,7 +66,7 @@ it('suggests a tmsh command for the floating self IP, with a placeholder for its
 });
 
 /** Two units with a tunnel each. */
-const SITE = siteOf({
+const SITE = buildSite({
   bigips: [
     BIGIP,
     {
@@ -89,7 +89,7 @@ function faultsIn(units: readonly DeviceState[]) {
   const named = units.map(
     (unit, i) => [`bigip-${i + 1}`, read({ device: unit, unsaved: null })] as const,
   );
-  const live = { ...etcdAlone(liveOf()), bigips: new Map(named) };
+  const live = { ...buildEtcdOnlyState(buildSnapshot()), bigips: new Map(named) };
   return vxlanBigips(SITE).flatMap((bigip, i) => {
     const list = new CheckResults((words) => words);
     checkTunnelSnat(bigip, units[i] ?? device(), { site: SITE, observed: live, results: list });

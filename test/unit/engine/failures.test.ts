@@ -9,7 +9,7 @@ import type { Change } from '../../../src/model/change.ts';
 import { CliError, EXIT, formatErrorWithFix } from '../../../src/model/errors.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { buildLeaseRemoval } from '../../../src/plan/etcd/key-changes.ts';
-import { liveOf, node, PREFIX } from '../snapshots.ts';
+import { buildSnapshot, node, PREFIX } from '../snapshots.ts';
 
 const refusals = (count: number) =>
   Array.from({ length: count }, (_, n) => ({
@@ -83,7 +83,7 @@ it('does not suggest excluding an unreachable BIG-IP that a lease depends on', (
 });
 
 describe('the error for incomplete writes', () => {
-  const live = liveOf({ leases: [node(1), node(2), node(3)] });
+  const live = buildSnapshot({ leases: [node(1), node(2), node(3)] });
   const [first, second] = live.leases.map((lease) => buildLeaseRemoval(lease, live)) as [
     ReturnType<typeof buildLeaseRemoval>,
     ReturnType<typeof buildLeaseRemoval>,

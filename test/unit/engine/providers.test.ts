@@ -10,8 +10,8 @@ import { EtcdProvider } from '../../../src/providers/etcd/provider.ts';
 import { KubernetesProvider } from '../../../src/providers/kubernetes/provider.ts';
 import type { Site } from '../../../src/site/site.ts';
 import { runInProcess } from '../../support/cli/in-process.ts';
-import { BARE } from '../plan/bigip/states.ts';
-import { etcdOf, liveOf, node, siteOf } from '../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { buildObservedEtcd, buildSite, buildSnapshot, node } from '../snapshots.ts';
 
 /**
  * What the error of `diff -o json` says to pass with `--only` if a place does not answer, or `none`. A place that is listed, but
@@ -85,7 +85,7 @@ function siteWith(leases: string, mode: string): Site {
     leases === 'kubernetes'
       ? { subnetManager: leases }
       : { etcd: { endpoints: ['http://127.0.0.1:1'] } };
-  return siteOf({ bigips, kubernetes: { kubeconfig: 'admin.conf' }, ...keeper });
+  return buildSite({ bigips, kubernetes: { kubeconfig: 'admin.conf' }, ...keeper });
 }
 
 /** All places answer, but for the one that is lost. */
@@ -95,9 +95,9 @@ function startPlaces(lost: string, hasNode = true): void {
       if (this.name === lost) throw new CliError('No response.');
       return value;
     };
-  const keys = etcdOf(liveOf({ leases: hasNode ? [node(11)] : [] }));
+  const keys = buildObservedEtcd(buildSnapshot({ leases: hasNode ? [node(11)] : [] }));
   vi.spyOn(EtcdProvider.prototype, 'read').mockImplementation(answer(keys));
-  const unit = { device: BARE, unsaved: null };
+  const unit = { device: UNCONFIGURED_DEVICE, unsaved: null };
   vi.spyOn(BigipProvider.prototype, 'read').mockImplementation(answer(unit));
   vi.spyOn(KubernetesProvider.prototype, 'read').mockImplementation(answer([]));
   vi.spyOn(KubernetesProvider.prototype, 'readClusterDetails').mockResolvedValue({});

@@ -5,17 +5,17 @@ import { buildLeaseRemoval } from '../../../src/plan/etcd/key-changes.ts';
 import { planEtcdRestore } from '../../../src/plan/etcd/restore.ts';
 import {
   BIGIP_KEY,
-  etcdAlone,
-  etcdOf,
-  liveOf,
+  buildEtcdOnlyState,
+  buildObservedEtcd,
+  buildSite,
+  buildSnapshot,
   node,
   planKeys,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../snapshots.ts';
 
-const before = liveOf({
+const before = buildSnapshot({
   config: { Network: '10.244.0.0/16', Backend: { Type: 'vxlan' } },
   leases: [node(20), reservation('by-hand', '{}'), reservation('10.244.7.0-24', RESERVATION)],
 });
@@ -32,7 +32,7 @@ const without = (lost: string) => ({
 it.each<[string, readonly Change[], string[]]>([
   [
     'a new BIG-IP in etcd, whose lease restore would keep',
-    planKeys(siteOf(), etcdOf(before)).changes,
+    planKeys(buildSite(), buildObservedEtcd(before)).changes,
     ['restore kept.json', `remove ${BIGIP_KEY}`],
   ],
   ['a removed reservation', [removalOf('10.244.7.0-24')], ['restore kept.json']],
@@ -43,7 +43,7 @@ it.each<[string, readonly Change[], string[]]>([
   ],
   [
     'a new network, which would stay',
-    planKeys(siteOf(), etcdOf(liveOf({ config: null }))).changes,
+    planKeys(buildSite(), buildObservedEtcd(buildSnapshot({ config: null }))).changes,
     [],
   ],
   [
@@ -61,5 +61,7 @@ it.each<[string, readonly Change[], string[]]>([
   const written = changes.map((change) => ({ change, status: 'done' as const }));
   const backups = [{ place: 'etcd', file: '/backups/kept.json' }];
   const nameOf = (file: string) => file.replace('/backups/', '');
-  expect(buildRollbackCommands({ written, backups }, etcdAlone(before), nameOf)).toEqual(words);
+  expect(buildRollbackCommands({ written, backups }, buildEtcdOnlyState(before), nameOf)).toEqual(
+    words,
+  );
 });

@@ -10,13 +10,13 @@ import { filterNodeLeases } from '../../../src/leases/bigip-lease.ts';
 import { formatSubnet, rangesOverlap, type Subnet, subnetRange } from '../../../src/net/address.ts';
 import { subnetOf } from '../addresses.ts';
 import {
+  buildSite,
+  buildSnapshot,
   DUAL_NETWORK,
-  liveOf,
   NETWORK,
   node,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../snapshots.ts';
 
 const network: Subnet = { family: 4, base: 10n << 24n, length: 20 };
@@ -90,8 +90,8 @@ describe('the allocation range', () => {
 });
 
 describe('a node whose flanneld restarts', () => {
-  const { config } = siteOf().network;
-  const dual = siteOf({ network: DUAL_NETWORK, bigips: [] }).network.config;
+  const { config } = buildSite().network;
+  const dual = buildSite({ network: DUAL_NETWORK, bigips: [] }).network.config;
 
   it.each([
     ['10.244.10.0-24', true],
@@ -102,7 +102,7 @@ describe('a node whose flanneld restarts', () => {
     ['10.244.50.0-23', false],
     ['bigip', false],
   ])('keeps %s: %s', (name, keeps) => {
-    const [lease] = liveOf({ leases: [node(50, {}, name)] }).leases;
+    const [lease] = buildSnapshot({ leases: [node(50, {}, name)] }).leases;
     expect(lease && keepsSubnetOnRestart(lease, config)).toBe(keeps);
   });
 
@@ -113,14 +113,14 @@ describe('a node whose flanneld restarts', () => {
     ['10.244.50.0-24', false],
     ['10.244.100.0-24&fd00:10:244:32::-64', false],
   ])('keeps %s in a dual-stack network: %s', (name, keeps) => {
-    const [lease] = liveOf({ config: DUAL_NETWORK, leases: [node(50, {}, name)] }).leases;
+    const [lease] = buildSnapshot({ config: DUAL_NETWORK, leases: [node(50, {}, name)] }).leases;
     expect(lease && keepsSubnetOnRestart(lease, dual)).toBe(keeps);
   });
 });
 
 describe('node leases', () => {
   it('are the leases that have a TTL', () => {
-    const { leases: live } = liveOf({
+    const { leases: live } = buildSnapshot({
       config: NETWORK,
       leases: [node(20), reservation('10.244.100.0-24', RESERVATION), node(30)],
     });

@@ -8,13 +8,13 @@ import {
   maskConfigSecrets,
   parseConfigDocument,
 } from '../../../src/flannel/compare-config.ts';
-import { DUAL_NETWORK, liveOf, NETWORK, siteOf } from '../snapshots.ts';
+import { buildSite, buildSnapshot, DUAL_NETWORK, NETWORK } from '../snapshots.ts';
 
-const declared = siteOf().network;
+const declared = buildSite().network;
 const plain = JSON.stringify(NETWORK);
 
 function isSame(text: string): boolean {
-  return isEquivalentConfig({ text, config: liveOf({ config: text }).config }, declared);
+  return isEquivalentConfig({ text, config: buildSnapshot({ config: text }).config }, declared);
 }
 
 describe('the network config in etcd', () => {
@@ -106,7 +106,7 @@ describe("flannel's default for an omitted field", () => {
   ];
 
   function defaults(network: object, names = fields) {
-    const { config } = siteOf({ network, bigips: [] }).network;
+    const { config } = buildSite({ network, bigips: [] }).network;
     const changes = names.map((field) => ({ field, before: undefined, after: 'x' }));
     return Object.fromEntries(
       addFlannelDefaults(changes, config, declared.config).map(({ field, byDefault }) => [
@@ -222,6 +222,6 @@ describe('the port of the tunnel', () => {
     [{ Port: 4789 }, 4789],
   ])('with %j is %i', (port, expected) => {
     const network = { ...NETWORK, Backend: { Type: 'vxlan', ...port } };
-    expect(effectiveVxlanPort(siteOf({ network }).network.config)).toBe(expected);
+    expect(effectiveVxlanPort(buildSite({ network }).network.config)).toBe(expected);
   });
 });

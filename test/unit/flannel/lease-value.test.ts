@@ -9,10 +9,12 @@ import { buildReservation, matchesReservation } from '../../../src/leases/bigip-
 import { formatAddress } from '../../../src/net/address.ts';
 import type { TunnelBigIp } from '../../../src/site/site.ts';
 import { ipv4Value, ipv6Value, macText } from '../addresses.ts';
-import { DUAL_BIGIP, DUAL_NETWORK, RESERVATION, siteOf } from '../snapshots.ts';
+import { buildSite, DUAL_BIGIP, DUAL_NETWORK, RESERVATION } from '../snapshots.ts';
 
-const [bigip] = siteOf().bigips as [TunnelBigIp];
-const [dualBigip] = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] }).bigips as [TunnelBigIp];
+const [bigip] = buildSite().bigips as [TunnelBigIp];
+const [dualBigip] = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] }).bigips as [
+  TunnelBigIp,
+];
 
 function read(text: string): LeaseValue {
   const value = parseLeaseValue(text);

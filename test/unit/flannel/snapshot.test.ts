@@ -3,8 +3,8 @@ import type { StoreApi } from '../../../src/flannel/snapshot.ts';
 import { createLeaseLookupByAddress } from '../../../src/leases/pod-placement.ts';
 import { formatSubnet } from '../../../src/net/address.ts';
 import {
+  buildSnapshot,
   DUAL_NETWORK,
-  liveOf,
   NETWORK,
   node,
   RESERVATION,
@@ -13,14 +13,14 @@ import {
 } from '../snapshots.ts';
 
 function namesIn(api: StoreApi, name: string) {
-  const [lease] = liveOf({ api, leases: [reservation(name, RESERVATION)] }).leases;
+  const [lease] = buildSnapshot({ api, leases: [reservation(name, RESERVATION)] }).leases;
   return [lease?.name, ...(lease?.subnets ?? []).map(formatSubnet)];
 }
 
 describe('a decoded snapshot', () => {
   it('retains the raw keys next to their decoded values', () => {
     const lease = reservation('10.244.100.0-24', RESERVATION);
-    expect(liveOf({ leases: [lease] }).leases).toEqual([
+    expect(buildSnapshot({ leases: [lease] }).leases).toEqual([
       {
         stored: lease,
         name: '10.244.100.0-24',
@@ -40,7 +40,7 @@ describe('a decoded snapshot', () => {
   });
 
   it('retains unreadable keys', () => {
-    const [lease] = liveOf({ leases: [stored('subnets/a/b', '')] }).leases;
+    const [lease] = buildSnapshot({ leases: [stored('subnets/a/b', '')] }).leases;
     expect({ name: lease?.name, subnets: lease?.subnets, value: lease?.value }).toEqual({
       name: 'a/b',
       subnets: [],
@@ -63,7 +63,7 @@ describe('a decoded snapshot', () => {
   it('finds the smallest subnet around an address, since a node may have a block inside another', () => {
     const names = ['10.244.0.0-18', '10.244.1.64-26', '10.244.1.0-24', '10.244.2.7-24'];
     const leaseOf = createLeaseLookupByAddress(
-      liveOf({ leases: names.map((name) => node(1, {}, name)) }).leases,
+      buildSnapshot({ leases: names.map((name) => node(1, {}, name)) }).leases,
     );
     expect(
       ['10.244.1.70', '10.244.1.7', '10.244.2.1%3', '10.244.9.1', '10.245.0.1'].map(
@@ -79,7 +79,7 @@ describe('a decoded snapshot', () => {
     ['v3', JSON.stringify(NETWORK), '10.244.0.0/16'],
     ['v2', JSON.stringify(DUAL_NETWORK), '10.244.0.0/16'],
   ] as const)('reads the config as the flannel of %s does: %.20s', (api, config, network) => {
-    const read = liveOf({ api, config }).config?.ipv4?.network;
+    const read = buildSnapshot({ api, config }).config?.ipv4?.network;
     expect(read ? formatSubnet(read) : null).toBe(network);
   });
 });

@@ -11,9 +11,9 @@ import type { SiteDraft } from '../../../src/init/site-draft.ts';
 import { isInSync } from '../../../src/model/change.ts';
 import { checkDocument } from '../../../src/validate/document.ts';
 import {
+  buildObservedEtcd,
+  buildSnapshot,
   DUAL_NETWORK,
-  etcdOf,
-  liveOf,
   NETWORK,
   node,
   planKeys,
@@ -35,7 +35,7 @@ describe('importing the network config from etcd', () => {
   it('preserves the meaning of every valid config', () => {
     let compared = 0;
     for (const { config } of configs) {
-      const live = liveOf({ config });
+      const live = buildSnapshot({ config });
       const found = importNetworkConfig(live);
       expect({ config, found: found !== null }).toEqual({ config, found: live.config !== null });
       if (found === null) continue;
@@ -44,7 +44,11 @@ describe('importing the network config from etcd', () => {
       if (site === null) continue;
       compared += 1;
       const same = isEquivalentConfig({ text: config, config: live.config }, site.network);
-      expect({ config, same, isInSync: isInSync(planKeys(site, etcdOf(live), {})) }).toEqual({
+      expect({
+        config,
+        same,
+        isInSync: isInSync(planKeys(site, buildObservedEtcd(live), {})),
+      }).toEqual({
         config,
         same: true,
         isInSync: true,
@@ -92,16 +96,16 @@ describe('importing the network config from etcd', () => {
       ],
     ],
   ])('imports the config %s', (_, config, network, notes) => {
-    expect(importNetworkConfig(liveOf({ config }))).toEqual({ network, notes });
-    expect(Object.keys(importNetworkConfig(liveOf({ config }))?.network ?? {})).toEqual(
+    expect(importNetworkConfig(buildSnapshot({ config }))).toEqual({ network, notes });
+    expect(Object.keys(importNetworkConfig(buildSnapshot({ config }))?.network ?? {})).toEqual(
       Object.keys(network),
     );
   });
 
   it('returns null if the config is missing or flannel rejects it', () => {
-    expect(importNetworkConfig(liveOf({ config: null }))).toBe(null);
-    expect(importNetworkConfig(liveOf({ config: '{"Network":"10.0.0.0/29"}' }))).toBe(null);
-    expect(importNetworkConfig(liveOf({ config: '{' }))).toBe(null);
+    expect(importNetworkConfig(buildSnapshot({ config: null }))).toBe(null);
+    expect(importNetworkConfig(buildSnapshot({ config: '{"Network":"10.0.0.0/29"}' }))).toBe(null);
+    expect(importNetworkConfig(buildSnapshot({ config: '{' }))).toBe(null);
   });
 });
 
@@ -115,7 +119,7 @@ describe('reservations imported from etcd', () => {
     });
 
   it('become BIG-IP entries, sorted by subnet, excluding node leases', () => {
-    const live = liveOf({
+    const live = buildSnapshot({
       leases: [
         reservation('10.244.102.0-24', lease('10.1.10.3', '00:0c:29:00:00:03')),
         node(20),
@@ -199,7 +203,7 @@ describe('reservations imported from etcd', () => {
       'the pod network is IPv4-only',
     ],
   ])('are rejected with %s', (_, name, value, reason) => {
-    const live = liveOf({ leases: [reservation(name, value)] });
+    const live = buildSnapshot({ leases: [reservation(name, value)] });
     const { offered, refused } = importReservations(draftWith(NETWORK), live);
 
     expect(offered).toEqual([]);
@@ -207,7 +211,7 @@ describe('reservations imported from etcd', () => {
   });
 
   it('are rejected if they are IPv4-only in a dual-stack network', () => {
-    const live = liveOf({
+    const live = buildSnapshot({
       config: DUAL_NETWORK,
       leases: [reservation('10.244.100.0-24', RESERVATION)],
     });
@@ -221,7 +225,7 @@ describe('reservations imported from etcd', () => {
   });
 
   it('are rejected if they repeat the MAC of an earlier one', () => {
-    const live = liveOf({
+    const live = buildSnapshot({
       leases: [
         reservation('10.244.100.0-24', lease('10.1.10.1', '00:0c:29:00:00:01')),
         reservation('10.244.101.0-24', lease('10.1.10.2', '00:0c:29:00:00:01')),

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { buildSiteDraft } from '../../../src/init/answers.ts';
 import { findNextSiteQuestion } from '../../../src/init/questions.ts';
 import { validateAnswer, warnAboutUnlikelyPublicIP } from '../../../src/init/validate-answer.ts';
-import { BIGIP_KEY, liveOf, node, RESERVATION, reservation } from '../snapshots.ts';
+import { BIGIP_KEY, buildSnapshot, node, RESERVATION, reservation } from '../snapshots.ts';
 
 const URL = 'https://10.1.1.245';
 
@@ -17,7 +17,7 @@ function modeWith(Backend: { readonly Type: string }, publicIPs: readonly string
     name: 'site-a',
     etcd: {},
     cluster: null,
-    etcdState: liveOf({ leases, config: { Network: '10.244.0.0/16', Backend } }),
+    etcdState: buildSnapshot({ leases, config: { Network: '10.244.0.0/16', Backend } }),
     bigipsByUrl: new Map([
       [
         URL,
@@ -70,7 +70,7 @@ it("init does not suggest a self IP outside the nodes' network, and warns if one
   const unit = { fingerprint: null, tunnels: [], hostname: null, peers: [], sites: [] };
   const known = {
     ...{ name: 'site-a', etcd: {}, cluster: null, flagAnswers: new Map() },
-    etcdState: liveOf({ leases: [node(20, { PublicIP: '10.1.10.151' })] }),
+    etcdState: buildSnapshot({ leases: [node(20, { PublicIP: '10.1.10.151' })] }),
     bigipsByUrl: new Map([[URL, { ...unit, selfIps: ['10.9.9.245/24'] }]]),
   };
   const answers = new Map([
@@ -97,7 +97,7 @@ it.each([
     name: 'site-a',
     etcd: {},
     cluster: null,
-    etcdState: liveOf({ leases: [node(20, { PublicIP: '10.1.10.151' })] }),
+    etcdState: buildSnapshot({ leases: [node(20, { PublicIP: '10.1.10.151' })] }),
     bigipsByUrl: new Map(),
     flagAnswers: new Map(),
   };
@@ -156,7 +156,7 @@ it.each([
   ['for these nodes, under this name', { name: 'site-a', nodes: ['10.1.10.20'] }, undefined],
   ['for other nodes, under another name', { name: 'berlin', nodes: ['10.1.10.99'] }, undefined],
 ])("init suggests a site name based on the BIG-IP's existing routes: %s", (_, site, proposed) => {
-  const live = liveOf({ leases: [node(20)] });
+  const live = buildSnapshot({ leases: [node(20)] });
   const known = {
     ...KNOWN,
     etcdState: live,
@@ -195,7 +195,7 @@ it('init shows the network config of a cluster without its secrets', () => {
 });
 
 it('init suggests a self IP in a route domain, and writes the route domain', () => {
-  const live = liveOf({ leases: [node(20, { PublicIP: '10.1.10.151' })] });
+  const live = buildSnapshot({ leases: [node(20, { PublicIP: '10.1.10.151' })] });
   const units = new Map([[URL, { ...UNIT, selfIps: ['10.9.0.1/24', '10.1.10.245%2/24'] }]]);
   const known = { ...KNOWN, etcdState: live, bigipsByUrl: units };
   const answers = answersOf('static-routes');
@@ -206,7 +206,7 @@ it('init suggests a self IP in a route domain, and writes the route domain', () 
 });
 
 it('init suggests the tunnel self IP that is in the subnet of the existing lease', () => {
-  const live = liveOf({ leases: [reservation(BIGIP_KEY, RESERVATION)] });
+  const live = buildSnapshot({ leases: [reservation(BIGIP_KEY, RESERVATION)] });
   const tunnel = { names: { tunnel: 'flannel_vxlan' }, publicIP: '10.1.10.245' };
   const tunnels = [{ ...tunnel, selfIPs: ['10.244.9.9', '10.244.100.10'] }];
   const known = { ...KNOWN, etcdState: live, bigipsByUrl: new Map([[URL, { ...UNIT, tunnels }]]) };

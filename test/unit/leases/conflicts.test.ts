@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { formatLeaseKey } from '../../../src/flannel/lease-key.ts';
 import { checkLeasePairs } from '../../../src/leases/conflicts.ts';
 import { clearHostBits, formatSubnet, subnetsOverlap } from '../../../src/net/address.ts';
-import { liveOf, node } from '../snapshots.ts';
+import { buildSnapshot, node } from '../snapshots.ts';
 
 interface Named {
   readonly name: string;
@@ -12,7 +12,7 @@ interface Named {
 
 function listConflicts(leases: readonly Named[]) {
   const stored = leases.map(({ name, value }, i) => node(i + 1, value ?? {}, name));
-  return checkLeasePairs(liveOf({ leases: stored }).leases).map(
+  return checkLeasePairs(buildSnapshot({ leases: stored }).leases).map(
     ([lease, { rule, message }]) => `${lease.name} ${rule}: ${message}`,
   );
 }

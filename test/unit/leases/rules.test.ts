@@ -4,39 +4,39 @@ import { LIVE_RULES } from '../../../src/generated/rule-ids.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import type { Site } from '../../../src/site/site.ts';
-import { TRUE } from '../plan/bigip/states.ts';
+import { IN_SYNC_DEVICE } from '../plan/bigip/states.ts';
 import { rendered } from '../rendered.ts';
 import {
   BIGIP_KEY,
+  buildEtcdOnlyState,
+  buildObservedEtcd,
+  buildSite,
+  buildSnapshot,
   DUAL_BIGIP,
   DUAL_NETWORK,
-  etcdAlone,
-  etcdOf,
-  type LiveParts,
-  liveOf,
   NETWORK,
   node,
   PREFIX,
   planKeys,
   RESERVATION,
   reservation,
-  siteOf,
+  type SnapshotParts,
 } from '../snapshots.ts';
 
 /** What a rule says of a state and where, the state, and one that is close to it, of which it says nothing. */
 type LiveCase = [
   rule: (typeof LIVE_RULES)[number],
   found: string,
-  live: LiveParts,
-  nearMiss: LiveParts,
+  live: SnapshotParts,
+  nearMiss: SnapshotParts,
   site?: Site,
 ];
 
 const key = (name: string) => `${PREFIX}/subnets/${name}`;
 const ours = reservation(BIGIP_KEY, RESERVATION);
-const dualSite = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
+const dualSite = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
 const smallNetwork = { ...NETWORK, SubnetMin: '10.244.90.0' };
-const smallSite = siteOf({ network: smallNetwork });
+const smallSite = buildSite({ network: smallNetwork });
 const DUAL_NODE = '10.244.20.0-24&fd00:10:244:20::-64';
 const v6Data = { PublicIPv6: 'fd00:10:1::20', BackendV6Data: { VtepMAC: '0a:00:00:00:00:21' } };
 const full = Array.from({ length: 10 }, (_, i) => node(90 + i));
@@ -228,8 +228,8 @@ const CASES: readonly LiveCase[] = [
   ],
 ];
 
-function problems(rule: string, live: LiveParts, site = siteOf()): string[] {
-  return planKeys(site, etcdOf(liveOf(live)), {})
+function problems(rule: string, live: SnapshotParts, site = buildSite()): string[] {
+  return planKeys(site, buildObservedEtcd(buildSnapshot(live)), {})
     .findings.filter((one) => one.rule === rule && one.place === 'etcd')
     .map(({ severity, leavesOut, object = '-', message, fix }) => {
       const at = object.replace(PREFIX, '').replace(/^\/(subnets\/)?/, '');
@@ -276,21 +276,26 @@ it('reports a risk when a new network is created while a BIG-IP routes to the no
     const bigips = new Map([
       ['bigip-1', { state: 'read', at: '', value: { device, unsaved: null } }],
     ] as const);
-    return planApply(siteOf(), { ...etcdAlone(liveOf({ config: null })), bigips }, () => true)
-      .dangers;
+    return planApply(
+      buildSite(),
+      { ...buildEtcdOnlyState(buildSnapshot({ config: null })), bigips },
+      () => true,
+    ).dangers;
   };
   const record = { mac: '0a:00:00:00:00:14', endpoint: '10.1.10.20', description: 'flannel-bigip' };
-  expect(dangersWith(TRUE)).toEqual([]);
-  expect(dangersWith({ ...TRUE, fdb: [record] })).toEqual([
+  expect(dangersWith(IN_SYNC_DEVICE)).toEqual([]);
+  expect(dangersWith({ ...IN_SYNC_DEVICE, fdb: [record] })).toEqual([
     'bigip-1 already has routes or FDB records for the nodes of another flannel network. Check that --prefix is correct.',
   ]);
 });
 
 describe("creating a network in one of etcd's two stores", () => {
-  const found = (live: LiveParts, other: LiveParts | null) =>
-    planKeys(siteOf(), etcdOf(liveOf(live), other && liveOf(other)), {}).findings.filter(
-      ({ rule }) => rule === 'other-store-in-use',
-    );
+  const found = (live: SnapshotParts, other: SnapshotParts | null) =>
+    planKeys(
+      buildSite(),
+      buildObservedEtcd(buildSnapshot(live), other && buildSnapshot(other)),
+      {},
+    ).findings.filter(({ rule }) => rule === 'other-store-in-use');
   const own = node(100, { PublicIP: '10.1.10.245' });
 
   it.each([
@@ -317,7 +322,7 @@ describe("creating a network in one of etcd's two stores", () => {
     },
   );
 
-  it.each<[string, LiveParts, LiveParts | null]>([
+  it.each<[string, SnapshotParts, SnapshotParts | null]>([
     ['there is no other store', { config: null }, null],
     ['the other store has no node leases', { config: null }, { api: 'v2', leases: [ours] }],
     [
@@ -353,8 +358,8 @@ describe('an entry that flannel cannot read', () => {
   ] as const)(
     'is an error that describes the impact on flannel with the %s store',
     (api: StoreApi, harm, after) => {
-      const live = liveOf({ api, leases: [node(1, {}, 'bigip'), node(20, '{“a”}')] });
-      expect(rendered(planKeys(siteOf(), etcdOf(live), {}).findings)).toEqual([
+      const live = buildSnapshot({ api, leases: [node(1, {}, 'bigip'), node(20, '{“a”}')] });
+      expect(rendered(planKeys(buildSite(), buildObservedEtcd(live), {}).findings)).toEqual([
         {
           rule: 'key-unreadable',
           severity: 'error',

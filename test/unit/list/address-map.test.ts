@@ -11,13 +11,13 @@ import { rangesOverlap, subnetRange } from '../../../src/net/address.ts';
 import type { Site } from '../../../src/site/site.ts';
 import {
   BIGIP_KEY,
+  buildSite,
+  buildSnapshot,
   DUAL_BIGIP,
   DUAL_NETWORK,
-  liveOf,
   node,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../snapshots.ts';
 
 /** Sixteen subnets, of which 10.0.0.64/28 to 10.0.0.176/28 are handed out. */
@@ -47,7 +47,7 @@ function mapOf(live: DecodedSnapshot, site: Site | null = null, maxBlocks = 16, 
 }
 
 const small = (names: readonly string[], reserved: readonly string[] = []) =>
-  liveOf({
+  buildSnapshot({
     config: SMALL,
     leases: [
       ...names.map((name) => node(1, {}, name)),
@@ -76,7 +76,7 @@ describe('a block for each subnet', () => {
     ['a key cannot be read', small(['bigip']), '....--------....'],
     [
       'the range is reversed',
-      liveOf({ config: { ...SMALL, SubnetMin: '10.0.0.176', SubnetMax: '10.0.0.64' } }),
+      buildSnapshot({ config: { ...SMALL, SubnetMin: '10.0.0.176', SubnetMax: '10.0.0.64' } }),
       '................',
     ],
   ])('when %s', (_, live, letters) => {
@@ -105,14 +105,14 @@ describe('a block for several subnets', () => {
 });
 
 describe("a site's BIG-IPs", () => {
-  const site = siteOf();
+  const site = buildSite();
   const ours = reservation(BIGIP_KEY, RESERVATION);
 
   it.each([
     ['by its lease', [ours], true],
     ['as declared, when it has none yet', [], false],
   ])('is known %s', (_, leases, hasLease) => {
-    const map = mapOf(liveOf({ leases }), site, 256);
+    const map = mapOf(buildSnapshot({ leases }), site, 256);
     expect(map.blocks.flatMap((kind, i) => (kind === 'bigip' ? [i] : []))).toEqual([100]);
     expect(map.holders.map((one) => [formatSubnetHolder(one), one.hasLease])).toEqual([
       ['bigip-1 10.244.100.0/24', hasLease],
@@ -120,7 +120,7 @@ describe("a site's BIG-IPs", () => {
   });
 
   it('is in conflict with a node that holds its subnet', () => {
-    const map = mapOf(liveOf({ leases: [node(100)] }), site, 256);
+    const map = mapOf(buildSnapshot({ leases: [node(100)] }), site, 256);
     expect(map.blocks[100]).toBe('conflict');
     expect(map.overlaps.map((pair) => pair.map(formatSubnetHolder))).toEqual([
       ['bigip-1 10.244.100.0/24', '10.244.100.0/24'],
@@ -128,13 +128,13 @@ describe("a site's BIG-IPs", () => {
   });
 
   it('counts its subnet as free until it has a lease, because flanneld does not read the site file', () => {
-    const map = mapOf(liveOf({ leases: [node(20), node(21)] }), site, 256);
+    const map = mapOf(buildSnapshot({ leases: [node(20), node(21)] }), site, 256);
     expect(map.capacity).toEqual({ free: 88n, total: 90n });
   });
 
   it('appears in the map of its address family', () => {
-    const live = liveOf({ config: DUAL_NETWORK });
-    const dual = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
+    const live = buildSnapshot({ config: DUAL_NETWORK });
+    const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
     const map = mapOf(live, dual, 1024, 6);
     expect({ blocks: map.blocks.length, subnetsPerBlock: map.subnetsPerBlock }).toEqual({
       blocks: 1024,
@@ -169,7 +169,7 @@ describe('for any set of leases', () => {
         fc.array(lease, { maxLength: 8 }),
         fc.constantFrom(4, 8, 16),
         (leases, maxBlocks) => {
-          const live = liveOf({
+          const live = buildSnapshot({
             config: SMALL,
             leases: leases.map(({ base, length, expires }) => ({
               ...reservation(`10.0.0.${base}-${length}`, RESERVATION),

@@ -6,22 +6,23 @@ import { kubeNode, NOT_READ, read } from '../doctor/observations.ts';
 import { rendered } from '../rendered.ts';
 import {
   BIGIP_KEY,
+  buildEtcdOnlyState,
+  buildObservedEtcd,
+  buildSite,
+  buildSnapshot,
   DUAL_BIGIP,
   DUAL_NETWORK,
-  etcdAlone,
-  etcdOf,
-  type LiveParts,
-  listed,
-  liveOf,
+  listEtcdLeases,
   node,
   PREFIX,
   RESERVATION,
   reservation,
-  siteOf,
+  type SnapshotParts,
 } from '../snapshots.ts';
 
-const site = siteOf();
-const rowsOf = (parts: LiveParts, of: Site | null = site) => listed(liveOf(parts), of).leases;
+const site = buildSite();
+const rowsOf = (parts: SnapshotParts, of: Site | null = site) =>
+  listEtcdLeases(buildSnapshot(parts), of).leases;
 const ours = reservation(BIGIP_KEY, RESERVATION);
 
 const bigipRow = {
@@ -63,7 +64,7 @@ it('lists one row per Calico block, and reports no problem for a Node without a 
     kubeNode(11 + i, { podCIDRs, kubelet: 'v1.31.2' }),
   );
   const live = { etcd: NOT_READ, host: NOT_READ, bigips: new Map(), nodes: read(nodes) };
-  const { leases } = listLeases(live, siteOf(declared));
+  const { leases } = listLeases(live, buildSite(declared));
   expect(leases.map(({ subnet, problems }) => [subnet, problems])).toEqual([
     [blocks[0], []],
     [blocks[1], []],
@@ -84,7 +85,7 @@ it.each([
     }),
   );
   const live = { etcd: NOT_READ, host: NOT_READ, bigips: new Map(), nodes: read(nodes) };
-  const { leases } = listLeases(live, siteOf({ cni: 'pod-cidr', bigips: [] }));
+  const { leases } = listLeases(live, buildSite({ cni: 'pod-cidr', bigips: [] }));
   expect(leases.map((one) => one.kind)).toEqual(['node', kind]);
 });
 
@@ -116,7 +117,7 @@ describe('the list of leases', () => {
   });
 
   it('has both families of a dual-stack BIG-IP, and the VNI of a lease', () => {
-    const dual = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
+    const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
     const value =
       '{"PublicIP":"10.1.10.245","PublicIPv6":"FD00:10:1:0::245","BackendType":"vxlan","BackendData":{"VNI":1,"VtepMAC":"00-0C-29-2E-DB-2E"},"BackendV6Data":{"VtepMAC":"00:0c:29:2e:db:2f"}}';
     const name = '10.244.100.0-24&fd00:10:244:64::-64';
@@ -188,8 +189,8 @@ describe('the list of leases', () => {
       [`${PREFIX}/subnets/10.244.20.0-24`, 1],
       [`${PREFIX}/subnets/10.244.21.0-24`, 2],
     ]);
-    const etcd = read({ ...etcdOf(liveOf({ leases })), ttls });
-    const rows = listLeases({ ...etcdAlone(liveOf()), etcd }, null).leases;
+    const etcd = read({ ...buildObservedEtcd(buildSnapshot({ leases })), ttls });
+    const rows = listLeases({ ...buildEtcdOnlyState(buildSnapshot()), etcd }, null).leases;
     expect(rows.map(({ ttl }) => ttl)).toEqual([1, 2, null]);
   });
 
@@ -219,8 +220,8 @@ describe('the list of leases that are stored in Kubernetes', () => {
   const UNIT = { name: 'bigip-1', publicIP: '10.1.10.245', vtepMAC: '00:0c:29:2e:db:2e' };
   const rowsOfNodes = (nodes: readonly KubeNode[], unit: object = UNIT) =>
     listLeases(
-      { ...etcdAlone(liveOf()), etcd: NOT_READ, nodes: read(nodes) },
-      siteOf({ subnetManager: 'kubernetes', bigips: [unit] }),
+      { ...buildEtcdOnlyState(buildSnapshot()), etcd: NOT_READ, nodes: read(nodes) },
+      buildSite({ subnetManager: 'kubernetes', bigips: [unit] }),
     ).leases;
 
   it('includes IPv6-only Nodes, and reports Nodes that flannel does not use', () => {

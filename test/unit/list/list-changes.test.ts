@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { StoredKey } from '../../../src/flannel/snapshot.ts';
 import type { LeaseListing } from '../../../src/list/lease-list.ts';
 import { diffLeaseListings } from '../../../src/list/list-changes.ts';
-import { listed, liveOf, NETWORK, node } from '../snapshots.ts';
+import { buildSnapshot, listEtcdLeases, NETWORK, node } from '../snapshots.ts';
 
 const first = node(20);
 const second = node(21);
@@ -11,7 +11,7 @@ function listing(
   leases: readonly StoredKey[],
   config: object | string | null = NETWORK,
 ): LeaseListing {
-  return listed(liveOf({ leases, config }));
+  return listEtcdLeases(buildSnapshot({ leases, config }));
 }
 
 /** Each change as the event and the end of its key. */
@@ -60,11 +60,14 @@ describe('what changed between two listings', () => {
 
   it('includes a lease that a new config moves outside the allocation range', () => {
     const before = listing([first]);
-    const live = liveOf({ leases: [first], config: { ...NETWORK, SubnetMax: '10.244.19.0' } });
+    const live = buildSnapshot({
+      leases: [first],
+      config: { ...NETWORK, SubnetMax: '10.244.19.0' },
+    });
     const { config } = live.snapshot;
     const snapshot = { ...live.snapshot, config: config && { ...config, revision: '8' } };
     const moved = { ...live, snapshot };
-    expect(short(before, listed(moved))).toEqual(['config', 'changed 10.244.20.0-24']);
+    expect(short(before, listEtcdLeases(moved))).toEqual(['config', 'changed 10.244.20.0-24']);
   });
 });
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { createEtcdBackup } from '../../../src/files/backup-document.ts';
 import { formatBackupList } from '../../../src/output/backup/backups.ts';
-import { BIGIP_KEY, liveOf, node, RESERVATION, reservation } from '../snapshots.ts';
+import { BIGIP_KEY, buildSnapshot, node, RESERVATION, reservation } from '../snapshots.ts';
 import { PLAIN } from './plain.ts';
 
 const FOLDER = '/var/lib/站点/backups';
 const backup = createEtcdBackup(
-  liveOf({ leases: [node(1), reservation(BIGIP_KEY, RESERVATION)] }).snapshot,
+  buildSnapshot({ leases: [node(1), reservation(BIGIP_KEY, RESERVATION)] }).snapshot,
   'etcd v3 at https://10.1.10.151:2379',
   new Date('2026-11-28T13:16:22.123Z'),
   new Map(),

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { formatBigipList } from '../../../src/output/list/bigips.ts';
-import { BARE } from '../plan/bigip/states.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { NASTY, PLAIN, SHOWN } from './plain.ts';
 
 it('escapes control characters in the host name that a BIG-IP reports', () => {
-  const device = { ...BARE, hostname: NASTY };
+  const device = { ...UNCONFIGURED_DEVICE, hostname: NASTY };
   const url = 'https://10.1.1.245';
   const text = formatBigipList(
     [{ name: 'bigip-1', url, mode: 'vxlan', device, macNote: null }],

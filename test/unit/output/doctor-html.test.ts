@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { CHECKS, isCheckApplicable } from '../../../src/doctor/check.ts';
 import { renderDoctorPage } from '../../../src/output/doctor/html/page.ts';
 import {
-  diagnosed,
+  diagnoseSite,
   failed,
   host,
-  MARKUP,
   NOT_READ,
+  PARTS_WITH_MARKUP,
   type Parts,
   read,
 } from '../doctor/observations.ts';
-import { liveOf, node, RESERVATION, reservation, siteOf } from '../snapshots.ts';
+import { buildSite, buildSnapshot, node, RESERVATION, reservation } from '../snapshots.ts';
 
 const MANY = Array.from({ length: 5000 }, (_, i) =>
   node(i % 200, { PublicIP: `10.1.${i >> 8}.${i & 255}` }, `10.${i >> 8}.${i & 255}.0-24`),
@@ -23,22 +23,22 @@ const PAGES: readonly [what: string, of: Parts][] = [
     'nothing known',
     { etcd: failed('etcd does not answer'), nodes: NOT_READ, host: NOT_READ, bigip: NOT_READ },
   ],
-  ['names that contain HTML', MARKUP],
+  ['names that contain HTML', PARTS_WITH_MARKUP],
   [
     'five thousand leases',
     {
-      keys: liveOf({
+      keys: buildSnapshot({
         config: { Network: '10.0.0.0/8', Backend: { Type: 'vxlan' } },
         leases: [...MANY, reservation('10.244.100.0-24', RESERVATION)],
       }),
       nodes: NOT_READ,
     },
   ],
-  ['no BIG-IP', { site: siteOf({ bigips: [] }) }],
+  ['no BIG-IP', { site: buildSite({ bigips: [] }) }],
 ];
 
 describe.each(PAGES)('the page of %s', (_what, parts) => {
-  const found = diagnosed(parts);
+  const found = diagnoseSite(parts);
   const text = renderDoctorPage(found);
 
   it('contains no scripts or external resources', () => {

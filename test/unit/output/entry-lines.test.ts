@@ -5,14 +5,14 @@ import { formatPlan } from '../../../src/output/plan/plan-text.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import { type DeviceStep, stepToChange } from '../../../src/plan/bigip/step.ts';
 import { read } from '../doctor/observations.ts';
-import { BARE } from '../plan/bigip/states.ts';
-import { etcdAlone, liveOf, node, siteOf } from '../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../snapshots.ts';
 import { PLAIN } from './plain.ts';
 
 const NAMES = ['bigip-1', 'bigip-2'];
 const HEAD = { site: 'site-a', confirmation: 'site-a' };
 const NODES = Array.from({ length: 50 }, (_, i) => i + 11);
-const site = siteOf({
+const site = buildSite({
   bigips: NAMES.map((name, i) => ({
     ...{ name, mode: 'static-routes', publicIP: `10.1.10.${245 + i}` },
     management: { url: `https://10.1.1.${245 + i}` },
@@ -24,11 +24,19 @@ function textFor(routesOf: (unit: number) => DeviceState['routes']): readonly st
   const bigips = new Map(
     NAMES.map((name, i) => {
       const peers = [{ hostname: `${NAMES[1 - i]}.example.com`, failoverState: null }];
-      const device = { ...BARE, hostname: `${name}.example.com`, peers, routes: routesOf(i) };
+      const device = {
+        ...UNCONFIGURED_DEVICE,
+        hostname: `${name}.example.com`,
+        peers,
+        routes: routesOf(i),
+      };
       return [name, read({ device, unsaved: null })];
     }),
   );
-  const live = { ...etcdAlone(liveOf({ leases: NODES.map((n) => node(n)) })), bigips };
+  const live = {
+    ...buildEtcdOnlyState(buildSnapshot({ leases: NODES.map((n) => node(n)) })),
+    bigips,
+  };
   return formatPlan(
     planApply(site, live, () => true),
     live,
@@ -90,7 +98,9 @@ it('has one line for each ARP entry and FDB record', () => {
   ] as const satisfies readonly DeviceStep[];
   const plan = { ...EMPTY_PLAN, changes: changes.map((step) => stepToChange('bigip-1', step)) };
 
-  expect(formatPlan(plan, etcdAlone(liveOf()), HEAD, PLAIN).split('\n').slice(4, -2)).toEqual([
+  expect(
+    formatPlan(plan, buildEtcdOnlyState(buildSnapshot()), HEAD, PLAIN).split('\n').slice(4, -2),
+  ).toEqual([
     '  + 1 FDB record on /Common/fl-tunnel',
     '      82:d3:5a:00:00:17      10.1.10.151',
     '  ~ 1 static ARP entry in /Common',

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { diffLeaseListings } from '../../../src/list/list-changes.ts';
 import { createListChangeFormatter } from '../../../src/output/list/lease-events.ts';
-import { listed, liveOf, node } from '../snapshots.ts';
+import { buildSnapshot, listEtcdLeases, node } from '../snapshots.ts';
 import { PLAIN } from './plain.ts';
 
 it('changes are rows of one table, with fewer columns on a narrow terminal', () => {
-  const listing = (n: number) => listed(liveOf({ leases: [node(n)] }));
+  const listing = (n: number) => listEtcdLeases(buildSnapshot({ leases: [node(n)] }));
   const rows = createListChangeFormatter({ ...PLAIN, width: 80 });
 
   expect(rows(diffLeaseListings(null, listing(20))).split('\n')).toEqual([

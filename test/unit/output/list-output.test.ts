@@ -2,23 +2,24 @@ import { describe, expect, it } from 'vitest';
 import { formatLeaseList, leaseListToJson } from '../../../src/output/list/leases.ts';
 import {
   BIGIP_KEY,
+  buildSite,
+  buildSnapshot,
   DUAL_BIGIP,
   DUAL_NETWORK,
-  type LiveParts,
-  listed,
-  liveOf,
+  listEtcdLeases,
   node,
   PREFIX,
   RESERVATION,
   reservation,
-  siteOf,
+  type SnapshotParts,
 } from '../snapshots.ts';
 import { NASTY, PLAIN, SHOWN } from './plain.ts';
 
-const site = siteOf();
+const site = buildSite();
 const ours = reservation(BIGIP_KEY, RESERVATION);
 const short = { wide: false, ttl: false, emptyMessage: 'No leases found in a store' };
-const leasesOf = (parts: LiveParts, of = site) => listed(liveOf(parts), of).leases;
+const leasesOf = (parts: SnapshotParts, of = site) =>
+  listEtcdLeases(buildSnapshot(parts), of).leases;
 
 const DUAL_VALUE = `${RESERVATION.slice(0, -1)},"PublicIPv6":"fd00:10:1::245","BackendV6Data":{"VtepMAC":"00:0c:29:2e:db:2f"}}`;
 const dual = leasesOf(
@@ -26,7 +27,7 @@ const dual = leasesOf(
     config: DUAL_NETWORK,
     leases: [reservation('10.244.100.0-24&fd00:10:244:64::-64', DUAL_VALUE)],
   },
-  siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] }),
+  buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] }),
 );
 
 const rowsOf = (text: string) => text.split('\n').map((line) => line.split(/ {2,}/));

@@ -6,23 +6,23 @@ import { detectStyle, type Style } from '../../../src/output/terminal/style.ts';
 import { kubeNode, NOT_READ, read } from '../doctor/observations.ts';
 import {
   BIGIP_KEY,
+  buildEtcdOnlyState,
+  buildSite,
+  buildSnapshot,
   DUAL_BIGIP,
   DUAL_NETWORK,
-  etcdAlone,
-  liveOf,
   NETWORK,
   node,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../snapshots.ts';
 import { PLAIN } from './plain.ts';
 
 const UTF8 = { LANG: 'en_US.UTF-8' };
 const wide = (columns: number, env: Record<string, string> = UTF8): Style =>
   detectStyle({ isTTY: true, columns }, { NO_COLOR: '1', ...env });
-const linesOf = (live: DecodedSnapshot, style: Style, site = siteOf()) =>
-  formatAddressMaps(etcdAlone(live), site, style)?.split('\n');
+const linesOf = (live: DecodedSnapshot, style: Style, site = buildSite()) =>
+  formatAddressMaps(buildEtcdOnlyState(live), site, style)?.split('\n');
 
 /** Rows of a map in which nothing is special: an address, the column behind it, and the blocks. */
 const rowsOf = (count: number, row: (i: number) => [string, number, string]) =>
@@ -31,7 +31,7 @@ const rowsOf = (count: number, row: (i: number) => [string, number, string]) =>
     return `${address.padEnd(column)}${blocks}`;
   });
 
-const full = liveOf({
+const full = buildSnapshot({
   leases: [
     ...[10, 11, 12, 23, 24].map((n) => node(n)),
     node(1, {}, '10.244.150.0-24'),
@@ -111,24 +111,24 @@ describe('the map of a network', () => {
       ],
     ],
   ])('fits a terminal of %i columns', (columns, rows) => {
-    const lines = linesOf(liveOf({ leases: [node(20)] }), wide(columns)) ?? [];
+    const lines = linesOf(buildSnapshot({ leases: [node(20)] }), wide(columns)) ?? [];
     expect(lines.slice(0, lines.indexOf('', 3))).toEqual(rows);
   });
 
   it('assumes 80 columns if the terminal reports no width', () => {
-    const live = liveOf({ leases: [node(20)] });
+    const live = buildSnapshot({ leases: [node(20)] });
     expect(linesOf(live, wide(0))).toEqual(linesOf(live, wide(80)));
   });
 
   it('is never narrower than four blocks', () => {
-    const lines = linesOf(liveOf({ leases: [node(20)] }), wide(12)) ?? [];
+    const lines = linesOf(buildSnapshot({ leases: [node(20)] }), wide(12)) ?? [];
     expect(lines[lines.indexOf('') + 1]).toBe('10.244.0.0    ··░░');
   });
 
   it('combines several subnets into one block in a large network', () => {
     const config = { Network: '10.0.0.0/8', SubnetLen: 24, Backend: { Type: 'vxlan' } };
-    const live = liveOf({ config, leases: [node(20, {}, '10.0.20.0-24')] });
-    expect(linesOf(live, wide(80), siteOf({ bigips: [] }))).toEqual([
+    const live = buildSnapshot({ config, leases: [node(20, {}, '10.0.20.0-24')] });
+    expect(linesOf(live, wide(80), buildSite({ bigips: [] }))).toEqual([
       '10.0.0.0/8: 65536 subnets of /24, each block is 64 subnets',
       '',
       '10.0.0.0    ▒░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░',
@@ -143,8 +143,8 @@ describe('the map of a network', () => {
 
   it('is one short row for a tiny network', () => {
     const config = { Network: '10.0.0.0/28', SubnetLen: 30, Backend: { Type: 'vxlan' } };
-    const live = liveOf({ config, leases: [node(20, {}, '10.0.0.4-30')] });
-    expect(linesOf(live, wide(80), siteOf({ bigips: [] }))).toEqual([
+    const live = buildSnapshot({ config, leases: [node(20, {}, '10.0.0.4-30')] });
+    expect(linesOf(live, wide(80), buildSite({ bigips: [] }))).toEqual([
       '10.0.0.0/28: 4 subnets of /30, each block is 1 subnet',
       '',
       '10.0.0.0  ·█░░',
@@ -156,8 +156,8 @@ describe('the map of a network', () => {
   });
 
   it('has a grid for each address family of a dual-stack network', () => {
-    const live = liveOf({ config: DUAL_NETWORK });
-    const site = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
+    const live = buildSnapshot({ config: DUAL_NETWORK });
+    const site = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
     expect(linesOf(live, wide(80), site)).toEqual([
       '10.244.0.0/16: 256 subnets of /24, each block is 1 subnet',
       '',
@@ -194,7 +194,7 @@ describe('the map of a network', () => {
       IPv6Network: 'fd00::/16',
       IPv6SubnetLen: 64,
     };
-    const [head] = linesOf(liveOf({ config }), wide(80)) ?? [];
+    const [head] = linesOf(buildSnapshot({ config }), wide(80)) ?? [];
     expect(head).toBe('fd00::/16: 2^48 subnets of /64, each block is 2^38 subnets');
   });
 
@@ -202,7 +202,7 @@ describe('the map of a network', () => {
     const leases = Array.from({ length: 10 }, (_, i) =>
       reservation(`10.244.${200 + i}.0-24`, RESERVATION),
     );
-    const lines = linesOf(liveOf({ leases }), wide(80)) ?? [];
+    const lines = linesOf(buildSnapshot({ leases }), wide(80)) ?? [];
     const at = lines.indexOf('R reservations: 10');
     expect(lines.slice(at + 1, at + 10)).toEqual([
       ...Array.from({ length: 8 }, (_, i) => `    10.244.${200 + i}.0/24`),
@@ -212,13 +212,13 @@ describe('the map of a network', () => {
 
   it('says the same without colour as with it', () => {
     const coloured = formatAddressMaps(
-      etcdAlone(full),
-      siteOf(),
+      buildEtcdOnlyState(full),
+      buildSite(),
       detectStyle({}, { FORCE_COLOR: '1' }),
     );
     expect(coloured).toContain('\u001b[31mX\u001b[39m');
     expect(stripVTControlCharacters(coloured ?? '')).toBe(
-      formatAddressMaps(etcdAlone(full), siteOf(), PLAIN),
+      formatAddressMaps(buildEtcdOnlyState(full), buildSite(), PLAIN),
     );
   });
 });
@@ -227,8 +227,8 @@ describe('the map of pod subnets that are stored in Nodes', () => {
   const IPV4 = { Network: '10.244.0.0/22', Backend: { Type: 'vxlan' } };
   const mapOf = (podCIDRs: readonly string[], network: object, bigips: readonly object[] = []) => {
     const nodes = read([kubeNode(245, { podCIDRs })]);
-    const live = { ...etcdAlone(liveOf()), etcd: NOT_READ, nodes };
-    const site = siteOf({ subnetManager: 'kubernetes', network, bigips });
+    const live = { ...buildEtcdOnlyState(buildSnapshot()), etcd: NOT_READ, nodes };
+    const site = buildSite({ subnetManager: 'kubernetes', network, bigips });
     return formatAddressMaps(live, site, PLAIN)?.split('\n');
   };
 
@@ -271,8 +271,8 @@ describe('without a network to map', () => {
       'Cannot draw the address map for a store. The network config disables both IPv4 and IPv6.',
     ],
   ])('explains why the config %j has no map', (config, text) => {
-    const live = liveOf({ config });
-    expect(formatAddressMaps(etcdAlone(live), null, PLAIN)).toBeNull();
+    const live = buildSnapshot({ config });
+    expect(formatAddressMaps(buildEtcdOnlyState(live), null, PLAIN)).toBeNull();
     expect(explainMissingMap(live, 'a store')).toBe(text);
   });
 });

@@ -12,31 +12,31 @@ import type { EtcdPlanOptions } from '../../../src/plan/etcd/declared-keys.ts';
 import type { Site } from '../../../src/site/site.ts';
 import {
   BIGIP_KEY,
-  etcdAlone,
-  etcdOf,
-  liveOf,
+  buildEtcdOnlyState,
+  buildObservedEtcd,
+  buildSite,
+  buildSnapshot,
   NETWORK,
   node,
   PREFIX,
   planKeys,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../snapshots.ts';
 import { COLOURED, NASTY, PLAIN, SHOWN } from './plain.ts';
 
 const FIRST_LINE = 'site-a, etcd v3 at https://10.1.10.151:2379';
 const head = { site: 'site-a', confirmation: 'site-a' };
-const live = etcdAlone(liveOf());
+const live = buildEtcdOnlyState(buildSnapshot());
 
-const site = siteOf();
+const site = buildSite();
 const ours = reservation(BIGIP_KEY, RESERVATION);
 const undeclared = reservation(
   '10.244.101.0-24',
   RESERVATION.replace('10.245', '10.250').replace('db:2e', 'db:50'),
 );
 const planSite = (of: Site, keys: DecodedSnapshot, options: Partial<EtcdPlanOptions> = {}) =>
-  planKeys(of, etcdOf(keys), options);
+  planKeys(of, buildObservedEtcd(keys), options);
 const textOf = (plan: Plan, style = PLAIN) => formatPlan(plan, live, head, style);
 const lines = (plan: Plan) => textOf(plan).split('\n');
 const jsonOf = (plan: Plan) =>
@@ -58,7 +58,7 @@ describe('the text of a plan', () => {
       expires: true,
       ttl: 9,
     };
-    const live = liveOf({ config, leases: [lease, node(20, {}, '10.244.20.0-25')] });
+    const live = buildSnapshot({ config, leases: [lease, node(20, {}, '10.244.20.0-25')] });
     expect(lines(planSite(site, live))).toEqual([
       FIRST_LINE,
       '',
@@ -81,7 +81,7 @@ describe('the text of a plan', () => {
   });
 
   it('shell-quotes the value for --confirm', () => {
-    const plan = { ...planSite(site, liveOf()), dangers: ['nodes suffer'] };
+    const plan = { ...planSite(site, buildSnapshot()), dangers: ['nodes suffer'] };
     const text = formatPlan(plan, live, { ...head, confirmation: 'DC North 1' }, PLAIN);
 
     expect(text).toContain("x disruptive change: Nodes suffer. Requires --confirm 'DC North 1'.");
@@ -89,7 +89,7 @@ describe('the text of a plan', () => {
 
   it('lists removed and rewritten keys', () => {
     const old = reservation('10.244.101.0-24', RESERVATION.replace('db:2e', 'db:50'));
-    const live = liveOf({ leases: [ours, old, node(20)] });
+    const live = buildSnapshot({ leases: [ours, old, node(20)] });
     expect(lines(planSite(site, live, { prune: true, rewrite: true }))).toEqual([
       FIRST_LINE,
       '',
@@ -132,12 +132,12 @@ describe('the text of a plan', () => {
 
   it('prints no summary if an error explains why there are no changes', () => {
     const finding: Finding = { rule: 'key-unreadable', severity: 'error', message: 'no key' };
-    const plan = { ...planSite(site, liveOf({ leases: [ours] })), findings: [finding] };
+    const plan = { ...planSite(site, buildSnapshot({ leases: [ours] })), findings: [finding] };
     expect(lines(plan)).toEqual([FIRST_LINE, '', '  x error: no key [key-unreadable]']);
   });
 
   it('has a colour for each action', () => {
-    const live = liveOf({ leases: [ours] });
+    const live = buildSnapshot({ leases: [ours] });
     expect(textOf(planSite(site, live, { rewrite: true }), COLOURED)).toContain(
       '  \u001b[36m= subnets/10.244.100.0-24\u001b[39m    \u001b[2mbigip-1, rewritten with the same value\u001b[22m\n',
     );
@@ -146,7 +146,7 @@ describe('the text of a plan', () => {
 
 describe('the first line of a plan', () => {
   it('never prints control characters', () => {
-    const nasty = etcdAlone(liveOf(), NASTY);
+    const nasty = buildEtcdOnlyState(buildSnapshot(), NASTY);
     expect(formatPlanHeading(nasty, { site: NASTY, confirmation: NASTY })).toBe(
       `${SHOWN}, ${SHOWN}`,
     );
@@ -235,9 +235,15 @@ describe('text from the live state', () => {
 describe('secrets', () => {
   const secret = 'correct horse';
   const ipsec = { ...NETWORK, Backend: { Type: 'ipsec', PSK: secret } };
-  const plan = planSite(site, liveOf({ config: ipsec, leases: [ours] }));
-  const toIpsec = planSite(siteOf({ network: ipsec, bigips: [] }), liveOf({ leases: [ours] }));
-  const first = planSite(siteOf({ network: ipsec, bigips: [] }), liveOf({ config: null }));
+  const plan = planSite(site, buildSnapshot({ config: ipsec, leases: [ours] }));
+  const toIpsec = planSite(
+    buildSite({ network: ipsec, bigips: [] }),
+    buildSnapshot({ leases: [ours] }),
+  );
+  const first = planSite(
+    buildSite({ network: ipsec, bigips: [] }),
+    buildSnapshot({ config: null }),
+  );
 
   it.each([
     ['is removed', plan, '      Backend.PSK            ******** -> (not set)'],
@@ -263,7 +269,7 @@ describe('secrets', () => {
     ['is no JSON', JSON.stringify(ipsec).replace('}}', '},}')],
     ['is no JSON, by its quotes', `{“Backend”: {“psk”: “${secret}”}}`],
   ])('are masked in a live config that %s', (_, config) => {
-    const one = planSite(site, liveOf({ config }));
+    const one = planSite(site, buildSnapshot({ config }));
     expect(textOf(one) + JSON.stringify(jsonOf(one))).not.toContain(secret);
   });
 });
@@ -271,7 +277,7 @@ describe('secrets', () => {
 describe('the JSON of a plan', () => {
   it('has every field of a change and of a problem, null where there is none', () => {
     const lease = { ...ours, value: RESERVATION.replace('}}', '},"PublicIPv6":"fd00::1"}') };
-    const plan = planSite(site, liveOf({ leases: [lease, undeclared, node(9)] }));
+    const plan = planSite(site, buildSnapshot({ leases: [lease, undeclared, node(9)] }));
     const at = 'etcd v3 at https://10.1.10.151:2379';
     expect(jsonOf(plan)).toMatchObject({
       outcome: 'differs',

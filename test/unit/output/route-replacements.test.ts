@@ -9,7 +9,7 @@ import {
   type DeviceStep,
   stepToChange,
 } from '../../../src/plan/bigip/step.ts';
-import { etcdAlone, liveOf } from '../snapshots.ts';
+import { buildEtcdOnlyState, buildSnapshot } from '../snapshots.ts';
 import { PLAIN } from './plain.ts';
 
 const NOTE = expect.stringContaining('Temporary more-specific routes');
@@ -38,7 +38,7 @@ const replace = (oldRoute: Route, newRoute: Route, halves = [LOW, HIGH]) => [
 function render(steps: readonly DeviceStep[], units = ['bigip-1']): string[] {
   const changes = steps.flatMap((step) => units.map((unit) => stepToChange(unit, step)));
   const head = { site: 'a', confirmation: 'a' };
-  return formatPlan({ ...EMPTY_PLAN, changes }, etcdAlone(liveOf()), head, PLAIN)
+  return formatPlan({ ...EMPTY_PLAN, changes }, buildEtcdOnlyState(buildSnapshot()), head, PLAIN)
     .split('\n')
     .slice(1)
     .filter((line) => line !== '' && !units.includes(line))

@@ -3,7 +3,7 @@ import { drawAddressMaps } from '../../../src/output/doctor/html/map-drawing.ts'
 import { renderAdviceHtml } from '../../../src/output/doctor/html/page.ts';
 import { drawSite } from '../../../src/output/doctor/html/site-drawing.ts';
 import { diagnoseHaSite, type HaSiteOptions } from '../doctor/ha-site.ts';
-import { diagnosed } from '../doctor/observations.ts';
+import { diagnoseSite } from '../doctor/observations.ts';
 
 /** Returns the boxes as `status name`, nodes first, and the status of each line, node by node. */
 function draw(options: HaSiteOptions) {
@@ -67,7 +67,9 @@ describe.each(['vxlan', 'static-routes'] as const)('the site diagram in %s mode'
 });
 
 it('shows the IP of a node whose name is known', () => {
-  expect(drawSite(diagnosed()).text).toContain(' node-12</p><p class="quiet">Node IP 10.1.10.12<');
+  expect(drawSite(diagnoseSite()).text).toContain(
+    ' node-12</p><p class="quiet">Node IP 10.1.10.12<',
+  );
 });
 
 it('draws the address map only for flannel', () => {

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
 import type { ActiveCondition } from '../../../src/model/watch-status.ts';
 import { renderWatchPage } from '../../../src/output/doctor/html/watch-page.ts';
-import { diagnosed, failed, type Parts, read } from '../doctor/observations.ts';
-import { liveOf, node, RESERVATION, reservation } from '../snapshots.ts';
+import { diagnoseSite, failed, type Parts, read } from '../doctor/observations.ts';
+import { buildSnapshot, node, RESERVATION, reservation } from '../snapshots.ts';
 
 const now = new Date('2026-01-02T03:04:05Z');
 const since = new Date('2026-01-01T23:00:00Z');
 
 function pageOf(parts: Parts, troubles: readonly Omit<ActiveCondition, 'since'>[]): string {
   return renderWatchPage({
-    diagnosis: diagnosed(parts),
+    diagnosis: diagnoseSite(parts),
     since: new Map(),
     conditions: troubles.map((one) => ({ ...one, since })),
     restored: [],
@@ -28,7 +28,7 @@ function wrongOf(...of: Parameters<typeof pageOf>): string[] {
 it('lists a problem once if both a check and a reconciler report it', () => {
   const gone = 'cannot reach it';
   const bigip = wrongOf({ bigip: failed(gone) }, [{ about: 'bigip-1', message: gone }]);
-  const keys = liveOf({
+  const keys = buildSnapshot({
     leases: [reservation('10.244.100.0-24', RESERVATION.replace('245', '9'))],
   });
   const why = 'cannot keep the lease of bigip-1: it was restored three times';
@@ -52,7 +52,7 @@ it('shows the fix and a documentation link below each problem', () => {
   const fix = 'Run validate';
   const brief = 'nothing is restored: the site file is invalid';
   const about = 'the lease of bigip-1';
-  const page = pageOf({ keys: liveOf({ leases: [node(11), node(12)] }) }, [
+  const page = pageOf({ keys: buildSnapshot({ leases: [node(11), node(12)] }) }, [
     { about: 'site file', message: `${brief}. Run validate`, brief, fix },
     { about, message: `cannot keep ${about}: it is missing` },
   ]);

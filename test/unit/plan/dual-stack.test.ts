@@ -5,16 +5,16 @@ import type { ObservedState } from '../../../src/model/state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import { parseKubeNode } from '../../../src/providers/kubernetes/client.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
-import { diagnosed, NOT_READ, read } from '../doctor/observations.ts';
-import { etcdAlone, liveOf, NETWORK, node, siteOf } from '../snapshots.ts';
-import { BARE } from './bigip/states.ts';
+import { diagnoseSite, NOT_READ, read } from '../doctor/observations.ts';
+import { buildEtcdOnlyState, buildSite, buildSnapshot, NETWORK, node } from '../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from './bigip/states.ts';
 
 const DUAL = { ...NETWORK, EnableIPv6: true, IPv6Network: 'fd00:10:244::/56' };
 const UNIT = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' };
 const BOTH = { ...UNIT, publicIPv6: 'fd00:10:1::245' };
-const [UNDERLAY] = BARE.selfIps;
+const [UNDERLAY] = UNCONFIGURED_DEVICE.selfIps;
 const UNIT_STATE = {
-  ...BARE,
+  ...UNCONFIGURED_DEVICE,
   selfIps: [UNDERLAY, { ...UNDERLAY, path: '/Common/six', address: 'fd00:10:1::245/64' }],
 } as DeviceState;
 
@@ -31,7 +31,7 @@ const LEASES = [11, 12].map((n) =>
     `10.244.${n}.0-24&fd00:10:244:${n}::-64`,
   ),
 );
-const IN_ETCD = etcdAlone(liveOf({ config: DUAL, leases: LEASES }));
+const IN_ETCD = buildEtcdOnlyState(buildSnapshot({ config: DUAL, leases: LEASES }));
 
 const IN_KUBERNETES: ObservedState = {
   etcd: NOT_READ,
@@ -55,7 +55,7 @@ const V6 = ['fd00:10:244:11::/64 fd00:10:1::11', 'fd00:10:244:12::/64 fd00:10:1:
 const NODES_ALONE = { etcd: NOT_READ, host: NOT_READ };
 
 function routesAfter(live: ObservedState, unit: object, state = UNIT_STATE, more: object = {}) {
-  const site = siteOf({ network: DUAL, bigips: [unit], ...more });
+  const site = buildSite({ network: DUAL, bigips: [unit], ...more });
   const bigips = new Map([['bigip-1', read({ device: state, unsaved: null })]]);
   const only = (place: string) => place === 'bigip-1';
   const { changes, findings, dangers } = planApply(site, { ...live, bigips }, only);
@@ -104,8 +104,8 @@ describe.each([
 it('doctor fails for nodes whose pods use only an address family that the BIG-IP does not have', () => {
   const nodes = IN_KUBERNETES.nodes.state === 'read' ? IN_KUBERNETES.nodes.value : [];
   const others = nodes.map((one) => ({ ...one, podCIDRs: one.podCIDRs.slice(1) }));
-  const site = siteOf({ subnetManager: 'kubernetes', network: DUAL, bigips: [UNIT] });
-  const { checks } = diagnosed({
+  const site = buildSite({ subnetManager: 'kubernetes', network: DUAL, bigips: [UNIT] });
+  const { checks } = diagnoseSite({
     ...{ site, ...NODES_ALONE, nodes: read(others) },
     bigip: read(UNIT_STATE),
   });
@@ -152,16 +152,16 @@ describe.each(FAMILIES)('static routes in a cluster with %s', (_, network, texts
   });
 
   it('match the subnets that list shows', () => {
-    const { leases } = listLeases(live, siteOf({ bigips: [unit], ...more }));
+    const { leases } = listLeases(live, buildSite({ bigips: [unit], ...more }));
     const listed = leases.flatMap(({ subnet, ipv6Subnet }) => [subnet, ipv6Subnet]);
     expect(listed.filter(Boolean).toSorted()).toEqual(texts.map((text) => text.split(' ')[0]));
   });
 
   it('pass doctor, which names each source IP that pods see', () => {
-    const site = siteOf({ bigips: [unit], ...more });
+    const site = buildSite({ bigips: [unit], ...more });
     const { routes } = routesAfter(live, unit, UNIT_STATE, more);
     const bigip = read({ ...UNIT_STATE, routes });
-    const { checks } = diagnosed({ site, ...NODES_ALONE, nodes: live.nodes, bigip });
+    const { checks } = diagnoseSite({ site, ...NODES_ALONE, nodes: live.nodes, bigip });
     expect(checks.filter(({ status }) => status === 'fail')).toEqual([]);
     const said = checks.find(({ id, status }) => id === 'bigip-self-ip' && status === 'pass');
     for (const one of own) expect(said?.message).toContain(`{ ipBlock: { cidr: "${one}/`);

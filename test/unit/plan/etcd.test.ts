@@ -7,23 +7,23 @@ import type { Site } from '../../../src/site/site.ts';
 import {
   BIGIP,
   BIGIP_KEY,
+  buildObservedEtcd,
+  buildSite,
+  buildSnapshot,
   DUAL_BIGIP,
   DUAL_NETWORK,
-  etcdOf,
-  liveOf,
   NETWORK,
   node,
   PREFIX,
   planKeys,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../snapshots.ts';
 
 const planSite = (site: Site, live: DecodedSnapshot, options: Partial<EtcdPlanOptions> = {}) =>
-  planKeys(site, etcdOf(live), options);
+  planKeys(site, buildObservedEtcd(live), options);
 
-const site = siteOf();
+const site = buildSite();
 const ours = reservation(BIGIP_KEY, RESERVATION, { revision: '41' });
 const DUAL_KEY = '10.244.100.0-24&fd00:10:244:64::-64';
 const other = (name: string) =>
@@ -44,7 +44,7 @@ const shortly = ({ action, kind, object }: Change) =>
 
 describe('a plan that gives two leases the same public IP or MAC', () => {
   const shared = (name: string, value: string, options = {}) =>
-    planSite(site, liveOf({ leases: [reservation(name, value)] }), options).findings.filter(
+    planSite(site, buildSnapshot({ leases: [reservation(name, value)] }), options).findings.filter(
       ({ rule }) => rule.endsWith('-shared'),
     );
   const at = `${PREFIX}/subnets/${BIGIP_KEY}`;
@@ -74,7 +74,9 @@ describe('a plan that gives two leases the same public IP or MAC', () => {
 
   it('reports an existing duplicate only once', () => {
     const twin = reservation('10.244.101.0-24', RESERVATION);
-    const rules = planSite(site, liveOf({ leases: [ours, twin] })).findings.map(({ rule }) => rule);
+    const rules = planSite(site, buildSnapshot({ leases: [ours, twin] })).findings.map(
+      ({ rule }) => rule,
+    );
     expect(rules.filter((rule) => rule.endsWith('-shared'))).toEqual([
       'public-ip-shared',
       'vtep-mac-shared',
@@ -85,7 +87,7 @@ describe('a plan that gives two leases the same public IP or MAC', () => {
 describe('a plan for an empty store', () => {
   it('creates the config, then the lease, and writes exactly the bytes that flannel expects', () => {
     const NOTHING = { before: null, liveValue: null, revision: null, configRevision: null };
-    const plan = planSite(site, liveOf({ config: null }));
+    const plan = planSite(site, buildSnapshot({ config: null }));
     expect(plan).toEqual({
       changes: [
         changeOf('create', {
@@ -130,8 +132,8 @@ describe('a plan for an empty store', () => {
   });
 
   it('names both families in key and value of a dual-stack BIG-IP', () => {
-    const dual = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
-    const [lease] = planSite(dual, liveOf({ config: DUAL_NETWORK })).changes;
+    const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
+    const [lease] = planSite(dual, buildSnapshot({ config: DUAL_NETWORK })).changes;
     expect({ object: lease?.object, value: lease?.value }).toEqual({
       object: `${PREFIX}/subnets/${DUAL_KEY}`,
       value:
@@ -149,14 +151,17 @@ describe('a plan for a state that is in sync', () => {
     ],
   ])('has no change with %s', (_, value) => {
     const leases = [reservation(BIGIP_KEY, value), node(20), node(21)];
-    const plan = planSite(site, liveOf({ leases }));
+    const plan = planSite(site, buildSnapshot({ leases }));
     expect(plan).toEqual({ changes: [], findings: [], dangers: [], nodeCount: 2 });
     expect(isInSync(plan)).toBe(true);
   });
 
   it('is in sync with warnings, and is not with an error', () => {
-    const warned = planSite(site, liveOf({ leases: [ours, node(9)] }));
-    const wrong = planSite(site, liveOf({ leases: [ours, node(20, { PublicIP: '10.1.10.245' })] }));
+    const warned = planSite(site, buildSnapshot({ leases: [ours, node(9)] }));
+    const wrong = planSite(
+      site,
+      buildSnapshot({ leases: [ours, node(20, { PublicIP: '10.1.10.245' })] }),
+    );
     expect([warned, wrong].map((plan) => [plan.changes, isInSync(plan)])).toEqual([
       [[], true],
       [[], false],
@@ -164,7 +169,7 @@ describe('a plan for a state that is in sync', () => {
   });
 
   it('rewrites an identical value on request', () => {
-    const live = liveOf({ leases: [ours] });
+    const live = buildSnapshot({ leases: [ours] });
     expect(planSite(site, live, { rewrite: true }).changes).toEqual([changeOf('rewrite')]);
   });
 });
@@ -173,7 +178,7 @@ describe('a plan for a lease that differs', () => {
   const changed = (value: string, parts = {}) =>
     planSite(
       site,
-      liveOf({ leases: [reservation(BIGIP_KEY, value, { revision: '41', ...parts })] }),
+      buildSnapshot({ leases: [reservation(BIGIP_KEY, value, { revision: '41', ...parts })] }),
     ).changes;
 
   it('overwrites it, guarded by the revision that was read', () => {
@@ -222,20 +227,20 @@ describe('a plan for a lease that differs', () => {
 
   it('does not report problems that it fixes', () => {
     const other = RESERVATION.replace('vxlan', 'host-gw');
-    const plan = planSite(site, liveOf({ leases: [reservation(BIGIP_KEY, other)] }));
+    const plan = planSite(site, buildSnapshot({ leases: [reservation(BIGIP_KEY, other)] }));
     expect(plan.findings).toEqual([]);
   });
 
   it('still reports the manual steps that remain after a fix', () => {
-    const plan = planSite(site, liveOf({ leases: [reservation(BIGIP_KEY, 'no JSON')] }));
+    const plan = planSite(site, buildSnapshot({ leases: [reservation(BIGIP_KEY, 'no JSON')] }));
     expect(plan.findings.map(({ rule }) => rule)).toEqual(['value-unreadable']);
   });
 
   it('warns of the FDB entry of each old MAC, once', () => {
-    const dual = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
+    const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
     const value =
       '{"PublicIP":"10.1.10.245","PublicIPv6":"fd00:10:1::245","BackendType":"vxlan","BackendData":{"VtepMAC":"00-0C-29-00-00-01"},"backendv6data":{"vtepmac":"00-0C-29-00-00-02"}}';
-    const live = liveOf({ config: DUAL_NETWORK, leases: [reservation(DUAL_KEY, value)] });
+    const live = buildSnapshot({ config: DUAL_NETWORK, leases: [reservation(DUAL_KEY, value)] });
     expect(planSite(dual, live).findings.map(({ rule, message }) => [rule, message])).toEqual([
       [
         'stale-fdb-entry',
@@ -250,12 +255,12 @@ describe('a plan for a lease that differs', () => {
 });
 
 describe('reservations that the site does not declare', () => {
-  const moved = siteOf({
+  const moved = buildSite({
     bigips: [{ ...BIGIP, subnet: '10.244.101.0/24', selfIP: '10.244.101.10' }],
   });
 
   it('are kept and reported', () => {
-    const plan = planSite(site, liveOf({ leases: [ours, other('10.244.102.0-24')] }));
+    const plan = planSite(site, buildSnapshot({ leases: [ours, other('10.244.102.0-24')] }));
     expect(plan.changes).toEqual([]);
     expect(plan.findings.map(({ rule, object }) => [rule, object])).toEqual([
       ['undeclared-reservation', `${PREFIX}/subnets/10.244.102.0-24`],
@@ -264,7 +269,7 @@ describe('reservations that the site does not declare', () => {
 
   it('are deleted by --prune with a revision check, and without a warning about FDB entries', () => {
     const lease = other('10.244.102.0-24');
-    const plan = planSite(site, liveOf({ leases: [ours, lease] }), { prune: true });
+    const plan = planSite(site, buildSnapshot({ leases: [ours, lease] }), { prune: true });
     expect(plan.findings).toEqual([]);
     expect(plan.changes).toEqual([
       changeOf('delete', {
@@ -282,19 +287,19 @@ describe('reservations that the site does not declare', () => {
   it('may belong to nodes, so deleting them is a disruptive change', () => {
     const old = reservation('10.244.101.0-24', RESERVATION);
     const dangersAt = (lease: typeof old) =>
-      planSite(site, liveOf({ leases: [ours, lease] }), { prune: true }).dangers;
+      planSite(site, buildSnapshot({ leases: [ours, lease] }), { prune: true }).dangers;
     expect(dangersAt(other('10.244.23.0-24'))).toEqual([expect.stringContaining('10.244.23.0-24')]);
     expect(dangersAt(old)).toEqual([]);
   });
 
   it('never include node leases or unparsable keys', () => {
     const leases = [ours, node(20), reservation('bigip', '{}'), reservation('10.244.103.0-24', '')];
-    expect(planSite(site, liveOf({ leases }), { prune: true }).changes).toEqual([]);
+    expect(planSite(site, buildSnapshot({ leases }), { prune: true }).changes).toEqual([]);
   });
 
   it('are deleted last when the BIG-IP changes its subnet, so that it always has a lease', () => {
     const oldMac = reservation(BIGIP_KEY, RESERVATION.replace('db:2e', 'db:50'));
-    const plan = planSite(moved, liveOf({ leases: [oldMac] }), { prune: true });
+    const plan = planSite(moved, buildSnapshot({ leases: [oldMac] }), { prune: true });
     expect(plan.changes.map(shortly)).toEqual([
       'create lease subnets/10.244.101.0-24',
       'delete lease subnets/10.244.100.0-24',
@@ -304,7 +309,7 @@ describe('reservations that the site does not declare', () => {
   it('are deleted before a lease with the same MAC is written, because flanneld deletes their FDB entry', () => {
     const now = reservation('10.244.101.0-24', RESERVATION);
     const planned = (leases: readonly (typeof now)[]) =>
-      planSite(moved, liveOf({ leases }), { prune: true }).changes.map(shortly);
+      planSite(moved, buildSnapshot({ leases }), { prune: true }).changes.map(shortly);
     const gone = 'delete lease subnets/10.244.100.0-24';
     expect(planned([ours])).toEqual([gone, 'create lease subnets/10.244.101.0-24']);
     const again = 'rewrite lease subnets/10.244.101.0-24';
@@ -316,7 +321,7 @@ describe('reservations that the site does not declare', () => {
   it('are kept while the tunnel has a self IP in their subnet', () => {
     const now = reservation('10.244.101.0-24', RESERVATION);
     const options = { prune: true, bigipsNeedingOldLease: moved.bigips };
-    const { changes, findings } = planSite(moved, liveOf({ leases: [ours, now] }), options);
+    const { changes, findings } = planSite(moved, buildSnapshot({ leases: [ours, now] }), options);
     expect(changes).toEqual([]);
     expect(findings.find(({ rule }) => rule === 'undeclared-reservation')?.fix?.toString()).toBe(
       'bigip-1 still uses this reservation. When the declared self IP is the only one left on its tunnel, run `flannel-bigip apply --prune` to delete the reservation.',
@@ -326,7 +331,7 @@ describe('reservations that the site does not declare', () => {
   it('are deleted first if the new allocation range covers them', () => {
     const config = { ...NETWORK, SubnetMax: '10.244.90.0' };
     const leases = [other('10.244.95.0-24'), other('10.244.102.0-24')];
-    const plan = planSite(site, liveOf({ config, leases }), { prune: true });
+    const plan = planSite(site, buildSnapshot({ config, leases }), { prune: true });
     expect(plan.changes.map(shortly)).toEqual([
       'delete lease subnets/10.244.95.0-24',
       'update config config',
@@ -337,14 +342,14 @@ describe('reservations that the site does not declare', () => {
 
   it('of another family than the network count as undeclared', () => {
     const leases = [ours, other(DUAL_KEY)];
-    const plan = planSite(site, liveOf({ leases }), { prune: true });
+    const plan = planSite(site, buildSnapshot({ leases }), { prune: true });
     expect(plan.changes.map(shortly)).toEqual([`delete lease subnets/${DUAL_KEY}`]);
   });
 });
 
 describe('a removal', () => {
   it('of an unparsable value records the raw text for the concurrency check', () => {
-    const live = liveOf({ leases: [reservation('bigip', 'x', { revision: '5' })] });
+    const live = buildSnapshot({ leases: [reservation('bigip', 'x', { revision: '5' })] });
     const [lease] = live.leases;
     const gone = { about: null, before: 'x', after: null, value: null, liveValue: 'x' };
     expect(lease && buildLeaseRemoval(lease, live)).toEqual(
@@ -356,7 +361,7 @@ describe('a removal', () => {
 describe('a plan for a config that differs', () => {
   it('updates it, guarded by the revision, and asks for restarts', () => {
     const config = '{"network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}';
-    const plan = planSite(site, liveOf({ config, leases: [ours] }));
+    const plan = planSite(site, buildSnapshot({ config, leases: [ours] }));
     expect(plan.changes).toEqual([
       changeOf('update', {
         ...CONFIG_CHANGE,
@@ -410,8 +415,8 @@ describe('a plan for a config that differs', () => {
       ],
     ],
   ])('reports the disruptive changes of %s', (_, network, dangers) => {
-    const next = siteOf({ network: { ...NETWORK, ...network } });
-    const live = liveOf({ leases: [ours, node(20), node(21), node(30)] });
+    const next = buildSite({ network: { ...NETWORK, ...network } });
+    const live = buildSnapshot({ leases: [ours, node(20), node(21), node(30)] });
     expect(planSite(next, live).dangers).toEqual(dangers);
   });
 
@@ -419,7 +424,7 @@ describe('a plan for a config that differs', () => {
     const config = { ...NETWORK, Backend: { Type: 'vxlan', VNI: 100 } };
     const planWith = (VNI: number) => {
       const BackendData = { VNI, VtepMAC: '0a:00:00:00:00:11' };
-      return planSite(siteOf(), liveOf({ config, leases: [node(11, { BackendData })] }));
+      return planSite(buildSite(), buildSnapshot({ config, leases: [node(11, { BackendData })] }));
     };
     const { dangers, findings } = planWith(1);
     expect({ dangers, findings: findings.map(({ rule }) => rule) }).toEqual({
@@ -431,31 +436,31 @@ describe('a plan for a config that differs', () => {
 
   it('reports a second address family and another backend as disruptive changes', () => {
     const leases = [node(20)];
-    const dual = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
-    expect(planSite(dual, liveOf({ leases })).dangers).toEqual([
+    const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
+    expect(planSite(dual, buildSnapshot({ leases })).dangers).toEqual([
       '1 running node would get a different subnet when flanneld restarts: 10.244.20.0-24.',
       'The address family changes from IPv4 to IPv4 and IPv6, which affects 1 running node. Pods may be unable to reach each other until flanneld has restarted on every node.',
     ]);
     const hostGw = { ...NETWORK, Backend: { Type: 'host-gw' } };
-    expect(planSite(site, liveOf({ config: hostGw, leases })).dangers).toEqual([
+    expect(planSite(site, buildSnapshot({ config: hostGw, leases })).dangers).toEqual([
       'The flannel backend changes from host-gw to vxlan, which affects 1 running node. Pods may be unable to reach each other until flanneld has restarted on every node.',
     ]);
   });
 
   it('does not report a node that is already outside the allocation range', () => {
-    const next = siteOf({ network: { ...NETWORK, SubnetMin: '10.244.15.0' } });
-    expect(planSite(next, liveOf({ leases: [node(5), node(20)] })).dangers).toEqual([]);
+    const next = buildSite({ network: { ...NETWORK, SubnetMin: '10.244.15.0' } });
+    expect(planSite(next, buildSnapshot({ leases: [node(5), node(20)] })).dangers).toEqual([]);
   });
 
   it('reports the nodes that would change subnet when an unparsable config is replaced', () => {
-    const live = liveOf({ config: 'no JSON', leases: [node(5), node(20)] });
+    const live = buildSnapshot({ config: 'no JSON', leases: [node(5), node(20)] });
     expect(planSite(site, live).dangers).toEqual([
       '1 running node would get a different subnet when flanneld restarts: 10.244.5.0-24.',
     ]);
   });
 
   it('reports no disruptive change if there are no nodes', () => {
-    const next = siteOf({ network: { ...NETWORK, Backend: { Type: 'vxlan', VNI: 7 } } });
-    expect(planSite(next, liveOf({ leases: [ours] })).dangers).toEqual([]);
+    const next = buildSite({ network: { ...NETWORK, Backend: { Type: 'vxlan', VNI: 7 } } });
+    expect(planSite(next, buildSnapshot({ leases: [ours] })).dangers).toEqual([]);
   });
 });

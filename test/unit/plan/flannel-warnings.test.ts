@@ -8,7 +8,7 @@ import type { Site } from '../../../src/site/site.ts';
 import { checkDocument } from '../../../src/validate/document.ts';
 import {
   BIGIP_MAC,
-  diagnosed,
+  diagnoseSite,
   host,
   kubeNode,
   macOf,
@@ -16,11 +16,11 @@ import {
   read,
   trace,
 } from '../doctor/observations.ts';
-import { BIGIP, liveOf, NETWORK, node, siteOf } from '../snapshots.ts';
+import { BIGIP, buildSite, buildSnapshot, NETWORK, node } from '../snapshots.ts';
 
 const ROUTED = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' };
 const withPort = (Port: number) => ({ ...NETWORK, Backend: { Type: 'vxlan', Port } });
-const kubernetesSite = (parts = {}) => siteOf({ subnetManager: 'kubernetes', ...parts });
+const kubernetesSite = (parts = {}) => buildSite({ subnetManager: 'kubernetes', ...parts });
 
 function worker(n: number, publicIP = `10.1.10.${n}`, backend = 'vxlan'): KubeNode {
   const annotations = { ...buildFlannelAnnotations(publicIP, macOf(n)), [BACKEND_TYPE]: backend };
@@ -48,7 +48,7 @@ describe('vxlan-port-assumed', () => {
     ['the site file sets the port', kubernetesSite({ network: withPort(8472) }), {}],
     ['the ConfigMap was read', kubernetesSite(), { flannelConfig: JSON.stringify(NETWORK) }],
     ['there is no tunnel', kubernetesSite({ bigips: [ROUTED] }), {}],
-    ['the leases are in etcd', siteOf(), {}],
+    ['the leases are in etcd', buildSite(), {}],
     ['watch is running', kubernetesSite(), { pods: null }],
   ])('is not reported when %s', (_, site, observed) => {
     expect(findingsOf('vxlan-port-assumed', site, observed)).toEqual([]);
@@ -65,11 +65,15 @@ describe('vxlan-port-assumed', () => {
       isReady: null,
     });
     const parts = { site: kubernetesSite(), nodes: read([worker(11), worker(12), bigipNode]) };
-    const silent = diagnosed({ ...parts, bigip: NOT_READ, host: read(host({ traces: [lost] })) });
+    const silent = diagnoseSite({
+      ...parts,
+      bigip: NOT_READ,
+      host: read(host({ traces: [lost] })),
+    });
 
     const packets = silent.checks.filter(({ id }) => id === 'packets');
     expect(JSON.stringify(packets)).toContain('assumed to be 8472');
-    expect(JSON.stringify(diagnosed(parts).checks)).not.toContain('assumed');
+    expect(JSON.stringify(diagnoseSite(parts).checks)).not.toContain('assumed');
   });
 });
 
@@ -114,14 +118,14 @@ describe('node-address-in-network', () => {
   it('is a warning in a plan and in doctor', () => {
     const site = kubernetesSite();
     expect(findingsOf(rule, site, { nodes })).toMatchObject([{ object: 'node-12' }]);
-    const { checks } = diagnosed({ site, nodes });
+    const { checks } = diagnoseSite({ site, nodes });
     expect(checks.filter((check) => check.rule === rule)).toMatchObject([{ status: 'warn' }]);
   });
 
   it('is reported for a lease in etcd', () => {
-    const keys = liveOf({ leases: [node(11), node(12, { PublicIP: '10.244.200.12' })] });
+    const keys = buildSnapshot({ leases: [node(11), node(12, { PublicIP: '10.244.200.12' })] });
     expect([...checkLeases(keys).values()].flat()).toMatchObject([{ rule, severity: 'warning' }]);
-    const { checks } = diagnosed({ keys });
+    const { checks } = diagnoseSite({ keys });
     expect(checks.filter((check) => check.rule === rule)).toMatchObject([{ status: 'warn' }]);
   });
 });

@@ -12,7 +12,7 @@ import {
   type WrittenRevisions,
 } from '../../../src/plan/etcd/migrate.ts';
 import { planEtcdRestore } from '../../../src/plan/etcd/restore.ts';
-import { liveOf, NETWORK, node, PREFIX, RESERVATION, reservation } from '../snapshots.ts';
+import { buildSnapshot, NETWORK, node, PREFIX, RESERVATION, reservation } from '../snapshots.ts';
 
 function plan(source: DecodedSnapshot, target: DecodedSnapshot, written: WrittenRevisions = {}) {
   const none = new Map<string, number>();
@@ -51,7 +51,7 @@ const withTtl = (one: StoredKey, ttl: number): StoredKey => ({ ...one, ttl });
 describe('a migration', () => {
   it('into an empty store copies all, the config last', () => {
     const leases = [withTtl(node(11), 500), reservation('10.244.100.0-24', RESERVATION)];
-    const { changes, findings } = plan(liveOf({ leases }), liveOf({ config: null }));
+    const { changes, findings } = plan(buildSnapshot({ leases }), buildSnapshot({ config: null }));
     expect(findings).toEqual([]);
     expect(changes.map(({ action, object, ttl }) => [action, object, ttl])).toEqual([
       ['create', `${PREFIX}/subnets/10.244.100.0-24`, null],
@@ -65,30 +65,30 @@ describe('a migration', () => {
     ['a value that flannel cannot read', reservation('10.244.9.0-24', 'x'), 'value-unreadable'],
     ['a key in a folder', reservation('x/../10.244.9.0-24', RESERVATION), 'key-unreadable'],
   ])('leaves %s out and says so', (_, bad, rule) => {
-    const { changes, findings } = plan(liveOf({ leases: [bad] }), liveOf({}));
+    const { changes, findings } = plan(buildSnapshot({ leases: [bad] }), buildSnapshot({}));
     expect(changes).toEqual([]);
     expect(findings.map(({ rule }) => rule)).toEqual([rule]);
   });
 
   it('does not give a node a second lease', () => {
     const { changes, findings } = plan(
-      liveOf({ leases: [withTtl(node(11), 500)] }),
-      liveOf({ leases: [node(50, { PublicIP: '10.1.10.11' })] }),
+      buildSnapshot({ leases: [withTtl(node(11), 500)] }),
+      buildSnapshot({ leases: [node(50, { PublicIP: '10.1.10.11' })] }),
     );
     expect(changes).toEqual([]);
     expect(findings.map(({ rule }) => rule)).toEqual(['newer-lease']);
   });
 
   it('does not copy a lease that would expire before it can be renewed', () => {
-    const { changes } = plan(liveOf({ leases: [withTtl(node(11), 2)] }), liveOf({}));
+    const { changes } = plan(buildSnapshot({ leases: [withTtl(node(11), 2)] }), buildSnapshot({}));
     expect(changes).toEqual([]);
   });
 
   it('reports a conflict between a reservation and a node lease with the same key', () => {
     const there = withTtl(node(11, RESERVATION), 900);
     const { changes, findings } = plan(
-      liveOf({ leases: [reservation('10.244.11.0-24', RESERVATION)] }),
-      liveOf({ leases: [there] }),
+      buildSnapshot({ leases: [reservation('10.244.11.0-24', RESERVATION)] }),
+      buildSnapshot({ leases: [there] }),
     );
     expect(changes).toEqual([]);
     expect(findings.map(({ rule }) => rule)).toEqual(['target-differs']);
@@ -110,8 +110,8 @@ describe('a migration', () => {
   it('finishes in one run, and overwrites only keys that it wrote itself', () => {
     fc.assert(
       fc.property(leases, leases, configs, configs, fc.array(fc.boolean()), (a, b, c, d, ours) => {
-        const source = liveOf({ leases: a, config: c });
-        const target = liveOf({ leases: b, config: d });
+        const source = buildSnapshot({ leases: a, config: c });
+        const target = buildSnapshot({ leases: b, config: d });
         const written = Object.fromEntries(
           target.leases.flatMap(({ name, stored }, i) =>
             ours[i] ? [[name, stored.revision]] : [],
@@ -131,7 +131,7 @@ describe('a migration', () => {
 });
 
 describe('a restore', () => {
-  const kept = liveOf({ leases: [node(11), reservation('10.244.100.0-24', RESERVATION)] });
+  const kept = buildSnapshot({ leases: [node(11), reservation('10.244.100.0-24', RESERVATION)] });
   const restored = (live: DecodedSnapshot, withNodes = true) => {
     const { changes, findings } = planEtcdRestore(kept, live, withNodes);
     return {
@@ -145,9 +145,12 @@ describe('a restore', () => {
   ];
 
   it.each([
-    ['an emptied etcd', liveOf({ config: null })],
-    ['an etcd whose config flannel refuses', liveOf({ config: '{' })],
-    ['an etcd with another config', liveOf({ config: { ...NETWORK, SubnetMax: '10.244.50.0' } })],
+    ['an emptied etcd', buildSnapshot({ config: null })],
+    ['an etcd whose config flannel refuses', buildSnapshot({ config: '{' })],
+    [
+      'an etcd with another config',
+      buildSnapshot({ config: { ...NETWORK, SubnetMax: '10.244.50.0' } }),
+    ],
   ])(
     'into %s writes the config last, so that nodes that wait for it keep their subnets',
     (_, live) => {
@@ -156,15 +159,15 @@ describe('a restore', () => {
   );
 
   it('warns about nodes that wait for the config if their leases are not restored', () => {
-    expect(restored(liveOf({ config: null }), false)).toEqual({
+    expect(restored(buildSnapshot({ config: null }), false)).toEqual({
       changes: [LEASES[0], ['config', null]],
       rules: ['node-lease-not-restored'],
     });
-    expect(restored(liveOf({}), false)).toEqual({ changes: [LEASES[0]], rules: [] });
+    expect(restored(buildSnapshot({}), false)).toEqual({ changes: [LEASES[0]], rules: [] });
   });
 
   it('keeps the subnet that a node has acquired since the backup', () => {
-    const live = liveOf({ leases: [node(50, { PublicIP: '10.1.10.11' })] });
+    const live = buildSnapshot({ leases: [node(50, { PublicIP: '10.1.10.11' })] });
     expect(restored(live)).toEqual({ changes: [LEASES[0]], rules: ['newer-lease'] });
   });
 });

@@ -6,17 +6,24 @@ import { planApply } from '../../../src/plan/apply.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../src/plan/options.ts';
 import { read } from '../doctor/observations.ts';
 import { rendered } from '../rendered.ts';
-import { BIGIP, BIGIP_KEY, etcdAlone, liveOf, node, siteOf } from '../snapshots.ts';
-import { TRUE } from './bigip/states.ts';
+import {
+  BIGIP,
+  BIGIP_KEY,
+  buildEtcdOnlyState,
+  buildSite,
+  buildSnapshot,
+  node,
+} from '../snapshots.ts';
+import { IN_SYNC_DEVICE } from './bigip/states.ts';
 
 describe('a BIG-IP whose subnet a node has taken', () => {
-  const etcd = etcdAlone(liveOf({ leases: [node(20), node(1, {}, BIGIP_KEY)] }));
+  const etcd = buildEtcdOnlyState(buildSnapshot({ leases: [node(20), node(1, {}, BIGIP_KEY)] }));
   const live: ObservedState = {
     ...etcd,
-    bigips: new Map([['bigip-1', read({ device: TRUE, unsaved: null })]]),
+    bigips: new Map([['bigip-1', read({ device: IN_SYNC_DEVICE, unsaved: null })]]),
   };
   const { changes, findings } = planApply(
-    siteOf({ bigips: [{ ...BIGIP, cis: false }] }),
+    buildSite({ bigips: [{ ...BIGIP, cis: false }] }),
     live,
     () => true,
   );
@@ -34,7 +41,7 @@ describe('a BIG-IP whose subnet a node has taken', () => {
   });
 });
 
-const LEASED = etcdAlone(liveOf({ leases: [node(20)] }));
+const LEASED = buildEtcdOnlyState(buildSnapshot({ leases: [node(20)] }));
 const UNASKED_FOR = { state: 'skipped', why: 'nobody asks for it' } as const;
 const LOST = { state: 'failed', at: 'etcd', why: new CliError('cannot reach etcd') } as const;
 
@@ -43,11 +50,11 @@ it.each<[string, ObservedState['etcd'], boolean, string]>([
   ['is recreated with --replace if etcd is not selected', UNASKED_FOR, true, 'apply --replace'],
   ['is kept while etcd is unreachable', LOST, false, "Restore access to flannel's leases first"],
 ])('a tunnel with the wrong key %s', (_, etcd, isReplaced, advice) => {
-  const tunnel = TRUE.tunnel && { ...TRUE.tunnel, key: 2 };
-  const device = { ...TRUE, tunnel };
+  const tunnel = IN_SYNC_DEVICE.tunnel && { ...IN_SYNC_DEVICE.tunnel, key: 2 };
+  const device = { ...IN_SYNC_DEVICE, tunnel };
   const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
   const planned = (replace: boolean) =>
-    planApply(siteOf(), { ...LEASED, etcd, bigips }, () => true, {
+    planApply(buildSite(), { ...LEASED, etcd, bigips }, () => true, {
       ...DEFAULT_APPLY_OPTIONS,
       replace,
     }).findings;

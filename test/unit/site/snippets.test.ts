@@ -7,7 +7,7 @@ import type { KubeNode } from '../../../src/model/kube-node.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import { checkDocument } from '../../../src/validate/document.ts';
 import { kubeNode, NOT_READ, read } from '../doctor/observations.ts';
-import { BARE, TRUE } from '../plan/bigip/states.ts';
+import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { BIGIP, DUAL_BIGIP, DUAL_NETWORK, NETWORK } from '../snapshots.ts';
 
 type Entry = Record<string, unknown> & { readonly name: string };
@@ -97,7 +97,11 @@ function afar(n: number, parts: Partial<KubeNode> = {}): KubeNode {
 
 /** A BIG-IP with another self IP. */
 function withSelfIp(device: DeviceState, address: string): DeviceState {
-  const more = BARE.selfIps.map((one) => ({ ...one, path: '/Common/nodes', address }));
+  const more = UNCONFIGURED_DEVICE.selfIps.map((one) => ({
+    ...one,
+    path: '/Common/nodes',
+    address,
+  }));
   return { ...device, selfIps: [...device.selfIps, ...more] };
 }
 
@@ -150,13 +154,13 @@ it.each<Case>([
     'tunnel-mac',
     { ...IN_NODES, bigips: [{ ...BIGIP, vtepMAC: '00:0c:29:2e:db:99' }] },
     [machine(11)],
-    TRUE,
+    IN_SYNC_DEVICE,
   ],
   [
     'gateway-unreachable',
     { ...IN_NODES, bigips: [ROUTED] },
     [afar(11), afar(12)],
-    withSelfIp(BARE, '10.0.0.5/8'),
+    withSelfIp(UNCONFIGURED_DEVICE, '10.0.0.5/8'),
   ],
   ...['10.20.30.245', '10.9.9.245'].map(
     (publicIP): Case => [
@@ -180,14 +184,14 @@ it.each<Case>([
     'onboarding-deletes',
     { ...IN_NODES, bigips: [ROUTED] },
     [machine(11)],
-    { ...BARE, hasOnboarding: true },
+    { ...UNCONFIGURED_DEVICE, hasOnboarding: true },
   ],
   ...['object-differs', 'local-address-no-self-ip'].map(
     (rule): Case => [
       rule,
       { ...IN_NODES, bigips: [{ ...BIGIP, management: { ...management, routeDomain: 2 } }] },
       [machine(11)],
-      TRUE,
+      IN_SYNC_DEVICE,
     ],
   ),
   [
@@ -213,13 +217,13 @@ it.each<Case>([
     { ...IN_NODES, bigips: [{ ...BIGIP, management, podRoutes: true }] },
     [machine(11)],
     {
-      ...BARE,
+      ...UNCONFIGURED_DEVICE,
       peers: [{ hostname: 'lb2.example.com', failoverState: 'standby', address: '10.1.1.246' }],
     },
   ],
 ])(
   '%s: applying the fix from diff gives a valid site file and resolves the finding: %#',
-  (rule, document, nodes, device = BARE) => {
+  (rule, document, nodes, device = UNCONFIGURED_DEVICE) => {
     const found = planned(document, nodes, device).find((one) => one.rule === rule);
     if (found === undefined) throw new Error('the case does not show it');
     const selfIp = selfIpIn(found);
@@ -249,6 +253,6 @@ it.each<[rule: string, document: Document]>([
 
 it('reports a missing self IP once, although it makes every node unreachable', () => {
   const document = { ...IN_NODES, bigips: [{ ...ROUTED, publicIP: '10.20.30.245' }] };
-  const found = planned(document, [afar(11), afar(12)], BARE);
+  const found = planned(document, [afar(11), afar(12)], UNCONFIGURED_DEVICE);
   expect(found.map(({ rule }) => rule)).toEqual(['gateway-unreachable']);
 });

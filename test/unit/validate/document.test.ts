@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { applyFieldUpdates } from '../../../src/init/fill.ts';
 import type { Site } from '../../../src/site/site.ts';
 import { checkDocument } from '../../../src/validate/document.ts';
-import { BARE, DUAL, edited, SITE } from '../site/rules/sites.ts';
+import { DUAL, edited, SITE, STANDALONE_CONFIG } from '../site/rules/sites.ts';
 
 const asJson = (value: unknown) => JSON.stringify(value, null, 2);
 const siteDocument = {
@@ -78,8 +78,8 @@ describe('a document', () => {
       'site.json',
       'site site-a',
     ],
-    ['a bare config', BARE, 'net.json', 'network-config -'],
-    ['a bare config of any name', BARE, 'config', 'network-config -'],
+    ['a bare config', STANDALONE_CONFIG, 'net.json', 'network-config -'],
+    ['a bare config of any name', STANDALONE_CONFIG, 'config', 'network-config -'],
     [
       'a bare config in lower case, which flannel reads all the same',
       '{"network":"10.244.0.0/16"}',
@@ -124,7 +124,7 @@ describe('a document', () => {
     ],
     [
       'a bare config with a trailing comma under a name for YAML',
-      BARE.replace('" }', '" },'),
+      STANDALONE_CONFIG.replace('" }', '" },'),
       'net.yaml',
       'network-config - flannel-rejects',
     ],
@@ -136,7 +136,7 @@ describe('a document', () => {
     ],
     [
       'a bare config with a byte-order mark',
-      `\ufeff${BARE}`,
+      `\ufeff${STANDALONE_CONFIG}`,
       'net.json',
       'network-config - flannel-rejects',
     ],
@@ -285,7 +285,7 @@ describe('a document', () => {
   it.each(['__proto__', 'constructor', 'toString', 'hasOwnProperty'])(
     'with the key %s in its network is rejected',
     (key) => {
-      const text = BARE.replace('{', `{ "${key}": 1,`);
+      const text = STANDALONE_CONFIG.replace('{', `{ "${key}": 1,`);
       expect(summary(text, 'net.json')).toMatch(/ - unknown-key$/);
     },
   );

@@ -7,32 +7,38 @@ import type { ObservedState } from '../../../src/model/state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import { createBigipTask, createLeaseTasks, isAutoApplicable } from '../../../src/watch/policy.ts';
 import { kubeNode, NOT_READ, read } from '../doctor/observations.ts';
-import { BARE, stateAfter, TRUE } from '../plan/bigip/states.ts';
+import { IN_SYNC_DEVICE, stateAfter, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { rendered } from '../rendered.ts';
 import {
   BIGIP,
   BIGIP_KEY,
+  buildSite,
+  buildSnapshot,
   DUAL_BIGIP,
   DUAL_NETWORK,
-  type LiveParts,
-  liveOf,
   node,
   RESERVATION,
   reservation,
-  siteOf,
+  type SnapshotParts,
 } from '../snapshots.ts';
 
-function liveWith(etcd: LiveParts, device?: DeviceState): ObservedState {
+function liveWith(etcd: SnapshotParts, device?: DeviceState): ObservedState {
   const none = new Map<string, number>();
   return {
-    etcd: read({ keys: liveOf(etcd), other: null, ttls: none, otherTtls: none, networks: [] }),
+    etcd: read({
+      keys: buildSnapshot(etcd),
+      other: null,
+      ttls: none,
+      otherTtls: none,
+      networks: [],
+    }),
     nodes: read([kubeNode(21, { annotations: {} })]),
     host: NOT_READ,
     bigips: new Map(device && [['bigip-1', read({ device, unsaved: null })]]),
   };
 }
 
-const WITHOUT_CIS = siteOf({ bigips: [{ ...BIGIP, cis: false }] });
+const WITHOUT_CIS = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
 const EVERYTHING = {
   rewrite: false,
   prune: true,
@@ -50,7 +56,7 @@ const harmlessOf = (live: ObservedState) =>
     .map(({ action, object }) => `${action} ${object}`);
 
 describe('watch, if no node has a lease in etcd', () => {
-  const live = liveWith({ leases: [] }, TRUE);
+  const live = liveWith({ leases: [] }, IN_SYNC_DEVICE);
   const changesOf = (nodes: ObservedState['nodes']) =>
     createLeaseTasks(WITHOUT_CIS, { ...live, nodes }).flatMap(({ changes }) => changes);
   const annotations = {
@@ -71,7 +77,7 @@ describe('watch, if no node has a lease in etcd', () => {
 
 describe('the changes that watch makes unattended', () => {
   it('include restoring leases, annotations, routes, FDB records and ARP entries', () => {
-    expect(harmlessOf(liveWith({ leases: [node(21)] }, TRUE))).toEqual([
+    expect(harmlessOf(liveWith({ leases: [node(21)] }, IN_SYNC_DEVICE))).toEqual([
       'create /Common/fl-tunnel 0a:00:00:00:00:15',
       'create /Common/flannel-site-a-10.244.100.1',
       'create /Common/flannel-site-a-10.244.21.0-24',
@@ -84,7 +90,7 @@ describe('the changes that watch makes unattended', () => {
     const old = reservation('10.244.101.0-24', RESERVATION);
     const leases = [reservation(BIGIP_KEY, RESERVATION), old];
     const config = { Network: '10.0.0.0/8', Backend: { Type: 'vxlan' } };
-    const live = liveWith({ leases, config }, { ...BARE, configsync: true });
+    const live = liveWith({ leases, config }, { ...UNCONFIGURED_DEVICE, configsync: true });
     const { changes } = planApply(WITHOUT_CIS, live, () => true, EVERYTHING);
 
     expect(changes.map(({ kind }) => kind)).toEqual(
@@ -94,7 +100,7 @@ describe('the changes that watch makes unattended', () => {
   });
 
   it('exclude a lease if there is no network config', () => {
-    expect(harmlessOf(liveWith({ config: null }, TRUE))).toEqual([]);
+    expect(harmlessOf(liveWith({ config: null }, IN_SYNC_DEVICE))).toEqual([]);
   });
 });
 
@@ -103,7 +109,7 @@ describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () 
     planApply(WITHOUT_CIS, liveWith({ leases }, device), (place) => place === 'bigip-1');
 
   it('is blocked while the tunnel is missing', () => {
-    expect(rendered(createBigipTask(planOf(BARE), []))).toEqual({
+    expect(rendered(createBigipTask(planOf(UNCONFIGURED_DEVICE), []))).toEqual({
       changes: [],
       objection: 'The VXLAN tunnel or its self IP is missing.',
       fix: 'Run `flannel-bigip apply`.',
@@ -111,14 +117,14 @@ describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () 
   });
 
   it('is blocked while the self IP is missing, because the next hops would be unreachable', () => {
-    const bare = { ...TRUE, selfIps: BARE.selfIps };
+    const bare = { ...IN_SYNC_DEVICE, selfIps: UNCONFIGURED_DEVICE.selfIps };
     expect(createBigipTask(planOf(bare), [])).toMatchObject({ changes: [] });
   });
 
   it('updates a new MAC even if another node with running pods has no lease', () => {
-    const steps = planOf(TRUE, [node(21), node(22)]).changes as readonly DeviceChange[];
+    const steps = planOf(IN_SYNC_DEVICE, [node(21), node(22)]).changes as readonly DeviceChange[];
     const made = stateAfter(
-      TRUE,
+      IN_SYNC_DEVICE,
       steps.flatMap((one) =>
         one.action === 'rewrite' ? [] : [{ ...one, action: one.action, path: one.object }],
       ),
@@ -144,7 +150,7 @@ describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () 
       endpoint: `10.1.10.${n}`,
       description: 'flannel-bigip',
     }));
-    expect(createBigipTask(planOf({ ...TRUE, fdb }), [])).toEqual({
+    expect(createBigipTask(planOf({ ...IN_SYNC_DEVICE, fdb }), [])).toEqual({
       changes: [],
       objection: expect.stringContaining('its FDB records (3 of 3)'),
     });
@@ -153,7 +159,7 @@ describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () 
 
 it('watch deletes only a more-specific route that diverts traffic from a pod subnet in use', () => {
   const bigips = [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }];
-  const site = siteOf({ bigips });
+  const site = buildSite({ bigips });
   const route = (network: string, gateway: string) => {
     const path = `/Common/flannel-site-a-${network.replace('/', '-')}`;
     return { path, network, gateway, description: 'flannel-bigip site-a' };
@@ -166,7 +172,7 @@ it('watch deletes only a more-specific route that diverts traffic from a pod sub
     route('10.244.24.0/23', '10.1.10.24'),
     route('10.244.24.0/24', '10.1.10.25'),
   ];
-  const live = liveWith({ leases: [node(21)] }, { ...BARE, routes });
+  const live = liveWith({ leases: [node(21)] }, { ...UNCONFIGURED_DEVICE, routes });
   const { changes } = createBigipTask(
     planApply(site, live, (place) => place === 'bigip-1'),
     routes,
@@ -178,10 +184,10 @@ it('watch deletes only a more-specific route that diverts traffic from a pod sub
 
 it('watch creates routes to directly connected nodes, and reports the others', () => {
   const bigips = [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }];
-  const site = siteOf({ bigips });
-  const [own] = BARE.selfIps;
+  const site = buildSite({ bigips });
+  const [own] = UNCONFIGURED_DEVICE.selfIps;
   const second = { ...own, path: '/Common/b', address: '10.1.20.245/24' } as typeof own & object;
-  const device = { ...BARE, selfIps: [...BARE.selfIps, second] };
+  const device = { ...UNCONFIGURED_DEVICE, selfIps: [...UNCONFIGURED_DEVICE.selfIps, second] };
   const leases = [
     node(21),
     node(22, { PublicIP: '10.1.20.22' }),
@@ -201,8 +207,8 @@ const NEVER_SEEN: ReadonlyMap<string, LeaseValue> = new Map();
 const SEEN = new Map([['bigip-1', parseLeaseValue(RESERVATION) as LeaseValue]]);
 
 describe('the task for the lease of a BIG-IP', () => {
-  const site = siteOf();
-  const taskOf = (parts: LiveParts, declared = site, last = NEVER_SEEN, device?: DeviceState) =>
+  const site = buildSite();
+  const taskOf = (parts: SnapshotParts, declared = site, last = NEVER_SEEN, device?: DeviceState) =>
     createLeaseTasks(declared, { ...liveWith(parts, device), lastLeases: last })[0];
 
   it('overwrites a value that flannel cannot parse', () => {
@@ -211,7 +217,7 @@ describe('the task for the lease of a BIG-IP', () => {
   });
 
   it('is blocked if the network config has different address families, which would crash flanneld', () => {
-    const dual = siteOf({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
+    const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
     expect(rendered(taskOf({}, dual))).toMatchObject({
       changes: [],
       objection: expect.stringContaining('different address families'),
@@ -222,7 +228,7 @@ describe('the task for the lease of a BIG-IP', () => {
   it('restores the last known MAC, not the MAC of a node that took the lease', () => {
     const { vtepMAC: _, ...bigip } = BIGIP;
     const management = { url: 'https://10.1.1.245' };
-    const device = siteOf({ bigips: [{ ...bigip, vtepMAC: 'device', management }] });
+    const device = buildSite({ bigips: [{ ...bigip, vtepMAC: 'device', management }] });
     const leases = [node(22, {}, BIGIP_KEY)];
 
     expect(taskOf({ leases }, device)).toMatchObject({ changes: [] });
@@ -234,7 +240,7 @@ describe('the task for the lease of a BIG-IP', () => {
   });
 
   describe('if the site file was edited but apply has not run', () => {
-    const moved = siteOf({ bigips: [{ ...BIGIP, publicIP: '10.1.10.246' }] });
+    const moved = buildSite({ bigips: [{ ...BIGIP, publicIP: '10.1.10.246' }] });
     const leases = [reservation(BIGIP_KEY, RESERVATION)];
     const held = (why: string) => ({ changes: [], objection: expect.stringContaining(why) });
 
@@ -243,7 +249,7 @@ describe('the task for the lease of a BIG-IP', () => {
       ['deleted', []],
       ['taken', [node(22, {}, BIGIP_KEY)]],
     ])('is blocked while the tunnel has the old address (lease: %s)', (_, left) => {
-      const task = taskOf({ leases: left }, moved, SEEN, TRUE);
+      const task = taskOf({ leases: left }, moved, SEEN, IN_SYNC_DEVICE);
       expect(rendered(task)).toMatchObject(held("The tunnel's local address is 10.1.10.245"));
     });
 
@@ -257,21 +263,24 @@ describe('the task for the lease of a BIG-IP', () => {
     });
 
     it('is blocked while the tunnel has a different MAC', () => {
-      const other = siteOf({ bigips: [{ ...BIGIP, vtepMAC: '00:0c:29:2e:db:77' }] });
-      expect(rendered(taskOf({ leases }, other, SEEN, TRUE))).toMatchObject(
+      const other = buildSite({ bigips: [{ ...BIGIP, vtepMAC: '00:0c:29:2e:db:77' }] });
+      expect(rendered(taskOf({ leases }, other, SEEN, IN_SYNC_DEVICE))).toMatchObject(
         held("The tunnel's MAC is 00:0c:29"),
       );
     });
 
     it('writes the lease if the tunnel already has the new address', () => {
-      const device = { ...TRUE, tunnel: { ...TRUE.tunnel, localAddress: '10.1.10.246' } };
+      const device = {
+        ...IN_SYNC_DEVICE,
+        tunnel: { ...IN_SYNC_DEVICE.tunnel, localAddress: '10.1.10.246' },
+      };
       const task = taskOf({ leases }, moved, SEEN, device as DeviceState);
       expect(task).toMatchObject({ objection: null, changes: [{ action: 'update' }] });
     });
   });
 
   it('is blocked while the BIG-IP has no tunnel, as after remove', () => {
-    const task = taskOf({ leases: [] }, site, SEEN, BARE);
+    const task = taskOf({ leases: [] }, site, SEEN, UNCONFIGURED_DEVICE);
     expect(rendered(task)).toMatchObject({
       changes: [],
       objection: expect.stringContaining('has no VXLAN tunnel'),

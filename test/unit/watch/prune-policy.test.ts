@@ -10,11 +10,11 @@ import { planSingleBigip } from '../../../src/watch/policy.ts';
 import { decidePruning } from '../../../src/watch/prune-policy.ts';
 import { listStaleRoutes, updatePruneTimers } from '../../../src/watch/stale-routes.ts';
 import { kubeNode, NOT_READ, read } from '../doctor/observations.ts';
-import { BARE, TRUE } from '../plan/bigip/states.ts';
-import { BIGIP, liveOf, node, siteOf } from '../snapshots.ts';
+import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { BIGIP, buildSite, buildSnapshot, node } from '../snapshots.ts';
 
 const ROUTED_BIGIP = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' };
-const ROUTED_SITE = siteOf({ bigips: [ROUTED_BIGIP] });
+const ROUTED_SITE = buildSite({ bigips: [ROUTED_BIGIP] });
 const FAILED = { state: 'failed', at: '', why: new CliError('It is unreachable.') } as const;
 const DUE_AT = 10_000;
 
@@ -23,7 +23,10 @@ function route(n: number, siteName = 'site-a', network = `10.244.${n}.0/24`) {
   return { path, network, gateway: `10.1.10.${n}`, description: `flannel-bigip ${siteName}` };
 }
 
-const ROUTED_DEVICE: DeviceState = { ...BARE, routes: [21, 22, 23, 24].map((n) => route(n)) };
+const ROUTED_DEVICE: DeviceState = {
+  ...UNCONFIGURED_DEVICE,
+  routes: [21, 22, 23, 24].map((n) => route(n)),
+};
 const DELETE_24 = `delete ${route(24).path}`;
 
 function withMember(monitored: PoolMember['monitored'], device = ROUTED_DEVICE): DeviceState {
@@ -31,7 +34,7 @@ function withMember(monitored: PoolMember['monitored'], device = ROUTED_DEVICE):
 }
 
 function observe(nodeNumbers: readonly number[], ...devices: DeviceState[]): ObservedState {
-  const keys = liveOf({ leases: nodeNumbers.map((n) => node(n)) });
+  const keys = buildSnapshot({ leases: nodeNumbers.map((n) => node(n)) });
   return {
     etcd: read({ keys, other: null, ttls: new Map(), otherTtls: new Map(), networks: [] }),
     nodes: read(nodeNumbers.map((n) => kubeNode(n))),
@@ -138,7 +141,7 @@ describe('pruning static routes', () => {
 
 describe('pruning on an HA pair', () => {
   const peer = { ...ROUTED_BIGIP, name: 'bigip-2', publicIP: '10.1.10.246' };
-  const site = siteOf({ bigips: [ROUTED_BIGIP, peer] });
+  const site = buildSite({ bigips: [ROUTED_BIGIP, peer] });
   const unit = (hostname: string, peerHostname: string): DeviceState => ({
     ...ROUTED_DEVICE,
     hostname,
@@ -163,9 +166,9 @@ describe('pruning on an HA pair', () => {
 });
 
 it('prunes the route, the ARP entry and the FDB record of a node in that order', () => {
-  const site = siteOf({ bigips: [{ ...BIGIP, cis: false }] });
-  const { changes } = planSingleBigip('bigip-1', site, observe([21, 22, 23, 24], TRUE));
-  const device = simulateChanges(TRUE, filterDeviceChanges(changes, 'bigip-1'));
+  const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
+  const { changes } = planSingleBigip('bigip-1', site, observe([21, 22, 23, 24], IN_SYNC_DEVICE));
+  const device = simulateChanges(IN_SYNC_DEVICE, filterDeviceChanges(changes, 'bigip-1'));
   expect(decide(observe([21, 22], device), { site }).changes).toEqual([
     DELETE_24,
     'delete /Common/flannel-site-a-10.244.100.4',

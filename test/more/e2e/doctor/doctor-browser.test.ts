@@ -2,7 +2,13 @@ import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { renderDoctorPage } from '../../../../src/output/doctor/html/page.ts';
 import { measurePage } from '../../../support/browser.ts';
-import { diagnosed, host, kubeNode, MARKUP, read } from '../../../unit/doctor/observations.ts';
+import {
+  diagnoseSite,
+  host,
+  kubeNode,
+  PARTS_WITH_MARKUP,
+  read,
+} from '../../../unit/doctor/observations.ts';
 
 /** A page with a fault, a warning, and names that are too long for their boxes. */
 const PARTS = {
@@ -12,7 +18,7 @@ const PARTS = {
     kubeNode(12, { isReady: false }),
   ]),
 };
-const page = renderDoctorPage(diagnosed(PARTS));
+const page = renderDoctorPage(diagnoseSite(PARTS));
 
 const LIGHT = { ground: 'rgb(255, 255, 255)', text: 'rgb(27, 31, 36)' };
 const DARK = { ground: 'rgb(13, 17, 23)', text: 'rgb(230, 237, 243)' };
@@ -47,9 +53,9 @@ it('the page fits a phone screen', async () => {
 
 it.each([
   ['a failed check', PARTS],
-  ['names that contain HTML', MARKUP],
+  ['names that contain HTML', PARTS_WITH_MARKUP],
 ])('the page of %s is well-formed', (_, parts) => {
-  const input = renderDoctorPage(diagnosed(parts));
+  const input = renderDoctorPage(diagnoseSite(parts));
   const { status, stderr } = spawnSync('xmllint', ['--noout', '-'], { input, encoding: 'utf8' });
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
 });

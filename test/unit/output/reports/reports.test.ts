@@ -3,7 +3,7 @@ import { REPORT_FORMATTERS } from '../../../../src/output/reports/index.ts';
 import type { ValidatedFile, ValidationResult } from '../../../../src/output/reports/report.ts';
 import { PROGRAM, VERSION } from '../../../../src/util/project.ts';
 import { checkDocument } from '../../../../src/validate/document.ts';
-import { BARE, edited, SITE } from '../../site/rules/sites.ts';
+import { edited, SITE, STANDALONE_CONFIG } from '../../site/rules/sites.ts';
 import { PLAIN } from '../plain.ts';
 
 function validated(file: string, text: string): ValidatedFile {
@@ -11,9 +11,9 @@ function validated(file: string, text: string): ValidatedFile {
   return { file, path: file, kind, findings, ignored, lines };
 }
 
-const good = validated('good.json', BARE);
-const warned = validated('warned.json', edited(BARE, [['SubnetMax', 'subnetMax']]));
-const bad = validated('bad, 1.json', edited(BARE, [['SubnetMax', 'SubnetMaks']]));
+const good = validated('good.json', STANDALONE_CONFIG);
+const warned = validated('warned.json', edited(STANDALONE_CONFIG, [['SubnetMax', 'subnetMax']]));
+const bad = validated('bad, 1.json', edited(STANDALONE_CONFIG, [['SubnetMax', 'SubnetMaks']]));
 const ignoring = validated(
   'site.yaml',
   `${edited(SITE, [['{ Type: vxlan }', '{ Type: vxlan, GBP: true }']])}ignore: [{ rule: vxlan-gbp, reason: "tested, <all> of it" }]\n`,

@@ -13,13 +13,13 @@ import { parseTmshListing } from '../../../../src/providers/bigip/tmsh/parse.ts'
 import { DEFAULT_DEVICE_NAMES } from '../../../../src/site/site.ts';
 import { read } from '../../doctor/observations.ts';
 import { rendered } from '../../rendered.ts';
-import { etcdAlone, liveOf, node, siteOf } from '../../snapshots.ts';
-import { BARE } from './states.ts';
+import { buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from './states.ts';
 
 type Route = Named<StaticRoute>;
 
 const management = { url: 'https://10.1.1.245' };
-const SITE = siteOf({
+const SITE = buildSite({
   bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245', management }],
 });
 const PEER = { hostname: 'bigip-2.example.com', failoverState: 'standby' };
@@ -31,9 +31,9 @@ function manualRoute(subnet: number, values: Partial<Route> = {}): Route {
 
 /** Plans a BIG-IP for a cluster with the nodes 23 and 24. */
 function plan(state: Partial<DeviceState>, adopt: string | null) {
-  const device = { ...BARE, ...state };
+  const device = { ...UNCONFIGURED_DEVICE, ...state };
   const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
-  const live = { ...etcdAlone(liveOf({ leases: [node(23), node(24)] })), bigips };
+  const live = { ...buildEtcdOnlyState(buildSnapshot({ leases: [node(23), node(24)] })), bigips };
   const planned = planApply(SITE, live, (place) => place === 'bigip-1', {
     ...DEFAULT_APPLY_OPTIONS,
     adopt,

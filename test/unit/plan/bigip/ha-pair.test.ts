@@ -2,22 +2,23 @@ import { expect, it } from 'vitest';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import { formatPlan } from '../../../../src/output/plan/plan-text.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
-import { diagnosed, NOT_READ, read } from '../../doctor/observations.ts';
+import { diagnoseSite, NOT_READ, read } from '../../doctor/observations.ts';
 import { PLAIN } from '../../output/plain.ts';
 import { rendered } from '../../rendered.ts';
-import { etcdAlone, liveOf, node, siteOf } from '../../snapshots.ts';
-import { BARE } from './states.ts';
+import { buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from './states.ts';
 
 const ROUTED = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' };
 const OTHER = { ...ROUTED, name: 'bigip-2', publicIP: '10.1.10.246' };
 const PEER = { hostname: 'lb2.example.com', failoverState: 'standby', address: '10.1.1.246' };
-const UNIT: DeviceState = { ...BARE, peers: [PEER] };
+const UNIT: DeviceState = { ...UNCONFIGURED_DEVICE, peers: [PEER] };
 
 function told(bigips: readonly object[], read2: object | null = null, unit = UNIT) {
   const units = new Map([['bigip-1', read({ device: unit, unsaved: null })]]);
-  if (read2) units.set('bigip-2', read({ device: { ...BARE, ...read2 }, unsaved: null }));
-  const live = { ...etcdAlone(liveOf({ leases: [node(20)] })), bigips: units };
-  const { findings } = planApply(siteOf({ bigips: [...bigips] }), live, () => true);
+  if (read2)
+    units.set('bigip-2', read({ device: { ...UNCONFIGURED_DEVICE, ...read2 }, unsaved: null }));
+  const live = { ...buildEtcdOnlyState(buildSnapshot({ leases: [node(20)] })), bigips: units };
+  const { findings } = planApply(buildSite({ bigips: [...bigips] }), live, () => true);
   return findings.filter(({ rule }) => rule === 'peer-missing');
 }
 
@@ -51,8 +52,8 @@ it('a peer is known by its hostname, or may be a BIG-IP that was not read', () =
 });
 
 it('doctor fails if an HA peer is missing from the site file', () => {
-  const site = siteOf({ bigips: [ROUTED] });
-  const { checks } = diagnosed({ site, nodes: NOT_READ, host: NOT_READ, bigip: read(UNIT) });
+  const site = buildSite({ bigips: [ROUTED] });
+  const { checks } = diagnoseSite({ site, nodes: NOT_READ, host: NOT_READ, bigip: read(UNIT) });
   expect(checks.filter(({ status }) => status === 'fail').map(({ rule }) => rule)).toContain(
     'peer-missing',
   );
@@ -63,8 +64,8 @@ it('routes in /Common stay there while --only leaves the other unit out, and the
   const route = { path, network: '10.244.20.0/24', gateway: '10.1.10.20' };
   const routes = [{ ...route, description: 'flannel-bigip site-a' }];
   const bigips = new Map([['bigip-1', read({ device: { ...UNIT, routes }, unsaved: null })]]);
-  const live = { ...etcdAlone(liveOf({ leases: [node(20)] })), bigips };
-  const site = siteOf({ bigips: [ROUTED, OTHER] });
+  const live = { ...buildEtcdOnlyState(buildSnapshot({ leases: [node(20)] })), bigips };
+  const site = buildSite({ bigips: [ROUTED, OTHER] });
   const plan = planApply(site, live, (place) => place === 'bigip-1');
 
   expect(plan.changes).toEqual([]);

@@ -12,18 +12,18 @@ import { kubeNode, NOT_READ, read } from '../../doctor/observations.ts';
 import { rendered } from '../../rendered.ts';
 import {
   BIGIP,
-  etcdAlone,
-  liveOf,
+  buildEtcdOnlyState,
+  buildSite,
+  buildSnapshot,
   NETWORK,
   node,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../../snapshots.ts';
 import { changed } from './refusals.ts';
-import { BARE, stateAfter, TRUE } from './states.ts';
+import { IN_SYNC_DEVICE, stateAfter, UNCONFIGURED_DEVICE } from './states.ts';
 
-const ROUTED = siteOf({
+const ROUTED = buildSite({
   bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }],
 });
 /** As CIS writes it for a pod with hostNetwork. */
@@ -37,7 +37,7 @@ const OLD = reservation('10.244.100.0-24', RESERVATION);
 
 function liveWith(device: DeviceState | null, more: readonly StoredKey[] = []): ObservedState {
   const leases = [node(20), node(21), OLD, ...more];
-  const etcd = etcdAlone(liveOf({ config: NETWORK, leases }));
+  const etcd = buildEtcdOnlyState(buildSnapshot({ config: NETWORK, leases }));
   if (device === null) return etcd;
   const value = { device, unsaved: null };
   return { ...etcd, bigips: new Map([['bigip-1', { state: 'read', at: '', value }]]) };
@@ -61,13 +61,13 @@ describe('a BIG-IP with CIS after podRoutes is disabled', () => {
     network: '10.244.20.0/24',
   };
   const device = {
-    ...TRUE,
+    ...IN_SYNC_DEVICE,
     fdb: [{ mac: '0a:00:00:00:00:14', endpoint: '10.1.10.20', description: null }],
     arp: [{ ...arp, macAddress: '0a:00:00:00:00:14' }],
     routes: [{ ...route, gateway: arp.ipAddress }],
   };
   const planOf = (state: DeviceState, prune: boolean) =>
-    planApply(siteOf(), liveWith(state), () => true, { ...DEFAULT_APPLY_OPTIONS, prune });
+    planApply(buildSite(), liveWith(state), () => true, { ...DEFAULT_APPLY_OPTIONS, prune });
 
   it('reports the leftover routes, and prunes them once the entries of CIS reach the same pods', () => {
     expect(planOf(device, false)).toMatchObject({
@@ -92,14 +92,14 @@ describe('a BIG-IP with CIS after podRoutes is disabled', () => {
 
 describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', () => {
   it('keeps what the tunnel needs until it has its routes', () => {
-    const first = pruned(liveWith({ ...BARE, arp: [HIDING] }));
+    const first = pruned(liveWith({ ...UNCONFIGURED_DEVICE, arp: [HIDING] }));
     expect(first.steps).toEqual([
       'create flannel-site-a-10.244.20.0-24',
       'create flannel-site-a-10.244.21.0-24',
       'update sys config',
     ]);
     const made = stateAfter(
-      { ...BARE, arp: [HIDING] },
+      { ...UNCONFIGURED_DEVICE, arp: [HIDING] },
       first.changes.flatMap((one) =>
         one.kind === 'device' && one.action !== 'rewrite'
           ? [{ ...one, action: one.action, path: one.object }]
@@ -117,15 +117,15 @@ describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', (
   });
 
   it('deletes floating self IPs of the tunnel first, since they need the others', () => {
-    const [own] = listTunnelSelfIps(TRUE);
+    const [own] = listTunnelSelfIps(IN_SYNC_DEVICE);
     const floating = {
       path: '/Common/floats',
       address: '10.244.100.11/16',
       trafficGroup: DEFAULT_FLOATING_TRAFFIC_GROUP,
     };
     const device = {
-      ...TRUE,
-      selfIps: [...TRUE.selfIps, ...(own ? [{ ...own, ...floating }] : [])],
+      ...IN_SYNC_DEVICE,
+      selfIps: [...IN_SYNC_DEVICE.selfIps, ...(own ? [{ ...own, ...floating }] : [])],
     };
     const ready = planApply(ROUTED, liveWith(device), () => true)
       .changes.filter((one) => one.kind === 'device')
@@ -138,7 +138,7 @@ describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', (
         (now, one) => (typeof now === 'string' ? now : changed(now, one)),
         ready,
       );
-    expect(end).toMatchObject({ tunnel: null, selfIps: BARE.selfIps });
+    expect(end).toMatchObject({ tunnel: null, selfIps: UNCONFIGURED_DEVICE.selfIps });
   });
 
   it('is a disruptive change if the routes were not checked', () => {
@@ -150,7 +150,7 @@ describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', (
 });
 
 it('advises apply before deleting a self IP that a floating self IP depends on', () => {
-  const selfIps = TRUE.selfIps.flatMap((one) =>
+  const selfIps = IN_SYNC_DEVICE.selfIps.flatMap((one) =>
     one.path === '/Common/10.244.100.10'
       ? [
           { ...one, trafficGroup: DEFAULT_FLOATING_TRAFFIC_GROUP },
@@ -158,7 +158,7 @@ it('advises apply before deleting a self IP that a floating self IP depends on',
         ]
       : [one],
   );
-  const { findings } = planApply(siteOf(), liveWith({ ...TRUE, selfIps }), () => true);
+  const { findings } = planApply(buildSite(), liveWith({ ...IN_SYNC_DEVICE, selfIps }), () => true);
   expect(rendered(findings)).toMatchObject([
     {
       object: '/Common/other',
@@ -172,14 +172,14 @@ it('a BIG-IP without CIS that release 0.2 has set up reaches no pods before it h
     const mac = `0a:00:00:00:00:${n.toString(16)}`;
     return { mac, endpoint: `10.1.10.${n}`, description: 'flannel-bigip' };
   };
-  const live = liveWith({ ...TRUE, fdb: [record(20), record(21)] });
-  const site = siteOf({ bigips: [{ ...BIGIP, cis: false }] });
+  const live = liveWith({ ...IN_SYNC_DEVICE, fdb: [record(20), record(21)] });
+  const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
   const { reach } = planApply(site, live, () => true);
   expect(reach).toMatchObject([{ bigip: 'bigip-1', nodes: 2, now: 0, afterwards: 2 }]);
 });
 
 it('notes that a tunnel without FDB records is waiting for CIS', () => {
-  const { reach } = planApply(siteOf(), liveWith(TRUE), () => true);
+  const { reach } = planApply(buildSite(), liveWith(IN_SYNC_DEVICE), () => true);
   expect(reach).toMatchObject([{ nodes: 2, afterwards: 0, awaitsCis: true }]);
 });
 
@@ -192,8 +192,11 @@ describe('a BIG-IP with static routes whose site file has mode vxlan now', () =>
   }));
 
   it('keeps its routes until CIS has written FDB records, and reports what is missing', () => {
-    const live = liveWith({ ...TRUE, routes });
-    const plan = planApply(siteOf(), live, () => true, { ...DEFAULT_APPLY_OPTIONS, prune: true });
+    const live = liveWith({ ...IN_SYNC_DEVICE, routes });
+    const plan = planApply(buildSite(), live, () => true, {
+      ...DEFAULT_APPLY_OPTIONS,
+      prune: true,
+    });
     expect(plan).toMatchObject({
       changes: [],
       dangers: [],
@@ -208,8 +211,8 @@ describe('a BIG-IP with static routes whose site file has mode vxlan now', () =>
       endpoint: `10.1.10.${n}`,
       description: null,
     }));
-    const live = liveWith({ ...TRUE, routes, fdb });
-    const { changes } = planApply(siteOf(), live, () => true, {
+    const live = liveWith({ ...IN_SYNC_DEVICE, routes, fdb });
+    const { changes } = planApply(buildSite(), live, () => true, {
       ...DEFAULT_APPLY_OPTIONS,
       prune: true,
     });
@@ -218,10 +221,10 @@ describe('a BIG-IP with static routes whose site file has mode vxlan now', () =>
 });
 
 describe('a BIG-IP whose tunnel works, and whose site file gives it the subnet of a node', () => {
-  const taken = siteOf({
+  const taken = buildSite({
     bigips: [{ ...BIGIP, subnet: '10.244.101.0/24', selfIP: '10.244.101.10', cis: false }],
   });
-  const before = siteOf({ bigips: [{ ...BIGIP, cis: false }] });
+  const before = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
   const with101 = (state: DeviceState) => liveWith(state, [node(101)]);
   const working = [1, 2].reduce((state) => {
     const { changes } = planApply(before, with101(state), () => true);
@@ -229,7 +232,7 @@ describe('a BIG-IP whose tunnel works, and whose site file gives it the subnet o
       (now, one) => (one.kind === 'device' ? simulateChange(now, one) : now),
       state,
     );
-  }, TRUE);
+  }, IN_SYNC_DEVICE);
 
   it.each([
     ['everything is written', () => true],
@@ -261,7 +264,7 @@ describe('where flannel keeps its leases in Kubernetes', () => {
     ...{ etcd: NOT_READ, host: NOT_READ, nodes: read(nodes) },
     bigips: new Map([['bigip-1', read({ device, unsaved: null })]]),
   });
-  const site = siteOf({ subnetManager: 'kubernetes', bigips: [routed] });
+  const site = buildSite({ subnetManager: 'kubernetes', bigips: [routed] });
   const whole = (live: ObservedState, prune = false) =>
     planApply(site, live, () => true, { ...DEFAULT_APPLY_OPTIONS, prune });
   const after = (live: ObservedState, device: DeviceState) =>
@@ -272,11 +275,11 @@ describe('where flannel keeps its leases in Kubernetes', () => {
 
   it('--prune deletes the Node of the old tunnel once the routes exist', () => {
     const nodes = [machine(11), own];
-    const ready = after(inKubernetes(nodes, BARE), BARE);
+    const ready = after(inKubernetes(nodes, UNCONFIGURED_DEVICE), UNCONFIGURED_DEVICE);
     expect(whole(inKubernetes(nodes, ready)).findings).toMatchObject([{ rule: 'other-mode-left' }]);
-    expect(whole(inKubernetes(nodes, BARE), true).changes.map(({ place }) => place)).not.toContain(
-      'nodes',
-    );
+    expect(
+      whole(inKubernetes(nodes, UNCONFIGURED_DEVICE), true).changes.map(({ place }) => place),
+    ).not.toContain('nodes');
     expect(whole(inKubernetes(nodes, ready), true).changes).toMatchObject([
       { action: 'delete', place: 'nodes', object: 'bigip-1' },
     ]);
@@ -290,7 +293,7 @@ describe('where flannel keeps its leases in Kubernetes', () => {
       description: 'flannel-bigip site-a',
     };
     const { findings, dangers } = whole(
-      inKubernetes([machine(11)], { ...TRUE, routes: [through] }),
+      inKubernetes([machine(11)], { ...IN_SYNC_DEVICE, routes: [through] }),
     );
     expect(findings.map(({ rule }) => rule)).not.toContain('other-cluster');
     expect(dangers).toEqual([]);
@@ -303,8 +306,8 @@ describe('where flannel keeps its leases in Kubernetes', () => {
       vtepMAC: '00:0c:29:2e:db:2e',
       cis: false,
     };
-    const lab = siteOf({ subnetManager: 'kubernetes', bigips: [tunnel] });
-    const live = inKubernetes([machine(11, '192.0.2.11')], BARE);
+    const lab = buildSite({ subnetManager: 'kubernetes', bigips: [tunnel] });
+    const live = inKubernetes([machine(11, '192.0.2.11')], UNCONFIGURED_DEVICE);
     const records = planApply(lab, live, () => true).changes.filter(
       (one) => one.kind === 'device' && one.target === 'fdb-record',
     );
@@ -317,7 +320,9 @@ it.each([
   ['10.244.20.5%2', []],
 ])("prunes CIS's ARP entries only in the site's route domain: %s", (ipAddress, expected) => {
   const arp = [{ ...HIDING, path: '/Common/k8s-10.244.20.5', ipAddress }];
-  const routed = pruned(liveWith(BARE)).changes.filter((change) => change.kind === 'device');
-  const device = routed.reduce(simulateChange, { ...TRUE, arp });
+  const routed = pruned(liveWith(UNCONFIGURED_DEVICE)).changes.filter(
+    (change) => change.kind === 'device',
+  );
+  const device = routed.reduce(simulateChange, { ...IN_SYNC_DEVICE, arp });
   expect(pruned(liveWith(device)).steps.filter((step) => step.includes('k8s-'))).toEqual(expected);
 });

@@ -9,8 +9,15 @@ import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import { planRemoval } from '../../../../src/plan/remove.ts';
 import type { Site } from '../../../../src/site/site.ts';
 import { read } from '../../doctor/observations.ts';
-import { BIGIP, etcdAlone, liveOf, NETWORK, node, siteOf } from '../../snapshots.ts';
-import { BARE, TRUE } from './states.ts';
+import {
+  BIGIP,
+  buildEtcdOnlyState,
+  buildSite,
+  buildSnapshot,
+  NETWORK,
+  node,
+} from '../../snapshots.ts';
+import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from './states.ts';
 
 /** One of two clusters that have a site with the name site-a, on the same BIG-IP. */
 interface Cluster {
@@ -21,8 +28,11 @@ interface Cluster {
 
 function liveIn({ site, nodes }: Cluster, device: DeviceState): ObservedState {
   const leases = Object.entries(nodes).map(([n, subnet]) => node(Number(n), {}, `${subnet}-24`));
-  const keys = liveOf({ config: site.network.text, leases });
-  return { ...etcdAlone(keys), bigips: new Map([['bigip-1', read({ device, unsaved: null })]]) };
+  const keys = buildSnapshot({ config: site.network.text, leases });
+  return {
+    ...buildEtcdOnlyState(keys),
+    bigips: new Map([['bigip-1', read({ device, unsaved: null })]]),
+  };
 }
 
 function carriedOut(device: DeviceState, { changes }: Pick<Plan, 'changes'>): DeviceState {
@@ -52,12 +62,17 @@ const NODES = { 11: '10.244.11.0', 12: '10.244.12.0' };
 
 describe('two clusters whose sites have the same name, on one BIG-IP', () => {
   it.each([
-    ['routes', BARE, ROUTED, ROUTED],
-    ['a tunnel', TRUE, TUNNEL, { ...TUNNEL, subnet: '10.245.100.0/24', selfIP: '10.245.100.10' }],
+    ['routes', UNCONFIGURED_DEVICE, ROUTED, ROUTED],
+    [
+      'a tunnel',
+      IN_SYNC_DEVICE,
+      TUNNEL,
+      { ...TUNNEL, subnet: '10.245.100.0/24', selfIP: '10.245.100.10' },
+    ],
   ])('never delete the entries of the other site (%s)', (_, bare, first, second) => {
-    const one = { site: siteOf({ bigips: [first] }), nodes: NODES };
+    const one = { site: buildSite({ bigips: [first] }), nodes: NODES };
     const other = {
-      site: siteOf({ network: OTHER, bigips: [second] }),
+      site: buildSite({ network: OTHER, bigips: [second] }),
       nodes: { 21: '10.245.21.0', 22: '10.245.22.0' },
     };
     const both = [one, other].reduce((device, cluster) => {
@@ -79,14 +94,17 @@ describe('two clusters whose sites have the same name, on one BIG-IP', () => {
 
   it('keep their routes to the same cluster CIDR in separate route domains', () => {
     const inDomain = (routeDomain: number) => ({
-      site: siteOf({ bigips: [{ ...ROUTED, management: { routeDomain } }] }),
+      site: buildSite({ bigips: [{ ...ROUTED, management: { routeDomain } }] }),
       nodes: NODES,
     });
-    const [underlay] = BARE.selfIps;
+    const [underlay] = UNCONFIGURED_DEVICE.selfIps;
     const selfIps = ['', '%2'].flatMap((domain) =>
       underlay ? [{ ...underlay, address: `10.1.10.245${domain}/24` }] : [],
     );
-    const first = carriedOut({ ...BARE, selfIps }, plan(inDomain(0), { ...BARE, selfIps }));
+    const first = carriedOut(
+      { ...UNCONFIGURED_DEVICE, selfIps },
+      plan(inDomain(0), { ...UNCONFIGURED_DEVICE, selfIps }),
+    );
     const both = carriedOut(first, plan(inDomain(2), first));
     expect(both.routes).toHaveLength(4);
     expect(plan(inDomain(0), both, true).changes).toEqual([]);
@@ -94,10 +112,10 @@ describe('two clusters whose sites have the same name, on one BIG-IP', () => {
 });
 
 it('remove deletes the routes of its site, and reports those that may belong to a site with the same name', () => {
-  const cluster = { site: siteOf({ bigips: [ROUTED] }), nodes: NODES };
-  const own = carriedOut(BARE, plan(cluster, BARE));
+  const cluster = { site: buildSite({ bigips: [ROUTED] }), nodes: NODES };
+  const own = carriedOut(UNCONFIGURED_DEVICE, plan(cluster, UNCONFIGURED_DEVICE));
   const other = {
-    site: siteOf({ network: OTHER, bigips: [ROUTED] }),
+    site: buildSite({ network: OTHER, bigips: [ROUTED] }),
     nodes: { 21: '10.245.21.0' },
   };
   const live = liveIn(cluster, carriedOut(own, plan(other, own)));
@@ -114,16 +132,19 @@ it('remove deletes the routes of its site, and reports those that may belong to 
 
 it('does not prune the tunnel of another cluster', () => {
   const cluster = {
-    site: siteOf({ network: OTHER, bigips: [ROUTED] }),
+    site: buildSite({ network: OTHER, bigips: [ROUTED] }),
     nodes: { 21: '10.245.21.0' },
   };
-  const made = carriedOut(TRUE, plan(cluster, TRUE));
+  const made = carriedOut(IN_SYNC_DEVICE, plan(cluster, IN_SYNC_DEVICE));
   expect(plan(cluster, made, true)).toMatchObject({ changes: [], findings: [] });
 });
 
 describe('a route inside the network, to a subnet that no node has', () => {
-  const cluster = { site: siteOf({ bigips: [ROUTED] }), nodes: NODES };
-  const made = carriedOut(BARE, plan({ ...cluster, nodes: { ...NODES, 13: '10.244.13.0' } }, BARE));
+  const cluster = { site: buildSite({ bigips: [ROUTED] }), nodes: NODES };
+  const made = carriedOut(
+    UNCONFIGURED_DEVICE,
+    plan({ ...cluster, nodes: { ...NODES, 13: '10.244.13.0' } }, UNCONFIGURED_DEVICE),
+  );
   const [, , third] = made.routes;
   const withMember = (monitored: PoolMember['monitored']): DeviceState => ({
     ...made,

@@ -14,7 +14,7 @@ import { isReached, traceReachability } from '../../../../src/plan/bigip/reachab
 import { stepToChange } from '../../../../src/plan/bigip/step.ts';
 import { renderTmshCommands } from '../../../../src/plan/bigip/tmsh.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
-import { diagnosed, read } from '../../doctor/observations.ts';
+import { diagnoseSite, read } from '../../doctor/observations.ts';
 import { changed, endOf } from './refusals.ts';
 import {
   after,
@@ -118,7 +118,7 @@ function applied(world: World, asked: Asked): World {
 function faultsIn(world: World): readonly string[] {
   const { etcd, nodes, host } = liveIn(world);
   const bigip = read(world.device);
-  const { checks } = diagnosed({ site: siteIn(world), etcd, nodes, host, bigip });
+  const { checks } = diagnoseSite({ site: siteIn(world), etcd, nodes, host, bigip });
   return checks.flatMap(({ status, message }) => (status === 'fail' ? message : []));
 }
 

@@ -7,7 +7,7 @@ import { parseKubeNode } from '../../../../src/providers/kubernetes/client.ts';
 import { leaseNode, nodeObject } from '../../../support/kubernetes/nodes.ts';
 import { siteFileHeader } from '../../../support/sites.ts';
 import { read } from '../../doctor/observations.ts';
-import { BARE, routesOf, siteOf } from './states.ts';
+import { buildEditedSite, planFirstBigipRoutes, UNCONFIGURED_DEVICE } from './states.ts';
 
 const PUBLIC_IP = 'flannel.alpha.coreos.com/public-ip';
 
@@ -23,7 +23,7 @@ function nodeOf(
 }
 
 function siteWith(more = '') {
-  return siteOf(
+  return buildEditedSite(
     () => `${siteFileHeader('site-b')}subnetManager: kubernetes
 network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
 bigips:
@@ -34,9 +34,9 @@ ${more}`,
   );
 }
 
-function plan(nodes: readonly KubeNode[], state = BARE, more = '') {
+function plan(nodes: readonly KubeNode[], state = UNCONFIGURED_DEVICE, more = '') {
   const site = siteWith(more);
-  const planned = routesOf(site, state, buildLeasesFromNodes(nodes, site));
+  const planned = planFirstBigipRoutes(site, state, buildLeasesFromNodes(nodes, site));
   return {
     ...planned,
     routes: planned.after.routes.map(({ network, gateway }) => `${network} ${gateway}`),
@@ -50,13 +50,22 @@ const KEPT = plan(TWO).after;
 
 /** A BIG-IP with more self IPs than its public one. */
 function besides(...addresses: string[]): DeviceState {
-  const [own] = BARE.selfIps;
+  const [own] = UNCONFIGURED_DEVICE.selfIps;
   const more = addresses.map((address, i) => {
     const vlan = address.startsWith('10.9.') ? '/Common/gre' : `/Common/vlan-${i}`;
-    return { ...own, address, vlan, path: `/Common/${i}` } as (typeof BARE.selfIps)[number];
+    return {
+      ...own,
+      address,
+      vlan,
+      path: `/Common/${i}`,
+    } as (typeof UNCONFIGURED_DEVICE.selfIps)[number];
   });
   const gre = { path: '/Common/gre', key: 0, localAddress: '10.1.10.245', profile: '/Common/gre' };
-  return { ...BARE, selfIps: [...more, ...BARE.selfIps], otherTunnels: [gre] };
+  return {
+    ...UNCONFIGURED_DEVICE,
+    selfIps: [...more, ...UNCONFIGURED_DEVICE.selfIps],
+    otherTunnels: [gre],
+  };
 }
 
 describe('the gateway of the route to a Node is', () => {
@@ -92,8 +101,11 @@ describe('the gateway of the route to a Node is', () => {
 
   it('the address that kubernetes.nodes declares, wherever it is', () => {
     const more = 'kubernetes: { nodes: { node-151: 192.168.5.1 } }\n';
-    const others = BARE.selfIps.map((one) => ({ ...one, address: '192.168.5.245/24' }));
-    const state = { ...BARE, selfIps: [...BARE.selfIps, ...others] };
+    const others = UNCONFIGURED_DEVICE.selfIps.map((one) => ({
+      ...one,
+      address: '192.168.5.245/24',
+    }));
+    const state = { ...UNCONFIGURED_DEVICE, selfIps: [...UNCONFIGURED_DEVICE.selfIps, ...others] };
     expect(plan([nodeOf(151, 23)], state, more).routes).toEqual(['10.244.23.0/24 192.168.5.1']);
   });
 
@@ -126,7 +138,7 @@ describe('the gateway of the route to a Node is', () => {
     ]);
     // Kubernetes still has it for both, and it may be virtual.
     const one = 'kubernetes: { nodes: { node-151: 10.1.10.161 } }\n';
-    expect(plan(moved, BARE, one)).toMatchObject({
+    expect(plan(moved, UNCONFIGURED_DEVICE, one)).toMatchObject({
       routes: ['10.244.23.0/24 10.1.10.161'],
       findings: [
         {
@@ -144,7 +156,7 @@ describe('the gateway of the route to a Node is', () => {
 });
 
 describe('if the self IPs are unknown, the gateway of the route to a Node is', () => {
-  const UNLISTED = { ...BARE, selfIps: [] };
+  const UNLISTED = { ...UNCONFIGURED_DEVICE, selfIps: [] };
 
   it.each([
     ["flannel's address, if only that is close to the BIG-IP", ['192.168.5.1'], '10.1.10.7'],
@@ -235,8 +247,8 @@ it.each([
     const nodes = [151, 152].map((n) =>
       nodeOf(n, n, { ips: [`${net}.${n}`], publicIP: `${net}.${n}` }),
     );
-    const selfIps = BARE.selfIps.map((one) => ({ ...one, address }));
-    expect(plan(nodes, { ...BARE, selfIps }).findings).toMatchObject([
+    const selfIps = UNCONFIGURED_DEVICE.selfIps.map((one) => ({ ...one, address }));
+    expect(plan(nodes, { ...UNCONFIGURED_DEVICE, selfIps }).findings).toMatchObject([
       { rule: 'gateway-unreachable', severity: 'error', fix: expect.stringContaining(fix) },
     ]);
   },
@@ -249,7 +261,7 @@ it('reports all node networks without a self IP in one finding', () => {
   });
   // Naming the same address leads to the same cure.
   for (const more of ['', 'kubernetes: { nodes: { node-1: 10.1.20.1 } }\n']) {
-    const { routes, findings } = plan([...TWO, ...far], BARE, more);
+    const { routes, findings } = plan([...TWO, ...far], UNCONFIGURED_DEVICE, more);
     expect(routes).toEqual(BOTH);
     expect(findings).toMatchObject([
       {

@@ -10,9 +10,9 @@ import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import type { Site } from '../../../../src/site/site.ts';
 import { createBigipTask } from '../../../../src/watch/policy.ts';
 import { read } from '../../doctor/observations.ts';
-import { etcdAlone, liveOf, node, siteOf } from '../../snapshots.ts';
+import { buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';
 import { changed, endOf, impossible } from './refusals.ts';
-import { BARE } from './states.ts';
+import { UNCONFIGURED_DEVICE } from './states.ts';
 
 /** A pair whose `/Common` is in a device group, by itself synchronised or by hand. */
 interface World {
@@ -43,23 +43,29 @@ function siteIn(world: World): Site {
     ...{ name, mode: 'static-routes', publicIP: `10.1.10.${245 + i}` },
     management: { url: `https://10.1.1.${245 + i}`, ...(isShared ? { partition: 'Common' } : {}) },
   }));
-  return siteOf({ bigips });
+  return buildSite({ bigips });
 }
 
 function liveIn({ units, leases }: World): ObservedState {
   const bigips = new Map(
-    NAMES.map((name, i) => [name, read({ device: units[i] ?? BARE, unsaved: null })]),
+    NAMES.map((name, i) => [
+      name,
+      read({ device: units[i] ?? UNCONFIGURED_DEVICE, unsaved: null }),
+    ]),
   );
-  return { ...etcdAlone(liveOf({ leases })), bigips };
+  return { ...buildEtcdOnlyState(buildSnapshot({ leases })), bigips };
 }
 
 function unitOf(i: number): DeviceState {
-  const selfIps = BARE.selfIps.map((one) => ({ ...one, address: `10.1.10.${245 + i}/24` }));
+  const selfIps = UNCONFIGURED_DEVICE.selfIps.map((one) => ({
+    ...one,
+    address: `10.1.10.${245 + i}/24`,
+  }));
   const hostname = (n: number) => `${NAMES[n]}.example.com`;
   const failoverState = i === 0 ? 'active' : 'standby';
   const peers = [{ hostname: hostname(1 - i), failoverState: null }];
   const folders = [{ path: '/Common', deviceGroup: '/Common/dg1', trafficGroup: '' }];
-  return { ...BARE, hostname: hostname(i), failoverState, selfIps, peers, folders };
+  return { ...UNCONFIGURED_DEVICE, hostname: hostname(i), failoverState, selfIps, peers, folders };
 }
 
 /** The other unit takes over. */
@@ -87,13 +93,16 @@ function synced(unit: DeviceState, from: DeviceState): DeviceState | null {
 }
 
 function withUnit(world: World, i: number, unit: DeviceState): World {
-  const other = world.units[1 - i] ?? BARE;
+  const other = world.units[1 - i] ?? UNCONFIGURED_DEVICE;
   return { ...world, units: i === 0 ? [unit, other] : [other, unit] };
 }
 
 /** Somebody copies the shared folder from one unit to the other. */
 function copied(world: World, from: number): World {
-  const [source = BARE, target = BARE] = [world.units[from], world.units[1 - from]];
+  const [source = UNCONFIGURED_DEVICE, target = UNCONFIGURED_DEVICE] = [
+    world.units[from],
+    world.units[1 - from],
+  ];
   return withUnit(world, 1 - from, synced(target, source) ?? target);
 }
 
@@ -115,7 +124,7 @@ function planIn(world: World, only: string | null): Plan {
 
 function afterWrite(world: World, change: DeviceChange): World {
   const i = NAMES.indexOf(change.place);
-  const now = world.units[i] ?? BARE;
+  const now = world.units[i] ?? UNCONFIGURED_DEVICE;
   const isDone =
     change.action === 'delete' && !now.routes.some(({ path }) => path === change.object);
   const next = isDone ? now : changed(now, change);
@@ -123,7 +132,7 @@ function afterWrite(world: World, change: DeviceChange): World {
   const written = withUnit(world, i, next);
   if (!world.isAuto || !isShared({ path: change.object })) return written;
   expect(
-    synced(written.units[1 - i] ?? BARE, next),
+    synced(written.units[1 - i] ?? UNCONFIGURED_DEVICE, next),
     `a sync after ${change.object}`,
   ).not.toBeNull();
   return copied(written, i);
@@ -194,7 +203,7 @@ function withCis(world: World): World {
     const theirs = world.leases.map(route).filter(({ network }) => !taken.has(network));
     return { ...unit, routes: own.length < unit.routes.length ? own : [...own, ...theirs] };
   });
-  return { ...world, units: [units[0] ?? BARE, units[1] ?? BARE] };
+  return { ...world, units: [units[0] ?? UNCONFIGURED_DEVICE, units[1] ?? UNCONFIGURED_DEVICE] };
 }
 
 const EVENTS: Readonly<Record<string, (world: World) => World>> = {
@@ -298,7 +307,10 @@ it.each([
     });
     return { ...unit, routes };
   });
-  const before = { ...world, units: [units[0] ?? BARE, units[1] ?? BARE] } as const;
+  const before = {
+    ...world,
+    units: [units[0] ?? UNCONFIGURED_DEVICE, units[1] ?? UNCONFIGURED_DEVICE],
+  } as const;
   expect(planIn(before, null).changes).toEqual([]);
   expect(reachedIn(before)).toHaveLength(4);
   const options = { ...DEFAULT_APPLY_OPTIONS, adopt };

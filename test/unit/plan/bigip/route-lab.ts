@@ -12,9 +12,9 @@ import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import { planObjectRollback } from '../../../../src/plan/rollback.ts';
 import type { Site } from '../../../../src/site/site.ts';
 import { read } from '../../doctor/observations.ts';
-import { etcdAlone, liveOf, node, siteOf } from '../../snapshots.ts';
+import { buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';
 import { changed, endOf, impossible } from './refusals.ts';
-import { BARE } from './states.ts';
+import { UNCONFIGURED_DEVICE } from './states.ts';
 
 export type Route = Named<StaticRoute>;
 export type Topology = 'single' | 'manual sync' | 'auto-sync';
@@ -54,10 +54,13 @@ export class RouteLab {
     for (const [index, name] of names.entries()) {
       const peers = names.filter((other) => other !== name);
       this.devices.set(name, {
-        ...BARE,
+        ...UNCONFIGURED_DEVICE,
         hostname: name,
         failoverState: index === 0 ? 'active' : 'standby',
-        selfIps: BARE.selfIps.map((ip) => ({ ...ip, address: `10.1.10.${245 + index}/24` })),
+        selfIps: UNCONFIGURED_DEVICE.selfIps.map((ip) => ({
+          ...ip,
+          address: `10.1.10.${245 + index}/24`,
+        })),
         peers: peers.map((hostname) => ({ hostname, failoverState: null })),
         folders: hasLocalRoutes ? [common, localFolder] : [common],
         routes,
@@ -69,7 +72,7 @@ export class RouteLab {
       publicIP: `10.1.10.${245 + index}`,
       management: { url: `https://10.1.1.${245 + index}` },
     }));
-    this.site = siteOf({ bigips });
+    this.site = buildSite({ bigips });
   }
 
   planApply(adopt: string | null): Plan {
@@ -148,11 +151,11 @@ export class RouteLab {
     const bigips = new Map(
       [...this.devices].map(([name, device]) => [name, read({ device, unsaved: null })]),
     );
-    return { ...etcdAlone(liveOf({ leases })), bigips };
+    return { ...buildEtcdOnlyState(buildSnapshot({ leases })), bigips };
   }
 
   private writeToDevice(change: DeviceChange): void {
-    const device = this.devices.get(change.place) ?? BARE;
+    const device = this.devices.get(change.place) ?? UNCONFIGURED_DEVICE;
     const isCopied = this.topology === 'auto-sync' && isSynced(change.object);
     if (isCopied && isAlreadyDone(device, change)) return;
 

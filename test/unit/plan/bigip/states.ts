@@ -17,19 +17,22 @@ import { checkDocument } from '../../../../src/validate/document.ts';
 import { DEFAULT_SITE_YAML } from '../../../support/sites.ts';
 
 /** The site of the tests; its text edited first. */
-export function siteOf(edit: (text: string) => string = (text) => text): Site {
+export function buildEditedSite(edit: (text: string) => string = (text) => text): Site {
   const { site, findings } = checkDocument(edit(DEFAULT_SITE_YAML), 'site.yaml');
   if (site === null) throw new Error(JSON.stringify(findings));
   return site;
 }
 
-function unitOf(site: Site): TunnelBigIp {
+function getFirstVxlanBigip(site: Site): TunnelBigIp {
   const [bigip] = vxlanBigips(site);
   if (bigip === undefined) throw new Error('the site has no BIG-IP');
   return bigip;
 }
 
-export const DESIRED = buildDesiredDevice(unitOf(siteOf()), siteOf().network.config);
+export const DESIRED = buildDesiredDevice(
+  getFirstVxlanBigip(buildEditedSite()),
+  buildEditedSite().network.config,
+);
 
 const UNDERLAY: Named<SelfIp> = {
   path: '/Common/underlay',
@@ -40,7 +43,7 @@ const UNDERLAY: Named<SelfIp> = {
 };
 
 /** A unit that holds nothing of a site. */
-export const BARE: DeviceState = {
+export const UNCONFIGURED_DEVICE: DeviceState = {
   version: '15.1.5',
   build: '0.0.9',
   hostname: 'bigip-1.example.com',
@@ -64,8 +67,8 @@ export const BARE: DeviceState = {
 };
 
 /** A unit that is as the site declares it. */
-export const TRUE: DeviceState = {
-  ...BARE,
+export const IN_SYNC_DEVICE: DeviceState = {
+  ...UNCONFIGURED_DEVICE,
   profile: DESIRED.profile,
   tunnel: DESIRED.tunnel,
   selfIps: [UNDERLAY, ...(DESIRED.selfIp ? [DESIRED.selfIp] : [])],
@@ -78,11 +81,11 @@ export function stateAfter(state: DeviceState, steps: readonly DeviceStep[]): De
 }
 
 /** The routes planned for a site's first BIG-IP, what they endanger, and the BIG-IP after them. */
-export function routesOf(site: Site, device: DeviceState, leases: readonly Lease[]) {
+export function planFirstBigipRoutes(site: Site, device: DeviceState, leases: readonly Lease[]) {
   const [bigip] = routedBigips(site);
   if (bigip === undefined) throw new Error('the site has no BIG-IP');
-  const asked = { prune: false, canMoveRoutes: true, adopt: null };
-  const planned = planRoutes({ bigip, site, device, leases, pods: [], ...asked });
+  const options = { prune: false, canMoveRoutes: true, adopt: null };
+  const planned = planRoutes({ bigip, site, device, leases, pods: [], ...options });
   const after = planned.steps.length === 0 ? device : stateAfter(device, planned.steps);
   const { findings } = planned;
   const nodes = filterPodLeases(leases, site);

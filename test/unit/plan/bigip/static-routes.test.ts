@@ -18,9 +18,14 @@ import { DEFAULT_DEVICE_NAMES, routedBigips } from '../../../../src/site/site.ts
 import { CONFIG_VALUE, ETCD_PREFIX, nodeLease, siteFileHeader } from '../../../support/sites.ts';
 import { read } from '../../doctor/observations.ts';
 import { rendered } from '../../rendered.ts';
-import { etcdAlone, liveOf, node } from '../../snapshots.ts';
+import { buildEtcdOnlyState, buildSnapshot, node } from '../../snapshots.ts';
 import { changed } from './refusals.ts';
-import { BARE, routesOf, siteOf, stateAfter } from './states.ts';
+import {
+  buildEditedSite,
+  planFirstBigipRoutes,
+  stateAfter,
+  UNCONFIGURED_DEVICE,
+} from './states.ts';
 
 const ROUTED = `${siteFileHeader('north-hall')}network: { Network: 10.244.0.0/16, Backend: { Type: host-gw } }
 bigips:
@@ -53,26 +58,26 @@ function leasesOf(nodes: Record<number, string>, isReserved = false): readonly S
 const TWO = { 23: '10.1.10.151', 24: '10.1.10.152' };
 
 function plan(state: DeviceState, nodes: Record<number, string> = TWO, more = '') {
-  return routesOf(
-    siteOf(() => `${ROUTED}${more}`),
+  return planFirstBigipRoutes(
+    buildEditedSite(() => `${ROUTED}${more}`),
     state,
     leasesOf(nodes),
   );
 }
 
-const KEPT = stateAfter(BARE, plan(BARE).steps);
+const KEPT = stateAfter(UNCONFIGURED_DEVICE, plan(UNCONFIGURED_DEVICE).steps);
 const PAIR: DeviceState = {
-  ...BARE,
+  ...UNCONFIGURED_DEVICE,
   peers: [{ hostname: 'bigip-2.example.com', failoverState: 'standby' }],
 };
 
-const SITE = siteOf(() => ROUTED);
+const SITE = buildEditedSite(() => ROUTED);
 
 /** What was read of the BIG-IP and of a network with these leases. */
 function liveWith(device: DeviceState, ...leases: ReturnType<typeof node>[]): ObservedState {
   const value = { device, unsaved: null };
   const bigips = new Map([['bigip-1', { state: 'read', at: '', value } as const]]);
-  return { ...etcdAlone(liveOf({ leases })), bigips };
+  return { ...buildEtcdOnlyState(buildSnapshot({ leases })), bigips };
 }
 
 function told({ steps }: Pick<ReturnType<typeof planRoutes>, 'steps'>): string[] {
@@ -81,7 +86,7 @@ function told({ steps }: Pick<ReturnType<typeof planRoutes>, 'steps'>): string[]
 
 describe('static routes', () => {
   it('are created for each lease, with the site name in their name and description', () => {
-    expect(told(plan(BARE))).toEqual([
+    expect(told(plan(UNCONFIGURED_DEVICE))).toEqual([
       'create net route flannel-north-hall-10.244.23.0-24 network 10.244.23.0/24 gw 10.1.10.151 description "flannel-bigip north-hall"',
       'create net route flannel-north-hall-10.244.24.0-24 network 10.244.24.0/24 gw 10.1.10.152 description "flannel-bigip north-hall"',
     ]);
@@ -89,7 +94,7 @@ describe('static routes', () => {
   });
 
   it('are created for a node with a reservation, but never for a BIG-IP', () => {
-    const site = siteOf(() => `${ROUTED}${PEER}`);
+    const site = buildEditedSite(() => `${ROUTED}${PEER}`);
     const [bigip] = routedBigips(site);
     if (bigip === undefined) throw new Error('the site has no BIG-IP');
     const reserved = { 23: '10.1.10.151', 101: '10.1.10.246', 102: '192.168.5.17' };
@@ -97,7 +102,7 @@ describe('static routes', () => {
     const unit = {
       bigip,
       site,
-      device: BARE,
+      device: UNCONFIGURED_DEVICE,
       leases,
       pods: [],
       prune: false,
@@ -157,11 +162,11 @@ describe('static routes', () => {
 
       const value = { device: used, unsaved: null };
       const bigips = new Map([['bigip-1', { state: 'read', at: '', value } as const]]);
-      const live = { ...etcdAlone(liveOf()), bigips };
+      const live = { ...buildEtcdOnlyState(buildSnapshot()), bigips };
       const { findings } = planRemoval(
         ['bigip-1'],
         live,
-        siteOf(() => ROUTED),
+        buildEditedSite(() => ROUTED),
         () => true,
         false,
       );
@@ -180,10 +185,12 @@ describe('static routes', () => {
       planApply(SITE, liveWith(device), (place) => place === 'bigip-1').findings.map(
         ({ rule, severity }) => `${severity} ${rule}`,
       );
-    const [first] = BARE.selfIps;
+    const [first] = UNCONFIGURED_DEVICE.selfIps;
     const renumbered = first ? [{ ...first, address: '10.1.10.244/24' }] : [];
-    expect(rulesOf({ ...BARE, selfIps: renumbered })).toContain('error local-address-no-self-ip');
-    expect(rulesOf(BARE)).not.toContain('error local-address-no-self-ip');
+    expect(rulesOf({ ...UNCONFIGURED_DEVICE, selfIps: renumbered })).toContain(
+      'error local-address-no-self-ip',
+    );
+    expect(rulesOf(UNCONFIGURED_DEVICE)).not.toContain('error local-address-no-self-ip');
   });
 
   it('are all kept if etcd has no leases', () => {
@@ -196,18 +203,22 @@ describe('static routes', () => {
 
   it('skip a node outside the connected networks, unless the site file declares its gateway', () => {
     const nodes = { 23: '10.1.10.151', 24: '192.168.5.17' };
-    const { steps, findings } = plan(BARE, nodes);
+    const { steps, findings } = plan(UNCONFIGURED_DEVICE, nodes);
     expect({ steps: steps.length, findings: findings.map(({ rule }) => rule) }).toEqual({
       steps: 1,
       findings: ['gateway-unreachable'],
     });
-    const named = plan(BARE, nodes, '    gateways: { 10.244.24.0/24: 10.1.10.117 }\n');
+    const named = plan(
+      UNCONFIGURED_DEVICE,
+      nodes,
+      '    gateways: { 10.244.24.0/24: 10.1.10.117 }\n',
+    );
     expect(told(named)[1]).toContain('network 10.244.24.0/24 gw 10.1.10.117');
   });
 
   it('never replace a foreign route, and report it', () => {
     const theirs = { path: '/Common/by-hand', network: '10.244.23.0/24', description: null };
-    const held = { ...BARE, routes: [{ ...theirs, gateway: '10.1.10.9' }] };
+    const held = { ...UNCONFIGURED_DEVICE, routes: [{ ...theirs, gateway: '10.1.10.9' }] };
     const { steps, findings } = plan(held);
     expect(steps.map(({ path }) => path)).toEqual(['/Common/flannel-north-hall-10.244.24.0-24']);
     expect(findings).toEqual([
@@ -230,7 +241,10 @@ describe('static routes', () => {
     'come with a tmsh command that corrects a route created %s, if there is no management URL',
     (_, description, values) => {
       const wrong = { path: '/Common/flannel-x', network: '10.244.23.0/24', gateway: '10.1.10.9' };
-      const live = liveWith({ ...BARE, routes: [{ ...wrong, description }] }, node(23));
+      const live = liveWith(
+        { ...UNCONFIGURED_DEVICE, routes: [{ ...wrong, description }] },
+        node(23),
+      );
       const { findings } = planApply(SITE, live, (place) => place === 'bigip-1');
       const taken = findings.find(({ rule }) => rule === 'network-taken');
       expect(taken?.fix).toContain(
@@ -278,10 +292,10 @@ net route /LOCAL_ONLY/default {
 });
 
 it('a gateway may be behind a route to an interface, as on BIG-IPs with a /32 in a cloud', () => {
-  const [underlay] = BARE.selfIps;
+  const [underlay] = UNCONFIGURED_DEVICE.selfIps;
   const link = { path: '/Common/gw', network: '10.1.10.0/24', description: null };
   const state: DeviceState = {
-    ...BARE,
+    ...UNCONFIGURED_DEVICE,
     selfIps: underlay ? [{ ...underlay, address: '10.1.10.245/32' }] : [],
     routes: [{ ...link, gateway: null, interface: '/Common/internal' }],
   };
@@ -294,10 +308,10 @@ describe('routes that the site did not create', () => {
     ...{ path: `/Common/${path}`, network, gateway },
     description: site === undefined ? null : `flannel-bigip ${site}`,
   });
-  const site = siteOf(() => ROUTED);
+  const site = buildEditedSite(() => ROUTED);
   const planned = (device: DeviceState, adopt: string | null, leases = [node(23)]) => {
     const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
-    const live = { ...etcdAlone(liveOf({ leases })), bigips };
+    const live = { ...buildEtcdOnlyState(buildSnapshot({ leases })), bigips };
     return planApply(site, live, (place) => place === 'bigip-1', {
       ...DEFAULT_APPLY_OPTIONS,
       adopt,
@@ -306,7 +320,7 @@ describe('routes that the site did not create', () => {
   const OF_CIS = route(`k8s-node-${node23}`, pods);
 
   it('are not recommended for deletion while no nodes are known', () => {
-    const { findings } = planned({ ...BARE, routes: [OF_CIS] }, null, []);
+    const { findings } = planned({ ...UNCONFIGURED_DEVICE, routes: [OF_CIS] }, null, []);
     const { fix } = findings.find(({ rule }) => rule === 'cis-routes') ?? {};
     expect(fix).toMatch(/^Do not change these BIG-IP objects/);
   });
@@ -327,7 +341,7 @@ describe('routes that the site did not create', () => {
       ],
     ],
   ])('are adopted if %s', (_, adopt, routes) => {
-    const { changes } = planned({ ...BARE, routes }, adopt);
+    const { changes } = planned({ ...UNCONFIGURED_DEVICE, routes }, adopt);
     const made = changes.filter((one) => one.kind === 'device');
     const after = made.reduce(
       (device: DeviceState, one) => {
@@ -335,7 +349,7 @@ describe('routes that the site did not create', () => {
         if (typeof next === 'string') throw new Error(next);
         return next;
       },
-      { ...BARE, routes },
+      { ...UNCONFIGURED_DEVICE, routes },
     );
     expect(after.routes.map(({ description }) => description)).toContain(
       'flannel-bigip north-hall',
@@ -352,7 +366,7 @@ describe('routes that the site did not create', () => {
     if (bigip === undefined) throw new Error('the site has no BIG-IP');
     const member = { pool: '/Common/web', address: '10.244.23.7', monitored: 'up' } as const;
     const to = (gateway: string) => ({
-      ...{ ...BARE, members: [member] },
+      ...{ ...UNCONFIGURED_DEVICE, members: [member] },
       routes: [route('all', pods, gateway)],
     });
     const course = { bigip, site, nodes: filterPodLeases(one, site), findings: [], lost: [] };
@@ -367,7 +381,10 @@ describe('routes that the site did not create', () => {
       route(`flannel-old-${n}`, `10.244.${n}.0/24`, '10.1.10.99', 'old'),
     );
     const member = { pool: '/Common/web', address: '10.244.23.7', monitored: null };
-    const { dangers } = planned({ ...BARE, routes: other, members: [member] }, 'old');
+    const { dangers } = planned(
+      { ...UNCONFIGURED_DEVICE, routes: other, members: [member] },
+      'old',
+    );
     expect(dangers).toEqual([
       expect.stringContaining('the routes of site old to 10.244.30.0/24'),
       expect.stringContaining('10.244.23.7 (from 10.1.10.99 to 10.1.10.23)'),

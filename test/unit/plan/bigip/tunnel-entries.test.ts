@@ -9,9 +9,9 @@ import { planTunnelEntries } from '../../../../src/plan/bigip/vxlan/tunnel-entri
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import type { TunnelBigIp } from '../../../../src/site/site.ts';
 import { CONFIG_VALUE, ETCD_PREFIX, LEASE_VALUE, nodeLease } from '../../../support/sites.ts';
-import { siteOf, stateAfter, TRUE } from './states.ts';
+import { buildEditedSite, IN_SYNC_DEVICE, stateAfter } from './states.ts';
 
-const SITE = siteOf((text) => `${text}    cis: false\n`);
+const SITE = buildEditedSite((text) => `${text}    cis: false\n`);
 const [BIGIP] = SITE.bigips as readonly [TunnelBigIp];
 const DESIRED = buildDesiredDevice(BIGIP, SITE.network.config);
 const MARK = 'flannel-bigip site-a';
@@ -87,7 +87,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   it('converges from any set of nodes to any other', () => {
     fc.assert(
       fc.property(NODES, NODES, (before, next) => {
-        const first = stateAfter(TRUE, plan(TRUE, before).steps);
+        const first = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, before).steps);
         const second = stateAfter(first, plan(first, next).steps);
         expect({ first: endsOf(first), second: endsOf(second) }).toEqual({
           first: wanted(before),
@@ -103,7 +103,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   it('keeps remaining nodes reachable, wherever a run is interrupted', () => {
     fc.assert(
       fc.property(BOOTED, BOOTED, (before, next) => {
-        let state = stateAfter(TRUE, plan(TRUE, before).steps);
+        let state = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, before).steps);
         const staying = Object.keys(wanted(before)).filter((network) => network in wanted(next));
         for (const step of plan(state, next).steps) {
           state = stateAfter(state, [step]);
@@ -117,7 +117,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   it('never changes a foreign FDB record', () => {
     fc.assert(
       fc.property(NODES, NODES, (before, next) => {
-        const made = stateAfter(TRUE, plan(TRUE, before).steps);
+        const made = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, before).steps);
         const shared = { ...made, fdb: [...made.fdb, FOREIGN] };
         const { steps } = plan(shared, next);
         expect(steps.some(({ path }) => path.includes(FOREIGN.mac))).toBe(false);
@@ -129,7 +129,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
     const nodes = { 20: 1, 21: 2 };
     const base = BIGIP.ipv4.subnet.base + 512n;
     const moved = { ...BIGIP, ipv4: { ...BIGIP.ipv4, subnet: { ...BIGIP.ipv4.subnet, base } } };
-    let state = stateAfter(TRUE, plan(TRUE, nodes).steps);
+    let state = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, nodes).steps);
     for (const step of plan(state, nodes, moved).steps) {
       state = stateAfter(state, [step]);
       expect(endsOf(state)).toEqual(wanted(nodes));
@@ -141,7 +141,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   it('replaces the entries of release 0.2 without interrupting traffic', () => {
     const description = 'flannel-bigip';
     const old = {
-      ...TRUE,
+      ...IN_SYNC_DEVICE,
       fdb: [{ mac: macOf(1), endpoint: '10.1.10.20', description }],
       arp: [
         {
@@ -164,7 +164,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   it('assigns unused next hops, and reports the required subnet size if there are too few', () => {
     const arp = { macAddress: '0a:00:00:00:00:99', description: null, path: '/Common/mine' };
     const state = {
-      ...TRUE,
+      ...IN_SYNC_DEVICE,
       addressesInUse: ['10.244.100.1', '10.244.100.2'],
       arp: [{ ...arp, ipAddress: '10.244.100.3' }],
     };
@@ -172,13 +172,13 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
     expect(steps.at(-1)?.after).toMatchObject({ gateway: '10.244.100.4' });
     const subnet = { ...BIGIP.ipv4.subnet, length: 30 };
     const small = { ...BIGIP, ipv4: { ...BIGIP.ipv4, subnet } };
-    expect(plan(TRUE, { 20: 1, 21: 2, 22: 3 }, small).findings).toMatchObject([
+    expect(plan(IN_SYNC_DEVICE, { 20: 1, 21: 2, 22: 3 }, small).findings).toMatchObject([
       { rule: 'next-hops-exhausted', fix: expect.stringContaining('a /29 or larger') },
     ]);
   });
 
   it('replaces a next hop that another object now uses', () => {
-    const made = stateAfter(TRUE, plan(TRUE, { 20: 1 }).steps);
+    const made = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, { 20: 1 }).steps);
     const used = { ...made, addressesInUse: ['10.244.100.1'] };
     const next = stateAfter(used, plan(used, { 20: 1 }).steps);
     expect(next.routes).toMatchObject([{ gateway: '10.244.100.2' }]);
@@ -189,7 +189,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   });
 
   it('leaves the entries of another site on the same BIG-IP alone', () => {
-    const made = stateAfter(TRUE, plan(TRUE, { 20: 1 }).steps);
+    const made = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, { 20: 1 }).steps);
     const other = (text: string) => text.replace(MARK, 'flannel-bigip site-b');
     const ofOther = made.arp.map((one) => ({
       ...one,
@@ -203,7 +203,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   });
 
   it('keeps the entries of a node whose lease has an invalid MAC, and does not advise deleting them', () => {
-    const made = stateAfter(TRUE, plan(TRUE, { 20: 1, 21: 2 }).steps);
+    const made = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, { 20: 1, 21: 2 }).steps);
     const damaged = { 20: 1, 21: Number.NaN };
     expect(plan(made, damaged)).toMatchObject({ steps: [], findings: [] });
     const fdb = made.fdb.map((one) => ({ ...one, description: null }));
@@ -216,13 +216,16 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   });
 
   it('creates only FDB records if the tunnel has no self IP', () => {
-    const bare = { ...TRUE, selfIps: [] };
+    const bare = { ...IN_SYNC_DEVICE, selfIps: [] };
     expect(plan(bare, { 20: 1 }).steps.map(({ target }) => target)).toEqual(['fdb-record']);
   });
 });
 
 it('adds missing records next to those of CIS only with ignoreCisEntries', () => {
-  const state = { ...TRUE, fdb: [{ mac: macOf(1), endpoint: '10.1.10.20', description: null }] };
+  const state = {
+    ...IN_SYNC_DEVICE,
+    fdb: [{ mac: macOf(1), endpoint: '10.1.10.20', description: null }],
+  };
   const nodes = { 20: 1, 21: 2 };
 
   const forced = plan(state, nodes, BIGIP, { ignoreCisEntries: true });
@@ -235,7 +238,7 @@ it('adds missing records next to those of CIS only with ignoreCisEntries', () =>
 it('does not mention etcd when a site with leases in Kubernetes has no nodes', () => {
   const site = { ...SITE, subnetManager: 'kubernetes' };
 
-  const { findings } = plan({ ...TRUE, fdb: [FOREIGN] }, {}, BIGIP, { site });
+  const { findings } = plan({ ...IN_SYNC_DEVICE, fdb: [FOREIGN] }, {}, BIGIP, { site });
 
   expect(findings).toMatchObject([
     { rule: 'fdb-no-leases', fix: expect.stringContaining('kubeconfig') },
@@ -248,7 +251,7 @@ describe('podRoutes together with CIS', () => {
   const ofCis = (mac: number) => [{ mac: macOf(mac), endpoint: '10.1.10.20', description: null }];
 
   it('gives the next hop a new MAC once the FDB of CIS has it', () => {
-    const first = { ...TRUE, fdb: ofCis(1) };
+    const first = { ...IN_SYNC_DEVICE, fdb: ofCis(1) };
     const made = stateAfter(first, plan(first, { 20: 1 }, beside).steps);
     expect(endsOf(made)).toEqual(wanted({ 20: 1 }));
     const rebooted = plan(made, { 20: 2 }, beside);

@@ -5,7 +5,13 @@ import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import { planVtepRemoval } from '../../../../src/plan/bigip/removal-plan.ts';
 import { checkDeclarativeOnboarding } from '../../../../src/plan/bigip/routes/onboarding.ts';
 import { planVtep } from '../../../../src/plan/bigip/vxlan/vtep.ts';
-import { BARE, DESIRED, siteOf, stateAfter, TRUE } from './states.ts';
+import {
+  buildEditedSite,
+  DESIRED,
+  IN_SYNC_DEVICE,
+  stateAfter,
+  UNCONFIGURED_DEVICE,
+} from './states.ts';
 
 /** A unit that differs from what is declared in any of the ways that one can. */
 const STATES: fc.Arbitrary<DeviceState> = fc
@@ -33,10 +39,13 @@ const STATES: fc.Arbitrary<DeviceState> = fc
       allowService,
     };
     return {
-      ...BARE,
+      ...UNCONFIGURED_DEVICE,
       profile: hasProfile ? { ...profile, port, flooding } : null,
       tunnel: hasTunnel ? { ...tunnel, key, localAddress } : null,
-      selfIps: [...BARE.selfIps, ...(own && hasTunnel && parts.hasSelfIp ? [own] : [])],
+      selfIps: [
+        ...UNCONFIGURED_DEVICE.selfIps,
+        ...(own && hasTunnel && parts.hasSelfIp ? [own] : []),
+      ],
       fdb: hasTunnel
         ? parts.fdb.map((mac) => ({ mac, endpoint: '10.1.10.151', description: null }))
         : [],
@@ -45,7 +54,7 @@ const STATES: fc.Arbitrary<DeviceState> = fc
 
 describe('the plan for a VXLAN tunnel', () => {
   it('is empty if the BIG-IP is in sync', () => {
-    expect(planVtep(DESIRED, TRUE)).toEqual({
+    expect(planVtep(DESIRED, IN_SYNC_DEVICE)).toEqual({
       steps: [],
       findings: [],
       recreateReason: null,
@@ -133,7 +142,7 @@ describe('the plan for a VXLAN tunnel', () => {
       'the declared self IP on another VLAN',
       {
         selfIps: [
-          ...BARE.selfIps,
+          ...UNCONFIGURED_DEVICE.selfIps,
           ...(DESIRED.selfIp ? [{ ...DESIRED.selfIp, path: '/Common/x', vlan: '/Common/v' }] : []),
         ],
       },
@@ -148,12 +157,12 @@ describe('the plan for a VXLAN tunnel', () => {
     ],
     ['no self IP at the local address', { selfIps: [] }, 'local-address-no-self-ip', 'warning'],
   ])('finds %s', (_, parts, rule, severity) => {
-    const { findings } = planVtep(DESIRED, { ...BARE, ...parts });
+    const { findings } = planVtep(DESIRED, { ...UNCONFIGURED_DEVICE, ...parts });
     expect(findings.map((one) => [one.rule, one.severity])).toEqual([[rule, severity]]);
   });
 
   it('warns that no self IP is declared, and makes none', () => {
-    const { steps, findings } = planVtep({ ...DESIRED, selfIp: null }, BARE);
+    const { steps, findings } = planVtep({ ...DESIRED, selfIp: null }, UNCONFIGURED_DEVICE);
     expect(steps.map(({ target }) => target)).toEqual(['profile', 'tunnel']);
     expect(findings.map(({ rule }) => rule)).toEqual(['self-ip-undeclared']);
   });
@@ -163,11 +172,11 @@ describe('the removal of a tunnel', () => {
   it('deletes everything that apply created, even after an interrupted apply', () => {
     fc.assert(
       fc.property(fc.nat(4), (cut) => {
-        const { steps } = planVtep(DESIRED, BARE);
-        const state = stateAfter(BARE, steps.slice(0, cut));
-        const { steps: gone, findings } = planVtepRemoval(DESIRED, state, siteOf(), false);
+        const { steps } = planVtep(DESIRED, UNCONFIGURED_DEVICE);
+        const state = stateAfter(UNCONFIGURED_DEVICE, steps.slice(0, cut));
+        const { steps: gone, findings } = planVtepRemoval(DESIRED, state, buildEditedSite(), false);
         expect(findings).toEqual([]);
-        expect(stateAfter(state, gone)).toEqual(BARE);
+        expect(stateAfter(state, gone)).toEqual(UNCONFIGURED_DEVICE);
       }),
     );
   });
@@ -184,8 +193,10 @@ describe('with Declarative Onboarding installed', () => {
       'deletes the routes',
     ],
   ])('warns which objects a declaration deletes: %j', (more, expected) => {
-    const [bigip] = siteOf((text) => `${text}${more}`).bigips;
-    const found = bigip ? checkDeclarativeOnboarding(bigip, { ...TRUE, hasOnboarding: true }) : [];
+    const [bigip] = buildEditedSite((text) => `${text}${more}`).bigips;
+    const found = bigip
+      ? checkDeclarativeOnboarding(bigip, { ...IN_SYNC_DEVICE, hasOnboarding: true })
+      : [];
     expect(
       found.map(({ message }) => message.replace(/.* posted to it (.*) of this site\.$/, '$1')),
     ).toEqual(expected === null ? [] : [expected]);
@@ -193,14 +204,18 @@ describe('with Declarative Onboarding installed', () => {
 });
 
 describe('the route domain of a site file that sets none', () => {
-  const [bigip] = siteOf().bigips;
-  const elsewhere = TRUE.selfIps.map((one) =>
+  const [bigip] = buildEditedSite().bigips;
+  const elsewhere = IN_SYNC_DEVICE.selfIps.map((one) =>
     one.path === '/Common/underlay' ? { ...one, address: '10.1.10.245%2/24' } : one,
   );
   it.each([
-    ['that of the self IP publicIP', { ...BARE, selfIps: elsewhere }, 2],
-    ['that of a tunnel that is there, which stays', { ...TRUE, selfIps: elsewhere }, 0],
-    ['else that of the partition', { ...BARE, selfIps: [], routeDomains: { Common: 3 } }, 3],
+    ['that of the self IP publicIP', { ...UNCONFIGURED_DEVICE, selfIps: elsewhere }, 2],
+    ['that of a tunnel that is there, which stays', { ...IN_SYNC_DEVICE, selfIps: elsewhere }, 0],
+    [
+      'else that of the partition',
+      { ...UNCONFIGURED_DEVICE, selfIps: [], routeDomains: { Common: 3 } },
+      3,
+    ],
   ])('is %s', (_, device, expected) => {
     expect(bigip && resolveRouteDomain(bigip, device).names.routeDomain).toBe(expected);
   });
@@ -213,7 +228,7 @@ describe('the route domain of a site file that sets none', () => {
       selfIp: selfIp && { ...selfIp, address: '10.244.100.10%2/16' },
     };
     const { recreateReason: recreate, findings } = planVtep(moved, {
-      ...TRUE,
+      ...IN_SYNC_DEVICE,
       selfIps: [...elsewhere],
     });
     expect(recreate).not.toBeNull();

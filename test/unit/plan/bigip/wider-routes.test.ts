@@ -14,9 +14,9 @@ import {
 import { leaseNode } from '../../../support/kubernetes/nodes.ts';
 import { siteFileHeader } from '../../../support/sites.ts';
 import { NOT_READ, read } from '../../doctor/observations.ts';
-import { BARE, routesOf, siteOf } from './states.ts';
+import { buildEditedSite, planFirstBigipRoutes, UNCONFIGURED_DEVICE } from './states.ts';
 
-const SITE = siteOf(
+const SITE = buildEditedSite(
   () => `${siteFileHeader('site-b')}subnetManager: kubernetes
 network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
 bigips: [{ name: bigip-1, mode: static-routes, publicIP: 10.1.10.245 }]
@@ -33,15 +33,15 @@ function buildDevice(
   route: Partial<StaticRoute>,
   members: Readonly<Record<string, PoolMember['monitored']>>,
 ): DeviceState {
-  const overlaySelfIps = BARE.selfIps.map((selfIp) => ({
+  const overlaySelfIps = UNCONFIGURED_DEVICE.selfIps.map((selfIp) => ({
     ...selfIp,
     path: '/Common/overlay',
     address: '10.1.6.34/24',
     vlan: '/Common/overlay',
   }));
   return {
-    ...BARE,
-    selfIps: [...BARE.selfIps, ...overlaySelfIps],
+    ...UNCONFIGURED_DEVICE,
+    selfIps: [...UNCONFIGURED_DEVICE.selfIps, ...overlaySelfIps],
     routes: [
       {
         path: '/Common/pods',
@@ -136,12 +136,18 @@ describe('a wider route', () => {
   it('makes watch read the pools only while routes are missing', () => {
     const device = buildDevice(DEFAULT, {});
     expect(dependsOnPoolMembers(planFor(device))).toBe(true);
-    expect(dependsOnPoolMembers(planFor(routesOf(SITE, device, LEASES).after))).toBe(false);
-    expect(dependsOnPoolMembers(planFor(BARE))).toBe(false);
+    expect(dependsOnPoolMembers(planFor(planFirstBigipRoutes(SITE, device, LEASES).after))).toBe(
+      false,
+    );
+    expect(dependsOnPoolMembers(planFor(UNCONFIGURED_DEVICE))).toBe(false);
   });
 
   it("is not assumed to work because members are up through the site's own routes", () => {
-    const { after } = routesOf(SITE, buildDevice(DEFAULT, { '10.244.23.5': 'up' }), LEASES);
+    const { after } = planFirstBigipRoutes(
+      SITE,
+      buildDevice(DEFAULT, { '10.244.23.5': 'up' }),
+      LEASES,
+    );
     const deletions = buildDeleteSteps('route', after.routes.slice(1));
     const plans = SITE.bigips
       .flatMap((bigip) => buildDevicePlanInput(observe(after), bigip, SITE, LEASES) ?? [])

@@ -17,9 +17,9 @@ import { resolveAwaitedAddresses } from '../../../../src/plan/bigip/vxlan/awaite
 import { completeChangeWithMac } from '../../../../src/plan/etcd/macs.ts';
 import type { Site } from '../../../../src/site/site.ts';
 import { kubeNode, macOf, NOT_READ, read } from '../../doctor/observations.ts';
-import { etcdOf, liveOf, node, reservation, siteOf } from '../../snapshots.ts';
+import { buildObservedEtcd, buildSite, buildSnapshot, node, reservation } from '../../snapshots.ts';
 import { changed } from './refusals.ts';
-import { BARE } from './states.ts';
+import { UNCONFIGURED_DEVICE } from './states.ts';
 
 const BIGIP = '10.1.10.245';
 
@@ -58,26 +58,26 @@ export function siteIn({ store, mode }: Pick<World, 'store' | 'mode'>): Site {
     ...(isPlaced ? { subnet: '10.244.100.0/24', selfIP: '10.244.100.10' } : {}),
     ...MODES[mode],
   };
-  const site = siteOf({ bigips: [bigip], subnetManager: store });
+  const site = buildSite({ bigips: [bigip], subnetManager: store });
   SITES.set(`${store} ${mode}`, site);
   return site;
 }
 
 export function newWorld(store: World['store']): World {
   // Node 12 is in another network.
-  const more = BARE.selfIps.map((one) => ({
+  const more = UNCONFIGURED_DEVICE.selfIps.map((one) => ({
     ...one,
     path: '/Common/b',
     address: '10.1.20.245/24',
   }));
-  const device = { ...BARE, selfIps: [...BARE.selfIps, ...more] };
+  const device = { ...UNCONFIGURED_DEVICE, selfIps: [...UNCONFIGURED_DEVICE.selfIps, ...more] };
   const nothing = { device, unsaved: null, keys: [], nodes: [], macs: 0 };
   return [11, 12].reduce(started, { ...nothing, store, mode: 'routes' });
 }
 
 export function liveIn({ store, device, unsaved, keys, nodes }: World): ObservedState {
   return {
-    etcd: store === 'etcd' ? read(etcdOf(liveOf({ leases: keys }))) : NOT_READ,
+    etcd: store === 'etcd' ? read(buildObservedEtcd(buildSnapshot({ leases: keys }))) : NOT_READ,
     nodes: read(nodes),
     host: NOT_READ,
     bigips: new Map([['bigip-1', read({ device, unsaved })]]),

@@ -5,12 +5,15 @@ import { completeChangeWithMac } from '../../../../src/plan/etcd/macs.ts';
 import { planBigipNodes } from '../../../../src/plan/nodes/bigip-nodes.ts';
 import { kubeNode, read } from '../../doctor/observations.ts';
 import { rendered } from '../../rendered.ts';
-import { NETWORK, siteOf } from '../../snapshots.ts';
-import { BARE } from '../bigip/states.ts';
+import { buildSite, NETWORK } from '../../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';
 
 const MAC = '00:0c:29:2e:db:2e';
 const UNIT = { name: 'bigip-1', publicIP: '10.1.10.245', vtepMAC: MAC };
-const NEAR = { ...BARE, selfIps: [{ ...BARE.selfIps[0], address: '10.1.10.245/24' }] };
+const NEAR = {
+  ...UNCONFIGURED_DEVICE,
+  selfIps: [{ ...UNCONFIGURED_DEVICE.selfIps[0], address: '10.1.10.245/24' }],
+};
 
 function machine(n: number, parts: Partial<KubeNode> = {}): KubeNode {
   const podCIDR = `10.244.${n}.0/24`;
@@ -28,7 +31,9 @@ function liveOf(nodes: readonly KubeNode[], clusterCidr: string | null = null) {
     etcd: { state: 'skipped', why: '' } as const,
     host: { state: 'skipped', why: '' } as const,
     nodes: read(nodes),
-    bigips: new Map([['bigip-1', read({ device: NEAR as typeof BARE, unsaved: null })]]),
+    bigips: new Map([
+      ['bigip-1', read({ device: NEAR as typeof UNCONFIGURED_DEVICE, unsaved: null })],
+    ]),
     daemonSets: ['monitoring/agent'],
     clusterCidr,
   };
@@ -40,7 +45,7 @@ function plan(
   network: object = NETWORK,
   clusterCidr: string | null = '10.244.0.0/16',
 ) {
-  const site = siteOf({ subnetManager: 'kubernetes', network, bigips: [{ ...UNIT, ...more }] });
+  const site = buildSite({ subnetManager: 'kubernetes', network, bigips: [{ ...UNIT, ...more }] });
   const { changes, findings, dangers } = planBigipNodes(
     site,
     liveOf(nodes, clusterCidr),
@@ -110,7 +115,7 @@ describe('the placeholder Node of a BIG-IP', () => {
 
   it('is not changed if only its labels differ', () => {
     const labels = { 'topology.kubernetes.io/region': 'bigip' };
-    const annotations = buildFlannelAnnotations('10.1.10.245', BARE.mac ?? MAC);
+    const annotations = buildFlannelAnnotations('10.1.10.245', UNCONFIGURED_DEVICE.mac ?? MAC);
     expect(plan([machine(11), handmade({ labels, annotations })]).changes).toEqual([]);
   });
 
@@ -132,7 +137,9 @@ describe('the placeholder Node of a BIG-IP', () => {
   });
 
   it('is not created when another tunnel has its MAC, which nodes could not tell apart', () => {
-    const twin = handmade({ annotations: buildFlannelAnnotations('10.1.10.246', BARE.mac ?? MAC) });
+    const twin = handmade({
+      annotations: buildFlannelAnnotations('10.1.10.246', UNCONFIGURED_DEVICE.mac ?? MAC),
+    });
     expect(rendered(plan([machine(11), twin]))).toMatchObject({
       changes: [],
       rules: ['error vtep-mac-shared'],
@@ -145,7 +152,7 @@ describe('the placeholder Node of a BIG-IP', () => {
       UNIT,
       { name: 'bigip-2', publicIP: '10.1.10.246', vtepMAC: MAC.replace('2e', '3e') },
     ];
-    const site = siteOf({ subnetManager: 'kubernetes', network: NETWORK, bigips });
+    const site = buildSite({ subnetManager: 'kubernetes', network: NETWORK, bigips });
     const live = liveOf([machine(11)]);
     const [one, two] = planBigipNodes(site, live, new Set(['bigip-1', 'bigip-2'])).changes;
     if (one?.kind !== 'node' || two?.kind !== 'node') throw new Error('no Nodes are planned');

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { buildFlannelAnnotations } from '../../../../src/flannel/annotations.ts';
 import type { KubeNode } from '../../../../src/model/kube-node.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
-import { diagnosed, kubeNode, NOT_READ, read } from '../../doctor/observations.ts';
-import { NETWORK, siteOf } from '../../snapshots.ts';
-import { BARE, TRUE } from '../bigip/states.ts';
+import { diagnoseSite, kubeNode, NOT_READ, read } from '../../doctor/observations.ts';
+import { buildSite, NETWORK } from '../../snapshots.ts';
+import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../bigip/states.ts';
 
 const PREFIX = 'flannel.alpha.coreos.com';
 const ROUTED = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' };
@@ -33,13 +33,17 @@ interface Declared {
   readonly flannelConfig?: string;
 }
 
-function liveWith(nodes: readonly KubeNode[], { flannelConfig = '' }: Declared, device = BARE) {
+function liveWith(
+  nodes: readonly KubeNode[],
+  { flannelConfig = '' }: Declared,
+  device = UNCONFIGURED_DEVICE,
+) {
   const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
   return { etcd: NOT_READ, host: NOT_READ, nodes: read(nodes), bigips, flannelConfig };
 }
 
 function siteFor({ bigip, network = NETWORK }: Declared) {
-  return siteOf({ subnetManager: 'kubernetes', network, bigips: [bigip] });
+  return buildSite({ subnetManager: 'kubernetes', network, bigips: [bigip] });
 }
 
 const WIREGUARD = { [`${PREFIX}/backend-type`]: 'wireguard', [`${PREFIX}/backend-data`]: '{}' };
@@ -114,7 +118,7 @@ describe('a mismatch between the site file and the cluster', () => {
     expect(found).toHaveLength(1);
     for (const value of values) expect(`${found[0]?.message} ${found[0]?.fix}`).toContain(value);
     if (declared.flannelConfig) return;
-    const { checks } = diagnosed({ site, ...live, bigip: read(TRUE) });
+    const { checks } = diagnoseSite({ site, ...live, bigip: read(IN_SYNC_DEVICE) });
     expect(checks.filter((one) => one.status === 'fail').map((one) => one.rule)).toContain(rule);
   });
 
@@ -134,7 +138,11 @@ describe('a mismatch between the site file and the cluster', () => {
       description: 'flannel-bigip site-a',
     };
     const changed = (routes: readonly (typeof route)[]) =>
-      planApply(siteFor(declared), liveWith(nodes, declared, { ...BARE, routes }), () => true)
+      planApply(
+        siteFor(declared),
+        liveWith(nodes, declared, { ...UNCONFIGURED_DEVICE, routes }),
+        () => true,
+      )
         .changes.filter((one) => one.kind === 'device' && one.target === 'route')
         .map(({ action, object }) => `${action} ${object}`);
     expect(changed([])).toEqual(['create /Common/flannel-site-a-10.244.11.0-24']);
@@ -155,7 +163,7 @@ it.each([
 ] as const)(
   'reports a site file for %s on Nodes that run %s, without reading a BIG-IP',
   (cni, network, severity, fix) => {
-    const site = siteOf({
+    const site = buildSite({
       ...(cni === 'flannel' ? { subnetManager: 'kubernetes' } : { cni }),
       bigips: [ROUTED],
     });
@@ -168,13 +176,16 @@ it.each([
 );
 
 it('points to the Calico pod, not the kubelet, when Calico has released a routed block', () => {
-  const site = siteOf({ cni: 'calico', network: ['10.48.0.0/16'], bigips: [ROUTED] });
+  const site = buildSite({ cni: 'calico', network: ['10.48.0.0/16'], bigips: [ROUTED] });
   const node = machine(151, { podCIDRs: ['10.48.0.0/26'] });
   const route = (network: string) => ({
     path: `/Common/pods-site-a-${network.replace('/', '-')}`,
     ...{ network, gateway: '10.1.10.151', description: 'flannel-bigip site-a' },
   });
-  const device = { ...BARE, routes: [route('10.48.0.0/26'), route('10.48.0.64/26')] };
+  const device = {
+    ...UNCONFIGURED_DEVICE,
+    routes: [route('10.48.0.0/26'), route('10.48.0.64/26')],
+  };
   const live = liveWith([node], { bigip: ROUTED }, device);
   const { findings } = planApply(site, live, () => true);
   expect(findings.filter(({ rule }) => rule === 'route-without-lease')).toMatchObject([

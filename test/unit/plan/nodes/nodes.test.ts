@@ -14,12 +14,12 @@ import {
 import {
   BIGIP,
   BIGIP_KEY,
-  etcdAlone,
+  buildEtcdOnlyState,
+  buildSite,
+  buildSnapshot,
   node as lease,
-  liveOf,
   RESERVATION,
   reservation,
-  siteOf,
 } from '../../snapshots.ts';
 
 function kubeNode(n: number, parts: Partial<KubeNode> = {}): KubeNode {
@@ -41,7 +41,7 @@ function kubeNode(n: number, parts: Partial<KubeNode> = {}): KubeNode {
 const macOf = (n: number) => `0a:00:00:00:00:${n.toString(16).padStart(2, '0')}`;
 
 const optionsOf = (options: Partial<NodeMatchOptions>) => ({
-  bigips: siteOf().bigips,
+  bigips: buildSite().bigips,
   publicIPsByNode: {},
   isPartial: false,
   ...options,
@@ -54,7 +54,7 @@ function match(
 ) {
   const { matched, findings } = matchNodesToLeases(
     nodes,
-    liveOf({ leases }).leases,
+    buildSnapshot({ leases }).leases,
     optionsOf(options),
   );
   return {
@@ -187,9 +187,12 @@ describe('a failed or ambiguous match', () => {
 });
 
 describe('the plan for Node annotations', () => {
-  const plan = (nodes: readonly KubeNode[], leases: readonly StoredKey[], site = siteOf()) =>
+  const plan = (nodes: readonly KubeNode[], leases: readonly StoredKey[], site = buildSite()) =>
     planAnnotations(
-      { ...etcdAlone(liveOf({ leases })), nodes: { state: 'read', at: '', value: nodes } },
+      {
+        ...buildEtcdOnlyState(buildSnapshot({ leases })),
+        nodes: { state: 'read', at: '', value: nodes },
+      },
       site,
     );
 
@@ -230,7 +233,7 @@ describe('the plan for Node annotations', () => {
         object: 'node-21',
       },
     ]);
-    const routed = siteOf({ bigips: [{ ...BIGIP, podRoutes: true }] });
+    const routed = buildSite({ bigips: [{ ...BIGIP, podRoutes: true }] });
     expect(plan([stale(21, true)], [lease(21)], routed).findings).toEqual([]);
   });
 

@@ -7,15 +7,15 @@ import type { ObservedState } from '../../../../src/model/state.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
 import { planRemoval } from '../../../../src/plan/remove.ts';
 import { kubeNode, NOT_READ, read } from '../../doctor/observations.ts';
-import { siteOf } from '../../snapshots.ts';
-import { BARE } from '../bigip/states.ts';
+import { buildSite } from '../../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';
 
 const [OWN, OTHER, SHARED] = ['10.1.10.245', '10.1.10.246', '10.1.10.240'];
 const bigips = [OWN, OTHER].map((publicIP, n) => {
   return { name: `bigip-${n + 1}`, mode: 'static-routes', publicIP };
 });
 const NETWORK = { cni: 'ovn-kubernetes', network: { Network: '10.244.0.0/16' } };
-const PAIR = siteOf({ ...NETWORK, bigips });
+const PAIR = buildSite({ ...NETWORK, bigips });
 
 const selfIp = (address: string, trafficGroup = '/Common/traffic-group-local-only') => ({
   path: `/Common/${address}`,
@@ -27,7 +27,7 @@ const FLOATS = [selfIp(SHARED, DEFAULT_FLOATING_TRAFFIC_GROUP)];
 function unitAt(address: string, parts: Partial<DeviceState> = {}, shared = FLOATS) {
   const peers = [{ hostname: 'other.example.com', failoverState: null }];
   const selfIps = [selfIp(address), ...shared];
-  return read({ device: { ...BARE, peers, selfIps, ...parts }, unsaved: null });
+  return read({ device: { ...UNCONFIGURED_DEVICE, peers, selfIps, ...parts }, unsaved: null });
 }
 
 /** Pods of the namespaces shop and web, each in a pool. */
@@ -92,8 +92,8 @@ it('keeps the namespaces of an existing policy in the suggested manifest', () =>
 });
 
 it('uses publicIP as the next hop for a single BIG-IP whose self IPs are unknown', () => {
-  const alone = siteOf({ ...NETWORK, bigips: bigips.slice(0, 1) });
-  const listed = read({ device: { ...BARE, selfIps: [] }, unsaved: null });
+  const alone = buildSite({ ...NETWORK, bigips: bigips.slice(0, 1) });
+  const listed = read({ device: { ...UNCONFIGURED_DEVICE, selfIps: [] }, unsaved: null });
   for (const bigips of [new Map(), new Map([['bigip-1', listed]])]) {
     const [found] = planFindings({ bigips }, 'no-way-back', alone);
     expect(objectIn(found?.fix?.toString()).spec.nextHops).toEqual({ static: [{ ip: OWN }] });
@@ -104,7 +104,7 @@ it('uses publicIP as the next hop for a single BIG-IP whose self IPs are unknown
 });
 
 it('does not overwrite a policy that may be newer than the node list file', () => {
-  const listed = siteOf({ ...NETWORK, bigips, kubernetes: { nodeList: 'nodes.json' } });
+  const listed = buildSite({ ...NETWORK, bigips, kubernetes: { nodeList: 'nodes.json' } });
   const [found] = planFindings({}, 'no-way-back', listed);
   expect(found?.fix).toContain('as follows. Make the BIG-IP');
   expect(found?.fix).toMatch(

@@ -3,8 +3,8 @@ import type { CniName } from '../../../../src/model/kube-node.ts';
 import type { Pod } from '../../../../src/model/pod.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
 import { kubeNode, NOT_READ, read } from '../../doctor/observations.ts';
-import { siteOf } from '../../snapshots.ts';
-import { BARE } from '../bigip/states.ts';
+import { buildSite } from '../../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';
 
 const NODES = [11, 12];
 
@@ -31,13 +31,13 @@ function planned({ cni, shown, subnets = (n) => [`10.244.${n}.0/24`], pods }: Ca
     kubeNode(14, { labels: { type: 'virtual-kubelet' } }),
   ];
   const bigip = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' };
-  const site = siteOf({
+  const site = buildSite({
     cni,
     kubernetes: { ignoreNodes: 'os=windows' },
     network: ['10.244.0.0/16'],
     bigips: [bigip],
   });
-  const bigips = new Map([['bigip-1', read({ device: BARE, unsaved: null })]]);
+  const bigips = new Map([['bigip-1', read({ device: UNCONFIGURED_DEVICE, unsaved: null })]]);
   const live = { etcd: NOT_READ, host: NOT_READ, nodes: read(nodes), bigips, pods };
   const { changes, findings, reach = [] } = planApply(site, live, () => true);
   const routes = changes.flatMap(({ after }) => {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { checkDocument } from '../../../../src/validate/document.ts';
-import { BARE, DUAL, type Edit, edited, SITE } from './sites.ts';
+import { DUAL, type Edit, edited, SITE, STANDALONE_CONFIG } from './sites.ts';
 
 function said(base: string, edits: readonly Edit[]) {
   const text = edited(base, edits);
-  const { findings } = checkDocument(text, base === BARE ? 'net.json' : 'site.yaml');
+  const { findings } = checkDocument(text, base === STANDALONE_CONFIG ? 'net.json' : 'site.yaml');
   return findings.map(({ rule, message, fix }) => `${rule}: ${message}${fix ? ` ${fix}` : ''}`);
 }
 
@@ -21,7 +21,7 @@ describe('the message of a finding', () => {
       'Use one of these keys: Network, SubnetLen, SubnetMin, SubnetMax, Backend, EnableIPv4, EnableIPv6, IPv6Network, IPv6SubnetLen, IPv6SubnetMin, IPv6SubnetMax, EnableNFTables.',
     ],
   ])('for the config key %s suggests: %s', (key, fix) => {
-    const found = said(BARE, [['"Backend"', `"${key}": null, "Backend"`]]);
+    const found = said(STANDALONE_CONFIG, [['"Backend"', `"${key}": null, "Backend"`]]);
     expect(found.filter((one) => one.startsWith('unknown-key'))).toEqual(
       fix === undefined
         ? []
@@ -99,36 +99,38 @@ describe('the message of a finding', () => {
       'Set Type to one of vxlan, host-gw, udp, ipip, ipsec, extension, alloc, wireguard, tencent-vpc, ali-vpc, aws-vpc, gce.',
     ],
   ])('for the backend %s suggests: %s', (type, fix) => {
-    const found = said(BARE, [['"vxlan"', `"${type}"`]]);
+    const found = said(STANDALONE_CONFIG, [['"vxlan"', `"${type}"`]]);
     expect(found.filter((one) => one.startsWith('flannel-rejects'))).toEqual([
       `flannel-rejects: flannel has no backend type "${type}". All versions of flanneld exit with "unknown backend type". ${fix}`,
     ]);
   });
 
   it('for a rejected config names the failed check and each flannel version', () => {
-    expect(said(BARE, [['10.244.10.0', '10.244.10.1']])).toEqual([
+    expect(said(STANDALONE_CONFIG, [['10.244.10.0', '10.244.10.1']])).toEqual([
       'flannel-rejects: flannel v0.12.0 and v0.20.0 reject this config. SubnetMin 10.244.10.1 is not on a subnet boundary. The nearest lower boundary is 10.244.10.0.',
     ]);
   });
 
   it('names only the flannel version that rejects the config', () => {
-    expect(said(BARE, [['"Backend"', '"EnableIPv6": true, "Backend"']])).toEqual([
+    expect(said(STANDALONE_CONFIG, [['"Backend"', '"EnableIPv6": true, "Backend"']])).toEqual([
       'flannel-rejects: flannel v0.20.0 rejects this config. IPv6Network is required when EnableIPv6 is true.',
     ]);
   });
 
   it('names the first flannel release that rejects a newer key', () => {
-    expect(said(BARE, [['"Backend"', '"EnableNFTables": "true", "Backend"']])).toEqual([
-      'flannel-rejects: flannel v0.25 and later reject this config. EnableNFTables must be true or false, not "true".',
-    ]);
-    expect(said(BARE, [['"vxlan"', '"vxlan", "MTU": "1400"']])).toEqual([
+    expect(said(STANDALONE_CONFIG, [['"Backend"', '"EnableNFTables": "true", "Backend"']])).toEqual(
+      [
+        'flannel-rejects: flannel v0.25 and later reject this config. EnableNFTables must be true or false, not "true".',
+      ],
+    );
+    expect(said(STANDALONE_CONFIG, [['"vxlan"', '"vxlan", "MTU": "1400"']])).toEqual([
       'flannel-rejects: MTU must be an integer in plain digits, not "1400". flannel\'s vxlan backend would fail to start (v0.21.3 and later).',
     ]);
   });
 
   it('does not quote a secret of the wrong type', () => {
     const backend = '{ "Type": "ipsec", "PSK": 20210917, "UDPEncap": 1 }';
-    const found = said(BARE, [['{ "Type": "vxlan" }', backend]]);
+    const found = said(STANDALONE_CONFIG, [['{ "Type": "vxlan" }', backend]]);
     expect(found.filter((one) => one.startsWith('flannel-rejects'))).toEqual([
       "flannel-rejects: PSK must be a string. flannel's ipsec backend would fail to start (all versions).",
       "flannel-rejects: UDPEncap must be true or false, not 1. flannel's ipsec backend would fail to start (all versions).",
@@ -167,7 +169,7 @@ describe('the message of a finding', () => {
   });
 
   it('does not report unknown keys that differ in case as duplicates', () => {
-    const found = said(BARE, [['"Backend"', '"note": 1, "NOTE": 2, "Backend"']]);
+    const found = said(STANDALONE_CONFIG, [['"Backend"', '"note": 1, "NOTE": 2, "Backend"']]);
     expect(rulesIn(found)).toEqual(['unknown-key', 'unknown-key']);
   });
 

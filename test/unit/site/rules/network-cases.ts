@@ -1,17 +1,17 @@
 import type { Cases } from './rule-case.ts';
-import { BARE, DUAL, ROUTED_PAIR, SITE } from './sites.ts';
+import { DUAL, ROUTED_PAIR, SITE, STANDALONE_CONFIG } from './sites.ts';
 
 export const NETWORK_CASES: Cases = {
   'flannel-rejects': [
-    ['', BARE, '"vxlan" }\n} → "vxlan" },\n«}', []],
-    ['', BARE, '{ → «\ufeff{', []],
-    ['/SubnetLen', BARE, 'Len": 24 → Len": «15', 'Len": 24 → Len": 0'],
-    ['/SubnetLen', BARE, 'Len": 24 → Len": «24.0', []],
+    ['', STANDALONE_CONFIG, '"vxlan" }\n} → "vxlan" },\n«}', []],
+    ['', STANDALONE_CONFIG, '{ → «\ufeff{', []],
+    ['/SubnetLen', STANDALONE_CONFIG, 'Len": 24 → Len": «15', 'Len": 24 → Len": 0'],
+    ['/SubnetLen', STANDALONE_CONFIG, 'Len": 24 → Len": «24.0', []],
     ['/network/SubnetMin', SITE, '10.244.10.0 → «10.244.10.1', []],
     ['/network/SubnetMax', SITE, '10.244.99.0 → «10.245.0.0', '10.244.99.0 → 10.244.98.0'],
     [
       '/Network',
-      BARE,
+      STANDALONE_CONFIG,
       [
         '"10.244.0.0/16" → «"10.244.0.0/29"',
         '24, → 0,',
@@ -25,7 +25,7 @@ export const NETWORK_CASES: Cases = {
         '"SubnetMax": "10.244.99.0", → ',
       ],
     ],
-    ['/Network', BARE, '"10.244.0.0/16" → «"fd00::/48"', []],
+    ['/Network', STANDALONE_CONFIG, '"10.244.0.0/16" → «"fd00::/48"', []],
     ['/network/Backend/Type', SITE, 'Type: vxlan → Type: «vxlam', 'Type: vxlan → Type: VXLAN'],
     ['/network/Backend', SITE, '{ Type: vxlan } → «{ VNI: 1 }', []],
     ['/network/Backend', SITE, '{ Type: vxlan } → «vxlan', []],
@@ -61,19 +61,19 @@ export const NETWORK_CASES: Cases = {
     ],
     [
       '/Backend/ListenPort',
-      BARE,
+      STANDALONE_CONFIG,
       '"vxlan" → "wireguard", "ListenPort": «65536',
       '"vxlan" → "wireguard", "ListenPort": 65535',
     ],
     [
       '/Backend/listenportv6',
-      BARE,
+      STANDALONE_CONFIG,
       '"vxlan" → "wireguard", "listenportv6": «65536',
       '"vxlan" → "wireguard", "listenportv6": 65535',
     ],
     [
       '/Backend/DirectRouting',
-      BARE,
+      STANDALONE_CONFIG,
       '"vxlan" → "ipip", "DirectRouting": «1',
       '"vxlan" → "ipip", "DirectRouting": true',
     ],
@@ -87,10 +87,10 @@ export const NETWORK_CASES: Cases = {
   ],
   'network-missing': [
     ['/network', SITE, ['  Network: 10.244.0.0/16\n → ', 'SubnetMin → «SubnetMin'], []],
-    ['', BARE, ['{ → «{', '"Network": "10.244.0.0/16", → '], []],
+    ['', STANDALONE_CONFIG, ['{ → «{', '"Network": "10.244.0.0/16", → '], []],
     [
       '',
-      BARE,
+      STANDALONE_CONFIG,
       ['{ → «{', '10.244.0.0/16 → 0.0.0.0/0', '10.244.10.0 → 0.0.1.0'],
       ['10.244.0.0/16 → 0.0.0.0/1', '10.244.10.0 → 0.0.1.0'],
     ],
@@ -110,7 +110,7 @@ export const NETWORK_CASES: Cases = {
     ],
     [
       '/SubnetMax',
-      BARE,
+      STANDALONE_CONFIG,
       ['"SubnetMin": "10.244.10.0", → ', '"10.244.99.0" → «"10.244.0.0"'],
       ['"SubnetMin": "10.244.10.0", → ', '"10.244.99.0" → "10.244.1.0"'],
     ],
@@ -124,7 +124,7 @@ export const NETWORK_CASES: Cases = {
   'range-empty': [
     [
       '',
-      BARE,
+      STANDALONE_CONFIG,
       ['{ → «{', '"Backend" → "EnableIPv4": false, "Backend"'],
       '"Backend" → "EnableIPv4": true, "Backend"',
     ],
@@ -173,7 +173,7 @@ export const NETWORK_CASES: Cases = {
       ],
     ],
     ['/network', SITE, ['  Backend: { Type: vxlan }\n → ', 'Network: → «Network:'], []],
-    ['/Backend', BARE, '{ "Type": "vxlan" } → «{ "Type": "udp" }', [], 'warning'],
+    ['/Backend', STANDALONE_CONFIG, '{ "Type": "vxlan" } → «{ "Type": "udp" }', [], 'warning'],
   ],
   'backend-key-unread': [
     [
@@ -185,7 +185,7 @@ export const NETWORK_CASES: Cases = {
     ],
     [
       '/Backend/VNI',
-      BARE,
+      STANDALONE_CONFIG,
       '"Type": "vxlan" → "Type": "host-gw", «"VNI": 1',
       '"Type": "vxlan" → "Type": "vxlan", "VNI": 1',
       'warning',
@@ -194,7 +194,7 @@ export const NETWORK_CASES: Cases = {
   'ipv6-not-enabled': [
     [
       '/IPv6Network',
-      BARE,
+      STANDALONE_CONFIG,
       '"Backend" → "IPv6Network": «"fd00:10:244::/48", "Backend"',
       '"Backend" → "EnableIPv6": false, "IPv6Network": "fd00:10:244::/48", "Backend"',
       'warning',

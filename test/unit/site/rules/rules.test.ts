@@ -5,7 +5,7 @@ import { marked } from '../../marked.ts';
 import { BIGIP_CASES } from './bigip-cases.ts';
 import { NETWORK_CASES } from './network-cases.ts';
 import { ruleCases } from './rule-case.ts';
-import { BARE, DUAL, edited, PAIR, SITE } from './sites.ts';
+import { DUAL, edited, PAIR, SITE, STANDALONE_CONFIG } from './sites.ts';
 import { STRUCTURE_CASES } from './structure-cases.ts';
 
 const RULE_CASES = [STRUCTURE_CASES, NETWORK_CASES, BIGIP_CASES].flatMap(ruleCases);
@@ -25,7 +25,7 @@ describe('the base documents of the rule cases', () => {
     ['site', SITE],
     ['pair', PAIR],
     ['dual-stack site', DUAL],
-    ['bare config', BARE],
+    ['bare config', STANDALONE_CONFIG],
   ])('have no finding: %s', (_, text) => {
     expect(check(text).findings).toEqual([]);
   });

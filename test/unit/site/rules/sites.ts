@@ -32,7 +32,7 @@ export const DUAL = `${SITE.replace(
     selfIPv6: fd00:10:244:64::10
 `;
 
-export const BARE = `{
+export const STANDALONE_CONFIG = `{
   "Network": "10.244.0.0/16",
   "SubnetMin": "10.244.10.0",
   "SubnetMax": "10.244.99.0",

@@ -1,5 +1,5 @@
 import type { Case, Cases } from './rule-case.ts';
-import { BARE, DUAL, SITE } from './sites.ts';
+import { DUAL, SITE, STANDALONE_CONFIG } from './sites.ts';
 
 const MAC = '00:0c:29:2e:db:2e';
 
@@ -103,7 +103,7 @@ export const STRUCTURE_CASES: Cases = {
       'Type: vxlan → Type: vxlan, VNI: 1',
     ],
     ['/bigips/0/selfIp', SITE, 'selfIP → «selfIp', []],
-    ['/Subnet~1Max', BARE, '"SubnetMax" → «"Subnet/Max"', '"SubnetMax" → "subnetMax"'],
+    ['/Subnet~1Max', STANDALONE_CONFIG, '"SubnetMax" → «"Subnet/Max"', '"SubnetMax" → "subnetMax"'],
   ],
   'duplicate-key': [
     ['/name', SITE, ['kind: Site → kind: Site\nname: x', 'name: site-a → «name: site-a'], []],
@@ -120,17 +120,17 @@ export const STRUCTURE_CASES: Cases = {
       'SubnetLen: 24 → SubnetLen: 24\n  «subnetlen: 24',
       'SubnetLen: 24 → subnetlen: 24',
     ],
-    ['/Backend/Type', BARE, '"Type": "vxlan" → "Type": "udp", «"Type": "vxlan"', []],
+    ['/Backend/Type', STANDALONE_CONFIG, '"Type": "vxlan" → "Type": "udp", «"Type": "vxlan"', []],
   ],
   'key-case': [
     ['/network/subnetMax', SITE, 'SubnetMax → «subnetMax', [], 'warning'],
     [
       '/Backend/Directrouting',
-      BARE,
+      STANDALONE_CONFIG,
       '"Type": "vxlan" → "Type": "vxlan", «"Directrouting": true',
       '"Type": "vxlan" → "Type": "vxlan", "DirectRouting": true',
       'warning',
     ],
-    ['/Bac\u212aend', BARE, '"Backend" → «"BacKend"', [], 'warning'],
+    ['/Bac\u212aend', STANDALONE_CONFIG, '"Backend" → «"BacKend"', [], 'warning'],
   ],
 };
