@@ -112,13 +112,13 @@ describe('commands that change a site', () => {
 
 describe('on an etcd with both stores', () => {
   it('migrate copies all keys to the other store', async () => {
-    const both = await startEtcd({ v2: true });
-    onTestFinished(() => both.stop());
+    const dualApiEtcd = await startEtcd({ v2: true });
+    onTestFinished(() => dualApiEtcd.stop());
     const keys = { ...FLANNEL, [LEASE]: { value: LEASE_VALUE, expires: false } };
-    await createEtcdTestClient(both, 'v3').fill(keys);
-    const line = `migrate --from v3 --to v2 --yes --endpoints ${both.endpoints[0]}`;
+    await createEtcdTestClient(dualApiEtcd, 'v3').fill(keys);
+    const line = `migrate --from v3 --to v2 --yes --endpoints ${dualApiEtcd.endpoints[0]}`;
     expect(await tool(line.split(' '))).toEndWith(0);
-    expect(await createEtcdTestClient(both, 'v2').all()).toEqual(keys);
+    expect(await createEtcdTestClient(dualApiEtcd, 'v2').all()).toEqual(keys);
   });
 });
 

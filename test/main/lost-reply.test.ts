@@ -17,22 +17,23 @@ let count = 0;
 describe.each(['v2', 'v3'] as const)('a %s write whose reply is lost', (api) => {
   let proxy: TcpProxy;
   /** Whether requests reach etcd, and no reply comes back. */
-  let isMute = false;
+  let isDroppingReplies = false;
   let config: string;
   let key: string;
   let store: KeyStore;
 
   const etcd = useEtcd({ v2: api === 'v2' });
-  const other = createEtcdTestClient(etcd, api);
+  const otherClient = createEtcdTestClient(etcd, api);
 
   beforeEach(async () => {
     proxy = await startProxy(etcd.endpoints[0] ?? '', {
-      pass: ({ to }) => (isMute && to === 'client' ? new Promise(() => undefined) : undefined),
+      pass: ({ to }) =>
+        isDroppingReplies && to === 'client' ? new Promise(() => undefined) : undefined,
     });
     const prefix = `/site-${++count}`;
     config = `${prefix}/config`;
     key = `${prefix}/subnets/10.244.100.0-24`;
-    await other.put(config, '{}');
+    await otherClient.put(config, '{}');
     open([proxy.endpoint, ...etcd.endpoints], prefix);
     return async () => {
       store.close();
@@ -46,11 +47,11 @@ describe.each(['v2', 'v3'] as const)('a %s write whose reply is lost', (api) => 
   }
 
   /** Writes through the proxy, which loses the reply once etcd has done this to the key. */
-  async function writeUnheard(
+  async function writeWithLostReply(
     value: string | null,
-    meanwhile: () => Promise<unknown> = async () => undefined,
+    concurrentWrite: () => Promise<unknown> = async () => undefined,
   ): Promise<KeyWriteResult> {
-    const before = await other.keys();
+    const before = await otherClient.keys();
     const change: GuardedWrite = {
       key,
       value,
@@ -62,11 +63,11 @@ describe.each(['v2', 'v3'] as const)('a %s write whose reply is lost', (api) => 
     // The v2 adapter looks at the config first; its reply may pass.
     const writing = store.write(change, holdAfterGuard());
     await waitUntil('etcd to have done it', async () => {
-      const now = await other.keys();
-      return now[key]?.revision !== before[key]?.revision;
+      const currentKeys = await otherClient.keys();
+      return currentKeys[key]?.revision !== before[key]?.revision;
     });
-    await meanwhile();
-    isMute = false;
+    await concurrentWrite();
+    isDroppingReplies = false;
     proxy.cut();
     return writing;
   }
@@ -76,7 +77,7 @@ describe.each(['v2', 'v3'] as const)('a %s write whose reply is lost', (api) => 
     const { signal } = new AbortController();
     Object.defineProperty(signal, 'aborted', {
       get() {
-        isMute = true;
+        isDroppingReplies = true;
         return false;
       },
     });
@@ -88,34 +89,34 @@ describe.each(['v2', 'v3'] as const)('a %s write whose reply is lost', (api) => 
     ['updates a key', NODE, 2],
     ['keeps the value and removes the TTL', LEASE, 2],
   ])('succeeds exactly once if it %s', async (_, before, times) => {
-    if (before !== null) await other.put(key, before, 3600);
-    const result = await writeUnheard(LEASE);
-    const { [key]: now } = await other.keys();
-    expect(now).toEqual({ value: LEASE, revision: now?.revision, expires: false });
-    expect(result).toEqual({ outcome: 'done', revision: now?.revision });
+    if (before !== null) await otherClient.put(key, before, 3600);
+    const result = await writeWithLostReply(LEASE);
+    const { [key]: current } = await otherClient.keys();
+    expect(current).toEqual({ value: LEASE, revision: current?.revision, expires: false });
+    expect(result).toEqual({ outcome: 'done', revision: current?.revision });
     expect(await timesWritten(key)).toBe(times);
   });
 
   it('succeeds if it removes a key', async () => {
-    await other.put(key, LEASE);
-    const result = await writeUnheard(null);
+    await otherClient.put(key, LEASE);
+    const result = await writeWithLostReply(null);
     expect(result).toEqual({ outcome: 'done', revision: expect.stringMatching(/^\d+$/) });
-    expect(await other.keys()).not.toHaveProperty([key]);
+    expect(await otherClient.keys()).not.toHaveProperty([key]);
   });
 
   it('is reported as stale if another client has since overwritten the key', async () => {
-    const result = await writeUnheard(LEASE, () => other.put(key, NODE));
-    const { [key]: now } = await other.keys();
-    expect(now?.value).toBe(NODE);
-    expect(result).toEqual({ outcome: 'stale', key, revision: now?.revision });
+    const result = await writeWithLostReply(LEASE, () => otherClient.put(key, NODE));
+    const { [key]: current } = await otherClient.keys();
+    expect(current?.value).toBe(NODE);
+    expect(result).toEqual({ outcome: 'stale', key, revision: current?.revision });
   });
 
   it('succeeds when the only endpoint responds again', async () => {
     store.close();
     open([proxy.endpoint], config.replace('/config', ''));
-    const result = await writeUnheard(LEASE);
-    const { [key]: now } = await other.keys();
-    expect(result).toEqual({ outcome: 'done', revision: now?.revision });
+    const result = await writeWithLostReply(LEASE);
+    const { [key]: current } = await otherClient.keys();
+    expect(result).toEqual({ outcome: 'done', revision: current?.revision });
     expect(await timesWritten(key)).toBe(1);
   });
 
@@ -131,11 +132,14 @@ describe.each(['v2', 'v3'] as const)('a %s write whose reply is lost', (api) => 
     const last = (await http.send('GET', written)).node?.modifiedIndex ?? 0;
     let times = 0;
     // The history of the key begins after the config was put.
-    let at = Number((await other.keys())[config]?.revision) + 1;
-    while (at <= last) {
-      const event = await http.send('GET', written, { wait: 'true', waitIndex: String(at) });
+    let nextRevision = Number((await otherClient.keys())[config]?.revision) + 1;
+    while (nextRevision <= last) {
+      const event = await http.send('GET', written, {
+        wait: 'true',
+        waitIndex: String(nextRevision),
+      });
       times += 1;
-      at = (event.node?.modifiedIndex ?? last) + 1;
+      nextRevision = (event.node?.modifiedIndex ?? last) + 1;
     }
     return times;
   }
@@ -145,13 +149,13 @@ describe('a v3 write after an unreachable endpoint', () => {
   it('is reported as stale if the config has changed, even though the key already has the value', async () => {
     const etcd = await startEtcd();
     onTestFinished(() => etcd.stop());
-    const other = createEtcdTestClient(etcd, 'v3');
+    const otherClient = createEtcdTestClient(etcd, 'v3');
     const prefix = `/site-${++count}`;
     const key = `${prefix}/subnets/10.244.100.0-24`;
-    await other.put(key, LEASE, 3600);
-    const planned = await other.keys();
-    await other.put(`${prefix}/config`, '{}');
-    const before = await other.keys();
+    await otherClient.put(key, LEASE, 3600);
+    const planned = await otherClient.keys();
+    await otherClient.put(`${prefix}/config`, '{}');
+    const before = await otherClient.keys();
     const store = new V3Store(
       createEtcdTestConnection(['http://127.0.0.1:1', ...etcd.endpoints], { prefix }),
     );
@@ -168,6 +172,6 @@ describe('a v3 write after an unreachable endpoint', () => {
       key: `${prefix}/config`,
       revision: before[`${prefix}/config`]?.revision,
     });
-    expect(await other.keys()).toEqual(before);
+    expect(await otherClient.keys()).toEqual(before);
   });
 });

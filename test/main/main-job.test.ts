@@ -19,7 +19,7 @@ const NODE_VALUE = nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44');
 
 describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => {
   const etcd = useEtcd({ v2: api === 'v2' });
-  const hand = createEtcdTestClient(etcd, api);
+  const client = createEtcdTestClient(etcd, api);
   let folder: string;
   const command = (...args: string[]) =>
     runCliFast([...args, '--endpoints', etcd.endpoints.join(','), '--etcd-api', api], {
@@ -28,12 +28,12 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
 
   beforeEach(async () => {
     folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-    const others = { '/somebody/else': { value: 'untouched', expires: false } };
-    await hand.fill(others);
+    const unrelatedKeys = { '/somebody/else': { value: 'untouched', expires: false } };
+    await client.fill(unrelatedKeys);
   });
 
   it("writes the config and the lease in flannel's format, and then reports no changes", async () => {
-    await hand.put(NODE_KEY, NODE_VALUE, 3600);
+    await client.put(NODE_KEY, NODE_VALUE, 3600);
     expect(await command('diff')).toEndWith(2, { stderr: '' });
     expect(await command('apply', '--yes')).toEndWith(0, {
       stdout: ['Applied and verified: 2 changes.'],
@@ -44,7 +44,7 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
       stdout: ['No changes. The live state matches the site file.'],
       stderr: '',
     });
-    expect(await hand.all()).toEqual({
+    expect(await client.all()).toEqual({
       '/somebody/else': { value: 'untouched', expires: false },
       [`${ETCD_PREFIX}/config`]: { value: CONFIG_VALUE, expires: false },
       [LEASE_KEY]: { value: LEASE_VALUE, expires: false },
@@ -59,7 +59,7 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
       [
         { object: `${ETCD_PREFIX}/config`, after: JSON.parse(CONFIG_VALUE) },
         { object: LEASE_KEY, after: JSON.parse(LEASE_VALUE) },
-      ].map((one) => ({ place: 'etcd', action: 'create', before: null, ...one, status }));
+      ].map((change) => ({ place: 'etcd', action: 'create', before: null, ...change, status }));
     expect(await report('diff')).toMatchObject({
       outcome: 'differs',
       changes: created('pending'),
@@ -79,11 +79,11 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
   });
 
   it('lists nodes and BIG-IPs by address, with TTLs on request', async () => {
-    await hand.put(NODE_KEY, NODE_VALUE, 1800);
+    await client.put(NODE_KEY, NODE_VALUE, 1800);
     await command('apply', '--yes');
 
-    const listed = async (...more: string[]) =>
-      JSON.parse((await command('list', '-o', 'json', ...more)).stdout);
+    const listed = async (...extraArgs: string[]) =>
+      JSON.parse((await command('list', '-o', 'json', ...extraArgs)).stdout);
     const ttl = expect.closeTo(1800, -2);
     const bigip = { key: LEASE_KEY, kind: 'bigip', name: 'bigip-1', ttl: null };
     expect(await listed()).toMatchObject([
@@ -97,12 +97,12 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
   });
 
   it('backs up replaced values to a file with mode 0600, from which restore recovers them', async () => {
-    await hand.put(
+    await client.put(
       `${ETCD_PREFIX}/config`,
       '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}',
     );
-    await hand.put(LEASE_KEY, LEASE_VALUE.replace('2e"}}', '99"}}'));
-    const before = await hand.all();
+    await client.put(LEASE_KEY, LEASE_VALUE.replace('2e"}}', '99"}}'));
+    const before = await client.all();
 
     const { stdout } = await command('apply', '--yes', '-o', 'json');
     const [backup] = JSON.parse(stdout).backups;
@@ -116,16 +116,16 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
       leases: [{ key: LEASE_KEY, value: LEASE_VALUE.replace('2e"}}', '99"}}') }],
     });
     expect(await command('restore', backup, '--yes')).toEndWith(0);
-    expect(await hand.all()).toEqual(before);
+    expect(await client.all()).toEqual(before);
   });
 
   it('writes nothing if the backup cannot be written', async () => {
-    await hand.put(LEASE_KEY, LEASE_VALUE.replace('2e"}}', '99"}}'));
-    const before = await hand.all();
+    await client.put(LEASE_KEY, LEASE_VALUE.replace('2e"}}', '99"}}'));
+    const before = await client.all();
     expect(await command('apply', '--yes', '--backup-dir', '/proc/none/such')).toEndWith(1, {
       stderr: /^error: Cannot write \/proc\/none\/such\/\S+ \(ENOENT\)\. Nothing was changed\./,
     });
-    expect(await hand.all()).toEqual(before);
+    expect(await client.all()).toEqual(before);
   });
 
   it.each(['10.244.100.0/24', 'bigip-1', '10.244.100.0-24', LEASE_KEY])(
@@ -135,7 +135,7 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
       expect(await command('remove', word, '--yes')).toEndWith(0, {
         stdout: ['The site file still declares bigip-1'],
       });
-      expect(Object.keys(await hand.all()).sort()).toEqual(
+      expect(Object.keys(await client.all()).sort()).toEqual(
         [`${ETCD_PREFIX}/config`, '/somebody/else'].sort(),
       );
     },
@@ -153,76 +153,83 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
   });
 
   it("does not remove the lease of a running node, unless forced with the site's name", async () => {
-    await hand.put(NODE_KEY, NODE_VALUE, 3600);
+    await client.put(NODE_KEY, NODE_VALUE, 3600);
     expect(await command('remove', '10.244.23.0/24', '--yes')).toEndWith(1, {
       stderr: ['10.244.23.0-24 is the lease of a running node'],
     });
-    expect(Object.keys(await hand.all())).toContain(NODE_KEY);
+    expect(Object.keys(await client.all())).toContain(NODE_KEY);
 
     const forced = ['remove', '10.244.23.0/24', '--force'];
     expect(await command(...forced, '--yes')).toEndWith(64);
     expect(await command(...forced, '--confirm', 'site-a')).toEndWith(0);
-    expect(Object.keys(await hand.all())).not.toContain(NODE_KEY);
+    expect(Object.keys(await client.all())).not.toContain(NODE_KEY);
   });
 
   it('removes undeclared reservations only with --prune', async () => {
     const stray = `${ETCD_PREFIX}/subnets/10.244.120.0-24`;
     const value = nodeLease('10.1.10.250', '00:0c:29:00:00:01');
-    await hand.put(stray, value);
+    await client.put(stray, value);
 
-    const kept = await command('apply', '--yes', '-o', 'json');
-    expect(JSON.parse(kept.stdout).problems).toMatchObject([
+    const applyWithoutPrune = await command('apply', '--yes', '-o', 'json');
+    expect(JSON.parse(applyWithoutPrune.stdout).problems).toMatchObject([
       { rule: 'undeclared-reservation', severity: 'warning', object: stray },
     ]);
-    expect(Object.keys(await hand.all())).toContain(stray);
+    expect(Object.keys(await client.all())).toContain(stray);
 
     // It may be a node's.
     expect(await command('apply', '--yes', '--prune')).toEndWith(64);
     const pruned = await command('apply', '--confirm', 'site-a', '--prune', '-o', 'json');
     expect(pruned).toEndWith(0);
     expect(existsSync(JSON.parse(pruned.stdout).backups[0])).toBe(true);
-    expect(Object.keys(await hand.all())).not.toContain(stray);
+    expect(Object.keys(await client.all())).not.toContain(stray);
   });
 });
 
 describe.each([
   ['v3', 'v2', 'flannel v0.17 and earlier'],
   ['v2', 'v3', 'flannel v0.18 and later'],
-] as const)('a site file for etcd %s while the node leases are in %s', (api, there, readers) => {
+] as const)('a site file for etcd %s while the node leases are in %s', (api, otherApi, readers) => {
   const etcd = useEtcd({ v2: true });
 
   it('causes a warning until the selected store has node leases', async () => {
-    const [here, other] = [createEtcdTestClient(etcd, api), createEtcdTestClient(etcd, there)];
+    const [client, otherClient] = [
+      createEtcdTestClient(etcd, api),
+      createEtcdTestClient(etcd, otherApi),
+    ];
     const cwd = temporaryFolder({
       'flannel-bigip.yaml': `${DEFAULT_SITE_YAML}etcd: { api: ${api} }\n`,
     });
     const diff = async () => {
-      const at = ['--endpoints', etcd.endpoints.join(','), '-o', 'json'];
-      const { code, stdout, stderr } = await runCliFast(['diff', ...at], { cwd });
+      const connectionArgs = ['--endpoints', etcd.endpoints.join(','), '-o', 'json'];
+      const { code, stdout, stderr } = await runCliFast(['diff', ...connectionArgs], { cwd });
       const { problems } = JSON.parse(stdout) as { problems: { rule: string }[] };
-      return { code, stderr, found: problems.filter(({ rule }) => rule === 'other-store-in-use') };
+      return {
+        code,
+        stderr,
+        findings: problems.filter(({ rule }) => rule === 'other-store-in-use'),
+      };
     };
-    await other.put(NODE_KEY, NODE_VALUE, 3600);
-    const wrong = await diff();
-    await here.put(NODE_KEY, NODE_VALUE, 3600);
-    const right = await diff();
+    await otherClient.put(NODE_KEY, NODE_VALUE, 3600);
+    const wrongApiDiff = await diff();
+    await client.put(NODE_KEY, NODE_VALUE, 3600);
+    const correctApiDiff = await diff();
 
-    expect(wrong).toEqual({
+    expect(wrongApiDiff).toEqual({
       code: 2,
       stderr: '',
-      found: [
+      findings: [
         {
           rule: 'other-store-in-use',
           severity: 'warning',
-          message: `1 running node has its lease in etcd's ${there} store. Such nodes run ${readers}, which cannot read a network config in the ${api} store.`,
+          message: `1 running node has its lease in etcd's ${otherApi} store. Such nodes run ${readers}, which cannot read a network config in the ${api} store.`,
           place: 'etcd',
           object: null,
           key: null,
-          fix: `To configure these nodes, pass --etcd-api ${there}, or set etcd.api: ${there} in the site file.`,
+          fix: `To configure these nodes, pass --etcd-api ${otherApi}, or set etcd.api: ${otherApi} in the site file.`,
         },
       ],
     });
-    expect(right).toEqual({ code: 2, stderr: '', found: [] });
+    expect(correctApiDiff).toEqual({ code: 2, stderr: '', findings: [] });
   });
 });
 
@@ -234,7 +241,7 @@ describe('a dual-stack site on etcd v3', () => {
   const etcd = useEtcd();
 
   it("gets a lease with IPv4 and IPv6 in flannel's key and value format", async () => {
-    const hand = createEtcdTestClient(etcd, 'v3');
+    const client = createEtcdTestClient(etcd, 'v3');
     const site = path.resolve('examples/dual-stack.yaml');
     const command = (...args: string[]) =>
       runCliFast([...args, '-f', site, '--endpoints', etcd.endpoints.join(',')], {
@@ -243,7 +250,7 @@ describe('a dual-stack site on etcd v3', () => {
     expect(await command('apply', '--yes')).toEndWith(0);
     const listed = await command('list', '-o', 'json');
     expect(await command('diff')).toEndWith(0);
-    expect((await hand.all())[KEY]).toEqual({ value: VALUE, expires: false });
+    expect((await client.all())[KEY]).toEqual({ value: VALUE, expires: false });
     expect(JSON.parse(listed.stdout)).toMatchObject([
       {
         subnet: '10.244.100.0/24',
@@ -255,6 +262,6 @@ describe('a dual-stack site on etcd v3', () => {
       },
     ]);
     expect(await command('remove', 'fd00:10:244:64::/64', '--yes')).toEndWith(0);
-    expect(Object.keys(await hand.all())).toEqual([`${ETCD_PREFIX}/config`]);
+    expect(Object.keys(await client.all())).toEqual([`${ETCD_PREFIX}/config`]);
   });
 });

@@ -39,22 +39,22 @@ async function written(line: string) {
 }
 
 /** Every field of a document, as `changes[] kind`. */
-function fieldsOf(value: unknown, at = ''): string[] {
-  if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, `${at}[]`));
+function listFields(value: unknown, parentPath = ''): string[] {
+  if (Array.isArray(value)) return value.flatMap((item) => listFields(item, `${parentPath}[]`));
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([name, member]) => [
-    `${at} ${name}`,
-    ...fieldsOf(member, at === '' ? name : `${at}.${name}`),
+    `${parentPath} ${name}`,
+    ...listFields(member, parentPath === '' ? name : `${parentPath}.${name}`),
   ]);
 }
 
 function expectReleased(name: string, document: unknown): void {
-  const fields = new Set(fieldsOf(document));
-  const released = Object.entries(RELEASED[name] ?? {}).flatMap(([at, names]) =>
-    names.split(' ').map((one) => `${at} ${one}`),
+  const fields = new Set(listFields(document));
+  const released = Object.entries(RELEASED[name] ?? {}).flatMap(([parentPath, names]) =>
+    names.split(' ').map((field) => `${parentPath} ${field}`),
   );
   expect(released).not.toEqual([]);
-  expect(released.filter((one) => !fields.has(one))).toEqual([]);
+  expect(released.filter((field) => !fields.has(field))).toEqual([]);
 }
 
 it.each([
@@ -110,13 +110,16 @@ it.each([
       .split('\n')
       .map((line) => JSON.parse(line)),
   ],
-  ['metrics', Object.fromEntries(createWatchMetrics().registry.getMetricsAsArray().map(nameOf))],
+  [
+    'metrics',
+    Object.fromEntries(createWatchMetrics().registry.getMetricsAsArray().map(formatMetric)),
+  ],
 ])('keeps the fields that %s had in release 0.1', (name, document) => {
   expectReleased(name, document);
 });
 
 /** The name of a metric with its labels. */
-function nameOf(metric: { readonly name: string; readonly labelNames?: readonly string[] }) {
+function formatMetric(metric: { readonly name: string; readonly labelNames?: readonly string[] }) {
   return [`${metric.name}{${metric.labelNames?.join(',')}}`, null];
 }
 

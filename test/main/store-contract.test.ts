@@ -13,13 +13,13 @@ let count = 0;
 
 describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
   let bench: StoreFixture;
-  let other: ExternalStoreClient;
+  let otherClient: ExternalStoreClient;
   let prefix: string;
   let store: KeyStore;
   let config: string;
   let subnet: (name: string) => string;
   /** The revision of a key now; null when it is not there. */
-  let revisionOf: (key: string) => Promise<string | null>;
+  let readRevision: (key: string) => Promise<string | null>;
   /** Writes with guards as they hold now, except for what is given. */
   let write: (
     change: { key: string; value: string | null } & Partial<{
@@ -31,9 +31,9 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
 
   beforeAll(async () => {
     bench = await start();
-    other = bench.externalClient;
-    await other.put('/site', 'a key that is no part of any network');
-    await other.remove('/site');
+    otherClient = bench.externalClient;
+    await otherClient.put('/site', 'a key that is no part of any network');
+    await otherClient.remove('/site');
   });
   afterAll(() => bench.stop());
 
@@ -42,9 +42,9 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
     store = bench.open(prefix);
     config = configKey(prefix);
     subnet = (name) => `${subnetsFolder(prefix)}${name}`;
-    revisionOf = async (key) => (await other.keys())[key]?.revision ?? null;
+    readRevision = async (key) => (await otherClient.keys())[key]?.revision ?? null;
     write = async (change) => {
-      const keys = await other.keys();
+      const keys = await otherClient.keys();
       return store.write({
         liveValue: keys[change.key]?.value ?? null,
         revision: keys[change.key]?.revision ?? null,
@@ -68,20 +68,20 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
     });
 
     it('finds the config and every key under subnets/, and no others', async () => {
-      await other.put(config, CONFIG);
-      await other.put(subnet('10.244.100.0-24'), LEASE);
-      await other.put(subnet('10.244.10.0-24'), NODE, DAY);
-      await other.put(subnet('rack-1/10.244.11.0-24'), 'deeper');
-      await other.put(subnet('bigip'), 'no lease at all');
-      await other.put(`${prefix}/subnet`, 'beside');
-      await other.put(`${prefix}/subnets-old/10.244.12.0-24`, 'beside');
-      await other.put(`${prefix}2/config`, 'another network');
-      await other.put(`${prefix}2/subnets/10.245.1.0-24`, 'another network');
-      const keys = await other.keys();
+      await otherClient.put(config, CONFIG);
+      await otherClient.put(subnet('10.244.100.0-24'), LEASE);
+      await otherClient.put(subnet('10.244.10.0-24'), NODE, DAY);
+      await otherClient.put(subnet('rack-1/10.244.11.0-24'), 'deeper');
+      await otherClient.put(subnet('bigip'), 'no lease at all');
+      await otherClient.put(`${prefix}/subnet`, 'beside');
+      await otherClient.put(`${prefix}/subnets-old/10.244.12.0-24`, 'beside');
+      await otherClient.put(`${prefix}2/config`, 'another network');
+      await otherClient.put(`${prefix}2/subnets/10.245.1.0-24`, 'another network');
+      const keys = await otherClient.keys();
       const snapshot = await store.read();
-      const told = [snapshot.config, ...snapshot.leases].map((one) => [
-        one?.key,
-        { value: one?.value, revision: one?.revision, expires: one?.expires },
+      const reportedEntries = [snapshot.config, ...snapshot.leases].map((entry) => [
+        entry?.key,
+        { value: entry?.value, revision: entry?.revision, expires: entry?.expires },
       ]);
       const expected = [
         config,
@@ -90,21 +90,21 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
         subnet('rack-1/10.244.11.0-24'),
         subnet('bigip'),
       ];
-      expect(Object.fromEntries(told)).toEqual(only(keys, expected));
-      expect(told).toHaveLength(expected.length);
+      expect(Object.fromEntries(reportedEntries)).toEqual(pickKeys(keys, expected));
+      expect(reportedEntries).toHaveLength(expected.length);
     });
 
     it('reads the remaining TTL only of keys that expire', async () => {
-      await other.put(config, CONFIG);
-      await other.put(subnet('10.244.100.0-24'), LEASE);
-      await other.put(subnet('10.244.10.0-24'), NODE, 3600);
-      await other.put(subnet('10.244.11.0-24'), NODE, DAY);
+      await otherClient.put(config, CONFIG);
+      await otherClient.put(subnet('10.244.100.0-24'), LEASE);
+      await otherClient.put(subnet('10.244.10.0-24'), NODE, 3600);
+      await otherClient.put(subnet('10.244.11.0-24'), NODE, DAY);
       const { leases } = await store.read();
-      const asked = await store.readTtls?.(leases);
-      const left = Object.fromEntries(
-        leases.map(({ key, ttl }) => [key, ttl ?? asked?.get(key) ?? null]),
+      const queriedTtls = await store.readTtls?.(leases);
+      const remainingTtls = Object.fromEntries(
+        leases.map(({ key, ttl }) => [key, ttl ?? queriedTtls?.get(key) ?? null]),
       );
-      expect(left).toEqual({
+      expect(remainingTtls).toEqual({
         [subnet('10.244.100.0-24')]: null,
         [subnet('10.244.10.0-24')]: expect.closeTo(3600, -1),
         [subnet('10.244.11.0-24')]: expect.closeTo(DAY, -1),
@@ -120,32 +120,32 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
     ['adds a TTL to a key that had none', [NODE], NODE, DAY],
   ])('%s', async (_, before, value, ttl) => {
     const key = subnet('10.244.100.0-24');
-    await other.put(config, CONFIG);
-    if (before) await other.put(key, ...before);
-    const all = await other.keys();
+    await otherClient.put(config, CONFIG);
+    if (before) await otherClient.put(key, ...before);
+    const storedKeys = await otherClient.keys();
     const result = await write({ key, value, ttl });
-    const revision = await revisionOf(key);
+    const revision = await readRevision(key);
     expect(result).toEqual({ outcome: 'done', revision });
-    expect(await other.keys()).toEqual({
-      ...all,
+    expect(await otherClient.keys()).toEqual({
+      ...storedKeys,
       [key]: { value, revision, expires: ttl !== null },
     });
     const { leases } = await store.read();
-    const left = leases[0]?.ttl ?? (await store.readTtls?.(leases))?.get(key) ?? null;
-    expect(left).toEqual(ttl && expect.closeTo(ttl, -2));
+    const remainingTtl = leases[0]?.ttl ?? (await store.readTtls?.(leases))?.get(key) ?? null;
+    expect(remainingTtl).toEqual(ttl && expect.closeTo(ttl, -2));
   });
 
   it('creates a missing config, and returns the revision for the next write', async () => {
-    const before = await other.keys();
+    const before = await otherClient.keys();
     const first = await write({ key: config, value: CONFIG });
-    const revision = await revisionOf(config);
+    const revision = await readRevision(config);
     expect(first).toEqual({ outcome: 'done', revision });
-    expect(await other.keys()).toEqual({
+    expect(await otherClient.keys()).toEqual({
       ...before,
       [config]: { value: CONFIG, revision, expires: false },
     });
     const second = await write({ key: config, value: '{}', revision });
-    expect(second).toEqual({ outcome: 'done', revision: await revisionOf(config) });
+    expect(second).toEqual({ outcome: 'done', revision: await readRevision(config) });
     expect((await store.read()).config?.value).toBe('{}');
   });
 
@@ -154,37 +154,37 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
       { what: 'is permanent', seconds: undefined },
       { what: 'expires', seconds: DAY },
     ])('deletes only the given key, if it $what', async ({ seconds }) => {
-      await other.put(config, CONFIG);
-      await other.put(subnet('10.244.10.0-24'), NODE, DAY);
-      await other.put(subnet('10.244.100.0-24'), LEASE, seconds);
-      await other.put(subnet('10.244.100.0-25'), LEASE);
-      const { [subnet('10.244.100.0-24')]: _, ...rest } = await other.keys();
+      await otherClient.put(config, CONFIG);
+      await otherClient.put(subnet('10.244.10.0-24'), NODE, DAY);
+      await otherClient.put(subnet('10.244.100.0-24'), LEASE, seconds);
+      await otherClient.put(subnet('10.244.100.0-25'), LEASE);
+      const { [subnet('10.244.100.0-24')]: _, ...rest } = await otherClient.keys();
       expect(await write({ key: subnet('10.244.100.0-24'), value: null })).toEqual({
         outcome: 'done',
         revision: expect.stringMatching(/^\d+$/),
       });
-      expect(await other.keys()).toEqual(rest);
+      expect(await otherClient.keys()).toEqual(rest);
     });
 
     it('succeeds without creating anything if the key does not exist', async () => {
-      await other.put(config, CONFIG);
-      const before = await other.keys();
+      await otherClient.put(config, CONFIG);
+      const before = await otherClient.keys();
       const result = await write({ key: subnet('10.244.100.0-24'), value: null });
       expect(result).toEqual({ outcome: 'done', revision: expect.stringMatching(/^\d+$/) });
-      expect(await other.keys()).toEqual(before);
+      expect(await otherClient.keys()).toEqual(before);
     });
   });
 
   describe('a write is stale, and changes nothing,', () => {
     /** Puts what a key is to hold; null takes it away. */
     const make = (key: string, value: string | null) =>
-      value === null ? other.remove(key) : other.put(key, value);
+      value === null ? otherClient.remove(key) : otherClient.put(key, value);
 
     async function expectStale(moved: string, change: Parameters<typeof write>[0]): Promise<void> {
-      const before = await other.keys();
+      const before = await otherClient.keys();
       const revision = before[moved]?.revision ?? null;
       expect(await write(change)).toEqual({ outcome: 'stale', key: moved, revision });
-      expect(await other.keys()).toEqual(before);
+      expect(await otherClient.keys()).toEqual(before);
     }
 
     it.each([
@@ -195,12 +195,12 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
       ['removes a key whose value has changed', LEASE, NODE, null],
       ['removes a key that was already deleted', LEASE, null, null],
       ['removes a key that was created after the plan', null, NODE, null],
-    ])('when it %s', async (_, planned, now, value) => {
+    ])('when it %s', async (_, planned, current, value) => {
       const key = subnet('10.244.100.0-24');
-      await other.put(config, CONFIG);
-      if (planned !== null) await other.put(key, planned);
-      const revision = await revisionOf(key);
-      await make(key, now);
+      await otherClient.put(config, CONFIG);
+      if (planned !== null) await otherClient.put(key, planned);
+      const revision = await readRevision(key);
+      await make(key, current);
       await expectStale(key, { key, value, revision });
     });
 
@@ -208,18 +208,18 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
       ['creates', false, LEASE],
       ['updates', true, LEASE],
       ['removes', true, null],
-    ])('when it %s a lease', (_, isThere, value) => {
+    ])('when it %s a lease', (_, keyExists, value) => {
       it.each([
         ['changed', CONFIG, '{}'],
         ['written again', CONFIG, CONFIG],
         ['created', null, CONFIG],
         ['removed', CONFIG, null],
-      ])('and the config was %s since the plan', async (_what, planned, now) => {
+      ])('and the config was %s since the plan', async (_what, planned, current) => {
         const key = subnet('10.244.100.0-24');
-        if (isThere) await other.put(key, NODE);
-        if (planned !== null) await other.put(config, planned);
-        const configRevision = await revisionOf(config);
-        await make(config, now);
+        if (keyExists) await otherClient.put(key, NODE);
+        if (planned !== null) await otherClient.put(config, planned);
+        const configRevision = await readRevision(config);
+        await make(config, current);
         await expectStale(config, { key, value, configRevision });
       });
     });
@@ -243,20 +243,20 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
   });
 
   it('sends nothing once the signal is aborted', async () => {
-    await other.put(config, CONFIG);
-    const before = await other.keys();
+    await otherClient.put(config, CONFIG);
+    const before = await otherClient.keys();
     const change = {
       key: subnet('10.244.100.0-24'),
       value: LEASE,
       liveValue: null,
       revision: null,
-      configRevision: await revisionOf(config),
+      configRevision: await readRevision(config),
     };
     expect(await store.write(change, AbortSignal.abort())).toEqual({ outcome: 'aborted' });
-    expect(await other.keys()).toEqual(before);
+    expect(await otherClient.keys()).toEqual(before);
   });
 });
 
-function only(keys: KeyspaceWithRevisions, names: readonly string[]): KeyspaceWithRevisions {
+function pickKeys(keys: KeyspaceWithRevisions, names: readonly string[]): KeyspaceWithRevisions {
   return Object.fromEntries(Object.entries(keys).filter(([key]) => names.includes(key)));
 }

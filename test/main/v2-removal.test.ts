@@ -48,7 +48,7 @@ describe('removing a lease from the v2 store', () => {
       const { prefix } = store;
       await http.put(`${prefix}/${name}`, VALUE, 1);
       const snapshot = await store.read();
-      const keys = [snapshot.config, ...snapshot.leases].map((one) => one?.key);
+      const keys = [snapshot.config, ...snapshot.leases].map((entry) => entry?.key);
       expect(keys).not.toContain(`${prefix}/${name}`);
     },
   );
@@ -67,8 +67,8 @@ describe('removing a lease from the v2 store', () => {
         key,
         revision: String(saved.node?.modifiedIndex),
       });
-      const answer = await http.send('GET', key);
-      expect(answer.node).toEqual({ ...saved.node });
+      const response = await http.send('GET', key);
+      expect(response.node).toEqual({ ...saved.node });
       expect(await eventsUnder(key, put.index)).toEqual(['compareAndSwap', 'set']);
     },
   );

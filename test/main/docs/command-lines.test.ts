@@ -7,8 +7,8 @@ import { runInProcess } from '../../support/cli/in-process.ts';
 import { callsIn, readings } from './command-lines.ts';
 import { pages, readPage, type Section, spansOf } from './markdown.ts';
 
-/** Code that looks like this program's and is another's: node's, flanneld's, CIS's, npm scripts'. */
-const OTHERS = [
+/** Commands and flags in the docs that belong to node, flanneld, CIS or an npm script. */
+const OTHER_PROGRAM_WORDS = [
   'node -e 0',
   '--agent',
   '--all',
@@ -34,16 +34,19 @@ const OTHERS = [
 ];
 
 /** A command and those behind its word. */
-const withInner = (one: Command): Command[] => [one, ...one.subcommands.flatMap(withInner)];
+const withSubcommands = (command: Command): Command[] => [
+  command,
+  ...command.subcommands.flatMap(withSubcommands),
+];
 const COMMANDS = await loadCommands();
-const ALL = COMMANDS.flatMap(withInner);
-const FLAGS = [GLOBAL_OPTIONS, ...ALL.map(({ options }) => options)]
+const ALL_COMMANDS = COMMANDS.flatMap(withSubcommands);
+const FLAGS = [GLOBAL_OPTIONS, ...ALL_COMMANDS.map(({ options }) => options)]
   .flatMap(Object.entries)
   .flatMap(([name, { alias = [] }]) => [name, alias].flat())
   .map((flag) => `--${flag}`);
 
 // The program reads the words; what it would then do stays undone.
-for (const one of ALL) vi.spyOn(one, 'run').mockResolvedValue(EXIT.done);
+for (const command of ALL_COMMANDS) vi.spyOn(command, 'run').mockResolvedValue(EXIT.done);
 
 interface Line {
   readonly page: string;
@@ -54,9 +57,9 @@ interface Line {
 /** Without the page that is made from the table, and what earlier versions had. */
 const PAGES = pages().filter((page) => page !== 'docs/commands.md' && page !== 'CHANGELOG.md');
 
-function linesOf(page: string, textsOf: (section: Section) => string[]): Line[] {
+function listCommandLines(page: string, selectTexts: (section: Section) => string[]): Line[] {
   return readPage(page)
-    .flatMap(textsOf)
+    .flatMap(selectTexts)
     .flatMap(callsIn)
     .filter((args) => args.length > 0)
     .flatMap(readings)
@@ -74,12 +77,12 @@ const shellTexts = (section: Section) => [
 /** Code such as `apply --only`: the program's name goes without saying, and so do values. */
 const mentions = (section: Section) =>
   spansOf(section)
-    .filter((code) => COMMANDS.some((one) => code.startsWith(`${getCommandName(one)} `)))
-    .filter((code) => !OTHERS.includes(code) && callsIn(code).length === 0)
+    .filter((code) => COMMANDS.some((command) => code.startsWith(`${getCommandName(command)} `)))
+    .filter((code) => !OTHER_PROGRAM_WORDS.includes(code) && callsIn(code).length === 0)
     .map((code) => `flannel-bigip ${code}`);
 
 describe('commands in the documentation', () => {
-  const lines = PAGES.flatMap((page) => linesOf(page, shellTexts));
+  const lines = PAGES.flatMap((page) => listCommandLines(page, shellTexts));
 
   it('are found', () => {
     expect(new Set(lines.map(({ page }) => page))).toContain('docs/zh/quick-start.md');
@@ -89,7 +92,7 @@ describe('commands in the documentation', () => {
     expect(await runInProcess(args)).toEndWith(EXIT.done, { stderr: '' });
   });
 
-  it.each(PAGES.flatMap((page) => linesOf(page, mentions)))(
+  it.each(PAGES.flatMap((page) => listCommandLines(page, mentions)))(
     '$page mentions $line',
     async ({ args }) => {
       const { stderr } = await runInProcess(args);
@@ -104,7 +107,9 @@ describe('commands in the documentation', () => {
       .flatMap(spansOf)
       .flatMap((code) => /^--[a-z][a-z\d-]*/.exec(code) ?? []);
     expect(
-      flags.filter((flag) => ![...FLAGS, '--help', '--version', ...OTHERS].includes(flag)),
+      flags.filter(
+        (flag) => ![...FLAGS, '--help', '--version', ...OTHER_PROGRAM_WORDS].includes(flag),
+      ),
     ).toEqual([]);
   });
 });

@@ -4,7 +4,7 @@ const REDIRECTION = /(?<=\s)\d?[<>]\S*\s*[^\s<>]+/g;
 const PROGRAM = /^(?:\S*\/)?flannel-bigip(?= |$)/;
 
 /** The words of a line, without the quotes around them or their pieces. */
-function wordsOf(line: string): string[] {
+function splitWords(line: string): string[] {
   const words = line.match(/(?:'[^']*'|"[^"]*"|[^\s'"])+/g) ?? [];
   return words.map((word) => word.replace(/'([^']*)'|"([^"]*)"/g, '$1$2'));
 }
@@ -17,14 +17,14 @@ export function callsIn(shellText: string): string[][] {
     .split('\n')
     .map((line) => line.trim().replace('node bin/flannel-bigip.js', 'flannel-bigip'))
     .filter((line) => PROGRAM.test(line))
-    .map((line) => wordsOf(line.replace(REDIRECTION, '')).slice(1));
+    .map((line) => splitWords(line.replace(REDIRECTION, '')).slice(1));
 }
 
 /** Each reading of arguments with choices (`bash|zsh`), without the dots that stand for more. */
 export function readings(args: readonly string[]): string[][] {
   const choices = args.filter((word) => word !== '...').map((word) => word.split('|'));
-  const most = Math.max(1, ...choices.map(({ length }) => length));
-  return Array.from({ length: most }, (_, nth) =>
+  const variantCount = Math.max(1, ...choices.map(({ length }) => length));
+  return Array.from({ length: variantCount }, (_, nth) =>
     choices.map((words) => words[nth] ?? words[0] ?? ''),
   );
 }

@@ -12,8 +12,10 @@ it.each([
 
 it('docs/commands.md has the options that help shows of a command without any of its own', async () => {
   const { stdout } = await runInProcess(['completion', '--help']);
-  const everywhere = readPage('docs/commands.md').filter(({ title }) => title === 'Global options');
+  const globalSections = readPage('docs/commands.md').filter(
+    ({ title }) => title === 'Global options',
+  );
   const flags = (lines: readonly string[]) =>
     lines.flatMap((line) => /^ *(?:-\w, )?(--[a-z-]+)/.exec(line)?.[1] ?? []).toSorted();
-  expect(flags(everywhere.flatMap(spansOf))).toEqual(flags(stdout.split('\n')));
+  expect(flags(globalSections.flatMap(spansOf))).toEqual(flags(stdout.split('\n')));
 });

@@ -9,8 +9,8 @@ const LINKS = pages().flatMap((page) =>
     .filter((target) => !/^[a-z][a-z\d+.-]*:/i.test(target))
     .map((target) => {
       const [file = '', anchor] = target.split('#');
-      const at = file === '' ? page : path.join(path.dirname(page), decodeURI(file));
-      return { page, target, at: path.relative('.', at), anchor };
+      const targetPath = file === '' ? page : path.join(path.dirname(page), decodeURI(file));
+      return { page, target, targetPath: path.relative('.', targetPath), anchor };
     }),
 );
 
@@ -39,14 +39,14 @@ describe('links of the documentation', () => {
     expect(proseOf(readPage(page)).flatMap((text) => text.match(unchecked) ?? [])).toEqual([]);
   });
 
-  it.each(LINKS)('$page: $target exists', ({ at, anchor }) => {
-    expect(PUBLISHED).toContain(at);
-    if (anchor !== undefined) expect(anchorsOf(readPage(at))).toContain(anchor);
+  it.each(LINKS)('$page: $target exists', ({ targetPath, anchor }) => {
+    expect(PUBLISHED).toContain(targetPath);
+    if (anchor !== undefined) expect(anchorsOf(readPage(targetPath))).toContain(anchor);
   });
 
   it('reference every picture', () => {
     const pictures = [...PUBLISHED].filter((file) => /^docs\/pictures\/.*\.\w+$/.test(file));
-    const linked = new Set(LINKS.map(({ at }) => at));
+    const linked = new Set(LINKS.map(({ targetPath }) => targetPath));
     expect(pictures.filter((file) => !linked.has(file))).toEqual([]);
   });
 });

@@ -210,10 +210,10 @@ class Simulator implements BigIpSimulator {
     const fault = this.#faults.take(method, path);
     const execute = () =>
       this.#execute({ method, path, query, body: JSON.parse(text || '{}') }, request);
-    const answer = !fault || fault.afterwards ? await execute() : null;
+    const reply = !fault || fault.afterwards ? await execute() : null;
     if (fault?.answer === 'hang') return;
     if (fault?.answer === 'reset') return void response.socket?.destroy();
-    const finalAnswer = fault ? buildFaultResponse(fault.answer, path, this.user) : answer;
+    const finalAnswer = fault ? buildFaultResponse(fault.answer, path, this.user) : reply;
     setTimeout(() => {
       if (finalAnswer === null) return;
       record.status = finalAnswer.status;
@@ -226,9 +226,9 @@ class Simulator implements BigIpSimulator {
     { headers }: IncomingMessage,
   ): Promise<SimulatorResponse> {
     try {
-      const answer = await this.#unit.handle(call, headers);
+      const response = await this.#unit.handle(call, headers);
       if (call.method !== 'GET') this.#syncRoutesToPeer();
-      return answer;
+      return response;
     } catch (error) {
       if (error instanceof SimulatorError) return error.answer;
       return restError(500, `(stand-in) ${(error as Error).stack}`).answer;

@@ -36,11 +36,11 @@ type FaultWithResponse = Exclude<BigIpFault['answer'], 'reset' | 'hang'>;
 
 /** Builds the HTTP response for an injected fault. */
 export function buildFaultResponse(
-  answer: FaultWithResponse,
+  fault: FaultWithResponse,
   path: string,
   user: string,
 ): SimulatorResponse {
-  return FAULT_RESPONSES[answer](path, user);
+  return FAULT_RESPONSES[fault](path, user);
 }
 
 const FAULT_RESPONSES: Readonly<

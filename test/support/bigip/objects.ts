@@ -120,8 +120,8 @@ export class ObjectHandler {
     OBJECT_VALIDATORS[collection]?.(object, others, configuration);
     if (tunnel) validateFdbRecord(object, tunnel, configuration);
     if (before) {
-      const ipOf = ({ address }: JsonFields) => String(address).split('/')[0];
-      const hasNewIp = ipOf(before) !== ipOf(object);
+      const parseIp = ({ address }: JsonFields) => String(address).split('/')[0];
+      const hasNewIp = parseIp(before) !== parseIp(object);
       const changedField = hasNewIp ? 'IP' : fixed.find((field) => before[field] !== object[field]);
       if (changedField !== undefined)
         throw unrecordedError(`${changedField} of ${type} (${fullPath}) cannot be changed`);
@@ -182,8 +182,8 @@ export class ObjectHandler {
 
   #getOrThrow(collection: string, segment: string): ConfigObject {
     const fullPath = segment.replaceAll('~', '/');
-    const found = this.configuration.get(collection, fullPath);
-    if (found) return found;
+    const object = this.configuration.get(collection, fullPath);
+    if (object) return object;
     throw restError(
       404,
       `01020036:3: The requested ${findCollectionSchema(collection)?.type} (${fullPath}) was not found.`,

@@ -124,15 +124,15 @@ function checkRoute(
   others: readonly ConfigObject[],
   configuration: SimulatorConfiguration,
 ): void {
-  const networkOf = (item: ConfigObject) => configuration.addressOf(item, item['network']);
-  const network = networkOf(route);
+  const parseNetwork = (item: ConfigObject) => configuration.addressOf(item, item['network']);
+  const network = parseNetwork(route);
   if (network === null || network.prefix === null)
     throw unrecordedError('network has no prefix length');
   const isSameNetwork = (candidate: SimulatorAddress | null) =>
     candidate?.prefix === network.prefix &&
     networkContainsAddress(network, candidate) &&
     networkContainsAddress(candidate, network);
-  const duplicate = others.find((other) => isSameNetwork(networkOf(other)));
+  const duplicate = others.find((other) => isSameNetwork(parseNetwork(other)));
   if (duplicate) {
     throw restError(
       400,

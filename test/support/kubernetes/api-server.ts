@@ -245,19 +245,19 @@ class FakeApiServer implements ApiServer {
     const failure = this.#takeFailure(apiRequest);
     if (failure && !failure.afterwards) return failRequest(response, failure);
     if (verb === 'watch') return streamWatch(response, query, this.store, this.#watchClosers);
-    const answer = this.#execute(verb, name ?? '', query, JSON.parse(body || '{}'));
+    const reply = this.#execute(verb, name ?? '', query, JSON.parse(body || '{}'));
     if (failure) return failRequest(response, failure);
-    return send(response, verb === 'create' ? 201 : 200, answer);
+    return send(response, verb === 'create' ? 201 : 200, reply);
   }
 
   #takeFailure({ verb, name }: ApiRequest): InjectedFailure | null {
-    const found = this.#failures.find(
+    const pending = this.#failures.find(
       ({ failure, left }) =>
         left > 0 && failure.verb === verb && (failure.name === undefined || failure.name === name),
     );
-    if (!found) return null;
-    found.left -= 1;
-    return found.failure;
+    if (!pending) return null;
+    pending.left -= 1;
+    return pending.failure;
   }
 
   #execute(verb: Verb, name: string, query: URLSearchParams, body: NodeObject): object {

@@ -1,6 +1,6 @@
 import type { NodeObject } from './node-store.ts';
 
-function addressOf(nodeNumber: number): string {
+function nodeAddress(nodeNumber: number): string {
   return `10.1.${10 + (nodeNumber >> 8)}.${nodeNumber & 255}`;
 }
 
@@ -11,7 +11,7 @@ export function nodeObject(
   nodeNumber: number,
   metadataOverrides: Partial<NodeObject['metadata']> = {},
 ): NodeObject {
-  const address = addressOf(nodeNumber);
+  const address = nodeAddress(nodeNumber);
   return {
     apiVersion: 'v1',
     kind: 'Node',
@@ -49,7 +49,7 @@ export function leaseNode(nodeNumber: number, subnet: number): NodeObject {
         [`${prefix}/backend-data`]: `{"VNI":1,"VtepMAC":"5a:7d:2e:91:00:${nodeNumber.toString(16).padStart(2, '0')}"}`,
         [`${prefix}/backend-type`]: 'vxlan',
         [`${prefix}/kube-subnet-manager`]: 'true',
-        [`${prefix}/public-ip`]: addressOf(nodeNumber),
+        [`${prefix}/public-ip`]: nodeAddress(nodeNumber),
       },
     },
     spec: { podCIDR, podCIDRs: [podCIDR] },
