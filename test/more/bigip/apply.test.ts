@@ -21,7 +21,7 @@ import {
 const device = useBigipSimulators();
 const PROFILE = '/mgmt/tm/net/tunnels/vxlan/~Common~fl-vxlan';
 
-const MADE = [
+const CREATE_REQUESTS = [
   'POST net/tunnels/vxlan',
   'POST net/tunnels/tunnel',
   'POST net/self',
@@ -30,59 +30,59 @@ const MADE = [
 
 describe('apply on an unconfigured BIG-IP', () => {
   it('creates the profile, tunnel and self IP in order, saves once, and is idempotent', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
     expect(await applyBigipsOnly(site)).toEndWith(0, {
       stdout: ['Applied and verified: 4 changes.\n'],
       stderr: '',
     });
-    one.reboot();
-    expect(readVxlanObjects(one)).toEqual(EXPECTED_VXLAN_OBJECTS);
+    bigip.reboot();
+    expect(readVxlanObjects(bigip)).toEqual(EXPECTED_VXLAN_OBJECTS);
     expect(await applyBigipsOnly(site)).toEndWith(0, {
       stdout: ['No changes. The live state matches the site file.'],
     });
     expect(await diffBigipsOnly(site)).toEndWith(0);
-    expect(listWriteRequests(one)).toEqual(MADE);
-    expect(one.saves).toBe(1);
-    expect([...one.tokens]).toEqual([]);
+    expect(listWriteRequests(bigip)).toEqual(CREATE_REQUESTS);
+    expect(bigip.saves).toBe(1);
+    expect([...bigip.tokens]).toEqual([]);
   });
 
   it('prints the same plan as diff and writes nothing with --dry-run', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
     expect(await site.run(['apply', '--only', 'bigip', '--dry-run'])).toEndWith(0, {
       stdout: `${(await diffBigipsOnly(site)).stdout}\nDry run: nothing was written.\n`,
     });
-    expect(listWriteRequests(one)).toEqual([]);
+    expect(listWriteRequests(bigip)).toEqual([]);
   });
 
   it("takes port, VNI and mask from flannel's config, and the names from the site file", async () => {
-    const one = await device();
+    const bigip = await device();
     const parts = {
       network: '10.128.0.0/9',
       backend: '{ Type: vxlan, VNI: 77, Port: 4789 }',
       management: ['partition: Common', 'tunnel: overlay', 'profile: overlay-profile'],
     };
-    const text = bigipSiteYaml([one], parts).replaceAll('10.244.', '10.200.');
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
+    const text = bigipSiteYaml([bigip], parts).replaceAll('10.244.', '10.200.');
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
     expect(await applyBigipsOnly(site)).toEndWith(0);
     expect(
-      one.list('net/tunnels/vxlan').find(({ name }) => name === 'overlay-profile'),
+      bigip.list('net/tunnels/vxlan').find(({ name }) => name === 'overlay-profile'),
     ).toMatchObject({ port: 4789, floodingType: 'none' });
-    expect(one.list('net/tunnels/tunnel').find(({ name }) => name === 'overlay')).toMatchObject({
+    expect(bigip.list('net/tunnels/tunnel').find(({ name }) => name === 'overlay')).toMatchObject({
       key: 77,
       profile: '/Common/overlay-profile',
     });
-    expect(one.list('net/self').find(({ name }) => name === '10.200.100.10')).toMatchObject({
+    expect(bigip.list('net/self').find(({ name }) => name === '10.200.100.10')).toMatchObject({
       address: '10.200.100.10/9',
       vlan: '/Common/overlay',
     });
   });
 
   it('reports in JSON what it did', async () => {
-    const one = await device();
-    const result = await applyBigipsOnly(new BigIpSite([one]), '-o', 'json');
-    const made = (object: string, after: object) => {
+    const bigip = await device();
+    const result = await applyBigipsOnly(new BigIpSite([bigip]), '-o', 'json');
+    const createdChange = (object: string, after: object) => {
       const rest = { about: 'bigip-1', before: null, ttl: null, status: 'done', error: null };
       return { place: 'bigip-1', action: 'create', object, after, ...rest };
     };
@@ -91,12 +91,12 @@ describe('apply on an unconfigured BIG-IP', () => {
     expect(JSON.parse(result.stdout)).toMatchObject({
       outcome: 'applied',
       site: 'site-a',
-      places: [{ name: 'bigip-1', at: one.url, error: null }],
+      places: [{ name: 'bigip-1', at: bigip.url, error: null }],
       changes: [
-        made('/Common/fl-vxlan', { port: 8472, flooding: 'none' }),
-        made('/Common/fl-tunnel', EXPECTED_VXLAN_OBJECTS.tunnel),
-        made('/Common/10.244.100.10', { ...selfIP, allowService: 'none', trafficGroup }),
-        { ...made('sys config', {}), action: 'update', after: null },
+        createdChange('/Common/fl-vxlan', { port: 8472, flooding: 'none' }),
+        createdChange('/Common/fl-tunnel', EXPECTED_VXLAN_OBJECTS.tunnel),
+        createdChange('/Common/10.244.100.10', { ...selfIP, allowService: 'none', trafficGroup }),
+        { ...createdChange('sys config', {}), action: 'update', after: null },
       ],
       problems: [],
       dangers: [],
@@ -106,19 +106,19 @@ describe('apply on an unconfigured BIG-IP', () => {
 });
 
 describe('apply on a BIG-IP with drift', () => {
-  async function byHand(parts: Parameters<typeof configureVxlanManually>[1]) {
-    const one = await device();
-    configureVxlanManually(one, parts);
-    return one;
+  async function startConfiguredDevice(parts: Parameters<typeof configureVxlanManually>[1]) {
+    const bigip = await device();
+    configureVxlanManually(bigip, parts);
+    return bigip;
   }
 
   it('updates the netmask and port in place regardless of the self IP name, and backs up the old values', async () => {
-    const one = await byHand({
+    const bigip = await startConfiguredDevice({
       port: 4789,
       address: '10.244.100.10/24',
       allowService: ['default'],
     });
-    const site = new BigIpSite([one]);
+    const site = new BigIpSite([bigip]);
     expect(await diffBigipsOnly(site)).toEndWith(2, {
       stdout: [
         `  ~ /Common/fl-vxlan    VXLAN profile
@@ -133,7 +133,7 @@ Plan: 0 to add, 3 to change, 0 to remove.
     });
     const result = await applyBigipsOnly(site);
     expect(result).toEndWith(0);
-    expect(listWriteRequests(one)).toEqual([
+    expect(listWriteRequests(bigip)).toEqual([
       `PATCH ${PROFILE.replace('/mgmt/tm/', '')}`,
       'PATCH net/self/~Common~overlay',
       'POST sys/config',
@@ -152,15 +152,15 @@ Plan: 0 to add, 3 to change, 0 to remove.
     const listed = await site.run(['backup', 'list', '-o', 'json']);
     expect(JSON.parse(listed.stdout)).toMatchObject([{ file, place: 'bigip-1', objects: 2 }]);
     expect(await site.run(['restore', path.basename(file), '--yes'])).toEndWith(0);
-    expect(readVxlanObjects(one).profile).toMatchObject({ port: 4789 });
+    expect(readVxlanObjects(bigip).profile).toMatchObject({ port: 4789 });
     await site.run(['backup', 'prune', '--keep', '0']);
     expect(existsSync(file)).toBe(false);
   });
 
   it('exits with status 2 if --only leaves the old MAC of a recreated tunnel in the lease', async () => {
-    const one = await byHand({ key: 2 });
+    const bigip = await startConfiguredDevice({ key: 2 });
     const store = bigipStoreJson({ '10.244.100.0': TUNNEL_MACS[0] ?? '' });
-    const site = new BigIpSite([one], { 'store.json': store });
+    const site = new BigIpSite([bigip], { 'store.json': store });
     const args = ['apply', '--only', 'bigip-1', '--replace', '--yes'];
     expect(await site.run(args)).toEndWith(2, { stderr: ['apply --only etcd,bigip-1'] });
     expect(readBigipLeaseValue(site)).toContain(`"VtepMAC":"${TUNNEL_MACS[0]}"`);
@@ -170,35 +170,35 @@ Plan: 0 to add, 3 to change, 0 to remove.
 
   it('exits with status 0 if a recreated tunnel keeps the MAC in its lease', async () => {
     const mac = '00:0c:29:2e:db:2e';
-    const one = await device({ macs: [mac, mac] });
-    configureVxlanManually(one, { key: 2 });
-    const site = new BigIpSite([one], { 'store.json': bigipStoreJson({ '10.244.100.0': mac }) });
+    const bigip = await device({ macs: [mac, mac] });
+    configureVxlanManually(bigip, { key: 2 });
+    const site = new BigIpSite([bigip], { 'store.json': bigipStoreJson({ '10.244.100.0': mac }) });
     const args = ['apply', '--only', 'bigip-1', '--replace', '--yes'];
     expect(await site.run(args)).toEndWith(0, { stderr: '' });
   });
 
   it('recreates its tunnel only with --replace, restores FDB records, and gives the lease the new MAC', async () => {
-    const one = await byHand({
+    const bigip = await startConfiguredDevice({
       key: 2,
       floodingType: 'multipoint',
       records: { '5a:7d:2e:91:0c:44': '10.1.10.151' },
     });
-    const site = new BigIpSite([one], {
+    const site = new BigIpSite([bigip], {
       'store.json': bigipStoreJson({ '10.244.100.0': TUNNEL_MACS[0] ?? '' }),
     });
     expect(await applyBigipsOnly(site)).toEndWith(1, {
       stderr:
         'error: Cannot apply the plan to bigip-1, so nothing was changed there. The tunnel /Common/fl-tunnel must be recreated, because its key is 2 instead of 1, and its flooding type is multipoint instead of none. Run `flannel-bigip apply --replace`. Impact: all traffic through the tunnel is interrupted, and its MAC may change.\n',
     });
-    expect(listWriteRequests(one)).toEqual([]);
-    expect([...one.tokens]).toEqual([]);
+    expect(listWriteRequests(bigip)).toEqual([]);
+    expect([...bigip.tokens]).toEqual([]);
     expect(await site.run(['apply', '--yes', '--replace'])).toEndWith(0, { stderr: '' });
     expect(readBigipLeaseValue(site)).toContain(`"VtepMAC":"${TUNNEL_MACS[1]}"`);
-    expect(readVxlanObjects(one).tunnel).toEqual(EXPECTED_VXLAN_OBJECTS.tunnel);
-    expect(one.list('net/fdb/tunnel/~Common~fl-tunnel/records')).toMatchObject([
+    expect(readVxlanObjects(bigip).tunnel).toEqual(EXPECTED_VXLAN_OBJECTS.tunnel);
+    expect(bigip.list('net/fdb/tunnel/~Common~fl-tunnel/records')).toMatchObject([
       { name: '5a:7d:2e:91:0c:44', endpoint: '10.1.10.151' },
     ]);
-    expect(listWriteRequests(one)).toEqual([
+    expect(listWriteRequests(bigip)).toEqual([
       'DELETE net/self/~Common~overlay',
       'PATCH net/fdb/tunnel/~Common~fl-tunnel',
       'DELETE net/tunnels/tunnel/~Common~fl-tunnel',
@@ -212,62 +212,62 @@ Plan: 0 to add, 3 to change, 0 to remove.
   });
 
   it('reuses a tunnel with other names once the site file has the suggested names', async () => {
-    const one = await device();
-    const at = { partition: 'Common' };
-    one.put('net/tunnels/vxlan', { ...at, name: 'vx', port: 8472, floodingType: 'none' });
-    one.put('net/tunnels/tunnel', {
-      ...at,
+    const bigip = await device();
+    const inCommon = { partition: 'Common' };
+    bigip.put('net/tunnels/vxlan', { ...inCommon, name: 'vx', port: 8472, floodingType: 'none' });
+    bigip.put('net/tunnels/tunnel', {
+      ...inCommon,
       name: 'flannel_vxlan',
       profile: '/Common/vx',
       key: 1,
       localAddress: '10.1.10.245',
     });
-    const { stderr } = await applyBigipsOnly(new BigIpSite([one]));
+    const { stderr } = await applyBigipsOnly(new BigIpSite([bigip]));
     const [, names = ''] =
       /To reuse the existing tunnel, set (.*) under management/.exec(stderr) ?? [];
-    expect({ names, writesOf: listWriteRequests(one) }).toEqual({
+    expect({ names, writesOf: listWriteRequests(bigip) }).toEqual({
       names: 'tunnel: flannel_vxlan, profile: vx',
       writesOf: [],
     });
-    const text = bigipSiteYaml([one], { management: names.split(', ') });
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
+    const text = bigipSiteYaml([bigip], { management: names.split(', ') });
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
     expect(await applyBigipsOnly(site)).toEndWith(0);
-    expect(listWriteRequests(one)).toEqual(['POST net/self', 'POST sys/config']);
+    expect(listWriteRequests(bigip)).toEqual(['POST net/self', 'POST sys/config']);
   });
 
   it('rejects changes that would affect another tunnel or an undeclared self IP', async () => {
-    const one = await byHand({ port: 4789 });
-    one.put('net/tunnels/tunnel', {
+    const first = await startConfiguredDevice({ port: 4789 });
+    first.put('net/tunnels/tunnel', {
       name: 'other',
       partition: 'Common',
       profile: '/Common/fl-vxlan',
       key: 9,
       localAddress: '10.1.10.245',
     });
-    expect(await applyBigipsOnly(new BigIpSite([one]))).toEndWith(1, {
+    expect(await applyBigipsOnly(new BigIpSite([first]))).toEndWith(1, {
       stderr:
         'error: Cannot apply the plan to bigip-1, so nothing was changed there. The tunnel /Common/fl-tunnel needs different settings in the profile /Common/fl-vxlan, but that profile is also used by /Common/other. Set management.profile to a different profile name in the site file.\n',
     });
-    const two = await byHand({ key: 2 });
-    two.put('net/self', {
+    const second = await startConfiguredDevice({ key: 2 });
+    second.put('net/self', {
       name: 'second',
       partition: 'Common',
       address: '10.244.100.11/16',
       vlan: '/Common/fl-tunnel',
     });
-    expect(await applyBigipsOnly(new BigIpSite([two]), '--replace')).toEndWith(1, {
+    expect(await applyBigipsOnly(new BigIpSite([second]), '--replace')).toEndWith(1, {
       stderr: [
         'The tunnel has the self IP /Common/second (10.244.100.11/16), which is not in the site file. Delete the self IP first, because it will not be recreated with the tunnel.',
       ],
     });
-    expect(listWriteRequests(two)).toEqual([]);
+    expect(listWriteRequests(second)).toEqual([]);
   });
 
   it('does not overwrite an object that another client changes during the run', async () => {
-    const one = await byHand({ port: 4789, address: '10.244.100.10/24' });
-    one.before(({ method, path: at }) => {
-      if (method === 'PATCH' && at.includes('vxlan')) {
-        one.put('net/self', {
+    const bigip = await startConfiguredDevice({ port: 4789, address: '10.244.100.10/24' });
+    bigip.before(({ method, path: requestPath }) => {
+      if (method === 'PATCH' && requestPath.includes('vxlan')) {
+        bigip.put('net/self', {
           name: 'overlay',
           partition: 'Common',
           address: '10.244.100.10/20',
@@ -275,18 +275,18 @@ Plan: 0 to add, 3 to change, 0 to remove.
         });
       }
     });
-    expect(await applyBigipsOnly(new BigIpSite([one]))).toEndWith(1, {
+    expect(await applyBigipsOnly(new BigIpSite([bigip]))).toEndWith(1, {
       stderr:
         /^error: \/Common\/overlay on the BIG-IP at \S+ was not overwritten, because another client changed it after it was read\. 1 of 3 changes was applied \(\/Common\/fl-vxlan\)\. The previous values are backed up in \S+\. Run `flannel-bigip diff` to review the current state, then run the same command again\.\n$/,
     });
-    expect(one.saves).toBe(0);
+    expect(bigip.saves).toBe(0);
   });
 });
 
 describe('apply on an HA pair', () => {
   it('creates no tunnel until ConfigSync for tunnels is disabled on both units', async () => {
-    const one = await device({ peer: 'bigip-2.example.com' });
-    const two = await device({
+    const first = await device({ peer: 'bigip-2.example.com' });
+    const second = await device({
       hostname: 'bigip-2.example.com',
       peer: 'bigip-1.example.com',
       underlay: '10.1.10.246/24',
@@ -294,14 +294,14 @@ describe('apply on an HA pair', () => {
       macs: [TUNNEL_MACS[1] ?? ''],
     });
     const order: string[] = [];
-    for (const [name, unit] of Object.entries({ one, two })) {
-      unit.before(({ method, path: at }) => {
-        if (method !== 'GET' && /sys\/db|net\/tunnels\/tunnel$/.test(at)) {
-          order.push(`${name} ${method} ${at.replace('/mgmt/tm/', '')}`);
+    for (const [name, unit] of Object.entries({ one: first, two: second })) {
+      unit.before(({ method, path: requestPath }) => {
+        if (method !== 'GET' && /sys\/db|net\/tunnels\/tunnel$/.test(requestPath)) {
+          order.push(`${name} ${method} ${requestPath.replace('/mgmt/tm/', '')}`);
         }
       });
     }
-    const site = new BigIpSite([one, two]);
+    const site = new BigIpSite([first, second]);
     const rejected = await applyBigipsOnly(site);
     expect(rejected.stderr.match(/ConfigSync is enabled for tunnels/g)).toHaveLength(1);
     expect(rejected).toEndWith(1, {
@@ -318,35 +318,35 @@ describe('apply on an HA pair', () => {
       'two POST net/tunnels/tunnel',
       'one POST net/tunnels/tunnel',
     ]);
-    expect(one.db('iptunnel.configsync')).toBe('disable');
-    expect(two.db('iptunnel.configsync')).toBe('disable');
+    expect(first.db('iptunnel.configsync')).toBe('disable');
+    expect(second.db('iptunnel.configsync')).toBe('disable');
     expect(await diffBigipsOnly(site)).toEndWith(0);
   });
 
   it('continues with the other unit when one fails, and exits with status 1', async () => {
-    const one = await device({ password: 'another' });
-    const two = await device({ underlay: '10.1.10.246/24' });
-    const site = new BigIpSite([two]);
-    const both = new BigIpSite([one, two]);
-    expect(await both.run(['apply', '--yes'], { env: site.env })).toEndWith(1, {
+    const first = await device({ password: 'another' });
+    const second = await device({ underlay: '10.1.10.246/24' });
+    const site = new BigIpSite([second]);
+    const pairSite = new BigIpSite([first, second]);
+    expect(await pairSite.run(['apply', '--yes'], { env: site.env })).toEndWith(1, {
       stderr:
         /^error: Failed to read bigip-1\. The BIG-IP at \S+ rejected the user name or password\. .*\. To continue without bigip-1, pass --only etcd,bigip-2\.\n$/,
     });
-    expect(two.saves).toBe(1);
-    expect(readBigipLeaseValue(both, '10.244.101.0')).toContain(TUNNEL_MACS[0] ?? '');
+    expect(second.saves).toBe(1);
+    expect(readBigipLeaseValue(pairSite, '10.244.101.0')).toContain(TUNNEL_MACS[0] ?? '');
     // One try, and no more.
-    expect(one.requests.map(({ path: at, status }) => [at, status])).toEqual([
+    expect(first.requests.map(({ path: requestPath, status }) => [requestPath, status])).toEqual([
       ['/mgmt/shared/authn/login', 401],
     ]);
   });
 
   it('changes only the units that --only selects', async () => {
-    const [one, two] = [await device(), await device({ underlay: '10.1.10.246/24' })];
-    const site = new BigIpSite([one, two]);
+    const [first, second] = [await device(), await device({ underlay: '10.1.10.246/24' })];
+    const site = new BigIpSite([first, second]);
     for (const name of ['bigip-2', 'bigip/bigip-2']) {
       expect(await site.run(['apply', '--only', name, '--yes'])).toEndWith(0);
-      expect(one.requests.length).toBe(0);
-      expect(two.saves).toBe(1);
+      expect(first.requests.length).toBe(0);
+      expect(second.saves).toBe(1);
     }
     expect(await site.run(['apply', '--only', 'bigip-3', '--yes'])).toEndWith(64, {
       stderr: ['--only bigip-3 does not match any target of this site'],

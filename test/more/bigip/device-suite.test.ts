@@ -298,9 +298,9 @@ describe('a run on a lab device', () => {
       BIGIP_TEST_HOSTNAME: HOSTNAME,
     });
     const secrets = `mgmt.corp.example:8443 ${HOSTNAME} LAB-7 alice p4ss|word ${'Q7'.repeat(13)} 10.1.1.245 fd00::5`;
-    const harmless = '01070734:3: 192.0.2.1%65000';
-    expect(target && redactForReport(`${secrets} ${harmless}`, target)).toBe(
-      `${'[redacted] '.repeat(8)}${harmless}`,
+    const textWithoutSecrets = '01070734:3: 192.0.2.1%65000';
+    expect(target && redactForReport(`${secrets} ${textWithoutSecrets}`, target)).toBe(
+      `${'[redacted] '.repeat(8)}${textWithoutSecrets}`,
     );
   });
 });

@@ -46,49 +46,49 @@ describe('doctor with a simulated BIG-IP', () => {
     ],
     ["an ARP entry with another node's MAC", ['bigip-arp'], { arp: { '10.244.23.5': NODE_2.mac } }],
   ])('finds %s', async (_, ids, parts) => {
-    const one = await device();
-    configureVxlanManually(one, { records: RECORDS, ...parts });
-    expect(await failed(new BigIpSite([one], WITH_LEASE))).toEqual([
+    const bigip = await device();
+    configureVxlanManually(bigip, { records: RECORDS, ...parts });
+    expect(await failed(new BigIpSite([bigip], WITH_LEASE))).toEqual([
       ids.length > 0 ? 2 : 0,
       ...ids,
     ]);
-    expect([...one.tokens]).toEqual([]);
+    expect([...bigip.tokens]).toEqual([]);
   });
 
   it('finds a lease with another MAC than the tunnel, and a missing lease', async () => {
-    const one = await device();
-    configureVxlanManually(one, { records: RECORDS });
+    const bigip = await device();
+    configureVxlanManually(bigip, { records: RECORDS });
     const store = { 'store.json': bigipStoreJson({ '10.244.100.0': OTHER_MAC }) };
-    expect(await failed(new BigIpSite([one], store))).toEqual([2, 'etcd-bigip-lease']);
-    expect(await failed(new BigIpSite([one]))).toEqual([2, 'etcd-bigip-lease']);
+    expect(await failed(new BigIpSite([bigip], store))).toEqual([2, 'etcd-bigip-lease']);
+    expect(await failed(new BigIpSite([bigip]))).toEqual([2, 'etcd-bigip-lease']);
   });
 
   it('finds SNAT automap that uses a floating self IP of another VLAN, and suggests a working fix', async () => {
-    const one = await device();
-    configureVxlanManually(one, { records: RECORDS });
+    const bigip = await device();
+    configureVxlanManually(bigip, { records: RECORDS });
     const trafficGroup = '/Common/traffic-group-1';
     const outside = { address: '192.0.2.5/24', vlan: '/Common/external', trafficGroup };
-    one.put('net/self', { name: 'clients', ...outside });
+    bigip.put('net/self', { name: 'clients', ...outside });
     const destination = '/Common/192.0.2.80:443';
-    one.put('ltm/virtual-address', { name: '192.0.2.80', address: '192.0.2.80', trafficGroup });
+    bigip.put('ltm/virtual-address', { name: '192.0.2.80', address: '192.0.2.80', trafficGroup });
     const pod = { name: '10.244.23.7:80', address: '10.244.23.7' };
-    one.put('ltm/pool', { name: 'web', members: [pod] });
+    bigip.put('ltm/pool', { name: 'web', members: [pod] });
     const sourceAddressTranslation = { type: 'automap' };
     const web = { name: 'web', destination, pool: '/Common/web', sourceAddressTranslation };
-    one.put('ltm/virtual', web);
-    const site = new BigIpSite([one], WITH_LEASE);
+    bigip.put('ltm/virtual', web);
+    const site = new BigIpSite([bigip], WITH_LEASE);
     const { stdout } = await site.run(['doctor', '--only', 'bigip']);
     const pool = { name: 'flannel-snat-bigip-1.example.com', members: ['/Common/10.244.100.254'] };
     expect(stdout).toContain(`ltm snatpool /Common/${pool.name} members add { 10.244.100.254 }`);
-    one.put('ltm/snatpool', pool);
-    one.put('ltm/virtual', { ...web, rules: ['/Common/flannel-snat'] });
+    bigip.put('ltm/snatpool', pool);
+    bigip.put('ltm/virtual', { ...web, rules: ['/Common/flannel-snat'] });
     expect(await failed(site)).toEqual([0]);
   });
 
   it('warns of Declarative Onboarding, whose next declaration deletes the tunnel', async () => {
-    const one = await device({ hasOnboarding: true });
-    configureVxlanManually(one, { records: RECORDS });
-    const { stdout } = await new BigIpSite([one], WITH_LEASE).run(['doctor', '--only', 'bigip']);
+    const bigip = await device({ hasOnboarding: true });
+    configureVxlanManually(bigip, { records: RECORDS });
+    const { stdout } = await new BigIpSite([bigip], WITH_LEASE).run(['doctor', '--only', 'bigip']);
     expect(stdout.replace(/\s+/g, ' ')).toContain(
       'F5 Declarative Onboarding is installed on bigip-1. Every declaration that is posted to it deletes the tunnel',
     );
@@ -106,8 +106,8 @@ describe('doctor with a simulated BIG-IP', () => {
   });
 
   it('reads the inline FDB records of BIG-IP 12.0', async () => {
-    const one = await device({ version: '12.0.0' });
-    configureVxlanManually(one, { records: RECORDS });
-    expect(await failed(new BigIpSite([one], WITH_LEASE))).toEqual([0]);
+    const bigip = await device({ version: '12.0.0' });
+    configureVxlanManually(bigip, { records: RECORDS });
+    expect(await failed(new BigIpSite([bigip], WITH_LEASE))).toEqual([0]);
   });
 });

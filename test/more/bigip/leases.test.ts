@@ -23,10 +23,10 @@ describe('apply of a whole site', () => {
   it('creates the tunnel, the lease with its MAC, and the annotations in one plan', async () => {
     const api = await startApiServer([nodeObject(151), nodeObject(152)]);
     try {
-      const one = await device();
-      const site = new BigIpSite([one]);
-      const all = ['--kubeconfig', api.kubeconfig('admin')];
-      const diff = await site.run(['diff', ...all]);
+      const bigip = await device();
+      const site = new BigIpSite([bigip]);
+      const kubeconfigArgs = ['--kubeconfig', api.kubeconfig('admin')];
+      const diff = await site.run(['diff', ...kubeconfigArgs]);
       expect(diff).toEndWith(2, {
         stdout: [
           '+ subnets/10.244.100.0-24    bigip-1, MAC will be read from bigip-1',
@@ -39,22 +39,22 @@ describe('apply of a whole site', () => {
         'etcd',
         'nodes',
       ]);
-      expect(await site.run(['apply', '--yes', ...all])).toEndWith(0, { stderr: '' });
+      expect(await site.run(['apply', '--yes', ...kubeconfigArgs])).toEndWith(0, { stderr: '' });
       expect(readBigipLeaseValue(site)).toBe(VALUE(MAC));
       expect(api.store.get('node-151')?.metadata.annotations).toMatchObject({
         'flannel.alpha.coreos.com/public-ip': '10.1.10.151',
       });
-      expect((await site.run(['diff', ...all])).code).toBe(0);
-      expect([...one.tokens]).toEqual([]);
+      expect((await site.run(['diff', ...kubeconfigArgs])).code).toBe(0);
+      expect([...bigip.tokens]).toEqual([]);
     } finally {
       await api.stop();
     }
   });
 
   it('writes no lease if its BIG-IP fails, and resumes when it is run again', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
-    one.fail({ method: 'POST', path: '/net/self', answer: 'role' });
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
+    bigip.fail({ method: 'POST', path: '/net/self', answer: 'role' });
     const result = await site.run(['apply', '--yes', '-o', 'json']);
     const { outcome, changes } = JSON.parse(result.stdout);
     expect(result).toEndWith(1);
@@ -67,17 +67,17 @@ describe('apply of a whole site', () => {
       'pending',
       'pending',
     ]);
-    const again = await site.run(['apply', '--yes', '-o', 'json']);
-    expect(again).toEndWith(0);
+    const repeatedApply = await site.run(['apply', '--yes', '-o', 'json']);
+    expect(repeatedApply).toEndWith(0);
     expect(readBigipLeaseValue(site)).toEqual(VALUE(MAC));
-    expect(one.saves).toBe(1);
-    expect(JSON.parse(again.stdout).changes.at(-1).after).toEqual(JSON.parse(VALUE(MAC)));
+    expect(bigip.saves).toBe(1);
+    expect(JSON.parse(repeatedApply.stdout).changes.at(-1).after).toEqual(JSON.parse(VALUE(MAC)));
   });
 
   it('applies the other changes without BIG-IP credentials, and suggests --only', async () => {
-    const one = await device();
-    const site = new BigIpSite([one], {
-      'flannel-bigip.yaml': bigipSiteYaml([one]).replace(
+    const bigip = await device();
+    const site = new BigIpSite([bigip], {
+      'flannel-bigip.yaml': bigipSiteYaml([bigip]).replace(
         'SubnetMax: 10.244.99.0',
         'SubnetMax: 10.244.98.0',
       ),
@@ -91,14 +91,14 @@ describe('apply of a whole site', () => {
     });
     expect(await site.run(['apply', '--yes'], { env })).toEndWith(1);
     expect(await site.run(['diff', '--only', 'etcd'], { env })).toEndWith(0);
-    expect(one.requests).toEqual([]);
+    expect(bigip.requests).toEqual([]);
     expect(readBigipLeaseValue(site)).toEqual(VALUE(OTHER_MAC));
   });
 
   it('does not change the lease of an unreadable BIG-IP, unless --only excludes the BIG-IP', async () => {
-    const one = await device();
-    const site = new BigIpSite([one], {
-      'flannel-bigip.yaml': bigipSiteYaml([one], { publicIP: '10.1.10.246' }),
+    const bigip = await device();
+    const site = new BigIpSite([bigip], {
+      'flannel-bigip.yaml': bigipSiteYaml([bigip], { publicIP: '10.1.10.246' }),
       'store.json': bigipStoreJson({ '10.244.100.0': MAC }),
     });
     const env = { BIGIP_PASSWORD: 'wrong' };
@@ -113,11 +113,11 @@ describe('apply of a whole site', () => {
   it('suggests the BIG-IPs that can be changed while etcd is unreachable', async () => {
     const api = await startApiServer([nodeObject(151)]);
     try {
-      const [one, other] = [await device(), await device()];
-      const text = bigipSiteYaml([one, other])
+      const [first, second] = [await device(), await device()];
+      const text = bigipSiteYaml([first, second])
         .replace('file:store.json', 'http://127.0.0.1:1')
         .replace('  - name: bigip-2', '  - name: bigip-2\n    cis: false');
-      const site = new BigIpSite([one, other], { 'flannel-bigip.yaml': text });
+      const site = new BigIpSite([first, second], { 'flannel-bigip.yaml': text });
       expect(await site.run(['diff', '--kubeconfig', api.kubeconfig('admin')])).toEndWith(1, {
         stderr: ['To continue without etcd, pass --only bigip-1.'],
       });
@@ -130,19 +130,19 @@ describe('apply of a whole site', () => {
 
 describe('the MAC of a lease', () => {
   it('matches the tunnel, even after the tunnel was recreated', async () => {
-    const one = await device();
-    configureVxlanManually(one);
+    const bigip = await device();
+    configureVxlanManually(bigip);
     // Where the BIG-IP is managed, the site file need not say that.
-    const text = bigipSiteYaml([one]).replace('    vtepMAC: device\n', '');
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
+    const text = bigipSiteYaml([bigip]).replace('    vtepMAC: device\n', '');
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
-    expect({ leaseOf: readBigipLeaseValue(site), writesOf: listWriteRequests(one) }).toEqual({
+    expect({ leaseOf: readBigipLeaseValue(site), writesOf: listWriteRequests(bigip) }).toEqual({
       leaseOf: VALUE(MAC),
       writesOf: [],
     });
-    one.drop('net/self/~Common~overlay');
-    one.drop('net/tunnels/tunnel/~Common~fl-tunnel');
-    configureVxlanManually(one);
+    bigip.drop('net/self/~Common~overlay');
+    bigip.drop('net/tunnels/tunnel/~Common~fl-tunnel');
+    configureVxlanManually(bigip);
     expect(await site.run(['apply', '--yes'])).toEndWith(0, {
       stdout: [`BackendData.VtepMAC    ${MAC} -> ${OTHER_MAC}`],
     });
@@ -150,9 +150,9 @@ describe('the MAC of a lease', () => {
   });
 
   it('is not written if the site file declares a different MAC than the tunnel has', async () => {
-    const one = await device();
-    const text = bigipSiteYaml([one], { vtepMAC: THIRD_MAC });
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
+    const bigip = await device();
+    const text = bigipSiteYaml([bigip], { vtepMAC: THIRD_MAC });
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
     expect(await site.run(['apply', '--yes'])).toEndWith(1, {
       stderr: [
         `The new tunnel of bigip-1 has MAC ${MAC}, but the site file specifies ${THIRD_MAC}. The BIG-IP's lease was not written.`,
@@ -199,10 +199,10 @@ describe('the MAC of a lease', () => {
   });
 
   it('is not read from the BIG-IP by validate and list', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
     expect(await site.run(['validate', 'flannel-bigip.yaml'])).toEndWith(0);
     expect(await site.run(['list'])).toEndWith(0);
-    expect(one.requests).toEqual([]);
+    expect(bigip.requests).toEqual([]);
   });
 });

@@ -11,9 +11,9 @@ import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 
 const device = useBigipSimulators();
 
-interface Given {
+interface RouteDomainCase {
   /** The default of the partition. */
-  readonly usual: number;
+  readonly defaultRouteDomain: number;
   /** That of the self IP. */
   readonly publicIP: string;
   readonly management?: readonly string[];
@@ -21,95 +21,107 @@ interface Given {
   readonly shown?: string;
 }
 
-const DOMAINS: Record<string, Given> = {
-  'the site file names it': { usual: 0, publicIP: '%2', management: ['routeDomain: 2'] },
-  'the site file names that of the partition': {
-    ...{ usual: 2, publicIP: '%2', management: ['routeDomain: 2'], shown: '' },
+const DOMAINS: Record<string, RouteDomainCase> = {
+  'the site file names it': {
+    defaultRouteDomain: 0,
+    publicIP: '%2',
+    management: ['routeDomain: 2'],
   },
-  'the public IP is in that of the partition': { usual: 2, publicIP: '%2', shown: '' },
-  'the public IP is in another one than the partition': { usual: 0, publicIP: '%2' },
-  'the public IP is in none, unlike the partition': { usual: 2, publicIP: '%0', shown: '%0' },
+  'the site file names that of the partition': {
+    ...{ defaultRouteDomain: 2, publicIP: '%2', management: ['routeDomain: 2'], shown: '' },
+  },
+  'the public IP is in that of the partition': { defaultRouteDomain: 2, publicIP: '%2', shown: '' },
+  'the public IP is in another one than the partition': { defaultRouteDomain: 0, publicIP: '%2' },
+  'the public IP is in none, unlike the partition': {
+    defaultRouteDomain: 2,
+    publicIP: '%0',
+    shown: '%0',
+  },
 };
 
-describe.each(Object.entries(DOMAINS))('with a partition and a route domain (%s)', (_, given) => {
-  const { usual, publicIP, management = [], shown = publicIP } = given;
-  const [named, inName] = publicIP === '%0' ? ['', ''] : [publicIP, '-rd2'];
+describe.each(Object.entries(DOMAINS))('with a partition and a route domain (%s)', (_, domains) => {
+  const { defaultRouteDomain, publicIP, management = [], shown = publicIP } = domains;
+  const [addressSuffix, inName] = publicIP === '%0' ? ['', ''] : [publicIP, '-rd2'];
 
   async function started(mode: string) {
-    const one = await device();
-    one.put('auth/partition', { name: 'k8s', defaultRouteDomain: usual });
-    one.put('net/route-domain', { name: 'k8s', id: 2, vlans: ['/Common/internal'] });
+    const bigip = await device();
+    bigip.put('auth/partition', { name: 'k8s', defaultRouteDomain });
+    bigip.put('net/route-domain', { name: 'k8s', id: 2, vlans: ['/Common/internal'] });
     // Of two self IPs with that address, the one counts that is in the partition's domain.
-    const isUsual = usual === Number(publicIP.slice(1));
-    if (!isUsual && !given.management) one.drop('net/self/~Common~underlay');
+    const isDefaultDomain = defaultRouteDomain === Number(publicIP.slice(1));
+    if (!isDefaultDomain && !domains.management) bigip.drop('net/self/~Common~underlay');
     const address = `10.1.10.245${publicIP}/24`;
-    one.put('net/self', { name: 'u2', partition: 'k8s', address, vlan: '/Common/internal' });
+    bigip.put('net/self', { name: 'u2', partition: 'k8s', address, vlan: '/Common/internal' });
     // An address that a next hop must not take.
-    one.put('auth/partition', { name: 'web', defaultRouteDomain: Number(publicIP.slice(1)) });
-    one.put('ltm/virtual-address', { name: 'v', partition: 'web', address: '10.244.100.1' });
-    const text = bigipSiteYaml([one], { management: ['partition: k8s', ...management] });
-    const site = new BigIpSite([one], {
+    bigip.put('auth/partition', { name: 'web', defaultRouteDomain: Number(publicIP.slice(1)) });
+    bigip.put('ltm/virtual-address', { name: 'v', partition: 'web', address: '10.244.100.1' });
+    const text = bigipSiteYaml([bigip], { management: ['partition: k8s', ...management] });
+    const site = new BigIpSite([bigip], {
       'flannel-bigip.yaml': text.replace('    management', `    ${mode}\n    management`),
     });
-    return { one, site };
+    return { bigip, site };
   }
 
   it('creates, reconciles and removes a tunnel', async () => {
-    const { one, site } = await started('cis: false');
+    const { bigip, site } = await started('cis: false');
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stderr: '' });
-    const tunnel = one.list('net/tunnels/tunnel').find(({ name }) => name === 'fl-tunnel');
+    const tunnel = bigip.list('net/tunnels/tunnel').find(({ name }) => name === 'fl-tunnel');
     expect(tunnel).toMatchObject({
       partition: 'k8s',
       localAddress: `10.1.10.245${shown}`,
       profile: '/k8s/fl-vxlan',
     });
-    const records = one.list('net/fdb/tunnel/~k8s~fl-tunnel/records');
+    const records = bigip.list('net/fdb/tunnel/~k8s~fl-tunnel/records');
     expect(records.map(({ endpoint }) => endpoint)).toEqual([
-      `10.1.10.151${named}`,
-      `10.1.10.152${named}`,
+      `10.1.10.151${addressSuffix}`,
+      `10.1.10.152${addressSuffix}`,
     ]);
-    expect(one.list('net/arp')).toMatchObject(
+    expect(bigip.list('net/arp')).toMatchObject(
       DEFAULT_TEST_NODES.map(({ mac }, i) => ({
         fullPath: `/k8s/flannel-site-a-10.244.100.${i + 2}${inName}`,
         ipAddress: `10.244.100.${i + 2}${shown}`,
         macAddress: mac,
       })),
     );
-    const writes = listWriteRequests(one);
+    const writes = listWriteRequests(bigip);
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stdout: ['No changes'] });
     // No recording shows whether replies name the partition's own domain here.
     for (const record of records) {
-      const endpoint = String(record['endpoint']).replace(`%${usual}`, '');
-      one.put('net/fdb/tunnel/~k8s~fl-tunnel/records', { ...record, endpoint });
+      const endpoint = String(record['endpoint']).replace(`%${defaultRouteDomain}`, '');
+      bigip.put('net/fdb/tunnel/~k8s~fl-tunnel/records', { ...record, endpoint });
     }
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stdout: ['No changes'] });
-    expect(listWriteRequests(one)).toEqual(writes);
+    expect(listWriteRequests(bigip)).toEqual(writes);
     expect(await site.run(['remove', 'bigip-1', '--yes'])).toEndWith(0);
-    expect(one.list('net/arp')).toEqual([]);
+    expect(bigip.list('net/arp')).toEqual([]);
   });
 
   it('creates, reconciles and removes routes, and ignores those in another route domain', async () => {
-    const { one, site } = await started('mode: static-routes');
+    const { bigip, site } = await started('mode: static-routes');
     const file = path.join(site.folder, 'flannel-bigip.yaml');
     const routed = readFileSync(file, 'utf8').replace(/^ +(subnet|vtepMAC|selfIP): .*\n/gm, '');
     writeFileSync(file, routed);
     const description = 'flannel-bigip site-a';
-    const strange = { name: 'flannel-site-a-x', network: '10.244.23.0%7/24', gw: '10.1.10.9%7' };
-    one.put('net/route', { ...strange, partition: 'Common', description });
+    const routeInOtherDomain = {
+      name: 'flannel-site-a-x',
+      network: '10.244.23.0%7/24',
+      gw: '10.1.10.9%7',
+    };
+    bigip.put('net/route', { ...routeInOtherDomain, partition: 'Common', description });
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
-    const [other, ...own] = one.list('net/route');
-    expect(other).toMatchObject(strange);
-    expect(own).toMatchObject(
+    const [otherRoute, ...managedRoutes] = bigip.list('net/route');
+    expect(otherRoute).toMatchObject(routeInOtherDomain);
+    expect(managedRoutes).toMatchObject(
       DEFAULT_TEST_NODES.map(({ subnet, number }) => ({
         fullPath: `/k8s/flannel-site-a-${subnet}-24${inName}`,
         network: `${subnet}${shown}/24`,
         gw: `10.1.10.${number}${shown}`,
       })),
     );
-    const writes = listWriteRequests(one);
+    const writes = listWriteRequests(bigip);
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stdout: ['No changes'] });
-    expect(listWriteRequests(one)).toEqual(writes);
+    expect(listWriteRequests(bigip)).toEqual(writes);
     expect(await site.run(['remove', 'bigip-1', '--yes'])).toEndWith(0);
-    expect(one.list('net/route')).toMatchObject([strange]);
+    expect(bigip.list('net/route')).toMatchObject([routeInOtherDomain]);
   });
 });

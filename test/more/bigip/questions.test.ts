@@ -9,27 +9,27 @@ const APPLY = ['apply', '--only', 'bigip'];
 
 describe('apply on a BIG-IP at a terminal', () => {
   it('prompts for credentials without echoing the password, then applies the plan after confirmation', async () => {
-    const one = await device();
-    const { folder } = new BigIpSite([one]);
+    const bigip = await device();
+    const { folder } = new BigIpSite([bigip]);
     const terminal = openTerminal(APPLY, folder);
     await terminal.waitForText('User name for BIG-IPs:');
-    terminal.sendKeys(`${one.user}\r`);
+    terminal.sendKeys(`${bigip.user}\r`);
     await terminal.waitForText('Password for fluser on BIG-IPs:');
-    terminal.sendKeys(`${one.password}\r`);
+    terminal.sendKeys(`${bigip.password}\r`);
     await terminal.waitForText('Apply these changes?');
     terminal.sendKeys('y\r');
     const result = await terminal.ended;
-    expect(result).toEndWith(0, { screen: [expect.not.stringContaining(one.password)] });
-    expect(one.saves).toBe(1);
-    expect([...one.tokens]).toEqual([]);
+    expect(result).toEndWith(0, { screen: [expect.not.stringContaining(bigip.password)] });
+    expect(bigip.saves).toBe(1);
+    expect([...bigip.tokens]).toEqual([]);
     expect(result.screen.indexOf('+ /Common/fl-tunnel')).toBeLessThan(
       result.screen.indexOf('Apply these changes?'),
     );
   });
 
   it('prompts only once more for a wrong password, even if several BIG-IPs reject it', async () => {
-    const two = [await device(), await device()];
-    const { folder } = new BigIpSite(two);
+    const units = [await device(), await device()];
+    const { folder } = new BigIpSite(units);
     const question = 'Password for fluser on BIG-IPs:';
     const { code, screen } = await runWithPromptsInProcess(
       ['diff', '--only', 'bigip'],
@@ -37,11 +37,11 @@ describe('apply on a BIG-IP at a terminal', () => {
       [
         [question, 'wrong\r'],
         ['rejected the user name or password. Try again', ''],
-        [question, `${two[0]?.password}\r`],
+        [question, `${units[0]?.password}\r`],
       ],
       { env: { BIGIP_USERNAME: 'fluser' } },
     );
-    const logins = two.map(({ requests }) =>
+    const logins = units.map(({ requests }) =>
       requests.filter(({ path }) => path.endsWith('/login')),
     );
     expect({ code, screen }).toEndWith(2);
@@ -57,15 +57,15 @@ describe('apply on a BIG-IP at a terminal', () => {
   });
 
   it('changes nothing after Ctrl-C, and deletes its token', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
     const terminal = openTerminal(APPLY, site.folder, { env: site.env });
     await terminal.waitForText('Apply these changes?');
     terminal.sendKeys('\u0003');
     expect(await terminal.ended).toEndWith(130, {
       screen: ['Interrupted at the prompt. Nothing was changed.'],
     });
-    expect(listWriteRequests(one)).toEqual([]);
-    expect([...one.tokens]).toEqual([]);
+    expect(listWriteRequests(bigip)).toEqual([]);
+    expect([...bigip.tokens]).toEqual([]);
   });
 });

@@ -12,61 +12,70 @@ import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { readBigipLeaseValue } from '../../support/bigip/vxlan-site.ts';
 
 const device = useBigipSimulators();
-const BY_HAND = { name: 'mine', partition: 'Common', network: '10.244.23.0/24', gw: '10.1.10.151' };
+const MANUAL_ROUTE = {
+  name: 'mine',
+  partition: 'Common',
+  network: '10.244.23.0/24',
+  gw: '10.1.10.151',
+};
 
-const routesOf = (one: BigIpSimulator) =>
-  one.list('net/route').map(({ fullPath, gw }) => `${fullPath} ${gw}`);
+const listRoutes = (bigip: BigIpSimulator) =>
+  bigip.list('net/route').map(({ fullPath, gw }) => `${fullPath} ${gw}`);
 
 /** Routes of a pair are in a folder that config-sync leaves alone. */
 async function pair() {
   const [a, b] = ['a.example.com', 'b.example.com'];
   const active = await device({ hostname: a, peer: b });
-  const other = { hostname: b, peer: a, underlay: '10.1.10.246/24' };
-  return [active, await device({ ...other, failoverState: 'standby' })];
+  const peerOptions = { hostname: b, peer: a, underlay: '10.1.10.246/24' };
+  return [active, await device({ ...peerOptions, failoverState: 'standby' })];
 }
 
-const foldersOf = (one: BigIpSimulator) => one.list('sys/folder').map(({ fullPath }) => fullPath);
+const listFolders = (bigip: BigIpSimulator) =>
+  bigip.list('sys/folder').map(({ fullPath }) => fullPath);
 
 /** Routes to the nodes on each unit, one of them taken over, and the words with which `apply` says how to undo that. */
 async function applied(units: readonly BigIpSimulator[]) {
-  for (const one of units) one.put('net/route', BY_HAND);
+  for (const unit of units) unit.put('net/route', MANUAL_ROUTE);
   const text = bigipSiteYaml(units)
     .replace(/^ +(vtepMAC|selfIP): .*\n/gm, '')
     .replace(/subnet: .*/g, 'mode: static-routes');
   const site = new BigIpSite(units, { 'flannel-bigip.yaml': text });
   const { stdout } = await site.run(['apply', '--adopt', '--yes']);
   const [, words = ''] = /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
-  return { site, undo: words.split(' ') };
+  return { site, rollbackArgs: words.split(' ') };
 }
 
 it('rolls back several BIG-IPs with one command, requires confirmation, and is idempotent', async () => {
   const units = await pair();
-  const folders = units.map(foldersOf);
-  const { site, undo } = await applied(units);
-  expect(units.map(foldersOf)).not.toEqual(folders);
-  expect(await site.run([...undo, '--yes'])).toEndWith(64, {
+  const folders = units.map(listFolders);
+  const { site, rollbackArgs } = await applied(units);
+  expect(units.map(listFolders)).not.toEqual(folders);
+  expect(await site.run([...rollbackArgs, '--yes'])).toEndWith(64, {
     stderr: ['bigip-1 would no longer reach the pods on 10.244.61.0-24', '--confirm site-a'],
   });
-  const confirmed = [...undo, '--confirm', 'site-a'];
+  const confirmed = [...rollbackArgs, '--confirm', 'site-a'];
   expect(await site.run(confirmed)).toEndWith(0, {
     stdout: ['The next `apply`, or a running `watch`, will make them again.'],
     stderr: '',
   });
-  expect(units.map(routesOf)).toEqual([['/Common/mine 10.1.10.151'], ['/Common/mine 10.1.10.151']]);
-  expect(units.map(foldersOf)).toEqual(folders);
+  expect(units.map(listRoutes)).toEqual([
+    ['/Common/mine 10.1.10.151'],
+    ['/Common/mine 10.1.10.151'],
+  ]);
+  expect(units.map(listFolders)).toEqual(folders);
   expect(await site.run(confirmed)).toEndWith(0, { stdout: ['No changes'] });
 });
 
 it('keeps a folder that contains a newer route, and is idempotent', async () => {
   const units = await pair();
-  const { site, undo } = await applied(units);
+  const { site, rollbackArgs } = await applied(units);
   const joined = { number: 153, subnet: '10.244.77.0', mac: '5a:7d:2e:91:0c:53' };
   writeFileSync(`${site.folder}/store.json`, bigipStoreJson({}, [...DEFAULT_TEST_NODES, joined]));
   await site.run(['apply', '--yes']);
-  const confirmed = [...undo, '--confirm', 'site-a'];
-  const stays =
+  const confirmed = [...rollbackArgs, '--confirm', 'site-a'];
+  const folderWarning =
     'The folder /LOCAL_ONLY is not deleted, because it contains /LOCAL_ONLY/flannel-site-a-10.244.77.0-24';
-  expect(await site.run(confirmed)).toEndWith(0, { stdout: [stays] });
+  expect(await site.run(confirmed)).toEndWith(0, { stdout: [folderWarning] });
   expect(await site.run(confirmed)).toEndWith(0, { stdout: ['No changes'] });
   await units[1]?.stop();
   expect(await site.run(confirmed)).toEndWith(1, {
@@ -75,81 +84,84 @@ it('keeps a folder that contains a newer route, and is idempotent', async () => 
 });
 
 it('writes the MAC of a recreated tunnel to the lease', async () => {
-  const one = await device();
-  const site = new BigIpSite([one]);
-  const undoing = async (...args: string[]) => {
+  const bigip = await device();
+  const site = new BigIpSite([bigip]);
+  const runForRollbackArgs = async (...args: string[]) => {
     const { stdout } = await site.run([...args, '--yes']);
     const [, words = ''] = /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
     return words.split(' ');
   };
-  const macs = () => [readBigipLeaseValue(site)?.split('"').at(-2), one.macOf('/Common/fl-tunnel')];
-  await undoing('apply');
-  const all = await undoing('remove', 'bigip-1');
-  await undoing(...all);
+  const macs = () => [
+    readBigipLeaseValue(site)?.split('"').at(-2),
+    bigip.macOf('/Common/fl-tunnel'),
+  ];
+  await runForRollbackArgs('apply');
+  const fullRollback = await runForRollbackArgs('remove', 'bigip-1');
+  await runForRollbackArgs(...fullRollback);
   expect(macs()).toEqual([TUNNEL_MACS[1], TUNNEL_MACS[1]]);
   // Its lease stays in etcd, with the MAC of the tunnel that goes.
-  const ofDevice = await undoing('remove', 'bigip-1', '--only', 'bigip-1');
-  await undoing(...ofDevice);
+  const deviceRollback = await runForRollbackArgs('remove', 'bigip-1', '--only', 'bigip-1');
+  await runForRollbackArgs(...deviceRollback);
   expect(macs()).toEqual([TUNNEL_MACS[2], TUNNEL_MACS[2]]);
-  expect(await site.run([...ofDevice, '--yes'])).toEndWith(0, { stdout: ['No changes'] });
-  const withoutEtcd = [...ofDevice, '--yes', '--endpoints', 'http://127.0.0.1:1'];
+  expect(await site.run([...deviceRollback, '--yes'])).toEndWith(0, { stdout: ['No changes'] });
+  const withoutEtcd = [...deviceRollback, '--yes', '--endpoints', 'http://127.0.0.1:1'];
   expect(await site.run(withoutEtcd)).toEndWith(1, {
     stderr: ['Run the command again when etcd can be read.'],
   });
-  await undoing('remove', 'bigip-1', '--only', 'bigip-1');
+  await runForRollbackArgs('remove', 'bigip-1', '--only', 'bigip-1');
   expect(await site.run(withoutEtcd)).toEndWith(1, { stderr: ['Cannot connect to etcd'] });
-  expect(one.list('net/tunnels/vxlan').map(({ name }) => name)).not.toContain('fl-vxlan');
+  expect(bigip.list('net/tunnels/vxlan').map(({ name }) => name)).not.toContain('fl-vxlan');
 });
 
 it('does not roll back a route that was changed after the backup', async () => {
-  const one = await device();
-  const { site, undo } = await applied([one]);
+  const bigip = await device();
+  const { site, rollbackArgs } = await applied([bigip]);
   const [name, network] = ['flannel-site-a-10.244.61.0-24', '10.244.61.0/24'];
-  one.put('net/route', { name, network, gw: '10.1.10.99', partition: 'Common' });
-  expect(await site.run([...undo, '--confirm', 'site-a'])).toEndWith(0, {
+  bigip.put('net/route', { name, network, gw: '10.1.10.99', partition: 'Common' });
+  expect(await site.run([...rollbackArgs, '--confirm', 'site-a'])).toEndWith(0, {
     stdout: [
       `/Common/${name} changed after the backup, and will not be rolled back`,
       'The rollback is incomplete',
     ],
   });
-  const repeated = await site.run([...undo, '--confirm', 'site-a']);
+  const repeated = await site.run([...rollbackArgs, '--confirm', 'site-a']);
   expect(repeated).toEndWith(0, { stdout: ['The rollback is incomplete'] });
   expect(repeated.stdout).not.toContain('matches the backup');
-  expect(routesOf(one).toSorted()).toEqual([
+  expect(listRoutes(bigip).toSorted()).toEqual([
     `/Common/${name} 10.1.10.99`,
     '/Common/mine 10.1.10.151',
   ]);
 });
 
 it('leaves and names a route whose MTU was set after the adoption', async () => {
-  const one = await device();
-  const { site, undo } = await applied([one]);
+  const bigip = await device();
+  const { site, rollbackArgs } = await applied([bigip]);
   const name = 'flannel-site-a-10.244.23.0-24';
-  const adopted = one.list('net/route').find((route) => route['name'] === name);
-  one.put('net/route', { ...adopted, name, mtu: 1400 });
+  const adopted = bigip.list('net/route').find((route) => route['name'] === name);
+  bigip.put('net/route', { ...adopted, name, mtu: 1400 });
 
-  expect(await site.run([...undo, '--confirm', 'site-a'])).toEndWith(0, {
+  expect(await site.run([...rollbackArgs, '--confirm', 'site-a'])).toEndWith(0, {
     stdout: [`/Common/${name} changed after the backup`, 'The rollback is incomplete'],
   });
-  expect(one.list('net/route')).toMatchObject([{ name, mtu: 1400 }]);
+  expect(bigip.list('net/route')).toMatchObject([{ name, mtu: 1400 }]);
 });
 
 it('accepts an original route with an MTU that the backup does not record', async () => {
-  const one = await device();
-  const { site, undo } = await applied([one]);
-  const confirmed = [...undo, '--confirm', 'site-a'];
+  const bigip = await device();
+  const { site, rollbackArgs } = await applied([bigip]);
+  const confirmed = [...rollbackArgs, '--confirm', 'site-a'];
   await site.run(confirmed);
-  one.put('net/route', { ...BY_HAND, mtu: 1400 });
+  bigip.put('net/route', { ...MANUAL_ROUTE, mtu: 1400 });
 
   expect(await site.run(confirmed)).toEndWith(0, {
     stdout: ['The live state matches the backup.'],
   });
-  expect(one.list('net/route')).toMatchObject([{ name: 'mine', mtu: 1400 }]);
+  expect(bigip.list('net/route')).toMatchObject([{ name: 'mine', mtu: 1400 }]);
 });
 
 it('does not report one unit of an HA pair as in sync if its rollback is held back', async () => {
-  const { site, undo } = await applied(await pair());
-  const oneUnit = [...undo.slice(0, 2), '--confirm', 'site-a'];
+  const { site, rollbackArgs } = await applied(await pair());
+  const oneUnit = [...rollbackArgs.slice(0, 2), '--confirm', 'site-a'];
   await site.run(oneUnit);
 
   const json = await site.run([...oneUnit, '-o', 'json']);
@@ -159,11 +171,11 @@ it('does not report one unit of an HA pair as in sync if its rollback is held ba
 });
 
 it('rejects a backup of another BIG-IP', async () => {
-  const { site, undo } = await applied([await device()]);
-  const other = new BigIpSite([await device()]);
-  const [command = '', file] = undo;
-  const kept = `${site.folder}/state/flannel-bigip/backups/${file}`;
-  expect(await other.run([command, kept, '--yes'])).toEndWith(1, {
+  const { site, rollbackArgs } = await applied([await device()]);
+  const otherSite = new BigIpSite([await device()]);
+  const [command = '', file] = rollbackArgs;
+  const backupPath = `${site.folder}/state/flannel-bigip/backups/${file}`;
+  expect(await otherSite.run([command, backupPath, '--yes'])).toEndWith(1, {
     stderr: ['The backup of bigip-1 is from https://', 'pass --other-cluster'],
   });
 });
@@ -180,10 +192,10 @@ it('remove warns that watch would recreate the routes, and shows the lost reacha
 });
 
 it('remove reports the routes that it keeps because the site did not create them', async () => {
-  const one = await device();
-  const { site } = await applied([one]);
+  const bigip = await device();
+  const { site } = await applied([bigip]);
   await site.run(['remove', 'bigip-1', '--yes']);
-  one.put('net/route', BY_HAND);
+  bigip.put('net/route', MANUAL_ROUTE);
   expect(await site.run(['remove', 'bigip-1', '--yes'])).toEndWith(0, {
     stdout: [
       'such as /Common/mine. Such routes are not deleted.',

@@ -19,14 +19,14 @@ const device = useBigipSimulators();
 const [NODE_1, NODE_2] = DEFAULT_TEST_NODES;
 const JOINED = { number: 153, subnet: '10.244.77.0', mac: '5a:7d:2e:91:0c:53' };
 /** In another network than the others. */
-const FAR = { number: 154, subnet: '10.244.78.0', mac: '5a:7d:2e:91:0c:54' };
+const UNREACHABLE_NODE = { number: 154, subnet: '10.244.78.0', mac: '5a:7d:2e:91:0c:54' };
 
-function siteText(devices: readonly BigIpSimulator[], more: readonly string[] = []): string {
+function siteText(devices: readonly BigIpSimulator[], extraLines: readonly string[] = []): string {
   const units = devices.map(
     ({ url, ca }, i) => `  - name: bigip-${i + 1}
     mode: static-routes
     publicIP: 10.1.10.${245 + i}
-    management: { url: "${url}", ca: "${ca}"${more.join('')} }
+    management: { url: "${url}", ca: "${ca}"${extraLines.join('')} }
 `,
   );
   return `${siteFileHeader('site-a')}etcd: { endpoints: ["file:store.json"] }
@@ -35,13 +35,16 @@ bigips:
 ${units.join('')}`;
 }
 
-function siteOf(devices: readonly BigIpSimulator[], more: readonly string[] = []): BigIpSite {
-  return new BigIpSite(devices, { 'flannel-bigip.yaml': siteText(devices, more) });
+function createSite(
+  devices: readonly BigIpSimulator[],
+  extraLines: readonly string[] = [],
+): BigIpSite {
+  return new BigIpSite(devices, { 'flannel-bigip.yaml': siteText(devices, extraLines) });
 }
 
-const routesOf = (one: BigIpSimulator) =>
-  one.list('net/route').map(({ fullPath, gw }) => `${fullPath} ${gw}`);
-const BOTH = [
+const listRoutes = (bigip: BigIpSimulator) =>
+  bigip.list('net/route').map(({ fullPath, gw }) => `${fullPath} ${gw}`);
+const BOTH_ROUTES = [
   '/Common/flannel-site-a-10.244.23.0-24 10.1.10.151',
   '/Common/flannel-site-a-10.244.61.0-24 10.1.10.152',
 ];
@@ -49,19 +52,28 @@ const BOTH = [
 function put(site: BigIpSite, nodes: Parameters<typeof bigipStoreJson>[1]): void {
   const file = path.join(site.folder, 'store.json');
   const text = bigipStoreJson({}, nodes).replaceAll('"revision":', '"revision":1');
-  writeFileSync(`${file}.new`, text.replaceAll(`10.1.10.${FAR.number}`, `10.1.30.${FAR.number}`));
+  writeFileSync(
+    `${file}.new`,
+    text.replaceAll(`10.1.10.${UNREACHABLE_NODE.number}`, `10.1.30.${UNREACHABLE_NODE.number}`),
+  );
   renameSync(`${file}.new`, file);
 }
 
 describe('a BIG-IP with static routes', () => {
   it('gets one route per node, and saves the configuration', async () => {
-    const one = await device();
-    const site = siteOf([one]);
+    const bigip = await device();
+    const site = createSite([bigip]);
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stderr: '' });
-    expect(routesOf(one)).toEqual(BOTH);
-    expect(listWriteRequests(one)).toEqual(['POST net/route', 'POST net/route', 'POST sys/config']);
+    expect(listRoutes(bigip)).toEqual(BOTH_ROUTES);
+    expect(listWriteRequests(bigip)).toEqual([
+      'POST net/route',
+      'POST net/route',
+      'POST sys/config',
+    ]);
     expect(await site.run(['diff'])).toEndWith(0);
-    const single = one.requests.filter(({ path: at }) => at.includes('/net/route/'));
+    const single = bigip.requests.filter(({ path: requestPath }) =>
+      requestPath.includes('/net/route/'),
+    );
     expect(single).toEqual([]);
   });
 
@@ -75,93 +87,98 @@ describe('a BIG-IP with static routes', () => {
     ],
   ])(
     'handles a route that another client creates during the run: %s',
-    async (_, gw, code, said) => {
-      const one = await device();
-      one.before(({ method, path: at }) => {
-        if (`${method} ${at}` !== 'POST /mgmt/tm/net/route') return;
+    async (_, gw, code, message) => {
+      const bigip = await device();
+      bigip.before(({ method, path: requestPath }) => {
+        if (`${method} ${requestPath}` !== 'POST /mgmt/tm/net/route') return;
         const [name, network] = ['flannel-site-a-10.244.23.0-24', '10.244.23.0/24'];
         const description = 'flannel-bigip site-a';
-        one.put('net/route', { name, network, gw, description, partition: 'Common' });
-        one.before(null);
+        bigip.put('net/route', { name, network, gw, description, partition: 'Common' });
+        bigip.before(null);
       });
-      const stderr = expect.stringContaining(said);
-      expect(await siteOf([one]).run(['apply', '--yes'])).toEndWith(code, { stderr: stderr });
-      expect(routesOf(one)[0]).toBe(`/Common/flannel-site-a-10.244.23.0-24 ${gw}`);
+      const stderr = expect.stringContaining(message);
+      expect(await createSite([bigip]).run(['apply', '--yes'])).toEndWith(code, { stderr });
+      expect(listRoutes(bigip)[0]).toBe(`/Common/flannel-site-a-10.244.23.0-24 ${gw}`);
     },
   );
 
   it('exits with status 1 if a node gets no route', async () => {
-    const site = siteOf([await device({ underlay: '10.1.10.245/29' })]);
-    const left = expect.stringContaining('bigip-1 has no self IP in the network of 10.1.10.151');
-    expect(await site.run(['apply', '--yes'])).toEndWith(1, { stderr: left });
+    const site = createSite([await device({ underlay: '10.1.10.245/29' })]);
+    const missingSelfIpWarning = expect.stringContaining(
+      'bigip-1 has no self IP in the network of 10.1.10.151',
+    );
+    expect(await site.run(['apply', '--yes'])).toEndWith(1, { stderr: missingSelfIpWarning });
   });
 
   it('deletes and reports the route of a removed node', async () => {
-    const one = await device();
-    const site = siteOf([one]);
+    const bigip = await device();
+    const site = createSite([bigip]);
     put(site, [NODE_1, NODE_2, JOINED]);
     await site.run(['apply', '--yes']);
     put(site, [NODE_1, NODE_2]);
     expect(await site.run(['apply', '--yes'])).toEndWith(0, {
       stdout: ['- 1 static route in /Common\n      10.244.77.0/24 '],
     });
-    expect(routesOf(one)).toEqual(BOTH);
+    expect(listRoutes(bigip)).toEqual(BOTH_ROUTES);
   });
 
   it('keeps the routes of two clusters whose sites have the same name', async () => {
-    const one = await device();
-    const ofOther = (text: string) =>
+    const bigip = await device();
+    const toOtherCluster = (text: string) =>
       text.replaceAll('10.244.', '10.245.').replaceAll('10.1.10.15', '10.1.10.16');
-    const site = new BigIpSite([one], {
-      'flannel-bigip.yaml': siteText([one]),
-      'b.yaml': ofOther(siteText([one])).replace('store.json', 'b.json'),
-      'b.json': ofOther(bigipStoreJson()),
+    const site = new BigIpSite([bigip], {
+      'flannel-bigip.yaml': siteText([bigip]),
+      'b.yaml': toOtherCluster(siteText([bigip])).replace('store.json', 'b.json'),
+      'b.json': toOtherCluster(bigipStoreJson()),
     });
     const runs = [['apply'], ['apply', '-f', 'b.yaml'], ['apply', '--prune']];
     for (const words of runs) expect(await site.run([...words, '--yes'])).toEndWith(0);
-    expect(routesOf(one)).toEqual([...BOTH, ...BOTH.map(ofOther)]);
+    expect(listRoutes(bigip)).toEqual([...BOTH_ROUTES, ...BOTH_ROUTES.map(toOtherCluster)]);
     expect(await site.run(['diff', '-f', 'b.yaml'])).toEndWith(0, {
       stdout: ['tmsh delete net route flannel-site-a-10.244.23.0-24'],
     });
   });
 
   it('is reconciled by watch, which adds, updates and saves routes but never deletes them', async () => {
-    const one = await device();
-    const site = siteOf([one]);
+    const bigip = await device();
+    const site = createSite([bigip]);
     await site.run(['apply', '--yes']);
     const watching = site.start(['watch']);
     put(site, [{ ...NODE_1, number: 161 }, JOINED]);
-    const kept = [
+    const remainingRoutes = [
       '/Common/flannel-site-a-10.244.23.0-24 10.1.10.161',
-      BOTH[1],
+      BOTH_ROUTES[1],
       '/Common/flannel-site-a-10.244.77.0-24 10.1.10.153',
     ];
-    await waitUntil('the routes', () => routesOf(one).join() === kept.join());
-    await waitUntil('the save', () => one.saves === 2);
+    await waitUntil('the routes', () => listRoutes(bigip).join() === remainingRoutes.join());
+    await waitUntil('the save', () => bigip.saves === 2);
     put(site, [NODE_1, JOINED]);
-    kept[0] = BOTH[0] ?? '';
-    await waitUntil('the next route', () => routesOf(one).join() === kept.join());
+    remainingRoutes[0] = BOTH_ROUTES[0] ?? '';
+    await waitUntil('the next route', () => listRoutes(bigip).join() === remainingRoutes.join());
     watching.child.kill('SIGTERM');
     expect(await watching.result).toEndWith(0);
-    expect(listWriteRequests(one)).not.toContainEqual(expect.stringMatching(/^DELETE/));
-    one.reboot();
-    expect({ saves: one.saves, routesOf: routesOf(one) }).toEqual({ saves: 3, routesOf: kept });
+    expect(listWriteRequests(bigip)).not.toContainEqual(expect.stringMatching(/^DELETE/));
+    bigip.reboot();
+    expect({ saves: bigip.saves, routesOf: listRoutes(bigip) }).toEqual({
+      saves: 3,
+      routesOf: remainingRoutes,
+    });
   });
 
   it('is reconciled by watch as soon as it is added to the site file', async () => {
-    const [one, two] = [await device(), await device({ underlay: '10.1.10.246/24' })];
-    const site = siteOf([one]);
+    const [first, second] = [await device(), await device({ underlay: '10.1.10.246/24' })];
+    const site = createSite([first]);
     const watching = site.start(['watch']);
-    await waitUntil('the first routes', () => routesOf(one).join() === BOTH.join());
-    writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), siteText([one, two]));
-    await waitUntil('the routes', () => routesOf(two).join() === BOTH.join());
+    await waitUntil('the first routes', () => listRoutes(first).join() === BOTH_ROUTES.join());
+    writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), siteText([first, second]));
+    await waitUntil('the routes', () => listRoutes(second).join() === BOTH_ROUTES.join());
     watching.child.kill('SIGTERM');
     expect(await watching.result).toMatchObject({ code: 0 });
   });
 
   it('is left alone by watch --dry-run, which logs and counts each route of a new node', async () => {
-    const one = await device();
-    const site = siteOf([one]);
+    const bigip = await device();
+    const site = createSite([bigip]);
     await site.run(['apply', '--yes']);
     const [port] = await freePorts(1);
     const watching = site.start(['watch', '--dry-run', '--listen', `127.0.0.1:${port}`]);
@@ -174,14 +191,18 @@ describe('a BIG-IP with static routes', () => {
     expect(metrics).toContain('flannel_bigip_nodes_not_reached{bigip="bigip-1"} 1\n');
     watching.child.kill('SIGTERM');
     expect(await watching.result).toEndWith(0);
-    expect({ routesOf: routesOf(one), saves: one.saves }).toEqual({ routesOf: BOTH, saves: 1 });
+    expect({ routesOf: listRoutes(bigip), saves: bigip.saves }).toEqual({
+      routesOf: BOTH_ROUTES,
+      saves: 1,
+    });
   });
 
   it('has its pools read by watch only after the status page is requested', async () => {
-    const one = await device();
-    const site = siteOf([one]);
+    const bigip = await device();
+    const site = createSite([bigip]);
     await site.run(['apply', '--yes']);
-    const poolsRead = () => one.requests.filter(({ path: at }) => at.endsWith('/ltm/pool')).length;
+    const poolsRead = () =>
+      bigip.requests.filter(({ path: requestPath }) => requestPath.endsWith('/ltm/pool')).length;
     const before = poolsRead();
     const [port] = await freePorts(1);
     const watching = site.start(['watch', '--listen', `127.0.0.1:${port}`]);
@@ -200,20 +221,21 @@ describe('a BIG-IP with static routes', () => {
       ...{ hostname: b, peer: a, failoverState: 'standby', underlay: '10.1.10.246/24' },
     });
     const tooEarly: string[] = [];
-    active.before(({ method, path: at }) => {
-      if (`${method} ${at}` !== 'POST /mgmt/tm/net/route') return;
-      if (standby.list('net/route').length <= active.list('net/route').length) tooEarly.push(at);
+    active.before(({ method, path: requestPath }) => {
+      if (`${method} ${requestPath}` !== 'POST /mgmt/tm/net/route') return;
+      if (standby.list('net/route').length <= active.list('net/route').length)
+        tooEarly.push(requestPath);
     });
-    const site = siteOf([active, standby]);
+    const site = createSite([active, standby]);
     standby.fail({ method: 'POST', path: 'net/route', answer: 'role' });
     expect(await site.run(['apply', '--yes'])).toEndWith(1);
-    expect({ writesOf: listWriteRequests(active), routesOf: routesOf(standby) }).toEqual({
+    expect({ writesOf: listWriteRequests(active), routesOf: listRoutes(standby) }).toEqual({
       writesOf: [],
       routesOf: [],
     });
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
-    const local = BOTH.map((route) => route.replace('Common', 'LOCAL_ONLY'));
-    expect([active, standby].map(routesOf)).toEqual([local, local]);
+    const local = BOTH_ROUTES.map((route) => route.replace('Common', 'LOCAL_ONLY'));
+    expect([active, standby].map(listRoutes)).toEqual([local, local]);
     // Config-sync leaves it alone.
     expect(active.list('sys/folder')).toContainEqual(
       expect.objectContaining({ fullPath: '/LOCAL_ONLY', deviceGroup: 'none' }),
@@ -226,13 +248,13 @@ describe('a BIG-IP with static routes', () => {
     await waitUntil('the refusal', () =>
       watching.stderr().includes('Failed to reconcile the routes of bigip-2'),
     );
-    expect(routesOf(active)).toHaveLength(2);
-    await waitUntil('the route', () => routesOf(active).length === 3);
+    expect(listRoutes(active)).toHaveLength(2);
+    await waitUntil('the route', () => listRoutes(active).length === 3);
     // It keeps the others.
-    put(site, [NODE_1, NODE_2, JOINED, FAR]);
-    const far =
+    put(site, [NODE_1, NODE_2, JOINED, UNREACHABLE_NODE]);
+    const unreachableLog =
       'Failed to reconcile some of the routes of bigip-1 reason="bigip-1 has no self IP in the network of';
-    await waitUntil('the one that is far', () => watching.stderr().includes(far));
+    await waitUntil('the one that is far', () => watching.stderr().includes(unreachableLog));
     watching.child.kill('SIGTERM');
     await watching.result;
     expect(tooEarly).toEqual([]);
@@ -247,10 +269,10 @@ describe('a BIG-IP with static routes', () => {
         underlay: '10.1.10.246/24',
       }),
     ];
-    expect(await siteOf(pair, [', partition: Common']).run(['apply', '--yes'])).toEndWith(1, {
+    expect(await createSite(pair, [', partition: Common']).run(['apply', '--yes'])).toEndWith(1, {
       stdout: ['tmsh run cm config-sync to-group /Common/dg1'],
     });
-    expect(pair.map(routesOf)).toEqual([BOTH, []]);
+    expect(pair.map(listRoutes)).toEqual([BOTH_ROUTES, []]);
   });
 
   it('adopts manually created routes on an HA pair', async () => {
@@ -259,23 +281,25 @@ describe('a BIG-IP with static routes', () => {
       await device({ hostname: a, peer: b }),
       await device({ hostname: b, peer: a, underlay: '10.1.10.246/24' }),
     ];
-    for (const one of pair) {
+    for (const unit of pair) {
       for (const { number, subnet } of DEFAULT_TEST_NODES) {
         const [name, gw] = [`worker-${number}`, `10.1.10.${number}`];
-        one.put('net/route', { name, network: `${subnet}/24`, gw, partition: 'Common' });
+        unit.put('net/route', { name, network: `${subnet}/24`, gw, partition: 'Common' });
       }
     }
-    const site = siteOf(pair);
-    const told = await site.run(['diff', '--only', 'bigip']);
-    expect(told).toEndWith(0, {
+    const site = createSite(pair);
+    const diff = await site.run(['diff', '--only', 'bigip']);
+    expect(diff).toEndWith(0, {
       stdout: [
         'bigip-1, bigip-2: The existing route to 10.244.23.0/24 (/Common/worker-151) was created by another user',
         'apply --adopt',
       ],
     });
     expect(await site.run(['apply', '--adopt', '--yes'])).toEndWith(0);
-    for (const one of pair) {
-      expect(routesOf(one)).toEqual(BOTH.map((line) => line.replace('Common', 'LOCAL_ONLY')));
+    for (const unit of pair) {
+      expect(listRoutes(unit)).toEqual(
+        BOTH_ROUTES.map((line) => line.replace('Common', 'LOCAL_ONLY')),
+      );
     }
     expect(await site.run(['diff'])).toEndWith(0, { stderr: '' });
   });
@@ -291,44 +315,44 @@ describe('a BIG-IP with static routes', () => {
     for (const { number, subnet } of DEFAULT_TEST_NODES) {
       const route = { name: `flannel-site-a-${subnet}-24`, network: `${subnet}/24` };
       const description = 'flannel-bigip site-a';
-      for (const one of pair) {
-        one.put('net/route', { ...route, description, gw: `10.1.10.${number}` });
+      for (const unit of pair) {
+        unit.put('net/route', { ...route, description, gw: `10.1.10.${number}` });
       }
     }
     const faults = new Set<string>();
-    const look = () => {
-      for (const one of pair) {
-        const networks = one.list('net/route').map(({ network }) => String(network));
+    const recordRouteCoverage = () => {
+      for (const unit of pair) {
+        const networks = unit.list('net/route').map(({ network }) => String(network));
         if (new Set(networks).size < networks.length) faults.add('two routes of one network');
         // Both halves of it will do.
         const isReached = ({ subnet }: (typeof DEFAULT_TEST_NODES)[number]) =>
           networks.filter((text) => text.startsWith(subnet.replace(/0$/, ''))).length >=
           (networks.includes(`${subnet}/24`) ? 1 : 2);
-        if (!DEFAULT_TEST_NODES.every(isReached)) faults.add(`only ${networks} on ${one.url}`);
+        if (!DEFAULT_TEST_NODES.every(isReached)) faults.add(`only ${networks} on ${unit.url}`);
       }
     };
-    for (const one of pair) one.before(look);
-    const site = siteOf(pair);
+    for (const unit of pair) unit.before(recordRouteCoverage);
+    const site = createSite(pair);
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stderr: '' });
     expect([...faults]).toEqual([]);
-    const local = BOTH.map((route) => route.replace('Common', 'LOCAL_ONLY'));
-    expect(pair.map(routesOf)).toEqual([local, local]);
+    const local = BOTH_ROUTES.map((route) => route.replace('Common', 'LOCAL_ONLY'));
+    expect(pair.map(listRoutes)).toEqual([local, local]);
     expect(await site.run(['diff'])).toEndWith(0);
   });
 
   it('is warned about settings of CIS and SNAT that conflict with routes', async () => {
-    const one = await device();
+    const bigip = await device();
     const common = { partition: 'Common' };
     for (const [name, network] of [
       ['k8s-node-1-10.1.10.151', '10.244.3.0/24'],
       ['k8s-node-2-10.1.10.151', '10.244.23.0/24'],
     ]) {
-      one.put('net/route', { ...common, name, network, gw: '10.1.10.151' });
+      bigip.put('net/route', { ...common, name, network, gw: '10.1.10.151' });
     }
-    one.put('ltm/snatpool', { ...common, name: 'old', members: ['/Common/10.244.100.50'] });
+    bigip.put('ltm/snatpool', { ...common, name: 'old', members: ['/Common/10.244.100.50'] });
     const sourceAddressTranslation = { type: 'snat', pool: '/Common/old' };
-    one.put('ltm/virtual', { ...common, name: 'web', sourceAddressTranslation });
-    const { stdout } = await siteOf([one]).run(['diff', '--only', 'bigip-1', '-o', 'json']);
+    bigip.put('ltm/virtual', { ...common, name: 'web', sourceAddressTranslation });
+    const { stdout } = await createSite([bigip]).run(['diff', '--only', 'bigip-1', '-o', 'json']);
     expect(JSON.parse(stdout).problems).toMatchObject([
       {
         rule: 'cis-routes',
@@ -341,26 +365,28 @@ describe('a BIG-IP with static routes', () => {
   });
 
   it('keeps the objects of its old tunnel until apply --prune', async () => {
-    const one = await device();
-    configureVxlanManually(one, { arp: { '10.244.23.7': NODE_1.mac } });
-    const site = siteOf([one]);
+    const bigip = await device();
+    configureVxlanManually(bigip, { arp: { '10.244.23.7': NODE_1.mac } });
+    const site = createSite([bigip]);
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stdout: ['/Common/fl-tunnel'] });
-    expect(one.list('net/arp')).toHaveLength(1);
+    expect(bigip.list('net/arp')).toHaveLength(1);
     await site.run(['apply', '--prune', '--yes']);
-    const left = ['net/arp', 'net/self', 'net/route'].map((each) => one.list(each).length);
-    expect(left).toEqual([0, 1, 2]);
-    expect(one.list('net/tunnels/tunnel').map(({ name }) => name)).not.toContain('fl-tunnel');
+    const remainingCounts = ['net/arp', 'net/self', 'net/route'].map(
+      (collection) => bigip.list(collection).length,
+    );
+    expect(remainingCounts).toEqual([0, 1, 2]);
+    expect(bigip.list('net/tunnels/tunnel').map(({ name }) => name)).not.toContain('fl-tunnel');
   });
 
   it.each([
     ['does not reach pods', false, null, 'fail'],
     ['gets replies from an address other than the pod IP', '10.1.10.151', null, 'fail'],
     ['does not allow its user to ping', true, 'role', 'skip'],
-  ] as const)('does not pass the ping check if it %s', async (_what, from, answer, status) => {
-    const one = await device({ isAnswering: () => from });
-    const site = siteOf([one]);
+  ] as const)('does not pass the ping check if it %s', async (_what, from, fault, status) => {
+    const bigip = await device({ isAnswering: () => from });
+    const site = createSite([bigip]);
     await site.run(['apply', '--yes']);
-    if (answer) one.fail({ path: 'util/ping', answer, times: 9 });
+    if (fault) bigip.fail({ path: 'util/ping', answer: fault, times: 9 });
     const result = await site.run(['doctor', '--only', 'bigip-1', '-o', 'json']);
     const { checks } = JSON.parse(result.stdout) as { checks: { id: string; status: string }[] };
     expect(checks.find(({ id }) => id === 'bigip-to-pods')).toMatchObject({ status });
@@ -368,9 +394,9 @@ describe('a BIG-IP with static routes', () => {
   });
 
   it('reports a missing ping permission, not a REST failure', async () => {
-    const one = await device();
-    one.fail({ path: 'util/ping', answer: 'role', times: 9 });
-    expect(await siteOf([one]).run(['doctor', 'ping', '10.244.23.5'])).toEndWith(1, {
+    const bigip = await device();
+    bigip.fail({ path: 'util/ping', answer: 'role', times: 9 });
+    expect(await createSite([bigip]).run(['doctor', 'ping', '10.244.23.5'])).toEndWith(1, {
       stderr:
         'error: bigip-1 could not send a ping: the BIG-IP account does not have permission to run ping. Try a different BIG-IP user, or run this command on a node.\n',
     });
@@ -381,9 +407,11 @@ describe('a BIG-IP with static routes', () => {
       const mac = `5a:7d:2e:91:00:${(i + 16).toString(16)}`;
       return { number: i + 100, subnet: `10.244.${i + 20}.0`, mac };
     });
-    const one = await device();
-    one.before(({ path: at }) => (at.endsWith('util/ping') ? pause(100) : undefined));
-    const site = siteOf([one]);
+    const bigip = await device();
+    bigip.before(({ path: requestPath }) =>
+      requestPath.endsWith('util/ping') ? pause(100) : undefined,
+    );
+    const site = createSite([bigip]);
     put(site, nodes);
     const args = ['doctor', '--only', 'bigip-1', '--timeout', '1s', '-o', 'json'];
     const { checks } = JSON.parse((await site.run(args)).stdout) as { checks: object[] };
@@ -398,18 +426,18 @@ describe('a BIG-IP with static routes', () => {
 
   it('pings from its route domain', async () => {
     const pinged: string[] = [];
-    const isAnswering = (address: string) => pinged.push(address) > 0;
-    const site = siteOf([await device({ isAnswering })], [', routeDomain: 1']);
+    const recordPing = (address: string) => pinged.push(address) > 0;
+    const site = createSite([await device({ isAnswering: recordPing })], [', routeDomain: 1']);
     await site.run(['doctor', '--only', 'bigip-1']);
     expect(pinged).toEqual(['10.244.23.0%1', '10.244.61.0%1']);
   });
 
   it('in a dual-stack network gets an IPv6 route for each node, and keeps the others', async () => {
-    const one = await device();
-    const site = siteOf([one]);
+    const bigip = await device();
+    const site = createSite([bigip]);
     await site.run(['apply', '--yes']);
-    const six = { name: 'six', partition: 'Common', vlan: '/Common/internal' };
-    one.put('net/self', { ...six, address: 'fd00:10:1::245/64' });
+    const ipv6SelfIp = { name: 'six', partition: 'Common', vlan: '/Common/internal' };
+    bigip.put('net/self', { ...ipv6SelfIp, address: 'fd00:10:1::245/64' });
     const network = '"Network":"10.244.0.0/16","EnableIPv6":true,"IPv6Network":"fd00:10:244::/56"';
     const leases = DEFAULT_TEST_NODES.map(({ subnet, mac, number }, i) => {
       const VtepMAC = JSON.stringify({ VtepMAC: mac });
@@ -419,13 +447,13 @@ describe('a BIG-IP with static routes', () => {
     const config = `{${network},"Backend":{"Type":"vxlan"}}`;
     const store = storeWith({ config }, Object.fromEntries(leases));
     writeFileSync(path.join(site.folder, 'store.json'), store);
-    const text = siteText([one])
+    const text = siteText([bigip])
       .replace('{ Network: 10.244.0.0/16, Backend: { Type: vxlan } }', config)
       .replace('    publicIP: 10.1.10.245\n', '$&    publicIPv6: "fd00:10:1::245"\n');
     writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), text);
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
-    expect(routesOf(one)).toEqual([
-      ...BOTH,
+    expect(listRoutes(bigip)).toEqual([
+      ...BOTH_ROUTES,
       '/Common/flannel-site-a-fd00-10-244-1---64 fd00:10:1::151',
       '/Common/flannel-site-a-fd00-10-244-2---64 fd00:10:1::152',
     ]);
@@ -433,9 +461,9 @@ describe('a BIG-IP with static routes', () => {
   });
 
   it('is advised by init, doctor and diff to protect its routes from Declarative Onboarding with a folder', async () => {
-    const one = await device({ hasOnboarding: true });
-    const site = siteOf([one]);
-    const trust = ['--bigip', one.url, '--bigip-fingerprint', one.fingerprint];
+    const bigip = await device({ hasOnboarding: true });
+    const site = createSite([bigip]);
+    const trust = ['--bigip', bigip.url, '--bigip-fingerprint', bigip.fingerprint];
     const init = ['init', '--yes', '-f', 'new.yaml', '--endpoints', 'file:store.json', ...trust];
     expect(await site.run(init)).toEndWith(0, { stderr: ['Declarative Onboarding is installed'] });
     await site.run(['apply', '--yes']);
@@ -448,8 +476,8 @@ describe('a BIG-IP with static routes', () => {
         'Set partition: flannel under management for bigip-1 in the site file.',
       );
     }
-    one.put('auth/partition', { name: 'flannel' });
-    const moved = siteOf([one], [', partition: flannel']);
+    bigip.put('auth/partition', { name: 'flannel' });
+    const moved = createSite([bigip], [', partition: flannel']);
     const result = await moved.run(['apply', '--yes']);
     expect(result).toEndWith(0, { stdout: ['move 2 static routes from /Common to /flannel'] });
     expect(result.stdout).not.toContain('Onboarding');
@@ -464,7 +492,7 @@ describe('a BIG-IP with static routes', () => {
     async ({ role, management, statuses }) => {
       const bigip = await device({ role });
       bigip.put('auth/partition', { name: 'flannel' });
-      const site = siteOf([bigip], [management]);
+      const site = createSite([bigip], [management]);
       await site.run(['apply', '--yes']);
 
       const { stdout } = await site.run(['doctor', '--only', 'bigip', '-o', 'json']);
@@ -476,9 +504,9 @@ describe('a BIG-IP with static routes', () => {
   );
 
   it('still runs the other checks if the ping request fails', async () => {
-    const one = await device();
-    const site = siteOf([one]);
-    one.fail({ path: 'util/ping', answer: '500-mcpd', times: 9 });
+    const bigip = await device();
+    const site = createSite([bigip]);
+    bigip.fail({ path: 'util/ping', answer: '500-mcpd', times: 9 });
     const result = await site.run(['doctor', '--only', 'bigip-1', '-o', 'json']);
     const { checks } = JSON.parse(result.stdout) as { checks: { id: string; status: string }[] };
     expect(checks.filter(({ status }) => status === 'fail')).toMatchObject([

@@ -5,7 +5,7 @@ import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
 
 // Other tests trust that a write which the simulator accepts would be accepted by a real BIG-IP, too.
 
-const [MAC, OTHER] = ['5a:7d:2e:91:0c:44', '5a:7d:2e:91:0c:55'];
+const [MAC, OTHER_MAC] = ['5a:7d:2e:91:0c:44', '5a:7d:2e:91:0c:55'];
 const RECORDS = 'net/fdb/tunnel/~Common~fl-tunnel/records';
 const TUNNEL = { name: 'new', profile: '/Common/fl-vxlan', key: 7, localAddress: '10.1.10.245' };
 const SELF = { name: 'new', address: '10.245.0.1/16', vlan: '/Common/fl-tunnel' };
@@ -65,7 +65,7 @@ it.each<[what: string, sent: Sent, refusal: string]>([
   ['a self IP twice', newSelf({ name: 'overlay' }), '01020066'],
   ['a route twice', newRoute({ name: 'route' }), '01020066'],
   ['an FDB record twice', newRecord(MAC, '10.1.10.9'), '01020066'],
-  ['a record in another route domain', newRecord(OTHER, '10.1.10.9%1'), '01070734'],
+  ['a record in another route domain', newRecord(OTHER_MAC, '10.1.10.9%1'), '01070734'],
   ['a tunnel without its profile', newTunnel({ profile: '/Common/no' }), '01070712'],
   ['a tunnel like another one', newTunnel({ key: 1 }), 'has key and local address of'],
   ['a self IP on no VLAN', newSelf({ vlan: '/Common/no' }), '01070712'],
@@ -114,7 +114,7 @@ it('deleting a tunnel deletes its FDB records, and a new tunnel gets a new MAC',
 });
 
 it('writing a list of FDB records replaces all existing records', async () => {
-  const records = [{ name: OTHER, endpoint: '10.1.10.152' }];
+  const records = [{ name: OTHER_MAC, endpoint: '10.1.10.152' }];
   await send(unit, ['PATCH net/fdb/tunnel/~Common~fl-tunnel', { records }]);
   expect(unit.device.list(RECORDS)).toMatchObject(records);
 });

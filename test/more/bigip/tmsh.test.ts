@@ -122,11 +122,11 @@ net self internal {
 # Detected the tunnel flannel_vxlan by its key and local address. Add its names to this BIG-IP in the site file:
 #   management: { tunnel: flannel_vxlan, profile: vx }
 ${selfIpOn('/Common/flannel_vxlan')}`);
-      const same = await diff(
+      const inSyncDiff = await diff(
         listing('flannel_vxlan'),
         'management: { tunnel: flannel_vxlan, profile: vx }',
       );
-      expect(same.stdout).toContain(`shows it\n${selfIpOn('/Common/flannel_vxlan')}`);
+      expect(inSyncDiff.stdout).toContain(`shows it\n${selfIpOn('/Common/flannel_vxlan')}`);
     });
 
     it('finds it in another partition', async () => {
@@ -138,24 +138,24 @@ ${selfIpOn('/Common/flannel_vxlan')}`);
     });
 
     it('ignores a tunnel with another local address or type', async () => {
-      const others = [
+      const unrelatedListings = [
         listing('other', 'vx', '10.1.10.9'),
         listing('other').replace('net tunnels vxlan', 'net tunnels gre'),
       ];
-      for (const input of others) {
+      for (const input of unrelatedListings) {
         expect((await diff(input)).stdout).toContain('create net tunnels tunnel fl-tunnel');
       }
     });
 
     it('requires the tunnel name if two tunnels match, and uses the named one', async () => {
-      const two = listing('one') + listing('two', 'vy');
-      expect(await diff(two)).toEndWith(1, {
+      const twoTunnels = listing('one') + listing('two', 'vy');
+      expect(await diff(twoTunnels)).toEndWith(1, {
         stdout: '',
         stderr:
           'error: Cannot tell which tunnel belongs to bigip-1. /Common/one and /Common/two both have the key 1 and the local address 10.1.10.245. Name the tunnel under bigip-1 in the site file:\n  management: { tunnel: NAME }\n',
       });
-      const named = await diff(two, 'management: { tunnel: two }');
-      expect(named.stdout).toContain(selfIpOn('/Common/two'));
+      const namedTunnelDiff = await diff(twoTunnels, 'management: { tunnel: two }');
+      expect(namedTunnelDiff.stdout).toContain(selfIpOn('/Common/two'));
     });
 
     it('takes names and route domain from the site file, without access', async () => {
@@ -166,8 +166,8 @@ ${selfIpOn('/Common/flannel_vxlan')}`);
 create net tunnels tunnel /k8s/flannel_vxlan key 1 local-address 10.1.10.245%2 profile /k8s/vx
 `);
       // The partition's default route domain is left out.
-      const made = await diff(listing('/k8s/flannel_vxlan', '/k8s/vx'), management);
-      expect(made.stdout).not.toContain('net tunnels');
+      const partitionDiff = await diff(listing('/k8s/flannel_vxlan', '/k8s/vx'), management);
+      expect(partitionDiff.stdout).not.toContain('net tunnels');
     });
 
     it.each([
@@ -200,21 +200,23 @@ bigips:
     network ${subnet}/24
 }
 `;
-  const ofPair = (input: string, ...more: string[]) =>
-    new BigIpSite([], { 'flannel-bigip.yaml': ROUTED }).run(['diff', '--tmsh', ...more], { input });
+  const diffPair = (input: string, ...extraArgs: string[]) =>
+    new BigIpSite([], { 'flannel-bigip.yaml': ROUTED }).run(['diff', '--tmsh', ...extraArgs], {
+      input,
+    });
 
   it('puts the routes of an HA pair in /LOCAL_ONLY, and creates that folder only if it is missing', async () => {
-    const { stdout } = await ofPair('');
+    const { stdout } = await diffPair('');
     const folder = 'create sys folder /LOCAL_ONLY device-group none';
     const route = 'create net route /LOCAL_ONLY/flannel-site-a-10.244.23.0-24';
     expect([folder, route].map((line) => stdout.split(line).length)).toEqual([3, 3]);
-    const rest = await ofPair(routeTo('10.244.23.0'), '--only', 'bigip-2');
+    const rest = await diffPair(routeTo('10.244.23.0'), '--only', 'bigip-2');
     expect(rest.stdout).toContain('create net route /LOCAL_ONLY/flannel-site-a-10.244.61.0-24');
     expect(rest.stdout).not.toContain('sys folder');
   });
 
   it('says what it assumes of a folder that is not listed', async () => {
-    const { stdout } = await ofPair('net route default { network default }', '--only', 'bigip-1');
+    const { stdout } = await diffPair('net route default { network default }', '--only', 'bigip-1');
     expect(stdout).toContain(
       '# Assuming that /LOCAL_ONLY has no `net route` objects, because the tmsh output lists none. To confirm, run `tmsh -c "cd /; list net route recursive"`.\n',
     );
@@ -229,10 +231,10 @@ bigips:
       routeTo('10.244.23.0'),
       'The tmsh output on standard input does not cover all `net tunnels tunnel` objects in /Common',
     ],
-  ])('rejects invalid or incomplete tmsh output: %j', async (input, why) => {
+  ])('rejects invalid or incomplete tmsh output: %j', async (input, reason) => {
     expect(await offline(input)).toEndWith(3, {
       stdout: '',
-      stderr: `error: ${why}. Run this command on the BIG-IP, and pass its complete output on standard input:\n  tmsh list net tunnels vxlan; tmsh list net tunnels tunnel; tmsh list net self\n`,
+      stderr: `error: ${reason}. Run this command on the BIG-IP, and pass its complete output on standard input:\n  tmsh list net tunnels vxlan; tmsh list net tunnels tunnel; tmsh list net self\n`,
     });
   });
 
@@ -306,7 +308,7 @@ bigips: [{ name: bigip-1, mode: static-routes, publicIP: ${publicIP} }]
   );
 
   it('prints a disruptive change before the commands', async () => {
-    const { stdout } = await ofPair(routeTo('10.244.77.0'), '--only', 'bigip-1');
+    const { stdout } = await diffPair(routeTo('10.244.77.0'), '--only', 'bigip-1');
     expect(stdout).toMatch(/^# Disruptive change: bigip-1 would lose 1 of its 1 routes/);
   });
 
@@ -319,11 +321,11 @@ bigips: [{ name: bigip-1, mode: static-routes, publicIP: ${publicIP} }]
   });
 
   it('reads a BIG-IP with a management URL, and prints full paths and route domains', async () => {
-    const one = await device({ peer: 'bigip-2.example.com' });
-    one.put('net/route-domain', { name: 'blue', id: 2 });
+    const bigip = await device({ peer: 'bigip-2.example.com' });
+    bigip.put('net/route-domain', { name: 'blue', id: 2 });
     const management = ['partition: k8s', 'tunnel: net', 'routeDomain: 2'];
-    const text = bigipSiteYaml([one], { management });
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
+    const text = bigipSiteYaml([bigip], { management });
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
     const { stdout } = await site.run(['diff', '--tmsh', '--disable-configsync']);
     expect(stdout).toContain(`modify sys db iptunnel.configsync value disable
 create net tunnels vxlan /k8s/fl-vxlan port 8472 flooding-type none

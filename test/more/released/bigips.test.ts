@@ -10,14 +10,14 @@ const device = useBigipSimulators();
 const NODE_MAC = '5a:7d:2e:91:0c:44';
 
 it('bigip show lists what a BIG-IP holds, with the JSON fields of 0.1', async () => {
-  const one = await device();
-  configureVxlanManually(one, {
+  const bigip = await device();
+  configureVxlanManually(bigip, {
     records: { [NODE_MAC]: '10.1.10.151' },
     arp: { '10.244.23.4': NODE_MAC },
   });
   const route = { name: 'pods', network: '10.244.23.0/24', gw: '10.1.10.151' };
-  one.put('net/route', { partition: 'Common', ...route });
-  const site = new BigIpSite([one]);
+  bigip.put('net/route', { partition: 'Common', ...route });
+  const site = new BigIpSite([bigip]);
 
   const result = await site.run(['bigip', 'show', '-o', 'json']);
   const table = await site.run(['list', 'bigip-1']);
@@ -27,7 +27,7 @@ it('bigip show lists what a BIG-IP holds, with the JSON fields of 0.1', async ()
     units: [
       {
         name: 'bigip-1',
-        url: one.url,
+        url: bigip.url,
         version: '15.1.5',
         build: '0.0.9',
         hostname: 'bigip-1.example.com',
@@ -75,10 +75,10 @@ it('bigip show lists what a BIG-IP holds, with the JSON fields of 0.1', async ()
 });
 
 it('bigip show says why it cannot read a MAC, and shows the rest', async () => {
-  const one = await device({ role: 'manager' });
-  configureVxlanManually(one);
+  const bigip = await device({ role: 'manager' });
+  configureVxlanManually(bigip);
 
-  const result = await new BigIpSite([one]).run(['bigip', 'show', '-o', 'json']);
+  const result = await new BigIpSite([bigip]).run(['bigip', 'show', '-o', 'json']);
 
   expect(result).toEndWith(0);
   expect(JSON.parse(result.stdout).units[0].tunnel).toEqual(
@@ -105,14 +105,14 @@ describe('bigip import', () => {
     { key: 'vtepMAC', before: null, after: '00:0c:29:2e:db:2e' },
     { key: 'selfIP', before: null, after: '10.244.100.10' },
   ];
-  const fileOf = ({ folder }: BigIpSite) =>
+  const readSiteFile = ({ folder }: BigIpSite) =>
     readFileSync(path.join(folder, 'flannel-bigip.yaml'), 'utf8');
 
   it('fills the site file with the values of a BIG-IP, and keeps comments', async () => {
-    const one = await device();
-    configureVxlanManually(one);
-    const site = new BigIpSite([one], {
-      'flannel-bigip.yaml': withoutValues(bigipSiteYaml([one])),
+    const bigip = await device();
+    configureVxlanManually(bigip);
+    const site = new BigIpSite([bigip], {
+      'flannel-bigip.yaml': withoutValues(bigipSiteYaml([bigip])),
     });
 
     const result = await site.run(['bigip', 'import', '-o', 'json']);
@@ -123,7 +123,7 @@ describe('bigip import', () => {
       file: 'flannel-bigip.yaml',
       units: [{ name: 'bigip-1', changes }],
     });
-    expect(fileOf(site)).toContain(filled);
+    expect(readSiteFile(site)).toContain(filled);
   });
 
   it('takes the values from what tmsh printed', async () => {
@@ -151,19 +151,19 @@ MAC Address             00:0c:29:2e:db:2e
     expect(await site.run(['bigip', 'import', '--tmsh-output', 'tmsh.txt'])).toEndWith(0, {
       stderr: '',
     });
-    expect(fileOf(site)).toContain(filled);
+    expect(readSiteFile(site)).toContain(filled);
   });
 
   it('replaces another value only with --yes', async () => {
-    const one = await device();
-    configureVxlanManually(one);
-    const text = bigipSiteYaml([one], { publicIP: '10.1.10.9' });
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
+    const bigip = await device();
+    configureVxlanManually(bigip);
+    const text = bigipSiteYaml([bigip], { publicIP: '10.1.10.9' });
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
     expect(await site.run(['bigip', 'import'])).toEndWith(64);
-    const before = fileOf(site);
+    const before = readSiteFile(site);
     expect(await site.run(['bigip', 'import', '--yes'])).toEndWith(0);
     expect(before).toEqual(text);
-    expect(fileOf(site)).toEqual(bigipSiteYaml([one]));
+    expect(readSiteFile(site)).toEqual(bigipSiteYaml([bigip]));
   });
 });
 
@@ -173,17 +173,20 @@ describe('init', () => {
     parse(readFileSync(path.join(folder, 'new.yaml'), 'utf8')).bigips;
 
   it('writes down a BIG-IP with its tunnel, and --then apply makes its lease', async () => {
-    const one = await device();
+    const bigip = await device();
     const partition = 'Common';
     const [profile, vlan] = ['/Common/vx', '/Common/flannel_vxlan'];
-    one.put('net/tunnels/vxlan', { name: 'vx', partition, port: 8472, floodingType: 'none' });
+    bigip.put('net/tunnels/vxlan', { name: 'vx', partition, port: 8472, floodingType: 'none' });
     const tunnel = { profile, key: 1, localAddress: '10.1.10.245' };
-    one.put('net/tunnels/tunnel', { name: 'flannel_vxlan', partition, ...tunnel });
-    one.put('net/self', { name: 'overlay', partition, address: '10.244.100.10/16', vlan });
-    const site = new BigIpSite([one], { 'ca.pem': readFileSync(one.ca, 'utf8'), pw: one.password });
+    bigip.put('net/tunnels/tunnel', { name: 'flannel_vxlan', partition, ...tunnel });
+    bigip.put('net/self', { name: 'overlay', partition, address: '10.244.100.10/16', vlan });
+    const site = new BigIpSite([bigip], {
+      'ca.pem': readFileSync(bigip.ca, 'utf8'),
+      pw: bigip.password,
+    });
     const options = ['--bigip-ca', 'ca.pem', '--bigip-password-file', 'pw', '--then', 'apply'];
     const env = { BIGIP_PASSWORD: '' };
-    expect(await site.run([...INIT, '--bigip', one.url, ...options], { env })).toEndWith(0, {
+    expect(await site.run([...INIT, '--bigip', bigip.url, ...options], { env })).toEndWith(0, {
       stdout: ['+ subnets/10.244.100.0-24'],
     });
     expect(written(site)).toEqual([
@@ -192,10 +195,10 @@ describe('init', () => {
         subnet: '10.244.100.0/24',
         publicIP: '10.1.10.245',
         selfIP: '10.244.100.10',
-        management: { url: one.url, ca: 'ca.pem', tunnel: 'flannel_vxlan', profile: 'vx' },
+        management: { url: bigip.url, ca: 'ca.pem', tunnel: 'flannel_vxlan', profile: 'vx' },
       },
     ]);
-    expect(listWriteRequests(one)).toEqual([]);
+    expect(listWriteRequests(bigip)).toEqual([]);
   });
 
   it('takes the IPv6 addresses of the only BIG-IP', async () => {

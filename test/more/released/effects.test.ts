@@ -24,29 +24,33 @@ const LINES = readFileSync('test/data/released/0.1/effects.txt', 'utf8').trimEnd
 
 it.each(LINES)('has the same effect as in release 0.1: %s', async (text) => {
   const [, situation = '', line = ''] = /^(.*?): (.*) => /.exec(text) ?? [];
-  const is = (one: string) => situation.split(', ').includes(one);
+  const hasCondition = (condition: string) => situation.split(', ').includes(condition);
   const unit = await device();
-  const gone = is('FDB record of a node that is gone') && { '02:00:00:00:00:99': '10.1.10.99' };
-  if (!is('no tunnel')) configureVxlanManually(unit, { records: { ...RECORDS, ...gone }, arp: {} });
-  const mac = is('lease with another MAC') ? OTHER_MAC : MAC;
-  const store = bigipStoreJson(is('no lease') ? {} : { '10.244.100.0': mac });
+  const staleRecord = hasCondition('FDB record of a node that is gone') && {
+    '02:00:00:00:00:99': '10.1.10.99',
+  };
+  if (!hasCondition('no tunnel'))
+    configureVxlanManually(unit, { records: { ...RECORDS, ...staleRecord }, arp: {} });
+  const mac = hasCondition('lease with another MAC') ? OTHER_MAC : MAC;
+  const store = bigipStoreJson(hasCondition('no lease') ? {} : { '10.244.100.0': mac });
   const site = new BigIpSite([unit], { 'store.json': store });
   const cluster = await startApiServer([nodeObject(151), nodeObject(152)]);
   const kubeconfig = cluster.kubeconfig('annotator');
   const file = path.join(site.folder, 'flannel-bigip.yaml');
   let declared = readFileSync(file, 'utf8').replace('vtepMAC: device', `vtepMAC: ${MAC}`);
-  if (is('no management')) declared = declared.replace(/ {4}management:\n.*\n.*\n/, '');
-  if (is('cluster in the site file')) declared += `kubernetes: { kubeconfig: ${kubeconfig} }\n`;
+  if (hasCondition('no management')) declared = declared.replace(/ {4}management:\n.*\n.*\n/, '');
+  if (hasCondition('cluster in the site file'))
+    declared += `kubernetes: { kubeconfig: ${kubeconfig} }\n`;
   writeFileSync(file, declared);
   const before = JSON.stringify(cluster.store.all());
   const args = line.replace('URL', unit.url).replace('CA', unit.ca).split(' ');
   const { code } = await site.run(args, {
     env: {
       HOME: site.folder,
-      ...(is('no login') ? { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' } : {}),
-      ...(is('KUBECONFIG') ? { KUBECONFIG: kubeconfig } : {}),
+      ...(hasCondition('no login') ? { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' } : {}),
+      ...(hasCondition('KUBECONFIG') ? { KUBECONFIG: kubeconfig } : {}),
     },
-    ...(is('tunnel as printed') ? { input: `MAC Address  ${MAC}\n` } : {}),
+    ...(hasCondition('tunnel as printed') ? { input: `MAC Address  ${MAC}\n` } : {}),
   });
   const changed = [
     ...(readFileSync(path.join(site.folder, 'store.json'), 'utf8') === store ? [] : ['etcd']),

@@ -20,23 +20,23 @@ const STORE = storeWith({
 
 it("backup, backup list and backup prune accept each other's options, as in 0.1", async () => {
   const cwd = temporaryFolder({ 'site.yaml': HA_PAIR_SITE_YAML, 'store.json': STORE });
-  const here = (line: string) => runCliFast(line.split(' '), { cwd });
-  const kept = () => readdirSync(path.join(cwd, 'kept'));
+  const runInFolder = (line: string) => runCliFast(line.split(' '), { cwd });
+  const listBackups = () => readdirSync(path.join(cwd, 'kept'));
   const backup = 'backup --endpoints file:store.json --backup-dir kept -o json';
 
-  const dry = await here(`${backup} --dry-run`);
+  const dry = await runInFolder(`${backup} --dry-run`);
   expect(dry).toEndWith(0);
   expect(JSON.parse(dry.stdout)).toMatchObject({ config: true, reservations: 1 });
-  expect(kept).toThrow('ENOENT');
+  expect(listBackups).toThrow('ENOENT');
 
-  await here(backup);
+  await runInFolder(backup);
   symlinkSync('nowhere', path.join(cwd, 'kept/2020-01-01T00-00-00.000Z-1.json'));
-  const list = await here('backup list -f site.yaml --backup-dir kept -o json');
+  const list = await runInFolder('backup list -f site.yaml --backup-dir kept -o json');
   expect(list).toEndWith(0, { stderr: '' });
   expect(JSON.parse(list.stdout)).toMatchObject([{}, { reservations: 1 }]);
-  expect(await here('backup prune --force --keep 0 --backup-dir kept')).toEndWith(0);
+  expect(await runInFolder('backup prune --force --keep 0 --backup-dir kept')).toEndWith(0);
   // What cannot be read may be anything.
-  expect(kept()).toEqual(['2020-01-01T00-00-00.000Z-1.json']);
+  expect(listBackups()).toEqual(['2020-01-01T00-00-00.000Z-1.json']);
 });
 
 it('shows the current equivalent of an old command line at a terminal', async () => {
@@ -86,9 +86,9 @@ it("doctor --subnet-env reads flanneld's file elsewhere", async () => {
   const result = await host.run(...line.split(' '));
 
   const { checks } = JSON.parse(result.stdout) as { checks: { id: string; message: string }[] };
-  const found = checks.find(({ id }) => id === 'linux-subnet-env');
+  const subnetEnvCheck = checks.find(({ id }) => id === 'linux-subnet-env');
   expect(result).toEndWith(2);
-  expect(found?.message).toContain('/own.env contains the subnet');
+  expect(subnetEnvCheck?.message).toContain('/own.env contains the subnet');
 });
 
 describe('doctor ping', () => {
@@ -103,14 +103,14 @@ describe('doctor ping', () => {
     host.ip('route', 'add', 'unreachable', '10.244.100.10');
     const lost = await host.run(...line.split(' '));
     host.ip('addr', 'add', '10.244.100.10/32', 'dev', 'lo');
-    const whole = await host.run(...line.split(' '));
+    const healthyResult = await host.run(...line.split(' '));
 
-    const resultOf = (ok: boolean, received: number, where: string) => {
+    const expectedResult = (ok: boolean, received: number, where: string) => {
       const results = [84, 1450].map((size) => ({ size, sent: 2, received, lost: where }));
       return { ok, bigips: [{ name: 'bigip-1', address: '10.244.100.10', results }] };
     };
-    expect(whole).toEndWith(0);
-    expect(JSON.parse(whole.stdout)).toMatchObject(resultOf(true, 2, 'none'));
+    expect(healthyResult).toEndWith(0);
+    expect(JSON.parse(healthyResult.stdout)).toMatchObject(expectedResult(true, 2, 'none'));
     expect(lost).toEndWith(2);
     expect(JSON.parse(lost.stdout)).toMatchObject({
       ok: false,
@@ -119,10 +119,10 @@ describe('doctor ping', () => {
   });
 
   it('lets a BIG-IP ping a pod, if this host is not a node', async () => {
-    const one = await device({ isAnswering: (address) => address === '10.244.11.6' });
-    configureVxlanManually(one);
-    const cwd = temporaryFolder({ 'site.yaml': bigipSiteYaml([one]), 'store.json': STORE });
-    const env = { BIGIP_USERNAME: one.user, BIGIP_PASSWORD: one.password };
+    const bigip = await device({ isAnswering: (address) => address === '10.244.11.6' });
+    configureVxlanManually(bigip);
+    const cwd = temporaryFolder({ 'site.yaml': bigipSiteYaml([bigip]), 'store.json': STORE });
+    const env = { BIGIP_USERNAME: bigip.user, BIGIP_PASSWORD: bigip.password };
     const ping = (pod: string) =>
       runCliFast(['doctor', 'ping', pod, '-f', 'site.yaml', '--endpoints', 'file:store.json'], {
         cwd,

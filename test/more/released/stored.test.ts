@@ -50,7 +50,7 @@ const UNREAD_BY_0_1 = [
 describe.each(RELEASES)('the files that version %s stored', (release) => {
   let folder: string;
   const device = useBigipSimulators();
-  const here = (...args: string[]) => runCliFast(args, { cwd: folder });
+  const runInFolder = (...args: string[]) => runCliFast(args, { cwd: folder });
   const read = (name: string) => readFileSync(path.join(folder, name), 'utf8');
   const change = (name: string, from: string | RegExp, to: string) => {
     const changed = read(name).replace(from, to);
@@ -64,12 +64,12 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
   });
 
   it('a site file is valid, and a plan is applied to the store that it was made from', async () => {
-    expect(await here('validate', 'site.yaml')).toEndWith(0, { stderr: '' });
-    expect(await here('apply', '--plan', 'plan.json', '-f', 'site.yaml')).toEndWith(0, {
+    expect(await runInFolder('validate', 'site.yaml')).toEndWith(0, { stderr: '' });
+    expect(await runInFolder('apply', '--plan', 'plan.json', '-f', 'site.yaml')).toEndWith(0, {
       stdout: /\+ subnets\/10\.244\.100\.0-24 +bigip-1/,
       stderr: '',
     });
-    expect(await here('diff', '-f', 'site.yaml')).toEndWith(0, { stderr: '' });
+    expect(await runInFolder('diff', '-f', 'site.yaml')).toEndWith(0, { stderr: '' });
     expect(keys()[LEASE]?.value).toContain('00:0c:29:2e:db:2e');
   });
 
@@ -79,7 +79,7 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
   ])('a plan is rejected when %s', async (_, from, to, key) => {
     change('store.json', from, to);
     const before = read('store.json');
-    expect(await here('apply', '--plan', 'plan.json', '-f', 'site.yaml')).toEndWith(1, {
+    expect(await runInFolder('apply', '--plan', 'plan.json', '-f', 'site.yaml')).toEndWith(1, {
       stderr: ['changed after the plan was created', key],
     });
     expect(read('store.json')).toBe(before);
@@ -102,23 +102,23 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
     const config = keys()[CONFIG]?.value;
     change('store.json', '\\"10.244.0.0/16\\"', '\\"10.244.0.0/15\\"');
     expect(
-      await here('restore', 'backup.json', '-f', 'site.yaml', '--confirm', 'site-a'),
+      await runInFolder('restore', 'backup.json', '-f', 'site.yaml', '--confirm', 'site-a'),
     ).toEndWith(0);
     expect(keys()[CONFIG]?.value).toEqual(config);
   });
 
   it('backups of a BIG-IP and of Nodes are restored, and rejected if corrupt', () => {
     const names = readdirSync(path.join(folder, 'backups')).toSorted();
-    const lastOf = (place: string) => names.findLast((name) => name.includes(place));
-    const files = ['nodes', 'bigip-1'].map((place) => `backups/${lastOf(place)}`);
-    const kept = files.flatMap((name) => {
-      const one = parseBackupFile(read(name), name);
-      return one.kind === 'Backup' ? [] : [one];
+    const findLastBackup = (target: string) => names.findLast((name) => name.includes(target));
+    const files = ['nodes', 'bigip-1'].map((target) => `backups/${findLastBackup(target)}`);
+    const backups = files.flatMap((name) => {
+      const backup = parseBackupFile(read(name), name);
+      return backup.kind === 'Backup' ? [] : [backup];
     });
     // What the Node has since then, if the release has kept that.
-    const written = kept[0]?.objects[0]?.after as KubeNode['annotations'] | undefined;
-    const selfIps = IN_SYNC_DEVICE.selfIps.map((one) => ({
-      ...one,
+    const written = backups[0]?.objects[0]?.after as KubeNode['annotations'] | undefined;
+    const selfIps = IN_SYNC_DEVICE.selfIps.map((selfIp) => ({
+      ...selfIp,
       path: '/Common/10.244.100.10',
     }));
     const device = { ...IN_SYNC_DEVICE, selfIps: selfIps.slice(-1) };
@@ -130,7 +130,7 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
       ]),
     };
 
-    const { changes } = planObjectRollback(kept, buildSite(), live);
+    const { changes } = planObjectRollback(backups, buildSite(), live);
 
     expect(changes.map(({ object, after }) => [object, after])).toEqual([
       ['node-151', expect.objectContaining({ 'flannel.alpha.coreos.com/public-ip': '10.1.10.99' })],
@@ -144,16 +144,16 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
   });
 
   it('a support bundle is diagnosed, and checks without data do not pass', async () => {
-    const result = await here('doctor', '--from', 'bundle.tar.gz', '-o', 'json');
+    const result = await runInFolder('doctor', '--from', 'bundle.tar.gz', '-o', 'json');
     const { checks } = JSON.parse(result.stdout) as { checks: { id: string; status: string }[] };
-    const are = (status: string) =>
-      new Set(checks.filter((one) => one.status === status).map(({ id }) => id));
+    const idsWithStatus = (status: string) =>
+      new Set(checks.filter((check) => check.status === status).map(({ id }) => id));
 
     expect(result).toEndWith(2);
-    expect([...are('fail')]).toEqual(
+    expect([...idsWithStatus('fail')]).toEqual(
       expect.arrayContaining(['linux-flanneld', 'linux-ip-forward', 'bigip-fdb']),
     );
-    expect([...are('pass')]).toEqual(
+    expect([...idsWithStatus('pass')]).toEqual(
       expect.arrayContaining(['etcd-bigip-lease', 'linux-device', 'bigip-tunnel', 'nodes-lease']),
     );
     if (release === '0.1') {
@@ -167,7 +167,7 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
   it('a support bundle that is damaged is rejected', async () => {
     execFileSync('tar', ['-xzf', 'bundle.tar.gz'], { cwd: folder });
     change('doctor/readings.json', '"bigips": [', '"bigips": 1, "x": [');
-    expect(await here('doctor', '--from', 'doctor/readings.json')).toEndWith(3, {
+    expect(await runInFolder('doctor', '--from', 'doctor/readings.json')).toEndWith(3, {
       stderr: ['the content is corrupt'],
     });
   });
@@ -180,18 +180,18 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
   });
 
   it("an interrupted run's record is found, and the BIG-IP's configuration is saved", async () => {
-    const one = await device();
-    configureVxlanManually(one);
+    const bigip = await device();
+    configureVxlanManually(bigip);
     const [name = ''] = readdirSync(path.join(folder, 'state/unsaved'));
     const { url, tunnel, begun } = JSON.parse(read(`state/unsaved/${name}`));
-    const nameOf = (at: string) =>
-      `${createHash('sha256').update(`${at} ${tunnel}`).digest('hex').slice(0, 16)}.json`;
-    expect(name).toBe(nameOf(url));
+    const markerFileName = (deviceUrl: string) =>
+      `${createHash('sha256').update(`${deviceUrl} ${tunnel}`).digest('hex').slice(0, 16)}.json`;
+    expect(name).toBe(markerFileName(url));
     const notes = path.join(folder, 'state/flannel-bigip/unsaved');
     mkdirSync(notes, { recursive: true });
-    cpSync(path.join(folder, 'state/unsaved', name), path.join(notes, nameOf(one.url)));
-    writeFileSync(path.join(folder, 'all.yaml'), bigipSiteYaml([one]));
-    const env = { BIGIP_USERNAME: one.user, BIGIP_PASSWORD: one.password };
+    cpSync(path.join(folder, 'state/unsaved', name), path.join(notes, markerFileName(bigip.url)));
+    writeFileSync(path.join(folder, 'all.yaml'), bigipSiteYaml([bigip]));
+    const env = { BIGIP_USERNAME: bigip.user, BIGIP_PASSWORD: bigip.password };
     const words = ['apply', '--only', 'bigip', '--yes', '-f', 'all.yaml'];
     expect(await runCliFast(words, { cwd: folder, env })).toEndWith(0, {
       stdout: [`save the changes of an interrupted run (${begun})`],
@@ -226,9 +226,9 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
 describe('BIG-IPs as a release has set them up', () => {
   const device = useBigipSimulators();
   // The releases before did not keep them.
-  const kept = RELEASES.filter((release) => !['0.1', '0.2'].includes(release));
+  const releasesWithState = RELEASES.filter((release) => !['0.1', '0.2'].includes(release));
 
-  it.each(kept)('need no changes: %s', async (release) => {
+  it.each(releasesWithState)('need no changes: %s', async (release) => {
     const { site, store, units } = JSON.parse(
       readFileSync(path.join(copyReleasedFiles(release), 'set-up.json'), 'utf8'),
     ) as SetUp;
@@ -236,13 +236,13 @@ describe('BIG-IPs as a release has set them up', () => {
     for (const [i, { objects }] of units.entries()) {
       for (const { collection, object } of objects) devices[i]?.put(collection, object);
     }
-    const made = new BigIpSite(devices, {
+    const bigipSite = new BigIpSite(devices, {
       'flannel-bigip.yaml': site.replace(/URL-(\d)/g, (_, n) => devices[n - 1]?.url ?? ''),
       'ca.pem': readFileSync(devices[0]?.ca ?? '', 'utf8'),
       'store.json': JSON.stringify(store),
     });
 
-    expect(await made.run(['diff'])).toEndWith(0, {
+    expect(await bigipSite.run(['diff'])).toEndWith(0, {
       stdout: ['No changes.', ...[1, 2, 3].map((n) => `bigip-${n}: 1/1 node`)],
       stderr: '',
     });
@@ -296,7 +296,7 @@ describe.runIf(supportsV2Store())('the record of a migration', () => {
 
   it.each(RELEASES)('of version %s shows which keys may be replaced', async (release) => {
     const folder = temporaryFolder();
-    const without = await migrate(folder);
+    const withoutRecord = await migrate(folder);
     const records = path.join(copyReleasedFiles(release), 'state/migrations');
     const [name = ''] = readdirSync(records);
     const target = path.join(folder, 'state/flannel-bigip/migrations');
@@ -304,11 +304,11 @@ describe.runIf(supportsV2Store())('the record of a migration', () => {
     cpSync(path.join(records, name), path.join(target, name.replace(/^[^-]+/, cluster)));
     const withRecord = await migrate(folder);
 
-    expect({ without: without.stderr, withRecord: withRecord.stderr }).toEqual({
-      without: '',
+    expect({ withoutRecord: withoutRecord.stderr, withRecord: withRecord.stderr }).toEqual({
+      withoutRecord: '',
       withRecord: '',
     });
-    expect(without.stdout).toContain('the target store already has a different one');
+    expect(withoutRecord.stdout).toContain('the target store already has a different one');
     expect(withRecord.stdout).toContain('~ config');
   });
 });
