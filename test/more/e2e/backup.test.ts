@@ -31,19 +31,19 @@ const validateBackup = new Ajv2020().compile(
 describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
   const etcd = useEtcd({ v2: api === 'v2' });
   const otherEtcd = useEtcd({ v2: api === 'v2' });
-  const hand = createEtcdTestClient(etcd, api);
+  const client = createEtcdTestClient(etcd, api);
   let folder: string;
-  const at = (server: Etcd, ...args: string[]) => {
+  const runAgainst = (server: Etcd, ...args: string[]) => {
     const settle = args[0] === 'restore' ? ['--settle', '0'] : [];
     const connection = ['--endpoints', server.endpoints.join(','), '--etcd-api', api];
     return runBuiltCli([...args, ...connection, ...settle], { cwd: folder });
   };
-  const command = (...args: string[]) => at(etcd, ...args);
+  const command = (...args: string[]) => runAgainst(etcd, ...args);
 
   beforeEach(async () => {
     folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
     await createEtcdTestClient(otherEtcd, api).fill({});
-    await hand.fill({
+    await client.fill({
       ...FOREIGN,
       [CONFIG]: { value: CONFIG_VALUE, expires: false },
       [LEASE]: { value: LEASE_VALUE, expires: false },
@@ -81,27 +81,27 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
 
   it('restores the config and reservations exactly, and deletes nothing', async () => {
     await command('backup', 'b.json');
-    const kept = await hand.all();
-    await hand.put(CONFIG, `${CONFIG_VALUE} `);
-    await hand.put(LEASE, OTHER_VALUE);
-    await hand.put(OTHER_LEASE, OTHER_VALUE.replace('10.246', '10.247'));
-    const added = (await hand.all())[OTHER_LEASE];
+    const keysBefore = await client.all();
+    await client.put(CONFIG, `${CONFIG_VALUE} `);
+    await client.put(LEASE, OTHER_VALUE);
+    await client.put(OTHER_LEASE, OTHER_VALUE.replace('10.246', '10.247'));
+    const added = (await client.all())[OTHER_LEASE];
     expect(await command('restore', 'b.json', '--dry-run')).toEndWith(0);
-    const unchanged = await hand.all();
+    const unchanged = await client.all();
     expect(await command('restore', 'b.json', '--yes')).toEndWith(0, {
       stdout: ['Restored and verified: 2 changes.', '[not-in-backup]'],
     });
     expect(await command('restore', 'b.json', '--yes')).toEndWith(0, { stdout: ['No changes.'] });
     expect(unchanged[LEASE]).toEqual({ value: OTHER_VALUE, expires: false });
-    expect(await hand.all()).toEqual({ ...kept, [OTHER_LEASE]: added });
+    expect(await client.all()).toEqual({ ...keysBefore, [OTHER_LEASE]: added });
   });
 
   it('warns about a reservation inside the restored allocation range', async () => {
-    await hand.put(CONFIG, CONFIG_VALUE.replace('10.244.99.0', '10.244.255.0'));
-    await hand.remove(LEASE);
+    await client.put(CONFIG, CONFIG_VALUE.replace('10.244.99.0', '10.244.255.0'));
+    await client.remove(LEASE);
     await command('backup', 'wide.json');
-    await hand.put(CONFIG, CONFIG_VALUE);
-    await hand.put(LEASE, LEASE_VALUE);
+    await client.put(CONFIG, CONFIG_VALUE);
+    await client.put(LEASE, LEASE_VALUE);
 
     const { stdout } = await command('restore', 'wide.json', '--dry-run');
 
@@ -110,19 +110,22 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
 
   it('restores node leases only with --include-nodes, with a TTL of one day', async () => {
     await command('backup', 'b.json');
-    for (const key of [CONFIG, LEASE, NODE]) await hand.remove(key);
+    for (const key of [CONFIG, LEASE, NODE]) await client.remove(key);
     expect(await command('restore', 'b.json', '--yes')).toEndWith(0);
-    const keysWithout = await hand.all();
+    const keysWithout = await client.all();
     expect(await command('restore', 'b.json', '--yes', '--include-nodes')).toEndWith(0);
     const listed = await command('list', '--ttl', '-o', 'json');
 
-    const back = {
+    const restoredKeys = {
       ...FOREIGN,
       [CONFIG]: { value: CONFIG_VALUE, expires: false },
       [LEASE]: { value: LEASE_VALUE, expires: false },
     };
-    expect(keysWithout).toEqual(back);
-    expect(await hand.all()).toEqual({ ...back, [NODE]: { value: NODE_VALUE, expires: true } });
+    expect(keysWithout).toEqual(restoredKeys);
+    expect(await client.all()).toEqual({
+      ...restoredKeys,
+      [NODE]: { value: NODE_VALUE, expires: true },
+    });
     const [node] = JSON.parse(listed.stdout);
     expect(node.ttl).toBeGreaterThan(86_000);
     expect(node.ttl).toBeLessThanOrEqual(86_400);
@@ -130,51 +133,53 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
 
   it('never overwrites what a running node has written since', async () => {
     await command('backup', 'b.json');
-    await hand.put(NODE, NEWER_NODE_VALUE, 3600);
-    const before = await hand.all();
+    await client.put(NODE, NEWER_NODE_VALUE, 3600);
+    const before = await client.all();
     expect(await command('restore', 'b.json', '--yes', '--include-nodes')).toEndWith(0, {
       stdout: [
         'Lease 10.244.23.0-24 is skipped, because etcd already has a newer lease for this subnet. [newer-lease]',
       ],
     });
-    expect(await hand.all()).toEqual(before);
+    expect(await client.all()).toEqual(before);
   });
 
   it('is rejected without changes if a node now holds a reserved subnet', async () => {
     await command('backup', 'b.json');
-    await hand.put(CONFIG, '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}');
-    await hand.remove(LEASE);
-    await hand.put(LEASE, NODE_VALUE, 3600);
-    const before = await hand.all();
+    await client.put(CONFIG, '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}');
+    await client.remove(LEASE);
+    await client.put(LEASE, NODE_VALUE, 3600);
+    const before = await client.all();
     expect(await command('restore', 'b.json', '--yes')).toEndWith(1, {
       stderr:
         /^error: Cannot apply the plan to etcd, so nothing was changed there\. Cannot restore lease 10\.244\.100\.0-24, because its addresses/,
     });
-    expect(await hand.all()).toEqual(before);
+    expect(await client.all()).toEqual(before);
   });
 
   it('requires --confirm if the restored config would cost running nodes their subnets', async () => {
-    await hand.put(CONFIG, CONFIG_VALUE.replace('10.244.10.0', '10.244.50.0'));
+    await client.put(CONFIG, CONFIG_VALUE.replace('10.244.10.0', '10.244.50.0'));
     await command('backup', 'b.json');
-    await hand.put(CONFIG, CONFIG_VALUE);
-    const before = await hand.all();
+    await client.put(CONFIG, CONFIG_VALUE);
+    const before = await client.all();
     expect(await command('restore', 'b.json', '--yes')).toEndWith(64, {
       stderr: ['Pass --confirm site-a'],
     });
-    const keysAfter = await hand.all();
+    const keysAfter = await client.all();
     expect(await command('restore', 'b.json', '--confirm', 'site-a')).toEndWith(0);
     expect(keysAfter).toEqual(before);
   });
 
   it('is restored to another cluster only with --other-cluster', async () => {
     await command('backup', 'b.json');
-    expect(await at(otherEtcd, 'restore', 'b.json', '--yes')).toEndWith(1, {
+    expect(await runAgainst(otherEtcd, 'restore', 'b.json', '--yes')).toEndWith(1, {
       stderr:
         /^error: The backup is from another flannel network \(its etcd cluster ID is [0-9a-f]+ instead of [0-9a-f]+\)\. Nothing was changed\. Pass --other-cluster/,
     });
-    const nothing = await createEtcdTestClient(otherEtcd, api).all();
-    expect(await at(otherEtcd, 'restore', 'b.json', '--yes', '--other-cluster')).toEndWith(0);
-    expect(nothing).toEqual({});
+    const otherEtcdKeys = await createEtcdTestClient(otherEtcd, api).all();
+    expect(await runAgainst(otherEtcd, 'restore', 'b.json', '--yes', '--other-cluster')).toEndWith(
+      0,
+    );
+    expect(otherEtcdKeys).toEqual({});
     expect(await createEtcdTestClient(otherEtcd, api).all()).toEqual({
       [CONFIG]: { value: CONFIG_VALUE, expires: false },
       [LEASE]: { value: LEASE_VALUE, expires: false },
@@ -183,11 +188,11 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
 
   it('is restored under another prefix with --other-cluster', async () => {
     await command('backup', 'b.json');
-    const before = await hand.all();
+    const before = await client.all();
     expect(
       await command('restore', 'b.json', '--yes', '--other-cluster', '--prefix', '/n'),
     ).toEndWith(0);
-    expect(await hand.all()).toEqual({
+    expect(await client.all()).toEqual({
       ...before,
       '/n/config': { value: CONFIG_VALUE, expires: false },
       '/n/subnets/10.244.100.0-24': { value: LEASE_VALUE, expires: false },

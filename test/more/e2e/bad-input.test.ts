@@ -68,13 +68,14 @@ it('rejects huge files without parsing them completely', async () => {
   const cwd = temporaryFolder(Object.fromEntries(texts));
   const { child, result } = startCli(['validate', ...Object.keys(HUGE)], { cwd });
   const killer = setTimeout(() => child.kill('SIGKILL'), KILLED_AFTER);
-  const ended = await result.finally(() => clearTimeout(killer));
+  const finished = await result.finally(() => clearTimeout(killer));
 
-  expect(ended).toEndWith(3);
+  expect(finished).toEndWith(3);
   for (const [file, [, expected]] of Object.entries(HUGE)) {
-    const found = ended.stdout.split('\n').find((line) => line.startsWith(`${file}:`)) ?? '';
+    const problemLine =
+      finished.stdout.split('\n').find((line) => line.startsWith(`${file}:`)) ?? '';
     expect(
-      found
+      problemLine
         .slice(file.length + 1)
         .trimStart()
         .slice(0, expected.length),
@@ -96,13 +97,13 @@ const RAW = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]
 
 describe('control characters in user input are escaped', () => {
   const ESCAPE = '\u001b]0;x\u0007\u009b2J';
-  const AT = ['--endpoints', 'file:store.json'];
+  const STORE_ARGS = ['--endpoints', 'file:store.json'];
 
   it.each([
     ['the command', 64, [ESCAPE]],
     ['an option', 64, ['list', `--${ESCAPE}`]],
-    ['--etcd-api', 64, ['list', '--etcd-api', ESCAPE, ...AT]],
-    ['--timeout', 64, ['list', '--timeout', ESCAPE, ...AT]],
+    ['--etcd-api', 64, ['list', '--etcd-api', ESCAPE, ...STORE_ARGS]],
+    ['--timeout', 64, ['list', '--timeout', ESCAPE, ...STORE_ARGS]],
     ['--endpoints', 64, ['list', '--endpoints', `file:a,${ESCAPE}`]],
     [
       'a store',
@@ -110,8 +111,8 @@ describe('control characters in user input are escaped', () => {
       ['list', '--verbose', '--prefix', `/${ESCAPE}`, '--endpoints', `file:${ESCAPE}`],
     ],
     ['--file', 3, ['list', '--file', ESCAPE]],
-    ['a backup', 3, ['restore', ESCAPE, ...AT]],
-    ['--plan', 3, ['apply', '--plan', ESCAPE, ...AT]],
+    ['a backup', 3, ['restore', ESCAPE, ...STORE_ARGS]],
+    ['--plan', 3, ['apply', '--plan', ESCAPE, ...STORE_ARGS]],
     ['--backup-dir', 0, ['backup', 'list', '--backup-dir', ESCAPE]],
     ['the folder for backup prune', 0, ['backup', 'prune', '--keep', '1', '--backup-dir', ESCAPE]],
     ['a shell', 64, ['completion', ESCAPE]],

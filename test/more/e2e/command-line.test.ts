@@ -30,10 +30,10 @@ describe('help', () => {
 });
 
 describe('with an etcd that does not respond', () => {
-  let asked: () => void = () => undefined;
+  let onRequest: () => void = () => undefined;
   const silent = net.createServer((socket) => {
     socket.on('error', () => undefined);
-    socket.once('data', () => asked());
+    socket.once('data', () => onRequest());
   });
   let host = '';
   beforeAll(async () => {
@@ -42,10 +42,10 @@ describe('with an etcd that does not respond', () => {
   afterAll(() => void silent.close());
 
   it.each(['v2', 'v3', 'auto'])('a command fails within --timeout (%s)', async (api) => {
-    const began = performance.now();
-    const at = ['--endpoints', `http://${host}`, '--etcd-api', api];
-    const result = await runBuiltCli(['list', ...at, '--timeout', '500ms']);
-    const took = performance.now() - began;
+    const startedAt = performance.now();
+    const connectionArgs = ['--endpoints', `http://${host}`, '--etcd-api', api];
+    const result = await runBuiltCli(['list', ...connectionArgs, '--timeout', '500ms']);
+    const elapsedMs = performance.now() - startedAt;
 
     expect(result).toEqual({
       code: 1,
@@ -54,13 +54,13 @@ describe('with an etcd that does not respond', () => {
         /^error: Cannot connect to etcd at 127\.0\.0\.1:\d+: the request timed out\..*\n$/,
       ),
     });
-    expect(took).toBeGreaterThan(450);
-    expect(took).toBeLessThan(3_000);
+    expect(elapsedMs).toBeGreaterThan(450);
+    expect(elapsedMs).toBeLessThan(3_000);
   });
 
   it('Ctrl-C exits immediately', async () => {
     const question = new Promise<void>((resolve) => {
-      asked = resolve;
+      onRequest = resolve;
     });
     const running = startCli(['list', '--endpoints', `http://${host}`, '--timeout', '2m']);
     await question;
@@ -72,8 +72,8 @@ describe('with an etcd that does not respond', () => {
     ['in the URL', () => ['--endpoints', `http://user:secret@${host}`]],
     ['in --user', () => ['--endpoints', `http://${host}`, '--user', 'root:secret']],
     ['missing', () => ['--endpoints', `http://${host}`, '--user', 'root']],
-  ])('a password that is %s causes a usage error', async (_, at) => {
-    expect(await runBuiltCli(['list', ...at()])).toEndWith(64, {
+  ])('a password that is %s causes a usage error', async (_, connectionArgs) => {
+    expect(await runBuiltCli(['list', ...connectionArgs()])).toEndWith(64, {
       stdout: '',
       stderr: [/^error: .+\n$/, expect.not.stringContaining('secret')],
     });

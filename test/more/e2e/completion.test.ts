@@ -76,8 +76,8 @@ function offered(shell: keyof typeof SHELLS, cwd: string, ...lines: string[]): s
     encoding: 'utf8',
   });
   expect(stderr).toBe('');
-  const answers = stdout.split(/^;$/m).slice(0, -1);
-  return answers.map((answer) => answer.split('\n').filter(Boolean));
+  const outputs = stdout.split(/^;$/m).slice(0, -1);
+  return outputs.map((output) => output.split('\n').filter(Boolean));
 }
 
 it.each([
@@ -93,7 +93,7 @@ it.each([
   const cwd = temporaryFolder(files);
   const lines = ['va', 'remove ', 'remove --file=one.yaml ', 'validate net'];
 
-  const [command, names, own, file] = offered(
+  const [command, names, deviceNames, file] = offered(
     shell,
     cwd,
     ...lines.map((line) => `flannel-bigip ${line}`),
@@ -101,7 +101,7 @@ it.each([
 
   expect(command).toContain('validate');
   expect(names).toEqual(['bigip-1', 'bigip-2']);
-  expect(own).toEqual(['bigip-1']);
+  expect(deviceNames).toEqual(['bigip-1']);
   expect(file).toEqual(offeredFiles);
 });
 

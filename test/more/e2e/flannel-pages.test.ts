@@ -107,11 +107,14 @@ it('the commands in docs/flannel-vxlan.md work with leases in Kubernetes', async
     BIGIP_USERNAME: device.user,
     BIGIP_PASSWORD: device.password,
   };
-  const [init = [], ...later] = listCommands('docs/flannel-vxlan.md', 'Leases in Kubernetes');
+  const [init = [], ...laterCommands] = listCommands(
+    'docs/flannel-vxlan.md',
+    'Leases in Kubernetes',
+  );
   // The fake API server has no ConfigMap and allocates no subnets, so the test supplies both values.
   const bigip = `${device.url},ca=${device.ca},subnet=10.244.100.0/24`;
   const localInit = init.map((word) => word.replace('https://10.1.1.245', bigip));
-  const commands = [[...localInit, '--network', '10.244.0.0/16'], ...later];
+  const commands = [[...localInit, '--network', '10.244.0.0/16'], ...laterCommands];
 
   expect(await runCommands(commands, temporaryFolder(), env)).toEqual([
     'init 0',

@@ -49,13 +49,12 @@ describe('list --node-list', () => {
   it.each([
     ['Cannot watch Nodes that are read from a file', ['--watch'], {}],
     ['site-a stores its leases in etcd', [], { 'flannel-bigip.yaml': DEFAULT_SITE_YAML }],
-  ])('fails with "%s"', async (reason, more, files) => {
+  ])('fails with "%s"', async (reason, extraArgs, files) => {
     const cwd = temporaryFolder({ ...nodes, ...files });
-    expect(await runCli(['list', '--node-list', 'nodes.json', ...more], { cwd, env })).toEndWith(
-      64,
-      {
-        stderr: [reason],
-      },
-    );
+    expect(
+      await runCli(['list', '--node-list', 'nodes.json', ...extraArgs], { cwd, env }),
+    ).toEndWith(64, {
+      stderr: [reason],
+    });
   });
 });

@@ -17,10 +17,10 @@ const RESERVED = {
   [CONFIG]: { value: CONFIG_VALUE, expires: false },
   [subnet(100)]: { value: LEASE_VALUE, expires: false },
 };
-const LIVING = Object.fromEntries(
+const NODE_LEASES = Object.fromEntries(
   NODES.map((n) => [subnet(n), { value: nodeValue(n), expires: true }]),
 );
-const EVERYTHING = { ...FOREIGN, ...RESERVED, ...LIVING };
+const ALL_KEYS = { ...FOREIGN, ...RESERVED, ...NODE_LEASES };
 
 const etcd = useEtcd({ v2: true });
 
@@ -31,9 +31,9 @@ describe.each([
   let source: EtcdTestClient;
   let target: EtcdTestClient;
   let folder: string;
-  const at = (endpoint: string, ...args: string[]) =>
+  const runAgainst = (endpoint: string, ...args: string[]) =>
     runBuiltCli([...args, '--endpoints', endpoint], { cwd: folder });
-  const command = (...args: string[]) => at(etcd.endpoints[0] ?? '', ...args);
+  const command = (...args: string[]) => runAgainst(etcd.endpoints[0] ?? '', ...args);
   const migrate = (...args: string[]) =>
     command('migrate', '--from', from, '--to', to, '--settle', '50ms', ...args);
   const ttlsIn = async (api: string): Promise<Record<string, number>> => {
@@ -55,8 +55,8 @@ describe.each([
   });
 
   it('fails if the source store is empty, for example under a misspelt prefix', async () => {
-    for (const more of [['--dry-run'], ['--yes'], ['--cutover']]) {
-      expect(await migrate('--prefix', '/coreos.com/netwrok', ...more)).toEndWith(1, {
+    for (const extraArgs of [['--dry-run'], ['--yes'], ['--cutover']]) {
+      expect(await migrate('--prefix', '/coreos.com/netwrok', ...extraArgs)).toEndWith(1, {
         stderr: `error: The ${from} store has no flannel keys under /coreos.com/netwrok. Check --prefix and --from.\n`,
       });
     }
@@ -78,7 +78,7 @@ describe.each([
       problems: [],
     });
     expect(await source.all()).toEqual(before);
-    expect(await target.all()).toEqual(EVERYTHING);
+    expect(await target.all()).toEqual(ALL_KEYS);
     expect(await ttlsIn(to)).toEqual(
       Object.fromEntries(NODES.map((n) => [subnet(n), expect.closeTo(n * 100, -2)])),
     );
@@ -90,14 +90,14 @@ describe.each([
     await target.put(subnet(21), nodeValue(21).replace('0c:21', '0c:99'), 86_400);
     await source.put(subnet(22), renewed, 2200);
     await source.put(subnet(23), nodeValue(23), 80_000);
-    const through = (await target.all())[subnet(21)];
+    const migratedLease = (await target.all())[subnet(21)];
     expect(await migrate('--yes')).toEndWith(0, {
       stdout: ['Lease 10.244.21.0-24 is skipped, because etcd already has a newer lease'],
     });
     const ttls = await ttlsIn(to);
     expect(await target.all()).toEqual({
-      ...EVERYTHING,
-      [subnet(21)]: through,
+      ...ALL_KEYS,
+      [subnet(21)]: migratedLease,
       [subnet(22)]: { value: renewed, expires: true },
     });
     expect(ttls[subnet(23)]).toBeGreaterThan(79_000);
@@ -105,18 +105,18 @@ describe.each([
   });
 
   it('reports a conflicting config and reservation in the target, and copies the rest', async () => {
-    const other = LEASE_VALUE.replace('10.245', '10.99');
+    const conflictingLease = LEASE_VALUE.replace('10.245', '10.99');
     await target.put(CONFIG, `${CONFIG_VALUE} `);
-    await target.put(subnet(100), other);
+    await target.put(subnet(100), conflictingLease);
 
     const result = await migrate('--yes');
 
     expect(result).toEndWith(1, { stderr: /^error: Some keys were not copied/ });
     expect(result.stdout.match(/\[target-differs\]/g)).toHaveLength(2);
     expect(await target.all()).toEqual({
-      ...EVERYTHING,
+      ...ALL_KEYS,
       [CONFIG]: { value: `${CONFIG_VALUE} `, expires: false },
-      [subnet(100)]: { value: other, expires: false },
+      [subnet(100)]: { value: conflictingLease, expires: false },
     });
   });
 
@@ -145,7 +145,7 @@ describe.each([
 
     expect(result).toEndWith(0);
     expect(text).toEndWith(0);
-    const about = (n: number) => ({
+    const expectedNode = (n: number) => ({
       publicIP: `10.1.10.${n}`,
       subnet: `10.244.${n}.0/24`,
       ttl: expect.closeTo(n * 100, -2),
@@ -158,18 +158,18 @@ describe.each([
       shortestTtl: expect.closeTo(2100, -2),
       upgraded: 1,
       nodes: [
-        { ...about(21), state: 'copied' },
-        { ...about(23), state: 'copied' },
-        { ...about(22), state: 'upgraded' },
+        { ...expectedNode(21), state: 'copied' },
+        { ...expectedNode(23), state: 'copied' },
+        { ...expectedNode(22), state: 'upgraded' },
       ],
     });
-    for (const said of [
+    for (const message of [
       '1 of 3 nodes have been migrated.',
       "cannot see each other's leases",
       `etcd.api: ${to}`,
       `migrate --retire ${from}`,
     ]) {
-      expect(text.stdout).toContain(said);
+      expect(text.stdout).toContain(message);
     }
   });
 
@@ -188,13 +188,13 @@ describe.each([
     expect(retired).toEndWith(0);
     expect(retired.stdout).not.toContain('restart flanneld');
     // Wrapped at the width of the terminal.
-    const said = retired.stdout.replace(/\s+/g, ' ');
+    const output = retired.stdout.replace(/\s+/g, ' ');
     for (const word of ['--snapshot-count=1', '3.5.32', 'etcdutl check v2store']) {
-      expect(said.includes(word)).toBe(from === 'v2');
+      expect(output.includes(word)).toBe(from === 'v2');
     }
     expect(afterRefusal).toEqual(before);
     expect(await source.all()).toEqual(FOREIGN);
-    expect(await target.all()).toEqual(EVERYTHING);
+    expect(await target.all()).toEqual(ALL_KEYS);
     expect(readdirSync(path.join(folder, 'state/flannel-bigip/backups'))).toHaveLength(1);
     // etcd 3.6 does not start while a folder is left in the v2 store.
     const folders = await (await fetch(`${etcd.endpoints[0]}/v2/keys${ETCD_PREFIX}`)).json();
@@ -218,10 +218,10 @@ describe.each([
 describe('the pause between writes to v3', () => {
   it('applies only once a node has a lease in v3', async () => {
     const v3 = createEtcdTestClient(etcd, 'v3');
-    await createEtcdTestClient(etcd, 'v2').fill({ ...RESERVED, ...LIVING });
+    await createEtcdTestClient(etcd, 'v2').fill({ ...RESERVED, ...NODE_LEASES });
     await createEtcdTestClient(etcd, 'v3').fill({});
     const migrate = async () => {
-      const began = performance.now();
+      const startedAt = performance.now();
       expect(
         await runBuiltCli([
           'migrate',
@@ -236,17 +236,17 @@ describe('the pause between writes to v3', () => {
           etcd.endpoints[0] ?? '',
         ]),
       ).toEndWith(0);
-      return performance.now() - began;
+      return performance.now() - startedAt;
     };
 
-    const alone = await migrate();
+    const baselineDuration = await migrate();
     for (const n of NODES) await v3.remove(subnet(n));
     await v3.put(subnet(60), nodeValue(60), 3600);
     const listenedTo = await migrate();
 
     // Two pauses, whatever else the machine does.
     expect(listenedTo).toBeGreaterThan(2_000);
-    expect(listenedTo - alone).toBeGreaterThan(1_000);
+    expect(listenedTo - baselineDuration).toBeGreaterThan(1_000);
   });
 });
 
@@ -254,7 +254,7 @@ it('fails with a hint about --enable-v2 if etcd does not serve the v2 API', asyn
   const plain = await startEtcd();
   onTestFinished(() => plain.stop());
   const [endpoint = ''] = plain.endpoints;
-  const off = `error: etcd at ${new URL(endpoint).host} does not serve the v2 API. Start etcd (3.5 or older) with --enable-v2`;
+  const v2DisabledError = `error: etcd at ${new URL(endpoint).host} does not serve the v2 API. Start etcd (3.5 or older) with --enable-v2`;
   for (const stores of [
     ['--from', 'v2', '--to', 'v3'],
     ['--from', 'v3', '--to', 'v2'],
@@ -262,7 +262,7 @@ it('fails with a hint about --enable-v2 if etcd does not serve the v2 API', asyn
   ]) {
     const result = await runBuiltCli(['migrate', ...stores, '--endpoints', endpoint]);
     expect(result).toEndWith(1, { stdout: '' });
-    expect(result.stderr.startsWith(off)).toBe(true);
+    expect(result.stderr.startsWith(v2DisabledError)).toBe(true);
     expect(result.stderr).toContain('etcd 3.6 and later have no v2 store');
     expect(result.stderr).not.toContain('pass --etcd-api');
   }
@@ -283,5 +283,5 @@ it('advises a restore command that fills an etcd without a v2 store from a v2 ba
   const [, advised = ''] = /`flannel-bigip (restore [^`]+)`/.exec(stderr) ?? [];
 
   expect(await runOn(upgraded, ...advised.split(' '), '--yes', '--settle', '0')).toEndWith(0);
-  expect(await createEtcdTestClient(upgraded, 'v3').all()).toEqual({ ...RESERVED, ...LIVING });
+  expect(await createEtcdTestClient(upgraded, 'v3').all()).toEqual({ ...RESERVED, ...NODE_LEASES });
 });

@@ -32,8 +32,8 @@ const COMMANDS = [
 function tooWide(screen: string, columns: number): string[] {
   return screen.split('\n').filter((line) => {
     // Commands, and what is one word, alone or behind its title.
-    const isWhole = /^(?:Next: .*|error: .*| *\S+|\w+ {2,}\S+)$/.test(line);
-    return !isWhole && stringWidth(line) > columns;
+    const isUnbreakable = /^(?:Next: .*|error: .*| *\S+|\w+ {2,}\S+)$/.test(line);
+    return !isUnbreakable && stringWidth(line) > columns;
   });
 }
 

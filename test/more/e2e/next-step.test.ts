@@ -27,7 +27,8 @@ async function suggested(args: readonly string[], cwd = temporaryFolder(FILES)) 
 }
 
 describe('the next step that is suggested on a terminal', () => {
-  const NEW = '   # check --prefix first: etcd has no keys there, so this creates a new network';
+  const NEW_NETWORK_WARNING =
+    '   # check --prefix first: etcd has no keys there, so this creates a new network';
 
   it.each([
     [['validate', 's.yaml'], 'flannel-bigip diff --file s.yaml   # preview the changes'],
@@ -41,10 +42,13 @@ describe('the next step that is suggested on a terminal', () => {
     ],
     [['validate', 'broken.yaml'], null],
     [['validate', 'none.yaml'], null],
-    [['diff', '-f', 'my site.yaml'], `flannel-bigip apply --file 'my site.yaml'${NEW}`],
+    [
+      ['diff', '-f', 'my site.yaml'],
+      `flannel-bigip apply --file 'my site.yaml'${NEW_NETWORK_WARNING}`,
+    ],
     [
       ['diff', '-f', 's.yaml', '--endpoints', 'file:b.json', '--save', 'p.json'],
-      `flannel-bigip apply --plan p.json --file s.yaml --endpoints file:b.json${NEW}`,
+      `flannel-bigip apply --plan p.json --file s.yaml --endpoints file:b.json${NEW_NETWORK_WARNING}`,
     ],
     [
       ['apply', '-f', 's.yaml', '--yes'],

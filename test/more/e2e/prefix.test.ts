@@ -4,8 +4,8 @@ import { createEtcdTestClient } from '../../support/etcd/test-client.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { ETCD_PREFIX, LEASE_VALUE } from '../../support/sites.ts';
 
-const BARE = ETCD_PREFIX.slice(1);
-const OTHER_PLACE = `${BARE} (${ETCD_PREFIX}, with a slash in front, is another place)`;
+const PREFIX_WITHOUT_SLASH = ETCD_PREFIX.slice(1);
+const PREFIX_WITH_HINT = `${PREFIX_WITHOUT_SLASH} (${ETCD_PREFIX}, with a slash in front, is another place)`;
 const LEASE = 'subnets/10.244.100.0-24';
 
 const etcd = useEtcd({ v2: true });
@@ -14,7 +14,14 @@ beforeEach(async () => {
 });
 
 const list = (...args: string[]) =>
-  runBuiltCli(['list', '--endpoints', etcd.endpoints.join(), '--prefix', BARE, ...args]);
+  runBuiltCli([
+    'list',
+    '--endpoints',
+    etcd.endpoints.join(),
+    '--prefix',
+    PREFIX_WITHOUT_SLASH,
+    ...args,
+  ]);
 
 describe('a prefix without a leading slash', () => {
   it('names the same keys in etcd v2, as it does for flanneld', async () => {
@@ -27,23 +34,25 @@ describe('a prefix without a leading slash', () => {
   });
 
   it('names different keys in etcd v3, as it does for flanneld', async () => {
-    const hand = createEtcdTestClient(etcd, 'v3');
-    await hand.put(`${ETCD_PREFIX}/${LEASE}`, LEASE_VALUE);
+    const client = createEtcdTestClient(etcd, 'v3');
+    await client.put(`${ETCD_PREFIX}/${LEASE}`, LEASE_VALUE);
     expect(await list('--etcd-api', 'v3')).toEqual({
       code: 0,
-      stdout: `No leases or network config found in etcd v3 at ${etcd.endpoints[0]}, prefix ${OTHER_PLACE}\n`,
+      stdout: `No leases or network config found in etcd v3 at ${etcd.endpoints[0]}, prefix ${PREFIX_WITH_HINT}\n`,
       stderr: '',
     });
-    await hand.put(`${BARE}/${LEASE}`, LEASE_VALUE);
+    await client.put(`${PREFIX_WITHOUT_SLASH}/${LEASE}`, LEASE_VALUE);
     const { stdout } = await list('--etcd-api', 'v3', '-o', 'json');
-    expect(JSON.parse(stdout)).toEqual([expect.objectContaining({ key: `${BARE}/${LEASE}` })]);
+    expect(JSON.parse(stdout)).toEqual([
+      expect.objectContaining({ key: `${PREFIX_WITHOUT_SLASH}/${LEASE}` }),
+    ]);
   });
 
   it('is pointed out if both stores are empty', async () => {
     expect(await list()).toEqual({
       code: 1,
       stdout: '',
-      stderr: `error: Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${OTHER_PLACE}. flannel uses the v2 store up to v0.17, and the v3 store since v0.18. Check --prefix. Select a store with --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.\n`,
+      stderr: `error: Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${PREFIX_WITH_HINT}. flannel uses the v2 store up to v0.17, and the v3 store since v0.18. Check --prefix. Select a store with --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.\n`,
     });
   });
 });

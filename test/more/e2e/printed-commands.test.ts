@@ -10,7 +10,7 @@ import {
   storeWith,
 } from '../../support/sites.ts';
 
-/** Names that a shell, this program's options or a terminal would read as something else. */
+/** Names that a shell, the option parser or a terminal would misinterpret. */
 const NAMES = [
   '10.244.130.0-24\r',
   '10.244.131.0-24\n',
@@ -24,7 +24,7 @@ const NAMES = [
 it('the commands that diff prints name exactly the keys that they are about', async () => {
   const names = [...NAMES, '10.244.120.0-24'].map((name) => `subnets/${name}`);
   const store = storeWith(
-    Object.fromEntries(names.map((one) => [one, '{"PublicIP":"10.1.10.9"}'])),
+    Object.fromEntries(names.map((name) => [name, '{"PublicIP":"10.1.10.9"}'])),
   );
   const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML, 'store.json': store });
   const env = { ETCDCTL_ENDPOINTS: 'file:store.json' };

@@ -7,15 +7,15 @@ import { runWithPrompts as converseForReal, ENTER, INTERRUPT } from '../../suppo
 import { freePorts } from '../../support/network/ports.ts';
 import { DEFAULT_SITE_YAML, ETCD_PREFIX, nodeLease, storeWith } from '../../support/sites.ts';
 
-const AT = ['--endpoints', 'file:store.json'];
+const STORE_ARGS = ['--endpoints', 'file:store.json'];
 
-function keysOf(folder: string): string[] {
+function listKeys(folder: string): string[] {
   const file = path.join(folder, 'store.json');
   return existsSync(file) ? Object.keys(JSON.parse(readFileSync(file, 'utf8')).keys) : [];
 }
 
 /** A network in which one node lives outside the declared range. */
-function endangered(folder: string): void {
+function writeRiskyStore(folder: string): void {
   const node = { 'subnets/10.244.150.0-24': nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44') };
   writeFileSync(path.join(folder, 'store.json'), storeWith({}, node));
 }
@@ -24,7 +24,7 @@ describe('apply at a terminal', () => {
   it('shows the plan, asks, and writes after a yes', async () => {
     const folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
 
-    const result = await runWithPromptsInProcess(['apply', ...AT], folder, [
+    const result = await runWithPromptsInProcess(['apply', ...STORE_ARGS], folder, [
       ['Apply these changes?', 'y\r'],
     ]);
 
@@ -32,7 +32,7 @@ describe('apply at a terminal', () => {
     expect(result.screen.indexOf('2 to add, 0 to change, 0 to remove')).toBeLessThan(
       result.screen.indexOf('Apply these changes?'),
     );
-    expect(keysOf(folder)).toEqual([
+    expect(listKeys(folder)).toEqual([
       `${ETCD_PREFIX}/config`,
       `${ETCD_PREFIX}/subnets/10.244.100.0-24`,
     ]);
@@ -45,11 +45,13 @@ describe('apply at a terminal', () => {
   ])('changes nothing after %s', async (_, keys, expected, message) => {
     const folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
     expect(
-      await runWithPromptsInProcess(['apply', ...AT], folder, [['Apply these changes?', keys]]),
+      await runWithPromptsInProcess(['apply', ...STORE_ARGS], folder, [
+        ['Apply these changes?', keys],
+      ]),
     ).toEndWith(expected, {
       screen: [message],
     });
-    expect(keysOf(folder)).toEqual([]);
+    expect(listKeys(folder)).toEqual([]);
   });
 
   it.each([
@@ -59,15 +61,15 @@ describe('apply at a terminal', () => {
     'requires typing the site name for a disruptive change, and prompts again after y: %j',
     async (keys, expected, count) => {
       const folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-      endangered(folder);
+      writeRiskyStore(folder);
       expect(
-        await runWithPromptsInProcess(['apply', ...AT], folder, [
+        await runWithPromptsInProcess(['apply', ...STORE_ARGS], folder, [
           ['Type site-a to continue:', 'y\r'],
           ['Type site-a to continue, or press Enter to cancel.', keys],
         ]),
       ).toEndWith(expected);
 
-      expect(keysOf(folder).length).toEqual(count);
+      expect(listKeys(folder).length).toEqual(count);
     },
   );
 });
@@ -75,9 +77,16 @@ describe('apply at a terminal', () => {
 describe('a real terminal', () => {
   it('does not show a password that is typed', async () => {
     const [port] = await freePorts(1);
-    const at = ['--endpoints', `http://127.0.0.1:${port}`, '--etcd-api', 'v2', '--user', 'root'];
+    const connectionArgs = [
+      '--endpoints',
+      `http://127.0.0.1:${port}`,
+      '--etcd-api',
+      'v2',
+      '--user',
+      'root',
+    ];
     expect(
-      await converseForReal(['list', ...at], temporaryFolder(), [
+      await converseForReal(['list', ...connectionArgs], temporaryFolder(), [
         ['Password for root on etcd:', 'hunter2\r'],
       ]),
     ).toEndWith(1, {

@@ -22,11 +22,11 @@ class Cluster {
 
   /** What flanneld does when it starts: it writes a lease, and removes the one that the range leaves out. */
   lease(subnet: string, ip: string, old?: string): void {
-    const { [`${ETCD_PREFIX}/subnets/${old}-24`]: _, ...others } = this.keys;
+    const { [`${ETCD_PREFIX}/subnets/${old}-24`]: _, ...remainingKeys } = this.keys;
     const value = nodeLease(ip, `5a:7d:2e:91:0c:${ip.split('.')[3]?.slice(-2)}`);
     const expires = new Date(Date.now() + 23 * 3_600_000).toISOString();
     this.write({
-      ...others,
+      ...remainingKeys,
       [`${ETCD_PREFIX}/subnets/${subnet}-24`]: { value, revision: 2, expires },
     });
   }
@@ -37,7 +37,7 @@ class Cluster {
     return checks.filter(({ status }) => status === 'fail');
   }
 
-  /** Runs one command of a cure as it is printed, with consent. */
+  /** Runs one command of a fix as it is printed, and confirms it. */
   run(line: string) {
     return runBuiltCli(line.replace(/^flannel-bigip /, '').split(' '), { cwd: this.folder });
   }

@@ -53,10 +53,10 @@ it('a saved plan matches its schema, and summarizes its changes', () => {
 });
 
 it('a saved plan is applied even if a node has renewed its lease since', async () => {
-  const hand = createEtcdTestClient(etcd, 'v3');
-  await hand.put(NODE, BEFORE[NODE]?.value ?? '', 7200);
+  const client = createEtcdTestClient(etcd, 'v3');
+  await client.put(NODE, BEFORE[NODE]?.value ?? '', 7200);
   expect(await command('apply', '--plan', 'plan.json')).toEndWith(0, { stderr: '' });
-  expect(await hand.all()).toEqual({
+  expect(await client.all()).toEqual({
     ...BEFORE,
     [CONFIG]: { value: CONFIG_VALUE, expires: false },
     [`${ETCD_PREFIX}/subnets/10.244.100.0-24`]: { value: LEASE_VALUE, expires: false },

@@ -31,7 +31,7 @@ const outputLinesIn = (title: string) =>
     .filter((line) => line !== '');
 
 /** Pods of a Service: the first ones of each node's subnet. */
-const podsOf = (subnets: Readonly<Record<string, string>>) =>
+const createPodSlice = (subnets: Readonly<Record<string, string>>) =>
   sliceOf(
     'web',
     Object.fromEntries(
@@ -41,15 +41,15 @@ const podsOf = (subnets: Readonly<Record<string, string>>) =>
     ),
   );
 
-const OF_FLANNEL = podsOf({ 'node-151': '10.244.23', 'node-152': '10.244.61' });
-const OF_OTHERS = podsOf({ 'node-151': '10.48.4', 'node-152': '10.48.6' });
+const FLANNEL_PODS = createPodSlice({ 'node-151': '10.244.23', 'node-152': '10.244.61' });
+const OTHER_CNI_PODS = createPodSlice({ 'node-151': '10.48.4', 'node-152': '10.48.6' });
 
-const OF_CALICO = [151, 152].map((n) => {
+const CALICO_BLOCKS = [151, 152].map((n) => {
   const spec = { cidr: `10.48.${n === 151 ? 4 : 6}.0/26`, node: `node-${n}`, state: 'confirmed' };
   return { kind: 'BlockAffinity', metadata: { name: `node-${n}` }, spec };
 });
 
-function ofOpenShift(n: number) {
+function createOpenShiftNode(n: number) {
   const subnets = JSON.stringify({ default: [`10.48.${n === 151 ? 4 : 6}.0/23`] });
   return nodeObject(n, { annotations: { 'k8s.ovn.org/node-subnets': subnets } });
 }
@@ -58,19 +58,19 @@ it.each([
   ['flannel', null, ['10.244.23.0/24 10.1.10.151', '10.244.61.0/24 10.1.10.152']],
   [
     'Calico',
-    [nodeObject(151), nodeObject(152), ...OF_CALICO, OF_OTHERS],
+    [nodeObject(151), nodeObject(152), ...CALICO_BLOCKS, OTHER_CNI_PODS],
     ['10.48.4.0/26 10.1.10.151', '10.48.6.0/26 10.1.10.152'],
   ],
   [
     'OpenShift',
-    [ofOpenShift(151), ofOpenShift(152), OF_OTHERS],
+    [createOpenShiftNode(151), createOpenShiftNode(152), OTHER_CNI_PODS],
     ['10.48.4.0/23 10.1.10.151', '10.48.6.0/23 10.1.10.152'],
   ],
 ])('the commands in docs/static-routes.md work for %s', async (_, listed, routes) => {
   const unit = await device({ isAnswering: () => true });
   const api = await startApiServer([leaseNode(151, 23), leaseNode(152, 61)]);
   onTestFinished(() => api.stop());
-  api.lists.set(ENDPOINT_SLICES_PATH, [OF_FLANNEL]);
+  api.lists.set(ENDPOINT_SLICES_PATH, [FLANNEL_PODS]);
   const cwd = temporaryFolder({
     'nodes.json': JSON.stringify({ kind: 'List', items: listed ?? [] }),
   });
@@ -80,9 +80,9 @@ it.each([
   };
   const url = `${unit.url},ca=${unit.ca}`;
   const [initWithKubeconfig, ...steps] = commandsIn('Quick start');
-  const [initWithNodeList, ...more] = commandsIn('Without a kubeconfig');
+  const [initWithNodeList, ...laterCommands] = commandsIn('Without a kubeconfig');
   expect(steps).toEqual([['diff'], ['apply'], ['doctor']]);
-  expect(more).toEqual([]);
+  expect(laterCommands).toEqual([]);
   const first = (listed ? initWithNodeList : initWithKubeconfig) ?? [];
   const init = first.map((word) => word.replace('https://10.1.1.245', url));
   // A person would press Enter here.
@@ -91,8 +91,8 @@ it.each([
 
   let screens = '';
   for (const words of steps) {
-    const answers = words[0] === 'apply' ? ([['Apply these changes?', 'y\r']] as const) : [];
-    const { code, screen } = await runWithPromptsInProcess(words, cwd, answers, { env });
+    const responses = words[0] === 'apply' ? ([['Apply these changes?', 'y\r']] as const) : [];
+    const { code, screen } = await runWithPromptsInProcess(words, cwd, responses, { env });
     expect([words, code, screen]).toEqual([words, words[0] === 'diff' ? 2 : 0, expect.any(String)]);
     if (words[0] === 'doctor') expect(screen).toContain('pods reachable on 2/2 nodes');
     screens += screen;
@@ -112,7 +112,7 @@ it.each([
 it('prints the documented tmsh commands for a BIG-IP without REST access', async () => {
   const api = await startApiServer([leaseNode(151, 23), leaseNode(152, 61)]);
   onTestFinished(() => api.stop());
-  api.lists.set(ENDPOINT_SLICES_PATH, [OF_FLANNEL]);
+  api.lists.set(ENDPOINT_SLICES_PATH, [FLANNEL_PODS]);
   const options = { cwd: temporaryFolder({}), env: { KUBECONFIG: api.kubeconfig('admin') } };
   const [init = [], diff = []] = commandsIn('Without REST access');
   const promptValues = ['--name', 'site-a', '--network', '10.244.0.0/16'];

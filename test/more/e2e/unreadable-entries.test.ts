@@ -27,14 +27,14 @@ describe.each([
   },
 ] as const)('entries that flannel cannot read, etcd $api', ({ api, afterBadValue, afterYes }) => {
   const etcd = useEtcd({ v2: api === 'v2' });
-  const hand = createEtcdTestClient(etcd, api);
+  const client = createEtcdTestClient(etcd, api);
   const program = (...args: string[]) =>
     runBuiltCli([...args, '--endpoints', etcd.endpoints.join(','), '--etcd-api', api], {
       cwd: temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML }),
     });
 
   beforeEach(async () => {
-    await hand.fill({
+    await client.fill({
       [`${ETCD_PREFIX}/config`]: { value: CONFIG_VALUE, expires: false },
       [`${SUBNETS}/10.244.100.0-24`]: { value: LEASE_VALUE, expires: false },
       [`${SUBNETS}/bigip`]: { value: LEASE_VALUE, expires: false },
@@ -47,26 +47,28 @@ describe.each([
     const [, words = ''] = /Run `flannel-bigip (remove .* bigip)` to delete/.exec(stdout) ?? [];
     const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
     expect(await runBuiltCli([...words.split(' '), '--confirm', 'site-a'], { cwd })).toEndWith(0);
-    expect(Object.keys(await hand.all())).toEqual(expect.not.arrayContaining([`${SUBNETS}/bigip`]));
+    expect(Object.keys(await client.all())).toEqual(
+      expect.not.arrayContaining([`${SUBNETS}/bigip`]),
+    );
   });
 
   it('do not block apply from restoring the lease of a BIG-IP', async () => {
-    await hand.remove(`${SUBNETS}/10.244.100.0-24`);
+    await client.remove(`${SUBNETS}/10.244.100.0-24`);
     expect(await program('apply', '--yes')).toEndWith(0);
-    expect(await hand.all()).toHaveProperty([`${SUBNETS}/10.244.100.0-24`]);
+    expect(await client.all()).toHaveProperty([`${SUBNETS}/10.244.100.0-24`]);
   });
 
   it('with a bad value can be removed with --yes; then some flannelds need a restart', async () => {
-    await hand.remove(`${SUBNETS}/bigip`);
+    await client.remove(`${SUBNETS}/bigip`);
     expect(await program('remove', '10.244.120.0/24', '--yes')).toEndWith(0, {
       stdout: [afterBadValue],
     });
-    expect(await hand.all()).not.toHaveProperty([`${SUBNETS}/10.244.120.0-24`]);
+    expect(await client.all()).not.toHaveProperty([`${SUBNETS}/10.244.120.0-24`]);
   });
 
   it('with a bad value can be overwritten by apply, which ends with the same step', async () => {
-    await hand.remove(`${SUBNETS}/bigip`);
-    await hand.put(`${SUBNETS}/10.244.100.0-24`, '{broken');
+    await client.remove(`${SUBNETS}/bigip`);
+    await client.put(`${SUBNETS}/10.244.100.0-24`, '{broken');
     expect(await program('apply', '--yes')).toEndWith(0, { stdout: [afterBadValue] });
   });
 
@@ -80,14 +82,14 @@ describe.each([
   it('with a bad key are removed by --yes alone, unless that harms running nodes', async () => {
     const { code, stderr } = afterYes;
     expect(await program('remove', 'bigip', '--yes')).toEndWith(code, { stderr });
-    expect(Object.keys(await hand.all()).includes(`${SUBNETS}/bigip`)).toBe(api === 'v3');
+    expect(Object.keys(await client.all()).includes(`${SUBNETS}/bigip`)).toBe(api === 'v3');
   });
 
   it('with a bad key and a TTL require restarting every flanneld after their removal', async () => {
-    await hand.put(`${SUBNETS}/bigip`, LEASE_VALUE, 3600);
+    await client.put(`${SUBNETS}/bigip`, LEASE_VALUE, 3600);
     expect(await program('remove', 'bigip', '--confirm', 'site-a')).toEndWith(0, {
       stdout: [RESTART_ALL],
     });
-    expect(await hand.all()).not.toHaveProperty([`${SUBNETS}/bigip`]);
+    expect(await client.all()).not.toHaveProperty([`${SUBNETS}/bigip`]);
   });
 });

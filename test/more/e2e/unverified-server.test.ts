@@ -19,13 +19,13 @@ const UNCHECKED = { NODE_TLS_REJECT_UNAUTHORIZED: '0' };
 
 /** Takes every connection, and answers nothing. */
 let server: TcpProxy;
-let heard = '';
+let received = '';
 let proxy: Awaited<ReturnType<typeof startTunnelProxy>>;
 beforeEach(async () => {
-  heard = '';
+  received = '';
   const { server: tls } = createServerIdentity({ certificate: 'server', selfSigned: true });
   const listen = async (client: Socket) => {
-    heard += await readNextChunk(client);
+    received += await readNextChunk(client);
     return null;
   };
   [server, proxy] = await Promise.all([startProxy(listen, { tls }), startTunnelProxy()]);
@@ -37,13 +37,13 @@ const run = async (args: readonly string[], options: CliRunOptions) => {
     ...options,
     env: { ...UNCHECKED, ...options.env },
   });
-  return { code, stderr, heard };
+  return { code, stderr, received };
 };
 
 describe.each(['v2', 'v3', 'auto'])('etcd %s with a self-signed certificate', (api) => {
-  const list = (...more: string[]) => [
+  const list = (...extraArgs: string[]) => [
     ...['list', '--etcd-api', api, '--endpoints', `https://${server.host}`, '--timeout', '3s'],
-    ...more,
+    ...extraArgs,
   ];
   const env = { ETCDCTL_USER: 'flannel:secret' };
   const untrusted = () =>
@@ -53,7 +53,7 @@ describe.each(['v2', 'v3', 'auto'])('etcd %s with a self-signed certificate', (a
     expect(await run(list(), { env })).toEqual({
       code: 1,
       stderr: `${untrusted()}. Pass etcd's CA certificate with --cacert. Without that flag, only the system's CAs are trusted.\n`,
-      heard: '',
+      received: '',
     });
   });
 
@@ -62,7 +62,7 @@ describe.each(['v2', 'v3', 'auto'])('etcd %s with a self-signed certificate', (a
     expect(await run(list('--use-env-proxy'), { env: proxied })).toEqual({
       code: 1,
       stderr: `${untrusted()}. The connection uses the proxy at ${new URL(proxy.url).host}. Pass etcd's CA certificate with --cacert. Without that flag, only the system's CAs are trusted.\n`,
-      heard: '',
+      received: '',
     });
   });
 });
@@ -76,13 +76,13 @@ describe('an API server with a self-signed certificate', () => {
       'current-context': 'x',
     };
     const cwd = temporaryFolder({ 'kubeconfig.json': JSON.stringify(kubeconfig) });
-    const at = ['--kubeconfig', 'kubeconfig.json', '--timeout', '3s'];
-    return run(['remove', '--only', 'nodes', ...at], { cwd });
+    const connectionArgs = ['--kubeconfig', 'kubeconfig.json', '--timeout', '3s'];
+    return run(['remove', '--only', 'nodes', ...connectionArgs], { cwd });
   };
   const untrusted = () => ({
     code: 1,
     stderr: `error: Cannot connect to the API server at ${server.host}: its certificate is not signed by a trusted CA. Check certificate-authority in the kubeconfig.\n`,
-    heard: '',
+    received: '',
   });
 
   it.each([
@@ -97,11 +97,11 @@ describe('an API server with a self-signed certificate', () => {
   });
 
   it('receives no proxy password if it is used as the proxy', async () => {
-    const { code, heard } = await annotate(
+    const { code, received } = await annotate(
       { server: 'https://10.0.0.1', 'proxy-url': `https://me:secret@${server.host}` },
       { token: 'secret' },
     );
-    expect({ code, heard }).toEqual({ code: 1, heard: '' });
+    expect({ code, received }).toEqual({ code: 1, received: '' });
   });
 
   it('receives no refresh token if it is used as the OIDC issuer', async () => {
@@ -112,16 +112,16 @@ describe('an API server with a self-signed certificate', () => {
       'client-id': 'flannel-bigip',
       'idp-issuer-url': `https://${server.host}`,
     };
-    const { code, heard } = await annotate({}, { 'auth-provider': { name: 'oidc', config } });
-    expect({ code, heard }).toEqual({ code: 1, heard: '' });
+    const { code, received } = await annotate({}, { 'auth-provider': { name: 'oidc', config } });
+    expect({ code, received }).toEqual({ code: 1, received: '' });
   });
 
   it('is trusted if the kubeconfig sets insecure-skip-tls-verify', async () => {
-    const { code, heard } = await annotate(
+    const { code, received } = await annotate(
       { 'insecure-skip-tls-verify': true },
       { token: 'the-token' },
     );
-    expect({ code, token: /^authorization: (.*)\r$/im.exec(heard)?.[1] }).toEqual({
+    expect({ code, token: /^authorization: (.*)\r$/im.exec(received)?.[1] }).toEqual({
       code: 1,
       token: 'Bearer the-token',
     });
@@ -136,7 +136,7 @@ describe('a BIG-IP with a self-signed certificate', () => {
     expect(await run(['diff', '--only', 'bigip', '--timeout', '3s'], { cwd, env })).toEqual({
       code: 1,
       stderr: expect.stringMatching(/certificate/),
-      heard: '',
+      received: '',
     });
   });
 });

@@ -19,7 +19,8 @@ const CONFIGS = (
 
 /** Names that end a property, a path or an element where a report forgets to escape. */
 const ODD_NAMES = ['a b.json', 'c%41,d:e.json', 'ü<&>"\'.json', 'line\nbreak.json', '全部.json'];
-const NASTY = '{"Network":"10.244.0.0/16","\u0007\u001b[2J]]>\ud800\uffff":1}';
+const CONFIG_WITH_CONTROL_CHARACTERS =
+  '{"Network":"10.244.0.0/16","\u0007\u001b[2J]]>\ud800\uffff":1}';
 
 let folder: string;
 let count: number;
@@ -27,7 +28,7 @@ beforeAll(() => {
   folder = temporaryFolder();
   const put = (name: string, text: string) => writeFileSync(path.join(folder, name), text);
   for (const [n, config] of CONFIGS.entries()) put(`${n}.json`, config);
-  for (const name of ODD_NAMES) put(name, NASTY);
+  for (const name of ODD_NAMES) put(name, CONFIG_WITH_CONTROL_CHARACTERS);
   put('site.yaml', DEFAULT_SITE_YAML);
   count = CONFIGS.length + ODD_NAMES.length + 1;
 });
@@ -55,7 +56,7 @@ describe('the report for all recorded flannel configs', () => {
     });
     expect(validate(log) ? [] : validate.errors).toEqual([]);
     const { results, tool } = log.runs[0];
-    const levels = results.map((one: { level: string }) => one.level);
+    const levels = results.map((result: { level: string }) => result.level);
     expect(levels).toEqual(levels.toSorted());
     expect(results.length).toBeGreaterThan(CONFIGS.length / 2);
     for (const { ruleId, ruleIndex, locations } of results) {
@@ -98,11 +99,11 @@ describe('the report for all recorded flannel configs', () => {
 
     type Problem = { rule: string; severity: string; message: string; line: number };
     const files = JSON.parse(json.stdout).files as { file: string; problems: Problem[] }[];
-    const wanted = files.flatMap(({ file, problems }) =>
+    const expected = files.flatMap(({ file, problems }) =>
       problems.map(({ rule, severity, line }) => ({ file, rule, severity, line })),
     );
     const lines = github.stdout.trimEnd().split('\n');
-    const found = lines.slice(0, -1).map((line) => {
+    const annotations = lines.slice(0, -1).map((line) => {
       const [, severity, list = ''] = /^::(error|warning) (.*?)::/.exec(line) ?? [];
       const properties = Object.fromEntries(
         list.split(',').map((pair) => pair.split(/=(.*)/s).map(unescaped)),
@@ -110,8 +111,8 @@ describe('the report for all recorded flannel configs', () => {
       const { file, title, line: number } = properties;
       return { file, rule: title, severity, line: Number(number) };
     });
-    const key = (one: object) => JSON.stringify(Object.entries(one).sort());
-    expect(found.map(key).toSorted()).toEqual(wanted.map(key).toSorted());
+    const key = (annotation: object) => JSON.stringify(Object.entries(annotation).sort());
+    expect(annotations.map(key).toSorted()).toEqual(expected.map(key).toSorted());
     expect(lines.at(-1)).toMatch(
       new RegExp(`^${count} files checked, \\d+ invalid: \\d+ errors, \\d+ warnings$`),
     );

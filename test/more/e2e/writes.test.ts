@@ -25,7 +25,7 @@ const FOREIGN: Keyspace = {
   '/somebody/else': { value: 'untouched', expires: false },
   [NODE]: { value: nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44'), expires: true },
 };
-const WANTED: Keyspace = {
+const DESIRED_KEYS: Keyspace = {
   ...FOREIGN,
   [`${ETCD_PREFIX}/config`]: { value: CONFIG_VALUE, expires: false },
   [LEASE]: { value: LEASE_VALUE, expires: false },
@@ -37,11 +37,11 @@ const isWrite = ({ to, data }: ProxyChunk) => to === 'server' && /Network|Public
 
 describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
   const etcd = useEtcd({ v2: api === 'v2' });
-  const hand = createEtcdTestClient(etcd, api);
-  const at = (endpoint: string) => ['--endpoints', endpoint, '--etcd-api', api];
+  const client = createEtcdTestClient(etcd, api);
+  const connectionArgs = (endpoint: string) => ['--endpoints', endpoint, '--etcd-api', api];
 
   beforeEach(async () => {
-    await hand.fill({});
+    await client.fill({});
   });
 
   /** A proxy before etcd that calls back before each write, and waits for what is answered. */
@@ -56,24 +56,24 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
 
   /** A folder with a site of two BIG-IPs, whose network has a node. */
   async function site(): Promise<string> {
-    await hand.fill(FOREIGN);
+    await client.fill(FOREIGN);
     return temporaryFolder({ 'flannel-bigip.yaml': HA_PAIR_SITE_YAML });
   }
 
   it('lets exactly one of two concurrent runs succeed, and the other names the conflicting key', async () => {
     // Both have read the same empty store before either may write.
     let release: () => void = () => undefined;
-    const bothRead = new Promise<void>((resolve) => {
+    const bothHaveRead = new Promise<void>((resolve) => {
       release = resolve;
     });
     let waiting = 0;
     const hold = (count: number) => {
       if (count === 1) waiting += 1;
-      return bothRead;
+      return bothHaveRead;
     };
     const proxies = await Promise.all([1, 2].map(() => proxyWith(hold)));
     const running = proxies.map((proxy, i) =>
-      runBuiltCli(['apply', '--yes', ...at(proxy.endpoint)], {
+      runBuiltCli(['apply', '--yes', ...connectionArgs(proxy.endpoint)], {
         cwd: temporaryFolder({ 'flannel-bigip.yaml': i === 0 ? DEFAULT_SITE_YAML : OTHER_SITE }),
       }),
     );
@@ -88,7 +88,7 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
       `error: ${ETCD_PREFIX}/config was not overwritten, because another client changed it after it was read. Nothing was changed. Run \`flannel-bigip diff\` to review the current state, then run the same command again.\n`,
     );
     const winner = results[0]?.code === 0 ? LEASE_VALUE : LEASE_VALUE.replace('db:2e', 'db:77');
-    expect(await hand.all()).toEqual({
+    expect(await client.all()).toEqual({
       [`${ETCD_PREFIX}/config`]: { value: CONFIG_VALUE, expires: false },
       [LEASE]: { value: winner, expires: false },
     });
@@ -107,15 +107,17 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
     ],
   ])(
     'does not overwrite %s if another client changed it after the plan was shown',
-    async (_, key, theirs) => {
-      await hand.put(`${ETCD_PREFIX}/config`, CONFIG_VALUE);
-      await hand.put(LEASE, LEASE_VALUE.replace('db:2e', 'db:99'));
-      const before = await hand.all();
+    async (_, key, concurrentValue) => {
+      await client.put(`${ETCD_PREFIX}/config`, CONFIG_VALUE);
+      await client.put(LEASE, LEASE_VALUE.replace('db:2e', 'db:99'));
+      const before = await client.all();
       const proxy = await proxyWith(async (count) => {
-        if (count === 1) await hand.put(key, theirs);
+        if (count === 1) await client.put(key, concurrentValue);
       });
       const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-      const result = await runBuiltCli(['apply', '--yes', ...at(proxy.endpoint)], { cwd });
+      const result = await runBuiltCli(['apply', '--yes', ...connectionArgs(proxy.endpoint)], {
+        cwd,
+      });
       await proxy.stop();
 
       if (api === 'v2' && key.endsWith('/config')) {
@@ -127,10 +129,13 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
         expect(result.stderr).toContain(
           `${key} was not overwritten, because another client changed it after it was read. Nothing was changed`,
         );
-        expect(await hand.all()).toEqual({ ...before, [key]: { value: theirs, expires: false } });
+        expect(await client.all()).toEqual({
+          ...before,
+          [key]: { value: concurrentValue, expires: false },
+        });
       }
       expect(result).toEndWith(1);
-      expect((await hand.all())[key]?.value).toBe(theirs);
+      expect((await client.all())[key]?.value).toBe(concurrentValue);
     },
   );
 
@@ -142,23 +147,25 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
       running?.child.kill('SIGINT');
       await waitUntil('the signal to be heeded', () => running?.stderr().includes('Stopping'));
     });
-    running = startCli(['apply', '--yes', ...at(proxy.endpoint)], { cwd: folder });
+    running = startCli(['apply', '--yes', ...connectionArgs(proxy.endpoint)], { cwd: folder });
     const result = await running.result;
     await proxy.stop();
 
     expect(result).toEndWith(130, {
       stderr: `Stopping after the current write. Press Ctrl-C again to stop immediately.\nerror: Interrupted. 2 of 3 changes were applied (${ETCD_PREFIX}/config, ${LEASE}). Run the same command again to continue.\n`,
     });
-    expect(Object.keys(await hand.all())).not.toContain(SECOND_LEASE);
+    expect(Object.keys(await client.all())).not.toContain(SECOND_LEASE);
     expect(
-      await runBuiltCli(['apply', '--yes', ...at(etcd.endpoints[0] ?? '')], { cwd: folder }),
+      await runBuiltCli(['apply', '--yes', ...connectionArgs(etcd.endpoints[0] ?? '')], {
+        cwd: folder,
+      }),
     ).toEndWith(0);
-    expect(await hand.all()).toEqual(WANTED);
+    expect(await client.all()).toEqual(DESIRED_KEYS);
   });
 
   it('names the backup file if etcd becomes unreachable before verification', async () => {
     const folder = await site();
-    await hand.put(LEASE, OLD_VALUE);
+    await client.put(LEASE, OLD_VALUE);
     let writes = 0;
     const proxy = await startProxy(etcd.endpoints[0] ?? '', {
       pass: (piece) => {
@@ -168,7 +175,7 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
         return undefined;
       },
     });
-    const args = ['apply', '--yes', ...at(proxy.endpoint), '--timeout', '1s'];
+    const args = ['apply', '--yes', ...connectionArgs(proxy.endpoint), '--timeout', '1s'];
     const result = await runBuiltCli(args, { cwd: folder });
     await proxy.stop();
 
@@ -176,6 +183,6 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
       stderr:
         /^error: All changes were written \(\S+\/config, \S+\/10\.244\.100\.0-24, \S+\), but verification failed\. .*\. The previous values are backed up in \S+\.json\. Run `flannel-bigip diff` to see the current state\.\n$/,
     });
-    expect((await hand.all())[LEASE]?.value).toBe(LEASE_VALUE);
+    expect((await client.all())[LEASE]?.value).toBe(LEASE_VALUE);
   });
 });

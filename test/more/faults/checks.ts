@@ -4,11 +4,11 @@ import type { CliResult } from '../../support/cli/process.ts';
 import type { Keyspace } from '../../support/etcd/test-client.ts';
 import type { Stores } from './scenarios.ts';
 
-const same = (a: Keyspace[string] | undefined, b: Keyspace[string] | undefined) =>
+const isSameEntry = (a: Keyspace[string] | undefined, b: Keyspace[string] | undefined) =>
   a?.value === b?.value && a?.expires === b?.expires;
 
 /** All keys that any of these keyspaces has. */
-function keysOf(...keyspaces: readonly Keyspace[]): string[] {
+function listKeys(...keyspaces: readonly Keyspace[]): string[] {
   return [...new Set(keyspaces.flatMap((keys) => Object.keys(keys)))];
 }
 
@@ -19,40 +19,45 @@ function keysOf(...keyspaces: readonly Keyspace[]): string[] {
 export function checkStopped(
   failures: string[],
   where: string,
-  { before, between, after }: Readonly<Record<'before' | 'between' | 'after', Stores>>,
+  { before, interrupted, after }: Readonly<Record<'before' | 'interrupted' | 'after', Stores>>,
 ): void {
   for (const api of ['v2', 'v3'] as const) {
-    for (const key of keysOf(before[api], between[api], after[api])) {
-      const [old, now, wanted] = [before[api][key], between[api][key], after[api][key]];
-      if (same(now, old) || same(now, wanted)) continue;
-      const told = `${where}: ${api} ${key} is ${JSON.stringify(now)}`;
-      if (same(old, wanted)) failures.push(told);
-      else if (!isGoing(api, old, now, wanted)) failures.push(told);
+    for (const key of listKeys(before[api], interrupted[api], after[api])) {
+      const [old, current, desired] = [before[api][key], interrupted[api][key], after[api][key]];
+      if (isSameEntry(current, old) || isSameEntry(current, desired)) continue;
+      const description = `${where}: ${api} ${key} is ${JSON.stringify(current)}`;
+      if (isSameEntry(old, desired)) failures.push(description);
+      else if (!isBeingDeleted(api, old, current, desired)) failures.push(description);
     }
   }
 }
 
 /** On v2 a key is taken away by letting it expire: its own value, for a second more. */
-function isGoing(
+function isBeingDeleted(
   api: string,
   old: Keyspace[string] | undefined,
-  now: Keyspace[string] | undefined,
-  wanted: Keyspace[string] | undefined,
+  current: Keyspace[string] | undefined,
+  desired: Keyspace[string] | undefined,
 ): boolean {
-  return api === 'v2' && wanted === undefined && now?.expires === true && now.value === old?.value;
+  return (
+    api === 'v2' &&
+    desired === undefined &&
+    current?.expires === true &&
+    current.value === old?.value
+  );
 }
 
 /** Holds the stores against what they must be in the end. */
 export function checkConverged(
   failures: string[],
   where: string,
-  now: Stores,
-  wanted: Stores,
+  current: Stores,
+  desired: Stores,
 ): void {
   for (const api of ['v2', 'v3'] as const) {
-    for (const key of keysOf(now[api], wanted[api])) {
-      if (same(now[api][key], wanted[api][key])) continue;
-      failures.push(`${where}: ${api} ${key} is ${JSON.stringify(now[api][key])} in the end`);
+    for (const key of listKeys(current[api], desired[api])) {
+      if (isSameEntry(current[api][key], desired[api][key])) continue;
+      failures.push(`${where}: ${api} ${key} is ${JSON.stringify(current[api][key])} in the end`);
     }
   }
 }
@@ -68,17 +73,17 @@ export function checkBackups(
   failures: string[],
   where: string,
   folder: string,
-  { before, between }: Readonly<Record<'before' | 'between', Stores>>,
+  { before, interrupted }: Readonly<Record<'before' | 'interrupted', Stores>>,
 ): void {
   const backups = readBackups(failures, where, path.join(folder, 'state/flannel-bigip/backups'));
   for (const api of ['v2', 'v3'] as const) {
     for (const [key, { value }] of Object.entries(before[api])) {
-      if (between[api][key]?.value === value) continue;
-      const isKept = backups
+      if (interrupted[api][key]?.value === value) continue;
+      const isBackedUp = backups
         .filter((backup) => backup.api === api)
         .flatMap(({ config, leases }) => [...(config ? [config] : []), ...leases])
-        .some((one) => one.key === key && one.value === value);
-      if (!isKept) failures.push(`${where}: ${api} ${key} is gone and in no backup`);
+        .some((entry) => entry.key === key && entry.value === value);
+      if (!isBackedUp) failures.push(`${where}: ${api} ${key} is gone and in no backup`);
     }
   }
 }
@@ -104,7 +109,11 @@ function readBackups(failures: string[], where: string, folder: string): Backup[
 }
 
 /** A command that fails says so in words, and names no line of its own code. */
-export function checkSaid(failures: string[], where: string, { code, stderr }: CliResult): void {
-  const isTold = code === 1 && /^error: /m.test(stderr) && !/^\s+at /m.test(stderr);
-  if (code !== 0 && !isTold) failures.push(`${where}: ended with ${code}: ${stderr}`);
+export function checkErrorOutput(
+  failures: string[],
+  where: string,
+  { code, stderr }: CliResult,
+): void {
+  const hasCleanError = code === 1 && /^error: /m.test(stderr) && !/^\s+at /m.test(stderr);
+  if (code !== 0 && !hasCleanError) failures.push(`${where}: ended with ${code}: ${stderr}`);
 }

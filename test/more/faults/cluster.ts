@@ -4,7 +4,7 @@ import type { Etcd, EtcdMember } from '../../support/etcd/server.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { type ChunkCounter, type ProxyChunk, startProxy } from '../../support/network/proxy.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { checkConverged, checkSaid } from './checks.ts';
+import { checkConverged, checkErrorOutput } from './checks.ts';
 import { FULL, LONG } from './extent.ts';
 import { checkRun, listen, readStores, type Stage, stage } from './rig.ts';
 import { type Api, type Scenario, scenarios } from './scenarios.ts';
@@ -26,29 +26,37 @@ const kill: Fault['inject'] = (_, members) => {
   for (const member of members) member.signal('SIGKILL');
 };
 const memberId = (etcd: Etcd, { endpoint }: EtcdMember) =>
-  statuses(etcd).find((one) => one.Endpoint === endpoint)?.Status.header.member_id ?? 0;
+  statuses(etcd).find((status) => status.Endpoint === endpoint)?.Status.header.member_id ?? 0;
 
 const FAULTS: readonly Fault[] = [
   { name: 'its leader freezes', hits: (leader) => [leader], inject: freeze },
-  { name: 'a follower freezes', hits: (_, [one]) => (one ? [one] : []), inject: freeze },
+  {
+    name: 'a follower freezes',
+    hits: (_, [follower]) => (follower ? [follower] : []),
+    inject: freeze,
+  },
   { name: 'its leader is killed', hits: (leader) => [leader], inject: kill },
-  { name: 'a follower is killed', hits: (_, [one]) => (one ? [one] : []), inject: kill },
+  {
+    name: 'a follower is killed',
+    hits: (_, [follower]) => (follower ? [follower] : []),
+    inject: kill,
+  },
   {
     name: 'another member becomes its leader',
-    hits: (_, [one]) => (one ? [one] : []),
+    hits: (_, [follower]) => (follower ? [follower] : []),
     inject: (etcd, [member]) => {
       if (member) etcd.etcdctl(3, 'move-leader', memberId(etcd, member).toString(16));
     },
   },
   {
     name: 'most members freeze and come back',
-    hits: (leader, [one]) => (one ? [leader, one] : []),
+    hits: (leader, [follower]) => (follower ? [leader, follower] : []),
     inject: freeze,
     passes: true,
   },
   {
     name: 'most members are killed and come back',
-    hits: (leader, [one]) => (one ? [leader, one] : []),
+    hits: (leader, [follower]) => (follower ? [leader, follower] : []),
     inject: kill,
     passes: true,
   },
@@ -66,14 +74,16 @@ function statuses(etcd: Etcd): readonly MemberStatus[] {
 
 /** All members, once they have agreed on who leads. */
 async function healthy(etcd: Etcd) {
-  const all = await waitUntil('all members to agree on a leader', () => {
-    const found = statuses(etcd);
-    const leaders = new Set(found.map(({ Status }) => Status.leader));
+  const memberStatuses = await waitUntil('all members to agree on a leader', () => {
+    const current = statuses(etcd);
+    const leaders = new Set(current.map(({ Status }) => Status.leader));
     // One that knows of none leaves the field out.
-    const isAgreed = leaders.size === 1 && [...leaders].every(Boolean);
-    return found.length === etcd.members.length && isAgreed && found;
+    const hasSingleLeader = leaders.size === 1 && [...leaders].every(Boolean);
+    return current.length === etcd.members.length && hasSingleLeader && current;
   });
-  const endpoint = all.find(({ Status }) => Status.leader === Status.header.member_id)?.Endpoint;
+  const endpoint = memberStatuses.find(
+    ({ Status }) => Status.leader === Status.header.member_id,
+  )?.Endpoint;
   const leader = etcd.members.find((member) => member.endpoint === endpoint);
   if (leader === undefined) throw new Error('no member leads');
   return { leader, followers: etcd.members.filter((member) => member !== leader) };
@@ -89,20 +99,20 @@ async function heal(members: readonly EtcdMember[]): Promise<void> {
 /** Runs a scenario through a proxy before each member; calls back at one piece it sends. */
 async function runThrough(
   etcd: Etcd,
-  made: Stage,
+  staged: Stage,
   { args }: Scenario,
-  at: number,
+  faultAtChunk: number,
   callback: (counter: ChunkCounter) => void,
 ): Promise<{ readonly result: CliResult; readonly counter: ChunkCounter }> {
   const counter: ChunkCounter = { server: 0, client: 0 };
   const pass = ({ to, number }: ProxyChunk) => {
-    if (to === 'server' && number === at) callback(counter);
+    if (to === 'server' && number === faultAtChunk) callback(counter);
     return undefined;
   };
   const proxies = await Promise.all(
     etcd.endpoints.map((endpoint) => startProxy(endpoint, { pass, counter })),
   );
-  const result = await made.run(
+  const result = await staged.run(
     args,
     proxies.map(({ endpoint }) => endpoint),
   );
@@ -137,13 +147,13 @@ export function clusterSuite(api: Api): void {
           const { leader, followers } = await healthy(etcd);
           const hit = fault.hits(leader, followers);
           const witness = followers.find((member) => !hit.includes(member)) ?? leader;
-          const at = Math.ceil(clean.counter.server * moment);
-          const where = `${scenario.name}, ${fault.name} at piece ${at}`;
-          const made = await stage(etcd, scenario);
-          const heard = await listen(witness.endpoint, api);
+          const faultAtChunk = Math.ceil(clean.counter.server * moment);
+          const where = `${scenario.name}, ${fault.name} at piece ${faultAtChunk}`;
+          const staged = await stage(etcd, scenario);
+          const stopListening = await listen(witness.endpoint, api);
           let passing: Promise<void> | undefined;
           let hasEnded = false;
-          const { result } = await runThrough(etcd, made, scenario, at, (counter) => {
+          const { result } = await runThrough(etcd, staged, scenario, faultAtChunk, (counter) => {
             injected += 1;
             fault.inject(etcd, hit);
             if (fault.passes) passing = pass(hit, counter, () => hasEnded);
@@ -152,11 +162,11 @@ export function clusterSuite(api: Api): void {
           await passing;
           await heal(hit);
           await healthy(etcd);
-          checkSaid(failures, where, result);
+          checkErrorOutput(failures, where, result);
           if (result.code === 0)
             checkConverged(failures, where, await readStores(etcd), scenario.after);
-          await checkRun(failures, where, etcd, made, scenario);
-          await heard(failures, where);
+          await checkRun(failures, where, etcd, staged, scenario);
+          await stopListening(failures, where);
         }
         expect(failures).toEqual([]);
         expect(injected).toBeGreaterThan(0);

@@ -5,10 +5,10 @@ export const FULL = process.env['FAULTS'] === 'full';
 export const LONG = { timeout: FULL ? 3_600_000 : 120_000 };
 
 /** So many of a list, spread over it; all of them in the full run. */
-export function some<T>(all: readonly T[], short: number): readonly T[] {
-  if (FULL || all.length <= short) return all;
-  const taken = new Set(
-    Array.from({ length: short }, (_, i) => Math.floor(((i + 0.5) * all.length) / short)),
+export function some<T>(items: readonly T[], short: number): readonly T[] {
+  if (FULL || items.length <= short) return items;
+  const sampledIndexes = new Set(
+    Array.from({ length: short }, (_, i) => Math.floor(((i + 0.5) * items.length) / short)),
   );
-  return all.filter((_, i) => taken.has(i));
+  return items.filter((_, i) => sampledIndexes.has(i));
 }

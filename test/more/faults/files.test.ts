@@ -27,7 +27,7 @@ const store = (lease: string) =>
   });
 const STORE = store(LEASE_VALUE.replace('2e:db:2e', '2e:db:99'));
 const WIDE = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}\n';
-const AT = ['--endpoints', 'file:etcd.json'];
+const STORE_ARGS = ['--endpoints', 'file:etcd.json'];
 
 /** A command that writes files, and the file that must be the old one or the new one. */
 interface Case {
@@ -37,24 +37,24 @@ interface Case {
   /** Only its owner may read it, and whatever else the command leaves. */
   readonly isPrivate?: boolean;
   /** The run made anew after it was stopped; like `args` where absent. */
-  readonly again?: readonly string[];
+  readonly retryArgs?: readonly string[];
 }
 
 const CASES: readonly Case[] = [
-  { args: ['apply', '--yes', ...AT], file: 'etcd.json' },
+  { args: ['apply', '--yes', ...STORE_ARGS], file: 'etcd.json' },
   {
-    args: ['remove', '10.244.100.0/24', '--yes', ...AT],
-    again: ['remove', '10.244.100.0/24', '--yes', '--ignore-not-found', ...AT],
+    args: ['remove', '10.244.100.0/24', '--yes', ...STORE_ARGS],
+    retryArgs: ['remove', '10.244.100.0/24', '--yes', '--ignore-not-found', ...STORE_ARGS],
     file: 'etcd.json',
   },
   {
-    args: ['backup', 'b.json', '--force', ...AT],
+    args: ['backup', 'b.json', '--force', ...STORE_ARGS],
     file: 'b.json',
     files: { 'b.json': '{}' },
     isPrivate: true,
   },
   {
-    args: ['diff', '--save', 'p.json', ...AT],
+    args: ['diff', '--save', 'p.json', ...STORE_ARGS],
     file: 'p.json',
     files: { 'p.json': '{"kind": "Plan"}' },
     isPrivate: true,
@@ -65,7 +65,7 @@ const CASES: readonly Case[] = [
     files: { 'n.json': WIDE },
   },
   {
-    args: ['init', '--from-live', '--yes', '--force', '--file', 's.yaml', ...AT],
+    args: ['init', '--from-live', '--yes', '--force', '--file', 's.yaml', ...STORE_ARGS],
     file: 's.yaml',
     files: { 's.yaml': 'old' },
   },
@@ -75,24 +75,24 @@ const CASES: readonly Case[] = [
 const timeless = (text: string) =>
   text.replace(/"(createdAt)": "[^"]*"/g, '"$1": ""').replace(/\/test-\w+/g, '');
 
-function folderOf({ files }: Case): string {
+function createFolder({ files }: Case): string {
   return temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML, 'etcd.json': STORE, ...files });
 }
 
 /** Runs a case in its folder with its writes to files numbered, and kills it at one of them. */
-async function held({ args }: Case, cwd: string, at = '') {
+async function runWithHeldWrites({ args }: Case, cwd: string, holdPoint = '') {
   let running: CliProcess | undefined;
-  let said = '';
+  let stderr = '';
   running = startCli(args, {
     cwd,
-    env: { NODE_OPTIONS: `--import=${HOOK}`, HOLD_AT: at },
+    env: { NODE_OPTIONS: `--import=${HOOK}`, HOLD_AT: holdPoint },
     report: (text) => {
-      said += text;
+      stderr += text;
       if (text.includes('held')) running?.child.kill('SIGKILL');
     },
   });
   const result = await running.result;
-  return { result, count: Number(/count (\d+)/.exec(said)?.[1] ?? 0) };
+  return { result, count: Number(/count (\d+)/.exec(stderr)?.[1] ?? 0) };
 }
 
 function filesBelow(folder: string): string[] {
@@ -102,52 +102,59 @@ function filesBelow(folder: string): string[] {
 }
 
 /** The old file or the new one, whole, and nothing that others may read of what they must not. */
-function checkLeft(failures: string[], where: string, one: Case, left: Left): void {
-  const between = readFileSync(path.join(left.cwd, one.file), 'utf8');
-  if (between !== left.old && timeless(between) !== timeless(left.wanted)) {
-    failures.push(`${where}: ${one.file} is neither old nor new: ${between.slice(0, 200)}`);
+function checkRemainingFiles(
+  failures: string[],
+  where: string,
+  testCase: Case,
+  state: StateAfterKill,
+): void {
+  const interrupted = readFileSync(path.join(state.cwd, testCase.file), 'utf8');
+  if (interrupted !== state.old && timeless(interrupted) !== timeless(state.expectedText)) {
+    failures.push(
+      `${where}: ${testCase.file} is neither old nor new: ${interrupted.slice(0, 200)}`,
+    );
   }
-  for (const file of filesBelow(left.cwd)) {
+  for (const file of filesBelow(state.cwd)) {
     const isOpen = (statSync(file).mode & 0o077) !== 0;
-    const isSecret = one.isPrivate || file.includes('/state/');
-    if (isOpen && isSecret && !left.given.includes(file)) {
+    const isSecret = testCase.isPrivate || file.includes('/state/');
+    if (isOpen && isSecret && !state.initialFiles.includes(file)) {
       failures.push(`${where}: others may read ${file}`);
     }
   }
 }
 
-/** A folder after a kill, what the file was in it and is to become, and which files were there. */
-interface Left {
+/** The folder after a kill, the old and expected text of the file, and the initial file list. */
+interface StateAfterKill {
   readonly cwd: string;
   readonly old: string;
-  readonly wanted: string;
-  readonly given: readonly string[];
+  readonly expectedText: string;
+  readonly initialFiles: readonly string[];
 }
 
 describe('killed at any of its writes to files', () => {
-  it.for(CASES)('$args.0 $args.1 leaves the old file or the new', LONG, async (one) => {
+  it.for(CASES)('$args.0 $args.1 leaves the old file or the new', LONG, async (testCase) => {
     const failures: string[] = [];
-    const cleanFolder = folderOf(one);
-    const clean = await held(one, cleanFolder);
-    const old = one.files?.[one.file] ?? STORE;
-    const wanted = readFileSync(path.join(cleanFolder, one.file), 'utf8');
+    const cleanFolder = createFolder(testCase);
+    const clean = await runWithHeldWrites(testCase, cleanFolder);
+    const old = testCase.files?.[testCase.file] ?? STORE;
+    const expectedText = readFileSync(path.join(cleanFolder, testCase.file), 'utf8');
     expect(clean.count).toBeGreaterThan(2);
     expect(clean.result.stderr).not.toContain('error');
 
     const points = Array.from({ length: clean.count }, (_, i) =>
-      (['none', 'half'] as const).map((arrives) => `${i + 1},${arrives}`),
+      (['none', 'half'] as const).map((portion) => `${i + 1},${portion}`),
     ).flat();
     for (const point of some(points, 3)) {
-      const where = `${one.args.join(' ')}, killed at ${point}`;
-      const cwd = folderOf(one);
-      const given = filesBelow(cwd);
-      const { result } = await held(one, cwd, point);
+      const where = `${testCase.args.join(' ')}, killed at ${point}`;
+      const cwd = createFolder(testCase);
+      const initialFiles = filesBelow(cwd);
+      const { result } = await runWithHeldWrites(testCase, cwd, point);
       if (result.signal !== 'SIGKILL') failures.push(`${where}: not killed`);
-      checkLeft(failures, where, one, { cwd, old, wanted, given });
-      const second = await runCliFast(one.again ?? one.args, { cwd });
-      const now = readFileSync(path.join(cwd, one.file), 'utf8');
-      if (second.code !== clean.result.code || timeless(now) !== timeless(wanted)) {
-        failures.push(`${where}: ${second.code}: ${second.stderr}${now.slice(0, 200)}`);
+      checkRemainingFiles(failures, where, testCase, { cwd, old, expectedText, initialFiles });
+      const second = await runCliFast(testCase.retryArgs ?? testCase.args, { cwd });
+      const currentText = readFileSync(path.join(cwd, testCase.file), 'utf8');
+      if (second.code !== clean.result.code || timeless(currentText) !== timeless(expectedText)) {
+        failures.push(`${where}: ${second.code}: ${second.stderr}${currentText.slice(0, 200)}`);
       }
     }
     expect(failures).toEqual([]);
@@ -170,7 +177,7 @@ describe('a disk that is full', () => {
     const script = `mkdir disk && mount -t tmpfs -o size=16k tmpfs disk && echo old > disk/b.json
       "$@"; code=$?; find disk -type f | sort; cat disk/b.json; exit $code`;
     const command = ['unshare', '-m', 'sh', '-c', script, 'sh', ...CLI_COMMAND] as const;
-    const result = await runCli([...args, ...AT], { cwd, command });
+    const result = await runCli([...args, ...STORE_ARGS], { cwd, command });
     expect(readFileSync(path.join(cwd, 'etcd.json'), 'utf8')).toBe(LARGE);
     return result;
   }

@@ -15,14 +15,14 @@ import { type Api, type Scenario, scenarios } from './scenarios.ts';
 interface Point {
   readonly to: ProxyChunk['to'];
   readonly number: number;
-  readonly arrives: 'none' | 'half';
+  readonly portion: 'none' | 'half';
 }
 
-const nameOf = ({ to, number, arrives }: Point) =>
-  `${arrives === 'half' ? 'in the middle of' : 'before'} piece ${number} to ${to}`;
+const describePoint = ({ to, number, portion }: Point) =>
+  `${portion === 'half' ? 'in the middle of' : 'before'} piece ${number} to ${to}`;
 
 /** Runs a scenario through a proxy; kills it when the proxy comes to the point. */
-async function runThrough(etcd: Etcd, made: Stage, { args }: Scenario, point: Point | null) {
+async function runThrough(etcd: Etcd, staged: Stage, { args }: Scenario, point: Point | null) {
   const pieces: ProxyChunk[] = [];
   let running: CliProcess | undefined;
   const proxy = await startProxy(etcd.endpoints[0] ?? '', {
@@ -31,11 +31,11 @@ async function runThrough(etcd: Etcd, made: Stage, { args }: Scenario, point: Po
       if (piece.to !== point?.to || piece.number !== point.number) return undefined;
       running?.child.kill('SIGKILL');
       await running?.result;
-      return point.arrives === 'half' ? Math.ceil(piece.data.length / 2) : 0;
+      return point.portion === 'half' ? Math.ceil(piece.data.length / 2) : 0;
     },
   });
-  if (point) running = made.start(args, [proxy.endpoint]);
-  const result = await (running?.result ?? made.run(args, [proxy.endpoint]));
+  if (point) running = staged.start(args, [proxy.endpoint]);
+  const result = await (running?.result ?? staged.run(args, [proxy.endpoint]));
   await proxy.stop();
   return { result, pieces };
 }
@@ -44,17 +44,17 @@ async function runThrough(etcd: Etcd, made: Stage, { args }: Scenario, point: Po
  * Every point at which the conversation of an undisturbed run can be cut off. A question that is asked
  * again and again, until a key has expired, is cut off the first time only.
  */
-function pointsOf(pieces: readonly ProxyChunk[]): Point[] {
-  let asked: Buffer | undefined;
+function listKillPoints(pieces: readonly ProxyChunk[]): Point[] {
+  let lastRequest: Buffer | undefined;
   let isRepeated = false;
   return pieces.flatMap(({ to, number, data }): Point[] => {
     if (to === 'server') {
-      isRepeated = asked?.equals(data) ?? false;
-      asked = data;
+      isRepeated = lastRequest?.equals(data) ?? false;
+      lastRequest = data;
     }
     if (isRepeated) return [];
     const arrivals = to === 'server' ? (['none', 'half'] as const) : (['none'] as const);
-    return arrivals.map((arrives) => ({ to, number, arrives }));
+    return arrivals.map((portion) => ({ to, number, portion }));
   });
 }
 
@@ -73,18 +73,18 @@ export function killSuite(api: Api): void {
         expect(clean.result).toEndWith(0);
         checkConverged(failures, 'undisturbed', await readStores(etcd), scenario.after);
 
-        const points = pointsOf(clean.pieces);
+        const points = listKillPoints(clean.pieces);
         // Most of the start only reads.
         const worst = FULL ? points : points.slice(points.length / 2);
         for (const point of some(worst, 2)) {
-          const where = `${scenario.name}, killed ${nameOf(point)}`;
-          const made = await stage(etcd, scenario);
-          const heard = await listen(etcd.endpoints[0] ?? '', api);
-          const { result } = await runThrough(etcd, made, scenario, point);
+          const where = `${scenario.name}, killed ${describePoint(point)}`;
+          const staged = await stage(etcd, scenario);
+          const stopListening = await listen(etcd.endpoints[0] ?? '', api);
+          const { result } = await runThrough(etcd, staged, scenario, point);
           // A run may need a piece less than the one before it, and come through.
           if (result.signal === 'SIGKILL') killed += 1;
-          await checkRun(failures, where, etcd, made, scenario);
-          await heard(failures, where);
+          await checkRun(failures, where, etcd, staged, scenario);
+          await stopListening(failures, where);
         }
         expect(failures).toEqual([]);
         expect(killed).toBeGreaterThan(0);

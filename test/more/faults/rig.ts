@@ -31,7 +31,7 @@ export async function stage(etcd: Etcd, { first, before }: Scenario): Promise<St
     const writes = !['diff', 'backup'].includes(args[0] ?? '');
     return [...args, '--endpoints', endpoints.join(','), ...(writes ? PACE : [])];
   };
-  const made: Stage = {
+  const staged: Stage = {
     folder,
     start: (args, endpoints) => startCli(stageArgs(args, endpoints), { cwd: folder }),
     run: (args, endpoints = etcd.endpoints) =>
@@ -39,11 +39,11 @@ export async function stage(etcd: Etcd, { first, before }: Scenario): Promise<St
   };
   if (first?.stores) {
     await fillBoth(etcd, first.stores);
-    await made.run(first.args);
+    await staged.run(first.args);
   }
   await fillBoth(etcd, before);
-  if (first && !first.stores) await made.run(first.args);
-  return made;
+  if (first && !first.stores) await staged.run(first.args);
+  return staged;
 }
 
 async function fillBoth(etcd: Etcd, stores: Stores): Promise<void> {
@@ -68,12 +68,12 @@ export async function checkRun(
   where: string,
   etcd: Etcd,
   { folder, run }: Stage,
-  { args, again, before, after }: Scenario,
+  { args, retryArgs, before, after }: Scenario,
 ): Promise<void> {
-  const between = await readStores(etcd);
-  checkStopped(failures, where, { before, between, after });
-  checkBackups(failures, where, folder, { before, between });
-  const second = await run(again ?? args);
+  const interrupted = await readStores(etcd);
+  checkStopped(failures, where, { before, interrupted, after });
+  checkBackups(failures, where, folder, { before, interrupted });
+  const second = await run(retryArgs ?? args);
   if (second.code !== 0) failures.push(`${where}: ${second.code}: ${second.stderr}`);
   checkConverged(failures, where, await readStores(etcd), after);
 }

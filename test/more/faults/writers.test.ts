@@ -10,7 +10,7 @@ import {
   LEASE_VALUE,
   nodeLease,
 } from '../../support/sites.ts';
-import { checkSaid } from './checks.ts';
+import { checkErrorOutput } from './checks.ts';
 import { FULL, LONG } from './extent.ts';
 import { listen } from './rig.ts';
 
@@ -32,24 +32,24 @@ const FOREIGN: Keyspace = {
     expires: true,
   },
 };
-const WANTED: Keyspace = {
+const DESIRED_KEYS: Keyspace = {
   ...FOREIGN,
   [CONFIG]: { value: CONFIG_VALUE, expires: false },
   [LEASE]: { value: LEASE_VALUE, expires: false },
 };
-/** What anybody's command may leave. */
-const POSSIBLE: Readonly<Record<string, readonly (string | undefined)[]>> = {
+/** The values that each key may have after the concurrent commands finish. */
+const ALLOWED_VALUES: Readonly<Record<string, readonly (string | undefined)[]>> = {
   [CONFIG]: [CONFIG_VALUE, OTHER_CONFIG],
   [LEASE]: [undefined, LEASE_VALUE, OTHER_LEASE],
 };
 
-function checkLeft(failures: string[], left: Keyspace): void {
-  for (const key of new Set([...Object.keys(left), ...Object.keys(FOREIGN)])) {
-    const value = left[key]?.value;
-    const told = `${key} is ${value}`;
-    const possible = POSSIBLE[key];
-    if (possible === undefined && value !== FOREIGN[key]?.value) failures.push(told);
-    if (possible !== undefined && !possible.includes(value)) failures.push(told);
+function checkFinalKeys(failures: string[], finalKeys: Keyspace): void {
+  for (const key of new Set([...Object.keys(finalKeys), ...Object.keys(FOREIGN)])) {
+    const value = finalKeys[key]?.value;
+    const description = `${key} is ${value}`;
+    const possible = ALLOWED_VALUES[key];
+    if (possible === undefined && value !== FOREIGN[key]?.value) failures.push(description);
+    if (possible !== undefined && !possible.includes(value)) failures.push(description);
   }
 }
 
@@ -71,12 +71,12 @@ describe.each(['v2', 'v3'] as const)(`${WRITERS} writers at once on etcd %s`, (a
     const command = (args: readonly string[], writer = 0) => {
       const paced = args[0] === 'backup' ? [] : ['--settle', '20ms'];
       const state = { XDG_STATE_HOME: `${cwd}/state-${writer}` };
-      const at = ['--endpoints', endpoint, '--etcd-api', api, ...paced];
-      return runCliFast([...args, ...at], { cwd, env: state });
+      const connectionArgs = ['--endpoints', endpoint, '--etcd-api', api, ...paced];
+      return runCliFast([...args, ...connectionArgs], { cwd, env: state });
     };
-    await createEtcdTestClient(etcd, api).fill(WANTED);
+    await createEtcdTestClient(etcd, api).fill(DESIRED_KEYS);
     await command(['backup', 'kept.json']);
-    const heard = await listen(endpoint, api);
+    const stopListening = await listen(endpoint, api);
     const won = new Set<number>();
     const end = performance.now() + DURATION;
 
@@ -85,19 +85,19 @@ describe.each(['v2', 'v3'] as const)(`${WRITERS} writers at once on etcd %s`, (a
         const args = COMMANDS[i % COMMANDS.length] ?? [];
         const result = await command(args, writer);
         if (result.code === 0) won.add(i % COMMANDS.length);
-        checkSaid(failures, args.join(' '), result);
+        checkErrorOutput(failures, args.join(' '), result);
       }
     }
     await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
 
-    checkLeft(failures, await createEtcdTestClient(etcd, api).all());
+    checkFinalKeys(failures, await createEtcdTestClient(etcd, api).all());
     const last = await command(['apply', '--yes', '-f', 'a.yaml']);
     const converged = await createEtcdTestClient(etcd, api).all();
     if (last.code !== 0) failures.push(`${last.code}: ${last.stderr}`);
-    await heard(failures, `${WRITERS} writers`);
+    await stopListening(failures, `${WRITERS} writers`);
 
     expect(failures).toEqual([]);
-    expect(converged).toEqual(WANTED);
+    expect(converged).toEqual(DESIRED_KEYS);
     // Every command came through at least once: they hinder one another, but not for ever.
     expect(won.size).toBeGreaterThanOrEqual(FULL ? COMMANDS.length : 1);
   });

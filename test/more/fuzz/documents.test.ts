@@ -23,7 +23,9 @@ const recorded = JSON.parse(readFileSync('test/data/flannel-config-cases.json', 
 
 const CONFIGS = [
   STANDALONE_CONFIG,
-  ...recorded.configs.filter((one) => one['v0.12'].ok && one['v0.20'].ok).map((one) => one.config),
+  ...recorded.configs
+    .filter((recording) => recording['v0.12'].ok && recording['v0.20'].ok)
+    .map((recording) => recording.config),
 ];
 
 const SITES = [

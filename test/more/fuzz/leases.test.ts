@@ -115,8 +115,8 @@ describe('arbitrary data in the store', () => {
 
   fuzz("a lease key is parsed as by flannel's own pattern", shortKey, 500, (name) => {
     for (const version of ['v0.12.0', 'v0.20.0'] as const) {
-      const [found] = FLANNEL_PATTERNS[version].exec(name) ?? [];
-      const expected = found === undefined ? null : parseLeaseKey(found, version);
+      const [match] = FLANNEL_PATTERNS[version].exec(name) ?? [];
+      const expected = match === undefined ? null : parseLeaseKey(match, version);
       expect(parseLeaseKey(name, version)).toEqual(expected);
     }
   });
@@ -130,11 +130,14 @@ describe('arbitrary data in the store', () => {
     printList(state, SITE);
   });
 
-  fuzz('plans against it can be made and shown', fc.tuple(live, live), 60, ([now, other]) => {
-    printPlan(planKeys(SITE, buildObservedEtcd(now, other), { prune: true, rewrite: true }), now);
-    printPlan(planEtcdRestore(other, now, true), now);
-    printPlan(planStoreRetirement(now, other), now);
-    const sides = { source: now, target: other, sourceTtls: NO_TTLS, targetTtls: NO_TTLS };
+  fuzz('plans against it can be made and shown', fc.tuple(live, live), 60, ([current, other]) => {
+    printPlan(
+      planKeys(SITE, buildObservedEtcd(current, other), { prune: true, rewrite: true }),
+      current,
+    );
+    printPlan(planEtcdRestore(other, current, true), current);
+    printPlan(planStoreRetirement(current, other), current);
+    const sides = { source: current, target: other, sourceTtls: NO_TTLS, targetTtls: NO_TTLS };
     printPlan(planMigration({ ...sides, written: {} }), other);
   });
 

@@ -74,13 +74,13 @@ const ODDITIES = [
 type Mutation = (text: string) => string;
 
 const fraction = fc.double({ min: 0, max: 1, noNaN: true });
-const at = (text: string, where: number) => Math.floor(where * text.length);
+const offsetAt = (text: string, where: number) => Math.floor(where * text.length);
 
 const mutation: fc.Arbitrary<Mutation> = fc.oneof(
   fc.tuple(fraction, fc.integer({ min: 0, max: 7 })).map(
     ([where, bit]): Mutation =>
       (text) => {
-        const i = at(text, where);
+        const i = offsetAt(text, where);
         const flipped = String.fromCharCode(text.charCodeAt(i) ^ (1 << bit));
         return i < text.length ? text.slice(0, i) + flipped + text.slice(i + 1) : text;
       },
@@ -88,33 +88,35 @@ const mutation: fc.Arbitrary<Mutation> = fc.oneof(
   fraction.map(
     (where): Mutation =>
       (text) =>
-        text.slice(0, at(text, where)),
+        text.slice(0, offsetAt(text, where)),
   ),
   fc.tuple(fraction, fraction).map(
     ([a, b]): Mutation =>
       (text) => {
-        const [from, to] = [at(text, Math.min(a, b)), at(text, Math.max(a, b))];
+        const [from, to] = [offsetAt(text, Math.min(a, b)), offsetAt(text, Math.max(a, b))];
         return text.slice(0, to) + text.slice(from);
       },
   ),
   fc.tuple(fraction, fraction).map(
     ([a, b]): Mutation =>
       (text) => {
-        const [from, to] = [at(text, Math.min(a, b)), at(text, Math.max(a, b))];
+        const [from, to] = [offsetAt(text, Math.min(a, b)), offsetAt(text, Math.max(a, b))];
         return text.slice(0, from) + text.slice(to);
       },
   ),
   fc.tuple(fraction, fc.constantFrom(...ODDITIES)).map(
     ([where, piece]): Mutation =>
       (text) => {
-        return text.slice(0, at(text, where)) + piece + text.slice(at(text, where));
+        return text.slice(0, offsetAt(text, where)) + piece + text.slice(offsetAt(text, where));
       },
   ),
   // The same piece over and over is what makes parsers slow.
   fc.tuple(fraction, fc.constantFrom(...ODDITIES, ' ', '0', 'a'), fc.nat(2_000)).map(
     ([where, piece, count]): Mutation =>
       (text) =>
-        text.slice(0, at(text, where)) + piece.repeat(count) + text.slice(at(text, where)),
+        text.slice(0, offsetAt(text, where)) +
+        piece.repeat(count) +
+        text.slice(offsetAt(text, where)),
   ),
   fc.tuple(fc.nat(30), fc.constantFrom(...SCALARS)).map(
     ([nth, scalar]): Mutation =>

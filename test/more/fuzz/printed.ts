@@ -48,8 +48,8 @@ export async function printReports(
 /** `list` in all of its forms. */
 export function printList(live: DecodedSnapshot, site: Site | null): void {
   const { leases, keys } = listEtcdLeases(live, site);
-  const shows = { wide: true, ttl: true, emptyMessage: `under ${live.snapshot.prefix}` };
-  expectPrintable(formatLeaseList(leases, shows, STYLE));
+  const listOptions = { wide: true, ttl: true, emptyMessage: `under ${live.snapshot.prefix}` };
+  expectPrintable(formatLeaseList(leases, listOptions, STYLE));
   expectPrintable(
     formatAddressMaps(buildEtcdOnlyState(live), site, STYLE) ?? explainMissingMap(keys, 'etcd'),
   );

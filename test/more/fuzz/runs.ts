@@ -11,7 +11,7 @@ const SEED = Number(process.env['FUZZ_SEED'] || 20_240_100);
 const LIMIT = 1_000;
 
 /**
- * A test that tries a judgement on many inputs. It fails when the judgement throws, and when it
+ * A test that runs a check on many inputs. It fails when the check throws, and when it
  * takes longer than a second for one input.
  *
  * @param count the number of inputs
@@ -20,25 +20,25 @@ export function fuzz<T>(
   target: string,
   arbitrary: fc.Arbitrary<T>,
   count: number,
-  judge: (input: T) => void | Promise<void>,
+  check: (input: T) => void | Promise<void>,
 ): void {
   fuzzWaiting(target, arbitrary, count, async (input) => {
     // A busy machine may have stopped the process for a while.
-    const took = (await timed(judge, input)) > LIMIT ? await timed(judge, input) : 0;
-    if (took > LIMIT) throw new Error(`it took ${Math.round(took)} ms`);
+    const elapsedMs = (await timed(check, input)) > LIMIT ? await timed(check, input) : 0;
+    if (elapsedMs > LIMIT) throw new Error(`it took ${Math.round(elapsedMs)} ms`);
   });
 }
 
-/** Like `fuzz`, for what waits for a server; the judgement bounds its own waiting. */
+/** Like `fuzz`, for what waits for a server; the check bounds its own waiting. */
 export function fuzzWaiting<T>(
   target: string,
   arbitrary: fc.Arbitrary<T>,
   count: number,
-  judge: (input: T) => Promise<void>,
+  check: (input: T) => Promise<void>,
 ): void {
   it(target, { timeout: 60_000 * TIMES }, async () => {
     const parameters = { seed: SEED, numRuns: Math.ceil(count * TIMES) };
-    const details = await fc.check(fc.asyncProperty(arbitrary, judge), parameters);
+    const details = await fc.check(fc.asyncProperty(arbitrary, check), parameters);
     if (!details.failed) return;
     const repeat = `Repeat it with FUZZ_SEED=${SEED} FUZZ_RUNS=${TIMES}`;
     const cause = details.errorInstance;
@@ -46,8 +46,8 @@ export function fuzzWaiting<T>(
   });
 }
 
-async function timed<T>(judge: (input: T) => void | Promise<void>, input: T): Promise<number> {
-  const began = performance.now();
-  await judge(input);
-  return performance.now() - began;
+async function timed<T>(check: (input: T) => void | Promise<void>, input: T): Promise<number> {
+  const startedAt = performance.now();
+  await check(input);
+  return performance.now() - startedAt;
 }

@@ -76,11 +76,11 @@ function orFailure<T>(work: () => T): T | null {
   try {
     return work();
   } catch (error) {
-    return failureOf(error);
+    return expectCliFailure(error);
   }
 }
 
-function failureOf(error: unknown): null {
+function expectCliFailure(error: unknown): null {
   if (!(error instanceof CliError)) throw error;
   expect(error.exit).toBe(EXIT.failed);
   return null;
@@ -129,16 +129,16 @@ describe('a response from the v3 API', () => {
     'gives keys that can be listed, or is rejected',
     fc.record({ header, responses: fc.option(fc.array(range, { maxLength: 3 })) }),
     350,
-    (answer) => {
+    (response) => {
       const read = orFailure(() => {
         try {
-          return parseSnapshotResponse(answer);
+          return parseSnapshotResponse(response);
         } catch (error) {
-          const named = explainV3Error(ENDPOINT, error);
-          expect(named.message).toMatch(
+          const explained = explainV3Error(ENDPOINT, error);
+          expect(explained.message).toMatch(
             /^The server at 127\.0\.0\.1:2379 is not etcd \(the response/,
           );
-          throw named;
+          throw explained;
         }
       });
       show(read && { api: 'v3', prefix: PREFIX, ...read });
@@ -158,7 +158,7 @@ const ending = fc.constantFrom('end', 'end', 'destroy', 'leave-open' as const);
 /** Opens the store at an endpoint, shows what it holds and looks at it again. */
 async function visit(endpoint: string, api: 'v2' | 'v3'): Promise<void> {
   const connection = createEtcdTestConnection([endpoint], { prefix: PREFIX, timeout: TIMEOUT });
-  const began = performance.now();
+  const startedAt = performance.now();
   try {
     const { store, snapshot } = await openStore(connection, api);
     try {
@@ -169,10 +169,10 @@ async function visit(endpoint: string, api: 'v2' | 'v3'): Promise<void> {
       store.close();
     }
   } catch (error) {
-    failureOf(error);
+    expectCliFailure(error);
   }
   // Loosely: a busy machine is no hang.
-  expect(performance.now() - began).toBeLessThan(20 * TIMEOUT);
+  expect(performance.now() - startedAt).toBeLessThan(20 * TIMEOUT);
 }
 
 describe('a hostile server', () => {
@@ -215,8 +215,8 @@ describe('a hostile server', () => {
     'that speaks something like HTTP is either read or fails within the timeout',
     fc.tuple(rawReply, ending),
     13,
-    async ([text, how]) => {
-      [bytes, end] = [Buffer.from(text), how as typeof end];
+    async ([text, ending]) => {
+      [bytes, end] = [Buffer.from(text), ending as typeof end];
       await visit(endpoint, 'v2');
     },
   );
@@ -225,8 +225,8 @@ describe('a hostile server', () => {
     'without HTTP/2 fails within the timeout',
     fc.tuple(fc.oneof(hostileText, malformed(RAW), malformed(['\0\0\x12\x04\0\0\0\0\0'])), ending),
     3,
-    async ([text, how]) => {
-      [bytes, end] = [Buffer.from(text, 'latin1'), how as typeof end];
+    async ([text, ending]) => {
+      [bytes, end] = [Buffer.from(text, 'latin1'), ending as typeof end];
       await visit(endpoint, 'v3');
     },
   );
@@ -238,17 +238,19 @@ function encodedAnswers(): string[] {
   const root = protobuf.loadSync(file);
   const encode = (type: string, value: object) =>
     Buffer.from(root.lookupType(type).encode(value).finish()).toString('latin1');
-  const kvs = NODE.nodes.flatMap((one) =>
-    [one, ...('nodes' in one ? (one.nodes ?? []) : [])].map(({ key, modifiedIndex, ...more }) => ({
-      key: Buffer.from(key),
-      value: Buffer.from('value' in more ? String(more.value) : ''),
-      modRevision: modifiedIndex ?? 3,
-      lease: 'ttl' in more ? 7 : 0,
-    })),
+  const kvs = NODE.nodes.flatMap((node) =>
+    [node, ...('nodes' in node ? (node.nodes ?? []) : [])].map(
+      ({ key, modifiedIndex, ...otherFields }) => ({
+        key: Buffer.from(key),
+        value: Buffer.from('value' in otherFields ? String(otherFields.value) : ''),
+        modRevision: modifiedIndex ?? 3,
+        lease: 'ttl' in otherFields ? 7 : 0,
+      }),
+    ),
   );
   const head = { clusterId: 5, memberId: 6, revision: 12, raftTerm: 2 };
-  const ranges = [kvs.slice(0, 1), kvs.slice(1)].map((some) => ({
-    responseRange: { header: head, kvs: some, count: some.length },
+  const ranges = [kvs.slice(0, 1), kvs.slice(1)].map((entries) => ({
+    responseRange: { header: head, kvs: entries, count: entries.length },
   }));
   return [
     encode('etcdserverpb.TxnResponse', { header: head, succeeded: true, responses: ranges }),
@@ -263,7 +265,7 @@ function framed(message: Buffer, length = message.length): Buffer {
 }
 
 describe('a server that speaks gRPC', () => {
-  const answers = encodedAnswers();
+  const responses = encodedAnswers();
   const server = http2.createServer();
   const sessions = new Set<http2.ServerHttp2Session>();
   let endpoint = '';
@@ -283,17 +285,17 @@ describe('a server that speaks gRPC', () => {
   });
 
   const frame = fc.oneof(
-    { weight: 3, arbitrary: fc.constantFrom(...answers).map((text) => framed(latin1(text))) },
-    { weight: 6, arbitrary: malformed(answers).map((text) => framed(latin1(text))) },
-    { weight: 1, arbitrary: malformed(answers).map(latin1) },
+    { weight: 3, arbitrary: fc.constantFrom(...responses).map((text) => framed(latin1(text))) },
+    { weight: 6, arbitrary: malformed(responses).map((text) => framed(latin1(text))) },
+    { weight: 1, arbitrary: malformed(responses).map(latin1) },
     {
       weight: 1,
       arbitrary: fc
-        .tuple(malformed(answers), fc.constantFrom(0, 1, 0xffffffff, 0x7fffffff))
+        .tuple(malformed(responses), fc.constantFrom(0, 1, 0xffffffff, 0x7fffffff))
         .map(([text, length]) => framed(latin1(text), length)),
     },
   );
-  const answer: fc.Arbitrary<Served> = fc.record({
+  const response: fc.Arbitrary<Served> = fc.record({
     frames: fc.array(frame, { minLength: 1, maxLength: 3 }),
     httpStatus: fc.constantFrom(200, 200, 200, 200, 404, 503),
     contentType: fc.constantFrom('application/grpc', 'application/grpc', 'text/html'),
@@ -304,7 +306,7 @@ describe('a server that speaks gRPC', () => {
 
   fuzzWaiting(
     'and sends arbitrary data is either read or fails within the timeout',
-    answer,
+    response,
     13,
     async (next) => {
       served = next;
@@ -327,16 +329,16 @@ function latin1(text: string): Buffer {
 }
 
 function serve(stream: http2.ServerHttp2Stream, served: Served): void {
-  const { frames, httpStatus, contentType, status, message, ending: how } = served;
+  const { frames, httpStatus, contentType, status, message, ending } = served;
   stream.on('error', () => undefined);
   stream.respond(
     { ':status': httpStatus, 'content-type': contentType },
-    { waitForTrailers: how === 'trailers' },
+    { waitForTrailers: ending === 'trailers' },
   );
   stream.on('wantTrailers', () => {
     stream.sendTrailers({ 'grpc-status': status, 'grpc-message': message });
   });
   stream.write(Buffer.concat(frames));
-  if (how === 'trailers') stream.end();
-  if (how === 'reset') stream.close(http2.constants.NGHTTP2_INTERNAL_ERROR);
+  if (ending === 'trailers') stream.end();
+  if (ending === 'reset') stream.close(http2.constants.NGHTTP2_INTERNAL_ERROR);
 }

@@ -34,7 +34,7 @@ const lines = fc.oneof(
     .map((parts) => parts.join('')),
 );
 
-/** What somebody may have called a thing. No program can be given a NUL. */
+/** Names that a user might choose. NUL is excluded, because an argument cannot contain it. */
 const words = fc
   .string({
     unit: fc.oneof(

@@ -169,9 +169,13 @@ const backupText_ = fc.oneof(
     arbitrary: fc
       .uniqueArray(fc.tuple(hostileText, hostileText), { selector: ([name]) => name, maxLength: 4 })
       .map((pairs) => {
-        const more = pairs.map(([name, value]) => reservation(name, value));
+        const reservations = pairs.map(([name, value]) => reservation(name, value));
         return jsonText(
-          createEtcdBackup({ ...snapshot, leases: [...snapshot.leases, ...more] }, 'x', NOW),
+          createEtcdBackup(
+            { ...snapshot, leases: [...snapshot.leases, ...reservations] },
+            'x',
+            NOW,
+          ),
         );
       }),
   },
@@ -193,7 +197,7 @@ describe('a malformed backup', () => {
   fuzz('can be planned and shown, or is rejected', backupText_, 150, (text) => {
     const backup = orRefused(() => parseEtcdBackup(text, 'b.json'));
     if (backup === null) return;
-    const keys = [backup.config, ...backup.leases].flatMap((one) => (one ? [one.key] : []));
+    const keys = [backup.config, ...backup.leases].flatMap((entry) => (entry ? [entry.key] : []));
     expect(keys.filter((key) => !key.startsWith(`${backup.prefix}/`))).toEqual([]);
     expect(keys.filter((key) => /\/\.{0,2}(\/|$)/.test(key.slice(backup.prefix.length)))).toEqual(
       [],

@@ -26,14 +26,14 @@ describe('the annotations of Nodes', () => {
   beforeEach(() => begin([nodeObject(21), nodeObject(22)], [21, 22]));
 
   it('are planned by diff, written by apply, and in sync afterwards', async () => {
-    const place = `\nnodes, Kubernetes at ${cluster.api.url}\n`;
+    const nodesHeading = `\nnodes, Kubernetes at ${cluster.api.url}\n`;
     const changes = `
   ~ node-21    backend-data {"VtepMAC":"5a:7d:2e:91:00:15"}, backend-type vxlan, kube-subnet-manager true, public-ip 10.1.10.21
   ~ node-22    backend-data {"VtepMAC":"5a:7d:2e:91:00:16"}, backend-type vxlan, kube-subnet-manager true, public-ip 10.1.10.22
 
 Plan: 0 to add, 2 to change, 0 to remove.
 `;
-    expect(await diff()).toEndWith(2, { stdout: [place + changes] });
+    expect(await diff()).toEndWith(2, { stdout: [nodesHeading + changes] });
     expect(await apply('--dry-run')).toEndWith(0);
     expect(cluster.annotations()).toEqual({
       'node-21': INITIAL_NODE_ANNOTATIONS,
@@ -50,10 +50,10 @@ Plan: 0 to add, 2 to change, 0 to remove.
   it('are updated only where they are wrong, and the old values are backed up', async () => {
     const backendData = 'flannel.alpha.coreos.com/backend-data';
     const stale = '{"VNI":1,"VtepMAC":"aa:aa:aa:aa:aa:aa"}';
-    const mine = { 'flannel.alpha.coreos.com/mine': 'x' };
+    const userAnnotation = { 'flannel.alpha.coreos.com/mine': 'x' };
     cluster.api.store.update(
       nodeObject(21, {
-        annotations: { ...expectedNodeAnnotations(21), ...mine, [backendData]: stale },
+        annotations: { ...expectedNodeAnnotations(21), ...userAnnotation, [backendData]: stale },
       }),
     );
     cluster.api.store.update(nodeObject(22, { annotations: expectedNodeAnnotations(22) }));
@@ -76,7 +76,10 @@ Plan: 0 to add, 2 to change, 0 to remove.
       ],
       problems: [{ rule: 'stale-arp-entry', place: 'nodes', object: 'node-21' }],
     });
-    expect(cluster.annotations()['node-21']).toEqual({ ...expectedNodeAnnotations(21), ...mine });
+    expect(cluster.annotations()['node-21']).toEqual({
+      ...expectedNodeAnnotations(21),
+      ...userAnnotation,
+    });
     const [backup] = report.backups;
     expect(JSON.parse(readFileSync(backup, 'utf8'))).toMatchObject({
       objects: [{ object: 'node-21', before: { [backendData]: stale } }],
@@ -162,12 +165,12 @@ describe('apply with etcd and Nodes', () => {
   beforeEach(() =>
     begin([nodeObject(21)], [21], DEFAULT_SITE_YAML.replace('SubnetLen: 24', 'SubnetLen: 29')),
   );
-  const everything = (user: string, ...args: string[]) => cluster.runAs(user, args);
+  const runAs = (user: string, ...args: string[]) => cluster.runAs(user, args);
 
   it('uses one plan and one confirmation, and writes to etcd first', async () => {
-    expect(await everything('reader', 'diff')).toEndWith(2);
-    const result = await everything('annotator', ...['apply', '--confirm', 'site-a', '-o', 'json']);
-    expect(await everything('reader', 'diff')).toEndWith(0);
+    expect(await runAs('reader', 'diff')).toEndWith(2);
+    const result = await runAs('annotator', ...['apply', '--confirm', 'site-a', '-o', 'json']);
+    expect(await runAs('reader', 'diff')).toEndWith(0);
     expect(result).toEndWith(0);
     const { changes } = JSON.parse(result.stdout);
     expect(changes.map(({ place, status }: Record<string, string>) => [place, status])).toEqual([
@@ -178,7 +181,7 @@ describe('apply with etcd and Nodes', () => {
   });
 
   it('writes to etcd and reports a partial result if the Nodes cannot be patched', async () => {
-    const result = await everything('reader', ...['apply', '--confirm', 'site-a', '-o', 'json']);
+    const result = await runAs('reader', ...['apply', '--confirm', 'site-a', '-o', 'json']);
 
     expect(result).toEndWith(1, {
       stderr: ['denied permission. Response: nodes "node-21" is forbidden'],
@@ -193,7 +196,7 @@ describe('apply with etcd and Nodes', () => {
   });
 
   it('writes to etcd and suggests --only etcd if the Nodes cannot be read', async () => {
-    const result = await everything('nobody', ...['apply', '--confirm', 'site-a', '-o', 'json']);
+    const result = await runAs('nobody', ...['apply', '--confirm', 'site-a', '-o', 'json']);
 
     expect(result).toEndWith(1, { stderr: ['pass --only etcd.'] });
     expect(JSON.parse(result.stdout)).toMatchObject({
@@ -228,11 +231,11 @@ describe('the cluster', () => {
     await begin([nodeObject(21)], [21]);
     const options = { cwd: cluster.folder, env: { KUBECONFIG: cluster.api.kubeconfig('admin') } };
 
-    const all = await runCliFast(['diff', ...etcd], options);
+    const fullDiff = await runCliFast(['diff', ...etcd], options);
     expect(await runCliFast(['diff', '--only', 'nodes', ...etcd], options)).toEndWith(64, {
       stderr: ['No kubeconfig is set.', 'Pass --kubeconfig'],
     });
-    expect(all.stdout).not.toContain('node-21');
+    expect(fullDiff.stdout).not.toContain('node-21');
     expect(cluster.verbs()).toEqual([]);
   });
 
@@ -244,15 +247,15 @@ describe('the cluster', () => {
       'ca.crt': readFileSync(config.clusters[0].cluster['certificate-authority'], 'utf8'),
       namespace: 'kube-system',
     });
-    const place = '/run/secrets/kubernetes.io/serviceaccount';
-    const script = `mount -t tmpfs tmpfs /run && mkdir -p ${place} && mount --bind ${account} ${place} && exec "$@"`;
+    const serviceAccountPath = '/run/secrets/kubernetes.io/serviceaccount';
+    const script = `mount -t tmpfs tmpfs /run && mkdir -p ${serviceAccountPath} && mount --bind ${account} ${serviceAccountPath} && exec "$@"`;
     const { hostname: host, port } = new URL(cluster.api.url);
-    const within = { HOME: cluster.folder, KUBERNETES_SERVICE_HOST: host };
+    const inClusterEnv = { HOME: cluster.folder, KUBERNETES_SERVICE_HOST: host };
     expect(
       await runCli(['apply', '--only', 'nodes', '--yes', ...etcd], {
         command: ['unshare', '-m', 'sh', '-c', script, 'sh', ...CLI_COMMAND],
         cwd: cluster.folder,
-        env: { ...within, KUBERNETES_SERVICE_PORT: port },
+        env: { ...inClusterEnv, KUBERNETES_SERVICE_PORT: port },
       }),
     ).toEndWith(0);
     expect(cluster.annotations()).toEqual({ 'node-21': expectedNodeAnnotations(21) });
@@ -261,14 +264,15 @@ describe('the cluster', () => {
 
 describe('a large cluster', () => {
   it('is read in pages, and each of 600 Nodes is patched once', async () => {
-    const all = Array.from({ length: 600 }, (_, n) => n + 1);
+    const nodeNumbers = Array.from({ length: 600 }, (_, n) => n + 1);
     await begin(
-      all.map((n) => nodeObject(n)),
-      all,
+      nodeNumbers.map((n) => nodeObject(n)),
+      nodeNumbers,
     );
     expect(await apply()).toEndWith(0, { stdout: ['Applied and verified: 600 changes.'] });
     expect(cluster.annotations()['node-599']).toEqual(expectedNodeAnnotations(599));
-    const count = (verb: string) => cluster.api.requests.filter((one) => one.verb === verb).length;
+    const count = (verb: string) =>
+      cluster.api.requests.filter((request) => request.verb === verb).length;
     // Once to plan and once to read back, 250 a page.
     expect(count('list')).toBe(6);
     expect(count('patch')).toBe(600);

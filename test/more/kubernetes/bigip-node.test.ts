@@ -12,26 +12,26 @@ import { waitUntil } from '../../support/wait.ts';
 
 const device = useBigipSimulators();
 let api: ApiServer;
-let one: BigIpSimulator;
+let bigip: BigIpSimulator;
 
 const NODES = [leaseNode(151, 23), leaseNode(152, 61)];
 
-function siteOf(more = '', user = 'admin'): BigIpSite {
-  return new BigIpSite([one], {
+function createSite(extraLines = '', user = 'admin'): BigIpSite {
+  return new BigIpSite([bigip], {
     'flannel-bigip.yaml': `${siteFileHeader('site-b')}subnetManager: kubernetes
 kubernetes: { kubeconfig: "${api.kubeconfig(user)}" }
 network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
 bigips:
   - name: bigip-1
     publicIP: 10.1.10.245
-    management: { url: "${one.url}", ca: "${one.ca}" }
-${more}`,
+    management: { url: "${bigip.url}", ca: "${bigip.ca}" }
+${extraLines}`,
   });
 }
 
 const nodeOfBigip = () => api.store.all().find(({ metadata }) => metadata.name === 'bigip-1');
 const selfIps = () =>
-  one
+  bigip
     .list('net/self')
     .flatMap(({ vlan, address }) => (vlan === '/Common/fl-tunnel' ? address : []));
 
@@ -48,15 +48,15 @@ async function watchWithoutLogin(site: BigIpSite) {
 beforeEach(async () => {
   api = await startApiServer(NODES);
   allocatePodCidrs(api.store, '10.244.99.0/24');
-  one = await device();
+  bigip = await device();
 });
 afterEach(() => api.stop());
 
 describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   it('gets a Node with a subnet from Kubernetes, and a matching self IP and routes', async () => {
-    const site = siteOf('    cis: false\n');
+    const site = createSite('    cis: false\n');
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
-    const mac = [...one.list('net/tunnels/tunnel')].length;
+    const mac = [...bigip.list('net/tunnels/tunnel')].length;
     expect(mac).toBeGreaterThan(0);
     expect(nodeOfBigip()).toMatchObject({
       metadata: {
@@ -70,7 +70,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
       spec: { podCIDR: '10.244.99.0/24' },
     });
     expect(selfIps()).toEqual(['10.244.99.1/24']);
-    expect(one.list('net/route').map(({ network, gw }) => `${network} ${gw}`)).toEqual([
+    expect(bigip.list('net/route').map(({ network, gw }) => `${network} ${gw}`)).toEqual([
       expect.stringMatching(/^10\.244\.23\.0\/24 10\.244\.99\./),
       expect.stringMatching(/^10\.244\.61\.0\/24 10\.244\.99\./),
     ]);
@@ -83,7 +83,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   });
 
   it('is planned with descriptions of its future addresses and MAC, and with placeholders in JSON', async () => {
-    const site = siteOf('    cis: false\n');
+    const site = createSite('    cis: false\n');
     const { stdout: text } = await site.run(['diff']);
     const { stdout: json } = await site.run(['diff', '-o', 'json']);
     expect(text).toContain("(IP 1 of the BIG-IP's future subnet)");
@@ -94,12 +94,12 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   });
 
   it('gets the declared subnet, unless a Node has it', async () => {
-    const taken = siteOf('    subnet: 10.244.23.0/24\n');
-    expect(await taken.run(['apply', '--yes'])).toEndWith(1, {
+    const conflictingSite = createSite('    subnet: 10.244.23.0/24\n');
+    expect(await conflictingSite.run(['apply', '--yes'])).toEndWith(1, {
       stdout: ['is already in use as the podCIDR of Node node-151'],
     });
     expect(nodeOfBigip()).toBeUndefined();
-    const site = siteOf('    subnet: 10.244.100.0/24\n    selfIP: 10.244.100.10\n');
+    const site = createSite('    subnet: 10.244.100.0/24\n    selfIP: 10.244.100.10\n');
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
     expect(nodeOfBigip()).toMatchObject({ spec: { podCIDR: '10.244.100.0/24' } });
     expect(await site.run(['diff'])).toEndWith(0);
@@ -108,7 +108,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   it('gets its subnet from a later run if Kubernetes chose none in the first one', async () => {
     await api.stop();
     api = await startApiServer(NODES);
-    const site = siteOf('    cis: false\n');
+    const site = createSite('    cis: false\n');
     expect(await site.run(['apply', '--yes'])).toEndWith(1);
     allocatePodCidrs(api.store, '10.244.99.0/24');
     expect(await site.run(['apply', '--yes'])).toEndWith(0, {
@@ -119,7 +119,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   });
 
   it('loses only its Node with --only nodes, and gets it back with the same subnet', async () => {
-    const site = siteOf('    cis: false\n');
+    const site = createSite('    cis: false\n');
     await site.run(['apply', '--yes']);
     const before = nodeOfBigip();
     const line = ['remove', 'bigip-1', '--only', 'nodes', '--yes'];
@@ -133,7 +133,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   });
 
   it('keeps its tunnel when only its new Node is rolled back', async () => {
-    const site = siteOf('    subnet: 10.244.99.0/24\n');
+    const site = createSite('    subnet: 10.244.99.0/24\n');
     await site.run(['apply', '--yes']);
     api.store.remove('bigip-1');
     const { stdout } = await site.run(['apply', '--yes']);
@@ -141,33 +141,34 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     const removal = ['remove', 'bigip-1', '--only', 'nodes', '--yes'];
     expect((await site.run(removal)).stdout).not.toContain('To roll back');
     expect(nodeOfBigip()).toBeUndefined();
-    expect(one.list('net/tunnels/tunnel').map(({ name }) => name)).toContain('fl-tunnel');
+    expect(bigip.list('net/tunnels/tunnel').map(({ name }) => name)).toContain('fl-tunnel');
   });
 
   it("has its tunnel's MAC in its Node after a tunnel replacement is rolled back", async () => {
-    const site = siteOf('    subnet: 10.244.99.0/24\n');
+    const site = createSite('    subnet: 10.244.99.0/24\n');
     await site.run(['apply', '--yes']);
     const file = path.join(site.folder, 'flannel-bigip.yaml');
     writeFileSync(file, readFileSync(file, 'utf8').replace('10.1.10.245', '10.1.10.246'));
     const { stdout } = await site.run(['apply', '--replace', '--yes']);
-    const [, undo = ''] = /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
-    expect(await site.run([...undo.split(' '), '--yes'])).toEndWith(0);
+    const [, rollbackCommand = ''] =
+      /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
+    expect(await site.run([...rollbackCommand.split(' '), '--yes'])).toEndWith(0);
     expect(nodeOfBigip()?.metadata.annotations).toMatchObject({
       'flannel.alpha.coreos.com/public-ip': '10.1.10.245',
-      'flannel.alpha.coreos.com/backend-data': `{"VtepMAC":"${one.macOf('/Common/fl-tunnel')}"}`,
+      'flannel.alpha.coreos.com/backend-data': `{"VtepMAC":"${bigip.macOf('/Common/fl-tunnel')}"}`,
     });
-    expect(await site.run(undo.split(' '))).toEndWith(0, { stdout: ['No changes.'] });
+    expect(await site.run(rollbackCommand.split(' '))).toEndWith(0, { stdout: ['No changes.'] });
   });
 
   it('names the missing RBAC manifest if the account can only read Nodes', async () => {
-    const site = siteOf('', 'reader');
+    const site = createSite('', 'reader');
     expect(await site.run(['apply', '--yes'])).toEndWith(1, {
       stderr: ['deploy/kubernetes/tunnel.yaml'],
     });
   });
 
   it('does not get its Node back from watch if another node has taken its subnet', async () => {
-    const site = siteOf('    cis: false\n');
+    const site = createSite('    cis: false\n');
     await site.run(['apply', '--yes']);
     const watching = site.start(['watch']);
     await waitUntil('watch to see all', () =>
@@ -182,7 +183,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   });
 
   it('gets its Node back from watch after the Node is deleted', async () => {
-    const site = siteOf('    cis: false\n');
+    const site = createSite('    cis: false\n');
     await site.run(['apply', '--yes']);
     const watching = site.start(['watch']);
     await waitUntil('watch to see all', () =>
@@ -198,7 +199,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   });
 
   it('gets only routes from watch --only bigip-1, and no Node', async () => {
-    const site = siteOf('    cis: false\n');
+    const site = createSite('    cis: false\n');
     await site.run(['apply', '--yes']);
     const watching = site.start(['watch', '--only', 'bigip-1']);
     await waitUntil('watch to see all', () =>
@@ -206,7 +207,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     );
     api.store.remove('bigip-1');
     api.store.create(leaseNode(153, 77));
-    await waitUntil('the new route', () => one.list('net/route').length === 3);
+    await waitUntil('the new route', () => bigip.list('net/route').length === 3);
     expect(nodeOfBigip()).toBeUndefined();
     watching.child.kill('SIGTERM');
     expect(await watching.result).toEndWith(0);
@@ -214,7 +215,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
 
   it('gets its Node back even while its credentials are rejected, and after a change of the site file', async () => {
     const declared = 'subnet: 10.244.100.0/24, selfIP: 10.244.100.10, vtepMAC: "00:0c:29:2e:db:2e"';
-    const site = siteOf(`    ${declared.replaceAll(', ', '\n    ')}\n`);
+    const site = createSite(`    ${declared.replaceAll(', ', '\n    ')}\n`);
     await site.run(['apply', '--yes']);
     const watching = await watchWithoutLogin(site);
     api.store.remove('bigip-1');

@@ -17,8 +17,8 @@ afterEach(() => api.stop());
 
 /** What `doctor` prints about FDB records that CIS has not written, to a user of the API server. */
 async function diagnoseFdbAs(user: string): Promise<{ fix: string[]; advice: string }> {
-  const one = await device();
-  configureVxlanManually(one, { records: { '02:00:00:00:00:09': '10.1.10.151' } });
+  const bigip = await device();
+  configureVxlanManually(bigip, { records: { '02:00:00:00:00:09': '10.1.10.151' } });
   const nodes = DEFAULT_TEST_NODES.map(({ number, mac }) =>
     nodeObject(number, { annotations: buildFlannelAnnotations(`10.1.10.${number}`, mac) }),
   );
@@ -32,7 +32,7 @@ async function diagnoseFdbAs(user: string): Promise<{ fix: string[]; advice: str
     ),
     deployment('kube-system', 'cis-b', 'f5networks/k8s-bigip-ctlr:2.16.1', 'other-tunnel'),
   );
-  const site = new BigIpSite([one], {
+  const site = new BigIpSite([bigip], {
     'store.json': bigipStoreJson({ '10.244.100.0': TUNNEL_MACS[0] ?? '' }),
   });
   const args = ['doctor', '--kubeconfig', api.kubeconfig(user), '-o', 'json'];

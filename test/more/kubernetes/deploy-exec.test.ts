@@ -65,7 +65,7 @@ if (spawnSync('kube-apiserver', ['--version']).error) {
     const configMap: V1ConfigMap = objects.find(({ kind }) => kind === 'ConfigMap');
     const { containers = [], volumes = [] } = deployment.spec?.template.spec ?? {};
     const { env = [], volumeMounts = [], workingDir } = containers[0] ?? {};
-    const mountPathOf = ({ name }: { name: string }) =>
+    const findMountPath = ({ name }: { name: string }) =>
       volumeMounts.find((mount) => mount.name === name)?.mountPath ?? '';
 
     const etcd = useEtcd();
@@ -128,7 +128,7 @@ if (spawnSync('kube-apiserver', ['--version']).error) {
         username: device.user,
         password: `${device.password}\n`,
       };
-      const [siteFolder] = volumes.filter((volume) => volume.configMap).map(mountPathOf);
+      const [siteFolder] = volumes.filter((volume) => volume.configMap).map(findMountPath);
       const files = Object.entries(configMap.data ?? {}).map(([name, text]) => [
         `${siteFolder}/${name}`,
         text
@@ -145,7 +145,7 @@ if (spawnSync('kube-apiserver', ['--version']).error) {
       const result = await startPod({
         files: Object.fromEntries(files),
         env: Object.fromEntries(variables),
-        emptyDirs: volumes.filter((volume) => volume.emptyDir).map(mountPathOf),
+        emptyDirs: volumes.filter((volume) => volume.emptyDir).map(findMountPath),
         // OpenShift assigns user IDs like this one.
         user: 1_000_680_000,
         args: [...args, '-o', 'json'],

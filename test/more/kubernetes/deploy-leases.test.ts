@@ -37,13 +37,16 @@ interface Kinds {
 }
 
 const FOLDER = 'deploy/kubernetes/leases-in-kubernetes';
-const parse = (text: string) => parseAllDocuments(text).map((one) => one.toJS());
+const parse = (text: string) => parseAllDocuments(text).map((document) => document.toJS());
 const read = (file: string) => readFileSync(file, 'utf8');
 /** The only document of a kind. */
-const only = <K extends keyof Kinds>(documents: readonly { kind: string }[], kind: K): Kinds[K] => {
-  const found = documents.filter((one) => one.kind === kind);
-  expect(found).toHaveLength(1);
-  return found[0] as Kinds[K];
+const findSingle = <K extends keyof Kinds>(
+  documents: readonly { kind: string }[],
+  kind: K,
+): Kinds[K] => {
+  const matches = documents.filter((document) => document.kind === kind);
+  expect(matches).toHaveLength(1);
+  return matches[0] as Kinds[K];
 };
 
 const built = parse(execFileSync('kubectl', ['kustomize', FOLDER], { encoding: 'utf8' }));
@@ -65,11 +68,14 @@ it('no manifest has a field that Kubernetes does not have', () => {
 });
 
 /** Where pods run, and which way their answers take. */
-const OF_PODS = ['endpointslices', 'adminpolicybasedexternalroutes', 'namespaces'];
+const POD_RESOURCES = ['endpointslices', 'adminpolicybasedexternalroutes', 'namespaces'];
 
-const SUBNETS = ['nodes', 'ciliumnodes', 'blockaffinities'].map((one) => [one, ROLES['reader']]);
+const SUBNETS = ['nodes', 'ciliumnodes', 'blockaffinities'].map((resource) => [
+  resource,
+  ROLES['reader'],
+]);
 
-const PLANNING = [...SUBNETS, ...OF_PODS.map((one) => [one, ['list']])];
+const PLANNING = [...SUBNETS, ...POD_RESOURCES.map((resource) => [resource, ['list']])];
 const DIAGNOSIS = [
   ['deployments', ['list']],
   ['daemonsets', ['list']],
@@ -79,38 +85,41 @@ const DIAGNOSIS = [
 it.each([
   ['watch', built, [...PLANNING, ...DIAGNOSIS]],
   ['the network team', reader, PLANNING],
-])('the service account for %s can read only what its commands need', (_, documents, all) => {
-  const { name, namespace } = only(documents, 'ServiceAccount').metadata ?? {};
-  const role = only(documents, 'ClusterRole');
-  const binding = only(documents, 'ClusterRoleBinding');
-  const rights = role.rules?.flatMap(({ resources = [], verbs }) =>
-    resources.map((one) => [one, verbs]),
-  );
-  expect(rights).toEqual(all);
-  expect(binding.roleRef).toMatchObject({ kind: 'ClusterRole', name: role.metadata?.name });
-  expect(binding.subjects).toEqual([{ kind: 'ServiceAccount', name, namespace }]);
-});
+])(
+  'the service account for %s can read only what its commands need',
+  (_, documents, expectedPermissions) => {
+    const { name, namespace } = findSingle(documents, 'ServiceAccount').metadata ?? {};
+    const role = findSingle(documents, 'ClusterRole');
+    const binding = findSingle(documents, 'ClusterRoleBinding');
+    const permissions = role.rules?.flatMap(({ resources = [], verbs }) =>
+      resources.map((resource) => [resource, verbs]),
+    );
+    expect(permissions).toEqual(expectedPermissions);
+    expect(binding.roleRef).toMatchObject({ kind: 'ClusterRole', name: role.metadata?.name });
+    expect(binding.subjects).toEqual([{ kind: 'ServiceAccount', name, namespace }]);
+  },
+);
 
 describe('watch in the cluster', () => {
-  const { metadata, spec } = only(built, 'Deployment');
+  const { metadata, spec } = findSingle(built, 'Deployment');
   const pod = spec?.template.spec;
   const [container] = pod?.containers ?? [];
   const { args = [], env = [], volumeMounts = [] } = container ?? {};
   const login: Record<string, string> = { username: 'x', password: 'x' };
 
   /** The mount path of the volume that has this source. */
-  const mountOf = (source: object) => {
-    const volume = pod?.volumes?.find((one) =>
-      expect.objectContaining(source).asymmetricMatch(one),
+  const findMount = (source: object) => {
+    const volume = pod?.volumes?.find((candidate) =>
+      expect.objectContaining(source).asymmetricMatch(candidate),
     );
     return volumeMounts.find(({ name }) => name === volume?.name)?.mountPath ?? 'not mounted';
   };
 
   it('meets the restricted Pod Security Standard, and uses the image of this version', () => {
-    const namespace = only(built, 'Namespace').metadata;
+    const namespace = findSingle(built, 'Namespace').metadata;
     expect(namespace?.labels).toEqual({ 'pod-security.kubernetes.io/enforce': 'restricted' });
     expect(metadata?.namespace).toBe(namespace?.name);
-    expect(pod?.serviceAccountName).toBe(only(built, 'ServiceAccount').metadata?.name);
+    expect(pod?.serviceAccountName).toBe(findSingle(built, 'ServiceAccount').metadata?.name);
     expect(pod?.securityContext).toMatchObject({
       runAsNonRoot: true,
       seccompProfile: { type: 'RuntimeDefault' },
@@ -125,17 +134,17 @@ describe('watch in the cluster', () => {
   });
 
   it('reconciles the routes of the BIG-IP, and writes no file', async () => {
-    const one = await device();
-    const { data = {}, metadata: site } = only(built, 'ConfigMap');
+    const bigip = await device();
+    const { data = {}, metadata: site } = findSingle(built, 'ConfigMap');
     const text = (data['flannel-bigip.yaml'] ?? '')
-      .replace('https://10.1.1.245', one.url)
-      .replace(/(00:){31}00/, one.fingerprint);
-    Object.assign(login, { username: one.user, password: `${one.password}\n` });
+      .replace('https://10.1.1.245', bigip.url)
+      .replace(/(00:){31}00/, bigip.fingerprint);
+    Object.assign(login, { username: bigip.user, password: `${bigip.password}\n` });
     const [port = 0] = await freePorts(1);
     const running = startPod({
       files: {
-        [`${mountOf({ configMap: { name: site?.name } })}/flannel-bigip.yaml`]: text,
-        [`${mountOf({ secret: { secretName: 'bigip-login', defaultMode: 0o444 } })}/password`]:
+        [`${findMount({ configMap: { name: site?.name } })}/flannel-bigip.yaml`]: text,
+        [`${findMount({ secret: { secretName: 'bigip-login', defaultMode: 0o444 } })}/password`]:
           login['password'] ?? '',
       },
       // As OpenShift chooses one.
@@ -149,7 +158,7 @@ describe('watch in the cluster', () => {
       ),
       kubeconfig: api.kubeconfig('reader'),
     });
-    const routes = () => one.list('net/route').map(({ network, gw }) => `${network} ${gw}`);
+    const routes = () => bigip.list('net/route').map(({ network, gw }) => `${network} ${gw}`);
     const ask = (probe: V1Probe | undefined) =>
       fetch(`http://127.0.0.1:${port}${probe?.httpGet?.path}`);
     try {
@@ -163,13 +172,13 @@ describe('watch in the cluster', () => {
     } finally {
       running.child.kill('SIGTERM');
     }
-    const ended = await running.result;
-    const levels = ended.stderr
+    const result = await running.result;
+    const levels = result.stderr
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line).level);
 
-    expect(ended).toEndWith(0);
+    expect(result).toEndWith(0);
     expect(new Set(levels)).toEqual(new Set(['info']));
     expect(new Set(api.requests.map(({ verb }) => verb))).toEqual(new Set(['list', 'watch']));
   });
@@ -179,11 +188,11 @@ it("the documented commands create a kubeconfig for the network team's service a
   const lines = /```sh\n *(kubectl apply -f reader.yaml\n[^`]*)```/.exec(
     read('docs/prerequisites.md'),
   )?.[1];
-  const { metadata, type } = only(reader, 'Secret');
+  const { metadata, type } = findSingle(reader, 'Secret');
   expect({ type, annotations: metadata?.annotations }).toEqual({
     type: 'kubernetes.io/service-account-token',
     annotations: {
-      'kubernetes.io/service-account.name': only(reader, 'ServiceAccount').metadata?.name,
+      'kubernetes.io/service-account.name': findSingle(reader, 'ServiceAccount').metadata?.name,
     },
   });
   const { clusters, users } = JSON.parse(read(api.kubeconfig('reader')));

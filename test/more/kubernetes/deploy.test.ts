@@ -16,7 +16,9 @@ interface Container {
 }
 
 const documents = (file: string) =>
-  parseAllDocuments(readFileSync(`deploy/kubernetes/${file}`, 'utf8')).map((one) => one.toJS());
+  parseAllDocuments(readFileSync(`deploy/kubernetes/${file}`, 'utf8')).map((document) =>
+    document.toJS(),
+  );
 const [deployment] = documents('deployment.yaml');
 const { containers, serviceAccountName, volumes } = deployment.spec.template.spec as {
   containers: Container[];

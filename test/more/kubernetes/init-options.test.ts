@@ -42,7 +42,7 @@ afterEach(async () => {
 });
 
 function workFolder(files: Readonly<Record<string, string>> = {}): string {
-  const listOf = (items: readonly NodeObject[]) => JSON.stringify({ kind: 'List', items });
+  const toNodeList = (items: readonly NodeObject[]) => JSON.stringify({ kind: 'List', items });
   const podCidrNode = { ...nodeObject(151), spec: { podCIDR: '10.244.23.0/24' } };
   const kubeconfig = {
     'current-context': 'lab',
@@ -52,8 +52,8 @@ function workFolder(files: Readonly<Record<string, string>> = {}): string {
   };
   return temporaryFolder({
     'store.json': bigipStoreJson({ '10.244.100.0': MAC }),
-    'nodes.json': listOf(LEASE_NODES),
-    'pod-cidr.json': listOf([podCidrNode]),
+    'nodes.json': toNodeList(LEASE_NODES),
+    'pod-cidr.json': toNodeList([podCidrNode]),
     'admin.conf': JSON.stringify(kubeconfig),
     ...files,
   });

@@ -23,29 +23,29 @@ const device = useBigipSimulators();
 const NODES = [leaseNode(151, 23), leaseNode(152, 61)];
 const CONFIG = '{ "Network": "10.244.0.0/16", "SubnetLen": 24, "Backend": { "Type": "vxlan" } }';
 
-/** As flannel before v0.14 leaves a Node, and as this program does for CIS. */
-function withoutVni(one: NodeObject): NodeObject {
-  return JSON.parse(JSON.stringify(one).replace('\\"VNI\\":1,', ''));
+/** Removes the VNI, which flannel before v0.14 omits, as does flannel-bigip for CIS. */
+function withoutVni(node: NodeObject): NodeObject {
+  return JSON.parse(JSON.stringify(node).replace('\\"VNI\\":1,', ''));
 }
 
 let api: ApiServer;
-let one: BigIpSimulator;
+let bigip: BigIpSimulator;
 let site: BigIpSite;
 
 beforeEach(async () => {
   api = await startApiServer(NODES);
   api.configMaps.set('kube-flannel/configmaps/kube-flannel-cfg', { 'net-conf.json': CONFIG });
-  one = await device();
-  site = new BigIpSite([one]);
+  bigip = await device();
+  site = new BigIpSite([bigip]);
 });
 afterEach(() => api.stop());
 
-/** The fingerprint is that of the refusal: nobody is there to compare it. */
+/** Runs `init` twice, and takes the fingerprint from the error of the first run. */
 async function init(...line: readonly string[]) {
-  const all = ['init', '--yes', '--force', ...line];
-  const refused = await site.run([...all, '--bigip', one.url]);
+  const initArgs = ['init', '--yes', '--force', ...line];
+  const refused = await site.run([...initArgs, '--bigip', bigip.url]);
   const fingerprint = /[0-9A-F]{2}(:[0-9A-F]{2}){31}/.exec(refused.stderr)?.[0];
-  return site.run([...all, '--bigip', `${one.url},fingerprint=${fingerprint}`]);
+  return site.run([...initArgs, '--bigip', `${bigip.url},fingerprint=${fingerprint}`]);
 }
 
 const written = () => parse(readFileSync(path.join(site.folder, 'flannel-bigip.yaml'), 'utf8'));
@@ -87,18 +87,20 @@ describe('init when flannel stores its leases in Kubernetes', () => {
 
   it("warns if kubectl's context is a different cluster than the site file's", async () => {
     await init('--kubeconfig', api.kubeconfig('admin'));
-    const other = await startApiServer([]);
-    const asked = ['flannel-bigip.yaml already defines the site', INTERRUPT] as const;
-    for (const [KUBECONFIG, isOther] of [
-      [other.kubeconfig('admin'), true],
+    const otherApi = await startApiServer([]);
+    const cancelAtPrompt = ['flannel-bigip.yaml already defines the site', INTERRUPT] as const;
+    for (const [KUBECONFIG, isOtherCluster] of [
+      [otherApi.kubeconfig('admin'), true],
       [api.kubeconfig('admin'), false],
     ] as const) {
-      const { screen } = await runWithPrompts(['init'], site.folder, [asked], {
+      const { screen } = await runWithPrompts(['init'], site.folder, [cancelAtPrompt], {
         env: { KUBECONFIG },
       });
-      expect(screen.replace(/\s+/g, '').includes(`anotherclusterat${other.url}`)).toBe(isOther);
+      expect(screen.replace(/\s+/g, '').includes(`anotherclusterat${otherApi.url}`)).toBe(
+        isOtherCluster,
+      );
     }
-    await other.stop();
+    await otherApi.stop();
   });
 
   it('accepts a node list instead of cluster access', async () => {
@@ -123,7 +125,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
     const kubeconfig = api.kubeconfig('admin');
     const env = { KUBECONFIG: `/nowhere:${kubeconfig}` };
     const world = { cwd: site.folder, env, stdin: process.stdin, stderr: process.stderr };
-    const besideEtcd = (live: DecodedSnapshot | null) =>
+    const readWithEtcd = (live: DecodedSnapshot | null) =>
       new ClusterReader(
         {},
         site.folder,
@@ -132,18 +134,18 @@ describe('init when flannel stores its leases in Kubernetes', () => {
         world as unknown as Runtime,
         WIZARD_PROVIDERS,
       ).find();
-    expect(await besideEtcd(buildSnapshot({ leases: [node(20)] }))).toBeNull();
-    expect(await besideEtcd(null)).toMatchObject({ kubernetes: { kubeconfig, context: 'test' } });
+    expect(await readWithEtcd(buildSnapshot({ leases: [node(20)] }))).toBeNull();
+    expect(await readWithEtcd(null)).toMatchObject({ kubernetes: { kubeconfig, context: 'test' } });
     // The same for another pod network.
     const subnets = { 'k8s.ovn.org/node-subnets': '{"default":"10.48.4.0/23"}' };
     for (const { metadata } of api.store.all()) api.store.remove(metadata.name);
     api.store.create(nodeObject(153, { annotations: subnets }));
-    expect(await besideEtcd(buildSnapshot({ leases: [node(20)] }))).toBeNull();
-    expect(await besideEtcd(null)).toMatchObject({ cni: 'ovn-kubernetes' });
+    expect(await readWithEtcd(buildSnapshot({ leases: [node(20)] }))).toBeNull();
+    expect(await readWithEtcd(null)).toMatchObject({ cni: 'ovn-kubernetes' });
   });
 
   it("explains why kubectl's current cluster was not used", async () => {
-    const hintOf = async (KUBECONFIG: string) => {
+    const readHint = async (KUBECONFIG: string) => {
       const world = {
         cwd: site.folder,
         env: { KUBECONFIG },
@@ -164,10 +166,10 @@ describe('init when flannel stores its leases in Kubernetes', () => {
     };
     const kubeconfig = api.kubeconfig('admin');
     await api.stop();
-    expect(await hintOf(kubeconfig)).toMatch(
+    expect(await readHint(kubeconfig)).toMatch(
       /^Failed to read kubectl's current cluster\. .*--kubeconfig/,
     );
-    const hint = await hintOf('/nowhere');
+    const hint = await readHint('/nowhere');
     expect(hint).toMatch(
       /^No kubeconfig was found\. Assuming that the cluster uses flannel with etcd\. .*--kubeconfig.*--node-list nodes.json:\n/,
     );
@@ -175,7 +177,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
   });
 
   describe('before v0.14, whose annotations are like those for CIS,', () => {
-    const find = async (given: InitOptions, live: DecodedSnapshot | null = null) => {
+    const find = async (options: InitOptions, live: DecodedSnapshot | null = null) => {
       const env = { KUBECONFIG: api.kubeconfig('admin') };
       const world = {
         cwd: site.folder,
@@ -184,7 +186,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
         stderr: process.stderr,
       } as unknown as Runtime;
       const read = async () => live;
-      return new ClusterReader(given, site.folder, null, read, world, WIZARD_PROVIDERS).find();
+      return new ClusterReader(options, site.folder, null, read, world, WIZARD_PROVIDERS).find();
     };
     const serve = async (nodes: readonly NodeObject[]) => {
       await api.stop();
@@ -201,23 +203,27 @@ describe('init when flannel stores its leases in Kubernetes', () => {
     it('recognises flannel without a ConfigMap only in an explicitly selected cluster', async () => {
       await serve(NODES);
       expect(await find({})).toBeNull();
-      const named = { context: 'test' };
-      expect(await find(named)).toMatchObject({ kubernetes: { context: 'test' } });
-      expect(await find(named, buildSnapshot({ leases: [node(20)] }))).toBeNull();
+      const contextOptions = { context: 'test' };
+      expect(await find(contextOptions)).toMatchObject({ kubernetes: { context: 'test' } });
+      expect(await find(contextOptions, buildSnapshot({ leases: [node(20)] }))).toBeNull();
     });
 
     it('recognises flannel by the FlannelIsUp condition, or by a backend other than vxlan', async () => {
-      const up = { type: 'NetworkUnavailable', status: 'False', reason: 'FlannelIsUp' };
-      await serve(NODES.map((one) => ({ ...one, status: { conditions: [up] } })));
+      const flannelUpCondition = {
+        type: 'NetworkUnavailable',
+        status: 'False',
+        reason: 'FlannelIsUp',
+      };
+      await serve(NODES.map((node) => ({ ...node, status: { conditions: [flannelUpCondition] } })));
       expect(await find({})).toMatchObject({ cni: 'flannel' });
       await serve(
-        NODES.map((one) => JSON.parse(JSON.stringify(one).replace('vxlan', 'wireguard'))),
+        NODES.map((node) => JSON.parse(JSON.stringify(node).replace('vxlan', 'wireguard'))),
       );
       expect(await find({})).toMatchObject({ cni: 'flannel' });
     });
 
     it('assumes etcd if the Nodes have no podCIDR', async () => {
-      await serve(NODES.map((one) => ({ ...one, spec: {} })));
+      await serve(NODES.map((node) => ({ ...node, spec: {} })));
       expect(await find({ context: 'test' })).toBeNull();
     });
   });
@@ -226,13 +232,13 @@ describe('init when flannel stores its leases in Kubernetes', () => {
     ['public-ipv6', { EnableIPv6: true, IPv6Network: 'fd00:10:244::/48' }],
     ['other', {}],
   ])("includes the Nodes' IPv6 subnets only if flannel uses them: %s", async (annotation, ipv6) => {
-    const items = NODES.map((one, i) => {
+    const items = NODES.map((node, i) => {
       const podCIDRs = [`10.244.${i}.0/24`, `fd00:10:244:${i}::/64`];
       const name = `flannel.alpha.coreos.com/${annotation}`;
-      const annotations = { ...one.metadata.annotations, [name]: `fd00::${i}` };
+      const annotations = { ...node.metadata.annotations, [name]: `fd00::${i}` };
       return {
-        ...one,
-        metadata: { ...one.metadata, annotations },
+        ...node,
+        metadata: { ...node.metadata, annotations },
         spec: { podCIDR: podCIDRs[0], podCIDRs },
       };
     });
@@ -246,8 +252,10 @@ describe('init when flannel stores its leases in Kubernetes', () => {
   it('prefers a cluster flag to etcd settings in the environment', async () => {
     const env = { ETCDCTL_ENDPOINTS: 'file:store.json' };
     const line = ['init', '--yes', '--without-bigip', '-f', '-'];
-    const named = await site.run([...line, '--kubeconfig', api.kubeconfig('admin')], { env });
-    expect(parse(named.stdout)).toMatchObject({ subnetManager: 'kubernetes' });
+    const explicitResult = await site.run([...line, '--kubeconfig', api.kubeconfig('admin')], {
+      env,
+    });
+    expect(parse(explicitResult.stdout)).toMatchObject({ subnetManager: 'kubernetes' });
   });
 
   it('points out the cluster if the selected etcd has no node leases', async () => {
@@ -266,8 +274,8 @@ describe('init when flannel stores its leases in Kubernetes', () => {
       throw new ApiStatusError(500, 'etcdserver: request timed out');
     });
     const line = ['init', '--yes', '--without-bigip', '-f', '-', '--network', '10.244.0.0/16'];
-    const named = ['--kubeconfig', api.kubeconfig('admin'), '--timeout', '2s'];
-    const { stdout } = await site.run([...line, ...named]);
+    const kubeconfigArgs = ['--kubeconfig', api.kubeconfig('admin'), '--timeout', '2s'];
+    const { stdout } = await site.run([...line, ...kubeconfigArgs]);
     expect(parse(stdout)).toMatchObject({ subnetManager: 'kubernetes' });
   });
 
@@ -299,20 +307,22 @@ describe('init detects the CNI plugin from pod IPs:', () => {
   const line = ['init', '--yes', '--without-bigip', '-f', '-'];
 
   /** Nodes with podCIDRs; three pods on each. */
-  const serve = (reason: string, ipOf: (node: number, i: number) => string) => {
+  const serve = (reason: string, podIpFor: (node: number, i: number) => string) => {
     for (const { metadata } of api.store.all()) api.store.remove(metadata.name);
     const conditions = [{ type: 'NetworkUnavailable', status: 'False', reason }];
     for (const n of NUMBERS) {
       const { status, ...node } = nodeObject(n);
       const podCIDR = `10.244.${n}.0/24`;
-      const its = { ...(status as object), conditions };
-      api.store.create({ ...node, spec: { podCIDR, podCIDRs: [podCIDR] }, status: its });
+      const updatedStatus = { ...(status as object), conditions };
+      api.store.create({ ...node, spec: { podCIDR, podCIDRs: [podCIDR] }, status: updatedStatus });
     }
-    const pods = NUMBERS.flatMap((n) => [2, 3, 4].map((i) => [ipOf(n, i), `node-${n}`] as const));
+    const pods = NUMBERS.flatMap((n) =>
+      [2, 3, 4].map((i) => [podIpFor(n, i), `node-${n}`] as const),
+    );
     api.lists.set(SLICES, [sliceOf('web', Object.fromEntries(pods))]);
   };
   /** With the kubeconfig that kubectl would use, and with a list of the same objects. */
-  const bothWays = async () => {
+  const initFromApiAndList = async () => {
     const items = [...api.store.all(), ...[...api.lists.values()].flat()];
     const input = JSON.stringify({ kind: 'List', items });
     return [
@@ -323,7 +333,7 @@ describe('init detects the CNI plugin from pod IPs:', () => {
 
   it('Calico, although the Nodes indicate Cilium', async () => {
     serve('CiliumIsUp', (n, i) => `10.48.0.${(n - 150) * 64 + i}`);
-    const ofCilium = NUMBERS.map((n) => ({
+    const ciliumNodes = NUMBERS.map((n) => ({
       ...{ kind: 'CiliumNode', metadata: { name: `node-${n}` } },
       spec: { ipam: { podCIDRs: [`10.0.${n}.0/24`] } },
     }));
@@ -331,8 +341,8 @@ describe('init detects the CNI plugin from pod IPs:', () => {
       ...{ kind: 'BlockAffinity', metadata: { name: `block-${n}` } },
       spec: { cidr: `10.48.0.${(n - 150) * 64}/26`, node: `node-${n}`, state: 'confirmed' },
     }));
-    api.lists.set(CILIUM_NODES, ofCilium).set(BLOCKS, blocks);
-    for (const result of await bothWays()) {
+    api.lists.set(CILIUM_NODES, ciliumNodes).set(BLOCKS, blocks);
+    for (const result of await initFromApiAndList()) {
       expect(result).toEndWith(0, {
         stdout: ['cni: calico', '10.48.0.0/16'],
         stderr: [
@@ -345,11 +355,11 @@ describe('init detects the CNI plugin from pod IPs:', () => {
 
   it('Antrea, which does not annotate Nodes', async () => {
     serve('RouteCreated', (n, i) => `10.244.${n}.${i}`);
-    for (const result of await bothWays())
+    for (const result of await initFromApiAndList())
       expect(result).toEndWith(0, { stdout: ['cni: pod-cidr'] });
     // Without pods nothing speaks against it.
     api.lists.clear();
-    for (const result of await bothWays()) {
+    for (const result of await initFromApiAndList()) {
       expect(result).toEndWith(0, {
         stdout: ['cni: pod-cidr'],
         stderr: ['could not identify the CNI plugin'],
@@ -359,7 +369,7 @@ describe('init detects the CNI plugin from pod IPs:', () => {
 
   it('Kube-OVN, which is unsupported', async () => {
     serve('RouteCreated', (n, i) => `10.244.0.${2 * i + (n % 2)}`);
-    for (const result of await bothWays()) {
+    for (const result of await initFromApiAndList()) {
       expect(result).toEndWith(1, {
         stdout: '',
         stderr: [

@@ -24,10 +24,10 @@ interface Kubeconfig {
 }
 
 const read = (file: string): Kubeconfig => JSON.parse(readFileSync(file, 'utf8'));
-const tokenOf = (user: string) => String(read(api.kubeconfig(user)).users[0].user['token']);
+const readToken = (user: string) => String(read(api.kubeconfig(user)).users[0].user['token']);
 
 /** The kubeconfig of a user after a change, in a folder with other files. */
-function kubeconfigOf(
+function createEditedKubeconfig(
   user: string,
   change: (config: Kubeconfig) => void,
   files: Readonly<Record<string, string>> = {},
@@ -37,39 +37,39 @@ function kubeconfigOf(
   return path.join(temporaryFolder({ ...files, kubeconfig: JSON.stringify(config) }), 'kubeconfig');
 }
 
-const nodesOf = (kubeconfig: string, env = {}) => createNodesTestClient(kubeconfig, { env });
-const asked = () => api.requests.map(({ user }) => user);
+const createClient = (kubeconfig: string, env = {}) => createNodesTestClient(kubeconfig, { env });
+const listRequestUsers = () => api.requests.map(({ user }) => user);
 
 describe('a kubeconfig, as kubectl reads it', () => {
   it('may have a relative tokenFile, which is reread for each request', async () => {
     const set = ({ users: [{ user }] }: Kubeconfig) => {
       user['tokenFile'] = 'token';
     };
-    const file = kubeconfigOf('nobody', set, { token: `${tokenOf('reader')}\n` });
-    const nodes = nodesOf(file);
+    const file = createEditedKubeconfig('nobody', set, { token: `${readToken('reader')}\n` });
+    const nodes = createClient(file);
     await nodes.listNodes();
-    writeFileSync(path.join(path.dirname(file), 'token'), tokenOf('annotator'));
+    writeFileSync(path.join(path.dirname(file), 'token'), readToken('annotator'));
     await nodes.listNodes();
 
-    expect(asked()).toEqual(['reader', 'annotator']);
+    expect(listRequestUsers()).toEqual(['reader', 'annotator']);
   });
 
   it.each([
-    ['tokenFile', ({ users: [one] }: Kubeconfig) => one.user],
-    ['certificate-authority', ({ clusters: [one] }: Kubeconfig) => one.cluster],
-  ])('is rejected if its %s file does not exist', (key, place) => {
-    const file = kubeconfigOf('reader', (config) => {
-      place(config)[key] = 'nowhere';
+    ['tokenFile', ({ users: [userEntry] }: Kubeconfig) => userEntry.user],
+    ['certificate-authority', ({ clusters: [clusterEntry] }: Kubeconfig) => clusterEntry.cluster],
+  ])('is rejected if its %s file does not exist', (key, selectSection) => {
+    const file = createEditedKubeconfig('reader', (config) => {
+      selectSection(config)[key] = 'nowhere';
     });
     const missing = path.join(path.dirname(file), 'nowhere');
 
-    expect(() => nodesOf(file)).toThrow(
+    expect(() => createClient(file)).toThrow(
       `Cannot read ${missing}, which the kubeconfig specifies as ${key}.`,
     );
   });
 
   it('may impersonate a user, with groups, a UID and extra fields', async () => {
-    const file = kubeconfigOf('deputy', ({ users: [{ user }] }) => {
+    const file = createEditedKubeconfig('deputy', ({ users: [{ user }] }) => {
       Object.assign(user, {
         as: 'jane',
         'as-groups': ['network', 'system:masters'],
@@ -77,7 +77,7 @@ describe('a kubeconfig, as kubectl reads it', () => {
         'as-user-extra': { 'example.com/reason': ['on call', 'night'] },
       });
     });
-    const nodes = await nodesOf(file).listNodes();
+    const nodes = await createClient(file).listNodes();
 
     expect(nodes).toHaveLength(1);
     expect(api.requests).toMatchObject([
@@ -86,11 +86,11 @@ describe('a kubeconfig, as kubectl reads it', () => {
   });
 
   it('reports a missing permission to impersonate', async () => {
-    const file = kubeconfigOf('reader', ({ users: [{ user }] }) => {
+    const file = createEditedKubeconfig('reader', ({ users: [{ user }] }) => {
       user['as'] = 'annotator';
     });
 
-    await expect(nodesOf(file).listNodes()).rejects.toThrow(
+    await expect(createClient(file).listNodes()).rejects.toThrow(
       'User "reader" cannot impersonate resource "users"',
     );
   });
@@ -100,23 +100,23 @@ describe('a kubeconfig, as kubectl reads it', () => {
     const plugin = () => `#!/bin/sh
 printf %s "$KUBERNETES_EXEC_INFO" > "$(dirname "$0")/info"
 echo >> "$(dirname "$0")/runs"
-echo '{"status":{"token":"${tokenOf('reader')}"}}'
+echo '{"status":{"token":"${readToken('reader')}"}}'
 `;
     const apiVersion = 'client.authentication.k8s.io/v1';
     const kubeconfigWith = (exec: object, text: string, credentials = {}) => {
-      const set = ({ users: [one], clusters: [{ cluster }] }: Kubeconfig) => {
-        one.user = { ...credentials, exec: { apiVersion, command: './plugin', ...exec } };
+      const set = ({ users: [userEntry], clusters: [{ cluster }] }: Kubeconfig) => {
+        userEntry.user = { ...credentials, exec: { apiVersion, command: './plugin', ...exec } };
         const extension = { audience: 'x' };
         cluster['extensions'] = [{ name: 'client.authentication.k8s.io/exec', extension }];
       };
-      const file = kubeconfigOf('nobody', set, { plugin: text });
+      const file = createEditedKubeconfig('nobody', set, { plugin: text });
       chmodSync(path.join(path.dirname(file), 'plugin'), 0o755);
       return file;
     };
     const listWith = async (exec: object, text = plugin()) => {
       const file = kubeconfigWith(exec, text);
       const folder = path.dirname(file);
-      const nodes = nodesOf(file, { PATH: process.env['PATH'] });
+      const nodes = createClient(file, { PATH: process.env['PATH'] });
       await Promise.all([nodes.listNodes(), nodes.listNodes()]);
       await nodes.listNodes();
       const runs = readFileSync(path.join(folder, 'runs'), 'utf8').length;
@@ -126,7 +126,10 @@ echo '{"status":{"token":"${tokenOf('reader')}"}}'
     it('runs a plugin with a relative path once for all requests', async () => {
       const { runs, ...info } = await listWith({});
 
-      expect({ runs, asked: asked() }).toEqual({ runs: 1, asked: ['reader', 'reader', 'reader'] });
+      expect({ runs, users: listRequestUsers() }).toEqual({
+        runs: 1,
+        users: ['reader', 'reader', 'reader'],
+      });
       expect(info).toEqual({ kind: 'ExecCredential', apiVersion, spec: { interactive: false } });
     });
 
@@ -140,14 +143,14 @@ echo '{"status":{"token":"${tokenOf('reader')}"}}'
     it('reruns the plugin when the API server rejects the credentials', async () => {
       const old = `test -e "$(dirname "$0")/runs" || echo '{"status":{"token":"old"}}'\n`;
       const first = plugin().replace(/^printf/m, `${old}printf`);
-      const onlyOne = first.replace(
+      const singleUsePlugin = first.replace(
         /^echo '/m,
         `test $(wc -l < "$(dirname "$0")/runs") = 1 || echo '`,
       );
-      const { runs } = await listWith({}, onlyOne);
+      const { runs } = await listWith({}, singleUsePlugin);
 
       expect(runs).toBe(2);
-      expect(new Set(asked())).toEqual(new Set(['reader']));
+      expect(new Set(listRequestUsers())).toEqual(new Set(['reader']));
     });
 
     it('passes the cluster details if provideClusterInfo is set', async () => {
@@ -195,9 +198,9 @@ echo '{"status":{"token":"${tokenOf('reader')}"}}'
       ['a client certificate', 'admin'],
     ])('does not run the plugin if the user also has %s', async (_, user) => {
       const file = kubeconfigWith({}, plugin(), read(api.kubeconfig(user)).users[0].user);
-      await nodesOf(file, process.env).listNodes();
+      await createClient(file, process.env).listNodes();
 
-      expect(asked()).toEqual([user]);
+      expect(listRequestUsers()).toEqual([user]);
       expect(existsSync(path.join(path.dirname(file), 'runs'))).toBe(false);
     });
 
@@ -216,12 +219,12 @@ echo '{"status":{"token":"${tokenOf('reader')}"}}'
       expect(await runCli(['diff', '--only', 'nodes', ...args], { cwd })).toMatchObject({
         code: 2,
       });
-      expect(asked()).toEqual(['reader']);
+      expect(listRequestUsers()).toEqual(['reader']);
     });
 
     it('lets the plugin prompt at the terminal', async () => {
-      const answer = `read -r code && test "$code" = 42 && ${plugin().split('\n').at(-2)}`;
-      const file = kubeconfigWith({}, `#!/bin/sh\nprintf 'Code: ' >&2\n${answer}\n`);
+      const interactiveScript = `read -r code && test "$code" = 42 && ${plugin().split('\n').at(-2)}`;
+      const file = kubeconfigWith({}, `#!/bin/sh\nprintf 'Code: ' >&2\n${interactiveScript}\n`);
       const cwd = temporaryFolder({
         'flannel-bigip.yaml': DEFAULT_SITE_YAML,
         'etcd.json': clusterStoreJson([1]),
@@ -231,7 +234,7 @@ echo '{"status":{"token":"${tokenOf('reader')}"}}'
       await terminal.waitForText('Code: ');
       terminal.sendKeys('42\n');
       expect(await terminal.ended).toMatchObject({ code: 2 });
-      expect(asked()).toEqual(['reader']);
+      expect(listRequestUsers()).toEqual(['reader']);
     });
   });
 
@@ -246,26 +249,26 @@ echo '{"status":{"token":"${tokenOf('reader')}"}}'
       write({ clusters: [{ name: 'test', cluster }] }),
       write({ users, clusters: [{ name: 'test', cluster: { server: 'https://127.0.0.1:1' } }] }),
     ];
-    const nodes = nodesOf(['', '/nowhere', ...files].join(':'));
+    const nodes = createClient(['', '/nowhere', ...files].join(':'));
     expect(await nodes.listNodes()).toHaveLength(1);
     expect(nodes.kubeconfig.file).toBe(files.join(':'));
   });
 
   it.each(['proxy-url', 'HTTPS_PROXY'])('may be used through a SOCKS proxy: %s', async (from) => {
-    let asked = '';
+    let requestedAddress = '';
     // SOCKS5 (RFC 1928).
     const proxy = await startProxy(async (client) => {
       await readNextChunk(client);
       client.write(Buffer.from([5, 0]));
       const request = await readNextChunk(client);
       const end = 5 + (request[4] ?? 0);
-      asked = `${request.toString('latin1', 5, end)}:${request.readUInt16BE(end)}`;
+      requestedAddress = `${request.toString('latin1', 5, end)}:${request.readUInt16BE(end)}`;
       client.write(Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));
       return api.url;
     });
     onTestFinished(proxy.stop);
     const url = `socks5://${proxy.host}`;
-    const file = kubeconfigOf('reader', ({ clusters: [{ cluster }] }) => {
+    const file = createEditedKubeconfig('reader', ({ clusters: [{ cluster }] }) => {
       // Only the proxy knows this name.
       Object.assign(cluster, {
         server: 'https://api.invalid:6443',
@@ -273,8 +276,8 @@ echo '{"status":{"token":"${tokenOf('reader')}"}}'
       });
       if (from === 'proxy-url') cluster[from] = url;
     });
-    expect(await nodesOf(file, { [from]: url }).listNodes()).toHaveLength(1);
-    expect(asked).toBe('api.invalid:6443');
+    expect(await createClient(file, { [from]: url }).listNodes()).toHaveLength(1);
+    expect(requestedAddress).toBe('api.invalid:6443');
   });
 
   describe('of kubectl proxy', () => {
@@ -282,15 +285,15 @@ echo '{"status":{"token":"${tokenOf('reader')}"}}'
     afterEach(() => proxy.kill());
 
     it('has a server without TLS, and no user', async () => {
-      const own = api.kubeconfig('reader');
-      proxy = spawn('kubectl', ['--kubeconfig', own, 'proxy', '--port', '0']);
-      const said = await new Promise((done) => proxy.stdout?.once('data', done));
-      const address = /127\.0\.0\.1:\d+/.exec(String(said))?.[0];
-      const file = kubeconfigOf('nobody', (config) => {
+      const readerKubeconfig = api.kubeconfig('reader');
+      proxy = spawn('kubectl', ['--kubeconfig', readerKubeconfig, 'proxy', '--port', '0']);
+      const firstOutput = await new Promise((done) => proxy.stdout?.once('data', done));
+      const address = /127\.0\.0\.1:\d+/.exec(String(firstOutput))?.[0];
+      const file = createEditedKubeconfig('nobody', (config) => {
         config.clusters[0].cluster = { server: `http://${address}` };
         config.users.pop();
       });
-      const nodes = await nodesOf(file).listNodes();
+      const nodes = await createClient(file).listNodes();
 
       expect(nodes).toHaveLength(1);
     });

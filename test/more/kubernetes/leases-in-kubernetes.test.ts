@@ -12,7 +12,7 @@ import { nodeObject } from '../../support/kubernetes/nodes.ts';
 const DATA = 'flannel.alpha.coreos.com/backend-data';
 
 /** A Node as kubeadm and flanneld leave it, or with other data of its backend. */
-function nodeOf(n: number, data = `{"VNI":1,"VtepMAC":"5a:7d:2e:91:00:0${n}"}`) {
+function createNode(n: number, data = `{"VNI":1,"VtepMAC":"5a:7d:2e:91:00:0${n}"}`) {
   return nodeObject(n, { annotations: { ...expectedNodeAnnotations(n), [DATA]: data } });
 }
 
@@ -22,7 +22,7 @@ describe('when flannel stores its leases in Kubernetes', () => {
 
   const begin = async (...data: (string | undefined)[]) => {
     cluster = await startCluster(
-      data.map((one, i) => nodeOf(i + 1, one)),
+      data.map((backendData, i) => createNode(i + 1, backendData)),
       [],
     );
   };
@@ -111,7 +111,7 @@ describe('when flannel stores its leases in Kubernetes', () => {
 });
 
 it('does not treat leftover flannel annotations as leases if nodes have leases in etcd', async () => {
-  const cluster = await startCluster([nodeOf(1)], [1]);
+  const cluster = await startCluster([createNode(1)], [1]);
   const result = await cluster.runAs('annotator', ['remove', '--only', 'nodes', '--yes']);
   await cluster.api.stop();
   expect(result).toEndWith(0);

@@ -37,7 +37,7 @@ it('list --watch prints each change of a Node, and reports a lost connection onc
   await api.listen();
   await waitUntil('the removal', () => lines().length === 4);
   running.child.kill('SIGINT');
-  const ended = await running.result;
+  const result = await running.result;
 
   const events = lines().map((line) => JSON.parse(line));
   expect(events.map(({ event, lease }) => `${event} ${lease.node} ${lease.subnet}`)).toEqual([
@@ -46,11 +46,11 @@ it('list --watch prints each change of a Node, and reports a lost connection onc
     'added node-153 10.244.77.0/24',
     'removed node-151 10.244.23.0/24',
   ]);
-  const at = `Kubernetes at ${api.url}`;
-  const [lost, ...more] = ended.stderr.split('\n');
-  expect(ended).toEndWith(130);
-  expect(lost).toContain(`Lost the connection to ${at}. `);
-  expect(more).toEqual([`Reconnected to ${at}.`, '']);
+  const location = `Kubernetes at ${api.url}`;
+  const [lost, ...otherLines] = result.stderr.split('\n');
+  expect(result).toEndWith(130);
+  expect(lost).toContain(`Lost the connection to ${location}. `);
+  expect(otherLines).toEqual([`Reconnected to ${location}.`, '']);
 });
 
 it('list --watch exits with an error if the API server denies access', async () => {

@@ -8,12 +8,17 @@ import {
 } from '../../support/kubernetes/cluster.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
 
-const me = hostname().toLowerCase();
+const localNodeName = hostname().toLowerCase();
 
 describe('node annotate', () => {
   let cluster: FakeCluster;
   beforeEach(async () => {
-    const nodes = [nodeObject(21), nodeObject(22), nodeObject(23, { name: me }), nodeObject(24)];
+    const nodes = [
+      nodeObject(21),
+      nodeObject(22),
+      nodeObject(23, { name: localNodeName }),
+      nodeObject(24),
+    ];
     cluster = await startCluster(nodes, [21, 22, 23]);
   });
   afterEach(() => cluster.api.stop());
@@ -22,7 +27,7 @@ describe('node annotate', () => {
 
   it.each([
     ['that is named', 'system:node:node-21', ['--node', 'node-21'], 'node-21', 21],
-    ['of this host', 'annotator', [], me, 23],
+    ['of this host', 'annotator', [], localNodeName, 23],
     ["of the kubelet's certificate", 'system:node:node-22', [], 'node-22', 22],
   ])('annotates the Node %s, and reads no other Node', async (_, user, args, name, n) => {
     expect(await annotate(user, ...args)).toEndWith(0, { stderr: '' });

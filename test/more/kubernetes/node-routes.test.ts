@@ -14,7 +14,7 @@ import { waitUntil } from '../../support/wait.ts';
 
 const device = useBigipSimulators();
 let api: ApiServer;
-let one: BigIpSimulator;
+let bigip: BigIpSimulator;
 let site: BigIpSite;
 
 const NODES = [leaseNode(151, 23), leaseNode(152, 61)];
@@ -27,12 +27,12 @@ bigips:
   - name: bigip-1
     mode: static-routes
     publicIP: 10.1.10.245
-    management: { url: "${one.url}", ca: "${one.ca}" }
+    management: { url: "${bigip.url}", ca: "${bigip.ca}" }
 `;
 }
 
-const routes = () => one.list('net/route').map(({ network, gw }) => `${network} ${gw}`);
-const BOTH = ['10.244.23.0/24 10.1.10.151', '10.244.61.0/24 10.1.10.152'];
+const routes = () => bigip.list('net/route').map(({ network, gw }) => `${network} ${gw}`);
+const BOTH_ROUTES = ['10.244.23.0/24 10.1.10.151', '10.244.61.0/24 10.1.10.152'];
 
 /** Addresses that do not answer the BIG-IP's pings. */
 let silent: readonly string[];
@@ -40,8 +40,8 @@ let silent: readonly string[];
 beforeEach(async () => {
   api = await startApiServer(NODES);
   silent = [];
-  one = await device({ isAnswering: (address) => !silent.includes(address) });
-  site = new BigIpSite([one], {
+  bigip = await device({ isAnswering: (address) => !silent.includes(address) });
+  site = new BigIpSite([bigip], {
     'flannel-bigip.yaml': siteText(`kubeconfig: "${api.kubeconfig('reader')}"`),
   });
 });
@@ -50,11 +50,12 @@ afterEach(() => api.stop());
 describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
   it('gets one route for each Node, with an account that may only read Nodes', async () => {
     const { stdout } = await site.run(['apply', '--yes']);
-    expect(routes()).toEqual(BOTH);
+    expect(routes()).toEqual(BOTH_ROUTES);
     expect(await site.run(['diff'])).toEndWith(0);
     expect(await site.run(['doctor'])).toEndWith(0);
-    const [, undo = ''] = /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
-    expect(await site.run([...undo.split(' '), '--confirm', 'site-b'])).toEndWith(0);
+    const [, rollbackCommand = ''] =
+      /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
+    expect(await site.run([...rollbackCommand.split(' '), '--confirm', 'site-b'])).toEndWith(0);
     expect(routes()).toEqual([]);
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stderr: '' });
     const listed = JSON.parse((await site.run(['list', '-o', 'json'])).stdout);
@@ -75,7 +76,7 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
     };
     api.lists.set(ENDPOINT_SLICES_PATH, [sliceOf('web', pods)]);
     const admin = ['--kubeconfig', api.kubeconfig('admin')];
-    const judged = async (words = admin) => {
+    const runDoctor = async (words = admin) => {
       const { code, stdout } = await site.run(['doctor', ...words, '-o', 'json']);
       const { checks } = JSON.parse(stdout) as { checks: { id: string; message: string }[] };
       return [
@@ -83,17 +84,21 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
         ...checks.flatMap(({ id, message }) => (id === 'bigip-to-pods' ? message : [])),
       ];
     };
-    const pings = () => one.requests.filter(({ path: at }) => at.endsWith('util/ping')).length;
+    const pings = () =>
+      bigip.requests.filter(({ path: requestPath }) => requestPath.endsWith('util/ping')).length;
     await site.run(['apply', '--yes']);
-    expect(await judged()).toEqual([0, expect.stringContaining('2/2 nodes (2 verified by ping)')]);
+    expect(await runDoctor()).toEqual([
+      0,
+      expect.stringContaining('2/2 nodes (2 verified by ping)'),
+    ]);
     expect(pings()).toBe(2);
     silent = ['10.244.61.5'];
     const lost = [2, 'bigip-1 gets no reply from any pod on node-152.'];
-    expect(await judged()).toEqual(lost);
+    expect(await runDoctor()).toEqual(lost);
     await site.run(['doctor', 'bundle', 'case.tar.gz', ...admin]);
     silent = Object.keys(pods);
-    expect(await judged(['--from', 'case.tar.gz'])).toEqual(lost);
-    expect(await judged()).toEqual([
+    expect(await runDoctor(['--from', 'case.tar.gz'])).toEqual(lost);
+    expect(await runDoctor()).toEqual([
       2,
       expect.stringContaining('no pod replied to pings on 2 nodes. The node IPs do respond.'),
     ]);
@@ -102,16 +107,16 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
       sliceOf('web', pods),
       sliceOf('open', { '10.244.23.7': 'node-151' }),
     ]);
-    const [code, ...said] = await judged();
-    expect([code, said.join()]).toEqual([
+    const [code, ...checkLines] = await runDoctor();
+    expect([code, checkLines.join()]).toEqual([
       0,
       expect.stringContaining('1/2 nodes (1 verified by ping)'),
     ]);
     const members = Object.keys(pods).map((address) => {
       return { name: `${address}:80`, address, connections: 3, traffic: 'both' };
     });
-    one.put('ltm/pool', { name: 'web', members });
-    expect(await judged()).toEqual([
+    bigip.put('ltm/pool', { name: 'web', members });
+    expect(await runDoctor()).toEqual([
       0,
       expect.stringContaining('2/2 nodes (2 verified by client traffic)'),
     ]);
@@ -120,11 +125,11 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
   it.each([
     [403, 'no permission to list endpointslices (deploy/kubernetes/reader.yaml grants it)'],
     [404, 'the cluster does not serve discovery.k8s.io/v1'],
-  ])('is checked without pods if the API server responds with %i', async (status, why) => {
+  ])('is checked without pods if the API server responds with %i', async (status, reason) => {
     if (status === 403) api.lists.set(ENDPOINT_SLICES_PATH, []);
     await site.run(['apply', '--yes']);
     const { code, stdout } = await site.run(['doctor']);
-    expect([code, stdout.replace(/\s+/g, ' ')]).toEqual([0, expect.stringContaining(why)]);
+    expect([code, stdout.replace(/\s+/g, ' ')]).toEqual([0, expect.stringContaining(reason)]);
   });
 
   it('gets its routes from a node list file, and loses none without --prune', async () => {
@@ -134,12 +139,12 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
     put(NODES);
     const line = ['apply', '--yes', '--node-list', 'nodes.json'];
     expect(await site.run(line)).toEndWith(0, { stdout: ['nodes.json, written '] });
-    expect(routes()).toEqual(BOTH);
+    expect(routes()).toEqual(BOTH_ROUTES);
     put(NODES.slice(0, 1));
     expect(await site.run(line)).toEndWith(0);
-    expect(routes()).toEqual(BOTH);
+    expect(routes()).toEqual(BOTH_ROUTES);
     expect(await site.run([...line, '--prune'])).toEndWith(0);
-    expect(routes()).toEqual(BOTH.slice(0, 1));
+    expect(routes()).toEqual(BOTH_ROUTES.slice(0, 1));
     expect(api.requests).toEqual([]);
   });
 
@@ -155,28 +160,28 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
       routes().includes('10.244.23.0/24 10.1.10.161'),
     );
     api.store.remove('node-152');
-    const why = 'No Node has a pod subnet for 10.244.61.0/24.';
-    await waitUntil('the log to say what stays', () => running.stderr().includes(why));
+    const reason = 'No Node has a pod subnet for 10.244.61.0/24.';
+    await waitUntil('the log to say what stays', () => running.stderr().includes(reason));
     const ready = await fetch(`http://127.0.0.1:${port}/readyz`);
-    expect([ready.status, await ready.text()]).toEqual([200, expect.stringContaining(why)]);
+    expect([ready.status, await ready.text()]).toEqual([200, expect.stringContaining(reason)]);
     running.child.kill('SIGTERM');
     expect(await running.result).toEndWith(0);
-    expect(running.stderr().split(why)).toHaveLength(2);
+    expect(running.stderr().split(reason)).toHaveLength(2);
   });
 
   it('is not changed without --confirm if the Nodes belong to another cluster', async () => {
     await site.run(['apply', '--yes']);
-    const other = await startApiServer([leaseNode(51, 23), leaseNode(52, 61)]);
-    const line = ['apply', '--yes', '--kubeconfig', other.kubeconfig('reader')];
-    const before = listWriteRequests(one).length;
+    const otherApi = await startApiServer([leaseNode(51, 23), leaseNode(52, 61)]);
+    const line = ['apply', '--yes', '--kubeconfig', otherApi.kubeconfig('reader')];
+    const before = listWriteRequests(bigip).length;
     expect(await site.run(line)).toEndWith(64, { stderr: ['--confirm site-b'] });
-    expect({ routes: routes(), writesOf: listWriteRequests(one).length }).toEqual({
-      routes: BOTH,
+    expect({ routes: routes(), writesOf: listWriteRequests(bigip).length }).toEqual({
+      routes: BOTH_ROUTES,
       writesOf: before,
     });
     expect(await site.run([...line, '--confirm', 'site-b'])).toEndWith(0);
     expect(routes()).toEqual(['10.244.23.0/24 10.1.10.51', '10.244.61.0/24 10.1.10.52']);
-    await other.stop();
+    await otherApi.stop();
   });
 
   it('follows the cluster of --kubeconfig, whatever list the site file names', async () => {
@@ -185,7 +190,7 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
     writeFileSync(path.join(site.folder, 'listed.yaml'), siteText('nodeList: nodes.json'));
     const line = ['apply', '--yes', '-f', 'listed.yaml', '--kubeconfig', api.kubeconfig('reader')];
     expect(await site.run(line)).toEndWith(0);
-    expect(routes()).toEqual(BOTH.slice(0, 1));
+    expect(routes()).toEqual(BOTH_ROUTES.slice(0, 1));
   });
 
   it('loses its routes on remove, even if the cluster is unreachable', async () => {
@@ -197,11 +202,11 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
 
   it("keeps another cluster's routes with the same site name on remove, if their pool members are up", async () => {
     await site.run(['apply', '--yes']);
-    const [own] = one.list('net/route');
-    const name = String(own?.['name']).replace('10.244.23.0', '10.244.77.0');
-    one.put('net/route', { ...own, name, network: '10.244.77.0/24', gw: '10.1.10.177' });
+    const [managedRoute] = bigip.list('net/route');
+    const name = String(managedRoute?.['name']).replace('10.244.23.0', '10.244.77.0');
+    bigip.put('net/route', { ...managedRoute, name, network: '10.244.77.0/24', gw: '10.1.10.177' });
     const pod = { name: '10.244.77.5:80', address: '10.244.77.5', state: 'up' };
-    one.put('ltm/pool', { name: 'web', partition: 'Common', members: [pod] });
+    bigip.put('ltm/pool', { name: 'web', partition: 'Common', members: [pod] });
     expect(await site.run(['remove', 'bigip-1', '--yes'])).toEndWith(0);
     expect(routes()).toEqual(['10.244.77.0/24 10.1.10.177']);
   });
@@ -243,7 +248,7 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
   it('gets no route to a Node that flannel does not use', async () => {
     api.store.create({ ...nodeObject(170), spec: { podCIDR: '10.244.70.0/24' } });
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stdout: ['node-170'] });
-    expect(routes()).toEqual(BOTH);
+    expect(routes()).toEqual(BOTH_ROUTES);
   });
 
   it.each([

@@ -21,14 +21,15 @@ const BLOCKS = `/apis/${GROUP}/v1/blockaffinities`;
 /** What the account for the network team may do. */
 function readerRules(): readonly { readonly resources: readonly string[] }[] {
   const documents = parseAllDocuments(readFileSync('deploy/kubernetes/reader.yaml', 'utf8'));
-  return documents.map((one) => one.toJS()).find(({ kind }) => kind === 'ClusterRole').rules;
+  return documents.map((document) => document.toJS()).find(({ kind }) => kind === 'ClusterRole')
+    .rules;
 }
 
 const TEXT = { type: 'string' };
-const listOf = (items: object) => ({ type: 'array', items });
+const arraySchema = (items: object) => ({ type: 'array', items });
 
 /** In a schema: an object that has all of these. */
-function objectOf(properties: Readonly<Record<string, object>>) {
+function objectSchema(properties: Readonly<Record<string, object>>) {
   return { type: 'object', properties, required: Object.keys(properties) };
 }
 
@@ -54,7 +55,7 @@ const DEFINITION = {
 
 const POLICIES = '/apis/k8s.ovn.org/v1/adminpolicybasedexternalroutes';
 
-/** What OVN-Kubernetes demands of its objects, as far as this program writes them. */
+/** The OVN-Kubernetes schema, limited to the fields that flannel-bigip writes. */
 const POLICY_DEFINITION = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',
@@ -67,21 +68,21 @@ const POLICY_DEFINITION = {
       {
         ...{ name: 'v1', served: true, storage: true },
         schema: {
-          openAPIV3Schema: objectOf({
-            spec: objectOf({
-              from: objectOf({
-                namespaceSelector: objectOf({
-                  matchExpressions: listOf(
-                    objectOf({
+          openAPIV3Schema: objectSchema({
+            spec: objectSchema({
+              from: objectSchema({
+                namespaceSelector: objectSchema({
+                  matchExpressions: arraySchema(
+                    objectSchema({
                       ...{ key: TEXT, operator: TEXT },
-                      values: listOf(TEXT),
+                      values: arraySchema(TEXT),
                     }),
                   ),
                 }),
               }),
-              nextHops: objectOf({
-                static: listOf(
-                  objectOf({ ip: { ...TEXT, pattern: '^(\\d{1,3}\\.){3}\\d{1,3}$' } }),
+              nextHops: objectSchema({
+                static: arraySchema(
+                  objectSchema({ ip: { ...TEXT, pattern: '^(\\d{1,3}\\.){3}\\d{1,3}$' } }),
                 ),
               }),
             }),
@@ -113,41 +114,44 @@ function block(node: string, cidr: string) {
 const device = useBigipSimulators();
 
 /** A Node as the kubelet and its pod network describe it. Its podCIDR is nobody's. */
-function nodeOf(n: number, parts: { annotations?: Record<string, string>; reason?: string } = {}) {
+function createNode(
+  n: number,
+  parts: { annotations?: Record<string, string>; reason?: string } = {},
+) {
   const { annotations = {}, reason } = parts;
-  const marks = reason ? [{ type: 'NetworkUnavailable', status: 'False', reason }] : [];
+  const conditions = reason ? [{ type: 'NetworkUnavailable', status: 'False', reason }] : [];
   const podCIDR = `10.244.${n}.0/24`;
   return {
     ...nodeObject(n, { annotations }),
     spec: { podCIDR, podCIDRs: [podCIDR] },
     status: {
       addresses: [{ type: 'InternalIP', address: `10.1.10.${n}` }],
-      conditions: [{ type: 'Ready', status: 'True' }, ...marks],
+      conditions: [{ type: 'Ready', status: 'True' }, ...conditions],
     },
   };
 }
 
-function ofOvn(n: number, subnet: string | readonly string[]) {
+function createOvnNode(n: number, subnet: string | readonly string[]) {
   const subnets = { default: subnet, 'other.net': ['10.210.0.0/24'] };
-  return nodeOf(n, { annotations: { 'k8s.ovn.org/node-subnets': JSON.stringify(subnets) } });
+  return createNode(n, { annotations: { 'k8s.ovn.org/node-subnets': JSON.stringify(subnets) } });
 }
 
-function ofCilium(n: number, ipam: object) {
+function createCiliumNode(n: number, ipam: object) {
   const metadata = { name: `node-${n}` };
   return { apiVersion: 'cilium.io/v2', kind: 'CiliumNode', metadata, spec: { ipam } };
 }
 
-const OF_CALICO = [151, 152].map((n) =>
-  nodeOf(n, {
+const CALICO_NODES = [151, 152].map((n) =>
+  createNode(n, {
     reason: 'CalicoIsUp',
     // Its own address may be in a network that the BIG-IP is not in.
     annotations: { 'projectcalico.org/IPv4Address': `172.30.0.${n}/24` },
   }),
 );
 
-function affinity(node: string, cidr: string, more: object) {
+function affinity(node: string, cidr: string, extraSpec: object) {
   const { spec, ...rest } = block(node, cidr);
-  return { ...rest, spec: { ...spec, ...more } };
+  return { ...rest, spec: { ...spec, ...extraSpec } };
 }
 
 /** What `kubectl get ... -o json` prints in each network, and the routes that follow. */
@@ -155,20 +159,22 @@ const LISTS: Readonly<
   Record<string, readonly [items: readonly object[], routes: readonly string[]]>
 > = {
   'ovn-kubernetes': [
-    [ofOvn(151, ['10.48.4.0/23']), ofOvn(152, '10.48.6.0/23')],
+    [createOvnNode(151, ['10.48.4.0/23']), createOvnNode(152, '10.48.6.0/23')],
     ['10.48.4.0/23 gw 10.1.10.151', '10.48.6.0/23 gw 10.1.10.152'],
   ],
   cilium: [
     [
-      ...[151, 152].map((n) => nodeOf(n, { reason: 'CiliumIsUp' })),
-      ofCilium(151, { podCIDRs: ['10.48.1.0/24'] }),
-      ofCilium(152, { pools: { allocated: [{ cidrs: ['10.48.2.0/27', '10.48.2.32/27'] }] } }),
+      ...[151, 152].map((n) => createNode(n, { reason: 'CiliumIsUp' })),
+      createCiliumNode(151, { podCIDRs: ['10.48.1.0/24'] }),
+      createCiliumNode(152, {
+        pools: { allocated: [{ cidrs: ['10.48.2.0/27', '10.48.2.32/27'] }] },
+      }),
     ],
     ['10.48.1.0/24 gw 10.1.10.151', '10.48.2.0/27 gw 10.1.10.152', '10.48.2.32/27 gw 10.1.10.152'],
   ],
   calico: [
     [
-      ...OF_CALICO,
+      ...CALICO_NODES,
       block('node-151', '10.48.0.0/26'),
       affinity('node-152', '10.48.0.64/26', { state: 'pendingDeletion' }),
       affinity('node-152', '10.48.0.128/26', { state: 'pending' }),
@@ -179,7 +185,7 @@ const LISTS: Readonly<
     ['10.48.0.0/26 gw 10.1.10.151', '10.48.0.64/26 gw 10.1.10.152'],
   ],
   'pod-cidr': [
-    [nodeOf(151), nodeOf(152)],
+    [createNode(151), createNode(152)],
     ['10.244.151.0/24 gw 10.1.10.151', '10.244.152.0/24 gw 10.1.10.152'],
   ],
 };
@@ -202,9 +208,11 @@ describe("a node list with the CNI plugin's custom resources", () => {
     'gives each subnet of %s a route',
     async (cni, [items, routes]) => {
       const { stdout, stderr } = await listed(cni, items);
-      const made = [...stdout.matchAll(/^create net route pods-site-a-\S+ network (.*) desc/gm)];
-      expect({ made: made.map(([, route]) => route), stderr }).toEqual({
-        made: routes,
+      const createdRoutes = [
+        ...stdout.matchAll(/^create net route pods-site-a-\S+ network (.*) desc/gm),
+      ];
+      expect({ createdRoutes: createdRoutes.map(([, route]) => route), stderr }).toEqual({
+        createdRoutes: routes,
         stderr: '',
       });
     },
@@ -227,7 +235,7 @@ describe("a node list with the CNI plugin's custom resources", () => {
 
   it('creates no routes if its pod IPs are not allocated per node', async () => {
     const pods = [2, 3, 4, 5, 6, 7].map((n) => [`10.244.151.${n}`, `node-${151 + (n % 2)}`]);
-    const items = [nodeOf(151), nodeOf(152), sliceOf('web', Object.fromEntries(pods))];
+    const items = [createNode(151), createNode(152), sliceOf('web', Object.fromEntries(pods))];
     const { stdout } = await listed('pod-cidr', items);
     expect(stdout).toContain('Pod IPs in this cluster are not allocated from per-node subnets');
     expect(stdout).not.toMatch(/^create/m);
@@ -262,7 +270,7 @@ network: [10.48.0.0/16]
 
   it('creates no route to a subnet outside the pod network, and names the key to change', async () => {
     const spec = { podCIDR: '10.99.1.0/24', podCIDRs: ['10.99.1.0/24'] };
-    expect(await listed('pod-cidr', [{ ...nodeOf(151), spec }])).toEndWith(2, {
+    expect(await listed('pod-cidr', [{ ...createNode(151), spec }])).toEndWith(2, {
       stdout: [
         "List all of the cluster's pod networks in the site file, for example network: [",
         'a peer. No routes can be added because of the errors above.',
@@ -273,9 +281,9 @@ network: [10.48.0.0/16]
   it.each([
     ['calico', 'cilium', 'contains no CiliumNode objects'],
     ['ovn-kubernetes', 'pod-cidr', 'The Nodes indicate that the CNI plugin is ovn-kubernetes'],
-  ])('of %s is rejected for cni: %s', async (network, cni, why) => {
+  ])('of %s is rejected for cni: %s', async (network, cni, reason) => {
     const { stdout, stderr } = await listed(cni, LISTS[network]?.[0] ?? []);
-    expect(`${stdout}${stderr}`).toContain(why);
+    expect(`${stdout}${stderr}`).toContain(reason);
     expect(stdout).not.toMatch(/^create/m);
   });
 });
@@ -289,8 +297,8 @@ if (spawnSync('kube-apiserver', ['--version']).error) {
 
     beforeAll(async () => {
       const [port = 0] = await freePorts(1);
-      const at = { etcd: etcd.endpoints[0] ?? '', port };
-      cluster = new LabCluster(temporaryFolder(), '10.48.0.0/16', at);
+      const addresses = { etcd: etcd.endpoints[0] ?? '', port };
+      cluster = new LabCluster(temporaryFolder(), '10.48.0.0/16', addresses);
       await cluster.serve();
       const create = (where: string, object: object) =>
         cluster.must('admin', 'POST', where, object);
@@ -298,18 +306,18 @@ if (spawnSync('kube-apiserver', ['--version']).error) {
       await create('/apis/apiregistration.k8s.io/v1/apiservices', DOWN);
       for (const n of [151, 152]) await create('/api/v1/nodes', nodeObject(n));
       const rules = readerRules();
-      const without = (resource: string) =>
-        rules.filter((one) => !one.resources.includes(resource));
+      const rulesWithout = (resource: string) =>
+        rules.filter((rule) => !rule.resources.includes(resource));
       await cluster.allow('reader', rules);
-      await cluster.allow('reader-without-pods', without('endpointslices'));
-      await cluster.allow('stranger', without('blockaffinities'));
+      await cluster.allow('reader-without-pods', rulesWithout('endpointslices'));
+      await cluster.allow('stranger', rulesWithout('blockaffinities'));
       // The API server lets users see its APIs only some time after its start.
       const isServed = async () => {
-        const all = [
+        const requests = [
           cluster.request('admin', 'GET', BLOCKS),
           cluster.request('reader', 'GET', '/apis'),
         ];
-        return (await Promise.all(all)).every(({ status }) => status === 200);
+        return (await Promise.all(requests)).every(({ status }) => status === 200);
       };
       await waitUntil('the blocks to be served', isServed);
       await create(BLOCKS, block('node-151', '10.48.0.0/26'));
@@ -393,7 +401,7 @@ bigips:
         name: 'web',
         members: [{ name: '10.48.0.2:80', address: '10.48.0.2', state: 'down' }],
       });
-      const told = async () => {
+      const readProblems = async () => {
         const { stdout } = await site.run(['diff', '-o', 'json']);
         const { problems } = JSON.parse(stdout) as { problems: { rule: string; fix: string }[] };
         return problems.filter(({ rule }) => rule === 'no-way-back');
@@ -402,12 +410,12 @@ bigips:
       const pair = ['--bigip', `${url},fingerprint=${fingerprint}`, '--network', '10.48.0.0/16'];
       const words = ['init', '--yes', '-f', '-', '--kubeconfig', cluster.kubeconfig('reader')];
       expect((await site.run([...words, ...pair])).stderr).toContain('values: ["shop"]');
-      const [found] = await told();
+      const [problem] = await readProblems();
       const pasted =
-        found?.fix.replace(/^\S.*\n?/gm, '').replace('kubectl apply -f -', 'cat') ?? '';
+        problem?.fix.replace(/^\S.*\n?/gm, '').replace('kubectl apply -f -', 'cat') ?? '';
       const { stdout } = spawnSync('sh', ['-c', pasted.replaceAll(/^/gm, '    ')]);
       await cluster.must('admin', 'POST', POLICIES, parse(String(stdout)));
-      expect(await told()).toEqual([]);
+      expect(await readProblems()).toEqual([]);
     });
 
     it('are never replaced by podCIDRs for an account that may not read them', async () => {

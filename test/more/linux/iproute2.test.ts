@@ -42,27 +42,29 @@ const RELEASES = [
   ['with broken JSON', 'echo "[{},{\\"ifindex\\":1\\"ifname\\":\\"lo\\"}]"; exit 0'],
 ] as const;
 
-describe.each(RELEASES)('with an iproute2 %s', (_, answer) => {
+describe.each(RELEASES)('with an iproute2 %s', (_, jsonFlagHandler) => {
   beforeEach(() => {
     for (const program of ['ip', 'bridge']) {
-      replace(program, `case "$1" in -j*) ${answer};; esac`);
+      replace(program, `case "$1" in -j*) ${jsonFlagHandler};; esac`);
     }
   });
 
   it('node pin-mac saves the device and recreates it', async () => {
     const pin = (...args: string[]) =>
       host.run('node', 'pin-mac', '--state-dir', 'kept', '--endpoints', 'file:etcd.json', ...args);
-    const said = `MAC ${MAC}, VNI 1, 10.1.10.151 on eth0, port 8472`;
+    const description = `MAC ${MAC}, VNI 1, 10.1.10.151 on eth0, port 8472`;
     host.addFlannelInterface(MAC);
-    const kept = await pin();
+    const unchangedResult = await pin();
     host.ip('link', 'del', 'flannel.1');
     const dry = await pin('--dry-run');
-    const made = await pin();
+    const recreatedResult = await pin();
 
-    expect([kept, dry, made].map(({ stdout, stderr }) => [stdout, stderr])).toEqual([
-      [`flannel.1: Pinned the current settings (${said}).\n`, ''],
-      [`flannel.1: Would create the device (${said}).\n`, ''],
-      [`flannel.1: Created the device (${said}).\n`, ''],
+    expect(
+      [unchangedResult, dry, recreatedResult].map(({ stdout, stderr }) => [stdout, stderr]),
+    ).toEqual([
+      [`flannel.1: Pinned the current settings (${description}).\n`, ''],
+      [`flannel.1: Would create the device (${description}).\n`, ''],
+      [`flannel.1: Created the device (${description}).\n`, ''],
     ]);
   });
 

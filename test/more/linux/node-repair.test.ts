@@ -8,24 +8,24 @@ import {
   storeWith,
 } from '../../support/sites.ts';
 
-const OWN = '5a:7d:2e:91:0c:44';
-const OTHER = '5a:7d:2e:91:0c:21';
+const NODE_MAC = '5a:7d:2e:91:0c:44';
+const OTHER_MAC = '5a:7d:2e:91:0c:21';
 const BIGIP = '00:0c:29:2e:db:2e';
 
 let host: NamespaceHost;
 beforeEach(async () => {
-  const others = {
+  const otherKeys = {
     config: CONFIG_VALUE,
-    'subnets/10.244.21.0-24': nodeLease('10.1.10.21', OTHER),
+    'subnets/10.244.21.0-24': nodeLease('10.1.10.21', OTHER_MAC),
     'subnets/10.244.100.0-24': LEASE_VALUE,
   };
-  const own = { 'subnets/10.244.20.0-24': nodeLease('10.1.10.151', OWN) };
+  const nodeKeys = { 'subnets/10.244.20.0-24': nodeLease('10.1.10.151', NODE_MAC) };
   host = await startHost({
     'flannel-bigip.yaml': DEFAULT_SITE_YAML,
-    'etcd.json': storeWith({ ...own, ...others }),
-    'elsewhere.json': storeWith(others),
+    'etcd.json': storeWith({ ...nodeKeys, ...otherKeys }),
+    'elsewhere.json': storeWith(otherKeys),
   });
-  host.addFlannelInterface(OWN);
+  host.addFlannelInterface(NODE_MAC);
   host.ip('addr', 'add', '10.244.20.0/32', 'dev', 'flannel.1');
   host.ip('link', 'set', 'flannel.1', 'up');
 });
@@ -58,8 +58,8 @@ describe('node repair', () => {
     expect(
       changes.map(({ action, object, about }: Record<string, string>) => [action, object, about]),
     ).toEqual([
-      ['create', `${OTHER} dst 10.1.10.21 dev flannel.1 self permanent`, null],
-      ['create', `10.244.21.0 lladdr ${OTHER} dev flannel.1 nud permanent`, null],
+      ['create', `${OTHER_MAC} dst 10.1.10.21 dev flannel.1 self permanent`, null],
+      ['create', `10.244.21.0 lladdr ${OTHER_MAC} dev flannel.1 nud permanent`, null],
       ['update', '10.244.21.0/24 via 10.244.21.0 dev flannel.1 onlink', null],
       ['delete', `${BIGIP} dev flannel.1 dst 10.1.10.9 self`, 'bigip-1'],
       ['update', `${BIGIP} dst 10.1.10.245 dev flannel.1 self permanent`, 'bigip-1'],
@@ -74,8 +74,11 @@ describe('node repair', () => {
     });
     expect(tables()).toEqual({
       routes: ['10.244.21.0/24 via 10.244.21.0 onlink', '10.244.100.0/24 via 10.244.100.0 onlink'],
-      arp: [`10.244.100.0 lladdr ${BIGIP} PERMANENT`, `10.244.21.0 lladdr ${OTHER} PERMANENT`],
-      fdb: [`${BIGIP} dst 10.1.10.245 self permanent`, `${OTHER} dst 10.1.10.21 self permanent`],
+      arp: [`10.244.100.0 lladdr ${BIGIP} PERMANENT`, `10.244.21.0 lladdr ${OTHER_MAC} PERMANENT`],
+      fdb: [
+        `${BIGIP} dst 10.1.10.245 self permanent`,
+        `${OTHER_MAC} dst 10.1.10.21 self permanent`,
+      ],
     });
   });
 

@@ -54,13 +54,13 @@ COMMIT
   });
 
   it('are identified by counters that increase only during the test', () => {
-    const [before, after, later] = [
+    const [before, after, afterPause] = [
       BEFORE,
       BEFORE.replace('[2:168]', '[8:672]').replace('[7:420]', '[17:980]'),
       BEFORE.replace('[2:168]', '[9:756]').replace('[7:420]', '[27:1580]'),
     ].map((text) => parseDropRules(text, 'iptables'));
-    const found = findRulesDroppingProbes(before ?? [], after ?? [], later ?? [], 3);
-    expect(found.map(({ rule, packets }) => [rule, packets])).toEqual([
+    const droppingRules = findRulesDroppingProbes(before ?? [], after ?? [], afterPause ?? [], 3);
+    expect(droppingRules.map(({ rule, packets }) => [rule, packets])).toEqual([
       ['-A KUBE-FIREWALL -p udp --dport 8472 -j DROP', 6],
     ]);
   });

@@ -6,7 +6,7 @@ import { nodeLease, storeWith } from '../../support/sites.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 const MAC = '5a:7d:2e:91:0c:44';
-const OTHER = '5a:7d:2e:91:0c:55';
+const OTHER_MAC = '5a:7d:2e:91:0c:55';
 
 let host: NamespaceHost;
 let state: string;
@@ -23,14 +23,15 @@ interface Link {
 }
 
 function link(name = 'flannel.1'): Link {
-  const [found] = JSON.parse(host.ip('-j', '-d', 'link', 'show', 'dev', name)) as Link[];
-  if (!found) throw new Error(`no ${name}`);
-  return found;
+  const [device] = JSON.parse(host.ip('-j', '-d', 'link', 'show', 'dev', name)) as Link[];
+  if (!device) throw new Error(`no ${name}`);
+  return device;
 }
 
 const start = (...args: string[]) => host.start('node', 'pin-mac', '--state-dir', state, ...args);
 const pin = (...args: string[]) => start(...args).result;
-const kept = () => JSON.parse(readFileSync(path.join(state, 'pinned-devices.json'), 'utf8'));
+const readPinnedDevices = () =>
+  JSON.parse(readFileSync(path.join(state, 'pinned-devices.json'), 'utf8'));
 
 const DEVICE = {
   mac: MAC,
@@ -49,16 +50,20 @@ describe('node pin-mac', () => {
     const before = link();
 
     const device = `MAC ${MAC}, VNI 1, 10.1.10.151 on eth0, port 8472`;
-    const isSaid = (stdout: string) => ({ stdout: `flannel.1: ${stdout}\n`, stderr: '' });
-    expect(await pin()).toEndWith(0, isSaid(`Pinned the current settings (${device}).`));
-    expect(await pin()).toEndWith(0, isSaid(`Already has the pinned MAC address ${MAC}.`));
+    const expectedOutput = (stdout: string) => ({ stdout: `flannel.1: ${stdout}\n`, stderr: '' });
+    expect(await pin()).toEndWith(0, expectedOutput(`Pinned the current settings (${device}).`));
+    expect(await pin()).toEndWith(0, expectedOutput(`Already has the pinned MAC address ${MAC}.`));
     host.ip('link', 'del', 'flannel.1');
-    expect(await pin()).toEndWith(0, isSaid(`Created the device (${device}).`));
+    expect(await pin()).toEndWith(0, expectedOutput(`Created the device (${device}).`));
     expect(link()).toMatchObject({ address: MAC, linkinfo: before.linkinfo });
     const last = await pin('-o', 'json');
     expect(last).toEndWith(0, { stderr: '' });
     expect(JSON.parse(last.stdout)).toMatchObject({ outcome: 'in-sync', changes: [] });
-    expect(kept()).toEqual({ apiVersion: 'flannel-bigip/v1', kind: 'PinnedDevices', ipv4: DEVICE });
+    expect(readPinnedDevices()).toEqual({
+      apiVersion: 'flannel-bigip/v1',
+      kind: 'PinnedDevices',
+      ipv4: DEVICE,
+    });
     expect(statSync(path.join(state, 'pinned-devices.json')).mode & 0o777).toBe(0o644);
   });
 
@@ -73,17 +78,17 @@ describe('node pin-mac', () => {
     host.addFlannelInterface(MAC);
     await pin();
     host.ip('link', 'del', 'flannel.1');
-    host.addFlannelInterface(OTHER);
+    host.addFlannelInterface(OTHER_MAC);
     expect(await pin()).toEndWith(1, {
-      stderr: `error: flannel.1 has MAC ${OTHER}, but the pinned MAC is ${MAC}. flanneld has recreated the device. Nothing was changed. Pass --force to change the device's MAC to ${MAC}, or --adopt to pin its current MAC. In future, run this command before flanneld starts.\n`,
+      stderr: `error: flannel.1 has MAC ${OTHER_MAC}, but the pinned MAC is ${MAC}. flanneld has recreated the device. Nothing was changed. Pass --force to change the device's MAC to ${MAC}, or --adopt to pin its current MAC. In future, run this command before flanneld starts.\n`,
     });
     const untouched = link().address;
     expect(await pin('--force')).toEndWith(64);
     const stillUntouched = link().address;
     expect(await pin('--force', '--yes')).toEndWith(0, { stdout: ['Restart flanneld'] });
     expect({ untouched, stillUntouched, address: link().address }).toEqual({
-      untouched: OTHER,
-      stillUntouched: OTHER,
+      untouched: OTHER_MAC,
+      stillUntouched: OTHER_MAC,
       address: MAC,
     });
   });
@@ -92,10 +97,10 @@ describe('node pin-mac', () => {
     host.addFlannelInterface(MAC);
     await pin();
     host.ip('link', 'del', 'flannel.1');
-    host.addFlannelInterface(OTHER);
+    host.addFlannelInterface(OTHER_MAC);
     expect(await pin('--adopt')).toEndWith(0);
-    expect(link().address).toEqual(OTHER);
-    expect(kept().ipv4.mac).toEqual(OTHER);
+    expect(link().address).toEqual(OTHER_MAC);
+    expect(readPinnedDevices().ipv4.mac).toEqual(OTHER_MAC);
   });
 
   it('waits for the interface and its address, then creates the device', async () => {
@@ -133,7 +138,7 @@ describe('node pin-mac', () => {
       address: MAC,
       linkinfo: { info_data: { local: '10.1.10.77' } },
     });
-    expect(kept().ipv4.local).toBe('10.1.10.77');
+    expect(readPinnedDevices().ipv4.local).toBe('10.1.10.77');
   });
 
   it('preserves the group policy option and a custom MTU', async () => {
@@ -185,7 +190,7 @@ describe('node pin-mac', () => {
   it('also pins the IPv6 device', async () => {
     host.ip('addr', 'add', 'fd00:10:1::151/64', 'dev', 'eth0', 'nodad');
     host.addFlannelInterface(MAC);
-    host.addFlannelInterface(OTHER, 'flannel-v6.1', 'fd00:10:1::151');
+    host.addFlannelInterface(OTHER_MAC, 'flannel-v6.1', 'fd00:10:1::151');
     const before = link('flannel-v6.1').linkinfo;
     expect(await pin()).toEndWith(0);
     host.ip('link', 'del', 'flannel.1');
@@ -193,7 +198,7 @@ describe('node pin-mac', () => {
     expect(await pin()).toEndWith(0);
     expect(link('flannel-v6.1').linkinfo).toEqual(before);
     expect(link().address).toEqual(MAC);
-    expect(link('flannel-v6.1').address).toEqual(OTHER);
+    expect(link('flannel-v6.1').address).toEqual(OTHER_MAC);
   });
 
   it('does nothing in a dry run', async () => {

@@ -9,7 +9,7 @@ import { nodeObject } from '../../support/kubernetes/nodes.ts';
 
 const PIN = 'flannel-bigip-pin-mac.service';
 const ANNOTATE = 'flannel-bigip-annotate.service';
-const AGAIN = 'flannel-bigip-annotate-again.service';
+const REANNOTATE_UNIT = 'flannel-bigip-annotate-again.service';
 
 let folder: string;
 beforeEach(() => {
@@ -40,7 +40,7 @@ describe('node service print', () => {
     const files = Object.keys(units).map((name) => path.join(folder, name));
     const verified = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' });
 
-    expect(Object.keys(units)).toEqual([PIN, ANNOTATE, AGAIN]);
+    expect(Object.keys(units)).toEqual([PIN, ANNOTATE, REANNOTATE_UNIT]);
     expect({ status: verified.status, stderr: verified.stderr }).toEqual({ status: 0, stderr: '' });
     expect(units[ANNOTATE]).toContain(
       '--endpoints https://10.1.10.151:2379,https://10.1.10.152:2379 --cacert "/etc/my certs/100%%$$HOME/\\"ca\\".pem"',
@@ -66,16 +66,16 @@ describe('node service print', () => {
   });
 
   it('orders the units around flanneld and the kubelet, without hard dependencies', async () => {
-    const others = ['--flanneld-unit', 'flannel.service', '--kubelet-unit', 'k3s.service'];
-    const units = await printed(...others);
+    const unitArgs = ['--flanneld-unit', 'flannel.service', '--kubelet-unit', 'k3s.service'];
+    const units = await printed(...unitArgs);
 
     expect(units[PIN]).toContain('\nBefore=flannel.service\n');
     expect(units[ANNOTATE]).toContain('\nAfter=network-online.target flannel.service\n');
     expect(units[ANNOTATE]).toContain('\nBefore=k3s.service\n');
-    expect(units[ANNOTATE]).toContain(`\nOnFailure=${AGAIN}\n`);
+    expect(units[ANNOTATE]).toContain(`\nOnFailure=${REANNOTATE_UNIT}\n`);
     expect(units[ANNOTATE]).toMatch(/\nType=oneshot\n[\s\S]*\nTimeoutStartSec=45\n/);
     expect(units[ANNOTATE]).not.toContain('Restart=');
-    expect(units[AGAIN]).toContain('\nRestart=on-failure\n');
+    expect(units[REANNOTATE_UNIT]).toContain('\nRestart=on-failure\n');
     for (const text of Object.values(units)) {
       expect(text).not.toMatch(/^(Requires|BindsTo|Requisite)=/m);
       for (const line of [
@@ -106,7 +106,7 @@ describe('node service print', () => {
   });
 
   it('omits units with --no-pin and --no-annotate', async () => {
-    expect(Object.keys(await printed('--no-pin'))).toEqual([ANNOTATE, AGAIN]);
+    expect(Object.keys(await printed('--no-pin'))).toEqual([ANNOTATE, REANNOTATE_UNIT]);
     expect(Object.keys(await printed('--no-annotate'))).toEqual([PIN]);
   });
 });
@@ -137,30 +137,30 @@ describe('node service on a host', () => {
   });
 
   it('installs, shows, changes and uninstalls', async () => {
-    const nothing = { stdout: ['No changes.'], stderr: '' };
+    const noChanges = { stdout: ['No changes.'], stderr: '' };
     const warnings = {
       stderr: ['--endpoints', "Pass the kubelet's kubeconfig with --kubeconfig."],
     };
     expect(await onSystemd('install', '--yes')).toEndWith(0, warnings);
     expect(calls()).toEqual(['daemon-reload', `enable ${PIN} ${ANNOTATE}`]);
-    expect(await onSystemd('install', '--yes')).toEndWith(0, { ...nothing, ...warnings });
+    expect(await onSystemd('install', '--yes')).toEndWith(0, { ...noChanges, ...warnings });
     expect(calls()).toEqual([]);
-    const told = await onSystemd('status', '-o', 'json');
-    expect(told).toEndWith(0, { stderr: '' });
-    expect(JSON.parse(told.stdout)).toMatchObject(Array(3).fill({ installed: true }));
+    const status = await onSystemd('status', '-o', 'json');
+    expect(status).toEndWith(0, { stderr: '' });
+    expect(JSON.parse(status.stdout)).toMatchObject(Array(3).fill({ installed: true }));
     expect(await onSystemd('install', '--yes', '--no-annotate')).toEndWith(0, {
-      stdout: [`Removed: ${ANNOTATE}, ${AGAIN}.\n`],
+      stdout: [`Removed: ${ANNOTATE}, ${REANNOTATE_UNIT}.\n`],
       stderr: '',
     });
     expect(calls()).toEqual([
-      `disable --now ${ANNOTATE} ${AGAIN}`,
+      `disable --now ${ANNOTATE} ${REANNOTATE_UNIT}`,
       'daemon-reload',
       `enable ${PIN}`,
     ]);
     expect(units()).toEqual([PIN]);
     expect(await onSystemd('uninstall', '--yes')).toEndWith(0, { stderr: '' });
     expect(calls()).toEqual([`disable --now ${PIN}`, 'daemon-reload']);
-    expect(await onSystemd('uninstall', '--yes')).toEndWith(0, nothing);
+    expect(await onSystemd('uninstall', '--yes')).toEndWith(0, noChanges);
     expect(units()).toEqual([]);
   });
 

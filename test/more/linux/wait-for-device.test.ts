@@ -19,15 +19,15 @@ it('node annotate --wait waits for the device and for its lease before it asks t
   };
 
   publish('5a:7d:2e:91:0c:55');
-  const none = await annotate();
+  const withoutDevice = await annotate();
   host.addFlannelInterface(MAC);
   const stale = await annotate();
   publish(MAC);
-  const there = await annotate();
+  const withDevice = await annotate();
 
-  expect(none).toMatch(
+  expect(withoutDevice).toMatch(
     /^error: Timed out waiting for flanneld\. The VXLAN device flannel\.1 does not exist\. Nothing was changed/,
   );
   expect(stale).toContain(`No lease has the IP 10.1.10.151 and the MAC ${MAC} of flannel.1`);
-  expect(there).toMatch(/^error: The kubeconfig \S+ does not exist/);
+  expect(withDevice).toMatch(/^error: The kubeconfig \S+ does not exist/);
 });

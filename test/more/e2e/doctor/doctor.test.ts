@@ -8,7 +8,7 @@ import { temporaryFolder } from '../../../support/cli/process.ts';
 import { freePorts } from '../../../support/network/ports.ts';
 import { DEFAULT_SITE_YAML } from '../../../support/sites.ts';
 
-function folderOf(leases: Readonly<Record<string, string>> = {}): string {
+function createFolder(leases: Readonly<Record<string, string>> = {}): string {
   return temporaryFolder({
     'flannel-bigip.yaml': `${DEFAULT_SITE_YAML}etcd: { endpoints: ["file:store.json"] }\n`,
     'store.json': bigipStoreJson(leases),
@@ -25,29 +25,29 @@ async function doctor(cwd: string, ...args: readonly string[]) {
 describe('doctor', () => {
   it('fails if the Kubernetes API is unreachable, unless --only selects etcd', async () => {
     const [port] = await freePorts(1);
-    const cwd = folderOf({ '10.244.100.0': '00:0c:29:2e:db:2e' });
+    const cwd = createFolder({ '10.244.100.0': '00:0c:29:2e:db:2e' });
     writeFileSync(
       `${cwd}/kubeconfig`,
       `apiVersion: v1\nkind: Config\nclusters: [{ name: a, cluster: { server: "http://127.0.0.1:${port}" } }]\ncontexts: [{ name: a, context: { cluster: a, user: a } }]\ncurrent-context: a\nusers: [{ name: a, user: {} }]\n`,
     );
-    const at = ['--kubeconfig', 'kubeconfig', '--timeout', '1s'];
-    const { code, failed } = await doctor(cwd, ...at);
+    const connectionArgs = ['--kubeconfig', 'kubeconfig', '--timeout', '1s'];
+    const { code, failed } = await doctor(cwd, ...connectionArgs);
     expect({ code, failed: failed.map(({ id }) => id) }).toEqual({
       code: 2,
       failed: ['nodes-reachable'],
     });
-    expect(await doctor(cwd, ...at, '--only', 'etcd')).toEndWith(0);
+    expect(await doctor(cwd, ...connectionArgs, '--only', 'etcd')).toEndWith(0);
   });
 
   it('waits until nothing fails', async () => {
-    const cwd = folderOf();
+    const cwd = createFolder();
     const waiting = runBuiltCli(['doctor', '--wait', '60s'], { cwd });
     expect(await runBuiltCli(['apply', '--yes'], { cwd })).toEndWith(0);
     expect(await waiting).toEndWith(0);
   });
 
   it('writes well-formed JUnit XML', async () => {
-    const { stdout } = await runBuiltCli(['doctor', '-o', 'junit'], { cwd: folderOf() });
+    const { stdout } = await runBuiltCli(['doctor', '-o', 'junit'], { cwd: createFolder() });
     const { status } = spawnSync('xmllint', ['--noout', '-'], { input: stdout });
     expect(status).toBe(0);
     expect(stdout).toContain(
@@ -58,9 +58,14 @@ describe('doctor', () => {
 
   it('fails within the timeout if etcd is unreachable, even if --only selects another check', async () => {
     const [port] = await freePorts(1);
-    const began = Date.now();
-    const at = ['--endpoints', `http://127.0.0.1:${port}`, '--timeout', '1s'];
-    const { code, checks } = await doctor(folderOf(), ...at, '--only', 'etcd-range');
+    const startedAt = Date.now();
+    const connectionArgs = ['--endpoints', `http://127.0.0.1:${port}`, '--timeout', '1s'];
+    const { code, checks } = await doctor(
+      createFolder(),
+      ...connectionArgs,
+      '--only',
+      'etcd-range',
+    );
     expect({ code, checks }).toEqual({
       code: 2,
       checks: [
@@ -68,13 +73,13 @@ describe('doctor', () => {
         expect.objectContaining({ id: 'etcd-range', because: 'etcd-reachable' }),
       ],
     });
-    expect(Date.now() - began).toBeLessThan(8_000);
+    expect(Date.now() - startedAt).toBeLessThan(8_000);
   });
 });
 
 describe('doctor bundle', () => {
   it('redacts secrets wherever they occur', async () => {
-    const cwd = folderOf();
+    const cwd = createFolder();
     const store = JSON.parse(readFileSync(`${cwd}/store.json`, 'utf8'));
     store.keys['/coreos.com/network/config'].value = JSON.stringify({
       Network: '10.244.0.0/16',
@@ -105,7 +110,7 @@ describe('doctor bundle', () => {
   });
 
   it('gives the same output with --from as the live site', async () => {
-    const cwd = folderOf();
+    const cwd = createFolder();
     const live = await runBuiltCli(['doctor', '-o', 'json'], { cwd });
     await runBuiltCli(['doctor', 'bundle', 'case.tar.gz'], { cwd });
     const recorded = await runBuiltCli(['doctor', '-o', 'json', '--from', `${cwd}/case.tar.gz`]);

@@ -12,23 +12,23 @@ const NETWORK = ['--network', '10.244.0.0/16'];
 
 describe('init asks for confirmation', () => {
   it('of a management address from a flag if no BIG-IP responds there', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
     const [port] = await freePorts(1);
     const silent = `https://127.0.0.1:${port}`;
     expect(
       await runWithPromptsInProcess([...INIT, ...NETWORK, '--bigip', silent], site.folder, [
         [`warning: No BIG-IP responds at ${silent}`, ''],
-        [`BIG-IP 1: management address`, `${CLEAR}${one.url}${ENTER}`],
+        [`BIG-IP 1: management address`, `${CLEAR}${bigip.url}${ENTER}`],
         ['SHA-256 fingerprint', INTERRUPT],
       ]),
     ).toEndWith(130);
   });
 
   it("of a self IP that is outside the BIG-IP's networks", async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
-    const unit = `${one.url},fingerprint=${one.fingerprint},name=f5`;
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
+    const unit = `${bigip.url},fingerprint=${bigip.fingerprint},name=f5`;
     expect(
       await runWithPromptsInProcess(
         [...INIT, ...NETWORK, '--bigip', unit],

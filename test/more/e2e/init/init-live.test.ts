@@ -12,7 +12,7 @@ const BIGIP = ['--bigip-public-ip', '10.1.10.9', '--bigip-vtep-mac', '00:0c:29:2
 
 describe('init with an etcd that serves both v2 and v3', () => {
   const etcd = useEtcd({ v2: true });
-  const init = (prefix: string, ...more: string[]) =>
+  const init = (prefix: string, ...extraArgs: string[]) =>
     runBuiltCli([
       'init',
       '--endpoints',
@@ -21,14 +21,14 @@ describe('init with an etcd that serves both v2 and v3', () => {
       prefix,
       '-f',
       '-',
-      ...more,
+      ...extraArgs,
     ]);
 
   it.each(['v2', 'v3'] as const)('imports the config and reservations from %s', async (api) => {
-    const hand = createEtcdTestClient(etcd, api);
-    await hand.put(`/${api}/config`, CONFIG_VALUE);
-    await hand.put(`/${api}/subnets/10.244.100.0-24`, LEASE_VALUE);
-    await hand.put(
+    const client = createEtcdTestClient(etcd, api);
+    await client.put(`/${api}/config`, CONFIG_VALUE);
+    await client.put(`/${api}/subnets/10.244.100.0-24`, LEASE_VALUE);
+    await client.put(
       `/${api}/subnets/10.244.23.0-24`,
       nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44'),
       3600,
@@ -62,18 +62,18 @@ describe('init with an etcd that serves both v2 and v3', () => {
     for (const api of ['v2', 'v3'] as const)
       await createEtcdTestClient(etcd, api).put('/both/config', CONFIG_VALUE);
 
-    const both = await init('/both', ...BIGIP);
-    const neither = await init('/unused', ...BIGIP);
-    const told = await init('/both', ...BIGIP, '--etcd-api', 'v2');
+    const bothApisResult = await init('/both', ...BIGIP);
+    const unusedPrefixResult = await init('/unused', ...BIGIP);
+    const explicitApiResult = await init('/both', ...BIGIP, '--etcd-api', 'v2');
 
     const missing = (flags: string) =>
       `error: Missing required values in non-interactive mode: ${flags}. Nothing was written. Pass the missing values as flags.\n`;
-    expect(both).toEndWith(64);
-    expect(both.stderr.endsWith(missing('--etcd-api'))).toBe(true);
-    expect(neither).toEndWith(64);
-    expect(neither.stderr.endsWith(missing('--etcd-api, --network'))).toBe(true);
-    expect(told).toEndWith(0);
-    expect(parse(told.stdout).etcd.api).toBe('v2');
+    expect(bothApisResult).toEndWith(64);
+    expect(bothApisResult.stderr.endsWith(missing('--etcd-api'))).toBe(true);
+    expect(unusedPrefixResult).toEndWith(64);
+    expect(unusedPrefixResult.stderr.endsWith(missing('--etcd-api, --network'))).toBe(true);
+    expect(explicitApiResult).toEndWith(0);
+    expect(parse(explicitApiResult.stdout).etcd.api).toBe('v2');
   });
 });
 
@@ -89,8 +89,8 @@ describe('init with an unreachable etcd', () => {
   ])('%s', async (_, args, expected, files) => {
     const [port] = await freePorts(1);
     const cwd = temporaryFolder();
-    const at = ['--endpoints', `127.0.0.1:${port}`, '-f', 'site.yaml'];
-    expect(await runBuiltCli(['init', ...at, ...args], { cwd })).toEndWith(expected, {
+    const connectionArgs = ['--endpoints', `127.0.0.1:${port}`, '-f', 'site.yaml'];
+    expect(await runBuiltCli(['init', ...connectionArgs, ...args], { cwd })).toEndWith(expected, {
       stderr: [`Cannot connect to etcd at 127.0.0.1:${port}: the connection was refused`],
     });
     expect(readdirSync(cwd)).toEqual(files);

@@ -11,32 +11,32 @@ import { DOWN, ENTER, INTERRUPT, UP } from '../../../support/cli/prompts.ts';
 const device = useBigipSimulators();
 const INIT = ['init', '--endpoints', 'file:store.json', '--yes', '--force', '--name', 'site-a'];
 
-const on = (site: BigIpSite, args: readonly string[]) =>
+const runInSite = (site: BigIpSite, args: readonly string[]) =>
   runBuiltCli(args, { cwd: site.folder, env: site.env });
 
 describe('init', () => {
   it('proposes static routes for a BIG-IP that is in the network of the nodes', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
-    const refused = await on(site, [...INIT, '--bigip', one.url]);
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
+    const refused = await runInSite(site, [...INIT, '--bigip', bigip.url]);
     const fingerprint = /[0-9A-F]{2}(:[0-9A-F]{2}){31}/.exec(refused.stderr)?.[0];
     expect(refused).toEndWith(64);
-    expect(one.requests.length).toBe(0);
-    expect(await on(site, [...INIT, '--bigip', `${one.url},fingerprint=${fingerprint}`])).toEndWith(
-      0,
-    );
-    const { stdout } = await on(site, ['diff']);
+    expect(bigip.requests.length).toBe(0);
+    expect(
+      await runInSite(site, [...INIT, '--bigip', `${bigip.url},fingerprint=${fingerprint}`]),
+    ).toEndWith(0);
+    const { stdout } = await runInSite(site, ['diff']);
     expect(stdout).toMatch(/\+ \d static routes in \/Common\n {6}10.244.23.0\/24 /);
   });
 
   it('reuses the site name that owns the existing routes to the nodes', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
-    const unit = ['--bigip', `${one.url},fingerprint=${one.fingerprint}`];
-    await on(site, [...INIT, ...unit]);
-    await on(site, ['apply', '--yes']);
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
+    const unit = ['--bigip', `${bigip.url},fingerprint=${bigip.fingerprint}`];
+    await runInSite(site, [...INIT, ...unit]);
+    await runInSite(site, ['apply', '--yes']);
     const words = ['init', '--endpoints', 'file:store.json', '--yes', '-f', '-', ...unit];
-    const { stdout, stderr } = await on(site, words);
+    const { stdout, stderr } = await runInSite(site, words);
     expect(parse(stdout).name).toBe('site-a');
     expect(stderr).toContain('owned by a site named site-a');
   });
@@ -44,7 +44,10 @@ describe('init', () => {
   it('lists the missing fingerprints of all BIG-IPs in one error in non-interactive mode', async () => {
     const units = [await device(), await device()];
     const site = new BigIpSite(units);
-    const { stderr } = await on(site, [...INIT, ...units.flatMap(({ url }) => ['--bigip', url])]);
+    const { stderr } = await runInSite(site, [
+      ...INIT,
+      ...units.flatMap(({ url }) => ['--bigip', url]),
+    ]);
     const [, options] = /non-interactive mode: (.*)\. Nothing was written/.exec(stderr) ?? [];
     expect(options?.split(', ')).toEqual(
       units.map(({ url }) => `--bigip ${url},fingerprint=VALUE`),
@@ -56,13 +59,13 @@ describe('init', () => {
     const first = await device({ hostname: a, peer: b, peerAddress: '127.0.0.2' });
     const port = Number(new URL(first.url).port);
     const second = { address: '127.0.0.2', port, underlay: '10.1.10.246/24' };
-    const other = await device({ hostname: b, peer: a, peerAddress: '127.0.0.1', ...second });
+    const peer = await device({ hostname: b, peer: a, peerAddress: '127.0.0.1', ...second });
     const site = new BigIpSite([first]);
     const unit = `${first.url},fingerprint=${first.fingerprint}`;
-    const asked = ['init', '--endpoints', 'file:store.json', '--bigip', unit];
+    const initArgs = ['init', '--endpoints', 'file:store.json', '--bigip', unit];
     expect(
       await runWithPromptsInProcess(
-        [...asked, '-f', 'new.yaml'],
+        [...initArgs, '-f', 'new.yaml'],
         site.folder,
         [
           ['Site name:', ENTER],
@@ -83,13 +86,13 @@ describe('init', () => {
     const { bigips } = parse(readFileSync(path.join(site.folder, 'new.yaml'), 'utf8'));
     expect(bigips).toMatchObject([
       { publicIP: '10.1.10.245', management: { url: first.url } },
-      { publicIP: '10.1.10.246', management: { url: other.url }, mode: 'static-routes' },
+      { publicIP: '10.1.10.246', management: { url: peer.url }, mode: 'static-routes' },
     ]);
-    expect(await on(site, [...asked, '--yes', '-f', 'alone.yaml'])).toEndWith(0, {
+    expect(await runInSite(site, [...initArgs, '--yes', '-f', 'alone.yaml'])).toEndWith(0, {
       stderr: [`can fail over to its HA peer ${b}`],
     });
-    const both = [...asked, '--bigip', `${other.url},fingerprint=${other.fingerprint}`];
-    const { stderr } = await on(site, [...both, '--yes', '-f', 'both.yaml']);
+    const pairArgs = [...initArgs, '--bigip', `${peer.url},fingerprint=${peer.fingerprint}`];
+    const { stderr } = await runInSite(site, [...pairArgs, '--yes', '-f', 'both.yaml']);
     expect(stderr).not.toContain('can fail over');
   });
 
@@ -97,8 +100,8 @@ describe('init', () => {
     const [a, b] = ['lb1.example.com', 'lb2.example.com'];
     const first = await device({ hostname: a, peer: b, peerAddress: '127.0.0.2' });
     const port = Number(new URL(first.url).port);
-    const other = { address: '127.0.0.2', port, underlay: '10.1.10.246/24' };
-    await device({ hostname: b, peer: a, peerAddress: '127.0.0.1', ...other });
+    const peerOptions = { address: '127.0.0.2', port, underlay: '10.1.10.246/24' };
+    await device({ hostname: b, peer: a, peerAddress: '127.0.0.1', ...peerOptions });
     const site = new BigIpSite([first]);
     const file = path.join(site.folder, 'flannel-bigip.yaml');
     const before = parse(readFileSync(file, 'utf8'));
@@ -122,34 +125,45 @@ describe('init', () => {
         { env: site.env },
       ),
     ).toEndWith(0);
-    const { bigips, ...others } = parse(readFileSync(file, 'utf8'));
-    expect({ ...others, bigips: bigips.slice(0, 1) }).toEqual(before);
+    const { bigips, ...otherFields } = parse(readFileSync(file, 'utf8'));
+    expect({ ...otherFields, bigips: bigips.slice(0, 1) }).toEqual(before);
     expect(bigips[1]).toMatchObject({ mode: 'static-routes', publicIP: '10.1.10.246' });
   });
 
   it('rejects a BIG-IP that is already in the site file', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
-    expect(await runWithPromptsInProcess(['init', '--bigip', one.url], site.folder)).toEndWith(1, {
-      screen: [`already has the BIG-IP at ${one.url}, named bigip-1`, '--file other.yaml'],
-    });
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
+    expect(await runWithPromptsInProcess(['init', '--bigip', bigip.url], site.folder)).toEndWith(
+      1,
+      {
+        screen: [`already has the BIG-IP at ${bigip.url}, named bigip-1`, '--file other.yaml'],
+      },
+    );
     const typed = await runWithPromptsInProcess(['init'], site.folder, [
       ['already defines the site site-a, with bigip-1.', ENTER],
       ['Which BIG-IP do you want to add?', ENTER],
-      ['BIG-IP 2: management address', `${one.url}${ENTER}`],
-      [`${one.url} has already been added as bigip-1`, INTERRUPT],
+      ['BIG-IP 2: management address', `${bigip.url}${ENTER}`],
+      [`${bigip.url} has already been added as bigip-1`, INTERRUPT],
     ]);
     expect(typed).toEndWith(130);
   });
 
   it('prompts for the password of a known user, retries after a typo, and recommends a mode', async () => {
-    const one = await device();
-    const site = new BigIpSite([one]);
-    const asked = ['init', '--endpoints', 'file:store.json', '--bigip', one.url, '-f', 'new.yaml'];
-    const question = `Password for ${one.user} on ${one.url}:`;
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
+    const initArgs = [
+      'init',
+      '--endpoints',
+      'file:store.json',
+      '--bigip',
+      bigip.url,
+      '-f',
+      'new.yaml',
+    ];
+    const question = `Password for ${bigip.user} on ${bigip.url}:`;
     const next = 'How do you want to continue?';
-    const ended = await runWithPromptsInProcess(
-      asked,
+    const result = await runWithPromptsInProcess(
+      initArgs,
       site.folder,
       [
         ['Site name:', ENTER],
@@ -160,36 +174,38 @@ describe('init', () => {
         [question, ENTER],
         ['No password was entered.', ''],
         // Typed here, it is not shown.
-        [next, `${one.password}${ENTER}`],
+        [next, `${bigip.password}${ENTER}`],
         [question, `<${ENTER}`],
         [next, `${DOWN}${ENTER}`],
-        [`User name for ${one.url}:`, `${one.user}${ENTER}`],
-        [question, `${one.password}${ENTER}`],
+        [`User name for ${bigip.url}:`, `${bigip.user}${ENTER}`],
+        [question, `${bigip.password}${ENTER}`],
         ["is in the nodes' network, so both modes work", ''],
         ["❯ Static routes: requires a self IP in the nodes' network (recommended)", ENTER],
         ['BIG-IP 1: name: (bigip-1)', ENTER],
         ["bigip-1: self IP in the nodes' network: (10.1.10.245)", ENTER],
         ['Write new.yaml?', ENTER],
       ],
-      { env: { BIGIP_USERNAME: one.user } },
+      { env: { BIGIP_USERNAME: bigip.user } },
     );
-    expect(ended).toEndWith(0);
-    expect(ended.screen).not.toContain(one.password);
-    const logins = one.requests.filter(({ path: at }) => at.endsWith('/authn/login'));
+    expect(result).toEndWith(0);
+    expect(result.screen).not.toContain(bigip.password);
+    const logins = bigip.requests.filter(({ path: requestPath }) =>
+      requestPath.endsWith('/authn/login'),
+    );
     expect(logins.length).toBe(2);
   });
 
   it('prompts for the password again after going back, and reuses it for the second BIG-IP', async () => {
     const units = [await device(), await device({ underlay: '10.1.10.246/24' })];
-    const [one, two] = units as [BigIpSimulator, BigIpSimulator];
+    const [first, second] = units as [BigIpSimulator, BigIpSimulator];
     const site = new BigIpSite(units);
-    const given = units.flatMap(({ url, fingerprint }) => [
+    const bigipArgs = units.flatMap(({ url, fingerprint }) => [
       '--bigip',
       `${url},fingerprint=${fingerprint}`,
     ]);
-    const question = `Password for ${one.user} on ${one.url}:`;
+    const question = `Password for ${first.user} on ${first.url}:`;
     const { screen } = await runWithPromptsInProcess(
-      ['init', '--endpoints', 'file:store.json', '-f', 'new.yaml', ...given],
+      ['init', '--endpoints', 'file:store.json', '-f', 'new.yaml', ...bigipArgs],
       site.folder,
       [
         ['Site name:', ENTER],
@@ -198,7 +214,7 @@ describe('init', () => {
         ['How do you want to continue?', `${DOWN}${DOWN}${ENTER}`],
         ['BIG-IP 1: mode:', `${UP}${ENTER}`],
         ['Cluster CIDR (pod network):', ENTER],
-        [question, `${one.password}${ENTER}`],
+        [question, `${first.password}${ENTER}`],
         ['BIG-IP 1: mode:', ENTER],
         ['BIG-IP 1: name: (bigip-1)', ENTER],
         ["bigip-1: self IP in the nodes' network: (10.1.10.245)", ENTER],
@@ -207,18 +223,18 @@ describe('init', () => {
         ["self IP in the nodes' network: (10.1.10.246)", ENTER],
         ['Write new.yaml?', ENTER],
       ],
-      { env: { BIGIP_USERNAME: one.user } },
+      { env: { BIGIP_USERNAME: first.user } },
     );
-    expect(screen).not.toContain(`on ${two.url}:`);
+    expect(screen).not.toContain(`on ${second.url}:`);
   });
 
   it("proposes a tunnel for a BIG-IP outside the nodes' network", async () => {
-    const one = await device({ underlay: '192.168.5.10/24' });
-    const site = new BigIpSite([one]);
-    const refused = await on(site, [...INIT, '--bigip', one.url]);
+    const simulator = await device({ underlay: '192.168.5.10/24' });
+    const site = new BigIpSite([simulator]);
+    const refused = await runInSite(site, [...INIT, '--bigip', simulator.url]);
     const fingerprint = /[0-9A-F]{2}(:[0-9A-F]{2}){31}/.exec(refused.stderr)?.[0];
-    const unit = `${one.url},fingerprint=${fingerprint},publicIP=192.168.5.10`;
-    const { stdout } = await on(site, [...INIT, '-f', '-', '--bigip', unit]);
+    const unit = `${simulator.url},fingerprint=${fingerprint},publicIP=192.168.5.10`;
+    const { stdout } = await runInSite(site, [...INIT, '-f', '-', '--bigip', unit]);
     const [bigip] = parse(stdout).bigips;
     expect(bigip).toMatchObject({ subnet: expect.anything(), publicIP: '192.168.5.10' });
   });

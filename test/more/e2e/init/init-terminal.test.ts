@@ -101,12 +101,12 @@ describe('init at a terminal', () => {
     expect(screen).toContain('Next: flannel-bigip diff --tmsh ');
   });
 
-  it.each([0, 4, 9, 15])('writes no file after Ctrl-C at prompt %i', async (at) => {
+  it.each([0, 4, 9, 15])('writes no file after Ctrl-C at prompt %i', async (questionIndex) => {
     const folder = temporaryFolder();
-    const [question = ''] = NEW_SITE[at] ?? [];
+    const [question = ''] = NEW_SITE[questionIndex] ?? [];
     expect(
       await runWithPromptsInProcess(['init'], folder, [
-        ...NEW_SITE.slice(0, at),
+        ...NEW_SITE.slice(0, questionIndex),
         [question, INTERRUPT],
       ]),
     ).toEndWith(130, { screen: ['error: Interrupted at the prompt. Nothing was changed.'] });
@@ -135,7 +135,7 @@ describe('init at a terminal', () => {
 
   it('explains why input is invalid, and accepts the correction', async () => {
     const folder = temporaryFolder();
-    const wrong: Readonly<Record<string, readonly [answer: string, objection: string]>> = {
+    const invalidInputs: Readonly<Record<string, readonly [answer: string, objection: string]>> = {
       'etcd endpoints:': ['ftp://a', 'The endpoint ftp://a is not'],
       'Cluster CIDR (pod network): (10.244.0.0/16)': ['10.244.0.5/16', 'has host bits'],
       'f5-a: underlay self IP': ['10.244.3.1', 'is inside the pod network'],
@@ -146,12 +146,12 @@ describe('init at a terminal', () => {
       ],
     };
     const corrected = NEW_SITE.flatMap(([question, keys]): PromptResponse[] => {
-      const mistake = wrong[question];
+      const mistake = invalidInputs[question];
       if (mistake === undefined) return [[question, keys]];
-      const [answer, objection] = mistake;
+      const [input, errorMessage] = mistake;
       return [
-        [question, `${answer}${ENTER}`],
-        [objection, `${CLEAR}${keys}`],
+        [question, `${input}${ENTER}`],
+        [errorMessage, `${CLEAR}${keys}`],
       ];
     });
     expect(await runWithPromptsInProcess(['init'], folder, corrected)).toEndWith(0);
@@ -221,14 +221,14 @@ describe('init at a terminal', () => {
 
 describe('init at a terminal, for a file that exists', () => {
   const before = NEW_SITE.slice(0, -1);
-  const isThere = `${FILE} already defines the site site-a, with bigip-1.`;
-  const instead: PromptResponse = [isThere, `${DOWN}${ENTER}`];
+  const existingSitePrompt = `${FILE} already defines the site site-a, with bigip-1.`;
+  const replaceResponse: PromptResponse = [existingSitePrompt, `${DOWN}${ENTER}`];
 
   it('leaves the file unchanged after Ctrl-C', async () => {
     const folder = temporaryFolder({ [FILE]: DEFAULT_SITE_YAML });
     expect(
       await runWithPromptsInProcess(['init'], folder, [
-        instead,
+        replaceResponse,
         ...before,
         [`Replace ${FILE}?`, INTERRUPT],
       ]),
@@ -251,7 +251,7 @@ describe('init at a terminal, for a file that exists', () => {
     const folder = temporaryFolder({ [FILE]: DEFAULT_SITE_YAML });
     expect(
       await runWithPromptsInProcess(['init'], folder, [
-        instead,
+        replaceResponse,
         ...before,
         [`The new file omits bigip-1, which the current ${FILE} declares`, ''],
         [`Replace ${FILE}?`, ENTER],
@@ -264,9 +264,9 @@ describe('init at a terminal, for a file that exists', () => {
 });
 
 describe('init at a terminal, extending a site file', () => {
-  const isThere = `${FILE} already defines the site site-a, with bigip-1.`;
+  const existingSitePrompt = `${FILE} already defines the site site-a, with bigip-1.`;
   const second: readonly PromptResponse[] = [
-    [isThere, ENTER],
+    [existingSitePrompt, ENTER],
     ['Which BIG-IP do you want to add?', ENTER],
     ['BIG-IP 2: management address', ENTER],
     ['BIG-IP 2: mode:', `${DOWN}${ENTER}`],
@@ -428,18 +428,26 @@ describe('init at a terminal, for a running cluster', () => {
 
 describe('init at a terminal, with a real etcd', () => {
   const tls = getTestCertificates();
-  const both = useEtcd({ v2: true });
+  const dualApiEtcd = useEtcd({ v2: true });
   const plain = useEtcd();
   const secure = useEtcd({ tls });
 
   it('asks for the etcd API if both v2 and v3 have flannel keys', async () => {
-    await createEtcdTestClient(both, 'v2').put('/both/config', CONFIG_VALUE);
-    await createEtcdTestClient(both, 'v3').put(
+    await createEtcdTestClient(dualApiEtcd, 'v2').put('/both/config', CONFIG_VALUE);
+    await createEtcdTestClient(dualApiEtcd, 'v3').put(
       '/both/config',
       '{"Network":"10.9.0.0/16","Backend":{"Type":"vxlan"}}',
     );
     const folder = temporaryFolder();
-    const args = ['init', '--endpoints', both.endpoints.join(), '--prefix', '/both', '--name', 'a'];
+    const args = [
+      'init',
+      '--endpoints',
+      dualApiEtcd.endpoints.join(),
+      '--prefix',
+      '/both',
+      '--name',
+      'a',
+    ];
 
     await runWithPromptsInProcess([...args, '--without-bigip'], folder, [
       ['v3 (flannel 0.18 and later): has a network config, 0 node leases, 0 reservations', DOWN],
@@ -454,10 +462,10 @@ describe('init at a terminal, with a real etcd', () => {
 
   it('asks for the etcd API if neither has flannel keys, and defaults to v3', async () => {
     const folder = temporaryFolder();
-    const at = ['--endpoints', both.endpoints.join(), '--prefix', '/unused'];
+    const connectionArgs = ['--endpoints', dualApiEtcd.endpoints.join(), '--prefix', '/unused'];
 
     await runWithPromptsInProcess(
-      ['init', ...at, '--name', 'a', '--network', '10.244.0.0/16', '--without-bigip'],
+      ['init', ...connectionArgs, '--name', 'a', '--network', '10.244.0.0/16', '--without-bigip'],
       folder,
       [
         ['Which etcd API version does flanneld use?', ENTER],
