@@ -41,7 +41,7 @@ const DOMAINS: Record<string, RouteDomainCase> = {
 
 describe.each(Object.entries(DOMAINS))('with a partition and a route domain (%s)', (_, domains) => {
   const { defaultRouteDomain, publicIP, management = [], shown = publicIP } = domains;
-  const [addressSuffix, inName] = publicIP === '%0' ? ['', ''] : [publicIP, '-rd2'];
+  const [addressSuffix, nameSuffix] = publicIP === '%0' ? ['', ''] : [publicIP, '-rd2'];
 
   async function started(mode: string) {
     const bigip = await device();
@@ -78,7 +78,7 @@ describe.each(Object.entries(DOMAINS))('with a partition and a route domain (%s)
     ]);
     expect(bigip.list('net/arp')).toMatchObject(
       DEFAULT_TEST_NODES.map(({ mac }, i) => ({
-        fullPath: `/k8s/flannel-site-a-10.244.100.${i + 2}${inName}`,
+        fullPath: `/k8s/flannel-site-a-10.244.100.${i + 2}${nameSuffix}`,
         ipAddress: `10.244.100.${i + 2}${shown}`,
         macAddress: mac,
       })),
@@ -113,7 +113,7 @@ describe.each(Object.entries(DOMAINS))('with a partition and a route domain (%s)
     expect(otherRoute).toMatchObject(routeInOtherDomain);
     expect(managedRoutes).toMatchObject(
       DEFAULT_TEST_NODES.map(({ subnet, number }) => ({
-        fullPath: `/k8s/flannel-site-a-${subnet}-24${inName}`,
+        fullPath: `/k8s/flannel-site-a-${subnet}-24${nameSuffix}`,
         network: `${subnet}${shown}/24`,
         gw: `10.1.10.${number}${shown}`,
       })),

@@ -242,11 +242,11 @@ describe('the pause between writes to v3', () => {
     const baselineDuration = await migrate();
     for (const n of NODES) await v3.remove(subnet(n));
     await v3.put(subnet(60), nodeValue(60), 3600);
-    const listenedTo = await migrate();
+    const watchedDuration = await migrate();
 
     // Two pauses, whatever else the machine does.
-    expect(listenedTo).toBeGreaterThan(2_000);
-    expect(listenedTo - baselineDuration).toBeGreaterThan(1_000);
+    expect(watchedDuration).toBeGreaterThan(2_000);
+    expect(watchedDuration - baselineDuration).toBeGreaterThan(1_000);
   });
 });
 

@@ -11,10 +11,10 @@ import type { BigIpFault } from './types.ts';
 
 /** The faults that a test has injected. */
 export class InjectedFaults {
-  readonly #pending: { readonly fault: BigIpFault; left: number }[] = [];
+  readonly #pending: { readonly fault: BigIpFault; remaining: number }[] = [];
 
   add(fault: BigIpFault): void {
-    this.#pending.push({ fault, left: fault.times ?? 1 });
+    this.#pending.push({ fault, remaining: fault.times ?? 1 });
   }
 
   /**
@@ -23,11 +23,11 @@ export class InjectedFaults {
    */
   take(method: string, path: string): BigIpFault | null {
     const match = this.#pending.find(
-      ({ fault, left }) =>
-        left > 0 && (fault.method ?? method) === method && path.includes(fault.path ?? ''),
+      ({ fault, remaining }) =>
+        remaining > 0 && (fault.method ?? method) === method && path.includes(fault.path ?? ''),
     );
     if (match === undefined) return null;
-    match.left -= 1;
+    match.remaining -= 1;
     return match.fault;
   }
 }

@@ -94,7 +94,7 @@ class FakeApiServer implements ApiServer {
   readonly requests: ApiRequest[] = [];
   readonly #certificates = getTestCertificates();
   readonly #tokens = new Map<string, User>();
-  readonly #failures: { failure: InjectedFailure; left: number }[] = [];
+  readonly #failures: { failure: InjectedFailure; remaining: number }[] = [];
   readonly #sockets = new Set<net.Socket>();
   readonly #watchClosers = new Set<() => void>();
   #hook: Hook | null = null;
@@ -122,7 +122,7 @@ class FakeApiServer implements ApiServer {
   }
 
   fail(failure: InjectedFailure): void {
-    this.#failures.push({ failure, left: failure.times });
+    this.#failures.push({ failure, remaining: failure.times });
   }
 
   before(hook: Hook | null): void {
@@ -252,11 +252,13 @@ class FakeApiServer implements ApiServer {
 
   #takeFailure({ verb, name }: ApiRequest): InjectedFailure | null {
     const pending = this.#failures.find(
-      ({ failure, left }) =>
-        left > 0 && failure.verb === verb && (failure.name === undefined || failure.name === name),
+      ({ failure, remaining }) =>
+        remaining > 0 &&
+        failure.verb === verb &&
+        (failure.name === undefined || failure.name === name),
     );
     if (!pending) return null;
-    pending.left -= 1;
+    pending.remaining -= 1;
     return pending.failure;
   }
 
