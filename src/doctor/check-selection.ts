@@ -76,9 +76,11 @@ export function selectsHostChecks(selectors: readonly string[], { bigips }: Site
   return selectors.some((selector) => !isBigipName(selector) && isHostSelector(selector));
 }
 
-/** Returns whether `--only` selects checks of this host and nothing else. */
-export function selectsOnlyHostChecks(only: string | undefined): boolean {
-  return only?.split(',').every(isHostSelector) ?? false;
+/** Returns whether `--only` names only checks of this host that can run without a site file. */
+export function isSiteFileOptional(only: string | undefined): boolean {
+  // `packets` pings the self IPs of the BIG-IPs, which only the site file has.
+  const needsNoSiteFile = (selector: string) => isHostSelector(selector) && selector !== 'packets';
+  return only?.split(',').every(needsNoSiteFile) ?? false;
 }
 
 function isHostSelector(selector: string): boolean {

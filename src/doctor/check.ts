@@ -50,6 +50,9 @@ export const CHECKS = [
 
 export type CheckId = (typeof CHECKS)[number]['id'];
 
+/** The message of a check that is skipped on a node because the user is not root. */
+export const REQUIRES_ROOT_MESSAGE = 'Requires root to send test packets from a pod';
+
 /** These checks are never reported as the root cause of packet loss. */
 const NEVER_CAUSE_PACKET_LOSS: readonly CheckId[] = [
   'site-file',

@@ -1,7 +1,7 @@
 import {
   DOCTOR_SELECTORS,
   expandCheckPrefixes,
-  selectsOnlyHostChecks,
+  isSiteFileOptional,
 } from '../../doctor/check-selection.ts';
 import {
   NO_PROVIDERS,
@@ -38,7 +38,7 @@ export async function loadProbeContext(
   context: CommandContext,
 ): Promise<ProbeContext> {
   const { runtime } = context;
-  if (!selectsOnlyHostChecks(flags.only)) {
+  if (!isSiteFileOptional(flags.only)) {
     return createProbeContext(flags, await loadSiteDraft(flags, runtime), context);
   }
 

@@ -13,6 +13,7 @@ import {
   type CheckResults,
   hasNoPacketLoss,
   listSectionCheckIds,
+  REQUIRES_ROOT_MESSAGE,
 } from '../check.ts';
 import {
   checkStrictRpFilter,
@@ -21,8 +22,6 @@ import {
   explainRpFilterDrop,
   explainWrongRoute,
 } from '../packet-drops.ts';
-
-const REQUIRES_ROOT_MESSAGE = 'Requires root to send test packets from a pod';
 
 const PING_CHECK_IDS = [
   'linux-packet-filter',

@@ -3,6 +3,7 @@ import {
   type CheckStatus,
   findFirstFailure,
   isSkippedWithoutCause,
+  REQUIRES_ROOT_MESSAGE,
 } from '../../doctor/check.ts';
 import { describeImpact, introduceCommands } from '../../doctor/remediation.ts';
 import { groupChecksForDisplay } from '../../doctor/sections.ts';
@@ -123,7 +124,7 @@ function formatSummary(checks: readonly Check[], style: Style): string {
     pluralize(failureCount, 'failure'),
     pluralize(count('warn'), 'warning'),
     `${count('pass')} passed`,
-    ...(skippedChecks.length > 0 ? [describeSkippedChecks(skippedChecks)] : []),
+    ...(skippedChecks.length > 0 ? [describeSkippedChecks(skippedChecks, checks)] : []),
   ];
 
   const line = wrapLine(counts.join(', '), style, 2);
@@ -131,13 +132,19 @@ function formatSummary(checks: readonly Check[], style: Style): string {
   return skippedChecks.length > 0 ? style.colour.yellow(line) : style.colour.green(line);
 }
 
-function describeSkippedChecks(checks: readonly Check[]): string {
-  // Running as root on a node does not help a check that was skipped because of a failure.
-  const nodeOnlyCount = checks.filter(
-    (check) => isSkippedWithoutCause(check) && /^(linux-|packets)/.test(check.id),
-  ).length;
+function describeSkippedChecks(skipped: readonly Check[], checks: readonly Check[]): string {
+  const nodeOnlyCount = skipped.filter((check) => wouldRunAsRootOnNode(check, checks)).length;
   const partialHint =
     nodeOnlyCount > 0 ? ` (${nodeOnlyCount} of them can run only as root on a node)` : '';
-  const hint = nodeOnlyCount === checks.length ? ' (run doctor as root on a node)' : partialHint;
-  return `${checks.length} not checked${hint}`;
+  const hint = nodeOnlyCount === skipped.length ? ' (run doctor as root on a node)' : partialHint;
+  return `${skipped.length} not checked${hint}`;
+}
+
+/** Returns whether a check was skipped only because `doctor` did not run as root on a node. */
+function wouldRunAsRootOnNode(check: Check, checks: readonly Check[]): boolean {
+  if (!isSkippedWithoutCause(check) || !/^(linux-|packets)/.test(check.id)) return false;
+
+  // On a node, a check can also be skipped for other reasons, such as a missing site file.
+  const isOnNode = checks.some(({ id, status }) => id.startsWith('linux-') && status !== 'skip');
+  return !isOnNode || check.message === REQUIRES_ROOT_MESSAGE;
 }
