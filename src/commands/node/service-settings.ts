@@ -88,12 +88,14 @@ export function resolveUnitSettings(
   }
 
   const unitFolders = [path.resolve(cwd, flags.unitDir), ...SYSTEMD_UNIT_FOLDERS];
+  const flanneldUnit = completeUnitName(flags.flanneldUnit);
+  const kubeletUnit = completeUnitName(flags.kubeletUnit);
   const flanneld =
     flags.flanneldEnv === undefined
-      ? findLocalFlanneld(flags.flanneldUnit, unitFolders)
+      ? findLocalFlanneld(flanneldUnit, unitFolders)
       : readLocalFlanneld(flags.flanneldEnv, cwd);
   const kubeconfig =
-    flags.kubeconfig ?? findKubeletKubeconfig(flags.kubeletUnit, unitFolders) ?? KUBELET_KUBECONFIG;
+    flags.kubeconfig ?? findKubeletKubeconfig(kubeletUnit, unitFolders) ?? KUBELET_KUBECONFIG;
 
   const etcdFlags = mergeEtcdFlags(flags, flanneld?.settings ?? {}, cwd);
   const password = flanneld?.settings.password;
@@ -107,8 +109,8 @@ export function resolveUnitSettings(
         ? currentExecutableCommand()
         : [path.resolve(cwd, flags.executable)],
     stateFolder: path.resolve(cwd, flags.stateDir),
-    flanneldUnit: flags.flanneldUnit,
-    kubeletUnit: flags.kubeletUnit,
+    flanneldUnit,
+    kubeletUnit,
     kubeconfig: path.resolve(cwd, kubeconfig),
     environmentFiles: flanneld?.environmentFiles ?? [],
     environment,
@@ -121,6 +123,13 @@ export function resolveUnitSettings(
     pin: !flags.noPin,
     annotate: !flags.noAnnotate,
   };
+}
+
+/** Appends `.service` to a name without a unit type, as `systemctl` does. systemd ignores such a name in a unit file. */
+function completeUnitName(name: string): string {
+  const hasUnitType =
+    /\.(service|socket|target|device|(auto)?mount|swap|timer|path|slice|scope)$/.test(name);
+  return hasUnitType ? name : `${name}.service`;
 }
 
 /** Returns the etcd flags of the annotation units. A flag of this command overrides flanneld's setting. */
