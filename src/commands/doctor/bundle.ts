@@ -1,6 +1,6 @@
-import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { EXIT } from '../../model/errors.ts';
+import { readFileText } from '../../files/text-file.ts';
+import { CliError, EXIT } from '../../model/errors.ts';
 import { writeSupportBundle } from '../../probes/bundle.ts';
 import { diagnoseLive } from '../../probes/collect.ts';
 import { defineCommand } from '../command.ts';
@@ -36,8 +36,18 @@ export const doctorBundleCommand = defineCommand({
   },
 });
 
-/** Returns the path of the site file's etcd password file, if that file exists on this host. */
+/**
+ * Returns the path of the site file's etcd password file, if this user can read that file. Another user may
+ * provide the password in the environment instead.
+ */
 function findDeclaredPasswordFile({ site, folder }: LoadedSite): string | undefined {
-  const file = site.etcd.passwordFile && path.resolve(folder, site.etcd.passwordFile);
-  return file && existsSync(file) ? file : undefined;
+  const { passwordFile } = site.etcd;
+  if (passwordFile === undefined) return undefined;
+  try {
+    readFileText(passwordFile, folder);
+    return path.resolve(folder, passwordFile);
+  } catch (error) {
+    if (error instanceof CliError) return undefined;
+    throw error;
+  }
 }
