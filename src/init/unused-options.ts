@@ -97,7 +97,7 @@ function findUnusedConnectionFlags(
     if (isExistingFile) return 'Adding a BIG-IP does not change the existing connection settings.';
     if (kubernetes?.nodeList !== undefined) return 'The Nodes are read from --node-list instead.';
     if (name === 'password-file')
-      return 'Later commands cannot read that path. Use a regular file.';
+      return 'Only this process can read that path. Use a regular file.';
     if (name === 'node-list') return 'A node list is not used when the leases are in etcd.';
     if (name === 'context') return 'No kubeconfig has that context. Pass --kubeconfig.';
     return 'The connection to etcd does not use it.';

@@ -28,7 +28,7 @@ export interface ValidateFilesOptions {
 export interface CheckedFiles extends Omit<ValidationResult, 'notices'> {
   /** The files that were found in folders but not validated. */
   readonly skippedFiles: readonly SkippedFile[];
-  /** The files that explain why nothing was checked. It matters only if `files` is empty. */
+  /** The files that explain why nothing was checked. They are reported only if `files` is empty. */
   readonly unchecked: UncheckedFiles;
 }
 

@@ -165,7 +165,7 @@ function enablesTunnelSync(change: Change): boolean {
 /**
  * Splits the changes of a BIG-IP into stages. Both units of an HA pair finish a stage before either
  * starts the next. The peer's changes also determine the stages, because an interrupted run may have
- * left the units at different ones.
+ * left the units at different stages.
  */
 function splitIntoStages(
   changes: readonly Change[],

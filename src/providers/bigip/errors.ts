@@ -60,7 +60,7 @@ export function isDeviceRejection(error: unknown): error is DeviceError {
   return error instanceof DeviceError && ['role', 'refused'].includes(error.kind);
 }
 
-/** Returns whether a BIG-IP rejected a self IP because its VLAN or tunnel has only just joined a route domain. That passes after a moment. */
+/** Returns whether a BIG-IP rejected a self IP because its VLAN or tunnel has only just joined a route domain. The same request succeeds a moment later. */
 export function isVlanNotReady(error: unknown): boolean {
   return (
     error instanceof DeviceError && /01070712:.*(netlink|device index|ioctl)/i.test(error.message)
