@@ -35,7 +35,8 @@ async function measurePause(
   let second = 0;
   while (isPausing) {
     await session.clock.advance(999);
-    onSecond?.(++second);
+    second++;
+    onSecond?.(second);
     await session.clock.advance(1);
   }
   return second;
