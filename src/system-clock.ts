@@ -6,4 +6,8 @@ export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   sleep: (delayMs, signal) => sleep(delayMs, undefined, { signal }).catch(() => undefined),
   timeoutSignal: (delayMs) => AbortSignal.timeout(Math.ceil(delayMs)),
+  startTimer(delayMs, onTimeout) {
+    const timer = setTimeout(onTimeout, delayMs);
+    return () => clearTimeout(timer);
+  },
 };

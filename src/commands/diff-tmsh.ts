@@ -72,13 +72,12 @@ async function readListingFromStdin(runtime: Runtime, timeout = '1m'): Promise<s
     'Timed out waiting for the output of `tmsh list` on standard input.',
     'Pipe that output into this command, or add `</dev/null` to assume an unconfigured BIG-IP.',
   );
-  const timer = setTimeout(
-    () => runtime.stdin.destroy(timeoutError),
-    parseDuration(timeout, 'timeout'),
+  const cancelTimer = runtime.clock.startTimer(parseDuration(timeout, 'timeout'), () =>
+    runtime.stdin.destroy(timeoutError),
   );
   try {
     return await readTextInput('-', runtime, LISTING_INPUT);
   } finally {
-    clearTimeout(timer);
+    cancelTimer();
   }
 }

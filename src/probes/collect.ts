@@ -1,5 +1,4 @@
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isHealthy, type Observations } from '../doctor/check.ts';
 import {
   filterSelectedChecks,
@@ -69,7 +68,7 @@ export async function diagnoseLive(
   const formatCommand = await loadCommandFormatter();
   const runChecks = context.hasSiteFile ? diagnose : diagnoseWithoutSiteFile;
   return withProviders(access, runtime, async (providers) => {
-    const deadline = Date.now() + timeLimitMs;
+    const deadline = runtime.clock.monotonicMs() + timeLimitMs;
     for (;;) {
       const state = await addServiceSlices(providers, await providers.read());
       const observed = skipHostUnlessNode(state, site, isDeclaredNode);
@@ -80,10 +79,10 @@ export async function diagnoseLive(
 
       const diagnosis = runChecks(observations, formatCommand);
       const checks = filterSelectedChecks(diagnosis.checks, isSelected);
-      if (isHealthy(checks) || Date.now() + RECHECK_INTERVAL_MS > deadline) {
+      if (isHealthy(checks) || runtime.clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline) {
         return { ...diagnosis, checks };
       }
-      await sleep(RECHECK_INTERVAL_MS);
+      await runtime.clock.sleep(RECHECK_INTERVAL_MS);
     }
   });
 }
@@ -155,7 +154,7 @@ async function openDoctorProviders(
     ...pingOptions,
   };
   const subnetFile = flags.subnetFile && path.resolve(context.runtime.cwd, flags.subnetFile);
-  const host = openForReading(new HostProvider(traceOptions, subnetFile));
+  const host = openForReading(new HostProvider(context.runtime.clock, traceOptions, subnetFile));
 
   const isNeeded = (providerName: string) => isProviderNeededForChecks(providerName, isSelected);
   return context.openProviders(flags.only, isNeeded, {

@@ -128,7 +128,7 @@ function addLocalFilterDrops(
     provider.ping(Array<string>(DROP_TEST_PACKETS).fill(localPodIP), routeDomain).then(() => true);
   return catchPingFailure(async () => ({
     ...pings,
-    drops: await measureFilterDrops(sendPackets, DROP_TEST_PACKETS),
+    drops: await measureFilterDrops(sendPackets, DROP_TEST_PACKETS, provider.access.clock),
   }));
 }
 

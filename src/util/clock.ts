@@ -11,4 +11,10 @@ export interface Clock {
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
   /** Returns a signal that aborts with a `TimeoutError` after the delay. It does not keep the process alive. */
   timeoutSignal(delayMs: number): AbortSignal;
+  /**
+   * Calls `onTimeout` after the delay, to limit the time of other work. Until then, it keeps the process alive.
+   *
+   * @returns a function that cancels the timer
+   */
+  startTimer(delayMs: number, onTimeout: () => void): () => void;
 }

@@ -83,7 +83,7 @@ export async function watchSite(
     pruneAfterMs,
     lastLeases: new Map(),
     leaseRestores: new RestoreHistory(runtime.clock),
-    loginHistory: new LoginHistory(true),
+    loginHistory: new LoginHistory(runtime.clock, true),
     unsavedSince: new Map(),
     recentRestores: [],
     lastPageVisitAt: Number.NEGATIVE_INFINITY,

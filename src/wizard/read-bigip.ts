@@ -197,13 +197,15 @@ export class BigipDiscovery {
     const { url } = target;
     const { insecure = false } = this.flags;
     const fingerprint = insecure ? null : target.fingerprint;
-    const access = { ...target, fingerprint, insecure, timeout: this.#timeout };
+    const { clock } = this.runtime;
+    const access = { ...target, fingerprint, insecure, timeout: this.#timeout, clock };
     const provider = new BigipProvider(
       {
         name: url,
         names: DEFAULT_DEVICE_NAMES,
         needsMac: false,
         unsavedStateFile: null,
+        clock,
         getCredentials: async () => access,
       },
       url,

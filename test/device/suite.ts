@@ -8,6 +8,7 @@ import { CliError, EXIT, type ExitCode, formatErrorWithFix } from '../../src/mod
 import { DeviceClient } from '../../src/providers/bigip/client.ts';
 import { DeviceError, isDeviceRejection } from '../../src/providers/bigip/errors.ts';
 import { SAVE_CONFIG_URL } from '../../src/providers/bigip/urls.ts';
+import { systemClock } from '../../src/system-clock.ts';
 import { startBigIp } from '../support/bigip/device.ts';
 import { notTestable, type TestContext, testAssumption, type Verdict } from './assumption.ts';
 import { LIFECYCLE_ASSUMPTIONS } from './lifecycle.ts';
@@ -83,7 +84,16 @@ async function runOnSimulator(runtime: SuiteRuntime): Promise<ExitCode> {
   const simulator = await startBigIp({ hostname: SIMULATOR_HOSTNAME, macDelay: 0 });
   const { url, ca, user, password } = simulator;
   const timeout = REQUEST_TIMEOUT_MS;
-  const access = { url, ca, user, password, fingerprint: null, insecure: false, timeout };
+  const access = {
+    url,
+    ca,
+    user,
+    password,
+    fingerprint: null,
+    insecure: false,
+    clock: systemClock,
+    timeout,
+  };
   try {
     return await runOnTarget({ access, hostname: SIMULATOR_HOSTNAME, isSimulator: true }, runtime);
   } finally {

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { CliError } from '../../src/model/errors.ts';
 import type { DeviceAccess } from '../../src/providers/bigip/connection.ts';
 import { parseFingerprint } from '../../src/site/read-management.ts';
+import { systemClock } from '../../src/system-clock.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -41,6 +42,7 @@ export function readRealTarget(env: Environment): Target | null {
     ...readTrustSettings(env),
     insecure: false,
     timeout: REQUEST_TIMEOUT_MS,
+    clock: systemClock,
   };
   return { access, hostname, isSimulator: false };
 }

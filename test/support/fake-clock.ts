@@ -30,14 +30,14 @@ export class FakeClock implements Clock {
         signal?.removeEventListener('abort', wakeUp);
         resolve();
       };
-      const cancel = this.#startTimer(delayMs, wakeUp);
+      const cancel = this.startTimer(delayMs, wakeUp);
       signal?.addEventListener('abort', wakeUp);
     });
   }
 
   timeoutSignal(delayMs: number): AbortSignal {
     const controller = new AbortController();
-    this.#startTimer(delayMs, () =>
+    this.startTimer(delayMs, () =>
       controller.abort(new DOMException('The operation timed out.', 'TimeoutError')),
     );
     return controller.signal;
@@ -56,8 +56,7 @@ export class FakeClock implements Clock {
     this.#elapsedMs = endsAt;
   }
 
-  /** @returns a function that cancels the timer */
-  #startTimer(delayMs: number, fire: () => void): () => void {
+  startTimer(delayMs: number, fire: () => void): () => void {
     // As in Node.js, a timer takes at least one millisecond.
     const timer = { dueAt: this.#elapsedMs + Math.max(delayMs, 1), fire };
     const position = this.#timers.findLastIndex(({ dueAt }) => dueAt <= timer.dueAt) + 1;

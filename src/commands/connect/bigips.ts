@@ -112,6 +112,7 @@ export function createBigipProviderFactory(
       fingerprint: insecure ? null : fingerprint,
       insecure,
       timeout,
+      clock: runtime.clock,
     };
 
     let credentials: BigipCredentials;
@@ -125,6 +126,7 @@ export function createBigipProviderFactory(
           `/${names.partition}/${names.tunnel}`,
         ),
         needsMac,
+        clock: runtime.clock,
         async getCredentials() {
           credentials = await sharedCredentials.get();
           return { ...server, ...credentials };

@@ -124,6 +124,7 @@ export async function resolveEtcdConnection(
     credentials: sharedCredentials && (await sharedCredentials.get()),
     passwordFile: passwordFile && path.resolve(passwordFile.baseFolder, passwordFile.value),
     proxy: flags.useEnvProxy && !isFile ? resolveProxy(endpointUrls, runtime, origins) : null,
+    clock: runtime.clock,
   };
 
   let currentCredentials = connection.credentials;

@@ -158,8 +158,8 @@ export function createCredentialPluginContext(
   runtime: Runtime,
   timeout: number,
 ): CredentialPluginRuntime {
-  const { env, stderr } = runtime;
+  const { env, stderr, clock } = runtime;
   const lendTerminal: CredentialPluginRuntime['lendTerminal'] = (work) =>
     withExclusiveTerminal(runtime, work);
-  return { env, stderr, lendTerminal: canPrompt(runtime) ? lendTerminal : null, timeout };
+  return { env, stderr, lendTerminal: canPrompt(runtime) ? lendTerminal : null, timeout, clock };
 }

@@ -82,7 +82,7 @@ export const nodePinMacCommand = defineCommand({
     const pinFlags = parsePinFlags(flags);
     const stateFile = pinnedStatePath(path.resolve(runtime.cwd, flags.stateDir));
     const storedState = readPinnedState(stateFile);
-    const deadline = Date.now() + parseDuration(flags.wait, 'wait');
+    const deadline = runtime.clock.monotonicMs() + parseDuration(flags.wait, 'wait');
     const network = await readPinNetwork(flags, runtime);
     const vni = parseVni(flags.vni) ?? network?.vni ?? null;
 

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { CliError, type ExitCode } from '../../model/errors.ts';
 import type { Runtime } from '../../output/runtime.ts';
@@ -10,6 +9,7 @@ import type { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { readVxlanDevice } from '../../providers/host/vxlan.ts';
 import type { KubernetesProvider } from '../../providers/kubernetes/provider.ts';
 import type { Site } from '../../site/site.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { Job } from '../job.ts';
 import { NO_PROVIDERS, openForReading, openForWriting, withProviders } from '../providers.ts';
 import { executeJob, type RunOptions, showPlan } from '../run.ts';
@@ -40,7 +40,7 @@ export function annotateLocalNode(
     const { waitLimit } = options;
     if (waitLimit !== null) {
       const label = `Waiting up to ${waitLimit.text} for flanneld to create its VXLAN device and lease`;
-      await showWhileWaiting(runtime, label, waitForDevice(etcd, waitLimit.ms));
+      await showWhileWaiting(runtime, label, waitForDevice(etcd, waitLimit.ms, runtime.clock));
     }
     if (options.check) return (await showPlan(job, providers, options)).code;
     return executeJob(job, providers, options);
@@ -54,17 +54,17 @@ const POLL_INTERVAL_MS = 250;
  *
  * @throws CliError (exit 1) on timeout, or if etcd cannot be read
  */
-async function waitForDevice(etcd: EtcdProvider, timeoutMs: number): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
+async function waitForDevice(etcd: EtcdProvider, timeoutMs: number, clock: Clock): Promise<void> {
+  const deadline = clock.monotonicMs() + timeoutMs;
   for (;;) {
     const missing = await describeMissingSetup((await etcd.read()).keys);
     if (missing === null) return;
-    if (Date.now() >= deadline) {
+    if (clock.monotonicMs() >= deadline) {
       throw new CliError(`Timed out waiting for flanneld. ${missing} Nothing was changed.`, {
         fix: 'Check that flanneld is running on this host, or increase --wait.',
       });
     }
-    await sleep(POLL_INTERVAL_MS);
+    await clock.sleep(POLL_INTERVAL_MS);
   }
 }
 

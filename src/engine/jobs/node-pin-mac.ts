@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type PinnedState, writePinnedState } from '../../files/pinned-state.ts';
 import { CliError, EXIT, type ExitCode } from '../../model/errors.ts';
 import { writeDocument } from '../../output/formats/json-yaml.ts';
@@ -19,6 +18,7 @@ import {
   readVxlanDevice,
   setLinkMac,
 } from '../../providers/host/vxlan.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { RunOptions } from '../run.ts';
 
 /** How often the underlay interface is checked while waiting for it to come up. */
@@ -31,7 +31,7 @@ interface PinRequest {
   readonly storedState: PinnedState;
   readonly network: PinNetwork | null;
   readonly vni: number | null;
-  /** When to stop waiting for the underlay interface, in milliseconds since the epoch. */
+  /** When to stop waiting for the underlay interface, as a value of `Clock.monotonicMs`. */
   readonly deadline: number;
 }
 
@@ -47,7 +47,7 @@ export async function pinMacs(
   const { stateFile, storedState } = request;
   const results: PinResult[] = [];
   for (const family of ['ipv4', 'ipv6'] as const) {
-    const result = await planDevice(family, request);
+    const result = await planDevice(family, request, runtime.clock);
     if (result !== null) results.push(result);
   }
 
@@ -69,7 +69,11 @@ export async function pinMacs(
  * Decides what to do with the flannel device of one address family, waiting for the underlay
  * interface if necessary. Returns null if the family needs no device.
  */
-async function planDevice(family: FamilyName, request: PinRequest): Promise<PinResult | null> {
+async function planDevice(
+  family: FamilyName,
+  request: PinRequest,
+  clock: Clock,
+): Promise<PinResult | null> {
   const { storedState, deadline } = request;
   const vni = request.vni ?? storedState[family]?.vni ?? storedState.ipv4?.vni ?? 1;
   const name = formatFlannelDeviceName(family, vni);
@@ -78,8 +82,10 @@ async function planDevice(family: FamilyName, request: PinRequest): Promise<PinR
     const step = await inspectDevice(family, name, vni, request);
     if (step === null) return null;
     if (step.do !== 'wait') return { name, family, step };
-    if (Date.now() >= deadline) return { name, family, step: chooseStepAfterTimeout(name, step) };
-    await sleep(POLL_INTERVAL_MS);
+    if (clock.monotonicMs() >= deadline) {
+      return { name, family, step: chooseStepAfterTimeout(name, step) };
+    }
+    await clock.sleep(POLL_INTERVAL_MS);
   }
 }
 

@@ -19,7 +19,7 @@ export function repairHost(
   const access = {
     ...NO_PROVIDERS,
     etcd: openForReading(etcd),
-    host: openForWriting(new HostProvider()),
+    host: openForWriting(new HostProvider(runtime.clock)),
   };
   const job: Job = {
     siteName: site?.name ?? null,

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type Attributes,
   matchesAttributes,
@@ -74,7 +73,7 @@ export async function applyDeviceChange(client: DeviceClient, change: DeviceChan
       return;
     } catch (error) {
       if (attempt === MAX_WRITE_ATTEMPTS) throw error;
-      await waitForRetry(error);
+      await waitForRetry(client, error);
       // After a lost reply or a concurrent write, only a new read shows whether to write again.
       current = await readCurrentAttributes(client, change).catch(() => {
         throw error;
@@ -84,8 +83,8 @@ export async function applyDeviceChange(client: DeviceClient, change: DeviceChan
 }
 
 /** Resolves when a failed write may be tried again. Rethrows the error if another attempt cannot help. */
-async function waitForRetry(error: unknown): Promise<void> {
-  if (isVlanNotReady(error)) return sleep(VLAN_READY_DELAY_MS);
+async function waitForRetry(client: DeviceClient, error: unknown): Promise<void> {
+  if (isVlanNotReady(error)) return client.sleep(VLAN_READY_DELAY_MS);
   const isRetryable = error instanceof DeviceError && ['lost', 'conflict'].includes(error.kind);
   if (!isRetryable) throw error;
 }

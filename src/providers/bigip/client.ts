@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Agent, request } from 'undici';
 import { MAX_PAGES, readBoundedReply, TooManyPagesError } from '../../util/bounded-reply.ts';
+import type { Clock } from '../../util/clock.ts';
 import { createDeviceAgent, type DeviceAccess } from './connection.ts';
 import { DeviceError, explainDeviceConnectionError } from './errors.ts';
 import { LoginHistory } from './login-history.ts';
@@ -22,7 +22,7 @@ interface Release {
  */
 export type DeviceReader = Pick<
   DeviceClient,
-  'get' | 'list' | 'write' | 'version' | 'defaultRouteDomain'
+  'get' | 'list' | 'write' | 'version' | 'defaultRouteDomain' | 'sleep'
 >;
 
 const LOGIN_URL = '/mgmt/shared/authn/login';
@@ -79,7 +79,7 @@ export class DeviceClient {
   /** @param loginHistory the login results of earlier clients, so that no rejected login is repeated */
   constructor(
     readonly access: DeviceAccess,
-    readonly loginHistory = new LoginHistory(),
+    readonly loginHistory = new LoginHistory(access.clock),
   ) {
     this.host = new URL(access.url).host;
     this.#agent = createDeviceAgent(access);
@@ -92,7 +92,8 @@ export class DeviceClient {
    * @throws DeviceError if the BIG-IP is unreachable or rejects the credentials
    */
   async open(): Promise<void> {
-    const isRenewalDue = this.#token !== null && performance.now() >= this.#renewTokenAt;
+    const isRenewalDue =
+      this.#token !== null && this.access.clock.monotonicMs() >= this.#renewTokenAt;
     await (this.#latestLogin === null || isRenewalDue ? this.startLogin() : this.#latestLogin);
     if (this.#token !== null && !hasWritableTokens(await this.version())) await this.discardToken();
   }
@@ -165,6 +166,11 @@ export class DeviceClient {
     return this.#defaultRouteDomains.lookUp(partition);
   }
 
+  /** Waits between two requests, so that the BIG-IP's state has time to change. */
+  sleep(delayMs: number): Promise<void> {
+    return this.access.clock.sleep(delayMs);
+  }
+
   /** Clears the cached release and route domains, which an upgrade or an administrator may change. */
   clearCache(): void {
     this.#release = null;
@@ -191,7 +197,7 @@ export class DeviceClient {
     const previousToken = this.#token;
     const { token, lifetimeMs } = parseLoginReply(reply);
     this.#token = token;
-    this.#renewTokenAt = performance.now() + lifetimeMs * TOKEN_RENEWAL_FRACTION;
+    this.#renewTokenAt = this.access.clock.monotonicMs() + lifetimeMs * TOKEN_RENEWAL_FRACTION;
     await this.deleteToken(previousToken);
   }
 
@@ -239,7 +245,7 @@ export class DeviceClient {
 
     const outcome = await sendDelete();
     if (outcome.kind === 'failed' && outcome.error.kind === 'refused-token') {
-      await sleep(TOKEN_DELETION_RETRY_DELAY_MS);
+      await this.sleep(TOKEN_DELETION_RETRY_DELAY_MS);
       await sendDelete();
     }
   }
@@ -279,11 +285,11 @@ export class DeviceClient {
     shouldRetryUnknownPath?: () => Promise<boolean>,
   ): Promise<RestObject | null> {
     const timeoutMs = this.chooseTimeout(path);
-    const startedAt = performance.now();
+    const startedAt = this.access.clock.monotonicMs();
     let deadline = startedAt + timeoutMs;
     let delayMs = INITIAL_RETRY_DELAY_MS;
     for (;;) {
-      const remainingMs = deadline - performance.now();
+      const remainingMs = deadline - this.access.clock.monotonicMs();
       const outcome = await this.sendOnce(method, path, body, Math.min(remainingMs, timeoutMs));
       if (outcome.kind === 'ok') return outcome.body;
       if (outcome.kind === 'absent') return null;
@@ -294,7 +300,7 @@ export class DeviceClient {
       }
 
       deadline = Math.max(deadline, startedAt + this.chooseTimeout(path, outcome.task));
-      delayMs = await backOff(delayMs, deadline, outcome.error);
+      delayMs = await backOff(delayMs, deadline, outcome.error, this.access.clock);
     }
   }
 
@@ -359,7 +365,7 @@ export class DeviceClient {
         ...this.buildAuthHeaders(path),
       },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-      signal: AbortSignal.timeout(Math.ceil(timeoutMs)),
+      signal: this.access.clock.timeoutSignal(timeoutMs),
     });
     return { status: response.statusCode, text: await readBoundedReply(response.body) };
   }
@@ -378,9 +384,14 @@ export class DeviceClient {
  * @returns the delay for the next retry
  * @throws `error` if the delay would pass the deadline
  */
-async function backOff(delayMs: number, deadline: number, error: DeviceError): Promise<number> {
-  if (performance.now() + delayMs > deadline) throw error;
-  await sleep(delayMs);
+async function backOff(
+  delayMs: number,
+  deadline: number,
+  error: DeviceError,
+  clock: Clock,
+): Promise<number> {
+  if (clock.monotonicMs() + delayMs > deadline) throw error;
+  await clock.sleep(delayMs);
   return Math.min(delayMs * 2, MAX_RETRY_DELAY_MS);
 }
 

@@ -4,6 +4,7 @@ import { connect, rootCertificates, type TLSSocket } from 'node:tls';
 import { Agent, buildConnector } from 'undici';
 import { readFileText } from '../../files/text-file.ts';
 import { fileAccessError } from '../../model/errors.ts';
+import type { Clock } from '../../util/clock.ts';
 import { DeviceError } from './errors.ts';
 
 /** The address, TLS settings and credentials for connecting to one BIG-IP. */
@@ -24,6 +25,7 @@ export interface DeviceAccess {
   readonly credentialsSource?: string;
   /** The timeout of each request in milliseconds, including its retries. */
   readonly timeout: number;
+  readonly clock: Clock;
 }
 
 export interface ServerCertificate {

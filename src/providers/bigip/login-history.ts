@@ -1,3 +1,4 @@
+import type { Clock } from '../../util/clock.ts';
 import { DeviceError } from './errors.ts';
 import type { RequestOutcome } from './reply.ts';
 
@@ -22,7 +23,10 @@ export class LoginHistory {
    * @param isService true for `watch`, which retries a rejected login hourly if it succeeded
    *   earlier. While TACACS or LDAP is down, a BIG-IP responds as if the password were wrong.
    */
-  constructor(readonly isService = false) {}
+  constructor(
+    readonly clock: Clock,
+    readonly isService = false,
+  ) {}
 
   hasSucceeded(loginKey: string): boolean {
     return this.#succeeded.has(loginKey);
@@ -37,7 +41,8 @@ export class LoginHistory {
     if (rejection === undefined) return null;
 
     const isRetryDue =
-      this.isRetriedHourly(loginKey) && performance.now() - rejection.time >= RETRY_INTERVAL_MS;
+      this.isRetriedHourly(loginKey) &&
+      this.clock.monotonicMs() - rejection.time >= RETRY_INTERVAL_MS;
     return isRetryDue ? null : rejection.error;
   }
 
@@ -59,7 +64,7 @@ export class LoginHistory {
       ? ' If you change the credentials, restart `watch`. The login has succeeded before, so it is retried every hour.'
       : `${restartAdvice} The login is not retried, because repeated failures lock the user out.`;
     const error = new DeviceError(kind, message, { fix: `${fix}${retryNotice}` });
-    this.#rejections.set(loginKey, { error, time: performance.now() });
+    this.#rejections.set(loginKey, { error, time: this.clock.monotonicMs() });
     return { kind: 'failed', error };
   }
 

@@ -3,7 +3,6 @@
  * current connections includes attempts that get no reply. Only counters that increase in both directions between two samples
  * show that a member responds now.
  */
-import { setTimeout } from 'node:timers/promises';
 import type { DeviceClient } from './client.ts';
 import { DeviceError } from './errors.ts';
 import { parseRestAddress } from './objects.ts';
@@ -43,7 +42,7 @@ export async function measureMemberTraffic(
   );
   if (usedMembers.length === 0) return {};
 
-  await setTimeout(SAMPLE_INTERVAL_MS);
+  await client.sleep(SAMPLE_INTERVAL_MS);
   const usedPools = new Set(usedMembers.map(({ pool }) => pool));
   const secondSample = await sampleCounters(client, [...usedPools]);
 

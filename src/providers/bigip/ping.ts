@@ -28,12 +28,13 @@ export async function pingFromDevice(
     (address) => /^[\da-f.:]+$/i.test(address) && parseAddress(address) !== null,
   );
   const total = queue.length;
-  const deadline = performance.now() + client.access.timeout;
+  const { clock, timeout } = client.access;
+  const deadline = clock.monotonicMs() + timeout;
   const answers: Record<string, boolean> = {};
   let failure: string | null = null;
 
   const runWorker = async () => {
-    while (performance.now() < deadline) {
+    while (clock.monotonicMs() < deadline) {
       const address = queue.shift();
       if (address === undefined) return;
       const result = await pingOnce(client, address, routeDomain);

@@ -15,6 +15,7 @@ import type {
   WriteResult,
 } from '../../model/state.ts';
 import type { DeviceNames } from '../../site/site.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { DeviceClient } from './client.ts';
 import type { DeviceAccess } from './connection.ts';
 import { DeviceError } from './errors.ts';
@@ -28,6 +29,7 @@ export interface BigipAccess {
   readonly needsMac: boolean;
   /** The file that records that the BIG-IP has unsaved changes. Null if no such file is used. */
   readonly unsavedStateFile: string | null;
+  readonly clock: Clock;
   /**
    * Returns the connection settings. It may prompt for a password, so it is called only when the
    * first request is due.
@@ -47,7 +49,7 @@ export interface BigipAccess {
 export class BigipProvider implements Provider<ObservedBigip> {
   readonly name: string;
   /** `watch` replaces this with its own history, which outlives the provider. */
-  loginHistory = new LoginHistory();
+  loginHistory: LoginHistory;
   #client: DeviceClient | null = null;
 
   constructor(
@@ -56,6 +58,7 @@ export class BigipProvider implements Provider<ObservedBigip> {
     readonly at: string,
   ) {
     this.name = access.name;
+    this.loginHistory = new LoginHistory(access.clock);
   }
 
   get label(): string {

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { parseMac } from '../../net/mac.ts';
@@ -32,7 +31,7 @@ export async function readTunnelMac(client: DeviceReader, tunnel: string): Promi
 
   const manualCommand = buildShowCommand(tunnel);
   for (let poll = 0; poll < MAX_POLLS; poll++) {
-    if (poll > 0) await sleep(POLL_INTERVAL_MS);
+    if (poll > 0) await client.sleep(POLL_INTERVAL_MS);
     const mac = await readMacOnce(client, tunnel, manualCommand);
     if (mac !== null) return mac;
   }

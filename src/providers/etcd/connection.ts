@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { NotTextError, readFileText } from '../../files/text-file.ts';
+import type { Clock } from '../../util/clock.ts';
 import { StoreError } from './errors.ts';
 
 export interface EtcdConnection {
@@ -22,6 +23,7 @@ export interface EtcdConnection {
   readonly passwordFile?: string | undefined;
   /** The proxy to connect through, or null to connect directly. */
   readonly proxy: HttpProxy | null;
+  readonly clock: Clock;
 }
 
 /** An HTTP proxy that supports CONNECT (RFC 9110 section 9.3.6). */
@@ -65,7 +67,7 @@ export function readTlsFiles(connection: EtcdConnection): TlsMaterial | null {
   };
   if (material.ca && ca) checkCaCertificate(material.ca, ca);
   if (material.cert && material.key && cert && key) {
-    checkClientCertificate(material.cert, material.key, cert, key);
+    checkClientCertificate(material.cert, material.key, cert, key, connection.clock.now());
   }
   return material;
 }
@@ -112,6 +114,7 @@ function checkClientCertificate(
   key: string,
   certPath: string,
   keyPath: string,
+  now: Date,
 ): void {
   if (/ENCRYPTED/.test(key)) {
     throw new StoreError('tls-file', `The client key ${keyPath} is encrypted.`, {
@@ -135,7 +138,7 @@ function checkClientCertificate(
     );
   }
 
-  if (expiresAt.getTime() < Date.now()) {
+  if (expiresAt < now) {
     const expiryDate = expiresAt.toISOString().slice(0, 10);
     throw new StoreError(
       'tls-client-certificate',

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { extractHostAndPort } from '../../net/errors.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { EtcdConnection, HttpProxy, TlsMaterial } from './connection.ts';
 import { etcdTimeoutError, StoreError } from './errors.ts';
 import { diagnoseClosedConnection } from './probe.ts';
@@ -50,8 +50,8 @@ export class EndpointPool {
   }
 
   private async runWithRetries<T>(operation: Operation<T>): Promise<T> {
-    const { endpoints, timeout } = this.connection;
-    const deadline = Date.now() + timeout;
+    const { endpoints, timeout, clock } = this.connection;
+    const deadline = clock.monotonicMs() + timeout;
     const allFailures: StoreError[] = [];
     for (let isRetry = false; ; isRetry = true) {
       const round = await this.tryEachEndpoint(operation, deadline, isRetry);
@@ -62,10 +62,10 @@ export class EndpointPool {
       const mayRecover = isRetry
         ? failureKinds.includes('busy')
         : failureKinds.some((kind) => kind !== 'unreachable');
-      if (!mayRecover || Date.now() + RETRY_DELAY_MS >= deadline) {
+      if (!mayRecover || clock.monotonicMs() + RETRY_DELAY_MS >= deadline) {
         throw summarizeFailures(allFailures, endpoints);
       }
-      await sleep(RETRY_DELAY_MS);
+      await clock.sleep(RETRY_DELAY_MS);
     }
   }
 
@@ -74,7 +74,7 @@ export class EndpointPool {
     deadline: number,
     isRetry: boolean,
   ): Promise<{ readonly result: T } | { readonly failures: readonly StoreError[] }> {
-    const { endpoints } = this.connection;
+    const { endpoints, clock } = this.connection;
     const start = this.#preferredIndex;
     const failures: StoreError[] = [];
     for (let tried = 0; tried < endpoints.length; tried++) {
@@ -83,7 +83,7 @@ export class EndpointPool {
       const timeoutMs = this.attemptTimeout(deadline, endpoints.length - tried - 1, isRetry);
       try {
         const attempt = operation(endpoint, timeoutMs, isRetry || failures.length > 0);
-        const result = await withTimeout(attempt, timeoutMs + TIMEOUT_GRACE_MS, endpoint);
+        const result = await withTimeout(attempt, timeoutMs + TIMEOUT_GRACE_MS, endpoint, clock);
         this.#preferredIndex = index;
         return { result };
       } catch (error) {
@@ -95,7 +95,7 @@ export class EndpointPool {
 
   /** Returns the time limit in milliseconds for one attempt. The final attempt may use all of the remaining time. */
   private attemptTimeout(deadline: number, untriedCount: number, isRetry: boolean): number {
-    const remainingMs = Math.max(deadline - Date.now(), 1);
+    const remainingMs = this.millisecondsUntil(deadline);
     if (untriedCount > 0) {
       return Math.min(Math.ceil(remainingMs / (untriedCount + 1)), FAILOVER_AFTER_MS);
     }
@@ -103,6 +103,11 @@ export class EndpointPool {
     return this.connection.endpoints.length > 1 && !isRetry
       ? Math.ceil(remainingMs / 2)
       : remainingMs;
+  }
+
+  /** Returns the time that remains before a deadline, in whole milliseconds and at least 1. */
+  private millisecondsUntil(deadline: number): number {
+    return Math.max(Math.ceil(deadline - this.connection.clock.monotonicMs()), 1);
   }
 
   /** Returns the error if another endpoint may still succeed, and throws otherwise. */
@@ -117,7 +122,8 @@ export class EndpointPool {
     const diagnosis = await diagnoseClosedConnection(
       endpoint,
       this.tls,
-      Math.max(deadline - Date.now(), 1),
+      this.millisecondsUntil(deadline),
+      this.connection.clock,
     );
     if (diagnosis !== null) throw diagnosis;
     return error;
@@ -135,16 +141,16 @@ async function withTimeout<T>(
   attempt: Promise<T>,
   timeoutMs: number,
   endpoint: string,
+  clock: Clock,
 ): Promise<T> {
-  const controller = new AbortController();
-  const timeout = sleep(timeoutMs, undefined, { signal: controller.signal }).then(() => {
-    throw etcdTimeoutError(endpoint);
+  let cancelTimer = () => {};
+  const timeout = new Promise<never>((_, reject) => {
+    cancelTimer = clock.startTimer(timeoutMs, () => reject(etcdTimeoutError(endpoint)));
   });
-  timeout.catch(() => undefined);
   try {
     return await Promise.race([attempt, timeout]);
   } finally {
-    controller.abort();
+    cancelTimer();
   }
 }
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import net from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
+import type { Clock } from '../../util/clock.ts';
 import { StoreError } from './errors.ts';
 
 /**
@@ -15,20 +15,21 @@ import { StoreError } from './errors.ts';
 export async function withFileLock<T>(
   path: string,
   timeoutMs: number,
+  clock: Clock,
   work: () => Promise<T>,
 ): Promise<T> {
   const digest = createHash('sha256').update(path).digest('hex').slice(0, 40);
   const socketName = `\0flannel-bigip-${digest}`;
 
-  const deadline = Date.now() + timeoutMs;
+  const deadline = clock.monotonicMs() + timeoutMs;
   let lock = await tryLock(socketName);
   while (lock === null) {
-    if (Date.now() > deadline) {
+    if (clock.monotonicMs() > deadline) {
       throw new StoreError('timeout', `${path} is locked by another flannel-bigip process.`, {
         fix: 'Wait for that process to finish, or increase --timeout.',
       });
     }
-    await sleep(10);
+    await clock.sleep(10);
     lock = await tryLock(socketName);
   }
 

@@ -6,6 +6,7 @@ import { FileTooLargeError, NotTextError, readFileText } from '../../files/text-
 import { configKey, type Snapshot, type StoredKey, subnetsFolder } from '../../flannel/snapshot.ts';
 import { CliError } from '../../model/errors.ts';
 import { parseJsonValues } from '../../syntax/json.ts';
+import type { Clock } from '../../util/clock.ts';
 import { checkJsonData, checkLineCount } from '../../util/input-limits.ts';
 import { isObject } from '../../util/json-object.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
@@ -63,6 +64,7 @@ export class FileStore implements KeyStore {
     file: string,
     readonly prefix: string,
     readonly timeout: number,
+    readonly clock: Clock,
   ) {
     this.#path = resolveSymlinks(path.resolve(file));
     const missingNote = existsSync(this.#path) ? '' : ' (does not exist yet)';
@@ -76,7 +78,7 @@ export class FileStore implements KeyStore {
   async read(): Promise<Snapshot> {
     const content = await this.load();
     const isStore = 'flannelBigipStore' in content;
-    const keys = isStore ? listUnexpiredKeys(content) : content.keys;
+    const keys = isStore ? listUnexpiredKeys(content, this.clock.now()) : content.keys;
     // The v2 store treats keys as paths, so the prefix always has a leading slash there.
     const isV2 = !isStore && content.api === 'v2';
     const prefix = isV2 ? this.prefix.replace(/^(?=[^/])/, '/') : this.prefix;
@@ -105,7 +107,7 @@ export class FileStore implements KeyStore {
   async write(change: GuardedWrite, signal?: AbortSignal): Promise<KeyWriteResult> {
     if (signal?.aborted) return { outcome: 'aborted' };
     this.ensureParentFolder();
-    return withFileLock(this.#path, this.timeout, async () => {
+    return withFileLock(this.#path, this.timeout, this.clock, async () => {
       const content = await this.load();
       if (!('flannelBigipStore' in content)) {
         throw new StoreError('read-only', this.readOnly ?? '', {
@@ -114,7 +116,7 @@ export class FileStore implements KeyStore {
       }
 
       const currentRevisions = new Map(
-        listUnexpiredKeys(content).map((entry) => [entry.key, entry.revision]),
+        listUnexpiredKeys(content, this.clock.now()).map((entry) => [entry.key, entry.revision]),
       );
       const expectedRevisions = new Map([
         [configKey(this.prefix), change.configRevision],
@@ -129,7 +131,12 @@ export class FileStore implements KeyStore {
       const revision = content.revision + 1;
       const keys: Record<string, FileKey> = { ...content.keys };
       if (change.value === null) delete keys[change.key];
-      else keys[change.key] = { value: change.value, revision, ...buildExpiry(change.ttl) };
+      else
+        keys[change.key] = {
+          value: change.value,
+          revision,
+          ...buildExpiry(change.ttl, this.clock.now()),
+        };
       await this.save({ ...content, revision, keys });
       return { outcome: 'done', revision: String(revision) };
     });
@@ -138,7 +145,10 @@ export class FileStore implements KeyStore {
   async listNetworkConfigKeys(): Promise<readonly string[]> {
     const content = await this.load();
     const isStore = 'flannelBigipStore' in content;
-    return findNetworkConfigKeys(isStore ? listUnexpiredKeys(content) : content.keys, this.api);
+    return findNetworkConfigKeys(
+      isStore ? listUnexpiredKeys(content, this.clock.now()) : content.keys,
+      this.api,
+    );
   }
 
   close(): void {}
@@ -208,8 +218,8 @@ export class FileStore implements KeyStore {
   }
 }
 
-function buildExpiry(ttl: number | null | undefined): { expires?: string } {
-  return ttl ? { expires: new Date(Date.now() + ttl * 1000).toISOString() } : {};
+function buildExpiry(ttl: number | null | undefined, now: Date): { expires?: string } {
+  return ttl ? { expires: new Date(now.getTime() + ttl * 1000).toISOString() } : {};
 }
 
 /**
@@ -242,15 +252,14 @@ function isRevision(value: unknown): boolean {
   return Number.isSafeInteger(value) && Number(value) >= 0;
 }
 
-function listUnexpiredKeys(document: StoreDocument): StoredKey[] {
-  const now = Date.now();
+function listUnexpiredKeys(document: StoreDocument, now: Date): StoredKey[] {
   return Object.entries(document.keys)
     .map(([key, { value, revision, expires }]) => ({
       key,
       value,
       revision: String(revision),
       expires: expires !== undefined,
-      ttl: expires === undefined ? null : Math.ceil((Date.parse(expires) - now) / 1000),
+      ttl: expires === undefined ? null : Math.ceil((Date.parse(expires) - now.getTime()) / 1000),
     }))
     .filter((entry) => entry.ttl === null || entry.ttl > 0);
 }

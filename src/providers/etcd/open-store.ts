@@ -125,9 +125,9 @@ function requireMatchingDump(opened: OpenStore, api: EtcdApi, apiSource: string)
 
 async function createFileStore(
   path: string,
-  { prefix, timeout }: EtcdConnection,
+  { prefix, timeout, clock }: EtcdConnection,
 ): Promise<KeyStore> {
-  return new (await import('./file-store.ts')).FileStore(path, prefix, timeout);
+  return new (await import('./file-store.ts')).FileStore(path, prefix, timeout, clock);
 }
 
 async function createV2Store(connection: EtcdConnection): Promise<KeyStore> {

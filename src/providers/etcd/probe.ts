@@ -1,6 +1,7 @@
 import http from 'node:http';
 import net from 'node:net';
 import tls from 'node:tls';
+import type { Clock } from '../../util/clock.ts';
 import type { TlsMaterial } from './connection.ts';
 import { etcdTlsMismatchError, explainEtcdConnectionError, type StoreError } from './errors.ts';
 
@@ -17,6 +18,7 @@ export async function diagnoseClosedConnection(
   endpoint: string,
   material: TlsMaterial | null,
   timeoutMs: number,
+  clock: Clock,
 ): Promise<StoreError | null> {
   const waitMs = Math.min(timeoutMs, MAX_PROBE_MS);
   const { protocol, hostname, port } = new URL(endpoint);
@@ -26,14 +28,14 @@ export async function diagnoseClosedConnection(
   };
 
   if (protocol === 'http:') {
-    const speaksTls = (await tryHandshake({ ...address, rejectUnauthorized: false }, waitMs))
+    const speaksTls = (await tryHandshake({ ...address, rejectUnauthorized: false }, waitMs, clock))
       .isEstablished;
     return speaksTls ? etcdTlsMismatchError(endpoint, undefined) : null;
   }
 
   const servername = net.isIP(address.host) === 0 ? address.host : '';
   const verifiedOptions = { ...address, ...material, servername, rejectUnauthorized: true };
-  const { isEstablished, error } = await tryHandshake(verifiedOptions, waitMs);
+  const { isEstablished, error } = await tryHandshake(verifiedOptions, waitMs, clock);
   if (!isEstablished && (await speaksHttp(address, waitMs)))
     return etcdTlsMismatchError(endpoint, error);
   const explanation =
@@ -45,18 +47,18 @@ export async function diagnoseClosedConnection(
  * Reports whether a TLS handshake completes on the client side, and any error. A rejection may arrive after the
  * handshake.
  */
-function tryHandshake(options: tls.ConnectionOptions, waitMs: number) {
+function tryHandshake(options: tls.ConnectionOptions, waitMs: number, clock: Clock) {
   return new Promise<{ isEstablished: boolean; error: NodeJS.ErrnoException | null }>((resolve) => {
     let isEstablished = false;
     const socket = tls.connect(options, () => {
       isEstablished = true;
     });
     const finish = (error: NodeJS.ErrnoException | null) => {
-      clearTimeout(timer);
+      cancelTimer();
       socket.destroy();
       resolve({ isEstablished, error });
     };
-    const timer = setTimeout(finish, waitMs, null);
+    const cancelTimer = clock.startTimer(waitMs, () => finish(null));
     socket.once('error', finish);
     socket.once('close', () => finish(null));
   });

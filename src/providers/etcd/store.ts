@@ -5,6 +5,7 @@ import {
   type StoredKey,
 } from '../../flannel/snapshot.ts';
 import type { EtcdChange } from '../../model/change.ts';
+import type { Clock } from '../../util/clock.ts';
 
 /**
  * A compare-and-swap write of one key. It only succeeds if the key and the network config still have the given
@@ -33,6 +34,7 @@ export type KeyWriteResult =
  * one lease at a time, waits between writes on v3, and never sends a conditional DELETE on v2.
  */
 export interface KeyStore {
+  readonly clock: Clock;
   readonly api: StoreApi;
   /** The type and location of the store, e.g. `etcd v3 at https://10.1.10.151:2379`. */
   readonly description: string;

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Snapshot, StoredKey } from '../../flannel/snapshot.ts';
 import { StoreError } from './errors.ts';
 import type { KeyStore } from './store.ts';
@@ -37,9 +36,7 @@ export async function* watchStore(
 
   try {
     for (;;) {
-      await sleep(STORE_POLL_INTERVAL_MS, undefined, { signal: wakeUp.signal }).catch(
-        () => undefined,
-      );
+      await store.clock.sleep(STORE_POLL_INTERVAL_MS, wakeUp.signal);
       if (signal.aborted) return;
       wakeUp = new AbortController();
 

@@ -2,8 +2,8 @@
  * Finds the firewall rule that drops a probe's packets, by comparing the iptables counters before
  * and after the probe.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChainPosition, DropRule, NftChain, PacketDrops } from '../../model/host.ts';
+import type { Clock } from '../../util/clock.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { runHostProgram } from './run.ts';
 
@@ -32,6 +32,7 @@ export async function readDropRules(): Promise<readonly DropRule[] | null> {
 export async function measureFilterDrops(
   sendProbes: () => Promise<boolean>,
   probeCount: number,
+  clock: Clock,
 ): Promise<PacketDrops> {
   const before = await readDropRules();
   const hasLoss = await sendProbes();
@@ -45,7 +46,7 @@ export async function measureFilterDrops(
     probeCount,
   );
   if (droppedBy.length > 0) {
-    await sleep(BASELINE_INTERVAL_MS);
+    await clock.sleep(BASELINE_INTERVAL_MS);
     const afterBaseline = await readDropRules();
     droppedBy = afterBaseline && findRulesDroppingProbes(before, after, afterBaseline, probeCount);
   }

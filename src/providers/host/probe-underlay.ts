@@ -1,13 +1,21 @@
 import { createSocket } from 'node:dgram';
 import type { UnderlayProbe } from '../../model/host.ts';
+import type { Clock } from '../../util/clock.ts';
 import { runHostProgram } from './run.ts';
 
 /** The time to wait for an ICMP error in response to the UDP probe. */
 const UDP_TIMEOUT_MS = 300;
 
 /** Tests an underlay address with one ping, and with one UDP packet to its VXLAN port. */
-export async function probeUnderlay(address: string, port: number): Promise<UnderlayProbe> {
-  const [ping, udp] = await Promise.all([probeWithPing(address), probeUdpPort(address, port)]);
+export async function probeUnderlay(
+  address: string,
+  port: number,
+  clock: Clock,
+): Promise<UnderlayProbe> {
+  const [ping, udp] = await Promise.all([
+    probeWithPing(address),
+    probeUdpPort(address, port, clock),
+  ]);
   return { ping, udp };
 }
 
@@ -24,16 +32,16 @@ async function probeWithPing(address: string): Promise<UnderlayProbe['ping']> {
  * Sends an all-zero VXLAN header. VXLAN devices ignore it, because its valid-VNI flag is not set
  * (RFC 7348). If nothing listens on the port, the remote host responds with "port unreachable".
  */
-function probeUdpPort(address: string, port: number): Promise<UnderlayProbe['udp']> {
+function probeUdpPort(address: string, port: number, clock: Clock): Promise<UnderlayProbe['udp']> {
   return new Promise((resolve) => {
     const socket = createSocket(address.includes(':') ? 'udp6' : 'udp4');
     const finish = (result: UnderlayProbe['udp']) => {
-      clearTimeout(timer);
+      cancelTimer();
       socket.removeAllListeners('error').on('error', () => {});
       socket.close();
       resolve(result);
     };
-    const timer = setTimeout(() => finish('silent'), UDP_TIMEOUT_MS);
+    const cancelTimer = clock.startTimer(UDP_TIMEOUT_MS, () => finish('silent'));
     socket.on('error', (error: NodeJS.ErrnoException) => finish(classifyUdpError(error)));
     socket.connect(port, address, () => socket.send(Buffer.alloc(8)));
   });

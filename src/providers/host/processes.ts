@@ -1,5 +1,6 @@
 import { readFile, readlink } from 'node:fs/promises';
 import type { FlanneldProcess, HostState } from '../../model/host.ts';
+import type { Clock } from '../../util/clock.ts';
 import { runHostProgram } from './run.ts';
 import { isSystemdHost } from './systemd.ts';
 
@@ -30,7 +31,7 @@ const FLANNELD_LOG_ERRORS =
   /watch subnets: .*|.*has been compacted.*|couldn't fetch network config.*/gi;
 
 /** Searches this host's processes for flanneld, and for network namespaces that may belong to pods. */
-export async function readProcesses(): Promise<HostProcesses> {
+export async function readProcesses(clock: Clock): Promise<HostProcesses> {
   const processes = await listProcesses();
   const ownNetns = /\d+/.exec(await readlink('/proc/self/ns/net'))?.[0];
 
@@ -46,7 +47,7 @@ export async function readProcesses(): Promise<HostProcesses> {
   const inOtherNamespaces = processes.filter(({ netns }) => netns !== ownNetns && netns !== '-');
   const pidByNamespace = new Map(inOtherNamespaces.map(({ netns, pid }) => [netns, pid]));
   return {
-    flanneld: flanneld ? await inspectFlanneld(flanneld) : stateIfNotFound,
+    flanneld: flanneld ? await inspectFlanneld(flanneld, clock) : stateIfNotFound,
     subnetFile: /--?subnet-file[= ](\S+)/.exec(flanneld?.args ?? '')?.[1] ?? DEFAULT_SUBNET_FILE,
     otherNamespacePids: [...pidByNamespace.values()],
   };
@@ -62,14 +63,17 @@ async function listProcesses(): Promise<ProcessEntry[]> {
   });
 }
 
-async function inspectFlanneld({ ageSeconds, pid }: ProcessEntry): Promise<FlanneldProcess> {
+async function inspectFlanneld(
+  { ageSeconds, pid }: ProcessEntry,
+  clock: Clock,
+): Promise<FlanneldProcess> {
   const [version, log, cgroup] = await Promise.all([
     runHostProgram('flanneld', ['--version']),
     runHostProgram('journalctl', ['-u', 'flanneld', '-o', 'cat', '-n', '3', '--since', '-1min']),
     readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => ''),
   ]);
   return {
-    since: new Date(Date.now() - ageSeconds * 1000).toISOString(),
+    since: new Date(clock.now().getTime() - ageSeconds * 1000).toISOString(),
     release: /v?\d+\.\d+\.\d+/.exec(version.stdout + version.stderr)?.[0] ?? null,
     // Report only a second error, because flanneld may have recovered from a single one.
     complaint: log.stdout.match(FLANNELD_LOG_ERRORS)?.[1] ?? null,

@@ -2,6 +2,7 @@ import type { Change, HostChange } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import type { HostState } from '../../model/host.ts';
 import type { Provider, WriteResult } from '../../model/state.ts';
+import type { Clock } from '../../util/clock.ts';
 import { runIprouteCommand } from './ip.ts';
 import { readHost } from './read-host.ts';
 import type { TraceOptions } from './trace.ts';
@@ -13,12 +14,13 @@ export class HostProvider implements Provider<HostState> {
 
   /** @param trace if set, each read also pings the targets in it */
   constructor(
+    readonly clock: Clock,
     readonly trace?: TraceOptions,
     readonly subnetFile?: string,
   ) {}
 
   read(): Promise<HostState> {
-    return readHost(this.trace, this.subnetFile);
+    return readHost(this.clock, this.trace, this.subnetFile);
   }
 
   async *write(changes: readonly Change[], signal: AbortSignal): AsyncGenerator<WriteResult> {

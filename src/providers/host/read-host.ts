@@ -2,6 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { hostname, release } from 'node:os';
 import { CliError } from '../../model/errors.ts';
 import { type HostState, UnreadableNodeError } from '../../model/host.ts';
+import type { Clock } from '../../util/clock.ts';
 import { parseIprouteJson, runBridge, runIp } from './ip.ts';
 import {
   type FdbJson,
@@ -24,11 +25,15 @@ import { type TraceOptions, traceTargets } from './trace.ts';
  * @throws CliError (exit 1) if iproute2 is missing or fails. On a host with a flannel device, the
  *   error is an `UnreadableNodeError`.
  */
-export async function readHost(trace?: TraceOptions, subnetFile?: string): Promise<HostState> {
+export async function readHost(
+  clock: Clock,
+  trace?: TraceOptions,
+  subnetFile?: string,
+): Promise<HostState> {
   // List the interfaces first, because the flannel device may disappear during the read.
   const interfaces = await readdir('/sys/class/net').catch(() => []);
   try {
-    return await readHostState(trace, subnetFile);
+    return await readHostState(clock, trace, subnetFile);
   } catch (error) {
     const isFlannelNode = interfaces.some((name) => name.startsWith('flannel'));
     throw isFlannelNode && error instanceof CliError ? new UnreadableNodeError(error) : error;
@@ -36,6 +41,7 @@ export async function readHost(trace?: TraceOptions, subnetFile?: string): Promi
 }
 
 async function readHostState(
+  clock: Clock,
   trace?: TraceOptions,
   subnetFileOverride?: string,
 ): Promise<HostState> {
@@ -45,7 +51,7 @@ async function readHostState(
     readIpTable<RouteJson>('-6', '-d', 'route', 'show', 'table', 'main'),
     readIpTable<NeighbourJson>('neigh', 'show'),
     runBridge('-j', 'fdb', 'show').then(parseIprouteJson<FdbJson>),
-    readProcesses(),
+    readProcesses(clock),
   ]);
   const vxlanDevices = new Set(links.filter(({ vxlan }) => vxlan).map(({ name }) => name));
   const subnetFile = subnetFileOverride ?? processes.subnetFile;
@@ -67,7 +73,7 @@ async function readHostState(
     flanneld: processes.flanneld,
     ...(trace === undefined
       ? { pod: null, traces: null }
-      : await traceTargets(trace, links, processes.otherNamespacePids)),
+      : await traceTargets(trace, links, processes.otherNamespacePids, clock)),
   };
 }
 

@@ -7,6 +7,7 @@ import { isAddressInSubnet } from '../../model/bigip/addresses.ts';
 import { CliError } from '../../model/errors.ts';
 import type { HostState, Link, PacketCounters, PacketTrace, PingResult } from '../../model/host.ts';
 import { addressToString, clearHostBits, parseAddress, type Subnet } from '../../net/address.ts';
+import type { Clock } from '../../util/clock.ts';
 import { parseIprouteJson } from './ip.ts';
 import { type LinkJson, parseLinkJson, parseRouteJson, type RouteJson } from './iproute-json.ts';
 import { measureFilterDrops } from './packet-filter.ts';
@@ -52,6 +53,7 @@ interface TraceContext {
   readonly flannelDevice: Link;
   readonly port: number;
   readonly count: number;
+  readonly clock: Clock;
 }
 
 /** The size of the IPv4 packet that `ping` sends by default. */
@@ -87,6 +89,7 @@ export async function traceTargets(
   { targets, port, vni, subnetLength, count = DEFAULT_PING_COUNT }: TraceOptions,
   links: readonly Link[],
   otherNamespacePids: readonly string[],
+  clock: Clock,
 ): Promise<Pick<HostState, 'pod' | 'traces'>> {
   const flannelDevice = links.find(({ name }) => name === `flannel.${vni}`);
   const nodeAddress = parseAddress(flannelDevice?.addresses[0]?.address ?? '');
@@ -110,9 +113,10 @@ export async function traceTargets(
     ({ selfIP }) =>
       parseAddress(selfIP)?.family === subnet.family && !isAddressInSubnet(selfIP, subnet),
   );
+  const context = { senders, gatewayAddress, flannelDevice, port, count, clock };
   const traces: PacketTrace[] = [];
   for (const target of remoteTargets) {
-    traces.push(await traceTarget(target, { senders, gatewayAddress, flannelDevice, port, count }));
+    traces.push(await traceTarget(target, context));
   }
   return { pod: pod?.address ?? null, traces };
 }
@@ -142,7 +146,7 @@ function runInNamespace(nsenterPrefix: readonly string[], ...command: readonly s
 
 async function traceTarget(
   { selfIP, publicIP }: TraceTarget,
-  { senders, gatewayAddress, flannelDevice, port, count }: TraceContext,
+  { senders, gatewayAddress, flannelDevice, port, count, clock }: TraceContext,
 ): Promise<PacketTrace> {
   const route = await lookUpRoute(selfIP, gatewayAddress);
   const countersBefore = await readPacketCounters(flannelDevice.name);
@@ -162,13 +166,14 @@ async function traceTarget(
     countersAfter = await readPacketCounters(flannelDevice.name);
     return pings.some(({ sent, received }) => sent === 0 || received < sent);
   };
-  const drops = await measureFilterDrops(async () => {
+  const pingWithRetry = async () => {
     // Retry once, because a path that has been idle may lose its first packets.
     hasLoss = (await pingAndDetectLoss()) && (await pingAndDetectLoss());
     return hasLoss;
-  }, count);
+  };
+  const drops = await measureFilterDrops(pingWithRetry, count, clock);
 
-  const underlay = hasLoss && publicIP ? await probeUnderlay(publicIP, port) : null;
+  const underlay = hasLoss && publicIP ? await probeUnderlay(publicIP, port, clock) : null;
   const counterChanges = subtractCounters(countersAfter, countersBefore);
   return { to: selfIP, route, pings, moved: counterChanges, ...drops, underlay };
 }

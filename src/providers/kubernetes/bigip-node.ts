@@ -2,7 +2,6 @@
  * When flannel stores its leases in Kubernetes, a BIG-IP joins the overlay through a placeholder
  * Node. Its annotations give every flanneld the BIG-IP's VTEP address and MAC.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1Node } from '@kubernetes/client-node';
 import type { NodeChange } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
@@ -52,7 +51,7 @@ async function createBigipNode(client: KubernetesClient, change: NodeChange): Pr
       await client.patchNodeAnnotations(name, null, annotations);
       return { change, status: 'done', podCIDR: node.podCIDR };
     }
-    await sleep(POLL_INTERVAL_MS);
+    await client.clock.sleep(POLL_INTERVAL_MS);
   }
 
   const error = new CliError(`Kubernetes did not allocate a podCIDR to Node ${name}.`, {

@@ -9,6 +9,7 @@ import { text } from 'node:stream/consumers';
 import { setImmediate as flushPendingReads } from 'node:timers/promises';
 import type { Cluster, KubeConfig } from '@kubernetes/client-node';
 import { CliError } from '../../model/errors.ts';
+import type { Clock } from '../../util/clock.ts';
 import { isObject, parseJsonObject } from '../../util/json-object.ts';
 
 /** The `exec` section of a user in a kubeconfig. */
@@ -34,6 +35,7 @@ export interface CredentialPluginRuntime {
   readonly lendTerminal: (<T>(work: () => Promise<T>) => Promise<T>) | null;
   /** The request timeout in milliseconds. In non-interactive mode, a plugin may run six times as long. */
   readonly timeout: number;
+  readonly clock: Clock;
 }
 
 interface PluginContext extends CredentialPluginRuntime {
@@ -79,7 +81,8 @@ export class PluginCredentials implements Authenticator {
   async applyAuthentication(...[, options]: Parameters<Authenticator['applyAuthentication']>) {
     const { generation } = this;
     const { expirationTimestamp } = (await this.#cached) ?? {};
-    if (Date.parse(expirationTimestamp ?? '') <= Date.now()) this.invalidate(generation);
+    const isExpired = Date.parse(expirationTimestamp ?? '') <= this.context.clock.now().getTime();
+    if (isExpired) this.invalidate(generation);
 
     this.#cached ??= this.refresh();
     const { token, clientCertificateData: cert, clientKeyData: key } = await this.#cached;
@@ -145,7 +148,7 @@ async function fetchCredentials(
  */
 async function runPlugin(
   plugin: CredentialPlugin,
-  { folder, stderr, lendTerminal, timeout }: PluginContext,
+  { folder, stderr, lendTerminal, timeout, clock }: PluginContext,
   isInteractive: boolean,
   env: CredentialPluginRuntime['env'],
 ): Promise<string> {
@@ -157,16 +160,15 @@ async function runPlugin(
     env,
     stdio: [isInteractive ? 'inherit' : 'ignore', 'pipe', lendTerminal ? 'inherit' : 'pipe'],
   });
-  const noticeTimer = setTimeout(
-    () => stderr.write(`Waiting for ${command} to log in\n`),
-    WAITING_NOTICE_DELAY_MS,
+  const cancelNotice = clock.startTimer(WAITING_NOTICE_DELAY_MS, () =>
+    stderr.write(`Waiting for ${command} to log in\n`),
   );
 
   child.stderr?.on('data', (chunk) => stderr.write(chunk));
 
-  let limitTimer: NodeJS.Timeout | undefined;
+  let cancelTimeLimit = () => {};
   const timeLimit = new Promise<null>((resolve) => {
-    if (!lendTerminal) limitTimer = setTimeout(resolve, timeLimitMs, null);
+    if (!lendTerminal) cancelTimeLimit = clock.startTimer(timeLimitMs, () => resolve(null));
   });
   const exit = once(child, 'exit').catch((error: NodeJS.ErrnoException) => {
     const hint = installHint?.replace(/\s+/g, ' ').trim() || `Install ${command}.`;
@@ -187,8 +189,8 @@ async function runPlugin(
     if (code !== 0) throw pluginError(plugin, `failed (${signal ?? `exit code ${code}`})`);
     return output;
   } finally {
-    clearTimeout(noticeTimer);
-    clearTimeout(limitTimer);
+    cancelNotice();
+    cancelTimeLimit();
     // The plugin's last messages must precede any error about it.
     await flushPendingReads();
     // A subprocess may still write to this pipe. It stays open, but must not keep this process alive.

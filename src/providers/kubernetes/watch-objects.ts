@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { extractHostAndPort } from '../../net/errors.ts';
 import { readBoundedLines } from '../../util/bounded-reply.ts';
 import { withFullStop } from '../../util/wording.ts';
@@ -11,13 +10,6 @@ export type CollectionEvent<T> =
   | { readonly kind: 'all'; readonly objects: readonly T[] }
   | { readonly kind: 'changed' | 'gone'; readonly object: T }
   | { readonly kind: 'lost'; readonly error: KubeApiError };
-
-/** The signature of `setTimeout` in node:timers/promises. Tests substitute a faster function. */
-export type SleepFunction = (
-  delayMs: number,
-  value: undefined,
-  options: { signal: AbortSignal },
-) => Promise<void>;
 
 interface Versioned {
   readonly metadata?: { readonly resourceVersion?: string | undefined };
@@ -61,11 +53,8 @@ export async function* watchObjects<T extends Versioned, Parsed>(
   resolvePath: () => Promise<string>,
   parse: (object: T) => Parsed,
   signal: AbortSignal,
-  sleep: SleepFunction = pause,
 ): AsyncGenerator<CollectionEvent<Parsed>, void> {
-  const backoff = new WatchBackoff((delayMs) =>
-    sleep(delayMs, undefined, { signal }).catch(() => undefined),
-  );
+  const backoff = new WatchBackoff((delayMs) => client.clock.sleep(delayMs, signal));
 
   while (!signal.aborted) {
     try {
@@ -148,13 +137,14 @@ async function* watchOnce<T>(
     allowWatchBookmarks: 'true',
     timeoutSeconds: String(WATCH_TIMEOUT_SECONDS),
   });
+  const { clock } = client;
   const timeoutController = new AbortController();
   let establishedAt: number | null = null;
   let hasEvents = false;
-  let timer: NodeJS.Timeout | undefined;
+  let cancelTimer = () => {};
   const abortAfter = (delayMs: number) => {
-    clearTimeout(timer);
-    timer = setTimeout(() => timeoutController.abort(new Error('timeout')), delayMs);
+    cancelTimer();
+    cancelTimer = clock.startTimer(delayMs, () => timeoutController.abort(new Error('timeout')));
   };
 
   try {
@@ -166,7 +156,7 @@ async function* watchOnce<T>(
         return AbortSignal.any([signal, timeoutController.signal]);
       },
     });
-    establishedAt = performance.now();
+    establishedAt = clock.monotonicMs();
     abortAfter(WATCH_TIMEOUT_SECONDS * 1000 + WATCH_GRACE_PERIOD_MS);
 
     for await (const line of readBoundedLines(readUntilDisconnected(body))) {
@@ -187,8 +177,8 @@ async function* watchOnce<T>(
     const operation = `watch ${toRbacResourceName(path)}`;
     throw explainKubeRequestError(client.kubeconfig.server, operation, error);
   } finally {
-    clearTimeout(timer);
-    if (establishedAt !== null) backoff.recordWatch(performance.now() - establishedAt, hasEvents);
+    cancelTimer();
+    if (establishedAt !== null) backoff.recordWatch(clock.monotonicMs() - establishedAt, hasEvents);
   }
 }
 

@@ -1,16 +1,21 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { DeviceClient } from '../../../src/providers/bigip/client.ts';
 import { LoginHistory } from '../../../src/providers/bigip/login-history.ts';
 import type { BigIpFault, BigIpSimulator } from '../../support/bigip/device.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
+import { FastForwardClock } from '../../support/fast-forward-clock.ts';
 
 const device = useBigipSimulators();
-afterEach(() => vi.restoreAllMocks());
+let clock: FastForwardClock;
+beforeEach(() => {
+  clock = new FastForwardClock();
+});
+
 const WRONG: BigIpFault = { path: '/authn/login', answer: '401-refused' };
 
 function clientOf({ url, ca, user, password }: BigIpSimulator, logins: LoginHistory): DeviceClient {
   const trust = { ca, fingerprint: null, insecure: false };
-  return new DeviceClient({ url, ...trust, user, password, timeout: 5_000 }, logins);
+  return new DeviceClient({ url, ...trust, user, password, timeout: 5_000, clock }, logins);
 }
 
 /** Connects as a command does. */
@@ -27,8 +32,7 @@ async function look(one: BigIpSimulator, logins: LoginHistory): Promise<string> 
 }
 
 function later(minutes: number): void {
-  const now = performance.now();
-  vi.spyOn(performance, 'now').mockReturnValue(now + minutes * 60_000);
+  clock.advance(minutes * 60_000);
 }
 
 describe('a login that a BIG-IP rejects', () => {
@@ -41,7 +45,7 @@ describe('a login that a BIG-IP rejects', () => {
     ],
   ])('is retried by watch after an hour if it succeeded before: %s', async (_, options, fault) => {
     const one = await device(options);
-    const logins = new LoginHistory(true);
+    const logins = new LoginHistory(clock, true);
     expect(await look(one, logins)).toBe('ok');
     one.fail(fault);
     const refused = expect.stringMatching(
@@ -55,7 +59,7 @@ describe('a login that a BIG-IP rejects', () => {
 
   it('is not retried if it never succeeded, or outside watch', async () => {
     const one = await device();
-    const [service, command] = [new LoginHistory(true), new LoginHistory()];
+    const [service, command] = [new LoginHistory(clock, true), new LoginHistory(clock)];
     expect(await look(one, command)).toBe('ok');
     one.fail({ ...WRONG, times: 2 });
     const refused = expect.stringContaining('The login is not retried');
@@ -72,13 +76,13 @@ it('logs in a remote user once a starting BIG-IP is ready, although basic authen
   const one = await device();
   one.fail({ path: '/authn/login', answer: '404-starting', times: 2 });
   one.fail({ path: '/sys/version', answer: '401-page' });
-  expect(await look(one, new LoginHistory())).toBe('ok');
+  expect(await look(one, new LoginHistory(clock))).toBe('ok');
   expect(one.requests.filter(({ auth }) => auth === 'basic')).toHaveLength(1);
 });
 
 it('logs in only once when the token of concurrent requests is invalidated', async () => {
   const one = await device();
-  const client = clientOf(one, new LoginHistory());
+  const client = clientOf(one, new LoginHistory(clock));
   await client.open();
   one.reboot();
   const paths = ['net/self', 'net/route', 'net/arp'];
@@ -91,7 +95,7 @@ it('logs in only once when the token of concurrent requests is invalidated', asy
 
 it('uses a token for most of its 20 minutes, and renews it before it expires', async () => {
   const one = await device();
-  const client = clientOf(one, new LoginHistory());
+  const client = clientOf(one, new LoginHistory(clock));
   const issued: number[] = [];
   for (const minutes of [0, 14, 2, 14]) {
     later(minutes);
@@ -112,7 +116,7 @@ it.each([
   async (times, left) => {
     const one = await device();
     one.fail({ method: 'DELETE', answer: '401-page', times });
-    expect(await look(one, new LoginHistory())).toBe('ok');
+    expect(await look(one, new LoginHistory(clock))).toBe('ok');
     expect(one.requests.filter(({ method }) => method === 'DELETE')).toHaveLength(2);
     expect(one.tokens.size).toBe(left);
   },

@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { DeviceClient } from '../../../src/providers/bigip/client.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
@@ -48,7 +49,16 @@ describe('the default route domain of a partition', () => {
     const bigip = await startSimulator();
     bigip.put('auth/partition', { name: 'blue', defaultRouteDomain: 7 });
     const { url, ca, user, password } = bigip;
-    const access = { url, ca, user, password, fingerprint: null, insecure: false, timeout: 10_000 };
+    const access = {
+      url,
+      ca,
+      user,
+      password,
+      fingerprint: null,
+      insecure: false,
+      timeout: 10_000,
+      clock: systemClock,
+    };
     const client = new DeviceClient(access);
     onTestFinished(() => client.close());
     await client.open();

@@ -3,6 +3,7 @@ import type { Attributes } from '../../../src/model/bigip/attributes.ts';
 import { buildDeviceStep, stepToChange } from '../../../src/plan/bigip/step.ts';
 import { applyDeviceChange } from '../../../src/providers/bigip/apply-change.ts';
 import { DeviceClient } from '../../../src/providers/bigip/client.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 
@@ -13,7 +14,14 @@ const STORED_ROUTE = { name: 'r1', partition: 'Common', fullPath: '/Common/r1', 
 async function writeRoute(device: BigIpSimulator, before: Attributes | null, after: Attributes) {
   const { url, ca, user, password } = device;
   const trust = { ca, fingerprint: null, insecure: false };
-  const client = new DeviceClient({ url, ...trust, user, password, timeout: 5_000 });
+  const client = new DeviceClient({
+    url,
+    ...trust,
+    user,
+    password,
+    timeout: 5_000,
+    clock: systemClock,
+  });
   onTestFinished(() => client.close());
   await client.open();
   const step = buildDeviceStep('route', STORED_ROUTE.fullPath, before, after);

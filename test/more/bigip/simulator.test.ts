@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { DeviceClient } from '../../../src/providers/bigip/client.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { type BigIpOptions, type BigIpSimulator, startBigIp } from '../../support/bigip/device.ts';
 import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
 
@@ -25,7 +26,14 @@ async function started(options: BigIpOptions = {}) {
   device.put('net/route', route);
   const { url, ca, user, password } = device;
   const trust = { ca, fingerprint: null, insecure: false };
-  const client = new DeviceClient({ url, ...trust, user, password, timeout: 5_000 });
+  const client = new DeviceClient({
+    url,
+    ...trust,
+    user,
+    password,
+    timeout: 5_000,
+    clock: systemClock,
+  });
   await client.open();
   opened.push({ device, client });
   return { device, client };

@@ -3,6 +3,7 @@ import type { Snapshot } from '../../../src/flannel/snapshot.ts';
 import { FileStore } from '../../../src/providers/etcd/file-store.ts';
 import { openStore } from '../../../src/providers/etcd/open-store.ts';
 import type { KeyStore } from '../../../src/providers/etcd/store.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
 import { createEtcdTestConnection } from '../../support/etcd/connection.ts';
 import { captureStoreError } from '../../support/etcd/store-error.ts';
@@ -51,7 +52,7 @@ const DUMPS = [
 describe.each(DUMPS)('a dump made by $what', ({ api, dump }) => {
   async function open(prefix = PREFIX): Promise<{ store: KeyStore; file: string }> {
     const file = `${temporaryFolder({ 'dump.json': await dump(prefix) })}/dump.json`;
-    return { store: new FileStore(file, PREFIX, 1_000), file };
+    return { store: new FileStore(file, PREFIX, 1_000, systemClock), file };
   }
 
   it.each([PREFIX, '/coreos.com'])('of %s has the same keys as the live store', async (prefix) => {
@@ -93,7 +94,7 @@ it('reads the same keys from `etcdctl -o json ls` as from the v2 HTTP API', asyn
     await (await fetch(`${etcd.endpoints[0]}/v2/keys${PREFIX}?recursive=true`)).text(),
   ].map((text) => {
     const file = `${temporaryFolder({ 'dump.json': text })}/dump.json`;
-    return new FileStore(file, PREFIX, 1_000).read();
+    return new FileStore(file, PREFIX, 1_000, systemClock).read();
   });
   expect(comparable((await listed) as Snapshot)).toEqual(comparable((await answered) as Snapshot));
 });

@@ -4,6 +4,7 @@ import { setImmediate as breathe } from 'node:timers/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { FileStore } from '../../../src/providers/etcd/file-store.ts';
 import type { GuardedWrite } from '../../../src/providers/etcd/store.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
 import { captureStoreError } from '../../support/etcd/store-error.ts';
 import { buildWriterSpawner, type WriterProcess } from '../../support/etcd/writer-process.ts';
@@ -29,7 +30,7 @@ function newFile(): string {
 }
 
 function open(file: string, timeout = 5_000): FileStore {
-  return new FileStore(file, PREFIX, timeout);
+  return new FileStore(file, PREFIX, timeout, systemClock);
 }
 
 describe('a file store that many processes use at once', () => {

@@ -14,6 +14,7 @@ import { formatBackupList, formatBackupResult } from '../../../src/output/backup
 import { planEtcdRestore } from '../../../src/plan/etcd/restore.ts';
 import { decodeEtcdBackup } from '../../../src/plan/restore.ts';
 import { FileStore } from '../../../src/providers/etcd/file-store.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
 import { PLAIN } from '../../unit/output/plain.ts';
 import {
@@ -135,7 +136,7 @@ describe('a malformed store file', () => {
     async (text) => {
       writeFileSync(file, text);
       try {
-        const live = decodeSnapshot(await new FileStore(file, PREFIX, 1_000).read());
+        const live = decodeSnapshot(await new FileStore(file, PREFIX, 1_000, systemClock).read());
         printList(live, SITE);
         printPlan(planKeys(SITE, buildObservedEtcd(live), { prune: true }), live);
       } catch (error) {

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ENDPOINT_SLICES_PATH } from '../../../src/providers/kubernetes/endpoint-slices.ts';
 import { KubernetesProvider } from '../../../src/providers/kubernetes/provider.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { BigIpSite, bigipStoreJson } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
@@ -44,6 +45,7 @@ it('a sample ends with the first page at which enough pods are known', async () 
     stderr: process.stderr,
     lendTerminal: null,
     timeout: 10_000,
+    clock: systemClock,
     pods: 'sample',
   });
   const { pods, serviceSlices } = await provider.readClusterDetails(await provider.read());

@@ -6,6 +6,7 @@ import { WIZARD_PROVIDERS } from '../../../src/commands/connect/wizard.ts';
 import type { DecodedSnapshot } from '../../../src/flannel/snapshot.ts';
 import type { InitOptions } from '../../../src/init/options.ts';
 import type { Runtime } from '../../../src/output/runtime.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { ClusterReader } from '../../../src/wizard/read-cluster.ts';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { BigIpSite, bigipStoreJson } from '../../support/bigip/site.ts';
@@ -124,7 +125,13 @@ describe('init when flannel stores its leases in Kubernetes', () => {
   it('finds the kubeconfig that kubectl would use, unless the etcd of this host has nodes', async () => {
     const kubeconfig = api.kubeconfig('admin');
     const env = { KUBECONFIG: `/nowhere:${kubeconfig}` };
-    const world = { cwd: site.folder, env, stdin: process.stdin, stderr: process.stderr };
+    const world = {
+      cwd: site.folder,
+      env,
+      stdin: process.stdin,
+      stderr: process.stderr,
+      clock: systemClock,
+    };
     const readWithEtcd = (live: DecodedSnapshot | null) =>
       new ClusterReader(
         {},
@@ -151,6 +158,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
         env: { KUBECONFIG },
         stdin: process.stdin,
         stderr: process.stderr,
+        clock: systemClock,
       };
       const read = async () => null;
       const reader = new ClusterReader(
@@ -184,6 +192,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
         env,
         stdin: process.stdin,
         stderr: process.stderr,
+        clock: systemClock,
       } as unknown as Runtime;
       const read = async () => live;
       return new ClusterReader(options, site.folder, null, read, world, WIZARD_PROVIDERS).find();

@@ -4,6 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { WIZARD_PROVIDERS } from '../../../src/commands/connect/wizard.ts';
 import type { DecodedSnapshot } from '../../../src/flannel/snapshot.ts';
 import type { Runtime } from '../../../src/output/runtime.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { ClusterReader } from '../../../src/wizard/read-cluster.ts';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
@@ -140,7 +141,7 @@ bigips: [{ name: bigip-1, mode: static-routes, publicIP: 10.1.10.245 }]
 it('init assumes flannel with etcd for an unidentified CNI plugin only if something points to etcd', async () => {
   const { kubeconfig } = await serve({ cloud: 'aws', podIp: (n, pod) => `10.244.${n}.${pod}` });
   const { stdin, stderr } = process;
-  const runtime = { cwd: '/', env: {}, stdin, stderr } as unknown as Runtime;
+  const runtime = { cwd: '/', env: {}, stdin, stderr, clock: systemClock } as unknown as Runtime;
   const find = (etcdSelectedBy: 'host' | null, etcdState: DecodedSnapshot | null) =>
     new ClusterReader(
       { kubeconfig },

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { CniName } from '../../../src/model/kube-node.ts';
 import { KubernetesClient } from '../../../src/providers/kubernetes/client.ts';
 import { watchNodes } from '../../../src/providers/kubernetes/watch-nodes.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { createNodesTestClient } from '../../support/kubernetes/client.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
@@ -15,9 +16,10 @@ const IDLE_TIMEOUT_MS = 35_000;
 let api: ApiServer;
 let proxy: TcpProxy;
 let controller: AbortController;
+let clock: FakeClock;
 
 beforeEach(async () => {
-  vi.useFakeTimers({ toFake: ['performance'] });
+  clock = new FakeClock();
   api = await startApiServer([nodeObject(1)]);
   api.lists.set('/apis/crd.projectcalico.org/v1/blockaffinities', []);
   api.lists.set('/apis/cilium.io/v2/ciliumnodes', []);
@@ -27,7 +29,6 @@ beforeEach(async () => {
 
 afterEach(async () => {
   controller.abort();
-  vi.useRealTimers();
   await Promise.all([proxy.stop(), api.stop()]);
 });
 
@@ -35,7 +36,7 @@ afterEach(async () => {
 function startWatch(cni: CniName = 'flannel') {
   const server = `https://${proxy.host}`;
   const { kubeconfig, timeout } = createNodesTestClient(api.kubeconfig('admin'), { server });
-  const client = new KubernetesClient(kubeconfig, timeout, cni);
+  const client = new KubernetesClient(kubeconfig, timeout, clock, cni);
   const send = vi.spyOn(client.requests, 'send');
   const findQueriesWith = (parameter: string) =>
     send.mock.calls
@@ -45,9 +46,9 @@ function startWatch(cni: CniName = 'flannel') {
 
   const events: string[] = [];
   const delays: number[] = [];
-  const sleep = async (delayMs: number) => void delays.push(delayMs);
+  clock.sleep = async (delayMs) => void delays.push(delayMs);
   void (async () => {
-    for await (const { kind } of watchNodes(client, controller.signal, sleep)) events.push(kind);
+    for await (const { kind } of watchNodes(client, controller.signal)) events.push(kind);
   })();
 
   return {
@@ -61,8 +62,8 @@ function startWatch(cni: CniName = 'flannel') {
   };
 }
 
-function closeIdleConnections(): void {
-  vi.advanceTimersByTime(IDLE_TIMEOUT_MS);
+async function closeIdleConnections(): Promise<void> {
+  await clock.advance(IDLE_TIMEOUT_MS);
   proxy.cut();
 }
 
@@ -74,7 +75,7 @@ it.each([
   const watch = startWatch(cni);
   for (const round of [1, 2, 3, 4]) {
     await watch.untilWatchCount(round * collections);
-    closeIdleConnections();
+    await closeIdleConnections();
   }
   api.store.create(nodeObject(2));
   await watch.untilWatchCount(5 * collections);
@@ -91,7 +92,7 @@ it('resumes from the resource version of the last event', async () => {
   const listedVersion = String(api.store.revision);
   api.store.create(nodeObject(2));
   await waitUntil('the new Node', () => watch.events.includes('changed'));
-  closeIdleConnections();
+  await closeIdleConnections();
   await watch.untilWatchCount(2);
 
   expect(watch.listWatchedVersions()).toEqual([listedVersion, String(api.store.revision)]);
@@ -100,7 +101,7 @@ it('resumes from the resource version of the last event', async () => {
 it('lists again without a failure if the resource version has expired', async () => {
   const watch = startWatch();
   await watch.untilWatchCount(1);
-  closeIdleConnections();
+  await closeIdleConnections();
   api.store.create(nodeObject(2));
   api.store.compact();
   await watch.untilWatchCount(3);
@@ -121,7 +122,10 @@ it('reports an outage behind the proxy, and lists again afterwards', async () =>
 
 it('does not keep Node events in memory while the custom resources are idle', async () => {
   const { kubeconfig, timeout } = createNodesTestClient(api.kubeconfig('admin'));
-  const events = watchNodes(new KubernetesClient(kubeconfig, timeout, 'calico'), controller.signal);
+  const events = watchNodes(
+    new KubernetesClient(kubeconfig, timeout, clock, 'calico'),
+    controller.signal,
+  );
   await events.next();
 
   const references: WeakRef<object>[] = [];

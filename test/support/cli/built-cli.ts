@@ -3,6 +3,7 @@ import { PassThrough, Writable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import type { main } from '../../../src/cli/main.ts';
 import { systemClock } from '../../../src/system-clock.ts';
+import type { Clock } from '../../../src/util/clock.ts';
 import { cleanEnvironment } from '../etcd/server.ts';
 import { waitUntil } from '../wait.ts';
 import { createTestRuntime, runInProcess } from './in-process.ts';
@@ -19,21 +20,24 @@ import type { PromptResponse } from './prompts.ts';
  */
 const builtCli: { readonly main: typeof main } = await import(path.resolve('dist/start.js'));
 
-type Options = Pick<CliRunOptions, 'cwd' | 'env' | 'input'>;
+interface Options extends Pick<CliRunOptions, 'cwd' | 'env' | 'input'> {
+  /** The CLI's clock, which is the system's by default. A child process always uses the system's. */
+  readonly clock?: Clock;
+}
 
 /** Runs the built CLI in the test's process, with the same defaults as for a child process. */
 export function runBuiltCli(
   args: readonly string[],
-  { cwd = temporaryFolder(), env = {}, input = '' }: Options = {},
+  { cwd = temporaryFolder(), env = {}, input = '', clock = systemClock }: Options = {},
 ) {
-  const runtimeOptions = { cwd, input, env: buildEnvironment(cwd, env), clock: systemClock };
+  const runtimeOptions = { cwd, input, env: buildEnvironment(cwd, env), clock };
   return runInProcess(args, runtimeOptions, builtCli.main);
 }
 
 /** Runs the built CLI in the test's process, or in a child process if `options.command` is set. */
 export async function runCliFast(
   args: readonly string[],
-  options: CliRunOptions = {},
+  options: CliRunOptions & Options = {},
 ): Promise<CliResult> {
   if (options.command) return runProcess(args, options);
   return { ...(await runBuiltCli(args, options)), signal: null };

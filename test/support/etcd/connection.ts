@@ -1,4 +1,5 @@
 import type { EtcdConnection } from '../../../src/providers/etcd/connection.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import type { Certificates } from '../network/certificates.ts';
 
 /** Returns connection settings like those that the CLI builds, but with no delay between writes. */
@@ -14,6 +15,7 @@ export function createEtcdTestConnection(
     tls: {},
     credentials: null,
     proxy: null,
+    clock: systemClock,
     ...overrides,
   };
 }

@@ -5,6 +5,7 @@ import { FileStore } from '../../../src/providers/etcd/file-store.ts';
 import type { KeyStore } from '../../../src/providers/etcd/store.ts';
 import { V2Store } from '../../../src/providers/etcd/v2/store.ts';
 import { V3Store } from '../../../src/providers/etcd/v3/store.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { temporaryFolder } from '../cli/process.ts';
 import { getTestCertificates } from '../network/certificates.ts';
 import { ETCD_FLANNEL_USER, ETCD_ROOT_USER, enableV3Auth, FAST_BCRYPT_FLAG } from './auth.ts';
@@ -74,7 +75,7 @@ async function startFile(): Promise<StoreFixture> {
   return {
     api: 'file',
     externalClient: createFileWriter(file),
-    open: (prefix) => new FileStore(file, prefix, 5_000),
+    open: (prefix) => new FileStore(file, prefix, 5_000, systemClock),
     stop: async () => undefined,
   };
 }

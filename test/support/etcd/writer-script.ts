@@ -2,6 +2,7 @@
 import { writeSync } from 'node:fs';
 import { withFileLock } from '../../../src/providers/etcd/file-lock.ts';
 import { FileStore } from '../../../src/providers/etcd/file-store.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 
 /** The task of a writer process. Each task reports its progress on stdout. */
 export type WriterJob =
@@ -15,13 +16,13 @@ const CONFIG_KEY = `${PREFIX}/config`;
 
 async function main(file: string, job: WriterJob): Promise<void> {
   if (job.kind === 'lock') {
-    await withFileLock(file, 1_000, () => {
+    await withFileLock(file, 1_000, systemClock, () => {
       writeSync(1, 'locked\n');
       return new Promise((done) => setTimeout(done, 60_000));
     });
     return;
   }
-  const store = new FileStore(file, PREFIX, 60_000);
+  const store = new FileStore(file, PREFIX, 60_000, systemClock);
   for (let i = 0; i < job.times; i++) {
     while (!(await incrementCounter(store)));
     await createLease(store, `${job.name}-${i}`);

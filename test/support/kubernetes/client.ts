@@ -1,5 +1,6 @@
 import { KubernetesClient } from '../../../src/providers/kubernetes/client.ts';
 import { type KubeAccess, loadKubeconfig } from '../../../src/providers/kubernetes/kubeconfig.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 
 /** Creates the Kubernetes client that the CLI uses for a kubeconfig when there is no terminal. */
 export function createNodesTestClient(
@@ -7,6 +8,14 @@ export function createNodesTestClient(
   overrides: Partial<KubeAccess> = {},
 ): KubernetesClient {
   const { stderr } = process;
-  const access = { kubeconfig, env: {}, stderr, lendTerminal: null, timeout: 5_000, ...overrides };
-  return new KubernetesClient(loadKubeconfig(access), access.timeout);
+  const access = {
+    kubeconfig,
+    env: {},
+    stderr,
+    lendTerminal: null,
+    timeout: 5_000,
+    clock: systemClock,
+    ...overrides,
+  };
+  return new KubernetesClient(loadKubeconfig(access), access.timeout, access.clock);
 }

@@ -46,6 +46,8 @@ export function createListingClient(
       if (/MAC Address/i.test(text)) return { commandResult: text };
       throw new DeviceError('refused', 'The tmsh output does not contain a MAC address.');
     },
+    // A listing never changes, so there is nothing to wait for.
+    sleep: async () => undefined,
     version: async () => ({ version: '', build: '' }),
     async defaultRouteDomain(partition) {
       if (partition === 'Common') return 0;

@@ -1,5 +1,4 @@
 import type net from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent, request } from 'undici';
 import { readBoundedReply } from '../../../util/bounded-reply.ts';
 import { type EtcdConnection, readTlsFiles, type TlsMaterial } from '../connection.ts';
@@ -57,7 +56,8 @@ export class V2Client {
     return this.endpoints.run(async (endpoint, timeoutMs) => {
       const [reply, isLeaderless] = await Promise.all([
         this.send(endpoint, timeoutMs, 'GET', key, query),
-        !requireQuorum && this.isLeaderless(endpoint, AbortSignal.timeout(timeoutMs)),
+        !requireQuorum &&
+          this.isLeaderless(endpoint, this.connection.clock.timeoutSignal(timeoutMs)),
       ]);
       if (isLeaderless) throw noLeaderError(endpoint);
       if (reply.errorCode !== null && reply.errorCode !== KEY_NOT_FOUND) {
@@ -99,7 +99,10 @@ export class V2Client {
     form?: URLSearchParams,
   ): Promise<V2Reply> {
     const finished = new AbortController();
-    const signal = AbortSignal.any([finished.signal, AbortSignal.timeout(timeoutMs)]);
+    const signal = AbortSignal.any([
+      finished.signal,
+      this.connection.clock.timeoutSignal(timeoutMs),
+    ]);
     try {
       const response = await Promise.race([
         request(`${keyUrl(endpoint, key)}${query}`, {
@@ -127,10 +130,14 @@ export class V2Client {
    * Rejects if etcd has no leader, and otherwise never settles. Without a leader, v2 requests simply hang, so only
    * this separate check reveals the cause.
    */
-  private async rejectIfLeaderless(endpoint: string, signal: AbortSignal): Promise<never> {
-    await sleep(LEADER_CHECK_DELAY_MS, undefined, { signal }).catch(() => undefined);
-    if (await this.isLeaderless(endpoint, signal)) throw noLeaderError(endpoint);
-    return new Promise(() => undefined);
+  private rejectIfLeaderless(endpoint: string, signal: AbortSignal): Promise<never> {
+    return new Promise((_, reject) => {
+      const checkLeader = async () => {
+        if (await this.isLeaderless(endpoint, signal)) reject(noLeaderError(endpoint));
+      };
+      const cancelCheck = this.connection.clock.startTimer(LEADER_CHECK_DELAY_MS, checkLeader);
+      signal.addEventListener('abort', cancelCheck, { once: true });
+    });
   }
 
   private async isLeaderless(endpoint: string, signal: AbortSignal): Promise<boolean> {

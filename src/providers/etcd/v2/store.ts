@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { configKey, type Snapshot, subnetsFolder } from '../../../flannel/snapshot.ts';
+import type { Clock } from '../../../util/clock.ts';
 import type { EtcdConnection } from '../connection.ts';
 import { StoreError } from '../errors.ts';
 import {
@@ -26,6 +26,7 @@ export class V2Store implements KeyStore {
   readonly api = 'v2';
   readonly prefix: string;
   readonly description: string;
+  readonly clock: Clock;
   settle = 0;
   readonly #client: V2Client;
   /**
@@ -37,6 +38,7 @@ export class V2Store implements KeyStore {
   constructor(readonly connection: EtcdConnection) {
     // The v2 store treats keys as paths, so the prefix always has a leading slash there.
     this.prefix = connection.prefix.replace(/^(?=[^/])/, '/');
+    this.clock = connection.clock;
     this.description = `etcd v2 at ${connection.endpoints.join(', ')}`;
     this.#client = new V2Client(connection);
   }
@@ -49,7 +51,7 @@ export class V2Store implements KeyStore {
       if (index === previous.revision) return previous;
     }
 
-    const deadline = Date.now() + EXPIRY_TIMEOUT_MS;
+    const deadline = this.clock.monotonicMs() + EXPIRY_TIMEOUT_MS;
     for (;;) {
       const snapshot = await this.readOnce();
       // Wait for keys in their last second to expire, so that the result is stable. `remove` deletes keys by letting
@@ -58,8 +60,8 @@ export class V2Store implements KeyStore {
       const hasKeyAboutToExpire = [...leases, ...(config ? [config] : [])].some(
         ({ ttl }) => ttl !== null && ttl <= 1,
       );
-      if (!hasKeyAboutToExpire || Date.now() > deadline) return snapshot;
-      await sleep(100);
+      if (!hasKeyAboutToExpire || this.clock.monotonicMs() > deadline) return snapshot;
+      await this.clock.sleep(100);
     }
   }
 
@@ -107,7 +109,7 @@ export class V2Store implements KeyStore {
   async listen(onChange: () => void, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       if (await this.#client.waitForChange(this.prefix, signal)) onChange();
-      else await sleep(STORE_POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
+      else await this.clock.sleep(STORE_POLL_INTERVAL_MS, signal);
     }
   }
 
@@ -171,19 +173,20 @@ export class V2Store implements KeyStore {
     const put = await this.put(change, change.liveValue ?? '', 1);
     if (put.outcome !== 'done') return put;
 
-    const deadline = Date.now() + Math.max(this.connection.timeout, EXPIRY_TIMEOUT_MS);
+    const deadline =
+      this.clock.monotonicMs() + Math.max(this.connection.timeout, EXPIRY_TIMEOUT_MS);
     for (;;) {
       const current = await this.readKey(change.key);
       const revision = extractRevision(current);
       if (revision === null) return { outcome: 'done', revision: current.index };
       if (revision !== put.revision) return { outcome: 'stale', key: change.key, revision };
-      if (Date.now() > deadline) {
+      if (this.clock.monotonicMs() > deadline) {
         const message = `${change.key} was given a short TTL so that etcd deletes it, but the key still exists.`;
         throw new StoreError('timeout', message, {
           fix: 'Run `flannel-bigip list` to check whether the key is gone.',
         });
       }
-      await sleep(100);
+      await this.clock.sleep(100);
     }
   }
 

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Etcd3, ICompare, IRequestOp } from 'etcd3';
 import {
   configKey,
@@ -6,6 +5,7 @@ import {
   type StoredKey,
   subnetsFolder,
 } from '../../../flannel/snapshot.ts';
+import type { Clock } from '../../../util/clock.ts';
 import { type EtcdConnection, readTlsFiles } from '../connection.ts';
 import { EndpointPool } from '../endpoints.ts';
 import {
@@ -40,6 +40,7 @@ export class V3Store implements KeyStore {
   readonly api = 'v3';
   readonly prefix: string;
   readonly description: string;
+  readonly clock: Clock;
   settle: number;
   readonly #endpoints: EndpointPool;
   readonly #clients = new Map<string, EndpointClient>();
@@ -48,6 +49,7 @@ export class V3Store implements KeyStore {
   constructor(readonly connection: EtcdConnection) {
     this.prefix = connection.prefix;
     this.settle = connection.settle;
+    this.clock = connection.clock;
     this.description = `etcd v3 at ${connection.endpoints.join(', ')}`;
     this.#endpoints = new EndpointPool(connection, readTlsFiles(connection));
   }
@@ -126,7 +128,7 @@ export class V3Store implements KeyStore {
       return { succeeded, revision, currentKeys: succeeded ? [] : parseRangeResponses(response) };
     });
 
-    if (isLeaseKey) this.#lastSubnetWrite = performance.now();
+    if (isLeaseKey) this.#lastSubnetWrite = this.clock.monotonicMs();
     if (result.succeeded) return { outcome: 'done', revision: result.revision };
     return this.resolveFailedGuard(change, result, wasRetried);
   }
@@ -164,7 +166,7 @@ export class V3Store implements KeyStore {
         );
         signal.removeEventListener('abort', stop);
       }
-      await sleep(STORE_POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
+      await this.clock.sleep(STORE_POLL_INTERVAL_MS, signal);
     }
   }
 
@@ -185,9 +187,9 @@ export class V3Store implements KeyStore {
    * arrive together.
    */
   private async waitForWriteDelay(signal: AbortSignal | undefined): Promise<void> {
-    const remainingMs = this.settle - (performance.now() - this.#lastSubnetWrite);
+    const remainingMs = this.settle - (this.clock.monotonicMs() - this.#lastSubnetWrite);
     if (remainingMs <= 0) return;
-    await sleep(remainingMs, undefined, signal ? { signal } : {}).catch(() => undefined);
+    await this.clock.sleep(remainingMs, signal);
   }
 
   /**
@@ -218,6 +220,7 @@ export class V3Store implements KeyStore {
   ): Promise<T> {
     return this.#endpoints.run(async (endpoint, timeoutMs, mayHaveRun) => {
       const client = this.getClient(endpoint);
+      // biome-ignore lint/plugin: gRPC compares the deadline with the system's time
       const deadline = new Date(Date.now() + timeoutMs);
       try {
         return await operation(client.etcd, deadline, mayHaveRun);

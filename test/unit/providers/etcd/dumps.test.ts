@@ -1,6 +1,7 @@
 import { truncateSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { FileStore } from '../../../../src/providers/etcd/file-store.ts';
+import { systemClock } from '../../../../src/system-clock.ts';
 import { temporaryFolder } from '../../../support/cli/process.ts';
 import { captureStoreError } from '../../../support/etcd/store-error.ts';
 
@@ -16,7 +17,7 @@ const OTHER = `${PREFIX}/subnets/10.244.100.0-24`;
 /** A store on a file with this text, and the file's name. */
 function storeOf(text: string, prefix = PREFIX) {
   const file = `${temporaryFolder({ dump: text })}/dump`;
-  return { file, store: new FileStore(file, prefix, 1_000) };
+  return { file, store: new FileStore(file, prefix, 1_000, systemClock) };
 }
 
 async function valuesIn(text: string, prefix?: string) {

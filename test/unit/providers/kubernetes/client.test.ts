@@ -1,18 +1,20 @@
 import { Readable } from 'node:stream';
-import { afterEach, expect, it, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { SubnetSource } from '../../../../src/cni/driver.ts';
 import { KubernetesClient } from '../../../../src/providers/kubernetes/client.ts';
 import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/kubeconfig.ts';
 import { findSubnetSource } from '../../../../src/providers/kubernetes/pod-subnets.ts';
 import { HttpStatusError } from '../../../../src/providers/kubernetes/transport.ts';
+import type { Clock } from '../../../../src/util/clock.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
+import { FastForwardClock } from '../../../support/fast-forward-clock.ts';
 
-const clientOf = () =>
-  new KubernetesClient({ server: 'https://10.1.10.2' } as LoadedKubeconfig, 500);
-afterEach(() => vi.restoreAllMocks());
+const clientOf = (clock: Clock = new FastForwardClock()) =>
+  new KubernetesClient({ server: 'https://10.1.10.2' } as LoadedKubeconfig, 500, clock);
 
 it('retries of a request share one deadline', async () => {
   const client = clientOf();
-  const limits = vi.spyOn(AbortSignal, 'timeout');
+  const limits = vi.spyOn(client.clock, 'timeoutSignal');
   vi.spyOn(client.requests, 'send').mockImplementation(async ({ signal }) => {
     signal(false);
     throw new HttpStatusError(503, {}, '');
@@ -24,12 +26,12 @@ it('retries of a request share one deadline', async () => {
 });
 
 it('the timeout of a request restarts after a new login', async () => {
-  const client = clientOf();
-  const limits = vi.spyOn(AbortSignal, 'timeout');
+  const clock = new FakeClock();
+  const client = clientOf(clock);
+  const limits = vi.spyOn(clock, 'timeoutSignal');
   vi.spyOn(client.requests, 'send').mockImplementation(async ({ signal }) => {
     signal(false);
-    const later = Date.now() + 60_000;
-    vi.spyOn(Date, 'now').mockReturnValue(later);
+    await clock.advance(60_000);
     signal(true);
     throw new HttpStatusError(403, {}, '');
   });

@@ -6,12 +6,17 @@ import { KubernetesClient } from '../../../../src/providers/kubernetes/client.ts
 import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/kubeconfig.ts';
 import { HttpStatusError } from '../../../../src/providers/kubernetes/transport.ts';
 import { DAEMON_SETS_PATH } from '../../../../src/providers/kubernetes/workloads.ts';
+import { systemClock } from '../../../../src/system-clock.ts';
 
 const CONFIG = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan","Port":4789}}';
 
 /** Creates a client that can read these objects, and gets HTTP 403 for every other path. */
 function clientWith(objects: Readonly<Record<string, object>>) {
-  const client = new KubernetesClient({ server: 'https://127.0.0.1' } as LoadedKubeconfig, 500);
+  const client = new KubernetesClient(
+    { server: 'https://127.0.0.1' } as LoadedKubeconfig,
+    500,
+    systemClock,
+  );
   const send = vi.spyOn(client.requests, 'send').mockImplementation(async ({ path }) => {
     const object = objects[path.replace(/\?.*/, '')];
     if (object === undefined) throw new HttpStatusError(403, {}, '');

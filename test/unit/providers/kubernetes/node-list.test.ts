@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { NodeListProvider } from '../../../../src/providers/kubernetes/node-list.ts';
 import { temporaryFolder } from '../../../support/cli/process.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
 
 /** More than a site file may have. */
 const NOTE = 'x'.repeat(5 * 1024 * 1024);
@@ -17,8 +18,8 @@ function placeOf(file: string, content: Buffer) {
   const cwd = temporaryFolder();
   writeFileSync(path.join(cwd, 'nodes.json'), content);
   utimesSync(path.join(cwd, 'nodes.json'), 0, new Date('2026-01-01T00:00:00Z'));
-  const now = () => new Date('2026-01-04T00:00:00Z');
-  return new NodeListProvider(file, { cwd, stdin: Readable.from([content]), now });
+  const clock = new FakeClock(new Date('2026-01-04T00:00:00Z'));
+  return new NodeListProvider(file, { cwd, stdin: Readable.from([content]), clock });
 }
 
 it.each([

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
 import { KubernetesClient } from '../../../../src/providers/kubernetes/client.ts';
 import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/kubeconfig.ts';
+import { systemClock } from '../../../../src/system-clock.ts';
 
 it.each([
   ['is nested more than 72 levels deep', '['.repeat(100)],
@@ -10,6 +11,7 @@ it.each([
   const client = new KubernetesClient(
     { server: 'https://127.0.0.1:6443' } as LoadedKubeconfig,
     500,
+    systemClock,
   );
   vi.spyOn(client.requests, 'send').mockImplementation(
     async () => Readable.from([Buffer.from(reply)]) as never,

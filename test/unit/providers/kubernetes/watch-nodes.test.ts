@@ -3,27 +3,27 @@ import type { KubernetesClient } from '../../../../src/providers/kubernetes/clie
 import { HttpStatusError } from '../../../../src/providers/kubernetes/transport.ts';
 import { watchNodes } from '../../../../src/providers/kubernetes/watch-nodes.ts';
 import { watchObjects } from '../../../../src/providers/kubernetes/watch-objects.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
+import { FastForwardClock } from '../../../support/fast-forward-clock.ts';
 
 it('backs off between Node lists without permission to watch', async () => {
   const over = new AbortController();
-  const pauses: number[] = [];
-  const rest = async (time: number) => {
-    pauses.push(time);
-  };
+  const clock = new FastForwardClock();
   const api = {
+    clock,
     kubeconfig: { server: 'https://10.1.10.151:6443' },
     timeout: 1_000,
     cni: 'flannel',
     listCollection: async () => ({ items: [], resourceVersion: '1' }),
     requests: {
       send: async () => {
-        if (pauses.length === 4) over.abort();
+        if (clock.sleeps.length === 4) over.abort();
         throw new HttpStatusError(403, {}, '');
       },
     },
   } as unknown as KubernetesClient;
-  for await (const _ of watchNodes(api, over.signal, rest));
-  expect(pauses).toEqual([500, 1_000, 2_000, 4_000]);
+  for await (const _ of watchNodes(api, over.signal));
+  expect(clock.sleeps).toEqual([500, 1_000, 2_000, 4_000]);
 });
 
 it('a collection is listed again when it moves to another API', async () => {
@@ -31,6 +31,7 @@ it('a collection is listed again when it moves to another API', async () => {
   const over = new AbortController();
   let watches = 0;
   const api = {
+    clock: new FastForwardClock(),
     listCollection: async (path: string) => ({ items: [path], resourceVersion: '1' }),
     requests: {
       // Each watch ends at once, with only a bookmark.
@@ -43,7 +44,7 @@ it('a collection is listed again when it moves to another API', async () => {
   } as unknown as KubernetesClient;
   const pathOf = async () => (watches < 2 ? old : moved);
   const listed: (readonly string[])[] = [];
-  for await (const news of watchObjects(api, pathOf, String, over.signal, async () => {})) {
+  for await (const news of watchObjects(api, pathOf, String, over.signal)) {
     if (news.kind === 'all') listed.push(news.objects);
   }
   expect(listed).toEqual([[old], [moved]]);
@@ -58,6 +59,7 @@ async function watchWithImmediateEnd(line: string) {
   };
   let watchCount = 0;
   const client = {
+    clock: Object.assign(new FakeClock(), { sleep }),
     kubeconfig: { server: 'https://192.0.2.1:6443' },
     timeout: 1_000,
     cni: 'flannel',
@@ -71,7 +73,7 @@ async function watchWithImmediateEnd(line: string) {
   } as unknown as KubernetesClient;
 
   const events: string[] = [];
-  for await (const { kind } of watchNodes(client, controller.signal, sleep)) events.push(kind);
+  for await (const { kind } of watchNodes(client, controller.signal)) events.push(kind);
   return { delays, events: events.join(' ') };
 }
 
