@@ -1,6 +1,6 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { BigIpFault, BigIpSimulator } from '../../support/bigip/device.ts';
 import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
 import {
@@ -11,7 +11,7 @@ import {
   TUNNEL_MACS,
 } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
-import type { CliProcess } from '../../support/cli/process.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { waitUntil } from '../../support/wait.ts';
 
@@ -20,17 +20,12 @@ const [NODE_1, NODE_2] = DEFAULT_TEST_NODES;
 const MAC = TUNNEL_MACS[0] ?? '';
 const LEASE = '/coreos.com/network/subnets/10.244.100.0-24';
 
-let watching: CliProcess[] = [];
-afterEach(() => {
-  for (const one of watching) one.child.kill('SIGKILL');
-  watching = [];
-});
+const startWatch = useWatch();
 
-function watch(site: BigIpSite, only: string, env: Record<string, string> = {}) {
-  const running = site.start(['watch', '--only', only, '--timeout', '3s'], { env });
-  watching.push(running);
-  return running;
-}
+const watchWithFlags = (site: BigIpSite, ...flags: string[]) =>
+  startWatch(['watch', ...flags], { cwd: site.folder, env: site.env });
+const watch = (site: BigIpSite, only: string) =>
+  watchWithFlags(site, '--only', only, '--timeout', '3s');
 
 /** A site without CIS. */
 function siteOf(devices: readonly BigIpSimulator[]): BigIpSite {
@@ -64,11 +59,11 @@ describe('watch of a BIG-IP without CIS', () => {
     const site = siteOf([one]);
     const running = watch(site, 'etcd,bigip');
     const said = () => running.stderr().split(' info  In sync with the site file\n');
-    await waitUntil('the first time', () => said().length === 2);
+    await running.clock.advanceUntil('the first time', () => said().length === 2);
     expect(recordsOf(one)).toBe(BOTH);
     const mac = '02:00:00:00:00:51';
     put(site, [{ ...NODE_1, mac }, NODE_2], { '10.244.100.0': MAC });
-    await waitUntil('the second time', () => said().length === 3);
+    await running.clock.advanceUntil('the second time', () => said().length === 3);
     const changed = `${mac} 10.1.10.151, ${NODE_2.mac} 10.1.10.152`;
     expect(recordsOf(one)).toBe(changed);
     const [first, second] = said();
@@ -76,11 +71,11 @@ describe('watch of a BIG-IP without CIS', () => {
     expect(second).toContain(`Created /Common/fl-tunnel ${mac} place=bigip-1`);
     expect(second).toContain(`Deleted /Common/fl-tunnel ${NODE_1.mac}`);
     put(site, []);
-    await waitUntil('the objection', () =>
+    await running.clock.advanceUntil('the objection', () =>
       running.stderr().includes('No node has a subnet lease in etcd'),
     );
     expect(recordsOf(one)).toBe(changed);
-    running.child.kill('SIGTERM');
+    running.sendSignal('SIGTERM');
     expect(await running.result).toEndWith(0);
     expect([...one.tokens]).toEqual([]);
     expect(one.saves > 0).toBe(true);
@@ -94,14 +89,14 @@ describe('watch of a BIG-IP without CIS', () => {
     const running = watch(site, 'bigip');
     const isThere = () => recordsOf(one).includes(NODE_2.mac);
     for (const n of [1, 2]) {
-      await waitUntil('the record', isThere);
+      await running.clock.advanceUntil('the record', isThere);
       expect(running.stderr()).not.toContain('keeps reverting changes');
       one.drop(`net/fdb/tunnel/~Common~fl-tunnel/records/${NODE_2.mac}`);
       // Each change makes it look at the BIG-IP.
       put(site, [{ ...NODE_1, mac: `02:00:00:00:00:5${n}` }, NODE_2]);
     }
     const said = ` error Another client keeps reverting changes on bigip-1 reason="watch restored /Common/fl-tunnel ${NODE_2.mac} three times in ten minutes." fix="Find and stop the client`;
-    await waitUntil('it to be said', () => running.stderr().includes(said));
+    await running.clock.advanceUntil('it to be said', () => running.stderr().includes(said));
   });
 
   it('changes nothing while another client manages the FDB, and logs that once', async () => {
@@ -111,9 +106,9 @@ describe('watch of a BIG-IP without CIS', () => {
     const running = watch(site, 'bigip');
     const trouble =
       'Failed to reconcile some of the routes of bigip-1 reason="The tunnel /Common/fl-tunnel has FDB records without';
-    await waitUntil('the objection', () => running.stderr().includes(trouble));
+    await running.clock.advanceUntil('the objection', () => running.stderr().includes(trouble));
     put(site, [{ ...NODE_1, mac: '02:00:00:00:00:51' }]);
-    running.child.kill('SIGTERM');
+    running.sendSignal('SIGTERM');
     await running.result;
     expect(recordsOf(one)).toBe('02:00:00:00:00:09 10.1.10.199');
     expect(running.stderr().split(trouble)).toHaveLength(2);
@@ -131,13 +126,13 @@ describe('watch of a BIG-IP without CIS', () => {
     );
     const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
     put(site, [NODE_1]);
-    watch(site, 'bigip');
+    const running = watch(site, 'bigip');
     await waitUntil('the route', () => one.list('net/route').length === 1);
     expect(macs()).toEqual([NODE_1.mac]);
     const mac = '02:00:00:00:00:51';
     setRecord(mac);
     put(site, [{ ...NODE_1, mac }]);
-    await waitUntil('the new MAC', () => macs().join() === mac);
+    await running.clock.advanceUntil('the new MAC', () => macs().join() === mac);
   });
 
   it('continues if other BIG-IPs are unreachable or reject the password, and retries the login only on SIGHUP', async () => {
@@ -147,16 +142,18 @@ describe('watch of a BIG-IP without CIS', () => {
     const site = siteOf([silent, refusing, one]);
     await silent.stop();
     const running = watch(site, 'bigip');
-    await waitUntil('the silence', () => running.stderr().includes('the connection was refused'));
+    await running.clock.advanceUntil('the silence', () =>
+      running.stderr().includes('the connection was refused'),
+    );
     await waitUntil('the refusal', () =>
       running.stderr().includes('rejected the user name or password'),
     );
     await waitUntil('the records of the third', () => recordsOf(one) === BOTH);
     const mac = '02:00:00:00:00:51';
     put(site, [{ ...NODE_1, mac }]);
-    await waitUntil('the new record', () => recordsOf(one).startsWith(mac));
+    await running.clock.advanceUntil('the new record', () => recordsOf(one).startsWith(mac));
     expect(loginsOf(refusing)).toBe(1);
-    running.child.kill('SIGHUP');
+    running.sendSignal('SIGHUP');
     await waitUntil('the second try', () => loginsOf(refusing) === 2);
     expect(running.stderr()).not.toContain(one.password);
   });
@@ -168,13 +165,12 @@ it('watch reloads a corrected password file', async () => {
   const site = siteOf([one]);
   const file = path.join(site.folder, 'password');
   writeFileSync(file, 'wrong');
-  const running = site.start(['watch', '--only', 'bigip', '--bigip-password-file', file]);
-  watching.push(running);
+  const running = watchWithFlags(site, '--only', 'bigip', '--bigip-password-file', file);
   await waitUntil('the refusal', () =>
     running.stderr().includes('rejected the user name or password'),
   );
   writeFileSync(file, one.password);
-  await waitUntil('the records', () => recordsOf(one) === BOTH);
+  await running.clock.advanceUntil('the records', () => recordsOf(one) === BOTH);
   expect(loginsOf(one)).toBe(2);
 });
 
@@ -183,16 +179,17 @@ it('watch reports rejected credentials that worked before, and keeps running', a
   configureVxlanManually(one);
   const site = siteOf([one]);
   const [port] = await freePorts(1);
-  const running = site.start(['watch', '--listen', `127.0.0.1:${port}`]);
-  watching.push(running);
+  const running = watchWithFlags(site, '--listen', `127.0.0.1:${port}`);
   const ask = async (path: string) => {
     const answer = await fetch(`http://127.0.0.1:${port}/${path}`);
     return `${answer.status} ${await answer.text()}`;
   };
-  await waitUntil('the start', () => running.stderr().includes('In sync with the site file'));
+  await running.clock.advanceUntil('the start', () =>
+    running.stderr().includes('In sync with the site file'),
+  );
   expect(await ask('metrics')).toContain('login_refused{bigip="bigip-1"} 0');
   one.fail({ path: '/authn/login', answer: '401-refused' });
-  running.child.kill('SIGHUP');
+  running.sendSignal('SIGHUP');
   await waitUntil('the refusal', async () =>
     (await ask('readyz')).match(/^503 .* rejected the user name .* retried every hour\.$/m),
   );
@@ -216,10 +213,13 @@ it.each<[what: string, faults: readonly BigIpFault[]]>([
   const one = await device();
   configureVxlanManually(one);
   for (const fault of faults) one.fail(fault);
-  const running = watch(siteOf([one]), 'etcd,bigip');
-  await waitUntil('the records', () => running.stderr().includes('In sync with the site file'));
+  // Skipped time counts towards the deadline for retries, so the timeout is 3 s plus the 15 s that may be skipped.
+  const running = watchWithFlags(siteOf([one]), '--only', 'etcd,bigip', '--timeout', '18s');
+  await running.clock.advanceUntil('the records', () =>
+    running.stderr().includes('In sync with the site file'),
+  );
   expect(recordsOf(one)).toBe(BOTH);
-  running.child.kill('SIGTERM');
+  running.sendSignal('SIGTERM');
   expect(await running.result).toEndWith(0);
   expect(running.stderr()).not.toMatch(/ (warn|error) /);
   expect([...one.tokens]).toEqual([]);
@@ -236,12 +236,14 @@ describe('watch of leases with vtepMAC: device', () => {
     configureVxlanManually(one);
     const site = new BigIpSite([one]);
     const running = watch(site, 'etcd,bigip');
-    await waitUntil('the lease', () => leaseOf(site)?.includes(MAC));
+    await running.clock.advanceUntil('the lease', () => leaseOf(site)?.includes(MAC));
     one.drop('net/self/~Common~overlay');
     one.drop('net/tunnels/tunnel/~Common~fl-tunnel');
     configureVxlanManually(one);
-    running.child.kill('SIGHUP');
-    await waitUntil('the new MAC', () => leaseOf(site)?.includes(TUNNEL_MACS[1] ?? ''));
+    running.sendSignal('SIGHUP');
+    await running.clock.advanceUntil('the new MAC', () =>
+      leaseOf(site)?.includes(TUNNEL_MACS[1] ?? ''),
+    );
     expect(running.stderr()).not.toContain(' error ');
   });
 
@@ -253,9 +255,9 @@ describe('watch of leases with vtepMAC: device', () => {
     });
     one.fail({ answer: '503-html', times: 1000 });
     const running = watch(site, 'etcd,bigip');
-    await waitUntil('the trouble', () => running.stderr().includes('warn'));
+    await running.clock.advanceUntil('the trouble', () => running.stderr().includes('warn'));
     await waitUntil('etcd to be read', () => running.stderr().includes('Connected to etcd'));
     put(site, DEFAULT_TEST_NODES);
-    await waitUntil('the lease', () => leaseOf(site)?.includes(TUNNEL_MACS[2]));
+    await running.clock.advanceUntil('the lease', () => leaseOf(site)?.includes(TUNNEL_MACS[2]));
   });
 });

@@ -2,6 +2,8 @@ import { spawn } from 'node:child_process';
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { STORE_POLL_INTERVAL_MS } from '../../../src/providers/etcd/watch.ts';
+import { runCliFast } from '../../support/cli/built-cli.ts';
 import {
   captureStdoutLines,
   QUOTED_CLI_COMMAND,
@@ -9,6 +11,7 @@ import {
   startCli,
   temporaryFolder,
 } from '../../support/cli/process.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import {
   ETCD_READER_USER,
   ETCD_ROOT_USER,
@@ -31,6 +34,8 @@ import { waitUntil } from '../../support/wait.ts';
 const NODE = `${ETCD_PREFIX}/subnets/10.244.23.0-24`;
 const BIGIP = `${ETCD_PREFIX}/subnets/10.244.100.0-24`;
 const NODE_VALUE = nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44');
+
+const startWatch = useWatch();
 
 describe.each(['v2', 'v3'] as const)('list --watch on etcd %s', (api) => {
   const etcd = useEtcd({ v2: api === 'v2' });
@@ -63,7 +68,7 @@ describe.each(['v2', 'v3'] as const)('list --watch on etcd %s', (api) => {
     running.child.kill('SIGINT');
     expect(await running.result).toEndWith(130, { stderr: '' });
 
-    const list = await runCli(['list', '-o', 'json', ...options()], { cwd });
+    const list = await runCliFast(['list', '-o', 'json', ...options()], { cwd });
     const [bigip] = JSON.parse(list.stdout);
     const events = lines().map((line) => JSON.parse(line));
     const node = events[2].lease;
@@ -141,13 +146,14 @@ describe.each(['v2', 'v3'] as const)('list --watch on etcd %s with users', (api)
       '/site',
     ];
     const server = ['--endpoints', guarded.endpoints[0] ?? '', '--etcd-api', api];
-    const running = startCli(['list', '--watch', ...server, ...login], { cwd });
-    const lines = captureStdoutLines(running);
+    const running = startWatch(['list', '--watch', ...server, ...login], { cwd });
+    const lines = running.stdoutLines;
     await waitUntil('the first line', () => lines().length > 0);
     const root = `${ETCD_ROOT_USER.user}:${ETCD_ROOT_USER.password}`;
     if (api === 'v2') {
       guarded.etcdctl(2, '--username', root, 'user', 'revoke', 'reader', '--roles', 'reader');
     } else guarded.etcdctl(3, '--user', root, 'user', 'revoke-role', 'reader', 'reader');
+    running.clock.advance(STORE_POLL_INTERVAL_MS);
     expect(await running.result).toEndWith(1, {
       stderr: /^error: etcd at \S+ denied (access|permission)/,
     });
@@ -158,20 +164,23 @@ describe('list --watch', () => {
   it('follows a store file that other processes replace or modify', async () => {
     const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
     const store = ['--endpoints', 'file:store.json'];
-    const running = startCli(['list', '-w', '-o', 'json', ...store], { cwd });
-    const lines = captureStdoutLines(running);
+    const running = startWatch(['list', '-w', '-o', 'json', ...store], { cwd });
+    const lines = running.stdoutLines;
     await waitUntil('the first line', () => lines().length === 1);
     const applied = await runCli(['apply', '--yes', ...store], { cwd });
-    await waitUntil('what apply wrote', () => lines().length >= 3);
+    await running.clock.advanceUntil('what apply wrote', () => lines().length >= 3);
     writeFileSync(path.join(cwd, 'new.json'), '{"flannelBigipStore":1,"revision":9,"keys":{}}');
     renameSync(path.join(cwd, 'new.json'), path.join(cwd, 'store.json'));
-    await waitUntil('that all is gone', () => lines().length >= 5);
+    await running.clock.advanceUntil('that all is gone', () => lines().length >= 5);
     writeFileSync(path.join(cwd, 'store.json'), 'no JSON');
-    await waitUntil('the loss', () => running.stderr().includes('Lost the connection'));
+    await running.clock.advanceUntil('the loss', () =>
+      running.stderr().includes('Lost the connection'),
+    );
     writeFileSync(path.join(cwd, 'store.json'), '{"flannelBigipStore":1,"revision":9,"keys":{}}');
-    await waitUntil('that it is back', () => running.stderr().includes('Reconnected to'));
-    running.child.kill('SIGINT');
-    await running.result;
+    await running.clock.advanceUntil('that it is back', () =>
+      running.stderr().includes('Reconnected to'),
+    );
+    await running.stop();
 
     expect(applied).toEndWith(0);
     const file = path.join(cwd, 'store.json');
@@ -201,7 +210,7 @@ describe('list --watch', () => {
     ],
   ])('fails with %i at once with %j', async (code, args, stderr) => {
     const cwd = temporaryFolder();
-    expect(await runCli(['list', '--watch', ...args], { cwd })).toEqual({
+    expect(await runCliFast(['list', '--watch', ...args], { cwd })).toEqual({
       code,
       signal: null,
       stdout: '',

@@ -5,12 +5,11 @@ import { type BigIpSimulator, startBigIp } from '../../support/bigip/device.ts';
 import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
 import { BigIpSite, bigipStoreJson, TUNNEL_MACS } from '../../support/bigip/site.ts';
 import { measurePage } from '../../support/browser.ts';
-import type { CliProcess } from '../../support/cli/process.ts';
+import { type RunningWatch, startWatch } from '../../support/cli/watch.ts';
 import { freePorts } from '../../support/network/ports.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 let device: BigIpSimulator;
-let watching: CliProcess;
+let watching: RunningWatch;
 let url: string;
 /** Of a BIG-IP whose lease was restored, in a network that is not the declared one. */
 let page: string;
@@ -24,19 +23,21 @@ beforeAll(async () => {
   const site = new BigIpSite([device], { 'store.json': store });
   const [port] = await freePorts(1);
   url = `http://127.0.0.1:${port}/`;
-  watching = site.start(['watch', '--listen', `127.0.0.1:${port}`]);
-  await waitUntil('the lease', () =>
+  watching = startWatch(['watch', '--listen', `127.0.0.1:${port}`], {
+    cwd: site.folder,
+    env: site.env,
+  });
+  await watching.clock.advanceUntil('the lease', () =>
     watching.stderr().includes('Created /coreos.com/network/subnets'),
   );
-  await waitUntil('the page to know', async () => {
+  await watching.clock.advanceUntil('the page to know', async () => {
     page = await read();
     return page.includes('the lease of bigip-1') && page.includes('does not match the site file');
   });
   return () => rmSync(path.join(site.folder), { recursive: true });
 });
 afterAll(async () => {
-  watching.child.kill('SIGTERM');
-  await watching.result;
+  await watching.stop();
   await device.stop();
 });
 

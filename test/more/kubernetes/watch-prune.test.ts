@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
 import {
@@ -9,11 +9,11 @@ import {
   DEFAULT_TEST_NODES,
 } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { siteFileHeader } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 const startDevice = useBigipSimulators();
 const STALE_NETWORK = '10.244.77.0/24';
@@ -23,17 +23,23 @@ afterEach(async () => {
   api = undefined;
 });
 
+const startInProcess = useWatch();
+
 const hasStaleRoute = (device: BigIpSimulator) =>
   device.list('net/route').some(({ network }) => network === STALE_NETWORK);
 
 async function startWatch(site: BigIpSite, ...flags: string[]) {
   const [port] = await freePorts(1);
   const address = `127.0.0.1:${port}`;
-  const watch = site.start(['watch', '--listen', address, '--log-format', 'json', ...flags]);
-  onTestFinished(() => void watch.child.kill('SIGKILL'));
-  const untilLogged = (text: string) => waitUntil(text, () => watch.stderr().includes(text));
+  const watch = startInProcess(['watch', '--listen', address, '--log-format', 'json', ...flags], {
+    cwd: site.folder,
+    env: site.env,
+  });
+  const { clock } = watch;
+  const untilLogged = (text: string) =>
+    clock.advanceUntil(text, () => watch.stderr().includes(text));
   const untilMetric = (line: string) =>
-    waitUntil(line, async () =>
+    clock.advanceUntil(line, async () =>
       (await (await fetch(`http://${address}/metrics`)).text()).includes(`flannel_bigip_${line}\n`),
     );
   const listDeletions = () =>
@@ -42,7 +48,7 @@ async function startWatch(site: BigIpSite, ...flags: string[]) {
       .split('\n')
       .filter((line) => line.includes('"msg":"Deleted '))
       .map((line) => JSON.parse(line) as { place: string; backup: string });
-  return { untilLogged, untilMetric, listDeletions };
+  return { clock, untilLogged, untilMetric, listDeletions };
 }
 
 /** Creates a site in which the BIG-IPs have routes to three Nodes. `node-153` has the subnet `STALE_NETWORK`. */
@@ -94,7 +100,7 @@ it('prunes an HA pair, standby first, once the pool members are down and without
   const deletions = watch.listDeletions();
   expect(deletions.map(({ place }) => place)).toEqual(['bigip-2', 'bigip-1']);
   for (const { backup } of deletions) expect(readFileSync(backup, 'utf8')).toContain(STALE_NETWORK);
-  await waitUntil('the configuration to be saved', () => active.saves > 1);
+  await watch.clock.advanceUntil('the configuration to be saved', () => active.saves > 1);
 });
 
 it('does not prune on the basis of its watch if the Nodes cannot be listed', async () => {
@@ -151,7 +157,7 @@ it('prunes the tunnel entries of a lease that was deleted from etcd', async () =
   writeFileSync(`${site.folder}/store.json`, bigipStoreJson({}, DEFAULT_TEST_NODES.slice(0, 1)));
 
   const watch = await startWatch(site, '--only', 'bigip', '--prune-after', '50ms');
-  await waitUntil('three deletions', () => watch.listDeletions().length === 3);
+  await watch.clock.advanceUntil('three deletions', () => watch.listDeletions().length === 3);
 
   const collections = ['net/route', 'net/arp', 'net/fdb/tunnel/~Common~fl-tunnel/records'];
   expect(collections.map((collection) => device.list(collection).length)).toEqual([1, 1, 1]);

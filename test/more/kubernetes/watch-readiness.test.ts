@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
-import type { CliProcess } from '../../support/cli/process.ts';
+import { type RunningWatch, startWatch } from '../../support/cli/watch.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
 import { freePorts } from '../../support/network/ports.ts';
@@ -13,7 +13,7 @@ import { waitUntil } from '../../support/wait.ts';
 const startDevice = useBigipSimulators();
 let api: ApiServer;
 let site: BigIpSite;
-let watch: CliProcess;
+let watch: RunningWatch;
 let readinessUrl: string;
 
 beforeEach(async () => {
@@ -35,21 +35,27 @@ bigips:
 
   const [port] = await freePorts(1);
   readinessUrl = `http://127.0.0.1:${port}/readyz`;
-  watch = site.start(['watch', '--listen', `127.0.0.1:${port}`]);
+  watch = startWatch(['watch', '--listen', `127.0.0.1:${port}`], {
+    cwd: site.folder,
+    env: site.env,
+  });
   await untilReady();
 });
 
 afterEach(async () => {
-  watch.child.kill('SIGKILL');
+  await watch.stop();
   await api.stop();
 });
 
 function untilReady() {
-  return waitUntil('/readyz to return 200', async () => (await fetch(readinessUrl)).ok);
+  return watch.clock.advanceUntil(
+    '/readyz to return 200',
+    async () => (await fetch(readinessUrl)).ok,
+  );
 }
 
 function untilNotReady(reason: string) {
-  return waitUntil(`/readyz to return 503 with "${reason}"`, async () => {
+  return watch.clock.advanceUntil(`/readyz to return 503 with "${reason}"`, async () => {
     const response = await fetch(readinessUrl);
     return response.status === 503 && (await response.text()).includes(reason);
   });
@@ -65,12 +71,12 @@ it('reports in flannel_bigip_ready that the site file is invalid, until it is fi
   expect(await readGauge()).toBe('1');
 
   writeFileSync(file, 'bigips: [');
-  watch.child.kill('SIGHUP');
+  watch.sendSignal('SIGHUP');
   await untilNotReady('Reconciliation is suspended');
   expect(await readGauge()).toBe('0');
 
   writeFileSync(file, validText);
-  watch.child.kill('SIGHUP');
+  watch.sendSignal('SIGHUP');
   await untilReady();
   expect(await readGauge()).toBe('1');
 });

@@ -1,6 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { BigIpSite, listWriteRequests } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { startApiServer } from '../../support/kubernetes/api-server.ts';
 import {
   buildCluster,
@@ -11,6 +12,7 @@ import { siteFileHeader } from '../../support/sites.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 const startBigip = useBigipSimulators();
+const startInProcess = useWatch();
 
 async function startWatch(shape: ClusterShape, cni = 'pod-cidr') {
   const { nodes, slices } = buildCluster(shape);
@@ -27,17 +29,10 @@ bigips:
     management: { url: "${bigip.url}", ca: "${bigip.ca}" }
 `,
   });
-  const watch = site.start(['watch']);
-  onTestFinished(async () => {
-    watch.child.kill('SIGKILL');
-    await api.stop();
-  });
-  let stdout = '';
-  watch.child.stdout?.on('data', (chunk) => {
-    stdout += chunk;
-  });
+  onTestFinished(() => api.stop());
+  const watch = startInProcess(['watch'], { cwd: site.folder, env: site.env });
   const untilLogged = (pattern: RegExp) =>
-    waitUntil(`${pattern} in the log`, () => pattern.test(stdout + watch.stderr()));
+    waitUntil(`${pattern} in the log`, () => pattern.test(watch.stderr()));
   return { api, bigip, watch, untilLogged };
 }
 
@@ -49,7 +44,7 @@ it.each([
   await untilLogged(new RegExp(`Not writing routes for this cluster.*${name}`));
   await untilLogged(/Connected to bigip-1/);
 
-  watch.child.kill('SIGTERM');
+  watch.sendSignal('SIGTERM');
   await watch.result;
   expect(listWriteRequests(bigip)).toEqual([]);
 });

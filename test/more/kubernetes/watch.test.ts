@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { buildFlannelAnnotations } from '../../../src/flannel/annotations.ts';
 import { runCliFast } from '../../support/cli/built-cli.ts';
 import { type CliProcess, startCli, temporaryFolder } from '../../support/cli/process.ts';
+import { type RunningWatch, startWatch } from '../../support/cli/watch.ts';
 import { createEtcdTestClient, type EtcdTestClient } from '../../support/etcd/test-client.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
@@ -33,13 +34,14 @@ const wanted = (n: number, mac = macOf(n)) => ({
 let api: ApiServer;
 let hand: EtcdTestClient;
 let folder: string;
-let watching: CliProcess[] = [];
+const processes: CliProcess[] = [];
+const watches: RunningWatch[] = [];
 
 const etcd = useEtcd({ v2: true });
 
 async function end() {
-  for (const one of watching) one.child.kill('SIGKILL');
-  watching = [];
+  for (const { child } of processes.splice(0)) child.kill('SIGKILL');
+  await Promise.all(watches.splice(0).map((running) => running.stop()));
   await api.stop();
 }
 
@@ -56,7 +58,7 @@ async function begin(store: 'v2' | 'v3') {
   api = await startApiServer([nodeObject(21), nodeObject(22)]);
 }
 
-function watch(
+function buildInvocation(
   store: 'v2' | 'v3',
   args: readonly string[] = [],
   endpoint = etcd.endpoints[0] ?? '',
@@ -64,7 +66,7 @@ function watch(
   // Units name the cluster by a variable, too.
   const isByVariable = store === 'v3';
   const kubeconfig = api.kubeconfig('annotator');
-  const running = startCli(
+  return [
     [
       ...['watch', '--endpoints', endpoint, '--etcd-api', store, '--settle', '100ms'],
       ...(args.includes('--timeout') ? [] : ['--timeout', '3s']),
@@ -72,8 +74,19 @@ function watch(
       ...(args.includes('--log-format') ? [] : ['--log-format', 'json']),
     ],
     { cwd: folder, ...(isByVariable ? { env: { KUBECONFIG: kubeconfig } } : {}) },
-  );
-  watching.push(running);
+  ] as const;
+}
+
+function watch(...settings: Parameters<typeof buildInvocation>): RunningWatch {
+  const running = startWatch(...buildInvocation(...settings));
+  watches.push(running);
+  return running;
+}
+
+/** Starts `watch` as a child process, which runs in real time and receives real signals. */
+function spawnWatch(...settings: Parameters<typeof buildInvocation>): CliProcess {
+  const running = startCli(...buildInvocation(...settings));
+  processes.push(running);
   return running;
 }
 
@@ -84,28 +97,28 @@ interface Line {
   readonly [field: string]: unknown;
 }
 
-const logOf = (running: CliProcess): Line[] =>
+const logOf = (running: Pick<CliProcess, 'stderr'>): Line[] =>
   running
     .stderr()
     .split('\n')
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line) as Line);
-const said = (running: CliProcess, text: string | RegExp) =>
+const said = (running: Pick<CliProcess, 'stderr'>, text: string | RegExp) =>
   logOf(running).filter(({ msg, reason }) =>
     typeof text === 'string' ? msg.includes(text) || reason?.includes(text) : text.test(msg),
   );
 const annotations = (name: string) => api.store.get(name).metadata.annotations;
 const isAnnotated = (n: number, mac?: string) =>
   JSON.stringify(annotations(`node-${n}`)) === JSON.stringify(wanted(n, mac));
-const allAnnotated = () =>
-  waitUntil('both Nodes to be annotated', () => isAnnotated(21) && isAnnotated(22));
+const areBothAnnotated = () => isAnnotated(21) && isAnnotated(22);
+const allAnnotated = () => waitUntil('both Nodes to be annotated', areBothAnnotated);
 const isRestored = async () => (await hand.all())[LEASE]?.value === LEASE_VALUE;
 
 describe.each(['v2', 'v3'] as const)('watch on etcd %s', (store) => {
   let running: CliProcess;
   beforeAll(async () => {
     await begin(store);
-    running = watch(store);
+    running = spawnWatch(store);
     await allAnnotated();
   });
   afterAll(end);
@@ -185,7 +198,7 @@ describe('watch', () => {
 
   it('stops restoring a lease that is repeatedly taken, until SIGHUP', async () => {
     const { listen, get } = await serving();
-    const running = watch('v3', listen);
+    const running = spawnWatch('v3', listen);
     await allAnnotated();
     for (let times = 1; times <= 4; times++) {
       await hand.put(LEASE, nodeLease('10.1.10.22', macOf(22)), 3600);
@@ -243,17 +256,23 @@ describe('watch', () => {
     await runCliFast(['apply', '--yes', ...at], { cwd: folder });
     // `watch` may reload the file and write the new MAC first, in which case the first apply fails with a conflict.
     const applied = await runCliFast(['apply', '--yes', ...at], { cwd: folder });
-    await waitUntil('the first reload', () => said(running, 'Connected to etcd').length > 1);
+    await running.clock.advanceUntil(
+      'the first reload',
+      () => said(running, 'Connected to etcd').length > 1,
+    );
     writeFileSync(path.join(folder, 'flannel-bigip.yaml'), changed.replace(/bigips:[\s\S]*/, ''));
     const removed = await runCliFast(['remove', '10.244.100.0/24', '--yes', ...at], {
       cwd: folder,
     });
-    await waitUntil('the second reload', () => said(running, 'Connected to etcd').length > 2);
+    await running.clock.advanceUntil(
+      'the second reload',
+      () => said(running, 'Connected to etcd').length > 2,
+    );
     writeFileSync(
       path.join(folder, 'flannel-bigip.yaml'),
       DEFAULT_SITE_YAML.replace('100', '101').replace('100', '101'),
     );
-    running.child.kill('SIGHUP');
+    running.sendSignal('SIGHUP');
     await waitUntil(
       'it to go on',
       async () => (await hand.all())[`${ETCD_PREFIX}/subnets/10.244.101.0-24`],
@@ -281,12 +300,15 @@ describe('watch', () => {
     const isEtcdMissed = (times: number) => () =>
       logOf(running).filter(({ source, level }) => source === 'etcd' && level === 'warn').length ===
       times;
-    await waitUntil('it to wait for etcd', isEtcdMissed(1));
+    await running.clock.advanceUntil('it to wait for etcd', isEtcdMissed(1));
     proxy.cut();
-    await allAnnotated();
-    await waitUntil('it to be ready', async () => (await get('/readyz'))[0] === 200);
+    await running.clock.advanceUntil('both Nodes to be annotated', areBothAnnotated);
+    await running.clock.advanceUntil(
+      'it to be ready',
+      async () => (await get('/readyz'))[0] === 200,
+    );
     await api.goOffline();
-    await waitUntil(
+    await running.clock.advanceUntil(
       'it to be missed',
       () => said(running, 'the connection was refused').length > 0,
     );
@@ -315,10 +337,10 @@ describe('watch', () => {
     etcd.etcdctl(3, 'compact', String(header.revision));
     api.store.update(nodeObject(22));
     api.store.compact();
-    await waitUntil('etcd to be missed', isEtcdMissed(2));
+    await running.clock.advanceUntil('etcd to be missed', isEtcdMissed(2));
     proxy.cut();
     await api.listen();
-    await waitUntil(
+    await running.clock.advanceUntil(
       'all to be true again',
       async () => isAnnotated(21, '5a:7d:2e:91:0c:97') && isAnnotated(22) && (await isRestored()),
     );
@@ -342,7 +364,7 @@ describe('watch', () => {
       return released;
     });
     const { listen, get } = await serving();
-    const running = watch('v3', listen, proxy.endpoint);
+    const running = spawnWatch('v3', listen, proxy.endpoint);
     await waitUntil('both Nodes to be written', () => held.patches === 2);
     await hand.remove(LEASE);
     await waitUntil('the lease to be written', () => held.leases === 1);
@@ -387,7 +409,7 @@ describe('watch', () => {
     expect(await get('/readyz')).toEqual([503, expect.stringContaining('paused')]);
     expect(annotations('node-21')).toEqual(OWN);
     rmSync(file);
-    await allAnnotated();
+    await running.clock.advanceUntil('both Nodes to be annotated', areBothAnnotated);
     await waitUntil('it to be said', () => /Updated node-22/.test(running.stderr()));
     expect(running.stderr()).toMatch(
       /^\d{4}-\d\d-\d\dT[\d:.]+Z info {2}Connecting to etcd site=site-a$/m,
@@ -402,10 +424,13 @@ describe('watch', () => {
     await waitUntil('it to listen', () => said(running, 'Connected to etcd').length > 0);
     writeFileSync(file, 'kind: Site');
     await hand.remove(LEASE);
-    await waitUntil('it to be said', () => said(running, 'Reconciliation is suspended').length > 0);
+    await running.clock.advanceUntil(
+      'it to be said',
+      () => said(running, 'Reconciliation is suspended').length > 0,
+    );
     expect((await hand.all())[LEASE]).toBeUndefined();
     writeFileSync(file, DEFAULT_SITE_YAML);
-    await waitUntil('it to be restored', isRestored);
+    await running.clock.advanceUntil('it to be restored', isRestored);
     // What the rules say of a site file is in the log too, and nothing is beside it.
     expect(said(running, '[vxlan-port]').map(({ level }) => level)).toEqual(['warn']);
     expect(logOf(running)).toHaveLength(running.stderr().trim().split('\n').length);
@@ -421,7 +446,7 @@ describe('watch', () => {
       () => said(running, 'did not authenticate the user').length > 0,
     );
     writeFileSync(file, good);
-    await allAnnotated();
+    await running.clock.advanceUntil('both Nodes to be annotated', areBothAnnotated);
   });
 
   it('detects an API server that has stopped responding', async () => {
@@ -430,10 +455,13 @@ describe('watch', () => {
     api.before(({ verb }) => (verb === 'watch' ? new Promise(() => undefined) : undefined));
     await api.goOffline();
     await api.listen();
-    await waitUntil('it to be missed', () => said(running, 'the request timed out').length > 0);
+    await running.clock.advanceUntil(
+      'it to be missed',
+      () => said(running, 'the request timed out').length > 0,
+    );
     api.before(null);
     api.store.update(nodeObject(21));
-    await waitUntil('the Node to be annotated again', () => isAnnotated(21));
+    await running.clock.advanceUntil('the Node to be annotated again', () => isAnnotated(21));
   });
 
   it.each([

@@ -18,7 +18,7 @@ import type { PromptResponse } from './prompts.ts';
 /**
  * The bundle from `npm run build`. Importing src/ instead would make Vitest load hundreds of files.
  */
-const builtCli: { readonly main: typeof main } = await import(path.resolve('dist/start.js'));
+export const builtCli: { readonly main: typeof main } = await import(path.resolve('dist/start.js'));
 
 interface Options extends Pick<CliRunOptions, 'cwd' | 'env' | 'input'> {
   /** The CLI's clock, which is the system's by default. A child process always uses the system's. */
@@ -85,7 +85,7 @@ export async function runWithPromptsInProcess(
   return { code: await exitCode, screen: screen() };
 }
 
-const buildEnvironment = (cwd: string, env: Options['env']) => ({
+export const buildEnvironment = (cwd: string, env: Options['env']) => ({
   ...cleanEnvironment(),
   XDG_STATE_HOME: path.join(cwd, 'state'),
   ...env,

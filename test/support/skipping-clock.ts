@@ -1,0 +1,68 @@
+import { systemClock } from '../../src/system-clock.ts';
+import type { Clock } from '../../src/util/clock.ts';
+import { waitUntil } from './wait.ts';
+
+/** `advanceUntil` skips this much time whenever it finds its condition unmet. */
+const STEP_MS = 250;
+
+/** `advanceUntil` skips far less than the resync interval of `watch`, because a resync would hide a missed event. */
+const MAX_SKIPPED_MS = 15_000;
+
+/**
+ * A clock for code that talks to real servers. It follows real time, and a test can skip ahead to
+ * end a sleep early. Request timeouts stay on real time, because the servers do not get faster.
+ */
+export class SkippingClock implements Clock {
+  #skippedMs = 0;
+  /** Holds a function for each pending sleep, which adjusts that sleep to the current time. */
+  readonly #sleepSchedulers = new Set<() => void>();
+
+  now(): Date {
+    return new Date(systemClock.now().getTime() + this.#skippedMs);
+  }
+
+  monotonicMs(): number {
+    return systemClock.monotonicMs() + this.#skippedMs;
+  }
+
+  sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
+    if (signal?.aborted) return Promise.resolve();
+    const dueAt = this.monotonicMs() + delayMs;
+    return new Promise((resolve) => {
+      let timer: NodeJS.Timeout | undefined;
+      const wakeUp = () => {
+        clearTimeout(timer);
+        this.#sleepSchedulers.delete(schedule);
+        signal?.removeEventListener('abort', wakeUp);
+        resolve();
+      };
+      const schedule = () => {
+        clearTimeout(timer);
+        timer = setTimeout(wakeUp, Math.max(Math.ceil(dueAt - this.monotonicMs()), 0));
+      };
+      this.#sleepSchedulers.add(schedule);
+      signal?.addEventListener('abort', wakeUp);
+      schedule();
+    });
+  }
+
+  timeoutSignal(delayMs: number): AbortSignal {
+    return systemClock.timeoutSignal(delayMs);
+  }
+
+  /** Skips ahead. Sleeps that become due end in the next turn of the event loop, and the others end sooner. */
+  advance(durationMs: number): void {
+    this.#skippedMs += durationMs;
+    for (const schedule of this.#sleepSchedulers) schedule();
+  }
+
+  /** Works like `waitUntil`, and skips ahead in small steps while the condition is unmet. */
+  advanceUntil<T>(description: string, condition: Parameters<typeof waitUntil<T>>[1]): Promise<T> {
+    const skipLimitMs = this.#skippedMs + MAX_SKIPPED_MS;
+    return waitUntil(description, async () => {
+      const result = await condition();
+      if (!result && this.#skippedMs < skipLimitMs) this.advance(STEP_MS);
+      return result;
+    });
+  }
+}
