@@ -31,17 +31,17 @@ import {
 } from '../../support/sites.ts';
 import { waitUntil } from '../../support/wait.ts';
 
-const NODE = `${ETCD_PREFIX}/subnets/10.244.23.0-24`;
-const BIGIP = `${ETCD_PREFIX}/subnets/10.244.100.0-24`;
+const NODE_KEY = `${ETCD_PREFIX}/subnets/10.244.23.0-24`;
+const BIGIP_KEY = `${ETCD_PREFIX}/subnets/10.244.100.0-24`;
 const NODE_VALUE = nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44');
 
 const startWatch = useWatch();
 
 describe.each(['v2', 'v3'] as const)('list --watch on etcd %s', (api) => {
   const etcd = useEtcd({ v2: api === 'v2' });
-  const hand = createEtcdTestClient(etcd, api);
+  const etcdClient = createEtcdTestClient(etcd, api);
   let cwd: string;
-  const options = (endpoint = etcd.endpoints[0] ?? '') => [
+  const buildEtcdFlags = (endpoint = etcd.endpoints[0] ?? '') => [
     '--endpoints',
     endpoint,
     '--etcd-api',
@@ -50,25 +50,28 @@ describe.each(['v2', 'v3'] as const)('list --watch on etcd %s', (api) => {
 
   beforeEach(async () => {
     cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-    for (const key of Object.keys(await hand.all())) await hand.remove(key);
-    await hand.put(`${ETCD_PREFIX}/config`, CONFIG_VALUE);
-    await hand.put(BIGIP, LEASE_VALUE);
+    for (const key of Object.keys(await etcdClient.all())) await etcdClient.remove(key);
+    await etcdClient.put(`${ETCD_PREFIX}/config`, CONFIG_VALUE);
+    await etcdClient.put(BIGIP_KEY, LEASE_VALUE);
   });
 
   it('prints one JSON object per change, and exits with status 130 on SIGINT', async () => {
-    const running = startCli(['list', '--watch', '-o', 'json', ...options()], { cwd });
+    const running = startCli(['list', '--watch', '-o', 'json', ...buildEtcdFlags()], { cwd });
     const lines = captureStdoutLines(running);
     await waitUntil('the first lines', () => lines().length === 2);
-    await hand.put(NODE, NODE_VALUE);
+    await etcdClient.put(NODE_KEY, NODE_VALUE);
     await waitUntil('the new lease', () => lines().length === 3);
-    await hand.put(`${ETCD_PREFIX}/config`, CONFIG_VALUE.replace('10.244.99.0', '10.244.22.0'));
-    await waitUntil('the config and what it does to the lease', () => lines().length === 5);
-    await hand.remove(NODE);
+    await etcdClient.put(
+      `${ETCD_PREFIX}/config`,
+      CONFIG_VALUE.replace('10.244.99.0', '10.244.22.0'),
+    );
+    await waitUntil('the changed config and lease', () => lines().length === 5);
+    await etcdClient.remove(NODE_KEY);
     await waitUntil('the removal', () => lines().length === 6);
     running.child.kill('SIGINT');
     expect(await running.result).toEndWith(130, { stderr: '' });
 
-    const list = await runCliFast(['list', '-o', 'json', ...options()], { cwd });
+    const list = await runCliFast(['list', '-o', 'json', ...buildEtcdFlags()], { cwd });
     const [bigip] = JSON.parse(list.stdout);
     const events = lines().map((line) => JSON.parse(line));
     const node = events[2].lease;
@@ -78,7 +81,7 @@ describe.each(['v2', 'v3'] as const)('list --watch on etcd %s', (api) => {
       { event: 'added', lease: bigip },
       {
         event: 'added',
-        lease: { ...node, kind: 'reservation', key: NODE, inAllocationRange: true },
+        lease: { ...node, kind: 'reservation', key: NODE_KEY, inAllocationRange: true },
       },
       { event: 'config', config: { ...config, SubnetMax: '10.244.22.0' } },
       { event: 'changed', lease: { ...node, inAllocationRange: false } },
@@ -87,12 +90,12 @@ describe.each(['v2', 'v3'] as const)('list --watch on etcd %s', (api) => {
   });
 
   it('prints rows of one table in a pipe', async () => {
-    const running = startCli(['list', '-w', ...options()], { cwd });
+    const running = startCli(['list', '-w', ...buildEtcdFlags()], { cwd });
     const lines = captureStdoutLines(running);
     await waitUntil('the first lines', () => lines().length === 3);
-    await hand.put(NODE, NODE_VALUE);
+    await etcdClient.put(NODE_KEY, NODE_VALUE);
     await waitUntil('the new lease', () => lines().length === 4);
-    await hand.remove(NODE);
+    await etcdClient.remove(NODE_KEY);
     await waitUntil('the removal', () => lines().length === 5);
     running.child.kill('SIGTERM');
     expect(await running.result).toEndWith(130);
@@ -106,38 +109,38 @@ describe.each(['v2', 'v3'] as const)('list --watch on etcd %s', (api) => {
   });
 
   it('exits silently when its output pipe is closed', async () => {
-    const command = `${QUOTED_CLI_COMMAND} list -w ${options().join(' ')} | head -1`;
+    const command = `${QUOTED_CLI_COMMAND} list -w ${buildEtcdFlags().join(' ')} | head -1`;
     const shell = spawn('bash', ['-c', `set -o pipefail; ${command}`], {
       cwd,
       env: cleanEnvironment(),
       stdio: ['ignore', 'pipe', 'pipe'],
     });
-    let said = '';
+    let output = '';
     for (const stream of [shell.stdout, shell.stderr]) {
       stream.on('data', (chunk) => {
-        said += chunk;
+        output += chunk;
       });
     }
-    const ended = new Promise((done) => shell.once('close', done));
-    await waitUntil('the header', () => said.includes('PROBLEMS'));
-    // The first write after head has gone shows it; head takes a moment to go.
+    const exitCode = new Promise((done) => shell.once('close', done));
+    await waitUntil('the header', () => output.includes('PROBLEMS'));
+    // Only a write reveals that head has exited, and head takes a moment to exit.
     let changes = 0;
-    await waitUntil('the end', async () => {
-      if (shell.exitCode === null) await hand.put(NODE, NODE_VALUE, 60 + changes++);
+    await waitUntil('the shell to exit', async () => {
+      if (shell.exitCode === null) await etcdClient.put(NODE_KEY, NODE_VALUE, 60 + changes++);
       return shell.exitCode !== null;
     });
-    expect(await ended).toBe(0);
-    expect(said).toMatch(/^EVENT .*PROBLEMS\n$/);
+    expect(await exitCode).toBe(0);
+    expect(output).toMatch(/^EVENT .*PROBLEMS\n$/);
   });
 });
 
 describe.each(['v2', 'v3'] as const)('list --watch on etcd %s with users', (api) => {
   it('fails when the read permission is revoked', async () => {
-    const guarded = await startEtcd({ args: [FAST_BCRYPT_FLAG], v2: api === 'v2' });
-    onTestFinished(() => guarded.stop());
-    (api === 'v2' ? enableV2Auth : enableV3Auth)(guarded);
+    const etcdWithAuth = await startEtcd({ args: [FAST_BCRYPT_FLAG], v2: api === 'v2' });
+    onTestFinished(() => etcdWithAuth.stop());
+    (api === 'v2' ? enableV2Auth : enableV3Auth)(etcdWithAuth);
     const cwd = temporaryFolder({ password: ETCD_READER_USER.password });
-    const login = [
+    const credentialFlags = [
       '--user',
       ETCD_READER_USER.user,
       '--password-file',
@@ -145,14 +148,14 @@ describe.each(['v2', 'v3'] as const)('list --watch on etcd %s with users', (api)
       '--prefix',
       '/site',
     ];
-    const server = ['--endpoints', guarded.endpoints[0] ?? '', '--etcd-api', api];
-    const running = startWatch(['list', '--watch', ...server, ...login], { cwd });
+    const server = ['--endpoints', etcdWithAuth.endpoints[0] ?? '', '--etcd-api', api];
+    const running = startWatch(['list', '--watch', ...server, ...credentialFlags], { cwd });
     const lines = running.stdoutLines;
     await waitUntil('the first line', () => lines().length > 0);
     const root = `${ETCD_ROOT_USER.user}:${ETCD_ROOT_USER.password}`;
     if (api === 'v2') {
-      guarded.etcdctl(2, '--username', root, 'user', 'revoke', 'reader', '--roles', 'reader');
-    } else guarded.etcdctl(3, '--user', root, 'user', 'revoke-role', 'reader', 'reader');
+      etcdWithAuth.etcdctl(2, '--username', root, 'user', 'revoke', 'reader', '--roles', 'reader');
+    } else etcdWithAuth.etcdctl(3, '--user', root, 'user', 'revoke-role', 'reader', 'reader');
     running.clock.advance(STORE_POLL_INTERVAL_MS);
     expect(await running.result).toEndWith(1, {
       stderr: /^error: etcd at \S+ denied (access|permission)/,
@@ -171,20 +174,20 @@ describe('list --watch', () => {
     await running.clock.advanceUntil('what apply wrote', () => lines().length >= 3);
     writeFileSync(path.join(cwd, 'new.json'), '{"flannelBigipStore":1,"revision":9,"keys":{}}');
     renameSync(path.join(cwd, 'new.json'), path.join(cwd, 'store.json'));
-    await running.clock.advanceUntil('that all is gone', () => lines().length >= 5);
+    await running.clock.advanceUntil('the removal of all keys', () => lines().length >= 5);
     writeFileSync(path.join(cwd, 'store.json'), 'no JSON');
-    await running.clock.advanceUntil('the loss', () =>
+    await running.clock.advanceUntil('the lost connection', () =>
       running.stderr().includes('Lost the connection'),
     );
     writeFileSync(path.join(cwd, 'store.json'), '{"flannelBigipStore":1,"revision":9,"keys":{}}');
-    await running.clock.advanceUntil('that it is back', () =>
+    await running.clock.advanceUntil('the reconnection', () =>
       running.stderr().includes('Reconnected to'),
     );
     await running.stop();
 
     expect(applied).toEndWith(0);
     const file = path.join(cwd, 'store.json');
-    const said = `file ${file} (does not exist yet), prefix ${ETCD_PREFIX}`;
+    const storeDescription = `file ${file} (does not exist yet), prefix ${ETCD_PREFIX}`;
     expect(lines().map((line) => JSON.parse(line).event)).toEqual([
       'config',
       'config',
@@ -193,7 +196,7 @@ describe('list --watch', () => {
       'removed',
     ]);
     expect(running.stderr()).toBe(
-      `Lost the connection to ${said}. ${file} is neither a flannel-bigip store file nor an etcd dump. Retrying.\nReconnected to ${said}.\n`,
+      `Lost the connection to ${storeDescription}. ${file} is neither a flannel-bigip store file nor an etcd dump. Retrying.\nReconnected to ${storeDescription}.\n`,
     );
   });
 

@@ -9,12 +9,12 @@ import { type RunningWatch, startWatch } from '../../support/cli/watch.ts';
 import { freePorts } from '../../support/network/ports.ts';
 
 let device: BigIpSimulator;
-let watching: RunningWatch;
+let watch: RunningWatch;
 let url: string;
-/** Of a BIG-IP whose lease was restored, in a network that is not the declared one. */
+/** The status page after a lease was restored, while the network config differs from the site file. */
 let page: string;
 
-const read = async () => (await fetch(url)).text();
+const fetchPage = async () => (await fetch(url)).text();
 
 beforeAll(async () => {
   device = await startBigIp({ macs: TUNNEL_MACS });
@@ -23,21 +23,21 @@ beforeAll(async () => {
   const site = new BigIpSite([device], { 'store.json': store });
   const [port] = await freePorts(1);
   url = `http://127.0.0.1:${port}/`;
-  watching = startWatch(['watch', '--listen', `127.0.0.1:${port}`], {
+  watch = startWatch(['watch', '--listen', `127.0.0.1:${port}`], {
     cwd: site.folder,
     env: site.env,
   });
-  await watching.clock.advanceUntil('the lease', () =>
-    watching.stderr().includes('Created /coreos.com/network/subnets'),
+  await watch.clock.advanceUntil('the lease', () =>
+    watch.stderr().includes('Created /coreos.com/network/subnets'),
   );
-  await watching.clock.advanceUntil('the page to know', async () => {
-    page = await read();
+  await watch.clock.advanceUntil('the page to show both events', async () => {
+    page = await fetchPage();
     return page.includes('the lease of bigip-1') && page.includes('does not match the site file');
   });
   return () => rmSync(path.join(site.folder), { recursive: true });
 });
 afterAll(async () => {
-  await watching.stop();
+  await watch.stop();
   await device.stop();
 });
 
@@ -57,26 +57,26 @@ describe('the page that watch serves', () => {
   });
 
   it('reloads itself until it is paused', async () => {
-    const reloads = async (query: string) => {
+    const readReloadControls = async (query: string) => {
       const text = await (await fetch(`${url}${query}`)).text();
       return [
         text.includes('<meta http-equiv="refresh" content="10"/>'),
         /href="(\?\w*)"/.exec(text)?.[1],
       ];
     };
-    expect(await reloads('')).toEqual([true, '?paused']);
-    expect(await reloads('?paused')).toEqual([false, '?']);
-    expect(await reloads('?')).toEqual([true, '?paused']);
-    expect(await reloads('?any=thing')).toEqual([true, '?paused']);
+    expect(await readReloadControls('')).toEqual([true, '?paused']);
+    expect(await readReloadControls('?paused')).toEqual([false, '?']);
+    expect(await readReloadControls('?')).toEqual([true, '?paused']);
+    expect(await readReloadControls('?any=thing')).toEqual([true, '?paused']);
   });
 
   it('sends no extra requests to the BIG-IP for page views, and shows no password', async () => {
-    const asked = device.requests.length;
-    const pages = await Promise.all(Array.from({ length: 100 }, read));
+    const requestCountBefore = device.requests.length;
+    const pages = await Promise.all(Array.from({ length: 100 }, fetchPage));
 
-    // What the watch itself reads meanwhile.
-    expect(device.requests.length - asked).toBeLessThan(50);
-    expect(pages.filter((one) => one.includes(device.password))).toEqual([]);
+    // The limit allows for the requests that `watch` sends anyway.
+    expect(device.requests.length - requestCountBefore).toBeLessThan(50);
+    expect(pages.filter((html) => html.includes(device.password))).toEqual([]);
   });
 
   it.each([
@@ -85,10 +85,16 @@ describe('the page that watch serves', () => {
   ] as const)(
     'is readable in %s colours on %s',
     async (scheme, _, width) => {
-      const { looked, ground, text, ...seen } = await measurePage(page, scheme, width);
+      const { looked, ground, text, ...measurements } = await measurePage(page, scheme, width);
 
       expect(looked).toBeGreaterThan(50);
-      expect(seen).toEqual({ scripts: 0, overflowing: [], faint: [], tiny: [], isTooWide: false });
+      expect(measurements).toEqual({
+        scripts: 0,
+        overflowing: [],
+        faint: [],
+        tiny: [],
+        isTooWide: false,
+      });
     },
     60_000,
   );

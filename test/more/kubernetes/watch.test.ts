@@ -23,37 +23,37 @@ import {
 import { waitUntil } from '../../support/wait.ts';
 
 const LEASE = `${ETCD_PREFIX}/subnets/10.244.100.0-24`;
-const NODE_LEASE = (n: number) => `${ETCD_PREFIX}/subnets/10.244.${n}.0-24`;
-const macOf = (n: number) => `5a:7d:2e:91:0c:${n}`;
-const OWN = { 'node.alpha.kubernetes.io/ttl': '0' };
-const wanted = (n: number, mac = macOf(n)) => ({
-  ...OWN,
+const nodeLeaseKey = (n: number) => `${ETCD_PREFIX}/subnets/10.244.${n}.0-24`;
+const nodeMac = (n: number) => `5a:7d:2e:91:0c:${n}`;
+const UNRELATED_ANNOTATIONS = { 'node.alpha.kubernetes.io/ttl': '0' };
+const buildExpectedAnnotations = (n: number, mac = nodeMac(n)) => ({
+  ...UNRELATED_ANNOTATIONS,
   ...buildFlannelAnnotations(`10.1.10.${n}`, mac),
 });
 
 let api: ApiServer;
-let hand: EtcdTestClient;
+let etcdClient: EtcdTestClient;
 let folder: string;
 const processes: CliProcess[] = [];
 const watches: RunningWatch[] = [];
 
 const etcd = useEtcd({ v2: true });
 
-async function end() {
+async function tearDown() {
   for (const { child } of processes.splice(0)) child.kill('SIGKILL');
   await Promise.all(watches.splice(0).map((running) => running.stop()));
   await api.stop();
 }
 
-async function begin(store: 'v2' | 'v3') {
-  hand = createEtcdTestClient(etcd, store);
+async function setUp(store: 'v2' | 'v3') {
+  etcdClient = createEtcdTestClient(etcd, store);
   folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-  const node = (n: number) => ({ value: nodeLease(`10.1.10.${n}`, macOf(n)), expires: true });
+  const node = (n: number) => ({ value: nodeLease(`10.1.10.${n}`, nodeMac(n)), expires: true });
   await createEtcdTestClient(etcd, store).fill({
     [`${ETCD_PREFIX}/config`]: { value: CONFIG_VALUE, expires: false },
     [LEASE]: { value: LEASE_VALUE, expires: false },
-    [NODE_LEASE(21)]: node(21),
-    [NODE_LEASE(22)]: node(22),
+    [nodeLeaseKey(21)]: node(21),
+    [nodeLeaseKey(22)]: node(22),
   });
   api = await startApiServer([nodeObject(21), nodeObject(22)]);
 }
@@ -63,17 +63,17 @@ function buildInvocation(
   args: readonly string[] = [],
   endpoint = etcd.endpoints[0] ?? '',
 ) {
-  // Units name the cluster by a variable, too.
-  const isByVariable = store === 'v3';
+  // A systemd unit may select the cluster with KUBECONFIG instead of the flag.
+  const usesKubeconfigVariable = store === 'v3';
   const kubeconfig = api.kubeconfig('annotator');
   return [
     [
       ...['watch', '--endpoints', endpoint, '--etcd-api', store, '--settle', '100ms'],
       ...(args.includes('--timeout') ? [] : ['--timeout', '3s']),
-      ...(isByVariable ? args : ['--kubeconfig', kubeconfig, ...args]),
+      ...(usesKubeconfigVariable ? args : ['--kubeconfig', kubeconfig, ...args]),
       ...(args.includes('--log-format') ? [] : ['--log-format', 'json']),
     ],
-    { cwd: folder, ...(isByVariable ? { env: { KUBECONFIG: kubeconfig } } : {}) },
+    { cwd: folder, ...(usesKubeconfigVariable ? { env: { KUBECONFIG: kubeconfig } } : {}) },
   ] as const;
 }
 
@@ -90,74 +90,77 @@ function spawnWatch(...settings: Parameters<typeof buildInvocation>): CliProcess
   return running;
 }
 
-interface Line {
+interface LogEntry {
   readonly level: string;
   readonly msg: string;
   readonly reason?: string;
   readonly [field: string]: unknown;
 }
 
-const logOf = (running: Pick<CliProcess, 'stderr'>): Line[] =>
+const parseLog = (running: Pick<CliProcess, 'stderr'>): LogEntry[] =>
   running
     .stderr()
     .split('\n')
     .filter((line) => line.startsWith('{'))
-    .map((line) => JSON.parse(line) as Line);
-const said = (running: Pick<CliProcess, 'stderr'>, text: string | RegExp) =>
-  logOf(running).filter(({ msg, reason }) =>
+    .map((line) => JSON.parse(line) as LogEntry);
+const findLogEntries = (running: Pick<CliProcess, 'stderr'>, text: string | RegExp) =>
+  parseLog(running).filter(({ msg, reason }) =>
     typeof text === 'string' ? msg.includes(text) || reason?.includes(text) : text.test(msg),
   );
 const annotations = (name: string) => api.store.get(name).metadata.annotations;
 const isAnnotated = (n: number, mac?: string) =>
-  JSON.stringify(annotations(`node-${n}`)) === JSON.stringify(wanted(n, mac));
+  JSON.stringify(annotations(`node-${n}`)) === JSON.stringify(buildExpectedAnnotations(n, mac));
 const areBothAnnotated = () => isAnnotated(21) && isAnnotated(22);
-const allAnnotated = () => waitUntil('both Nodes to be annotated', areBothAnnotated);
-const isRestored = async () => (await hand.all())[LEASE]?.value === LEASE_VALUE;
+const untilBothAnnotated = () => waitUntil('both Nodes to be annotated', areBothAnnotated);
+const isRestored = async () => (await etcdClient.all())[LEASE]?.value === LEASE_VALUE;
 
 describe.each(['v2', 'v3'] as const)('watch on etcd %s', (store) => {
   let running: CliProcess;
   beforeAll(async () => {
-    await begin(store);
+    await setUp(store);
     running = spawnWatch(store);
-    await allAnnotated();
+    await untilBothAnnotated();
   });
-  afterAll(end);
+  afterAll(tearDown);
 
   it('annotates a Node when its lease changes, and warns that CIS keeps the old MAC', async () => {
-    await hand.put(NODE_LEASE(21), nodeLease('10.1.10.21', '5a:7d:2e:91:0c:99'), 3600);
-    await waitUntil('the Node to follow', () => isAnnotated(21, '5a:7d:2e:91:0c:99'));
-    await waitUntil('it to be said', () => said(running, 'CIS will keep the old MAC').length > 0);
+    await etcdClient.put(nodeLeaseKey(21), nodeLease('10.1.10.21', '5a:7d:2e:91:0c:99'), 3600);
+    await waitUntil('the new MAC on the Node', () => isAnnotated(21, '5a:7d:2e:91:0c:99'));
+    await waitUntil(
+      'the log entry',
+      () => findLogEntries(running, 'CIS will keep the old MAC').length > 0,
+    );
 
-    expect(said(running, 'CIS will keep the old MAC')).toEqual([
+    expect(findLogEntries(running, 'CIS will keep the old MAC')).toEqual([
       expect.objectContaining({
         level: 'warn',
         fix: expect.stringContaining('rollout restart deployment'),
         rule: 'stale-arp-entry',
       }),
     ]);
-    expect(annotations('node-22')).toEqual(wanted(22));
+    expect(annotations('node-22')).toEqual(buildExpectedAnnotations(22));
   });
 
   it('fixes broken annotations, and annotates new Nodes', async () => {
-    api.store.update(nodeObject(22, { annotations: { ...OWN, mine: 'x' } }));
-    await hand.put(NODE_LEASE(23), nodeLease('10.1.10.23', macOf(23)), 3600);
+    api.store.update(nodeObject(22, { annotations: { ...UNRELATED_ANNOTATIONS, mine: 'x' } }));
+    await etcdClient.put(nodeLeaseKey(23), nodeLease('10.1.10.23', nodeMac(23)), 3600);
     api.store.create(nodeObject(23));
-    const fixed = { ...wanted(22), mine: 'x' };
+    const fixed = { ...buildExpectedAnnotations(22), mine: 'x' };
     await waitUntil(
-      'both',
+      'both Nodes to be annotated',
       () => isAnnotated(23) && isDeepStrictEqual(annotations('node-22'), fixed),
     );
   });
 
   it("restores the BIG-IP's lease when it is deleted or taken, and says who has it", async () => {
-    await hand.remove(LEASE);
-    await waitUntil('it to be restored', isRestored);
-    await hand.put(LEASE, nodeLease('10.1.10.22', macOf(22)), 3600);
-    await waitUntil('it to be restored', isRestored);
-    await waitUntil('it to be said', () => said(running, LEASE).length === 2);
+    await etcdClient.remove(LEASE);
+    await waitUntil('the lease to be restored', isRestored);
+    await etcdClient.put(LEASE, nodeLease('10.1.10.22', nodeMac(22)), 3600);
+    await waitUntil('the lease to be restored', isRestored);
+    await waitUntil('the log entry', () => findLogEntries(running, LEASE).length === 2);
 
-    expect((await hand.all())[LEASE]).toEqual({ value: LEASE_VALUE, expires: false });
-    expect(said(running, LEASE)).toEqual([
+    expect((await etcdClient.all())[LEASE]).toEqual({ value: LEASE_VALUE, expires: false });
+    expect(findLogEntries(running, LEASE)).toEqual([
       expect.objectContaining({ msg: `Created ${LEASE}`, place: 'etcd' }),
       expect.objectContaining({
         msg: `Updated ${LEASE}`,
@@ -167,44 +170,47 @@ describe.each(['v2', 'v3'] as const)('watch on etcd %s', (store) => {
   });
 
   it('immediately reports an etcd key that flannel cannot parse', async () => {
-    await hand.put(`${ETCD_PREFIX}/subnets/10.244.130.0_24`, 'typo');
-    await waitUntil('it to say so', () => said(running, /cannot parse 10.244.130.0_24/).length > 0);
+    await etcdClient.put(`${ETCD_PREFIX}/subnets/10.244.130.0_24`, 'typo');
+    await waitUntil(
+      'the log entry',
+      () => findLogEntries(running, /cannot parse 10.244.130.0_24/).length > 0,
+    );
   });
 
   it('ends within a second after SIGTERM', async () => {
-    const told = performance.now();
+    const signalledAt = performance.now();
     running.child.kill('SIGTERM');
     expect(await running.result).toEndWith(0);
 
-    // Twice that, for a machine that has other things to do.
-    expect(performance.now() - told).toBeLessThan(2_000);
-    expect(logOf(running).at(-1)?.msg).toBe('Stopped');
+    // The limit is doubled to allow for a busy machine.
+    expect(performance.now() - signalledAt).toBeLessThan(2_000);
+    expect(parseLog(running).at(-1)?.msg).toBe('Stopped');
   });
 });
 
 describe('watch', () => {
-  beforeEach(() => begin('v3'));
-  afterEach(end);
+  beforeEach(() => setUp('v3'));
+  afterEach(tearDown);
 
-  /** What it serves at a path: the status and the text. */
-  const serving = async () => {
+  /** Returns the flags for `--listen`, and a function that fetches the status and body of a path. */
+  const prepareHealthEndpoint = async () => {
     const [port = 0] = await freePorts(1);
-    const get = async (where: string) => {
-      const reply = await fetch(`http://127.0.0.1:${port}${where}`);
+    const get = async (urlPath: string) => {
+      const reply = await fetch(`http://127.0.0.1:${port}${urlPath}`);
       return [reply.status, await reply.text()] as const;
     };
     return { listen: ['--listen', `127.0.0.1:${port}`], get };
   };
 
   it('stops restoring a lease that is repeatedly taken, until SIGHUP', async () => {
-    const { listen, get } = await serving();
+    const { listen, get } = await prepareHealthEndpoint();
     const running = spawnWatch('v3', listen);
-    await allAnnotated();
+    await untilBothAnnotated();
     for (let times = 1; times <= 4; times++) {
-      await hand.put(LEASE, nodeLease('10.1.10.22', macOf(22)), 3600);
+      await etcdClient.put(LEASE, nodeLease('10.1.10.22', nodeMac(22)), 3600);
       await waitUntil(
-        'an answer to that',
-        () => said(running, /d .*100.0-24$|^Failed to reconcile/).length === times,
+        'a restore or an objection',
+        () => findLogEntries(running, /d .*100.0-24$|^Failed to reconcile/).length === times,
       );
     }
     expect(await get('/readyz')).toEqual([
@@ -213,34 +219,35 @@ describe('watch', () => {
         'The lease is held by the node with IP 10.1.10.22, and was already restored three times in ten minutes',
       ),
     ]);
-    expect((await hand.all())[LEASE]?.expires).toBe(true);
+    expect((await etcdClient.all())[LEASE]?.expires).toBe(true);
     const [, metrics] = await get('/metrics');
     expect(metrics).toContain('flannel_bigip_leases_restored_total{bigip="bigip-1"} 3');
     expect(metrics).toContain('flannel_bigip_leases_left 1');
-    // The rest goes on.
-    await hand.put(NODE_LEASE(21), nodeLease('10.1.10.21', '5a:7d:2e:91:0c:98'), 3600);
-    await waitUntil('the Node to follow', () => isAnnotated(21, '5a:7d:2e:91:0c:98'));
+    // The Nodes are still reconciled.
+    await etcdClient.put(nodeLeaseKey(21), nodeLease('10.1.10.21', '5a:7d:2e:91:0c:98'), 3600);
+    await waitUntil('the new MAC on the Node', () => isAnnotated(21, '5a:7d:2e:91:0c:98'));
     running.child.kill('SIGHUP');
-    await waitUntil('it to be restored after all', isRestored);
+    await waitUntil('the lease to be restored', isRestored);
   });
 
   it('does not write a lease that flannel would discard, and logs the reason', async () => {
     const prefix = '/coreos.com/netwrok';
     const running = watch('v3', ['--only', 'etcd', '--prefix', prefix]);
-    const objections = () => said(running, 'Failed to reconcile the lease of bigip-1');
-    const keys = async () => Object.keys(await hand.all()).filter((key) => key.startsWith(prefix));
-    await waitUntil('it to miss the network', () => objections().length === 1);
-    const taken = `${prefix}/subnets/10.244.23.0-24`;
-    await hand.put(taken, nodeLease('10.1.10.245', macOf(23)), 3600);
-    await hand.put(`${prefix}/config`, CONFIG_VALUE);
-    await waitUntil('it to see the node', () => objections().length === 2);
-    expect((await keys()).sort()).toEqual([`${prefix}/config`, taken]);
-    await hand.remove(taken);
-    const made = `${prefix}/subnets/10.244.100.0-24`;
-    await waitUntil('it to be made', async () => (await keys()).includes(made));
+    const objections = () => findLogEntries(running, 'Failed to reconcile the lease of bigip-1');
+    const keys = async () =>
+      Object.keys(await etcdClient.all()).filter((key) => key.startsWith(prefix));
+    await waitUntil('the objection to the missing config', () => objections().length === 1);
+    const conflictingKey = `${prefix}/subnets/10.244.23.0-24`;
+    await etcdClient.put(conflictingKey, nodeLease('10.1.10.245', nodeMac(23)), 3600);
+    await etcdClient.put(`${prefix}/config`, CONFIG_VALUE);
+    await waitUntil('the objection to the duplicate IP', () => objections().length === 2);
+    expect((await keys()).sort()).toEqual([`${prefix}/config`, conflictingKey]);
+    await etcdClient.remove(conflictingKey);
+    const createdKey = `${prefix}/subnets/10.244.100.0-24`;
+    await waitUntil('the lease to be created', async () => (await keys()).includes(createdKey));
 
-    const objection = (why: string) =>
-      expect.objectContaining({ level: 'error', reason: expect.stringContaining(why) });
+    const objection = (reason: string) =>
+      expect.objectContaining({ level: 'error', reason: expect.stringContaining(reason) });
     expect(objections()).toEqual([
       objection('There is no network config under /coreos.com/netwrok'),
       objection('bigip-1 has the same public IP as the node with lease 10.244.23.0-24'),
@@ -249,24 +256,27 @@ describe('watch', () => {
 
   it('reloads the site file before writing, so that it does not revert apply or remove', async () => {
     const running = watch('v3', ['--only', 'etcd']);
-    await waitUntil('it to listen', () => said(running, 'Connected to etcd').length > 0);
+    await waitUntil(
+      'the connection to etcd',
+      () => findLogEntries(running, 'Connected to etcd').length > 0,
+    );
     const changed = DEFAULT_SITE_YAML.replace('2e:db:2e', '2e:db:77');
     writeFileSync(path.join(folder, 'flannel-bigip.yaml'), changed);
-    const at = ['--endpoints', etcd.endpoints[0] ?? '', '--etcd-api', 'v3'];
-    await runCliFast(['apply', '--yes', ...at], { cwd: folder });
+    const etcdFlags = ['--endpoints', etcd.endpoints[0] ?? '', '--etcd-api', 'v3'];
+    await runCliFast(['apply', '--yes', ...etcdFlags], { cwd: folder });
     // `watch` may reload the file and write the new MAC first, in which case the first apply fails with a conflict.
-    const applied = await runCliFast(['apply', '--yes', ...at], { cwd: folder });
+    const applied = await runCliFast(['apply', '--yes', ...etcdFlags], { cwd: folder });
     await running.clock.advanceUntil(
       'the first reload',
-      () => said(running, 'Connected to etcd').length > 1,
+      () => findLogEntries(running, 'Connected to etcd').length > 1,
     );
     writeFileSync(path.join(folder, 'flannel-bigip.yaml'), changed.replace(/bigips:[\s\S]*/, ''));
-    const removed = await runCliFast(['remove', '10.244.100.0/24', '--yes', ...at], {
+    const removed = await runCliFast(['remove', '10.244.100.0/24', '--yes', ...etcdFlags], {
       cwd: folder,
     });
     await running.clock.advanceUntil(
       'the second reload',
-      () => said(running, 'Connected to etcd').length > 2,
+      () => findLogEntries(running, 'Connected to etcd').length > 2,
     );
     writeFileSync(
       path.join(folder, 'flannel-bigip.yaml'),
@@ -274,43 +284,46 @@ describe('watch', () => {
     );
     running.sendSignal('SIGHUP');
     await waitUntil(
-      'it to go on',
-      async () => (await hand.all())[`${ETCD_PREFIX}/subnets/10.244.101.0-24`],
+      'the lease of the new subnet',
+      async () => (await etcdClient.all())[`${ETCD_PREFIX}/subnets/10.244.101.0-24`],
     );
     const lastWrite = `Created ${ETCD_PREFIX}/subnets/10.244.101.0-24`;
-    await waitUntil('the last write to be logged', () => said(running, lastWrite).length > 0);
+    await waitUntil(
+      'the last write to be logged',
+      () => findLogEntries(running, lastWrite).length > 0,
+    );
 
     // Replacing the old MAC follows the edited site file. A revert would replace the new MAC.
-    const replacesOldMac = ({ msg, before }: Line) =>
+    const replacesOldMac = ({ msg, before }: LogEntry) =>
       msg === `Updated ${LEASE}` && String(before).includes('2e:db:2e');
-    const otherWrites = said(running, /^(Created|Updated) /).filter(
+    const otherWrites = findLogEntries(running, /^(Created|Updated) /).filter(
       (line) => !replacesOldMac(line),
     );
     expect(applied).toEndWith(0);
     expect(removed).toEndWith(0);
-    expect((await hand.all())[LEASE]).toBeUndefined();
+    expect((await etcdClient.all())[LEASE]).toBeUndefined();
     expect(otherWrites.map(({ msg }) => msg)).toEqual([lastWrite]);
   });
 
   it('waits for etcd, and resynchronizes after etcd and the API server have compacted their history', async () => {
     const proxy = await startProxy(etcd.endpoints[0] ?? '');
     proxy.block();
-    const { listen, get } = await serving();
+    const { listen, get } = await prepareHealthEndpoint();
     const running = watch('v3', listen, proxy.endpoint);
-    const isEtcdMissed = (times: number) => () =>
-      logOf(running).filter(({ source, level }) => source === 'etcd' && level === 'warn').length ===
-      times;
-    await running.clock.advanceUntil('it to wait for etcd', isEtcdMissed(1));
+    const hasEtcdWarnings = (times: number) => () =>
+      parseLog(running).filter(({ source, level }) => source === 'etcd' && level === 'warn')
+        .length === times;
+    await running.clock.advanceUntil('the first warning about etcd', hasEtcdWarnings(1));
     proxy.cut();
     await running.clock.advanceUntil('both Nodes to be annotated', areBothAnnotated);
     await running.clock.advanceUntil(
-      'it to be ready',
+      '/readyz to return 200',
       async () => (await get('/readyz'))[0] === 200,
     );
     await api.goOffline();
     await running.clock.advanceUntil(
-      'it to be missed',
-      () => said(running, 'the connection was refused').length > 0,
+      'the connection error',
+      () => findLogEntries(running, 'the connection was refused').length > 0,
     );
     expect(await get('/healthz')).toEqual([200, 'ok\n']);
     expect(await get('/readyz')).toEqual([
@@ -331,17 +344,17 @@ describe('watch', () => {
     }
 
     proxy.block();
-    await hand.put(NODE_LEASE(21), nodeLease('10.1.10.21', '5a:7d:2e:91:0c:97'), 3600);
-    await hand.remove(LEASE);
+    await etcdClient.put(nodeLeaseKey(21), nodeLease('10.1.10.21', '5a:7d:2e:91:0c:97'), 3600);
+    await etcdClient.remove(LEASE);
     const { header } = JSON.parse(etcd.etcdctl(3, 'get', LEASE, '-w', 'json'));
     etcd.etcdctl(3, 'compact', String(header.revision));
     api.store.update(nodeObject(22));
     api.store.compact();
-    await running.clock.advanceUntil('etcd to be missed', isEtcdMissed(2));
+    await running.clock.advanceUntil('the second warning about etcd', hasEtcdWarnings(2));
     proxy.cut();
     await api.listen();
     await running.clock.advanceUntil(
-      'all to be true again',
+      'the annotations and the lease to be restored',
       async () => isAnnotated(21, '5a:7d:2e:91:0c:97') && isAnnotated(22) && (await isRestored()),
     );
     await proxy.stop();
@@ -349,8 +362,8 @@ describe('watch', () => {
 
   it('waits for writes in progress before it exits', async () => {
     const held = { patches: 0, leases: 0 };
-    const going = new AbortController();
-    const released = once(going.signal, 'abort').then(() => undefined);
+    const release = new AbortController();
+    const released = once(release.signal, 'abort').then(() => undefined);
     const proxy = await startProxy(etcd.endpoints[0] ?? '', {
       pass: async ({ to, data }) => {
         if (to === 'client' || !data.includes('VtepMAC')) return undefined;
@@ -363,54 +376,58 @@ describe('watch', () => {
       held.patches += 1;
       return released;
     });
-    const { listen, get } = await serving();
+    const { listen, get } = await prepareHealthEndpoint();
     const running = spawnWatch('v3', listen, proxy.endpoint);
     await waitUntil('both Nodes to be written', () => held.patches === 2);
-    await hand.remove(LEASE);
+    await etcdClient.remove(LEASE);
     await waitUntil('the lease to be written', () => held.leases === 1);
     running.child.kill('SIGTERM');
-    const isDeaf = () =>
+    const hasStoppedListening = () =>
       get('/healthz').then(
         () => false,
         () => true,
       );
-    await waitUntil('it to have heard', isDeaf);
-    going.abort();
+    await waitUntil('the health server to close', hasStoppedListening);
+    release.abort();
     const outcome = await running.result;
     await proxy.stop();
 
     expect(outcome).toEndWith(0);
     expect(isAnnotated(21)).toBe(true);
     expect(isAnnotated(22)).toBe(true);
-    expect((await hand.all())[LEASE]).toEqual({ value: LEASE_VALUE, expires: false });
-    expect(said(running, /^(Created|Updated) /)).toHaveLength(3);
-    expect(logOf(running).at(-1)?.msg).toBe('Stopped');
+    expect((await etcdClient.all())[LEASE]).toEqual({ value: LEASE_VALUE, expires: false });
+    expect(findLogEntries(running, /^(Created|Updated) /)).toHaveLength(3);
+    expect(parseLog(running).at(-1)?.msg).toBe('Stopped');
   });
 
   it('runs without errors beside a second instance', async () => {
-    const both = [watch('v3'), watch('v3')];
-    await allAnnotated();
+    const instances = [watch('v3'), watch('v3')];
+    await untilBothAnnotated();
     for (const n of [1, 2]) {
-      await hand.remove(LEASE);
-      await waitUntil(`it to be restored, ${n}`, isRestored);
+      await etcdClient.remove(LEASE);
+      await waitUntil(`restore ${n} of the lease`, isRestored);
     }
-    await hand.put(NODE_LEASE(21), nodeLease('10.1.10.21', '5a:7d:2e:91:0c:96'), 3600);
-    await waitUntil('the Node to follow', () => isAnnotated(21, '5a:7d:2e:91:0c:96'));
+    await etcdClient.put(nodeLeaseKey(21), nodeLease('10.1.10.21', '5a:7d:2e:91:0c:96'), 3600);
+    await waitUntil('the new MAC on the Node', () => isAnnotated(21, '5a:7d:2e:91:0c:96'));
 
-    expect(both.flatMap((one) => logOf(one)).filter(({ level }) => level === 'error')).toEqual([]);
+    expect(
+      instances.flatMap((running) => parseLog(running)).filter(({ level }) => level === 'error'),
+    ).toEqual([]);
   });
 
   it('writes nothing while the pause file exists, and reports that', async () => {
-    const { listen, get } = await serving();
+    const { listen, get } = await prepareHealthEndpoint();
     const file = path.join(folder, 'pause');
     writeFileSync(file, '');
     const running = watch('v3', ['--pause', file, '--log-format', 'text', ...listen]);
-    await waitUntil('it to hold back', () => running.stderr().includes(`while ${file} exists`));
+    await waitUntil('the pause to be logged', () =>
+      running.stderr().includes(`while ${file} exists`),
+    );
     expect(await get('/readyz')).toEqual([503, expect.stringContaining('paused')]);
-    expect(annotations('node-21')).toEqual(OWN);
+    expect(annotations('node-21')).toEqual(UNRELATED_ANNOTATIONS);
     rmSync(file);
     await running.clock.advanceUntil('both Nodes to be annotated', areBothAnnotated);
-    await waitUntil('it to be said', () => /Updated node-22/.test(running.stderr()));
+    await waitUntil('the log entry', () => /Updated node-22/.test(running.stderr()));
     expect(running.stderr()).toMatch(
       /^\d{4}-\d\d-\d\dT[\d:.]+Z info {2}Connecting to etcd site=site-a$/m,
     );
@@ -421,43 +438,46 @@ describe('watch', () => {
     const file = path.join(folder, 'flannel-bigip.yaml');
     writeFileSync(file, DEFAULT_SITE_YAML.replace('vxlan }', 'vxlan, Port: 4789 }'));
     const running = watch('v3', ['--only', 'etcd']);
-    await waitUntil('it to listen', () => said(running, 'Connected to etcd').length > 0);
-    writeFileSync(file, 'kind: Site');
-    await hand.remove(LEASE);
-    await running.clock.advanceUntil(
-      'it to be said',
-      () => said(running, 'Reconciliation is suspended').length > 0,
+    await waitUntil(
+      'the connection to etcd',
+      () => findLogEntries(running, 'Connected to etcd').length > 0,
     );
-    expect((await hand.all())[LEASE]).toBeUndefined();
+    writeFileSync(file, 'kind: Site');
+    await etcdClient.remove(LEASE);
+    await running.clock.advanceUntil(
+      'the log entry',
+      () => findLogEntries(running, 'Reconciliation is suspended').length > 0,
+    );
+    expect((await etcdClient.all())[LEASE]).toBeUndefined();
     writeFileSync(file, DEFAULT_SITE_YAML);
-    await running.clock.advanceUntil('it to be restored', isRestored);
-    // What the rules say of a site file is in the log too, and nothing is beside it.
-    expect(said(running, '[vxlan-port]').map(({ level }) => level)).toEqual(['warn']);
-    expect(logOf(running)).toHaveLength(running.stderr().trim().split('\n').length);
+    await running.clock.advanceUntil('the lease to be restored', isRestored);
+    // Warnings about the site file are log entries too, and stderr contains nothing else.
+    expect(findLogEntries(running, '[vxlan-port]').map(({ level }) => level)).toEqual(['warn']);
+    expect(parseLog(running)).toHaveLength(running.stderr().trim().split('\n').length);
   });
 
   it('reloads a renewed kubeconfig', async () => {
     const file = path.join(folder, 'kubeconfig');
-    const good = readFileSync(api.kubeconfig('annotator'), 'utf8');
-    writeFileSync(file, good.replace(/token-[^"]+/, 'expired'));
+    const validKubeconfig = readFileSync(api.kubeconfig('annotator'), 'utf8');
+    writeFileSync(file, validKubeconfig.replace(/token-[^"]+/, 'expired'));
     const running = watch('v3', ['--kubeconfig', file]);
     await waitUntil(
-      'it to be refused',
-      () => said(running, 'did not authenticate the user').length > 0,
+      'the authentication error',
+      () => findLogEntries(running, 'did not authenticate the user').length > 0,
     );
-    writeFileSync(file, good);
+    writeFileSync(file, validKubeconfig);
     await running.clock.advanceUntil('both Nodes to be annotated', areBothAnnotated);
   });
 
   it('detects an API server that has stopped responding', async () => {
     const running = watch('v3', ['--timeout', '1s']);
-    await allAnnotated();
+    await untilBothAnnotated();
     api.before(({ verb }) => (verb === 'watch' ? new Promise(() => undefined) : undefined));
     await api.goOffline();
     await api.listen();
     await running.clock.advanceUntil(
-      'it to be missed',
-      () => said(running, 'the request timed out').length > 0,
+      'the connection error',
+      () => findLogEntries(running, 'the request timed out').length > 0,
     );
     api.before(null);
     api.store.update(nodeObject(21));
