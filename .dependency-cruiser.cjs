@@ -55,6 +55,12 @@ module.exports = {
       to: { dependencyTypes: ['core'] },
     },
     {
+      name: 'only-start-imports-the-system-clock',
+      severity: 'error',
+      from: { path: '^src/(?!start\\.ts$)' },
+      to: { path: '^src/system-clock\\.ts$' },
+    },
+    {
       name: 'only-output-uses-colour',
       severity: 'error',
       from: { path: '^src/(?!output/)' },
