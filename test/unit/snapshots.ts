@@ -128,7 +128,7 @@ export function buildSnapshot(parts: SnapshotParts = {}): DecodedSnapshot {
   return decodeSnapshot(snapshot);
 }
 
-/** What was read of etcd, whose other store may hold something too. */
+/** Builds the observed state of etcd. `other` holds the keys under etcd's other API version. */
 export function buildObservedEtcd(
   keys: DecodedSnapshot,
   other: DecodedSnapshot | null = null,
@@ -136,12 +136,12 @@ export function buildObservedEtcd(
   return { keys, other, ttls: new Map(), otherTtls: new Map(), networks: [] };
 }
 
-/** What was read where etcd alone is looked at. */
+/** Builds the observed state of a run that reads only etcd. */
 export function buildEtcdOnlyState(
   keys: DecodedSnapshot,
   location = 'etcd v3 at https://10.1.10.151:2379',
 ): ObservedState {
-  const skipped = { state: 'skipped', why: 'nobody asks for it' } as const;
+  const skipped = { state: 'skipped', why: 'not requested' } as const;
   const etcd = { state: 'read', at: location, value: buildObservedEtcd(keys) } as const;
   return { etcd, nodes: skipped, host: skipped, bigips: new Map() };
 }
@@ -157,7 +157,7 @@ export function planKeys(
   observedEtcd: ObservedEtcd,
   options: Partial<EtcdPlanOptions> = {},
 ) {
-  const nodes = { state: 'skipped', why: 'nobody asks for them' } as const;
+  const nodes = { state: 'skipped', why: 'not requested' } as const;
   const pendingTunnels = new Set<string>();
   return planDeclaredKeys(site, observedEtcd, {
     ...DEFAULT_APPLY_OPTIONS,

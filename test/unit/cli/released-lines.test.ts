@@ -21,15 +21,15 @@ beforeAll(() => {
 });
 
 /** Describes how a command line is parsed, without running the command. */
-async function meaningOf(line: string): Promise<string> {
+async function describeParsedCommand(line: string): Promise<string> {
   try {
-    const found = await parseCommandLine(line.split(' '), world as Runtime);
-    if ('printed' in found) return 'prints a text';
-    const next = found.next ? [`then ${found.next.join(' ')}`] : [];
+    const parsed = await parseCommandLine(line.split(' '), world as Runtime);
+    if ('printed' in parsed) return 'prints a text';
+    const next = parsed.next ? [`then ${parsed.next.join(' ')}`] : [];
     // `restore` takes more than one file in later releases.
-    const { more, ...given } = found.flags;
+    const { more, ...given } = parsed.flags;
     const later = [more ?? []].flat().length > 0 ? { more } : {};
-    return [found.words, JSON.stringify({ ...given, ...later }), ...next].join(' ');
+    return [parsed.words, JSON.stringify({ ...given, ...later }), ...next].join(' ');
   } catch (error) {
     if (error instanceof CliError) return `refused with exit code ${error.exit}`;
     throw error;
@@ -49,23 +49,23 @@ describe('the command lines of earlier releases', { timeout: LONG }, () => {
   it.each(RELEASES)('from %s are accepted and keep their meaning', async (release) => {
     const file = path.join(copyReleasedFiles(release), 'command-lines.txt');
     const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
-    const now: string[] = [];
+    const currentMeanings: string[] = [];
     for (const line of lines) {
-      const said = line.replace(/ {2}=> .*/, '');
-      now.push(`${said}  => ${await meaningOf(said)}`);
+      const commandLine = line.replace(/ {2}=> .*/, '');
+      currentMeanings.push(`${commandLine}  => ${await describeParsedCommand(commandLine)}`);
     }
     // The recorded wording of a usage error may change, but the line must still be rejected.
     const expected = lines.map((line) =>
       omitKubeconfigDefault(line).replace(/=> refused: .*/, '=> refused with exit code 64'),
     );
-    expect(now).toEqual(expected);
+    expect(currentMeanings).toEqual(expected);
   });
 
   it.each(RELEASES)(
     'in the service units and Deployment of %s still start the same commands',
     async (release) => {
-      const meanings = await Promise.all(installedLines(release).map(meaningOf));
-      expect(meanings.map((one) => one.replace(/ \{.*$/, '')).toSorted()).toEqual([
+      const meanings = await Promise.all(installedLines(release).map(describeParsedCommand));
+      expect(meanings.map((meaning) => meaning.replace(/ \{.*$/, '')).toSorted()).toEqual([
         'node annotate',
         'node annotate',
         'node pin-mac',
@@ -79,8 +79,8 @@ describe('the command lines of earlier releases', { timeout: LONG }, () => {
 it('the notice about outdated syntax omits passwords', async () => {
   const line =
     'apply --scope etcd --user root:hidden --endpoints http://root:hidden@10.1.10.151:2379';
-  const found = await parseCommandLine(line.split(' '), world as Runtime);
-  expect(found).toHaveProperty(
+  const parsed = await parseCommandLine(line.split(' '), world as Runtime);
+  expect(parsed).toHaveProperty(
     'notice',
     'This syntax is from an earlier release. The current equivalent is: flannel-bigip apply --user root --endpoints http://10.1.10.151:2379 --only etcd',
   );
@@ -94,9 +94,9 @@ function installedLines(release: string): string[] {
     return [...text.matchAll(/^ExecStart=\S+ (.+)$/gm)].map(([, line = '']) => line);
   });
   const documents = parseAllDocuments(readFileSync(path.join(folder, 'deployment.yaml'), 'utf8'));
-  const args = documents.flatMap((one) => {
-    const found = one.getIn(['spec', 'template', 'spec', 'containers', 0, 'args']);
-    return isSeq(found) ? [(found.toJSON() as string[]).join(' ')] : [];
+  const args = documents.flatMap((document) => {
+    const argsNode = document.getIn(['spec', 'template', 'spec', 'containers', 0, 'args']);
+    return isSeq(argsNode) ? [(argsNode.toJSON() as string[]).join(' ')] : [];
   });
   return [...units, ...args];
 }

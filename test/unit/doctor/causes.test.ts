@@ -35,13 +35,18 @@ function checkTraffic(pings: Partial<BigipPingResults>) {
   });
   const state = device({ members });
   const diagnosis = diagnoseSite({ bigip: read(state), host: NOT_READ });
-  const { site, observed: live } = diagnosis;
+  const { site, observed } = diagnosis;
   const list = new CheckResults((words) => words);
-  const shared = { ...diagnosis, results: list, leases: getObservedLeases(live, site) ?? [] };
+  const shared = { ...diagnosis, results: list, leases: getObservedLeases(observed, site) ?? [] };
   list.fail('bigip-way-back', { message: 'missing', subjects: ['bigip-1'] });
 
   const results = { answers: {}, drops: null, failure: null, ...pings };
-  checkBigipToPods('bigip-1', selectProbeTargets('bigip-1', state, live, site), results, shared);
+  checkBigipToPods(
+    'bigip-1',
+    selectProbeTargets('bigip-1', state, observed, site),
+    results,
+    shared,
+  );
   checkPoolMonitors('bigip-1', state, shared);
   return list.checks.filter(
     ({ id, status }) => ['bigip-pools', 'bigip-to-pods'].includes(id) && status !== 'pass',

@@ -43,8 +43,8 @@ describe('a healthy site', () => {
     const { checks } = diagnoseSite({ serviceSlices: healthySlices() });
     expect(checks.map(({ id, status }) => ({ id, status }))).toEqual(
       CHECKS.map(({ id }) => {
-        const isOfRoutes = id === 'bigip-routes' || id === 'bigip-way-back';
-        return { id, status: isOfRoutes ? 'skip' : 'pass' };
+        const isRoutesCheck = id === 'bigip-routes' || id === 'bigip-way-back';
+        return { id, status: isRoutesCheck ? 'skip' : 'pass' };
       }),
     );
   });
@@ -65,8 +65,8 @@ describe('a system that was not read', () => {
     // Every check is told, whatever was read.
     expect(new Set(checks.map(({ id }) => id))).toEqual(new Set(CHECKS.map(({ id }) => id)));
     // A skip names a check that failed, or nothing.
-    const blamed = skipped.flatMap(({ because }) => because ?? []);
-    expect(blamed.filter((id) => !ids.includes(id))).toEqual([]);
+    const causeIds = skipped.flatMap(({ because }) => because ?? []);
+    expect(causeIds.filter((id) => !ids.includes(id))).toEqual([]);
   });
 });
 
@@ -79,13 +79,13 @@ describe('a range that includes the subnet of a BIG-IP', () => {
   const site = buildSite();
   const declared = { ...site, network: { ...site.network, text: JSON.stringify(config) } };
   const parts = { ...ETCD_ALONE, site: declared, findings: [finding] };
-  const found = (n: number) => {
+  const diagnoseWithNode = (n: number) => {
     const keys = buildSnapshot({ config, leases: [node(n), reservation(BIGIP_KEY, RESERVATION)] });
     return diagnoseSite({ ...parts, keys }).checks.find(({ id }) => id === 'site-file');
   };
 
   it('has a non-disruptive fix if no node is outside the corrected range', () => {
-    expect(found(11)).toMatchObject({
+    expect(diagnoseWithNode(11)).toMatchObject({
       advice: 'Set SubnetMax.',
       remediation: {
         commands: ['flannel-bigip validate --fix', 'flannel-bigip apply'],
@@ -95,7 +95,7 @@ describe('a range that includes the subnet of a BIG-IP', () => {
   });
 
   it('reports the impact if a node would lose its subnet', () => {
-    expect(found(105)).toMatchObject({
+    expect(diagnoseWithNode(105)).toMatchObject({
       advice:
         'Set SubnetMax.\nAlternatively, give the BIG-IP a subnet outside the allocation range.',
       remediation: {
@@ -109,10 +109,14 @@ it.each([
   ['not a node gets no command', 'stopped', undefined],
   ['a node without a lease gets a flanneld restart', host().flanneld, 'systemctl restart flanneld'],
 ] as const)('a host that is %s', (_, flanneld, command) => {
-  const bare = host({ flanneld, links: [], subnetEnv: { path: '/run', text: null } });
-  const { checks } = diagnoseSite({ host: read(bare), nodes: NOT_READ, bigip: NOT_READ });
-  const found = checks.filter(({ id }) => id === 'linux-node' || id === 'linux-flanneld');
-  expect(found.flatMap(({ remediation: cure }) => cure?.commands ?? [])).toEqual(
+  const hostWithoutFlannel = host({ flanneld, links: [], subnetEnv: { path: '/run', text: null } });
+  const { checks } = diagnoseSite({
+    host: read(hostWithoutFlannel),
+    nodes: NOT_READ,
+    bigip: NOT_READ,
+  });
+  const hostChecks = checks.filter(({ id }) => id === 'linux-node' || id === 'linux-flanneld');
+  expect(hostChecks.flatMap(({ remediation }) => remediation?.commands ?? [])).toEqual(
     command ? [command] : [],
   );
 });
@@ -131,8 +135,13 @@ it.each([
 ] as const)('flanneld is restarted as %s', (_, parts, commands) => {
   const { flanneld } = host();
   if (typeof flanneld === 'string') throw new Error('it does not run');
-  const deaf = host({ flanneld: { ...flanneld, ...parts }, routes: [], neighbours: [], fdb: [] });
-  const { checks } = diagnoseSite({ host: read(deaf), bigip: NOT_READ });
+  const hostWithoutEntries = host({
+    flanneld: { ...flanneld, ...parts },
+    routes: [],
+    neighbours: [],
+    fdb: [],
+  });
+  const { checks } = diagnoseSite({ host: read(hostWithoutEntries), bigip: NOT_READ });
   expect(findFirstFailure(checks)?.remediation?.commands).toEqual(commands);
 });
 
@@ -175,13 +184,13 @@ describe('the etcd v2 and v3 stores', () => {
 describe('an empty etcd prefix', () => {
   it('gets no command, because apply would create a second network under a misspelled prefix', () => {
     const { checks } = diagnoseSite(etcd({ config: null, leases: [] }));
-    const fault = findFirstFailure(checks);
+    const failure = findFirstFailure(checks);
 
-    expect({ id: fault?.id, remediation: fault?.remediation }).toEqual({
+    expect({ id: failure?.id, remediation: failure?.remediation }).toEqual({
       id: 'etcd-config',
       remediation: undefined,
     });
-    expect(fault?.advice).toContain('Check --prefix');
+    expect(failure?.advice).toContain('Check --prefix');
   });
 });
 
@@ -190,20 +199,20 @@ it('shows the blocking error and its fix instead of suggesting apply', () => {
     ...etcd({ leases: [node(20, { PublicIP: '10.1.10.245' })] }),
     ...ETCD_ALONE,
   });
-  const found = checks.find(({ rule }) => rule === 'bigip-lease-missing');
-  expect(found?.advice).toMatch(
+  const missingLeaseCheck = checks.find(({ rule }) => rule === 'bigip-lease-missing');
+  expect(missingLeaseCheck?.advice).toMatch(
     /because it blocks `apply`\. .*\nSet publicIP to the BIG-IP's own underlay/,
   );
 });
 
 it('warns that deleting an unparsable key interrupts traffic with etcd v3', () => {
-  const cureOn = (api: 'v2' | 'v3') => {
+  const getFailureForApi = (api: 'v2' | 'v3') => {
     const { checks } = diagnoseSite(etcd({ api, leases: [...LEASES, reservation('bigip', 'x')] }));
     return findFirstFailure(checks)?.remediation?.interrupts;
   };
 
-  expect(cureOn('v3')).toMatch(/^Traffic between nodes/);
-  expect(cureOn('v2')).toMatch(/^Restarting flanneld interrupts no traffic/);
+  expect(getFailureForApi('v3')).toMatch(/^Traffic between nodes/);
+  expect(getFailureForApi('v2')).toMatch(/^Restarting flanneld interrupts no traffic/);
 });
 
 describe('problems in etcd', () => {
@@ -253,8 +262,8 @@ describe('problems in etcd', () => {
 
   it('suggests static routes instead of changing a running host-gw backend', () => {
     const { checks } = diagnoseSite(etcd({ config: { ...NETWORK, Backend: { Type: 'host-gw' } } }));
-    const fault = findFirstFailure(checks);
-    expect({ remediation: fault?.remediation, advice: fault?.advice }).toEqual({
+    const failure = findFirstFailure(checks);
+    expect({ remediation: failure?.remediation, advice: failure?.advice }).toEqual({
       remediation: undefined,
       advice:
         'Keep the backend that the nodes use. Set Backend: { Type: host-gw } under network, and change the entry for bigip-1 to { name: bigip-1, mode: static-routes, publicIP: 10.1.10.245 } in the site file.',
@@ -276,7 +285,7 @@ describe('problems in etcd', () => {
     const leases = [...LEASES, ...[110, 111].map((n) => reservation(`10.244.${n}.0-24`, lease(n)))];
     const { checks } = diagnoseSite({ ...etcd({ leases }), ...ETCD_ALONE });
     const warnings = checks.filter(({ status }) => status === 'warn');
-    expect(warnings.map(({ id, remediation: cure }) => [id, cure?.commands])).toEqual([
+    expect(warnings.map(({ id, remediation }) => [id, remediation?.commands])).toEqual([
       ['etcd-leases', undefined],
     ]);
   });
@@ -307,9 +316,12 @@ describe("the local node's kernel state", () => {
       BackendData: { VtepMAC: BIGIP_MAC },
       BackendV6Data: { VtepMAC: mac6 },
     };
-    const own = { PublicIPv6: 'fd00:10:1::11', BackendV6Data: { VtepMAC: '0a:00:00:00:06:11' } };
+    const ipv6LeaseFields = {
+      PublicIPv6: 'fd00:10:1::11',
+      BackendV6Data: { VtepMAC: '0a:00:00:00:06:11' },
+    };
     const leases = [
-      node(11, own, '10.244.11.0-24&fd00:10:244:11::-64'),
+      node(11, ipv6LeaseFields, '10.244.11.0-24&fd00:10:244:11::-64'),
       reservation('10.244.100.0-24&fd00:10:244:64::-64', JSON.stringify(value)),
     ];
     const dev = 'flannel-v6.1';
@@ -324,8 +336,8 @@ describe("the local node's kernel state", () => {
     const site = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
     const parts = { ...etcd({ config: DUAL_NETWORK, leases }), nodes: NOT_READ, bigip: NOT_READ };
     expect(listProblemIds({ ...parts, host: read(state), site }).failed).toEqual(['linux-route']);
-    const whole = host({ ...state, routes: [...state.routes, route] });
-    expect(listProblemIds({ ...parts, host: read(whole), site }).failed).toEqual([]);
+    const hostWithRoute = host({ ...state, routes: [...state.routes, route] });
+    expect(listProblemIds({ ...parts, host: read(hostWithRoute), site }).failed).toEqual([]);
   });
 
   it('expects underlay routes and no ARP or FDB entries with DirectRouting', () => {
@@ -376,8 +388,10 @@ describe("the local node's kernel state", () => {
     ],
     [
       'a device with the wrong local address',
-      healthy.links.map((one) =>
-        one.vxlan ? { ...one, vxlan: { ...one.vxlan, local: '10.1.10.99' } } : one,
+      healthy.links.map((hostLink) =>
+        hostLink.vxlan
+          ? { ...hostLink, vxlan: { ...hostLink.vxlan, local: '10.1.10.99' } }
+          : hostLink,
       ),
       ['ip link del flannel.1'],
     ],
@@ -425,8 +439,8 @@ describe("the local node's kernel state", () => {
 const UNANSWERED = { sent: 9, received: 0, unsent: 0, misrouted: 0 };
 
 describe('lost pings', () => {
-  const lost = trace().pings.map((one) => ({ ...one, received: 0 }));
-  const unheard = read(device({ members: [] }));
+  const lost = trace().pings.map((ping) => ({ ...ping, received: 0 }));
+  const bigipWithoutMembers = read(device({ members: [] }));
   const answers = { ping: 'answers', udp: 'silent' } as const;
 
   it.each<
@@ -453,13 +467,13 @@ describe('lost pings', () => {
     ],
     [
       'only at full size',
-      { pings: trace().pings.map((one) => (one.size > 84 ? { ...one, received: 0 } : one)) },
+      { pings: trace().pings.map((ping) => (ping.size > 84 ? { ...ping, received: 0 } : ping)) },
       ['packets'],
       [],
     ],
   ])('are a failure if they are lost %s', (_what, parts, failedIds, warned) => {
     expect(
-      listProblemIds({ bigip: unheard, host: read(host({ traces: [trace(parts)] })) }),
+      listProblemIds({ bigip: bigipWithoutMembers, host: read(host({ traces: [trace(parts)] })) }),
     ).toEqual({
       failed: failedIds,
       warned,
@@ -489,7 +503,11 @@ describe('lost pings', () => {
 
   it('are not attributed to an unreachable API server', () => {
     const traces = [trace({ pings: lost, underlay: answers })];
-    const parts = { bigip: unheard, host: read(host({ traces })), nodes: failed('no route') };
+    const parts = {
+      bigip: bigipWithoutMembers,
+      host: read(host({ traces })),
+      nodes: failed('no route'),
+    };
     expect(listProblemIds(parts).failed).toEqual(['nodes-reachable', 'packets']);
   });
 
@@ -499,7 +517,7 @@ describe('lost pings', () => {
       { tool: 'iptables', table: 'filter', chain: 'FORWARD', rule, number: 4, packets: 6 },
     ];
     const traces = [trace({ pings: lost, droppedBy, underlay: answers })];
-    const { checks } = diagnoseSite({ bigip: unheard, host: read(host({ traces })) });
+    const { checks } = diagnoseSite({ bigip: bigipWithoutMembers, host: read(host({ traces })) });
     expect(findFirstFailure(checks)).toMatchObject({
       id: 'linux-packet-filter',
       found: `iptables: ${rule} (6 packets)`,
@@ -530,11 +548,11 @@ describe('lost pings', () => {
     const nftChains = [{ hook: 'input', name }];
     const parts = { pings: lost, droppedBy: [], underlay: answers, moved, nftChains };
     const { checks } = diagnoseSite({
-      bigip: unheard,
+      bigip: bigipWithoutMembers,
       host: read(host({ traces: [trace(parts)] })),
     });
-    const fault = findFirstFailure(checks);
-    expect({ id: fault?.id, commands: fault?.remediation?.commands[0] }).toEqual({
+    const failure = findFirstFailure(checks);
+    expect({ id: failure?.id, commands: failure?.remediation?.commands[0] }).toEqual({
       id,
       commands: command,
     });
@@ -546,7 +564,7 @@ describe('lost pings', () => {
       const network = { ...NETWORK, Backend: { Type: 'vxlan', Port } };
       const site = buildSite({ network });
       const state = read(host({ traces: [trace(parts)] }));
-      const { checks } = diagnoseSite({ bigip: unheard, host: state, site });
+      const { checks } = diagnoseSite({ bigip: bigipWithoutMembers, host: state, site });
       return checks.find(({ id }) => id === 'packets')?.advice ?? '';
     };
     expect(advice(8472)).toContain('VMware NSX');
@@ -558,11 +576,11 @@ describe('lost pings', () => {
       trace({
         pings: trace()
           .pings.slice(2, 3)
-          .flatMap((one) => [one, one]),
+          .flatMap((ping) => [ping, ping]),
       }),
     ];
     const { checks } = diagnoseSite({
-      bigip: unheard,
+      bigip: bigipWithoutMembers,
       host: read(host({ traces, isRoot: false, pod: null })),
     });
     expect(checks.find(({ id }) => id === 'linux-packet-filter')).toMatchObject({ status: 'skip' });
@@ -645,8 +663,8 @@ describe('Node annotations, taints and readiness', () => {
     const noExecute = ['node.kubernetes.io/unreachable', 'dedicated'];
     const nodes = read([kubeNode(11, { noExecute, isReady: false }), kubeNode(12)]);
     const { checks } = diagnoseSite({ nodes, cisVersion: '2.4.1' });
-    const found = checks.filter(({ id }) => id === 'nodes-cis');
-    expect(found.map(({ remediation, advice }) => ({ remediation, advice }))).toEqual([
+    const cisChecks = checks.filter(({ id }) => id === 'nodes-cis');
+    expect(cisChecks.map(({ remediation, advice }) => ({ remediation, advice }))).toEqual([
       {
         remediation: undefined,
         advice:

@@ -61,7 +61,7 @@ const FROM_DEVICE = buildSite({ bigips: [{ ...BIGIP, vtepMAC: 'device', manageme
 const nodes = [11, 12];
 
 /** A healthy site for each way to connect a BIG-IP. */
-const WAYS = {
+const PARTS_BY_MODE = {
   'a tunnel managed by CIS': { serviceSlices: healthySlices() },
   'a tunnel without CIS': {
     site: buildSite({ bigips: [{ ...BIGIP, cis: false }] }),
@@ -114,21 +114,21 @@ const passed = (parts: Parts) => idsOf(diagnoseSite(parts).checks, 'pass');
 
 describe('a check does not pass if its input was not read', () => {
   it('every check passes in at least one healthy site', () => {
-    const green = new Set(Object.values(WAYS).flatMap(passed));
+    const green = new Set(Object.values(PARTS_BY_MODE).flatMap(passed));
     expect(CHECKS.filter(({ id }) => !green.has(id))).toEqual([]);
   });
 
   const places = ['etcd', 'host', 'nodes', 'bigip'] as const;
-  const waysWith: [way: string, parts: Parts][] = Object.entries(WAYS);
-  const cases = waysWith.flatMap(([way, parts]) =>
+  const modes: [way: string, parts: Parts][] = Object.entries(PARTS_BY_MODE);
+  const cases = modes.flatMap(([mode, parts]) =>
     places
       .filter((place) => parts[place] !== NOT_READ)
       .flatMap((place) => [
-        { way, parts, place, how: 'failed', reading: failed('it does not answer') },
-        { way, parts, place, how: 'skipped', reading: NOT_READ },
+        { mode, parts, place, how: 'failed', reading: failed('it does not answer') },
+        { mode, parts, place, how: 'skipped', reading: NOT_READ },
       ]),
   );
-  it.each(cases)('$way: $place $how', ({ parts, place, reading }) => {
+  it.each(cases)('$mode: $place $how', ({ parts, place, reading }) => {
     const green = passed({ ...parts, [place]: reading });
     expect(green.filter((id) => NEEDS[id as CheckId].includes(place))).toEqual([]);
   });
@@ -139,12 +139,12 @@ it.each<[id: CheckId, parts: Parts]>([
   ['bigip-fdb', { etcd: failed('it does not answer'), bigip: read(device({ fdb: [] })) }],
   ['bigip-arp', { etcd: failed('it does not answer'), bigip: read(device({ arp: [] })) }],
 ])('%s has one result for a BIG-IP without entries', (id, parts) => {
-  expect(diagnoseSite(parts).checks.filter((one) => one.id === id)).toHaveLength(1);
+  expect(diagnoseSite(parts).checks.filter((check) => check.id === id)).toHaveLength(1);
 });
 
 describe('a check passes only for objects that exist', () => {
-  const { 'a tunnel managed by CIS': cis, 'a tunnel without CIS': own } = WAYS;
-  const { 'static routes': routed } = WAYS;
+  const { 'a tunnel managed by CIS': cis, 'a tunnel without CIS': withoutCis } = PARTS_BY_MODE;
+  const { 'static routes': routed } = PARTS_BY_MODE;
   const healthy = host();
   const without = (name: string) => healthy.links.filter((link) => link.name !== name);
   const unsent = { sent: 0, received: 0, said: 'ping: connect: Network is unreachable' };
@@ -193,8 +193,8 @@ describe('a check passes only for objects that exist', () => {
     ['self IP', { ...cis, bigip: read(device({ selfIps: [] })) }, ['bigip-self-ip']],
     ['FDB record of CIS', { ...cis, bigip: read(device({ fdb: [] })) }, ['bigip-fdb']],
     ['ARP entry of CIS', { ...cis, bigip: read(device({ arp: [] })) }, ['bigip-arp']],
-    ['FDB record', { ...own, bigip: read(device({ fdb: [], arp: [] })) }, ['bigip-fdb']],
-    ['ARP entry', { ...own, bigip: read(device({ fdb: [], arp: [] })) }, ['bigip-arp']],
+    ['FDB record', { ...withoutCis, bigip: read(device({ fdb: [], arp: [] })) }, ['bigip-fdb']],
+    ['ARP entry', { ...withoutCis, bigip: read(device({ fdb: [], arp: [] })) }, ['bigip-arp']],
     ['route', { ...routed, bigip: read(UNCONFIGURED_DEVICE) }, ['bigip-routes']],
     ['pool member', { ...cis, bigip: read(device({ members: [] })) }, ['bigip-pools']],
     [

@@ -137,19 +137,19 @@ export function read<T>(value: T, at = 'there'): ReadResult<T> {
 }
 
 export function failed(message: string): Extract<ReadResult<never>, { state: 'failed' }> {
-  const why = new CliError(message, { exit: EXIT.failed, fix: 'see to it' });
-  return { state: 'failed', at: 'there', why };
+  const error = new CliError(message, { exit: EXIT.failed, fix: 'see to it' });
+  return { state: 'failed', at: 'there', why: error };
 }
 
 export const NOT_READ = { state: 'skipped', why: 'it is left out' } as const;
 
-/** What a test may break; BIG-IPs are all called bigip-1. */
 /** The EndpointSlices that match the pool members of the healthy site. */
 export function healthySlices(): ObservedState['serviceSlices'] {
   const ready = device().members.map(({ address }) => address);
   return [{ service: 'shop/web', ports: ['http'], ready, notReady: [] }];
 }
 
+/** The parts of the healthy site that a test can override. The BIG-IP is always named bigip-1. */
 export interface Parts {
   readonly keys?: DecodedSnapshot;
   readonly other?: DecodedSnapshot;
@@ -171,7 +171,7 @@ export interface Parts {
 
 const TAGS = `"><script>alert(1)</script><img src="https://example.com/x">\u001b[31m&amp;`;
 
-/** Names that want to be markup. */
+/** A lease and a Node whose names contain HTML and terminal escapes. */
 export const PARTS_WITH_MARKUP: Parts = {
   keys: buildSnapshot({ leases: [...LEASES, reservation(TAGS, TAGS)] }),
   nodes: read([kubeNode(11, { name: TAGS }), kubeNode(12)], TAGS),
@@ -213,7 +213,7 @@ export function idsOf(checks: readonly Check[], status: CheckStatus): string[] {
   return [...new Set(checks.filter((check) => check.status === status).map(({ id }) => id))];
 }
 
-/** What failed and what was worth a warning. */
+/** Returns the ids of the checks that fail, and of those that warn. */
 export function listProblemIds(parts: Parts = {}) {
   const { checks } = diagnoseSite(parts);
   return { failed: idsOf(checks, 'fail'), warned: idsOf(checks, 'warn') };

@@ -12,7 +12,7 @@ const SITE = buildSite({
   bigips: [BIGIP],
 });
 
-/** The pods of a namespace that has its way back already answer. */
+/** Pods respond if their namespace already has a return path. */
 function unit(monitored: 'up' | 'down'): DeviceState {
   const numbers = [11, 12];
   return {
@@ -30,7 +30,7 @@ function unit(monitored: 'up' | 'down'): DeviceState {
   };
 }
 
-function checksOf(monitored: 'up' | 'down') {
+function runChecks(monitored: 'up' | 'down') {
   const nodes = [11, 12].map((n) => {
     const podCIDRs = [`10.244.${n}.0/24`];
     return kubeNode(n, {
@@ -45,12 +45,14 @@ function checksOf(monitored: 'up' | 'down') {
 }
 
 it('suggests a return path, with its impact, if a whole pool is down on OVN-Kubernetes', () => {
-  expect(idsOf(checksOf('up'), 'fail')).toEqual([]);
-  const fault = checksOf('down').find(({ status }) => status === 'fail');
-  expect(fault?.id).toBe('bigip-way-back');
-  expect(fault?.message).toContain('/k8s/web');
-  expect(fault?.remediation?.commands).toContain('  nextHops: { static: [{ ip: "10.1.10.245" }] }');
-  expect(fault?.remediation?.interrupts).toContain('EgressIP');
+  expect(idsOf(runChecks('up'), 'fail')).toEqual([]);
+  const failure = runChecks('down').find(({ status }) => status === 'fail');
+  expect(failure?.id).toBe('bigip-way-back');
+  expect(failure?.message).toContain('/k8s/web');
+  expect(failure?.remediation?.commands).toContain(
+    '  nextHops: { static: [{ ip: "10.1.10.245" }] }',
+  );
+  expect(failure?.remediation?.interrupts).toContain('EgressIP');
 });
 
 it('only warns about a subnet that two Nodes claim if pod IPs show the owner', () => {
@@ -93,19 +95,19 @@ describe('right after the first apply', () => {
     gateway: `10.1.10.${n}`,
     description: 'pods-site-a site-a',
   }));
-  const podOf = (n: number, service = 'shop/web'): Pod => ({
+  const buildPod = (n: number, service = 'shop/web'): Pod => ({
     ...{ node: `node-${n}`, ip: `10.244.${n}.5`, service },
   });
-  const WEB = numbers.map((n) => podOf(n));
+  const WEB = numbers.map((n) => buildPod(n));
   const members = [{ pool: '/k8s/web', address: '10.244.13.5', monitored: null }];
 
   /** @param silent last parts of the addresses in both networks that do not answer */
   function answers(...silent: string[]): BigipPingResults['answers'] {
-    const all = numbers.flatMap((n) => [`10.244.${n}.5`, `10.1.10.${n}`]);
-    return Object.fromEntries(all.map((ip) => [ip, !silent.some((end) => ip.endsWith(end))]));
+    const addresses = numbers.flatMap((n) => [`10.244.${n}.5`, `10.1.10.${n}`]);
+    return Object.fromEntries(addresses.map((ip) => [ip, !silent.some((end) => ip.endsWith(end))]));
   }
 
-  function judged(pods: readonly Pod[] | string, pings: Partial<BigipPingResults>) {
+  function checkPods(pods: readonly Pod[] | string, pings: Partial<BigipPingResults>) {
     const bigip = read({ ...UNCONFIGURED_DEVICE, routes, members });
     const seen = { site, nodes: read(nodes), host: NOT_READ, etcd: NOT_READ, bigip, pods, pings };
     const { checks } = diagnoseSite(seen);
@@ -113,7 +115,7 @@ describe('right after the first apply', () => {
     return checks.filter(({ id }) => id === 'bigip-to-pods');
   }
 
-  const OTHER = [...WEB.slice(0, 2), podOf(13, 'shop/closed')];
+  const OTHER = [...WEB.slice(0, 2), buildPod(13, 'shop/closed')];
   const PODS = ['11.5', '12.5', '13.5'];
   it.each<[what: string, pods: readonly Pod[], pings: Partial<BigipPingResults>, told: RegExp[]]>([
     [
@@ -164,18 +166,20 @@ describe('right after the first apply', () => {
       { answers: {}, failure: 'no permission to run ping' },
       [/^skip Cannot verify .*: no permission to run ping/],
     ],
-  ])('%s', (_what, pods, pings, told) => {
-    const found = judged(pods, pings);
-    const lines = found.map((one) => [`${one.status} ${one.message}`, one.advice ?? []].flat());
-    expect(lines.map((one) => one.join(' '))).toEqual(
-      told.map((one) => expect.stringMatching(one)),
+  ])('%s', (_what, pods, pings, expectedLines) => {
+    const podChecks = checkPods(pods, pings);
+    const lines = podChecks.map((check) =>
+      [`${check.status} ${check.message}`, check.advice ?? []].flat(),
+    );
+    expect(lines.map((line) => line.join(' '))).toEqual(
+      expectedLines.map((pattern) => expect.stringMatching(pattern)),
     );
   });
 
   it('skips the check and gives the reason if pods cannot be listed', () => {
-    const why = 'this account may not list endpointslices';
-    const found = judged(why, { answers: {} });
-    expect(found.map(({ status }) => status)).toEqual(['skip', 'skip']);
-    expect(found.at(-1)?.message).toContain(why);
+    const reason = 'this account may not list endpointslices';
+    const podChecks = checkPods(reason, { answers: {} });
+    expect(podChecks.map(({ status }) => status)).toEqual(['skip', 'skip']);
+    expect(podChecks.at(-1)?.message).toContain(reason);
   });
 });

@@ -17,18 +17,18 @@ import {
 } from '../snapshots.ts';
 import { diagnoseSite, host, kubeNode, NOT_READ, type Parts, read } from './observations.ts';
 
-/** Situations that people have reported, as etcd and the Nodes were: the first fault is the cause, and its cure ends it. */
-const OURS = reservation(BIGIP_KEY, RESERVATION);
-const BARE = { annotations: {} };
+/** Recreates problems that users have reported. The first failed check must name the cause, and its fix must resolve it. */
+const BIGIP_RESERVATION = reservation(BIGIP_KEY, RESERVATION);
+const NO_ANNOTATIONS = { annotations: {} };
 const ROUTED = buildSite({
   bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }],
 });
 
-function found(leases: readonly StoredKey[], parts: Parts = {}) {
+function diagnoseLeases(leases: readonly StoredKey[], parts: Parts = {}) {
   const keys = buildSnapshot({ leases });
   const { checks } = diagnoseSite({ keys, host: NOT_READ, bigip: NOT_READ, ...parts });
   return {
-    fault: findFirstFailure(checks),
+    failure: findFirstFailure(checks),
     warnings: checks.filter(({ status }) => status === 'warn'),
   };
 }
@@ -49,44 +49,51 @@ function withNodes(text: string | undefined): Site {
 
 describe("nodes whose flanneld uses a different interface than the Node's IP", () => {
   const leases = [11, 12, 13].map((n) => node(n, { PublicIP: `10.1.40.${n}` }));
-  const nodes = read([11, 12, 13].map((n) => kubeNode(n, BARE)));
+  const nodes = read([11, 12, 13].map((n) => kubeNode(n, NO_ANNOTATIONS)));
 
   it('are one failure, with a site file edit that maps Nodes to leases', () => {
-    const { fault, warnings } = found([...leases, OURS], { nodes });
-    expect({ message: fault?.message, remediation: fault?.remediation, warnings }).toEqual({
+    const { failure, warnings } = diagnoseLeases([...leases, BIGIP_RESERVATION], { nodes });
+    expect({ message: failure?.message, remediation: failure?.remediation, warnings }).toEqual({
       message:
         'No flannel lease matches the Node IP of node-11, node-12, node-13. The unmatched leases use 10.1.40.11, 10.1.40.12, 10.1.40.13.',
       remediation: undefined,
       warnings: [],
     });
-    expect(fault?.advice).toContain(
+    expect(failure?.advice).toContain(
       'Set node-11: 10.1.40.11, node-12: 10.1.40.12, node-13: 10.1.40.13 under kubernetes.nodes',
     );
     // What is left is for apply to annotate.
-    const next = found([...leases, OURS], { nodes, site: withNodes(fault?.advice) });
-    expect(next.fault?.rule).toBe('node-not-annotated');
+    const next = diagnoseLeases([...leases, BIGIP_RESERVATION], {
+      nodes,
+      site: withNodes(failure?.advice),
+    });
+    expect(next.failure?.rule).toBe('node-not-annotated');
   });
 
   it('are matched with their leases by the VTEP MAC in their annotations', () => {
     const annotated = read([11, 12, 13].map((n) => kubeNode(n)));
-    expect(found([...leases, OURS], { nodes: annotated }).fault?.rule).toBe('node-not-annotated');
+    expect(diagnoseLeases([...leases, BIGIP_RESERVATION], { nodes: annotated }).failure?.rule).toBe(
+      'node-not-annotated',
+    );
   });
 
   it('cause only a warning with static routes', () => {
-    const { fault, warnings } = found(leases, { nodes, site: ROUTED });
-    expect({ fault, warnings: warnings.map(({ rule }) => rule) }).toEqual({
-      fault: undefined,
+    const { failure, warnings } = diagnoseLeases(leases, { nodes, site: ROUTED });
+    expect({ failure, warnings: warnings.map(({ rule }) => rule) }).toEqual({
+      failure: undefined,
       warnings: ['node-without-lease'],
     });
     expect(formatDoctorReport(warnings, PLAIN)).toContain('  Set node-11: 10.1.40.11, ');
   });
 
   it('are advised to use --iface if they share one IP, as on Vagrant', () => {
-    const { fault } = found([node(11, { PublicIP: '10.0.2.15' }), OURS], { nodes });
-    expect(fault?.message).toMatch(
+    const { failure } = diagnoseLeases([node(11, { PublicIP: '10.0.2.15' }), BIGIP_RESERVATION], {
+      nodes,
+    });
+    expect(failure?.message).toMatch(
       /^node-11, node-12, node-13 share a single flannel lease, .* IP 10.0.2.15/,
     );
-    expect(fault?.advice).toContain('--iface');
+    expect(failure?.advice).toContain('--iface');
   });
 });
 
@@ -95,16 +102,16 @@ describe('a range without a free subnet', () => {
   const site = buildSite({ network: config });
   const nodes = read([10, 11, 14].map((n) => kubeNode(n)));
   const look = (leases: readonly StoredKey[]) =>
-    found(leases, { keys: buildSnapshot({ config, leases }), nodes, site });
+    diagnoseLeases(leases, { keys: buildSnapshot({ config, leases }), nodes, site });
 
   it.each([
     ['without a TTL', false, ''],
     ['with a TTL', true, ' --force'],
   ])('suggests removing orphaned leases %s, and names the waiting Node', (_, expires, force) => {
     const dead = [12, 13].map((n) => ({ ...node(n), expires }));
-    const leases = [node(10), node(11), ...dead, OURS];
-    const { fault } = look(leases);
-    expect(fault).toMatchObject({
+    const leases = [node(10), node(11), ...dead, BIGIP_RESERVATION];
+    const { failure } = look(leases);
+    expect(failure).toMatchObject({
       id: 'etcd-range',
       message:
         "flannel's allocation range is full, so no subnet is available for node-14. Leases without a Kubernetes Node hold 2 of the 4 subnets.",
@@ -117,22 +124,25 @@ describe('a range without a free subnet', () => {
       },
     });
     const joined = node(14, {}, '10.244.12.0-24');
-    const next = look([...without(leases, fault?.remediation?.commands[0]), joined]);
-    expect(next.fault).toBeUndefined();
+    const next = look([...without(leases, failure?.remediation?.commands[0]), joined]);
+    expect(next.failure).toBeUndefined();
   });
 
   it('suggests widening the range if all leases are in use', () => {
-    const all = [10, 11, 12, 13].map((n) => kubeNode(n));
+    const kubeNodes = [10, 11, 12, 13].map((n) => kubeNode(n));
     const leases = [10, 11, 12, 13].map((n) => node(n));
     const parts = { keys: buildSnapshot({ config, leases }), site };
-    const { fault } = found([], { ...parts, nodes: read([...all, kubeNode(14)]) });
-    expect(fault).toMatchObject({ id: 'etcd-range', advice: expect.stringContaining('Widen') });
+    const { failure } = diagnoseLeases([], {
+      ...parts,
+      nodes: read([...kubeNodes, kubeNode(14)]),
+    });
+    expect(failure).toMatchObject({ id: 'etcd-range', advice: expect.stringContaining('Widen') });
   });
 });
 
 describe('a node whose lease expired and whose subnet was reallocated', () => {
   const other = node(13, {}, '10.244.11.0-24');
-  const leases = [node(12), other, OURS];
+  const leases = [node(12), other, BIGIP_RESERVATION];
 
   it.each(['stopped', host().flanneld] as const)(
     'must delete subnet.env before flanneld restarts (flanneld: %j)',
@@ -150,18 +160,18 @@ describe('a node whose lease expired and whose subnet was reallocated', () => {
 
   it('gets no restart command with etcd v2, where flannel would reclaim the subnet', () => {
     const nodes = read([11, 12, 13].map((n) => kubeNode(n)));
-    const cureOn = (api: 'v2' | 'v3') =>
-      found([], { keys: buildSnapshot({ api, leases }), nodes }).fault;
-    expect(cureOn('v2')?.remediation).toBeUndefined();
-    expect(cureOn('v2')?.advice).toContain('delete the file');
-    expect(cureOn('v3')?.remediation?.commands).toEqual([
+    const getFailureForApi = (api: 'v2' | 'v3') =>
+      diagnoseLeases([], { keys: buildSnapshot({ api, leases }), nodes }).failure;
+    expect(getFailureForApi('v2')?.remediation).toBeUndefined();
+    expect(getFailureForApi('v2')?.advice).toContain('delete the file');
+    expect(getFailureForApi('v3')?.remediation?.commands).toEqual([
       'systemctl restart flanneld   # on node-11',
     ]);
   });
 });
 
 describe('a node that has reserved its subnet, as flannel documents it', () => {
-  const leases = [node(11), { ...node(12), expires: false }, OURS];
+  const leases = [node(11), { ...node(12), expires: false }, BIGIP_RESERVATION];
 
   it.each<[string, Parts]>([
     ['its Node is known', { nodes: read([11, 12].map((n) => kubeNode(n))) }],
@@ -170,17 +180,13 @@ describe('a node that has reserved its subnet, as flannel documents it', () => {
       { nodes: NOT_READ, site: withNodes('node-12: 10.1.10.12') },
     ],
   ])('is accepted if %s, and --prune retains its lease', (_, parts) => {
-    const {
-      observed: live,
-      site,
-      checks,
-    } = diagnoseSite({
+    const { observed, site, checks } = diagnoseSite({
       keys: buildSnapshot({ leases }),
       host: NOT_READ,
       ...parts,
     });
     expect(checks.filter(({ status }) => status === 'warn' || status === 'fail')).toEqual([]);
-    const pruned = planApply(site, live, () => true, { ...DEFAULT_APPLY_OPTIONS, prune: true });
+    const pruned = planApply(site, observed, () => true, { ...DEFAULT_APPLY_OPTIONS, prune: true });
     expect(pruned.changes).toEqual([]);
   });
 });
@@ -189,17 +195,19 @@ describe('a node whose address has changed, as after a new DHCP lease', () => {
   const moved = kubeNode(12, { internalIPs: ['10.1.10.112'] });
 
   it('needs a flanneld restart to update its lease', () => {
-    const { fault } = found([node(11), node(12), OURS], { nodes: read([kubeNode(11), moved]) });
-    expect(fault).toMatchObject({
+    const { failure } = diagnoseLeases([node(11), node(12), BIGIP_RESERVATION], {
+      nodes: read([kubeNode(11), moved]),
+    });
+    expect(failure).toMatchObject({
       id: 'nodes-lease',
       message:
         'node-12 has the IP 10.1.10.112, but its flannel lease still has 10.1.10.12. Traffic to its pods goes to the old IP.',
       remediation: { commands: ['systemctl restart flanneld   # on node-12'] },
     });
-    const leases = [node(11), node(12, { PublicIP: '10.1.10.112' }), OURS];
-    const next = found(leases, { nodes: read([kubeNode(11), moved]) });
+    const leases = [node(11), node(12, { PublicIP: '10.1.10.112' }), BIGIP_RESERVATION];
+    const next = diagnoseLeases(leases, { nodes: read([kubeNode(11), moved]) });
     // What is left is for apply to annotate.
-    expect(next.fault?.rule).toBe('node-not-annotated');
+    expect(next.failure?.rule).toBe('node-not-annotated');
   });
 });
 

@@ -68,12 +68,12 @@ function buildLive(
   };
 }
 
-function runChecks(live: ObservedState, answers: Record<string, boolean> = {}) {
+function runChecks(observed: ObservedState, answers: Record<string, boolean> = {}) {
   const pings = new Map([['bigip-1', { answers, drops: null, failure: null }]]);
   const takenAt = '2026-01-02T03:04:05.000Z';
   const seen = {
     site: SITE,
-    observed: live,
+    observed,
     pings,
     takenAt,
     findings: [],
@@ -83,12 +83,14 @@ function runChecks(live: ObservedState, answers: Record<string, boolean> = {}) {
   return diagnose(seen, (words) => `flannel-bigip ${words}`).checks;
 }
 
-function returnPathChecks(live: ObservedState, answers?: Record<string, boolean>) {
-  return runChecks(live, answers).filter(({ id }) => id === 'bigip-way-back');
+function returnPathChecks(observed: ObservedState, answers?: Record<string, boolean>) {
+  return runChecks(observed, answers).filter(({ id }) => id === 'bigip-way-back');
 }
 
-function planFindings(live: ObservedState) {
-  return planApply(SITE, live, () => true).findings.filter(({ rule }) => rule === 'no-way-back');
+function planFindings(observed: ObservedState) {
+  return planApply(SITE, observed, () => true).findings.filter(
+    ({ rule }) => rule === 'no-way-back',
+  );
 }
 
 describe('a policy that OVN-Kubernetes rejected', () => {
@@ -98,21 +100,21 @@ describe('a policy that OVN-Kubernetes rejected', () => {
   it.each<MemberState>(['down', null, 'no pool'])(
     "fails with OVN's message when the pool member is %s",
     (state) => {
-      const live = buildLive([buildPolicy('firewall', '10.1.10.1'), rejected], state);
-      expect(returnPathChecks(live)).toMatchObject([{ status: 'fail', message }]);
-      expect(planFindings(live)).toMatchObject([{ severity: 'error', message }]);
+      const observed = buildLive([buildPolicy('firewall', '10.1.10.1'), rejected], state);
+      expect(returnPathChecks(observed)).toMatchObject([{ status: 'fail', message }]);
+      expect(planFindings(observed)).toMatchObject([{ severity: 'error', message }]);
     },
   );
 
   it('is reported when the BIG-IP was not read', () => {
-    const live = { ...buildLive([rejected], 'no pool'), bigips: new Map() };
-    expect(planFindings(live)).toMatchObject([{ message }]);
+    const observed = { ...buildLive([rejected], 'no pool'), bigips: new Map() };
+    expect(planFindings(observed)).toMatchObject([{ message }]);
   });
 
   it('is a warning when monitors are up or an accepted policy provides the return path', () => {
     const accepted = buildPolicy('earlier', SELF_IP, { status: 'Success' });
-    for (const live of [buildLive([rejected], 'up'), buildLive([rejected, accepted], null)]) {
-      expect(returnPathChecks(live)).toMatchObject([{ status: 'warn', message }]);
+    for (const observed of [buildLive([rejected], 'up'), buildLive([rejected, accepted], null)]) {
+      expect(returnPathChecks(observed)).toMatchObject([{ status: 'warn', message }]);
     }
   });
 
@@ -128,15 +130,15 @@ describe('a cluster without a policy', () => {
   it.each<MemberState>([null, 'no pool'])(
     'fails on the return path with the manifest of diff when pings get no reply and the pool member is %s',
     (state) => {
-      const live = buildLive([], state);
-      const checks = runChecks(live, NO_REPLY);
+      const observed = buildLive([], state);
+      const checks = runChecks(observed, NO_REPLY);
       expect(idsOf(checks, 'fail')).toEqual(['bigip-way-back']);
       expect(checks.find(({ id }) => id === 'bigip-to-pods')?.because).toBe('bigip-way-back');
 
       const commands = findFirstFailure(checks)?.remediation?.commands;
       const manifest = commands?.map((line) => `  ${line}`).join('\n');
       expect(manifest).toContain('kind: AdminPolicyBasedExternalRoute');
-      expect(planFindings(live)[0]?.fix).toContain(manifest);
+      expect(planFindings(observed)[0]?.fix).toContain(manifest);
     },
   );
 
@@ -144,20 +146,20 @@ describe('a cluster without a policy', () => {
     ['no ping was sent', buildLive([], null), {}],
     ['the pod replies', buildLive([], null), { [POD.ip]: true }],
     ['a missing route explains the lost pings', buildLive([], null, []), NO_REPLY],
-  ])('only warns when %s', (_, live, answers) => {
-    expect(returnPathChecks(live, answers)).toMatchObject([{ status: 'warn' }]);
+  ])('only warns when %s', (_, observed, answers) => {
+    expect(returnPathChecks(observed, answers)).toMatchObject([{ status: 'warn' }]);
   });
 });
 
 describe('policies that were not read', () => {
   it('do not turn lost pings into a failure of the return path', () => {
-    const live = { ...buildLive([], null), waysOut: 'this account may not list them' };
-    expect(returnPathChecks(live, { [POD.ip]: false })).toMatchObject([{ status: 'skip' }]);
+    const observed = { ...buildLive([], null), waysOut: 'this account may not list them' };
+    expect(returnPathChecks(observed, { [POD.ip]: false })).toMatchObject([{ status: 'skip' }]);
   });
 
   it('cause no finding when the command did not request them, as in watch', () => {
-    const { waysOut: _, ...live } = buildLive([], 'no pool');
-    expect(planFindings({ ...live, pods: null })).toEqual([]);
-    expect(returnPathChecks({ ...live, pods: null })).toMatchObject([{ status: 'skip' }]);
+    const { waysOut: _, ...observed } = buildLive([], 'no pool');
+    expect(planFindings({ ...observed, pods: null })).toEqual([]);
+    expect(returnPathChecks({ ...observed, pods: null })).toMatchObject([{ status: 'skip' }]);
   });
 });

@@ -46,15 +46,15 @@ describe('a BIG-IP with static routes', () => {
       ['10.244.11.0'],
       ['bigip-routes'],
     ],
-  ])('%s', (_what, live, silent, ids) => {
-    const bigip = read({ ...UNCONFIGURED_DEVICE, routes: live });
+  ])('%s', (_what, observed, silent, ids) => {
+    const bigip = read({ ...UNCONFIGURED_DEVICE, routes: observed });
     expect(listProblemIds({ ...parts, bigip, silent }).failed).toEqual(ids);
   });
 
   it('uses the VLAN of its self IP, and ignores other route domains', () => {
     const [bigip] = routedBigips(site);
-    const others = UNCONFIGURED_DEVICE.selfIps.map((one) => ({
-      ...one,
+    const others = UNCONFIGURED_DEVICE.selfIps.map((selfIp) => ({
+      ...selfIp,
       address: '10.1.10.245%7/24',
       vlan: '/x',
     }));
@@ -63,12 +63,12 @@ describe('a BIG-IP with static routes', () => {
   });
 
   it('needs a floating self IP in each node VLAN, and lists the source IPs of both', () => {
-    const moved = routes.map((one, i) => (i === 0 ? one : { ...one, gateway: '10.1.20.12' }));
-    const [own] = UNCONFIGURED_DEVICE.selfIps;
-    if (own === undefined) throw new Error('it has no self IP');
-    const second = { ...own, path: '/Common/b', address: '10.1.20.245/24', vlan: '/Common/b' };
+    const moved = routes.map((route, i) => (i === 0 ? route : { ...route, gateway: '10.1.20.12' }));
+    const [underlay] = UNCONFIGURED_DEVICE.selfIps;
+    if (underlay === undefined) throw new Error('it has no self IP');
+    const second = { ...underlay, path: '/Common/b', address: '10.1.20.245/24', vlan: '/Common/b' };
     const trafficGroup = '/Common/traffic-group-1';
-    const floating = { ...own, path: '/Common/flannel-traffic-group-1', trafficGroup };
+    const floating = { ...underlay, path: '/Common/flannel-traffic-group-1', trafficGroup };
     const keys = buildSnapshot({ leases: [node(11), node(12, { PublicIP: '10.1.20.12' })] });
     const checks = (selfIps: typeof UNCONFIGURED_DEVICE.selfIps) => {
       const automap = [{ path: '/k8s/web', trafficGroup, rules: [], pool: '/k8s/web' }];
@@ -76,10 +76,10 @@ describe('a BIG-IP with static routes', () => {
       const bigip = read({ ...UNCONFIGURED_DEVICE, selfIps, routes: moved, automap, members });
       return diagnoseSite({ ...parts, keys, bigip }).checks;
     };
-    expect(checks([own, second]).find(({ id }) => id === 'bigip-self-ip')?.message).toMatch(
+    expect(checks([underlay, second]).find(({ id }) => id === 'bigip-self-ip')?.message).toMatch(
       /10.1.10.245\/32.*10.1.20.245\/32/,
     );
-    expect(findFirstFailure(checks([own, second, floating]))?.remediation?.commands).toEqual([
+    expect(findFirstFailure(checks([underlay, second, floating]))?.remediation?.commands).toEqual([
       expect.stringMatching(
         /^tmsh create net self \/Common\/flannel-traffic-group-1-b .* vlan \/Common\/b /,
       ),
@@ -116,7 +116,7 @@ describe('a BIG-IP with static routes', () => {
         .checks;
     expect(idsOf(checks(NOT_READ), 'fail')).toEqual([]);
     const warnings = checks(NOT_READ).filter(({ status }) => status === 'warn');
-    expect(warnings.map(({ id, remediation: cure }) => [id, cure])).toEqual([
+    expect(warnings.map(({ id, remediation }) => [id, remediation])).toEqual([
       ['bigip-routes', undefined],
     ]);
     expect(findFirstFailure(checks(read([11, 12].map((n) => kubeNode(n)))))).toMatchObject({
@@ -163,7 +163,7 @@ describe('a BIG-IP with static routes', () => {
       bigip: read({ ...UNCONFIGURED_DEVICE, peers, folders: [folder] }),
     });
     expect(findFirstFailure(checks)).toMatchObject({ rule: 'folder-synchronised' });
-    expect(checks.filter(({ remediation: cure }) => cure !== undefined)).toEqual([]);
+    expect(checks.filter(({ remediation }) => remediation !== undefined)).toEqual([]);
   });
 
   it('reports that the nodes respond if there is no pod to ping', () => {
@@ -206,7 +206,7 @@ describe('a BIG-IP with static routes', () => {
       bigip: read({ ...UNCONFIGURED_DEVICE, routes }),
     });
     expect(findFirstFailure(checks)).toMatchObject({ rule: 'other-cluster' });
-    expect(checks.filter(({ remediation: cure }) => cure !== undefined)).toEqual([]);
+    expect(checks.filter(({ remediation }) => remediation !== undefined)).toEqual([]);
   });
 
   const call = { name: 'cis', version: '2.16.1', tunnel: null, agent: null, makesRoutes: false };
@@ -266,8 +266,10 @@ describe('a BIG-IP with routes through its tunnel', () => {
   const alone = { nodes: NOT_READ, host: NOT_READ };
 
   it('only warns about the route and entries of a node without a lease', () => {
-    const [first, , own] = LEASES;
-    const keys = buildSnapshot({ leases: [first, own].filter((one) => one !== undefined) });
+    const [first, , bigipReservation] = LEASES;
+    const keys = buildSnapshot({
+      leases: [first, bigipReservation].filter((lease) => lease !== undefined),
+    });
     const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
     const bigip = read(unit([macOf(11), macOf(12)]));
     const { checks } = diagnoseSite({ ...alone, site, keys, bigip });
@@ -280,8 +282,8 @@ describe('a BIG-IP with routes through its tunnel', () => {
   it('pings node IPs, not next hops, if the flannel devices do not reply', () => {
     const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
     const device = unit([macOf(11), macOf(12)]);
-    const { observed: live } = diagnoseSite({ ...alone, site, bigip: read(device) });
-    const tried = selectProbeTargets('bigip-1', device, live, site);
+    const { observed } = diagnoseSite({ ...alone, site, bigip: read(device) });
+    const tried = selectProbeTargets('bigip-1', device, observed, site);
     const answers = Object.fromEntries(selectInitialPings(tried).map((ip) => [ip, false]));
     expect(answers).toEqual({ '10.244.11.0': false, '10.244.12.0': false });
     const pings = { answers, drops: null, failure: null };

@@ -44,14 +44,14 @@ it.each([
   ],
 ])(
   'with static routes, SNAT automap needs a floating self IP in the node VLAN: %s',
-  (_what, more, automap, faults) => {
+  (_what, bigipFields, automap, expectedFailures) => {
     const list = new CheckResults((words) => words);
-    const selfIps = [...device().selfIps, ...more];
+    const selfIps = [...device().selfIps, ...bigipFields];
     checkRoutedSnat('bigip-1', device({ selfIps, automap }), '/Common/internal', {
       site: SITE,
       results: list,
     });
-    expect(list.checks.filter(({ status }) => status === 'fail')).toHaveLength(faults);
+    expect(list.checks.filter(({ status }) => status === 'fail')).toHaveLength(expectedFailures);
   },
 );
 
@@ -60,7 +60,7 @@ it('suggests a tmsh command for the floating self IP, with a placeholder for its
   const selfIps = [...device().selfIps, OUTSIDE];
   const state = device({ selfIps, automap: [virtual()] });
   checkRoutedSnat('bigip-1', state, '/Common/internal', { site: SITE, results: list });
-  expect(list.checks.flatMap(({ remediation: cure }) => cure?.commands ?? [])).toEqual([
+  expect(list.checks.flatMap(({ remediation }) => remediation?.commands ?? [])).toEqual([
     'tmsh create net self /Common/flannel-traffic-group-1 address A-FREE-ADDRESS/24 vlan /Common/internal traffic-group /Common/traffic-group-1 allow-service none',
   ]);
 });
@@ -85,32 +85,34 @@ function pair(parts: Partial<DeviceState>): readonly DeviceState[] {
   });
 }
 
-function faultsIn(units: readonly DeviceState[]) {
+function listFailures(units: readonly DeviceState[]) {
   const named = units.map(
     (unit, i) => [`bigip-${i + 1}`, read({ device: unit, unsaved: null })] as const,
   );
-  const live = { ...buildEtcdOnlyState(buildSnapshot()), bigips: new Map(named) };
+  const observed = { ...buildEtcdOnlyState(buildSnapshot()), bigips: new Map(named) };
   return vxlanBigips(SITE).flatMap((bigip, i) => {
     const list = new CheckResults((words) => words);
-    checkTunnelSnat(bigip, units[i] ?? device(), { site: SITE, observed: live, results: list });
+    checkTunnelSnat(bigip, units[i] ?? device(), { site: SITE, observed, results: list });
     return list.checks.filter(({ status }) => status === 'fail');
   });
 }
 
 /** What the lines make of a unit, which config-sync brings to its peer. */
 function after(unit: DeviceState, lines: readonly string[]): DeviceState {
-  const found = (pattern: RegExp) => lines.flatMap((line) => [...line.matchAll(pattern)]);
-  const pools = found(/^tmsh create ltm snatpool (\S+) members add \{ (\S+) \}$/g);
+  const matchLines = (pattern: RegExp) => lines.flatMap((line) => [...line.matchAll(pattern)]);
+  const pools = matchLines(/^tmsh create ltm snatpool (\S+) members add \{ (\S+) \}$/g);
   const rules = new Map(
-    found(/^tmsh modify ltm virtual (\S+) rules \{ (.*) \}$/g).map(([, path, all = '']) => [
-      path,
-      all.split(' '),
-    ]),
+    matchLines(/^tmsh modify ltm virtual (\S+) rules \{ (.*) \}$/g).map(
+      ([, path, ruleNames = '']) => [path, ruleNames.split(' ')],
+    ),
   );
   return {
     ...unit,
     snatPools: pools.map(([, path = '', address = '']) => ({ path, addresses: [address] })),
-    automap: unit.automap.map((one) => ({ ...one, rules: rules.get(one.path) ?? one.rules })),
+    automap: unit.automap.map((virtual) => ({
+      ...virtual,
+      rules: rules.get(virtual.path) ?? virtual.rules,
+    })),
   };
 }
 
@@ -129,23 +131,23 @@ it.each([
       selfIps,
       automap: [virtual(DEFAULT_FLOATING_TRAFFIC_GROUP, ['/Common/log']), others],
     });
-    const [fault, ...more] = faultsIn(units);
-    expect(more).toHaveLength(1);
-    const lines = fault?.remediation?.commands ?? [];
+    const [failure, ...otherFailures] = listFailures(units);
+    expect(otherFailures).toHaveLength(1);
+    const lines = failure?.remediation?.commands ?? [];
     expect(lines).toEqual([
       'tmsh create ltm snatpool /Common/flannel-snat-bigip-1.example.com members add { 10.244.100.254 }',
       'tmsh create ltm snatpool /Common/flannel-snat-bigip-2.example.com members add { 10.244.101.254 }',
       String.raw`tmsh create ltm rule /Common/flannel-snat when CLIENT_ACCEPTED { snatpool /Common/flannel-snat-\$static::tcl_platform\(machine\) }`,
       'tmsh modify ltm virtual /k8s/web rules { /Common/log /Common/flannel-snat }',
     ]);
-    const cured = units.map((unit) => after(unit, lines as readonly string[]));
-    expect(faultsIn(cured)).toEqual([]);
+    const fixedUnits = units.map((unit) => after(unit, lines as readonly string[]));
+    expect(listFailures(fixedUnits)).toEqual([]);
     // The site file has given the units other subnets since.
-    const old = cured.map(({ snatPools, ...unit }) => ({
+    const old = fixedUnits.map(({ snatPools, ...unit }) => ({
       ...unit,
-      snatPools: snatPools.map((one) => ({ ...one, addresses: ['10.244.90.254'] })),
+      snatPools: snatPools.map((pool) => ({ ...pool, addresses: ['10.244.90.254'] })),
     }));
-    expect(faultsIn(old)[0]?.remediation?.commands).toEqual([
+    expect(listFailures(old)[0]?.remediation?.commands).toEqual([
       'tmsh modify ltm snatpool /Common/flannel-snat-bigip-1.example.com members replace-all-with { 10.244.100.254 }',
       'tmsh modify ltm snatpool /Common/flannel-snat-bigip-2.example.com members replace-all-with { 10.244.101.254 }',
     ]);

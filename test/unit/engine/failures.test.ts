@@ -55,26 +55,26 @@ it.each([
 ])(
   'exits with the same status as earlier releases if %s is missing and a BIG-IP was read',
   (_, isFile, exit) => {
-    const why = new CliError('nodes.json does not exist', { exit: EXIT.invalid });
+    const error = new CliError('nodes.json does not exist', { exit: EXIT.invalid });
     const skipped = { state: 'skipped', why: '' };
-    const nodes = { state: 'failed', at: 'nodes.json', why };
+    const nodes = { state: 'failed', at: 'nodes.json', why: error };
     const bigips = new Map([['bigip-1', { state: 'read', at: 'https://10.1.1.245', value: {} }]]);
-    const live = { etcd: skipped, host: skipped, nodes, bigips } as unknown as ObservedState;
+    const observed = { etcd: skipped, host: skipped, nodes, bigips } as unknown as ObservedState;
     const access = { nodes: { provider: { isFile }, role: 'read' } } as unknown as ProviderAccess;
-    expect(summarizeReadFailures(live, access)?.exit).toBe(exit);
+    expect(summarizeReadFailures(observed, access)?.exit).toBe(exit);
   },
 );
 
 it('does not suggest excluding an unreachable BIG-IP that a lease depends on', () => {
-  const why = new CliError('bigip-1 does not answer');
-  const failed = { state: 'failed', at: 'https://10.1.1.245', why };
+  const error = new CliError('bigip-1 does not answer');
+  const failed = { state: 'failed', at: 'https://10.1.1.245', why: error };
   const etcd = { state: 'read', at: 'etcd', value: {} };
   const skipped = { state: 'skipped', why: '' };
   const bigips = new Map([['bigip-1', failed]]);
-  const live = { etcd, host: skipped, nodes: skipped, bigips } as unknown as ObservedState;
+  const observed = { etcd, host: skipped, nodes: skipped, bigips } as unknown as ObservedState;
   const waiting = { needs: ['bigip-1'] } as unknown as Change;
   const fixes = [[], [waiting]].map(
-    (all) => summarizeReadFailures(live, {} as ProviderAccess, all)?.fix,
+    (waitingPlaces) => summarizeReadFailures(observed, {} as ProviderAccess, waitingPlaces)?.fix,
   );
   expect(fixes).toEqual([
     'To continue without bigip-1, pass --only etcd.',
@@ -83,43 +83,45 @@ it('does not suggest excluding an unreachable BIG-IP that a lease depends on', (
 });
 
 describe('the error for incomplete writes', () => {
-  const live = buildSnapshot({ leases: [node(1), node(2), node(3)] });
-  const [first, second] = live.leases.map((lease) => buildLeaseRemoval(lease, live)) as [
+  const snapshot = buildSnapshot({ leases: [node(1), node(2), node(3)] });
+  const [first, second] = snapshot.leases.map((lease) => buildLeaseRemoval(lease, snapshot)) as [
     ReturnType<typeof buildLeaseRemoval>,
     ReturnType<typeof buildLeaseRemoval>,
   ];
   const done = { change: first, status: 'done' } as const;
   const error = new CliError('etcd is unreachable.', { exit: EXIT.failed });
-  const said = (
+  const summarize = (
     ...[written, isInterrupted = false, backups = []]: [
       Parameters<typeof summarizeWriteFailures>[0]['written'],
       boolean?,
       string[]?,
     ]
   ) => {
-    const kept = backups.map((file) => ({ place: 'etcd', file }));
-    const problem = summarizeWriteFailures({ written, backups: kept, isInterrupted }, 3);
+    const backupFiles = backups.map((file) => ({ place: 'etcd', file }));
+    const problem = summarizeWriteFailures({ written, backups: backupFiles, isInterrupted }, 3);
     return problem && [problem.exit, formatErrorWithFix(problem)];
   };
   const again = '. Run the same command again to continue.';
 
   it('lists the applied changes and the backup file', () => {
-    expect(said([done, { change: second, status: 'failed', error }], false, ['/b.json'])).toEqual([
+    expect(
+      summarize([done, { change: second, status: 'failed', error }], false, ['/b.json']),
+    ).toEqual([
       EXIT.failed,
       `etcd is unreachable. 1 of 3 changes was applied (${PREFIX}/subnets/10.244.1.0-24). The previous values are backed up in /b.json${again}`,
     ]);
-    expect(said([{ change: first, status: 'failed', error }])).toEqual([
+    expect(summarize([{ change: first, status: 'failed', error }])).toEqual([
       EXIT.failed,
       `etcd is unreachable. Nothing was changed${again}`,
     ]);
-    expect(said([done], true)).toEqual([
+    expect(summarize([done], true)).toEqual([
       EXIT.interrupted,
       `Interrupted. 1 of 3 changes was applied (${PREFIX}/subnets/10.244.1.0-24)${again}`,
     ]);
   });
 
   it('names the write whose response was lost', () => {
-    expect(said([{ change: first, status: 'unknown', error }])).toEqual([
+    expect(summarize([{ change: first, status: 'unknown', error }])).toEqual([
       EXIT.failed,
       `etcd is unreachable. The write to ${PREFIX}/subnets/10.244.1.0-24 may or may not have been applied. Nothing else was changed${again}`,
     ]);

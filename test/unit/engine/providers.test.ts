@@ -17,7 +17,7 @@ import { buildObservedEtcd, buildSite, buildSnapshot, node } from '../snapshots.
  * What the error of `diff -o json` says to pass with `--only` if a place does not answer, or `none`. A place that is listed, but
  * whose failure is no error, is `quiet`. A dot stands for one that is not listed either.
  */
-const TOLD = `
+const EXPECTED_PROVIDERS = `
 leases in   mode           options                 etcd             bigip-1             bigip-2             nodes
 etcd        vxlan          -                       bigip-1,bigip-2  etcd,bigip-2,nodes  etcd,bigip-1,nodes  etcd,bigip-1,bigip-2
 etcd        vxlan          --only etcd             none             .                   .                   .
@@ -43,7 +43,7 @@ kubernetes  static-routes  --only bigip-1          .                none        
 kubernetes  static-routes  --only bigip-1,bigip-2  .                bigip-2             bigip-1             none
 `;
 
-const [[, , , ...PLACES] = [], ...ROWS] = TOLD.trim()
+const [[, , , ...PLACES] = [], ...ROWS] = EXPECTED_PROVIDERS.trim()
   .split('\n')
   .map((row) => row.split(/ {2,}/));
 
@@ -51,17 +51,17 @@ afterEach(() => vi.restoreAllMocks());
 
 it.each(ROWS)(
   'suggests the right --only for each failed provider: leases in %s, mode %s, diff %s',
-  async (leases = '', mode = '', options = '', ...told) => {
+  async (leases = '', mode = '', options = '', ...expected) => {
     const site = siteWith(leases, mode);
     const { listed } = await diff(site, options, leases);
-    const found = [];
+    const actual = [];
     for (const place of PLACES) {
       const { failed, error } = await diff(site, options, leases, place);
       expect(failed).toEqual(error === '' ? [] : [place]);
       const [, only = 'none'] = /To continue without .*, pass --only (\S+)\.$/.exec(error) ?? [];
-      found.push(error !== '' ? only : listed.includes(place) ? 'quiet' : '.');
+      actual.push(error !== '' ? only : listed.includes(place) ? 'quiet' : '.');
     }
-    expect(found).toEqual(told);
+    expect(actual).toEqual(expected);
   },
 );
 
@@ -81,11 +81,11 @@ function siteWith(leases: string, mode: string): Site {
     management: { url: `https://10.1.1.24${n}` },
     ...(mode === 'vxlan' ? subnets(n) : {}),
   }));
-  const keeper =
+  const leaseStore =
     leases === 'kubernetes'
       ? { subnetManager: leases }
       : { etcd: { endpoints: ['http://127.0.0.1:1'] } };
-  return buildSite({ bigips, kubernetes: { kubeconfig: 'admin.conf' }, ...keeper });
+  return buildSite({ bigips, kubernetes: { kubeconfig: 'admin.conf' }, ...leaseStore });
 }
 
 /** All places answer, but for the one that is lost. */
@@ -128,7 +128,7 @@ async function diff(site: Site, options: string, leases: string, lost = '') {
     return EXIT.done;
   });
   const places: { name: string; error: string | null }[] = JSON.parse(stdout).places;
-  const namesOf = (some: typeof places) => some.map(({ name }) => name);
+  const namesOf = (providers: typeof places) => providers.map(({ name }) => name);
   const failed = namesOf(places.filter(({ error }) => error !== null));
   return { listed: namesOf(places), failed, error: stderr };
 }

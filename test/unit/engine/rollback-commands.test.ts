@@ -19,8 +19,8 @@ const before = buildSnapshot({
   config: { Network: '10.244.0.0/16', Backend: { Type: 'vxlan' } },
   leases: [node(20), reservation('by-hand', '{}'), reservation('10.244.7.0-24', RESERVATION)],
 });
-const removalOf = (name: string) => {
-  const lease = before.leases.find((one) => one.name === name);
+const buildRemoval = (name: string) => {
+  const lease = before.leases.find((lease) => lease.name === name);
   if (lease === undefined) throw new Error(`no lease ${name}`);
   return buildLeaseRemoval(lease, before, null);
 };
@@ -35,10 +35,10 @@ it.each<[string, readonly Change[], string[]]>([
     planKeys(buildSite(), buildObservedEtcd(before)).changes,
     ['restore kept.json', `remove ${BIGIP_KEY}`],
   ],
-  ['a removed reservation', [removalOf('10.244.7.0-24')], ['restore kept.json']],
+  ['a removed reservation', [buildRemoval('10.244.7.0-24')], ['restore kept.json']],
   [
     'a removed lease of a node',
-    [removalOf('10.244.20.0-24')],
+    [buildRemoval('10.244.20.0-24')],
     ['restore kept.json --include-nodes'],
   ],
   [
@@ -56,7 +56,7 @@ it.each<[string, readonly Change[], string[]]>([
     planEtcdRestore(before, without('10.244.20.0-24'), true).changes,
     [],
   ],
-  ['a removed key that flannel cannot read', [removalOf('by-hand')], []],
+  ['a removed key that flannel cannot read', [buildRemoval('by-hand')], []],
 ])('builds the rollback commands for %s', (_, changes, words) => {
   const written = changes.map((change) => ({ change, status: 'done' as const }));
   const backups = [{ place: 'etcd', file: '/backups/kept.json' }];

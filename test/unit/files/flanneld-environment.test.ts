@@ -20,10 +20,10 @@ it.each([
   const folder = temporaryFolder(files);
   const places = ['sysconfig', 'default'].map((name) => path.join(folder, name));
 
-  const found = findFlanneldFile(undefined, folder, places);
+  const flanneldFile = findFlanneldFile(undefined, folder, places);
 
   const settings = { endpoints: 'http://a:2379' };
-  expect(found).toEqual(wanted && { file: path.join(folder, wanted), settings });
+  expect(flanneldFile).toEqual(wanted && { file: path.join(folder, wanted), settings });
 });
 
 it('a unit is read with its drop-ins and its environment files', () => {
@@ -35,7 +35,7 @@ it('a unit is read with its drop-ins and its environment files', () => {
   const dropIn = `[Service]\nEnvironmentFile=-${folder}/variables\nEnvironmentFile=-/not/there\nExecStart=\nExecStart=flanneld $FLANNEL_OPTIONS\n`;
   writeFileSync(path.join(folder, 'flanneld.service.d', '10-etcd.conf'), dropIn);
 
-  const found = findFlanneldFile('flanneld.service', folder);
+  const flanneldFile = findFlanneldFile('flanneld.service', folder);
 
-  expect(found?.settings).toEqual({ endpoints: 'http://a:2379' });
+  expect(flanneldFile?.settings).toEqual({ endpoints: 'http://a:2379' });
 });

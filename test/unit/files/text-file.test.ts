@@ -45,8 +45,10 @@ it.each([
     'line 2 contains an invalid byte',
   ],
   ['half a character', little('\ufeffab').subarray(0, 5), 'line 1 contains an invalid byte'],
-])('a file in another encoding is rejected with the line number: %s', (_, bytes, why) => {
-  expect(() => readFileText('file', folderWith(bytes))).toThrow(`file is not UTF-8 text: ${why}`);
+])('a file in another encoding is rejected with the line number: %s', (_, bytes, reason) => {
+  expect(() => readFileText('file', folderWith(bytes))).toThrow(
+    `file is not UTF-8 text: ${reason}`,
+  );
 });
 
 it('a file that is too large is rejected before it is read', () => {

@@ -120,13 +120,12 @@ describe('a node whose flanneld restarts', () => {
 
 describe('node leases', () => {
   it('are the leases that have a TTL', () => {
-    const { leases: live } = buildSnapshot({
+    const { leases } = buildSnapshot({
       config: NETWORK,
       leases: [node(20), reservation('10.244.100.0-24', RESERVATION), node(30)],
     });
-    expect(filterNodeLeases(live, []).flatMap(({ subnets }) => subnets.map(formatSubnet))).toEqual([
-      '10.244.20.0/24',
-      '10.244.30.0/24',
-    ]);
+    expect(
+      filterNodeLeases(leases, []).flatMap(({ subnets }) => subnets.map(formatSubnet)),
+    ).toEqual(['10.244.20.0/24', '10.244.30.0/24']);
   });
 });

@@ -59,8 +59,8 @@ describe('the annotations of a Node', () => {
     ],
     ['of another MAC', { [BACKEND_DATA]: '{"VtepMAC":"86:a8:e1:95:5e:ce"}' }, [BACKEND_DATA]],
   ])('that are %s are rewritten only if a CIS release would misread them', (_, changed, wanted) => {
-    const found = diffFlannelAnnotations({ ...RIGHT, ...changed }, '10.1.10.151', MAC);
-    expect(found.map(({ annotation }) => annotation)).toEqual(wanted);
+    const differences = diffFlannelAnnotations({ ...RIGHT, ...changed }, '10.1.10.151', MAC);
+    expect(differences.map(({ annotation }) => annotation)).toEqual(wanted);
   });
 
   it("are left unchanged exactly when both of CIS's parsers read the correct MAC", () => {
@@ -75,9 +75,9 @@ describe('the annotations of a Node', () => {
     );
     fc.assert(
       fc.property(text, (backendData) => {
-        const now = { ...RIGHT, [BACKEND_DATA]: backendData };
-        const isLeft = diffFlannelAnnotations(now, '10.1.10.151', MAC).length === 0;
-        expect(isLeft).toBe(
+        const annotations = { ...RIGHT, [BACKEND_DATA]: backendData };
+        const isUnchanged = diffFlannelAnnotations(annotations, '10.1.10.151', MAC).length === 0;
+        expect(isUnchanged).toBe(
           parseVtepMacAsJson(backendData) === MAC && parseVtepMacByQuotes(backendData) === MAC,
         );
       }),

@@ -49,7 +49,7 @@ const COLUMNS_OF: Record<EtcdApi, readonly Column[]> = {
   auto: ['v0.12', 'v0.20'],
 };
 
-/** What this program may refuse although flannel takes it. */
+/** The cases that flannel-bigip may reject although flannel accepts them. */
 const STRICTER = [
   'flannel-rejects',
   'unknown-key',
@@ -63,7 +63,7 @@ const STRICTER = [
   'backend-not-vxlan',
 ];
 
-function judged(text: string, version: FlannelVersion): NetworkConfig | null {
+function parseConfig(text: string, version: FlannelVersion): NetworkConfig | null {
   const parsed = parseJsonText(text);
   return parsed.ok ? evaluateNetworkConfig(parsed.root, version).config : null;
 }
@@ -99,7 +99,8 @@ function errorRules(text: string, api: EtcdApi): string[] {
 
 describe("flannel's recorded results", () => {
   it('are complete', () => {
-    const accepted = (column: Column) => recorded.configs.filter((one) => one[column].ok).length;
+    const accepted = (column: Column) =>
+      recorded.configs.filter((recordedCase) => recordedCase[column].ok).length;
     expect({
       configs: recorded.configs.length,
       accepted: [accepted('v0.12'), accepted('v0.20')],
@@ -111,7 +112,7 @@ describe("flannel's recorded results", () => {
 describe.each(VERSIONS)('evaluating a config as flannel %s', (column, version) => {
   it.each(recorded.configs)("matches flannel's result: $config", (recordedCase) => {
     const answer = recordedCase[column];
-    const config = judged(recordedCase.config, version);
+    const config = parseConfig(recordedCase.config, version);
     expect(
       config === null ? { ok: false } : { ok: true, effective: effective(config, column) },
     ).toEqual(answer.ok ? { ok: true, effective: answer.effective } : { ok: false });

@@ -11,8 +11,8 @@ describe('a release of flannel', () => {
     ['0.9.x', 'v0.9.0'],
     ['v0.28', 'v0.28.0'],
   ])('is read from %s', (text, release) => {
-    const found = parseFlannelRelease(text);
-    expect(found && formatFlannelRelease(found)).toBe(release);
+    const parsed = parseFlannelRelease(text);
+    expect(parsed && formatFlannelRelease(parsed)).toBe(release);
   });
 
   it.each(['', '12', '1.2', '0.', '0.12.0.1', 'v0.12-rc1', '0.1234', ' 0.12'])(
@@ -127,7 +127,7 @@ describe('BIG-IP subnets that are checked against a standalone network config', 
     [IPV6_ONLY, ['10.244.100.0/24'], ['family-mismatch /', 'network-missing /']],
     [{ ...V4, Backend: { Type: 'udp' } }, ['10.244.100.0/24'], ['backend-not-vxlan /Backend']],
   ])('%j with %j', (config, texts, wanted) => {
-    const reserved = texts.map(parseSubnet).filter((one): one is Subnet => one !== null);
+    const reserved = texts.map(parseSubnet).filter((subnet): subnet is Subnet => subnet !== null);
     const text = JSON.stringify(config);
     const { findings } = checkDocument(text, 'n.json', { reserved });
     expect(findings.map(({ rule, path }) => `${rule} ${path || '/'}`)).toEqual(wanted);

@@ -39,7 +39,7 @@ describe('the value of a reservation', () => {
     const side = { ip: ipv4Value, ipv6: ipv6Value, mac: macText, macv6: macText };
     fc.assert(
       fc.property(fc.record(side), fc.boolean(), ({ ip, ipv6, mac, macv6 }, dual) => {
-        const one: TunnelBigIp = {
+        const changedBigip: TunnelBigIp = {
           ...bigip,
           ipv4: { ...bigip.ipv4, publicIP: { family: 4, value: ip }, vtepMAC: mac },
           ipv6: dual
@@ -51,7 +51,7 @@ describe('the value of a reservation', () => {
               }
             : null,
         };
-        const document = buildReservation(one);
+        const document = buildReservation(changedBigip);
         const value = read(JSON.stringify(document));
         expect(value).toEqual({
           publicIPs: [{ family: 4, value: ip }, ...(dual ? [{ family: 6, value: ipv6 }] : [])],
@@ -61,7 +61,7 @@ describe('the value of a reservation', () => {
           vni: null,
         });
         expect(parseLeaseDocument(JSON.stringify(document))).toEqual(document);
-        expect(matchesReservation(value, one)).toBe(true);
+        expect(matchesReservation(value, changedBigip)).toBe(true);
       }),
     );
   });
@@ -86,7 +86,7 @@ describe('a lease value in etcd', () => {
       'keys in another case',
       RESERVATION.replace('PublicIP', 'publicip').replace('VtepMAC', 'vtepmac'),
     ],
-    ['a key that nobody knows', RESERVATION.replace('{"PublicIP"', '{"Note":"ours","PublicIP"')],
+    ['an unknown key', RESERVATION.replace('{"PublicIP"', '{"Note":"ours","PublicIP"')],
   ])('matches the reservation with %s', (_, text) => {
     expect(matchesReservation(read(text), bigip)).toBe(true);
   });
@@ -163,8 +163,8 @@ describe('a lease value in etcd', () => {
     ['{"PublicIPv6":"x"}', 'PublicIPv6 must be an IP address, not "x"'],
     ['{"BackendType":1}', 'BackendType must be a string, not 1'],
     [`{"Note":${'['.repeat(10_000)}${']'.repeat(10_000)}}`, 'the value is not valid JSON'],
-  ])('%.40s cannot be read: %s', (text, why) => {
-    expect(parseLeaseValue(text)).toBe(why);
+  ])('%.40s cannot be read: %s', (text, reason) => {
+    expect(parseLeaseValue(text)).toBe(reason);
   });
 
   it.each([

@@ -67,7 +67,7 @@ describe('a value of any type', () => {
   it.each(cases)(
     'in $key is validated as flanneld v$release validates it',
     ({ key, release, answer }) => {
-      const found = VALUES.map((value) => {
+      const outcomes = VALUES.map((value) => {
         const { findings } = checkDocument(configWith(key, value), 'n.json', {
           release: parseFlannelRelease(release) ?? undefined,
         });
@@ -77,7 +77,7 @@ describe('a value of any type', () => {
           ? '~'
           : 'x';
       });
-      expect(found.join(' ')).toBe(answer);
+      expect(outcomes.join(' ')).toBe(answer);
     },
   );
 });

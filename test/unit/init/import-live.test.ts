@@ -35,19 +35,22 @@ describe('importing the network config from etcd', () => {
   it('preserves the meaning of every valid config', () => {
     let compared = 0;
     for (const { config } of configs) {
-      const live = buildSnapshot({ config });
-      const found = importNetworkConfig(live);
-      expect({ config, found: found !== null }).toEqual({ config, found: live.config !== null });
-      if (found === null) continue;
-      const text = renderSiteFile(draftWith(found.network), NO_NOTES);
+      const snapshot = buildSnapshot({ config });
+      const imported = importNetworkConfig(snapshot);
+      expect({ config, found: imported !== null }).toEqual({
+        config,
+        found: snapshot.config !== null,
+      });
+      if (imported === null) continue;
+      const text = renderSiteFile(draftWith(imported.network), NO_NOTES);
       const { site } = checkDocument(text, 'site.yaml');
       if (site === null) continue;
       compared += 1;
-      const same = isEquivalentConfig({ text: config, config: live.config }, site.network);
+      const same = isEquivalentConfig({ text: config, config: snapshot.config }, site.network);
       expect({
         config,
         same,
-        isInSync: isInSync(planKeys(site, buildObservedEtcd(live), {})),
+        isInSync: isInSync(planKeys(site, buildObservedEtcd(snapshot), {})),
       }).toEqual({
         config,
         same: true,
@@ -110,16 +113,16 @@ describe('importing the network config from etcd', () => {
 });
 
 describe('reservations imported from etcd', () => {
-  const lease = (publicIP: string, mac: string, more: object = {}) =>
+  const lease = (publicIP: string, mac: string, otherFields: object = {}) =>
     JSON.stringify({
       PublicIP: publicIP,
       BackendType: 'vxlan',
       BackendData: { VtepMAC: mac },
-      ...more,
+      ...otherFields,
     });
 
   it('become BIG-IP entries, sorted by subnet, excluding node leases', () => {
-    const live = buildSnapshot({
+    const snapshot = buildSnapshot({
       leases: [
         reservation('10.244.102.0-24', lease('10.1.10.3', '00:0c:29:00:00:03')),
         node(20),
@@ -127,7 +130,7 @@ describe('reservations imported from etcd', () => {
         reservation('10.244.100.0-24', RESERVATION),
       ],
     });
-    const { offered, refused } = importReservations(draftWith(NETWORK), live);
+    const { offered, refused } = importReservations(draftWith(NETWORK), snapshot);
 
     expect(offered).toEqual([
       {
@@ -203,20 +206,20 @@ describe('reservations imported from etcd', () => {
       'the pod network is IPv4-only',
     ],
   ])('are rejected with %s', (_, name, value, reason) => {
-    const live = buildSnapshot({ leases: [reservation(name, value)] });
-    const { offered, refused } = importReservations(draftWith(NETWORK), live);
+    const snapshot = buildSnapshot({ leases: [reservation(name, value)] });
+    const { offered, refused } = importReservations(draftWith(NETWORK), snapshot);
 
     expect(offered).toEqual([]);
     expect(refused).toEqual([{ name, reason: expect.stringContaining(reason) }]);
   });
 
   it('are rejected if they are IPv4-only in a dual-stack network', () => {
-    const live = buildSnapshot({
+    const snapshot = buildSnapshot({
       config: DUAL_NETWORK,
       leases: [reservation('10.244.100.0-24', RESERVATION)],
     });
 
-    expect(importReservations(draftWith(DUAL_NETWORK), live).refused).toEqual([
+    expect(importReservations(draftWith(DUAL_NETWORK), snapshot).refused).toEqual([
       {
         name: '10.244.100.0-24',
         reason: expect.stringContaining('bigip-1 is missing ipv6Subnet, publicIPv6, vtepMACv6'),
@@ -225,13 +228,13 @@ describe('reservations imported from etcd', () => {
   });
 
   it('are rejected if they repeat the MAC of an earlier one', () => {
-    const live = buildSnapshot({
+    const snapshot = buildSnapshot({
       leases: [
         reservation('10.244.100.0-24', lease('10.1.10.1', '00:0c:29:00:00:01')),
         reservation('10.244.101.0-24', lease('10.1.10.2', '00:0c:29:00:00:01')),
       ],
     });
-    const { offered, refused } = importReservations(draftWith(NETWORK), live);
+    const { offered, refused } = importReservations(draftWith(NETWORK), snapshot);
 
     expect(offered.map(({ subnet }) => subnet)).toEqual(['10.244.100.0/24']);
     expect(refused.map(({ name }) => name)).toEqual(['10.244.101.0-24']);

@@ -34,8 +34,8 @@ function modeWith(Backend: { readonly Type: string }, publicIPs: readonly string
     flagAnswers: new Map(),
   };
   const answers = { name: 'site-a', network: '10.244.0.0/16', 'bigips.0': 'new' };
-  const all = new Map(Object.entries({ ...answers, 'bigips.0.management': URL }));
-  const { id, initial, isSettled, warning } = findNextSiteQuestion(all, known) ?? {};
+  const allAnswers = new Map(Object.entries({ ...answers, 'bigips.0.management': URL }));
+  const { id, initial, isSettled, warning } = findNextSiteQuestion(allAnswers, known) ?? {};
   return { id, initial, isSettled, warning };
 }
 
@@ -80,19 +80,19 @@ it("init does not suggest a self IP outside the nodes' network, and warns if one
   ]);
   const question = findNextSiteQuestion(answers, known);
   expect(question).toMatchObject({ id: 'bigips.0.publicIP', initial: undefined });
-  const doubt = (text: string) =>
+  const getWarning = (text: string) =>
     question && warnAboutUnlikelyPublicIP(question, text, answers, known);
-  expect(doubt('10.9.9.245')).toContain(
+  expect(getWarning('10.9.9.245')).toContain(
     'outside the networks in which this BIG-IP is expected (10.1.0.0/16)',
   );
-  expect(doubt('10.1.10.245')).toBeNull();
+  expect(getWarning('10.1.10.245')).toBeNull();
 });
 
 it.each([
   ['10.1.10.151', '10.1.10.151 is the IP of a node'],
   ['10.1.10.245', '10.1.10.245 is already the self IP of bigip-1'],
   ['10.1.10.246', null],
-])('init accepts a self IP only if no node or other BIG-IP uses it: %s', (text, objection) => {
+])('init accepts a self IP only if no node or other BIG-IP uses it: %s', (text, expectedError) => {
   const known = {
     name: 'site-a',
     etcd: {},
@@ -111,8 +111,8 @@ it.each([
     ['bigips.0.publicIP', '10.1.10.245'],
   ]);
   const question = { id: 'bigips.1.publicIP', message: '' };
-  const found = validateAnswer(question, text, answers, known);
-  expect(found?.split('. ')[0] ?? null).toBe(objection);
+  const validationError = validateAnswer(question, text, answers, known);
+  expect(validationError?.split('. ')[0] ?? null).toBe(expectedError);
 });
 
 /** What init knows before it asks, and of a BIG-IP that answers. */
@@ -126,7 +126,7 @@ const KNOWN = {
 };
 const CLUSTER = { cni: 'flannel', kubernetes: { kubeconfig: 'admin.conf' }, nodes: [] } as const;
 const UNIT = { fingerprint: null, selfIps: [], tunnels: [], hostname: null, peers: [], sites: [] };
-const answersOf = (mode: string) =>
+const buildAnswers = (mode: string) =>
   new Map([
     ['name', 'site-a'],
     ['network', '10.244.0.0/16'],
@@ -139,12 +139,12 @@ const answersOf = (mode: string) =>
 it.each([
   ['dual-stack', { EnableIPv6: true, IPv6Network: 'fd00:10:244::/56' }, 'bigips.0.publicIPv6'],
   ['IPv4 only', {}, 'bigips.1'],
-])('init asks for the IPv6 address of a BIG-IP with static routes: %s', (_, more, id) => {
-  const network = { Network: '10.244.0.0/16', ...more, Backend: { Type: 'vxlan' } };
+])('init asks for the IPv6 address of a BIG-IP with static routes: %s', (_, otherAnswers, id) => {
+  const network = { Network: '10.244.0.0/16', ...otherAnswers, Backend: { Type: 'vxlan' } };
   const selfIps = ['10.1.10.245/24', 'fd00::245/64'];
   const units = new Map([[URL, { ...UNIT, selfIps }]]);
   const known = { ...KNOWN, cluster: { ...CLUSTER, network }, bigipsByUrl: units };
-  const answers = answersOf('static-routes').set('bigips.0.publicIP', '10.1.10.245');
+  const answers = buildAnswers('static-routes').set('bigips.0.publicIP', '10.1.10.245');
   const question = findNextSiteQuestion(answers, known);
   expect(question?.id).toBe(id);
   if (id.endsWith('v6')) expect(question).toMatchObject({ initial: 'fd00::245', isOptional: true });
@@ -156,13 +156,13 @@ it.each([
   ['for these nodes, under this name', { name: 'site-a', nodes: ['10.1.10.20'] }, undefined],
   ['for other nodes, under another name', { name: 'berlin', nodes: ['10.1.10.99'] }, undefined],
 ])("init suggests a site name based on the BIG-IP's existing routes: %s", (_, site, proposed) => {
-  const live = buildSnapshot({ leases: [node(20)] });
+  const snapshot = buildSnapshot({ leases: [node(20)] });
   const known = {
     ...KNOWN,
-    etcdState: live,
+    etcdState: snapshot,
     bigipsByUrl: new Map([[URL, { ...UNIT, sites: [site] }]]),
   };
-  const answers = answersOf('static-routes')
+  const answers = buildAnswers('static-routes')
     .set('bigips.0.publicIP', '10.1.10.245')
     .set('bigips.1', 'none');
   const question = findNextSiteQuestion(answers, known);
@@ -178,12 +178,12 @@ it.each([
   ['10.244.0.0/16', { EnableIPv6: true, IPv6Network: 'fd00::/48' }, null],
   ['fd00::/48', { EnableIPv4: false, EnableIPv6: true, IPv6Network: 'fd00::/48' }, null],
   ['fd00:9::/48', {}, 'Both fd00:9::/48 and --ipv6-network fd00::/48 are IPv6 CIDRs'],
-])('init validates --network %s together with --ipv6-network', (text, ipv6, objection) => {
+])('init validates --network %s together with --ipv6-network', (text, ipv6, expectedError) => {
   const known = { ...KNOWN, flagAnswers: new Map([['ipv6-network', 'fd00::/48']]) };
   const answers = new Map([['network', text]]);
-  const found = validateAnswer({ id: 'network', message: '' }, text, answers, known);
-  expect(found?.split('. ')[0] ?? null).toBe(objection);
-  if (objection === null) expect(buildSiteDraft(answers, known).network).toMatchObject(ipv6);
+  const validationError = validateAnswer({ id: 'network', message: '' }, text, answers, known);
+  expect(validationError?.split('. ')[0] ?? null).toBe(expectedError);
+  if (expectedError === null) expect(buildSiteDraft(answers, known).network).toMatchObject(ipv6);
 });
 
 it('init shows the network config of a cluster without its secrets', () => {
@@ -195,10 +195,10 @@ it('init shows the network config of a cluster without its secrets', () => {
 });
 
 it('init suggests a self IP in a route domain, and writes the route domain', () => {
-  const live = buildSnapshot({ leases: [node(20, { PublicIP: '10.1.10.151' })] });
+  const snapshot = buildSnapshot({ leases: [node(20, { PublicIP: '10.1.10.151' })] });
   const units = new Map([[URL, { ...UNIT, selfIps: ['10.9.0.1/24', '10.1.10.245%2/24'] }]]);
-  const known = { ...KNOWN, etcdState: live, bigipsByUrl: units };
-  const answers = answersOf('static-routes');
+  const known = { ...KNOWN, etcdState: snapshot, bigipsByUrl: units };
+  const answers = buildAnswers('static-routes');
   const { id = '', initial = '' } = findNextSiteQuestion(answers, known) ?? {};
   expect({ id, initial }).toEqual({ id: 'bigips.0.publicIP', initial: '10.1.10.245' });
   const [bigip] = buildSiteDraft(answers.set(id, initial), known).bigips;
@@ -206,11 +206,15 @@ it('init suggests a self IP in a route domain, and writes the route domain', () 
 });
 
 it('init suggests the tunnel self IP that is in the subnet of the existing lease', () => {
-  const live = buildSnapshot({ leases: [reservation(BIGIP_KEY, RESERVATION)] });
+  const snapshot = buildSnapshot({ leases: [reservation(BIGIP_KEY, RESERVATION)] });
   const tunnel = { names: { tunnel: 'flannel_vxlan' }, publicIP: '10.1.10.245' };
   const tunnels = [{ ...tunnel, selfIPs: ['10.244.9.9', '10.244.100.10'] }];
-  const known = { ...KNOWN, etcdState: live, bigipsByUrl: new Map([[URL, { ...UNIT, tunnels }]]) };
-  const answers = answersOf('vxlan');
+  const known = {
+    ...KNOWN,
+    etcdState: snapshot,
+    bigipsByUrl: new Map([[URL, { ...UNIT, tunnels }]]),
+  };
+  const answers = buildAnswers('vxlan');
   for (const value of ['10.1.10.245', '10.244.100.0/24', '10.244.100.10']) {
     const { id = '', initial = '' } = findNextSiteQuestion(answers, known) ?? {};
     expect(initial).toBe(value);

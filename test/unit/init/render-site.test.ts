@@ -32,9 +32,11 @@ describe('the text of a site file', () => {
 
   it('warns against renaming the site only if it has static routes', () => {
     const routed = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' } as const;
-    const kept = 'Do not rename';
-    expect(renderSiteFile({ ...DRAFT, bigips: [BIGIP, routed] }, NO_NOTES)).toContain(kept);
-    expect(renderSiteFile(DRAFT, NO_NOTES)).not.toContain(kept);
+    const warningComment = 'Do not rename';
+    expect(renderSiteFile({ ...DRAFT, bigips: [BIGIP, routed] }, NO_NOTES)).toContain(
+      warningComment,
+    );
+    expect(renderSiteFile(DRAFT, NO_NOTES)).not.toContain(warningComment);
   });
 
   it('preserves arbitrary strings, in YAML 1.2 and 1.1', () => {

@@ -47,13 +47,13 @@ function overlap(a: Subnet, b: Subnet): boolean {
 describe('the proposed subnet', () => {
   it('is inside the pod network, is not its first subnet, and overlaps no used subnet', () => {
     fc.assert(
-      fc.property(ranges, nodes, reservations, (range, held, reserved) => {
-        const taken = [...held, ...reserved];
-        const subnet = proposeSubnet(range, taken, held);
+      fc.property(ranges, nodes, reservations, (range, nodeSubnets, reserved) => {
+        const taken = [...nodeSubnets, ...reserved];
+        const subnet = proposeSubnet(range, taken, nodeSubnets);
         if (subnet === null) return;
         expect(subnetContains(NETWORK, subnet)).toBe(true);
         expect(subnet.base).toBeGreaterThan(NETWORK.base);
-        expect(taken.filter((one) => overlap(one, subnet))).toEqual([]);
+        expect(taken.filter((takenSubnet) => overlap(takenSubnet, subnet))).toEqual([]);
       }),
       { numRuns: 1000 },
     );
@@ -61,12 +61,12 @@ describe('the proposed subnet', () => {
 
   it('is the highest free one above the range, if there is one', () => {
     fc.assert(
-      fc.property(ranges, nodes, reservations, (range, held, reserved) => {
-        const taken = [...held, ...reserved];
+      fc.property(ranges, nodes, reservations, (range, nodeSubnets, reserved) => {
+        const taken = [...nodeSubnets, ...reserved];
         const free = Array.from({ length: BLOCKS }, (_, n) => blockAt(n))
-          .filter((one) => one.base > range.subnetMax && one.base > NETWORK.base)
-          .filter((one) => !taken.some((other) => overlap(other, one)));
-        const subnet = proposeSubnet(range, taken, held);
+          .filter((block) => block.base > range.subnetMax && block.base > NETWORK.base)
+          .filter((block) => !taken.some((other) => overlap(other, block)));
+        const subnet = proposeSubnet(range, taken, nodeSubnets);
         if (free.length > 0) expect(subnet).toEqual(free.at(-1));
         if (subnet !== null && free.length > 0)
           expect(overlapsAllocationRange(subnet, range)).toBe(false);
@@ -77,16 +77,16 @@ describe('the proposed subnet', () => {
 
   it('is null only if every subnet is in use', () => {
     fc.assert(
-      fc.property(ranges, nodes, reservations, (range, held, reserved) => {
-        const taken = [...held, ...reserved];
+      fc.property(ranges, nodes, reservations, (range, nodeSubnets, reserved) => {
+        const taken = [...nodeSubnets, ...reserved];
         const free = Array.from({ length: BLOCKS - 1 }, (_, n) => blockAt(n + 1)).filter(
-          (one) => !taken.some((other) => overlap(other, one)),
+          (block) => !taken.some((other) => overlap(other, block)),
         );
-        expect(proposeSubnet(range, taken, held) === null).toBe(free.length === 0);
+        expect(proposeSubnet(range, taken, nodeSubnets) === null).toBe(free.length === 0);
       }),
     );
-    const all = Array.from({ length: BLOCKS - 1 }, (_, n) => blockAt(n + 1));
-    expect(proposeSubnet(rangeFrom(1, BLOCKS - 1), all, [])).toBe(null);
+    const allBlocks = Array.from({ length: BLOCKS - 1 }, (_, n) => blockAt(n + 1));
+    expect(proposeSubnet(rangeFrom(1, BLOCKS - 1), allBlocks, [])).toBe(null);
   });
 
   it.each<[string, number[], number]>([
@@ -94,8 +94,8 @@ describe('the proposed subnet', () => {
     ['above all nodes', [5, 40], 63],
     ['below all nodes where the last one is held', [63, 20], 19],
     ['between them where both ends are held', [1, 63], 62],
-  ])('for a range that covers the whole network is %s', (_, held, expected) => {
-    const subnets = held.map((n) => blockAt(n));
+  ])('for a range that covers the whole network is %s', (_, nodeSubnets, expected) => {
+    const subnets = nodeSubnets.map((n) => blockAt(n));
     const subnet = proposeSubnet(rangeFrom(1, 63), subnets, subnets);
 
     expect(subnet && formatSubnet(subnet)).toBe(formatSubnet(blockAt(expected)));
@@ -105,17 +105,17 @@ describe('the proposed subnet', () => {
 describe('the proposed range', () => {
   it('excludes every BIG-IP, includes every node, and is within the original range', () => {
     fc.assert(
-      fc.property(ranges, reservations, nodes, (range, bigips, held) => {
-        const proposed = proposeRange(range, bigips, held);
+      fc.property(ranges, reservations, nodes, (range, bigips, nodeSubnets) => {
+        const proposed = proposeRange(range, bigips, nodeSubnets);
         if (proposed === null) return;
         const next = { ...range, ...proposed };
-        const whole = rangeAddresses(range);
+        const addressRange = rangeAddresses(range);
         const part = rangeAddresses(next);
-        expect(bigips.filter((one) => overlapsAllocationRange(one, next))).toEqual([]);
-        const kept = held.filter((one) => overlapsAllocationRange(one, range));
-        expect(kept.filter((one) => !overlapsAllocationRange(one, next))).toEqual([]);
-        expect(part.first >= whole.first).toBe(true);
-        expect(part.last <= whole.last).toBe(true);
+        expect(bigips.filter((bigip) => overlapsAllocationRange(bigip, next))).toEqual([]);
+        const subnetsInRange = nodeSubnets.filter((lease) => overlapsAllocationRange(lease, range));
+        expect(subnetsInRange.filter((lease) => !overlapsAllocationRange(lease, next))).toEqual([]);
+        expect(part.first >= addressRange.first).toBe(true);
+        expect(part.last <= addressRange.last).toBe(true);
         expect(next.subnetMin % SIZE).toBe(0n);
       }),
       { numRuns: 1000 },
@@ -124,10 +124,10 @@ describe('the proposed range', () => {
 
   it('is null only if no suitable range exists', () => {
     fc.assert(
-      fc.property(ranges, reservations, nodes, (range, bigips, held) => {
-        const kept = held.filter((one) => overlapsAllocationRange(one, range));
+      fc.property(ranges, reservations, nodes, (range, bigips, nodeSubnets) => {
+        const subnetsInRange = nodeSubnets.filter((lease) => overlapsAllocationRange(lease, range));
         const [first, last] = [range.subnetMin, range.subnetMax];
-        const bases = kept.map((one) => one.base).sort((a, b) => Number(a - b));
+        const bases = subnetsInRange.map((lease) => lease.base).sort((a, b) => Number(a - b));
         // The narrowest range that keeps all nodes, or any single block where there is none.
         const candidates =
           bases.length > 0
@@ -137,9 +137,9 @@ describe('the proposed range', () => {
                 return { ...range, subnetMin: base, subnetMax: base };
               });
         const possible = candidates.some(
-          (one) => !bigips.some((bigip) => overlapsAllocationRange(bigip, one)),
+          (block) => !bigips.some((bigip) => overlapsAllocationRange(bigip, block)),
         );
-        expect(proposeRange(range, bigips, held) !== null).toBe(possible);
+        expect(proposeRange(range, bigips, nodeSubnets) !== null).toBe(possible);
       }),
       { numRuns: 1000 },
     );
@@ -169,8 +169,11 @@ describe('the proposed self IP', () => {
     ['fd00:10:244:65::/64', ['fd00:10:244:64::/64', 'fd00:10:244:64::a'], 'fd00:10:244:65::a'],
     ['fd00:10:244:65::/127', null, 'fd00:10:244:65::1'],
   ])('of %s after %j is %s', (subnet, previous, expected) => {
-    const like = previous && { subnet: subnetOf(previous[0]), selfIP: address(previous[1]) };
-    const proposed = proposeSelfIP(subnetOf(subnet), like);
+    const previousBigip = previous && {
+      subnet: subnetOf(previous[0]),
+      selfIP: address(previous[1]),
+    };
+    const proposed = proposeSelfIP(subnetOf(subnet), previousBigip);
 
     expect(proposed && formatAddress(proposed.family, proposed.value)).toBe(expected);
   });

@@ -72,12 +72,12 @@ describe('overlap detection', () => {
   it('reports exactly the leases that lie inside a larger lease', () => {
     fc.assert(
       fc.property(subnets, (list) => {
-        const inside = list.filter((one) =>
-          list.some((other) => other.length < one.length && subnetsOverlap(one, other)),
+        const inside = list.filter((lease) =>
+          list.some((other) => other.length < lease.length && subnetsOverlap(lease, other)),
         );
         const leases = list.map((subnet) => ({ name: formatLeaseKey([subnet]) }));
-        const found = listConflicts(leases).filter((text) => text.includes('subnets-overlap'));
-        expect(found.map((text) => text.split(' ')[0]).sort()).toEqual(
+        const conflicts = listConflicts(leases).filter((text) => text.includes('subnets-overlap'));
+        expect(conflicts.map((text) => text.split(' ')[0]).sort()).toEqual(
           inside.map((subnet) => formatLeaseKey([subnet])).sort(),
         );
       }),

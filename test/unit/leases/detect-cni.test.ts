@@ -18,18 +18,18 @@ interface Cluster {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-function found({ shown, given, ips, nodes = NODES, unread, annotations = {} }: Cluster) {
+function detectInCluster({ shown, given, ips, nodes = NODES, unread, annotations = {} }: Cluster) {
   const pods = nodes.flatMap((n) =>
     ips(n).map((ip) => ({ node: `node-${n}`, ip, service: 'shop/web' })),
   );
   const candidates = Object.entries(given).map(([cni, subnets]) => {
-    const those = NODES.map((n) => kubeNode(n, { podCIDRs: subnets(n) }));
-    return [cni as CniName, those] as const;
+    const nodesWithPodCidrs = NODES.map((n) => kubeNode(n, { podCIDRs: subnets(n) }));
+    return [cni as CniName, nodesWithPodCidrs] as const;
   });
-  const all = NODES.map((n) => kubeNode(n, { network: shown, annotations }));
+  const kubeNodes = NODES.map((n) => kubeNode(n, { network: shown, annotations }));
   const refused = new Map(unread ? [[unread, new CliError('forbidden')]] : []);
   return detectClusterCni({
-    nodes: all,
+    nodes: kubeNodes,
     candidates: new Map(candidates),
     readErrors: refused,
     pods,
@@ -128,7 +128,7 @@ it.each<[string, Cluster, string]>([
   ],
   ['no podCIDRs either', { given: { 'pod-cidr': () => [] }, ips: () => [] }, 'none'],
 ])('detects the CNI plugin: %s', (_, cluster, network) => {
-  const result = found(cluster);
+  const result = detectInCluster(cluster);
   const text = result instanceof CliError ? result.message : `${result?.cni}: ${result?.proof}`;
   expect(result === null ? 'none' : text).toBe(network);
 });

@@ -33,7 +33,7 @@ type LiveCase = [
 ];
 
 const key = (name: string) => `${PREFIX}/subnets/${name}`;
-const ours = reservation(BIGIP_KEY, RESERVATION);
+const bigipReservation = reservation(BIGIP_KEY, RESERVATION);
 const dualSite = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
 const smallNetwork = { ...NETWORK, SubnetMin: '10.244.90.0' };
 const smallSite = buildSite({ network: smallNetwork });
@@ -117,7 +117,7 @@ const CASES: readonly LiveCase[] = [
     'undeclared-reservation',
     'warning at 10.244.101.0-24: Reservation 10.244.101.0-24 exists in etcd, but is not declared in the site file. Declare the BIG-IP that uses the reservation under bigips. Leave the reservation if another site file declares it. Otherwise, run `flannel-bigip apply --prune` to delete it.',
     { leases: [reservation('10.244.101.0-24', RESERVATION)] },
-    { leases: [ours, node(101)] },
+    { leases: [bigipReservation, node(101)] },
   ],
   [
     'subnets-overlap',
@@ -228,9 +228,9 @@ const CASES: readonly LiveCase[] = [
   ],
 ];
 
-function problems(rule: string, live: SnapshotParts, site = buildSite()): string[] {
-  return planKeys(site, buildObservedEtcd(buildSnapshot(live)), {})
-    .findings.filter((one) => one.rule === rule && one.place === 'etcd')
+function problems(rule: string, snapshotParts: SnapshotParts, site = buildSite()): string[] {
+  return planKeys(site, buildObservedEtcd(buildSnapshot(snapshotParts)), {})
+    .findings.filter((finding) => finding.rule === rule && finding.place === 'etcd')
     .map(({ severity, leavesOut, object = '-', message, fix }) => {
       const at = object.replace(PREFIX, '').replace(/^\/(subnets\/)?/, '');
       return `${severity}${leavesOut ? ', leaves it out,' : ''} at ${at}: ${message}${fix ? ` ${fix}` : ''}`;
@@ -238,8 +238,8 @@ function problems(rule: string, live: SnapshotParts, site = buildSite()): string
 }
 
 describe('the rules for leases in etcd', () => {
-  it.each(CASES)('%s: %s', (rule, found, live, nearMiss, site) => {
-    expect(problems(rule, live, site)).toEqual([found]);
+  it.each(CASES)('%s: %s', (rule, expectedProblem, snapshotParts, nearMiss, site) => {
+    expect(problems(rule, snapshotParts, site)).toEqual([expectedProblem]);
     expect(problems(rule, nearMiss, site)).toEqual([]);
   });
 
@@ -272,7 +272,7 @@ describe('the rules for leases in etcd', () => {
 });
 
 it('reports a risk when a new network is created while a BIG-IP routes to the nodes of another', () => {
-  const dangersWith = (device: DeviceState) => {
+  const listRisks = (device: DeviceState) => {
     const bigips = new Map([
       ['bigip-1', { state: 'read', at: '', value: { device, unsaved: null } }],
     ] as const);
@@ -283,20 +283,20 @@ it('reports a risk when a new network is created while a BIG-IP routes to the no
     ).dangers;
   };
   const record = { mac: '0a:00:00:00:00:14', endpoint: '10.1.10.20', description: 'flannel-bigip' };
-  expect(dangersWith(IN_SYNC_DEVICE)).toEqual([]);
-  expect(dangersWith({ ...IN_SYNC_DEVICE, fdb: [record] })).toEqual([
+  expect(listRisks(IN_SYNC_DEVICE)).toEqual([]);
+  expect(listRisks({ ...IN_SYNC_DEVICE, fdb: [record] })).toEqual([
     'bigip-1 already has routes or FDB records for the nodes of another flannel network. Check that --prefix is correct.',
   ]);
 });
 
 describe("creating a network in one of etcd's two stores", () => {
-  const found = (live: SnapshotParts, other: SnapshotParts | null) =>
+  const listFindings = (snapshotParts: SnapshotParts, other: SnapshotParts | null) =>
     planKeys(
       buildSite(),
-      buildObservedEtcd(buildSnapshot(live), other && buildSnapshot(other)),
+      buildObservedEtcd(buildSnapshot(snapshotParts), other && buildSnapshot(other)),
       {},
     ).findings.filter(({ rule }) => rule === 'other-store-in-use');
-  const own = node(100, { PublicIP: '10.1.10.245' });
+  const leaseWithBigipIp = node(100, { PublicIP: '10.1.10.245' });
 
   it.each([
     ['v3', 'v2', [node(20)], '1 running node has its lease', 'flannel v0.17 and earlier'],
@@ -309,13 +309,13 @@ describe("creating a network in one of etcd's two stores", () => {
     ],
   ] as const)(
     'warns when writing to %s while nodes use %s',
-    (api, there, leases, nodes, readers) => {
-      expect(found({ api, config: null }, { api: there, leases })).toEqual([
+    (api, otherStore, leases, nodes, readers) => {
+      expect(listFindings({ api, config: null }, { api: otherStore, leases })).toEqual([
         {
           rule: 'other-store-in-use',
           severity: 'warning',
-          message: `${nodes} in etcd's ${there} store. Such nodes run ${readers}, which cannot read a network config in the ${api} store.`,
-          fix: `To configure these nodes, pass --etcd-api ${there}, or set etcd.api: ${there} in the site file.`,
+          message: `${nodes} in etcd's ${otherStore} store. Such nodes run ${readers}, which cannot read a network config in the ${api} store.`,
+          fix: `To configure these nodes, pass --etcd-api ${otherStore}, or set etcd.api: ${otherStore} in the site file.`,
           place: 'etcd',
         },
       ]);
@@ -324,11 +324,15 @@ describe("creating a network in one of etcd's two stores", () => {
 
   it.each<[string, SnapshotParts, SnapshotParts | null]>([
     ['there is no other store', { config: null }, null],
-    ['the other store has no node leases', { config: null }, { api: 'v2', leases: [ours] }],
+    [
+      'the other store has no node leases',
+      { config: null },
+      { api: 'v2', leases: [bigipReservation] },
+    ],
     [
       "only the BIG-IP's lease has a TTL in the other store",
       { config: null },
-      { api: 'v2', leases: [own] },
+      { api: 'v2', leases: [leaseWithBigipIp] },
     ],
     [
       'both stores have node leases',
@@ -336,34 +340,35 @@ describe("creating a network in one of etcd's two stores", () => {
       { api: 'v2', leases: [node(20)] },
     ],
     ['the network config already exists', { config: '{}' }, { api: 'v2', leases: [node(20)] }],
-  ])('does not warn if %s', (_, live, other) => {
-    expect(found(live, other)).toEqual([]);
+  ])('does not warn if %s', (_, snapshotParts, other) => {
+    expect(listFindings(snapshotParts, other)).toEqual([]);
   });
 });
 
 describe('an entry that flannel cannot read', () => {
-  const deaf = 'flannel v0.17 and earlier ignores new leases until flanneld is restarted';
+  const oldFlannelWarning =
+    'flannel v0.17 and earlier ignores new leases until flanneld is restarted';
   const drops =
     'flannel v0.21.3 and later deletes all its routes on every node until flanneld is restarted';
   const everyNode = 'restart flanneld on every node';
 
   it.each([
-    ['v2', deaf, everyNode],
+    ['v2', oldFlannelWarning, everyNode],
     [
       'v3',
       drops,
       'restart flanneld on every node where it was already running when the invalid lease was written',
     ],
-    ['file', `${drops}. ${deaf}`, everyNode],
+    ['file', `${drops}. ${oldFlannelWarning}`, everyNode],
   ] as const)(
     'is an error that describes the impact on flannel with the %s store',
-    (api: StoreApi, harm, after) => {
-      const live = buildSnapshot({ api, leases: [node(1, {}, 'bigip'), node(20, '{“a”}')] });
-      expect(rendered(planKeys(buildSite(), buildObservedEtcd(live), {}).findings)).toEqual([
+    (api: StoreApi, expectedRisk, after) => {
+      const snapshot = buildSnapshot({ api, leases: [node(1, {}, 'bigip'), node(20, '{“a”}')] });
+      expect(rendered(planKeys(buildSite(), buildObservedEtcd(snapshot), {}).findings)).toEqual([
         {
           rule: 'key-unreadable',
           severity: 'error',
-          message: `The etcd key bigip is not a valid subnet lease. Because of this key, ${harm}.`,
+          message: `The etcd key bigip is not a valid subnet lease. Because of this key, ${expectedRisk}.`,
           fix: `Run \`flannel-bigip remove bigip\` to delete the key. Then ${everyNode}.`,
           restarts: 'every-node',
           place: 'etcd',
@@ -372,7 +377,7 @@ describe('an entry that flannel cannot read', () => {
         {
           rule: 'value-unreadable',
           severity: 'error',
-          message: `Lease 10.244.20.0-24 is invalid: the value is not valid JSON. Because of this lease, ${harm}.`,
+          message: `Lease 10.244.20.0-24 is invalid: the value is not valid JSON. Because of this lease, ${expectedRisk}.`,
           fix: `Overwrite the lease, or run \`flannel-bigip remove 10.244.20.0-24\` to delete it. Then ${after}.`,
           restarts: after === everyNode ? 'every-node' : 'old-nodes',
           place: 'etcd',

@@ -20,7 +20,7 @@ import {
   reservation,
 } from '../snapshots.ts';
 
-/** Sixteen subnets, of which 10.0.0.64/28 to 10.0.0.176/28 are handed out. */
+/** Sixteen subnets, of which 10.0.0.64/28 to 10.0.0.176/28 are the allocation range. */
 const SMALL = {
   Network: '10.0.0.0/24',
   SubnetLen: 28,
@@ -39,10 +39,15 @@ const LETTERS: Record<BlockKind, string> = {
   outside: '.',
 };
 
-function mapOf(live: DecodedSnapshot, site: Site | null = null, maxBlocks = 16, family: 4 | 6 = 4) {
-  const range = family === 4 ? live.config?.ipv4 : live.config?.ipv6;
+function mapOf(
+  snapshot: DecodedSnapshot,
+  site: Site | null = null,
+  maxBlocks = 16,
+  family: 4 | 6 = 4,
+) {
+  const range = family === 4 ? snapshot.config?.ipv4 : snapshot.config?.ipv6;
   if (range == null) throw new Error('no such network');
-  const map = buildAddressMap({ range, leases: live.leases }, site, maxBlocks);
+  const map = buildAddressMap({ range, leases: snapshot.leases }, site, maxBlocks);
   return { ...map, letters: map.blocks.map((kind) => LETTERS[kind]).join('') };
 }
 
@@ -79,8 +84,8 @@ describe('a block for each subnet', () => {
       buildSnapshot({ config: { ...SMALL, SubnetMin: '10.0.0.176', SubnetMax: '10.0.0.64' } }),
       '................',
     ],
-  ])('when %s', (_, live, letters) => {
-    expect(mapOf(live).letters).toBe(letters);
+  ])('when %s', (_, snapshot, letters) => {
+    expect(mapOf(snapshot).letters).toBe(letters);
   });
 });
 
@@ -90,8 +95,8 @@ describe('a block for several subnets', () => {
     ['is full when all of it is held', small(['10.0.0.64-28', '10.0.0.80-28']), '..#---..'],
     ['shows a reservation before a node', small(['10.0.0.64-28'], ['10.0.0.80-28']), '..R---..'],
     ['shows a conflict before all else', small(['10.0.0.0-28'], ['10.0.0.16-28']), 'X.----..'],
-  ])('%s', (_, live, letters) => {
-    const map = mapOf(live, null, 8);
+  ])('%s', (_, snapshot, letters) => {
+    const map = mapOf(snapshot, null, 8);
     expect({ letters: map.letters, subnetsPerBlock: map.subnetsPerBlock }).toEqual({
       letters,
       subnetsPerBlock: 2n,
@@ -106,15 +111,15 @@ describe('a block for several subnets', () => {
 
 describe("a site's BIG-IPs", () => {
   const site = buildSite();
-  const ours = reservation(BIGIP_KEY, RESERVATION);
+  const bigipReservation = reservation(BIGIP_KEY, RESERVATION);
 
   it.each([
-    ['by its lease', [ours], true],
-    ['as declared, when it has none yet', [], false],
+    ['by its lease', [bigipReservation], true],
+    ['from the site file, when it has none yet', [], false],
   ])('is known %s', (_, leases, hasLease) => {
     const map = mapOf(buildSnapshot({ leases }), site, 256);
     expect(map.blocks.flatMap((kind, i) => (kind === 'bigip' ? [i] : []))).toEqual([100]);
-    expect(map.holders.map((one) => [formatSubnetHolder(one), one.hasLease])).toEqual([
+    expect(map.holders.map((holder) => [formatSubnetHolder(holder), holder.hasLease])).toEqual([
       ['bigip-1 10.244.100.0/24', hasLease],
     ]);
   });
@@ -133,9 +138,9 @@ describe("a site's BIG-IPs", () => {
   });
 
   it('appears in the map of its address family', () => {
-    const live = buildSnapshot({ config: DUAL_NETWORK });
+    const snapshot = buildSnapshot({ config: DUAL_NETWORK });
     const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
-    const map = mapOf(live, dual, 1024, 6);
+    const map = mapOf(snapshot, dual, 1024, 6);
     expect({ blocks: map.blocks.length, subnetsPerBlock: map.subnetsPerBlock }).toEqual({
       blocks: 1024,
       subnetsPerBlock: 64n,
@@ -148,11 +153,13 @@ describe("a site's BIG-IPs", () => {
 const START = 10n << 24n;
 
 /** What one address of the small network is used for, found by asking every holder. */
-function useOf(value: bigint, { holders, nodesOutsideRange: misfits }: AddressMap) {
+function useOf(value: bigint, { holders, nodesOutsideRange }: AddressMap) {
   const at = { first: value, last: value };
-  const [holder, another] = holders.filter((one) => rangesOverlap(subnetRange(one.subnet), at));
+  const [holder, another] = holders.filter((holder) =>
+    rangesOverlap(subnetRange(holder.subnet), at),
+  );
   if (another !== undefined) return 'conflict';
-  if (holder !== undefined) return misfits.includes(holder) ? 'conflict' : holder.kind;
+  if (holder !== undefined) return nodesOutsideRange.includes(holder) ? 'conflict' : holder.kind;
   return value >= START + 64n && value < START + 192n ? 'free' : 'outside';
 }
 
@@ -169,22 +176,22 @@ describe('for any set of leases', () => {
         fc.array(lease, { maxLength: 8 }),
         fc.constantFrom(4, 8, 16),
         (leases, maxBlocks) => {
-          const live = buildSnapshot({
+          const snapshot = buildSnapshot({
             config: SMALL,
             leases: leases.map(({ base, length, expires }) => ({
               ...reservation(`10.0.0.${base}-${length}`, RESERVATION),
               expires,
             })),
           });
-          const map = mapOf(live, null, maxBlocks);
+          const map = mapOf(snapshot, null, maxBlocks);
           const size = 256 / maxBlocks;
           const expected = Array.from({ length: maxBlocks }, (_, block) => {
-            const held = new Set(
+            const usesInBlock = new Set(
               Array.from({ length: size }, (_, i) => useOf(START + BigInt(block * size + i), map)),
             );
             const order = ['conflict', 'reservation', 'node', 'free', 'outside'] as const;
-            const kind = order.find((one) => held.has(one));
-            return kind === 'node' && held.has('free') ? 'partly' : kind;
+            const kind = order.find((use) => usesInBlock.has(use));
+            return kind === 'node' && usesInBlock.has('free') ? 'partly' : kind;
           });
           expect(map.blocks).toEqual(expected);
         },

@@ -23,7 +23,7 @@ import {
 const site = buildSite();
 const rowsOf = (parts: SnapshotParts, of: Site | null = site) =>
   listEtcdLeases(buildSnapshot(parts), of).leases;
-const ours = reservation(BIGIP_KEY, RESERVATION);
+const bigipReservation = reservation(BIGIP_KEY, RESERVATION);
 
 const bigipRow = {
   subnet: '10.244.100.0/24',
@@ -63,8 +63,8 @@ it('lists one row per Calico block, and reports no problem for a Node without a 
   const nodes = [blocks, []].map((podCIDRs, i) =>
     kubeNode(11 + i, { podCIDRs, kubelet: 'v1.31.2' }),
   );
-  const live = { etcd: NOT_READ, host: NOT_READ, bigips: new Map(), nodes: read(nodes) };
-  const { leases } = listLeases(live, buildSite(declared));
+  const observed = { etcd: NOT_READ, host: NOT_READ, bigips: new Map(), nodes: read(nodes) };
+  const { leases } = listLeases(observed, buildSite(declared));
   expect(leases.map(({ subnet, problems }) => [subnet, problems])).toEqual([
     [blocks[0], []],
     [blocks[1], []],
@@ -76,17 +76,17 @@ it.each([
   ['a placeholder if another Node has a kubelet', 'v1.31.2', 'reservation'],
   ['a real node if the status was stripped from all Nodes', undefined, 'node'],
 ])('a Node without a kubelet is %s', (_, kubelet, kind) => {
-  const nodes = [kubelet, undefined].map((one, i) =>
+  const nodes = [kubelet, undefined].map((version, i) =>
     kubeNode(11 + i, {
       podCIDRs: [`10.244.${i}.0/24`],
       annotations: {},
       isReady: null,
-      kubelet: one,
+      kubelet: version,
     }),
   );
-  const live = { etcd: NOT_READ, host: NOT_READ, bigips: new Map(), nodes: read(nodes) };
-  const { leases } = listLeases(live, buildSite({ cni: 'pod-cidr', bigips: [] }));
-  expect(leases.map((one) => one.kind)).toEqual(['node', kind]);
+  const observed = { etcd: NOT_READ, host: NOT_READ, bigips: new Map(), nodes: read(nodes) };
+  const { leases } = listLeases(observed, buildSite({ cni: 'pod-cidr', bigips: [] }));
+  expect(leases.map((row) => row.kind)).toEqual(['node', kind]);
 });
 
 describe('the list of leases', () => {
@@ -94,7 +94,7 @@ describe('the list of leases', () => {
     const leases = [
       reservation('10.244.101.0-24', RESERVATION.replace('10.245', '10.9').replace('2e"', '99"')),
       node(1, {}, 'bigip'),
-      ours,
+      bigipReservation,
       node(20),
     ];
     const rows = rowsOf({ leases });
@@ -107,11 +107,11 @@ describe('the list of leases', () => {
   });
 
   it('has every field of a BIG-IP and of a node', () => {
-    expect(rowsOf({ leases: [ours, node(20)] })).toEqual([nodeRow, bigipRow]);
+    expect(rowsOf({ leases: [bigipReservation, node(20)] })).toEqual([nodeRow, bigipRow]);
   });
 
   it("lists a BIG-IP's lease as a reservation without a site file", () => {
-    expect(rowsOf({ leases: [ours] }, null)).toEqual([
+    expect(rowsOf({ leases: [bigipReservation] }, null)).toEqual([
       { ...bigipRow, kind: 'reservation', name: null },
     ]);
   });
@@ -168,8 +168,8 @@ describe('the list of leases', () => {
   });
 
   it("lists an expiring lease at the BIG-IP's key as a node, unless it has the BIG-IP's public IP", () => {
-    const [other, own] = [node(100), node(100, RESERVATION)].map((one) =>
-      rowsOf({ leases: [one] }),
+    const [other, bigipRow] = [node(100), node(100, RESERVATION)].map((lease) =>
+      rowsOf({ leases: [lease] }),
     );
     expect(other).toMatchObject([{ kind: 'node', name: null, problems: [] }]);
     const expires = {
@@ -180,7 +180,7 @@ describe('the list of leases', () => {
       fix: 'Run `flannel-bigip apply` to remove the TTL.',
       object: `${PREFIX}/subnets/${BIGIP_KEY}`,
     };
-    expect(own).toMatchObject([{ kind: 'bigip', name: 'bigip-1', problems: [expires] }]);
+    expect(bigipRow).toMatchObject([{ kind: 'bigip', name: 'bigip-1', problems: [expires] }]);
   });
 
   it('prefers a separately read TTL to the TTL in the snapshot', () => {
@@ -248,11 +248,11 @@ describe('the list of leases that are stored in Kubernetes', () => {
 
   it.each([
     ['chosen by Kubernetes', {}],
-    ['as declared', { subnet: '10.244.100.0/24' }],
-    ['not as declared', { subnet: '10.244.101.0/24' }],
-  ])("identifies a BIG-IP's Node whose subnet is %s", (_, more) => {
+    ['the one in the site file', { subnet: '10.244.100.0/24' }],
+    ['different from the site file', { subnet: '10.244.101.0/24' }],
+  ])("identifies a BIG-IP's Node whose subnet is %s", (_, nodeFields) => {
     const nodes = [kubeNode(245, { podCIDRs: ['10.244.100.0/24'] })];
-    expect(rowsOfNodes(nodes, { ...UNIT, ...more })).toMatchObject([
+    expect(rowsOfNodes(nodes, { ...UNIT, ...nodeFields })).toMatchObject([
       { kind: 'bigip', name: 'bigip-1', node: 'node-245', expires: null, inAllocationRange: null },
     ]);
   });

@@ -60,13 +60,16 @@ describe('what changed between two listings', () => {
 
   it('includes a lease that a new config moves outside the allocation range', () => {
     const before = listing([first]);
-    const live = buildSnapshot({
+    const narrowedSnapshot = buildSnapshot({
       leases: [first],
       config: { ...NETWORK, SubnetMax: '10.244.19.0' },
     });
-    const { config } = live.snapshot;
-    const snapshot = { ...live.snapshot, config: config && { ...config, revision: '8' } };
-    const moved = { ...live, snapshot };
+    const { config } = narrowedSnapshot.snapshot;
+    const snapshot = {
+      ...narrowedSnapshot.snapshot,
+      config: config && { ...config, revision: '8' },
+    };
+    const moved = { ...narrowedSnapshot, snapshot };
     expect(short(before, listEtcdLeases(moved))).toEqual(['config', 'changed 10.244.20.0-24']);
   });
 });

@@ -184,41 +184,45 @@ describe.each([
   /** Two subnets that often nest, touch or overlap. */
   const neighbours = fc
     .tuple(subnet, fc.integer(lengths), fc.bigInt({ min: -2n, max: 2n }))
-    .map(([one, length, steps]): [Subnet, Subnet] => {
-      const whole = subnetSize(family, 0);
-      const base = (one.base + steps * subnetSize(family, one.length) + whole * 2n) % whole;
-      return [one, { family, base, length }];
+    .map(([address, length, steps]): [Subnet, Subnet] => {
+      const addressSpaceSize = subnetSize(family, 0);
+      const base =
+        (address.base + steps * subnetSize(family, address.length) + addressSpaceSize * 2n) %
+        addressSpaceSize;
+      return [address, { family, base, length }];
     });
 
   it('is parsed with its host bits preserved', () => {
     fc.assert(
-      fc.property(subnet, (one) => {
-        expect(parseSubnet(formatSubnet(one))).toEqual(one);
+      fc.property(subnet, (subnet) => {
+        expect(parseSubnet(formatSubnet(subnet))).toEqual(subnet);
       }),
     );
   });
 
   it('begins and ends where ip-num says', () => {
     fc.assert(
-      fc.property(subnet, (one) => {
-        const range = oracle(one);
+      fc.property(subnet, (subnet) => {
+        const range = oracle(subnet);
         const [first, last] = [range.getFirst().getValue(), range.getLast().getValue()];
-        expect(subnetRange(one)).toEqual({ first, last });
-        expect(clearHostBits(one)).toEqual({ ...one, base: first });
-        expect(hasHostBits(one)).toBe(one.base !== first);
-        expect(subnetSize(family, one.length)).toBe(range.getSize());
+        expect(subnetRange(subnet)).toEqual({ first, last });
+        expect(clearHostBits(subnet)).toEqual({ ...subnet, base: first });
+        expect(hasHostBits(subnet)).toBe(subnet.base !== first);
+        expect(subnetSize(family, subnet.length)).toBe(range.getSize());
       }),
     );
   });
 
   it('contains the same addresses as in ip-num, including at its boundaries', () => {
     fc.assert(
-      fc.property(subnet, address, (one, other) => {
-        const { first, last } = subnetRange(one);
-        const beside = [first - 1n, last + 1n].filter((v) => v >= 0n && v < subnetSize(family, 0));
-        const probes = [other, first, last, ...beside];
-        expect(probes.map((value) => containsAddress(one, value))).toEqual(
-          probes.map((value) => inOracle(one, value)),
+      fc.property(subnet, address, (subnet, other) => {
+        const { first, last } = subnetRange(subnet);
+        const adjacentValues = [first - 1n, last + 1n].filter(
+          (v) => v >= 0n && v < subnetSize(family, 0),
+        );
+        const probes = [other, first, last, ...adjacentValues];
+        expect(probes.map((value) => containsAddress(subnet, value))).toEqual(
+          probes.map((value) => inOracle(subnet, value)),
         );
       }),
     );
@@ -250,14 +254,14 @@ describe.each([
 
   it('never overlaps or equals a subnet of the other family', () => {
     fc.assert(
-      fc.property(subnet, (one) => {
+      fc.property(subnet, (subnet) => {
         const other: Subnet = { family: family === 4 ? 6 : 4, base: 0n, length: 0 };
         expect({
-          subnetsOverlap: subnetsOverlap(one, other),
-          subnetContains: subnetContains(other, one),
-          sameSubnet: sameSubnet(one, other),
+          subnetsOverlap: subnetsOverlap(subnet, other),
+          subnetContains: subnetContains(other, subnet),
+          sameSubnet: sameSubnet(subnet, other),
         }).toEqual({ subnetsOverlap: false, subnetContains: false, sameSubnet: false });
-        expect(Math.sign(compareSubnets(one, other))).toBe(family === 4 ? -1 : 1);
+        expect(Math.sign(compareSubnets(subnet, other))).toBe(family === 4 ? -1 : 1);
       }),
     );
   });

@@ -19,13 +19,13 @@ const objects = {
   at: 'https://10.1.1.245',
   objects: [{ object: '/Common/fl-tunnel', before: {} }],
 } as const;
-const kept = [
+const backupFiles = [
   { file: `${FOLDER}/2026-11-28T13-16-21.000Z-bigip-1.json`, size: 1, backup: objects },
   { file: `${FOLDER}/2026-11-28T13-16-22.123Z-12345.json`, size: 1, backup },
   { file: `${FOLDER}/2026-11-28T13-17-01.004Z-12399.json`, size: 1, backup: null },
 ];
 const shown = (width: number | null) =>
-  formatBackupList(kept, FOLDER, { ...PLAIN, width }).split('\n');
+  formatBackupList(backupFiles, FOLDER, { ...PLAIN, width }).split('\n');
 
 describe('the table of backups', () => {
   it('shows full timestamps and paths if the output is not a terminal', () => {

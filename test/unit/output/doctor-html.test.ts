@@ -38,8 +38,8 @@ const PAGES: readonly [what: string, of: Parts][] = [
 ];
 
 describe.each(PAGES)('the page of %s', (_what, parts) => {
-  const found = diagnoseSite(parts);
-  const text = renderDoctorPage(found);
+  const diagnosis = diagnoseSite(parts);
+  const text = renderDoctorPage(diagnosis);
 
   it('contains no scripts or external resources', () => {
     expect(text).not.toMatch(/<script|<img|<link|<iframe|javascript:| on\w+="/i);
@@ -48,7 +48,9 @@ describe.each(PAGES)('the page of %s', (_what, parts) => {
 
   it('lists every applicable check, and stays small', () => {
     const shown = CHECKS.filter(({ id }) => text.includes(`>${id}</td>`)).map(({ id }) => id);
-    expect(shown).toEqual([...new Set(found.checks.filter(isCheckApplicable).map(({ id }) => id))]);
+    expect(shown).toEqual([
+      ...new Set(diagnosis.checks.filter(isCheckApplicable).map(({ id }) => id)),
+    ]);
     expect(text.length).toBeLessThan(400_000);
   });
 });

@@ -4,12 +4,18 @@ import { formatJson } from '../../../src/output/formats/json-yaml.ts';
 import { formatYaml } from '../../../src/output/formats/yaml.ts';
 
 /** Control characters of both kinds, and what turns the direction of text. */
-const HARM = '\u001b[2J\u0007\u007f\u0085\u009b\u202e\u2069';
+const CONTROL_CHARACTERS = '\u001b[2J\u0007\u007f\u0085\u009b\u202e\u2069';
 
 const DOCUMENT = {
   plain: 'text',
-  [HARM]: [HARM, `${HARM}\n${HARM}`, 'two\nlines\n', 'a\ttab', ''],
-  long: `${'word '.repeat(60)}${HARM}`,
+  [CONTROL_CHARACTERS]: [
+    CONTROL_CHARACTERS,
+    `${CONTROL_CHARACTERS}\n${CONTROL_CHARACTERS}`,
+    'two\nlines\n',
+    'a\ttab',
+    '',
+  ],
+  long: `${'word '.repeat(60)}${CONTROL_CHARACTERS}`,
 };
 
 describe('a document that is printed', () => {

@@ -33,13 +33,13 @@ function textFor(routesOf: (unit: number) => DeviceState['routes']): readonly st
       return [name, read({ device, unsaved: null })];
     }),
   );
-  const live = {
+  const observed = {
     ...buildEtcdOnlyState(buildSnapshot({ leases: NODES.map((n) => node(n)) })),
     bigips,
   };
   return formatPlan(
-    planApply(site, live, () => true),
-    live,
+    planApply(site, observed, () => true),
+    observed,
     HEAD,
     PLAIN,
   ).split('\n');

@@ -21,8 +21,8 @@ function spanOf(piece: string) {
 
 describe('the text of a finding', () => {
   it('shows the position, the rule, the source line with carets, and the fix', () => {
-    const one = finding({ span: spanOf('17'), fix: 'write 24' });
-    expect(formatFileFinding('site.yaml', one, lines, PLAIN)).toBe(
+    const testFinding = finding({ span: spanOf('17'), fix: 'write 24' });
+    expect(formatFileFinding('site.yaml', testFinding, lines, PLAIN)).toBe(
       [
         'site.yaml:3:13: error: it is wrong [wrong-value]',
         '    3 |  SubnetLen: 17',
@@ -33,8 +33,8 @@ describe('the text of a finding', () => {
   });
 
   it('marks only the first character of a multi-line value', () => {
-    const one = finding({ span: { start: 8, end: text.length } });
-    expect(formatFileFinding('site.yaml', one, lines, PLAIN)).toBe(
+    const testFinding = finding({ span: { start: 8, end: text.length } });
+    expect(formatFileFinding('site.yaml', testFinding, lines, PLAIN)).toBe(
       ['site.yaml:2:1: error: it is wrong [wrong-value]', '    2 | network:', '      | ^'].join(
         '\n',
       ),
@@ -51,8 +51,8 @@ describe('the text of a finding', () => {
   });
 
   it('shows no snippet of an empty line', () => {
-    const one = finding({ span: { start: text.length, end: text.length } });
-    expect(formatFileFinding('site.yaml', one, lines, PLAIN)).toBe(
+    const testFinding = finding({ span: { start: text.length, end: text.length } });
+    expect(formatFileFinding('site.yaml', testFinding, lines, PLAIN)).toBe(
       'site.yaml:4:1: error: it is wrong [wrong-value]',
     );
   });
@@ -60,8 +60,10 @@ describe('the text of a finding', () => {
   describe('has the caret below the value', () => {
     const shown = (line: string, value: string, style: Style) => {
       const start = line.indexOf(value);
-      const one = finding({ span: { start, end: start + value.length } });
-      return formatFileFinding('s.yaml', one, new LineIndex(line), style).split('\n').slice(-2);
+      const testFinding = finding({ span: { start, end: start + value.length } });
+      return formatFileFinding('s.yaml', testFinding, new LineIndex(line), style)
+        .split('\n')
+        .slice(-2);
     };
     const on = (width: number | null, unicode = true) => ({ ...PLAIN, width, unicode });
 
@@ -109,7 +111,7 @@ describe('the text of a finding', () => {
     it('without splitting a grapheme, at any terminal width', () => {
       const letters = fc
         .array(fc.constantFrom('、', '（', '…', '𠮷', '👨‍👩‍👧', 'e\u0301', 'a'), { maxLength: 90 })
-        .map((all) => all.join(''));
+        .map((characters) => characters.join(''));
       fc.assert(
         fc.property(letters, letters, fc.integer({ min: 28, max: 100 }), (left, right, width) => {
           const [source = '', caret = ''] = shown(`${left}VALUE${right}`, 'VALUE', on(width));
@@ -124,8 +126,8 @@ describe('the text of a finding', () => {
   });
 
   it('wraps sentences at the width of the terminal', () => {
-    const one = finding({ message: 'the value is wrong', fix: 'write another value' });
-    expect(formatFileFinding('site.yaml', one, null, { ...PLAIN, width: 24 })).toBe(
+    const testFinding = finding({ message: 'the value is wrong', fix: 'write another value' });
+    expect(formatFileFinding('site.yaml', testFinding, null, { ...PLAIN, width: 24 })).toBe(
       [
         'site.yaml: error: the',
         '  value is wrong',
@@ -136,8 +138,8 @@ describe('the text of a finding', () => {
   });
 
   it('never prints control characters of the file', () => {
-    const one = finding({ message: NASTY, fix: NASTY, span: { start: 0, end: 1 } });
-    expect(formatFileFinding('site.yaml', one, new LineIndex(NASTY), PLAIN)).toBe(
+    const testFinding = finding({ message: NASTY, fix: NASTY, span: { start: 0, end: 1 } });
+    expect(formatFileFinding('site.yaml', testFinding, new LineIndex(NASTY), PLAIN)).toBe(
       [
         `site.yaml:1:1: error: ${SHOWN} [wrong-value]`,
         `    1 | ${SHOWN}`,

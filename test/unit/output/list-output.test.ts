@@ -16,7 +16,7 @@ import {
 import { NASTY, PLAIN, SHOWN } from './plain.ts';
 
 const site = buildSite();
-const ours = reservation(BIGIP_KEY, RESERVATION);
+const bigipReservation = reservation(BIGIP_KEY, RESERVATION);
 const short = { wide: false, ttl: false, emptyMessage: 'No leases found in a store' };
 const leasesOf = (parts: SnapshotParts, of = site) =>
   listEtcdLeases(buildSnapshot(parts), of).leases;
@@ -35,7 +35,7 @@ const rowsOf = (text: string) => text.split('\n').map((line) => line.split(/ {2,
 describe('the table of leases', () => {
   it('has a row for each lease, followed by the findings', () => {
     const leases = [
-      ours,
+      bigipReservation,
       node(20, { BackendData: { VNI: 1, VtepMAC: '0a:00:00:00:00:14' } }),
       node(1, {}, 'bigip'),
     ];
@@ -68,7 +68,7 @@ describe('the table of leases', () => {
   });
 
   it('has only IPv6 where a Node has nothing else', () => {
-    const six = dual.map((one) => ({ ...one, subnet: null, publicIP: null, vtepMAC: null }));
+    const six = dual.map((row) => ({ ...row, subnet: null, publicIP: null, vtepMAC: null }));
     const [, row] = rowsOf(formatLeaseList(six, short, PLAIN));
     expect(row?.slice(0, 4)).toEqual([
       'fd00:10:244:64::/64',
@@ -79,7 +79,7 @@ describe('the table of leases', () => {
   });
 
   describe('on a terminal', () => {
-    const single = leasesOf({ leases: [node(20), ours] });
+    const single = leasesOf({ leases: [node(20), bigipReservation] });
     const shown = (leases: typeof dual, width: number, wide = false) =>
       formatLeaseList(leases, { ...short, wide }, { ...PLAIN, width, unicode: true }).split('\n');
 
@@ -127,7 +127,7 @@ describe('the table of leases', () => {
     });
 
     it('ends with the number of leases and of leases with problems', () => {
-      const leases = [node(20), node(21), node(1, {}, 'bigip'), ours];
+      const leases = [node(20), node(21), node(1, {}, 'bigip'), bigipReservation];
       expect(shown(leasesOf({ leases }), 200).at(-1)).toBe(
         '4 leases: 2 nodes, 1 BIG-IP, 1 unreadable lease (1 with problems)',
       );
@@ -140,7 +140,9 @@ describe('the table of leases', () => {
     [{ wide: true, ttl: true, emptyMessage: 'No leases found in a store' }, ['TTL', 'KEY']],
     [short, []],
   ])('with the options %j, adds the columns %j', (options, columns) => {
-    const [header] = rowsOf(formatLeaseList(leasesOf({ leases: [ours] }), options, PLAIN));
+    const [header] = rowsOf(
+      formatLeaseList(leasesOf({ leases: [bigipReservation] }), options, PLAIN),
+    );
     expect(header?.slice(10)).toEqual(columns);
   });
 

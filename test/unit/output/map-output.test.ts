@@ -21,8 +21,8 @@ import { PLAIN } from './plain.ts';
 const UTF8 = { LANG: 'en_US.UTF-8' };
 const wide = (columns: number, env: Record<string, string> = UTF8): Style =>
   detectStyle({ isTTY: true, columns }, { NO_COLOR: '1', ...env });
-const linesOf = (live: DecodedSnapshot, style: Style, site = buildSite()) =>
-  formatAddressMaps(buildEtcdOnlyState(live), site, style)?.split('\n');
+const linesOf = (snapshot: DecodedSnapshot, style: Style, site = buildSite()) =>
+  formatAddressMaps(buildEtcdOnlyState(snapshot), site, style)?.split('\n');
 
 /** Rows of a map in which nothing is special: an address, the column behind it, and the blocks. */
 const rowsOf = (count: number, row: (i: number) => [string, number, string]) =>
@@ -72,7 +72,7 @@ describe('the map of a network', () => {
 
   it('uses ASCII symbols in a non-UTF-8 locale', () => {
     const ascii = { '█': '#', '░': '-', '·': '.' };
-    const letters = (line: string) => line.replace(/[█░·]/g, (one) => ascii[one as '·']);
+    const letters = (line: string) => line.replace(/[█░·]/g, (symbol) => ascii[symbol as '·']);
     expect(linesOf(full, PLAIN)).toEqual(FULL.map(letters));
   });
 
@@ -116,8 +116,8 @@ describe('the map of a network', () => {
   });
 
   it('assumes 80 columns if the terminal reports no width', () => {
-    const live = buildSnapshot({ leases: [node(20)] });
-    expect(linesOf(live, wide(0))).toEqual(linesOf(live, wide(80)));
+    const snapshot = buildSnapshot({ leases: [node(20)] });
+    expect(linesOf(snapshot, wide(0))).toEqual(linesOf(snapshot, wide(80)));
   });
 
   it('is never narrower than four blocks', () => {
@@ -127,8 +127,8 @@ describe('the map of a network', () => {
 
   it('combines several subnets into one block in a large network', () => {
     const config = { Network: '10.0.0.0/8', SubnetLen: 24, Backend: { Type: 'vxlan' } };
-    const live = buildSnapshot({ config, leases: [node(20, {}, '10.0.20.0-24')] });
-    expect(linesOf(live, wide(80), buildSite({ bigips: [] }))).toEqual([
+    const snapshot = buildSnapshot({ config, leases: [node(20, {}, '10.0.20.0-24')] });
+    expect(linesOf(snapshot, wide(80), buildSite({ bigips: [] }))).toEqual([
       '10.0.0.0/8: 65536 subnets of /24, each block is 64 subnets',
       '',
       '10.0.0.0    ▒░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░',
@@ -143,8 +143,8 @@ describe('the map of a network', () => {
 
   it('is one short row for a tiny network', () => {
     const config = { Network: '10.0.0.0/28', SubnetLen: 30, Backend: { Type: 'vxlan' } };
-    const live = buildSnapshot({ config, leases: [node(20, {}, '10.0.0.4-30')] });
-    expect(linesOf(live, wide(80), buildSite({ bigips: [] }))).toEqual([
+    const snapshot = buildSnapshot({ config, leases: [node(20, {}, '10.0.0.4-30')] });
+    expect(linesOf(snapshot, wide(80), buildSite({ bigips: [] }))).toEqual([
       '10.0.0.0/28: 4 subnets of /30, each block is 1 subnet',
       '',
       '10.0.0.0  ·█░░',
@@ -156,9 +156,9 @@ describe('the map of a network', () => {
   });
 
   it('has a grid for each address family of a dual-stack network', () => {
-    const live = buildSnapshot({ config: DUAL_NETWORK });
+    const snapshot = buildSnapshot({ config: DUAL_NETWORK });
     const site = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
-    expect(linesOf(live, wide(80), site)).toEqual([
+    expect(linesOf(snapshot, wide(80), site)).toEqual([
       '10.244.0.0/16: 256 subnets of /24, each block is 1 subnet',
       '',
       '10.244.0.0    ··········░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░',
@@ -227,9 +227,9 @@ describe('the map of pod subnets that are stored in Nodes', () => {
   const IPV4 = { Network: '10.244.0.0/22', Backend: { Type: 'vxlan' } };
   const mapOf = (podCIDRs: readonly string[], network: object, bigips: readonly object[] = []) => {
     const nodes = read([kubeNode(245, { podCIDRs })]);
-    const live = { ...buildEtcdOnlyState(buildSnapshot()), etcd: NOT_READ, nodes };
+    const observed = { ...buildEtcdOnlyState(buildSnapshot()), etcd: NOT_READ, nodes };
     const site = buildSite({ subnetManager: 'kubernetes', network, bigips });
-    return formatAddressMaps(live, site, PLAIN)?.split('\n');
+    return formatAddressMaps(observed, site, PLAIN)?.split('\n');
   };
 
   it('has a grid for each address family, with the prefix length of the Nodes', () => {
@@ -271,8 +271,8 @@ describe('without a network to map', () => {
       'Cannot draw the address map for a store. The network config disables both IPv4 and IPv6.',
     ],
   ])('explains why the config %j has no map', (config, text) => {
-    const live = buildSnapshot({ config });
-    expect(formatAddressMaps(buildEtcdOnlyState(live), null, PLAIN)).toBeNull();
-    expect(explainMissingMap(live, 'a store')).toBe(text);
+    const snapshot = buildSnapshot({ config });
+    expect(formatAddressMaps(buildEtcdOnlyState(snapshot), null, PLAIN)).toBeNull();
+    expect(explainMissingMap(snapshot, 'a store')).toBe(text);
   });
 });

@@ -27,23 +27,23 @@ import { COLOURED, NASTY, PLAIN, SHOWN } from './plain.ts';
 
 const FIRST_LINE = 'site-a, etcd v3 at https://10.1.10.151:2379';
 const head = { site: 'site-a', confirmation: 'site-a' };
-const live = buildEtcdOnlyState(buildSnapshot());
+const observed = buildEtcdOnlyState(buildSnapshot());
 
 const site = buildSite();
-const ours = reservation(BIGIP_KEY, RESERVATION);
+const bigipReservation = reservation(BIGIP_KEY, RESERVATION);
 const undeclared = reservation(
   '10.244.101.0-24',
   RESERVATION.replace('10.245', '10.250').replace('db:2e', 'db:50'),
 );
 const planSite = (of: Site, keys: DecodedSnapshot, options: Partial<EtcdPlanOptions> = {}) =>
   planKeys(of, buildObservedEtcd(keys), options);
-const textOf = (plan: Plan, style = PLAIN) => formatPlan(plan, live, head, style);
+const textOf = (plan: Plan, style = PLAIN) => formatPlan(plan, observed, head, style);
 const lines = (plan: Plan) => textOf(plan).split('\n');
 const jsonOf = (plan: Plan) =>
   runReportToJson({
     outcome: 'differs',
     site: 'site-a',
-    observed: live,
+    observed,
     plan,
     written: [],
     backups: [],
@@ -53,13 +53,13 @@ describe('the text of a plan', () => {
   it('lists changes with old and new values, findings and disruptive changes', () => {
     const config = { ...NETWORK, SubnetMin: undefined, SubnetLen: 25, Note: 'x' };
     const lease = {
-      ...ours,
+      ...bigipReservation,
       value: RESERVATION.replace('10.245', '10.246'),
       expires: true,
       ttl: 9,
     };
-    const live = buildSnapshot({ config, leases: [lease, node(20, {}, '10.244.20.0-25')] });
-    expect(lines(planSite(site, live))).toEqual([
+    const snapshot = buildSnapshot({ config, leases: [lease, node(20, {}, '10.244.20.0-25')] });
+    expect(lines(planSite(site, snapshot))).toEqual([
       FIRST_LINE,
       '',
       '  ~ config',
@@ -82,15 +82,15 @@ describe('the text of a plan', () => {
 
   it('shell-quotes the value for --confirm', () => {
     const plan = { ...planSite(site, buildSnapshot()), dangers: ['nodes suffer'] };
-    const text = formatPlan(plan, live, { ...head, confirmation: 'DC North 1' }, PLAIN);
+    const text = formatPlan(plan, observed, { ...head, confirmation: 'DC North 1' }, PLAIN);
 
     expect(text).toContain("x disruptive change: Nodes suffer. Requires --confirm 'DC North 1'.");
   });
 
   it('lists removed and rewritten keys', () => {
     const old = reservation('10.244.101.0-24', RESERVATION.replace('db:2e', 'db:50'));
-    const live = buildSnapshot({ leases: [ours, old, node(20)] });
-    expect(lines(planSite(site, live, { prune: true, rewrite: true }))).toEqual([
+    const snapshot = buildSnapshot({ leases: [bigipReservation, old, node(20)] });
+    expect(lines(planSite(site, snapshot, { prune: true, rewrite: true }))).toEqual([
       FIRST_LINE,
       '',
       '  = subnets/10.244.100.0-24    bigip-1, rewritten with the same value',
@@ -132,13 +132,16 @@ describe('the text of a plan', () => {
 
   it('prints no summary if an error explains why there are no changes', () => {
     const finding: Finding = { rule: 'key-unreadable', severity: 'error', message: 'no key' };
-    const plan = { ...planSite(site, buildSnapshot({ leases: [ours] })), findings: [finding] };
+    const plan = {
+      ...planSite(site, buildSnapshot({ leases: [bigipReservation] })),
+      findings: [finding],
+    };
     expect(lines(plan)).toEqual([FIRST_LINE, '', '  x error: no key [key-unreadable]']);
   });
 
   it('has a colour for each action', () => {
-    const live = buildSnapshot({ leases: [ours] });
-    expect(textOf(planSite(site, live, { rewrite: true }), COLOURED)).toContain(
+    const snapshot = buildSnapshot({ leases: [bigipReservation] });
+    expect(textOf(planSite(site, snapshot, { rewrite: true }), COLOURED)).toContain(
       '  \u001b[36m= subnets/10.244.100.0-24\u001b[39m    \u001b[2mbigip-1, rewritten with the same value\u001b[22m\n',
     );
   });
@@ -208,11 +211,11 @@ describe('text from the live state', () => {
       severity: 'warning' as const,
       message: `m${i}`,
     }));
-    const found = [
+    const findings = [
       ...many,
       { ...problem, rule: 'lease-expires' as const, message: 'other', fix: 'x' },
     ];
-    expect(formatFindingLines(found, PLAIN)).toEqual([
+    expect(formatFindingLines(findings, PLAIN)).toEqual([
       ...Array.from({ length: 10 }, (_, i) => `  ! warning: m${i} [key-unreadable]`),
       '  ! warning: other [lease-expires]',
       '      x',
@@ -221,11 +224,11 @@ describe('text from the live state', () => {
   });
 
   it('prefixes a finding with its BIG-IP, unless the message names it', () => {
-    const found = ['bigip-1', 'bigip-10'].map((name) => ({
+    const findings = ['bigip-1', 'bigip-10'].map((name) => ({
       ...({ rule: 'cis-routes', severity: 'warning', place: 'bigip-1' } as const),
       message: `routes of ${name}`,
     }));
-    expect(formatFindingLines(found, PLAIN, new Set(['bigip-1', 'bigip-10']))).toEqual([
+    expect(formatFindingLines(findings, PLAIN, new Set(['bigip-1', 'bigip-10']))).toEqual([
       '  ! warning: routes of bigip-1 [cis-routes]',
       '  ! warning: bigip-1: routes of bigip-10 [cis-routes]',
     ]);
@@ -235,10 +238,10 @@ describe('text from the live state', () => {
 describe('secrets', () => {
   const secret = 'correct horse';
   const ipsec = { ...NETWORK, Backend: { Type: 'ipsec', PSK: secret } };
-  const plan = planSite(site, buildSnapshot({ config: ipsec, leases: [ours] }));
+  const plan = planSite(site, buildSnapshot({ config: ipsec, leases: [bigipReservation] }));
   const toIpsec = planSite(
     buildSite({ network: ipsec, bigips: [] }),
-    buildSnapshot({ leases: [ours] }),
+    buildSnapshot({ leases: [bigipReservation] }),
   );
   const first = planSite(
     buildSite({ network: ipsec, bigips: [] }),
@@ -249,17 +252,17 @@ describe('secrets', () => {
     ['is removed', plan, '      Backend.PSK            ******** -> (not set)'],
     ['is added', toIpsec, '      Backend.PSK            (not set) -> ********'],
     ['is created', first, '      Backend.PSK            ********'],
-  ])('are masked in the text where one %s', (_, one, line) => {
-    expect(lines(one)).toContain(line);
-    expect(textOf(one)).not.toContain(secret);
+  ])('are masked in the text where one %s', (_, testFinding, line) => {
+    expect(lines(testFinding)).toContain(line);
+    expect(textOf(testFinding)).not.toContain(secret);
   });
 
   it.each([
     ['is removed', plan],
     ['is added', toIpsec],
     ['is created', first],
-  ])('are masked in JSON where one %s', (_, one) => {
-    const text = JSON.stringify(jsonOf(one));
+  ])('are masked in JSON where one %s', (_, testFinding) => {
+    const text = JSON.stringify(jsonOf(testFinding));
     expect(text).not.toContain(secret);
     expect(text).toContain('********');
   });
@@ -269,14 +272,17 @@ describe('secrets', () => {
     ['is no JSON', JSON.stringify(ipsec).replace('}}', '},}')],
     ['is no JSON, by its quotes', `{“Backend”: {“psk”: “${secret}”}}`],
   ])('are masked in a live config that %s', (_, config) => {
-    const one = planSite(site, buildSnapshot({ config }));
-    expect(textOf(one) + JSON.stringify(jsonOf(one))).not.toContain(secret);
+    const secretPlan = planSite(site, buildSnapshot({ config }));
+    expect(textOf(secretPlan) + JSON.stringify(jsonOf(secretPlan))).not.toContain(secret);
   });
 });
 
 describe('the JSON of a plan', () => {
   it('has every field of a change and of a problem, null where there is none', () => {
-    const lease = { ...ours, value: RESERVATION.replace('}}', '},"PublicIPv6":"fd00::1"}') };
+    const lease = {
+      ...bigipReservation,
+      value: RESERVATION.replace('}}', '},"PublicIPv6":"fd00::1"}'),
+    };
     const plan = planSite(site, buildSnapshot({ leases: [lease, undeclared, node(9)] }));
     const at = 'etcd v3 at https://10.1.10.151:2379';
     expect(jsonOf(plan)).toMatchObject({

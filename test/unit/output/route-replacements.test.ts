@@ -27,11 +27,11 @@ const HIGH = route('/Common/high', 'a', '10.244.1.128/25');
 
 const create = (...routes: Route[]) => routes.map((values) => buildCreateStep('route', values));
 const remove = (...routes: Route[]) => buildDeleteSteps('route', routes);
-const replace = (oldRoute: Route, newRoute: Route, halves = [LOW, HIGH]) => [
-  ...create(...halves),
+const replace = (oldRoute: Route, newRoute: Route, temporaryRoutes = [LOW, HIGH]) => [
+  ...create(...temporaryRoutes),
   ...remove(oldRoute),
   ...create(newRoute),
-  ...remove(...halves),
+  ...remove(...temporaryRoutes),
 ];
 
 /** The lines of the plan without headings and padding. */
@@ -122,12 +122,12 @@ it('keeps the gateway of a route whose description alone changes', () => {
 it('reduces the adoption of 5,000 IPv6 routes in a route domain to 5,000 changes', () => {
   const steps = Array.from({ length: 5000 }, (_, index) => {
     const prefix = `fd00:1:1:${(index + 1).toString(16)}`;
-    const halves = [`${prefix}::%2/65`, `${prefix}:8000::%2/65`].map((network) =>
+    const temporaryRoutes = [`${prefix}::%2/65`, `${prefix}:8000::%2/65`].map((network) =>
       route(`/Common/${network}`, 'a', network),
     );
     const oldRoute = route(`/Common/manual-${index}`, null, `${prefix}::%2/64`);
     const newRoute = route(`/Common/owned-${index}`, 'a', `${prefix}::%2/64`);
-    return replace(oldRoute, newRoute, halves).slice(1);
+    return replace(oldRoute, newRoute, temporaryRoutes).slice(1);
   }).flat();
 
   const changes = computeNetChanges(steps.map((step) => stepToChange('bigip-1', step)));

@@ -7,11 +7,11 @@ import { buildSnapshot, node, RESERVATION, reservation } from '../snapshots.ts';
 const now = new Date('2026-01-02T03:04:05Z');
 const since = new Date('2026-01-01T23:00:00Z');
 
-function pageOf(parts: Parts, troubles: readonly Omit<ActiveCondition, 'since'>[]): string {
+function renderPage(parts: Parts, conditions: readonly Omit<ActiveCondition, 'since'>[]): string {
   return renderWatchPage({
     diagnosis: diagnoseSite(parts),
     since: new Map(),
-    conditions: troubles.map((one) => ({ ...one, since })),
+    conditions: conditions.map((condition) => ({ ...condition, since })),
     restored: [],
     autoReload: true,
     now,
@@ -19,31 +19,33 @@ function pageOf(parts: Parts, troubles: readonly Omit<ActiveCondition, 'since'>[
 }
 
 /** What the page says is wrong. */
-function wrongOf(...of: Parameters<typeof pageOf>): string[] {
+function listProblems(...of: Parameters<typeof renderPage>): string[] {
   return [
-    ...pageOf(...of).matchAll(/<li class="fail"><p>(.*?)<\/p><p class="quiet">(.*?)<\/p>/g),
+    ...renderPage(...of).matchAll(/<li class="fail"><p>(.*?)<\/p><p class="quiet">(.*?)<\/p>/g),
   ].map(([, message, when]) => `${message} ${when}`);
 }
 
 it('lists a problem once if both a check and a reconciler report it', () => {
-  const gone = 'cannot reach it';
-  const bigip = wrongOf({ bigip: failed(gone) }, [{ about: 'bigip-1', message: gone }]);
+  const unreachableMessage = 'cannot reach it';
+  const bigip = listProblems({ bigip: failed(unreachableMessage) }, [
+    { about: 'bigip-1', message: unreachableMessage },
+  ]);
   const keys = buildSnapshot({
     leases: [reservation('10.244.100.0-24', RESERVATION.replace('245', '9'))],
   });
-  const why = 'cannot keep the lease of bigip-1: it was restored three times';
-  const lease = wrongOf({ keys, nodes: read([]), host: { state: 'skipped', why: '' } }, [
-    { about: 'the lease of bigip-1', message: why },
+  const leaseMessage = 'cannot keep the lease of bigip-1: it was restored three times';
+  const lease = listProblems({ keys, nodes: read([]), host: { state: 'skipped', why: '' } }, [
+    { about: 'the lease of bigip-1', message: leaseMessage },
   ]);
 
-  expect(bigip.filter((one) => one.includes(gone))).toHaveLength(1);
-  expect(lease.filter((one) => one.includes('lease of bigip-1'))).toEqual([
-    `${why} Since 2026-01-01 23:00 UTC (4h04m)`,
+  expect(bigip.filter((problem) => problem.includes(unreachableMessage))).toHaveLength(1);
+  expect(lease.filter((problem) => problem.includes('lease of bigip-1'))).toEqual([
+    `${leaseMessage} Since 2026-01-01 23:00 UTC (4h04m)`,
   ]);
 });
 
 it('has a column for problems only if there are any', () => {
-  const isDivided = (parts: Parts) => pageOf(parts, []).includes('<div class="columns">');
+  const isDivided = (parts: Parts) => renderPage(parts, []).includes('<div class="columns">');
   expect(isDivided({})).toBe(false);
   expect(isDivided({ bigip: failed('gone') })).toBe(true);
 });
@@ -52,12 +54,12 @@ it('shows the fix and a documentation link below each problem', () => {
   const fix = 'Run validate';
   const brief = 'nothing is restored: the site file is invalid';
   const about = 'the lease of bigip-1';
-  const page = pageOf({ keys: buildSnapshot({ leases: [node(11), node(12)] }) }, [
+  const page = renderPage({ keys: buildSnapshot({ leases: [node(11), node(12)] }) }, [
     { about: 'site file', message: `${brief}. Run validate`, brief, fix },
     { about, message: `cannot keep ${about}: it is missing` },
   ]);
-  const problems = [...page.matchAll(/<li class="fail">(.*?)<\/li>/g)].map(([, one = '']) =>
-    one.replace(/<a href="[^"]*\/docs\/([^"]*)">/g, '$1 ').replace(/(<[^>]+>)+/g, '|'),
+  const problems = [...page.matchAll(/<li class="fail">(.*?)<\/li>/g)].map(([, item = '']) =>
+    item.replace(/<a href="[^"]*\/docs\/([^"]*)">/g, '$1 ').replace(/(<[^>]+>)+/g, '|'),
   );
 
   expect(problems.slice(0, 2)).toEqual([

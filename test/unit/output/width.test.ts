@@ -53,8 +53,8 @@ describe('truncating a text', () => {
         const cut = truncateToWidth(limit, text, ellipsis);
         expect(stringWidth(cut)).toBeLessThanOrEqual(limit);
         const isCut = stringWidth(text) > limit && limit >= ellipsis.length;
-        const kept = isCut ? splitGraphemes(cut.slice(0, -ellipsis.length)) : [];
-        expect(kept).toEqual(splitGraphemes(text).slice(0, kept.length));
+        const remaining = isCut ? splitGraphemes(cut.slice(0, -ellipsis.length)) : [];
+        expect(remaining).toEqual(splitGraphemes(text).slice(0, remaining.length));
         if (stringWidth(text) <= limit) expect(cut).toBe(text);
       }),
     );
@@ -71,7 +71,7 @@ describe('truncating a text', () => {
   it.each([
     [true, '…'],
     [false, '...'],
-  ])('with Unicode support %s, uses the ellipsis %s', (unicode, mark) => {
-    expect(chooseEllipsis({ unicode })).toBe(mark);
+  ])('with Unicode support %s, uses the ellipsis %s', (unicode, ellipsis) => {
+    expect(chooseEllipsis({ unicode })).toBe(ellipsis);
   });
 });

@@ -57,7 +57,7 @@ describe('wrapping text', () => {
     fc.assert(
       fc.property(texts, fc.integer({ min: 20, max: 60 }), (text, width) => {
         const wrapped = wrapLine(text, { width }, 2);
-        const blankless = (all: string) => all.replace(/\s/g, '');
+        const blankless = (input: string) => input.replace(/\s/g, '');
         expect(blankless(wrapped)).toBe(blankless(text));
         for (const line of wrapped.split('\n'))
           expect(stringWidth(line)).toBeLessThanOrEqual(width);

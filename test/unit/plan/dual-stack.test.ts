@@ -39,11 +39,11 @@ const IN_KUBERNETES: ObservedState = {
   bigips: new Map(),
   nodes: read(
     [11, 12].map((n) => {
-      const one = parseKubeNode(leaseNode(n, n));
+      const parsedNode = parseKubeNode(leaseNode(n, n));
       return {
-        ...one,
-        internalIPs: [...one.internalIPs, `fd00:10:1::${n}`],
-        podCIDRs: [...one.podCIDRs, `fd00:10:244:${n}::/64`],
+        ...parsedNode,
+        internalIPs: [...parsedNode.internalIPs, `fd00:10:1::${n}`],
+        podCIDRs: [...parsedNode.podCIDRs, `fd00:10:244:${n}::/64`],
       };
     }),
   ),
@@ -54,14 +54,19 @@ const V6 = ['fd00:10:244:11::/64 fd00:10:1::11', 'fd00:10:244:12::/64 fd00:10:1:
 
 const NODES_ALONE = { etcd: NOT_READ, host: NOT_READ };
 
-function routesAfter(live: ObservedState, unit: object, state = UNIT_STATE, more: object = {}) {
-  const site = buildSite({ network: DUAL, bigips: [unit], ...more });
+function routesAfter(
+  observed: ObservedState,
+  unit: object,
+  state = UNIT_STATE,
+  siteFields: object = {},
+) {
+  const site = buildSite({ network: DUAL, bigips: [unit], ...siteFields });
   const bigips = new Map([['bigip-1', read({ device: state, unsaved: null })]]);
   const only = (place: string) => place === 'bigip-1';
-  const { changes, findings, dangers } = planApply(site, { ...live, bigips }, only);
-  const routes = changes.flatMap((one) =>
-    one.kind === 'device' && one.target === 'route' && one.action !== 'delete'
-      ? [{ path: one.object, ...one.after }]
+  const { changes, findings, dangers } = planApply(site, { ...observed, bigips }, only);
+  const routes = changes.flatMap((change) =>
+    change.kind === 'device' && change.target === 'route' && change.action !== 'delete'
+      ? [{ path: change.object, ...change.after }]
       : [],
   ) as unknown as DeviceState['routes'];
   return {
@@ -76,12 +81,12 @@ function routesAfter(live: ObservedState, unit: object, state = UNIT_STATE, more
 describe.each([
   ['etcd', IN_ETCD, {}],
   ['Kubernetes', IN_KUBERNETES, { subnetManager: 'kubernetes' }],
-] as const)('a BIG-IP with leases of two families in %s', (_, live, more) => {
-  const plan = (unit: object, state = UNIT_STATE) => routesAfter(live, unit, state, more);
+] as const)('a BIG-IP with leases of two families in %s', (_, observed, siteFields) => {
+  const plan = (unit: object, state = UNIT_STATE) => routesAfter(observed, unit, state, siteFields);
 
   it('gets a route of each family for each node', () => {
-    const { routes, ...found } = plan(BOTH);
-    expect(found).toMatchObject({ texts: [...V4, ...V6], errors: [] });
+    const { routes, ...result } = plan(BOTH);
+    expect(result).toMatchObject({ texts: [...V4, ...V6], errors: [] });
     expect(routes.map(({ path }) => path)).toContain('/Common/flannel-site-a-fd00-10-244-11---64');
   });
 
@@ -103,7 +108,7 @@ describe.each([
 
 it('doctor fails for nodes whose pods use only an address family that the BIG-IP does not have', () => {
   const nodes = IN_KUBERNETES.nodes.state === 'read' ? IN_KUBERNETES.nodes.value : [];
-  const others = nodes.map((one) => ({ ...one, podCIDRs: one.podCIDRs.slice(1) }));
+  const others = nodes.map((dualNode) => ({ ...dualNode, podCIDRs: dualNode.podCIDRs.slice(1) }));
   const site = buildSite({ subnetManager: 'kubernetes', network: DUAL, bigips: [UNIT] });
   const { checks } = diagnoseSite({
     ...{ site, ...NODES_ALONE, nodes: read(others) },
@@ -130,40 +135,47 @@ const FAMILIES = [
   ['both families', DUAL, [...V4, ...V6], ['10.1.10.245', 'fd00:10:1::245']],
 ] as const;
 
-describe.each(FAMILIES)('static routes in a cluster with %s', (_, network, texts, own) => {
-  const isServed = (text: string) => texts.some((one) => one.includes(':') === text.includes(':'));
+describe.each(FAMILIES)('static routes in a cluster with %s', (_, network, texts, selfIps) => {
+  const isServed = (text: string) =>
+    texts.some((cidr) => cidr.includes(':') === text.includes(':'));
   const nodes = IN_KUBERNETES.nodes.state === 'read' ? IN_KUBERNETES.nodes.value : [];
-  const kept = nodes.map((one) => ({
-    ...one,
-    internalIPs: one.internalIPs.filter(isServed),
-    podCIDRs: one.podCIDRs.filter(isServed),
+  const servedNodes = nodes.map((dualNode) => ({
+    ...dualNode,
+    internalIPs: dualNode.internalIPs.filter(isServed),
+    podCIDRs: dualNode.podCIDRs.filter(isServed),
     annotations: {
-      ...one.annotations,
-      'flannel.alpha.coreos.com/public-ipv6': one.internalIPs[1] ?? '',
+      ...dualNode.annotations,
+      'flannel.alpha.coreos.com/public-ipv6': dualNode.internalIPs[1] ?? '',
     },
   }));
-  const live = { ...IN_KUBERNETES, nodes: read(kept) };
-  const [publicIP, publicIPv6] = own;
+  const observed = { ...IN_KUBERNETES, nodes: read(servedNodes) };
+  const [publicIP, publicIPv6] = selfIps;
   const unit = { ...UNIT, publicIP, publicIPv6 };
-  const more = { subnetManager: 'kubernetes', network } as const;
+  const siteFields = { subnetManager: 'kubernetes', network } as const;
 
   it('are created for each subnet of each node', () => {
-    expect(routesAfter(live, unit, UNIT_STATE, more)).toMatchObject({ texts, errors: [] });
+    expect(routesAfter(observed, unit, UNIT_STATE, siteFields)).toMatchObject({
+      texts,
+      errors: [],
+    });
   });
 
   it('match the subnets that list shows', () => {
-    const { leases } = listLeases(live, buildSite({ bigips: [unit], ...more }));
+    const { leases } = listLeases(observed, buildSite({ bigips: [unit], ...siteFields }));
     const listed = leases.flatMap(({ subnet, ipv6Subnet }) => [subnet, ipv6Subnet]);
     expect(listed.filter(Boolean).toSorted()).toEqual(texts.map((text) => text.split(' ')[0]));
   });
 
   it('pass doctor, which names each source IP that pods see', () => {
-    const site = buildSite({ bigips: [unit], ...more });
-    const { routes } = routesAfter(live, unit, UNIT_STATE, more);
+    const site = buildSite({ bigips: [unit], ...siteFields });
+    const { routes } = routesAfter(observed, unit, UNIT_STATE, siteFields);
     const bigip = read({ ...UNIT_STATE, routes });
-    const { checks } = diagnoseSite({ site, ...NODES_ALONE, nodes: live.nodes, bigip });
+    const { checks } = diagnoseSite({ site, ...NODES_ALONE, nodes: observed.nodes, bigip });
     expect(checks.filter(({ status }) => status === 'fail')).toEqual([]);
-    const said = checks.find(({ id, status }) => id === 'bigip-self-ip' && status === 'pass');
-    for (const one of own) expect(said?.message).toContain(`{ ipBlock: { cidr: "${one}/`);
+    const selfIpCheck = checks.find(
+      ({ id, status }) => id === 'bigip-self-ip' && status === 'pass',
+    );
+    for (const address of selfIps)
+      expect(selfIpCheck?.message).toContain(`{ ipBlock: { cidr: "${address}/`);
   });
 });

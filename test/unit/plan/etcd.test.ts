@@ -20,16 +20,16 @@ import {
   reservation,
 } from '../snapshots.ts';
 
-const planSite = (site: Site, live: DecodedSnapshot, options: Partial<EtcdPlanOptions> = {}) =>
-  planKeys(site, buildObservedEtcd(live), options);
+const planSite = (site: Site, snapshot: DecodedSnapshot, options: Partial<EtcdPlanOptions> = {}) =>
+  planKeys(site, buildObservedEtcd(snapshot), options);
 
 const site = buildSite();
-const ours = reservation(BIGIP_KEY, RESERVATION, { revision: '41' });
+const bigipReservation = reservation(BIGIP_KEY, RESERVATION, { revision: '41' });
 const DUAL_KEY = '10.244.100.0-24&fd00:10:244:64::-64';
 const other = (name: string) =>
   reservation(name, RESERVATION.replace('10.245', '10.250').replace('db:2e', 'db:50'));
 
-/** The lease of the BIG-IP, live and as declared, in a change; without what differs. */
+/** The fields that all expected changes to the BIG-IP's lease have in common. */
 const changeOf = (action: Change['action'], parts: object = {}) => ({
   ...{ place: 'etcd', action, kind: 'lease', object: `${PREFIX}/subnets/${BIGIP_KEY}` },
   ...{ about: 'bigip-1', before: JSON.parse(RESERVATION), after: JSON.parse(RESERVATION) },
@@ -48,7 +48,7 @@ describe('a plan that gives two leases the same public IP or MAC', () => {
       ({ rule }) => rule.endsWith('-shared'),
     );
   const at = `${PREFIX}/subnets/${BIGIP_KEY}`;
-  const told = (what: string, rule: string) => ({
+  const buildConflictWarning = (what: string, rule: string) => ({
     rule,
     severity: 'warning',
     message: `Leases ${BIGIP_KEY} and 10.244.101.0-24 have the same ${what}.`,
@@ -60,11 +60,15 @@ describe('a plan that gives two leases the same public IP or MAC', () => {
     const otherMac = RESERVATION.replace('db:2e', 'db:50');
     const otherIp = RESERVATION.replace('10.245', '10.250');
     expect(shared('10.244.101.0-24', RESERVATION)).toEqual([
-      told('public IP', 'public-ip-shared'),
-      told('VTEP MAC', 'vtep-mac-shared'),
+      buildConflictWarning('public IP', 'public-ip-shared'),
+      buildConflictWarning('VTEP MAC', 'vtep-mac-shared'),
     ]);
-    expect(shared('10.244.101.0-24', otherMac)).toEqual([told('public IP', 'public-ip-shared')]);
-    expect(shared('10.244.101.0-24', otherIp)).toEqual([told('VTEP MAC', 'vtep-mac-shared')]);
+    expect(shared('10.244.101.0-24', otherMac)).toEqual([
+      buildConflictWarning('public IP', 'public-ip-shared'),
+    ]);
+    expect(shared('10.244.101.0-24', otherIp)).toEqual([
+      buildConflictWarning('VTEP MAC', 'vtep-mac-shared'),
+    ]);
   });
 
   it('does not warn if the other lease is deleted or updated', () => {
@@ -74,7 +78,7 @@ describe('a plan that gives two leases the same public IP or MAC', () => {
 
   it('reports an existing duplicate only once', () => {
     const twin = reservation('10.244.101.0-24', RESERVATION);
-    const rules = planSite(site, buildSnapshot({ leases: [ours, twin] })).findings.map(
+    const rules = planSite(site, buildSnapshot({ leases: [bigipReservation, twin] })).findings.map(
       ({ rule }) => rule,
     );
     expect(rules.filter((rule) => rule.endsWith('-shared'))).toEqual([
@@ -157,10 +161,10 @@ describe('a plan for a state that is in sync', () => {
   });
 
   it('is in sync with warnings, and is not with an error', () => {
-    const warned = planSite(site, buildSnapshot({ leases: [ours, node(9)] }));
+    const warned = planSite(site, buildSnapshot({ leases: [bigipReservation, node(9)] }));
     const wrong = planSite(
       site,
-      buildSnapshot({ leases: [ours, node(20, { PublicIP: '10.1.10.245' })] }),
+      buildSnapshot({ leases: [bigipReservation, node(20, { PublicIP: '10.1.10.245' })] }),
     );
     expect([warned, wrong].map((plan) => [plan.changes, isInSync(plan)])).toEqual([
       [[], true],
@@ -169,8 +173,8 @@ describe('a plan for a state that is in sync', () => {
   });
 
   it('rewrites an identical value on request', () => {
-    const live = buildSnapshot({ leases: [ours] });
-    expect(planSite(site, live, { rewrite: true }).changes).toEqual([changeOf('rewrite')]);
+    const snapshot = buildSnapshot({ leases: [bigipReservation] });
+    expect(planSite(site, snapshot, { rewrite: true }).changes).toEqual([changeOf('rewrite')]);
   });
 });
 
@@ -182,12 +186,12 @@ describe('a plan for a lease that differs', () => {
     ).changes;
 
   it('overwrites it, guarded by the revision that was read', () => {
-    const live = RESERVATION.replace('10.245', '10.246');
-    expect(changed(live)).toEqual([
+    const storedValue = RESERVATION.replace('10.245', '10.246');
+    expect(changed(storedValue)).toEqual([
       changeOf('update', {
-        before: JSON.parse(live),
+        before: JSON.parse(storedValue),
         fields: [{ field: 'PublicIP', before: '10.1.10.246', after: '10.1.10.245' }],
-        liveValue: live,
+        liveValue: storedValue,
       }),
     ]);
   });
@@ -240,8 +244,11 @@ describe('a plan for a lease that differs', () => {
     const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
     const value =
       '{"PublicIP":"10.1.10.245","PublicIPv6":"fd00:10:1::245","BackendType":"vxlan","BackendData":{"VtepMAC":"00-0C-29-00-00-01"},"backendv6data":{"vtepmac":"00-0C-29-00-00-02"}}';
-    const live = buildSnapshot({ config: DUAL_NETWORK, leases: [reservation(DUAL_KEY, value)] });
-    expect(planSite(dual, live).findings.map(({ rule, message }) => [rule, message])).toEqual([
+    const snapshot = buildSnapshot({
+      config: DUAL_NETWORK,
+      leases: [reservation(DUAL_KEY, value)],
+    });
+    expect(planSite(dual, snapshot).findings.map(({ rule, message }) => [rule, message])).toEqual([
       [
         'stale-fdb-entry',
         'Every node will keep an unused FDB entry for the old VTEP MAC 00:0c:29:00:00:01. The entry is harmless.',
@@ -260,7 +267,10 @@ describe('reservations that the site does not declare', () => {
   });
 
   it('are kept and reported', () => {
-    const plan = planSite(site, buildSnapshot({ leases: [ours, other('10.244.102.0-24')] }));
+    const plan = planSite(
+      site,
+      buildSnapshot({ leases: [bigipReservation, other('10.244.102.0-24')] }),
+    );
     expect(plan.changes).toEqual([]);
     expect(plan.findings.map(({ rule, object }) => [rule, object])).toEqual([
       ['undeclared-reservation', `${PREFIX}/subnets/10.244.102.0-24`],
@@ -269,7 +279,9 @@ describe('reservations that the site does not declare', () => {
 
   it('are deleted by --prune with a revision check, and without a warning about FDB entries', () => {
     const lease = other('10.244.102.0-24');
-    const plan = planSite(site, buildSnapshot({ leases: [ours, lease] }), { prune: true });
+    const plan = planSite(site, buildSnapshot({ leases: [bigipReservation, lease] }), {
+      prune: true,
+    });
     expect(plan.findings).toEqual([]);
     expect(plan.changes).toEqual([
       changeOf('delete', {
@@ -286,14 +298,19 @@ describe('reservations that the site does not declare', () => {
 
   it('may belong to nodes, so deleting them is a disruptive change', () => {
     const old = reservation('10.244.101.0-24', RESERVATION);
-    const dangersAt = (lease: typeof old) =>
-      planSite(site, buildSnapshot({ leases: [ours, lease] }), { prune: true }).dangers;
-    expect(dangersAt(other('10.244.23.0-24'))).toEqual([expect.stringContaining('10.244.23.0-24')]);
-    expect(dangersAt(old)).toEqual([]);
+    const listRisks = (lease: typeof old) =>
+      planSite(site, buildSnapshot({ leases: [bigipReservation, lease] }), { prune: true }).dangers;
+    expect(listRisks(other('10.244.23.0-24'))).toEqual([expect.stringContaining('10.244.23.0-24')]);
+    expect(listRisks(old)).toEqual([]);
   });
 
   it('never include node leases or unparsable keys', () => {
-    const leases = [ours, node(20), reservation('bigip', '{}'), reservation('10.244.103.0-24', '')];
+    const leases = [
+      bigipReservation,
+      node(20),
+      reservation('bigip', '{}'),
+      reservation('10.244.103.0-24', ''),
+    ];
     expect(planSite(site, buildSnapshot({ leases }), { prune: true }).changes).toEqual([]);
   });
 
@@ -307,21 +324,25 @@ describe('reservations that the site does not declare', () => {
   });
 
   it('are deleted before a lease with the same MAC is written, because flanneld deletes their FDB entry', () => {
-    const now = reservation('10.244.101.0-24', RESERVATION);
-    const planned = (leases: readonly (typeof now)[]) =>
+    const newReservation = reservation('10.244.101.0-24', RESERVATION);
+    const planned = (leases: readonly (typeof newReservation)[]) =>
       planSite(moved, buildSnapshot({ leases }), { prune: true }).changes.map(shortly);
-    const gone = 'delete lease subnets/10.244.100.0-24';
-    expect(planned([ours])).toEqual([gone, 'create lease subnets/10.244.101.0-24']);
+    const deletion = 'delete lease subnets/10.244.100.0-24';
+    expect(planned([bigipReservation])).toEqual([deletion, 'create lease subnets/10.244.101.0-24']);
     const again = 'rewrite lease subnets/10.244.101.0-24';
-    expect(planned([ours, now])).toEqual([gone, again]);
+    expect(planned([bigipReservation, newReservation])).toEqual([deletion, again]);
     const misspelt = reservation('10.244.101.0_24', RESERVATION);
-    expect(planned([ours, now, misspelt])).toEqual([gone, again]);
+    expect(planned([bigipReservation, newReservation, misspelt])).toEqual([deletion, again]);
   });
 
   it('are kept while the tunnel has a self IP in their subnet', () => {
-    const now = reservation('10.244.101.0-24', RESERVATION);
+    const newReservation = reservation('10.244.101.0-24', RESERVATION);
     const options = { prune: true, bigipsNeedingOldLease: moved.bigips };
-    const { changes, findings } = planSite(moved, buildSnapshot({ leases: [ours, now] }), options);
+    const { changes, findings } = planSite(
+      moved,
+      buildSnapshot({ leases: [bigipReservation, newReservation] }),
+      options,
+    );
     expect(changes).toEqual([]);
     expect(findings.find(({ rule }) => rule === 'undeclared-reservation')?.fix?.toString()).toBe(
       'bigip-1 still uses this reservation. When the declared self IP is the only one left on its tunnel, run `flannel-bigip apply --prune` to delete the reservation.',
@@ -341,7 +362,7 @@ describe('reservations that the site does not declare', () => {
   });
 
   it('of another family than the network count as undeclared', () => {
-    const leases = [ours, other(DUAL_KEY)];
+    const leases = [bigipReservation, other(DUAL_KEY)];
     const plan = planSite(site, buildSnapshot({ leases }), { prune: true });
     expect(plan.changes.map(shortly)).toEqual([`delete lease subnets/${DUAL_KEY}`]);
   });
@@ -349,11 +370,11 @@ describe('reservations that the site does not declare', () => {
 
 describe('a removal', () => {
   it('of an unparsable value records the raw text for the concurrency check', () => {
-    const live = buildSnapshot({ leases: [reservation('bigip', 'x', { revision: '5' })] });
-    const [lease] = live.leases;
-    const gone = { about: null, before: 'x', after: null, value: null, liveValue: 'x' };
-    expect(lease && buildLeaseRemoval(lease, live)).toEqual(
-      changeOf('delete', { ...gone, object: `${PREFIX}/subnets/bigip`, revision: '5' }),
+    const snapshot = buildSnapshot({ leases: [reservation('bigip', 'x', { revision: '5' })] });
+    const [lease] = snapshot.leases;
+    const deletedFields = { about: null, before: 'x', after: null, value: null, liveValue: 'x' };
+    expect(lease && buildLeaseRemoval(lease, snapshot)).toEqual(
+      changeOf('delete', { ...deletedFields, object: `${PREFIX}/subnets/bigip`, revision: '5' }),
     );
   });
 });
@@ -361,7 +382,7 @@ describe('a removal', () => {
 describe('a plan for a config that differs', () => {
   it('updates it, guarded by the revision, and asks for restarts', () => {
     const config = '{"network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}';
-    const plan = planSite(site, buildSnapshot({ config, leases: [ours] }));
+    const plan = planSite(site, buildSnapshot({ config, leases: [bigipReservation] }));
     expect(plan.changes).toEqual([
       changeOf('update', {
         ...CONFIG_CHANGE,
@@ -416,8 +437,8 @@ describe('a plan for a config that differs', () => {
     ],
   ])('reports the disruptive changes of %s', (_, network, dangers) => {
     const next = buildSite({ network: { ...NETWORK, ...network } });
-    const live = buildSnapshot({ leases: [ours, node(20), node(21), node(30)] });
-    expect(planSite(next, live).dangers).toEqual(dangers);
+    const snapshot = buildSnapshot({ leases: [bigipReservation, node(20), node(21), node(30)] });
+    expect(planSite(next, snapshot).dangers).toEqual(dangers);
   });
 
   it('reports no disruptive change for the VNI that nodes still use, even if etcd has another', () => {
@@ -453,14 +474,14 @@ describe('a plan for a config that differs', () => {
   });
 
   it('reports the nodes that would change subnet when an unparsable config is replaced', () => {
-    const live = buildSnapshot({ config: 'no JSON', leases: [node(5), node(20)] });
-    expect(planSite(site, live).dangers).toEqual([
+    const snapshot = buildSnapshot({ config: 'no JSON', leases: [node(5), node(20)] });
+    expect(planSite(site, snapshot).dangers).toEqual([
       '1 running node would get a different subnet when flanneld restarts: 10.244.5.0-24.',
     ]);
   });
 
   it('reports no disruptive change if there are no nodes', () => {
     const next = buildSite({ network: { ...NETWORK, Backend: { Type: 'vxlan', VNI: 7 } } });
-    expect(planSite(next, buildSnapshot({ leases: [ours] })).dangers).toEqual([]);
+    expect(planSite(next, buildSnapshot({ leases: [bigipReservation] })).dangers).toEqual([]);
   });
 });

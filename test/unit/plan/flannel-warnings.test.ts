@@ -28,8 +28,8 @@ function worker(n: number, publicIP = `10.1.10.${n}`, backend = 'vxlan'): KubeNo
 }
 
 function findingsOf(rule: string, site: Site, observed: Partial<ObservedState> = {}) {
-  const live = { etcd: NOT_READ, host: NOT_READ, nodes: read([worker(11)]), bigips: new Map() };
-  const { findings } = planApply(site, { ...live, ...observed }, () => true);
+  const defaults = { etcd: NOT_READ, host: NOT_READ, nodes: read([worker(11)]), bigips: new Map() };
+  const { findings } = planApply(site, { ...defaults, ...observed }, () => true);
   return findings.filter((finding) => finding.rule === rule);
 }
 
@@ -79,20 +79,20 @@ describe('vxlan-port-assumed', () => {
 
 describe('vxlan-port', () => {
   const managed = { ...BIGIP, management: { url: 'https://bigip-1.example.com' } };
-  const rulesOf = (parts: object) => {
+  const listRuleIds = (parts: object) => {
     const header = { apiVersion: 'flannel-bigip/v1', kind: 'Site', name: 'site-a' };
     const text = JSON.stringify({ ...header, network: withPort(4789), ...parts });
     return checkDocument(text, 'site.json', { api: 'v3' }).findings.map(({ rule }) => rule);
   };
 
   it('is reported only if apply cannot set the port', () => {
-    expect(rulesOf({ bigips: [BIGIP] })).toContain('vxlan-port');
-    expect(rulesOf({ bigips: [managed] })).toEqual([]);
+    expect(listRuleIds({ bigips: [BIGIP] })).toContain('vxlan-port');
+    expect(listRuleIds({ bigips: [managed] })).toEqual([]);
   });
 
   it('can still be ignored for a managed BIG-IP', () => {
     const ignore = [{ rule: 'vxlan-port', reason: 'Talos' }];
-    expect(rulesOf({ bigips: [managed], ignore })).toEqual([]);
+    expect(listRuleIds({ bigips: [managed], ignore })).toEqual([]);
   });
 });
 

@@ -27,7 +27,7 @@ function carriedOut(
 ) {
   let revision = 5_000;
   let { config } = target.snapshot;
-  const leases = new Map(target.snapshot.leases.map((one) => [one.key, one]));
+  const leases = new Map(target.snapshot.leases.map((lease) => [lease.key, lease]));
   const record: Record<string, string> = { ...written };
   for (const change of changes) {
     const { object: key, kind, value, ttl } = change;
@@ -46,7 +46,7 @@ function carriedOut(
   return { target: decodeSnapshot(snapshot), written: record };
 }
 
-const withTtl = (one: StoredKey, ttl: number): StoredKey => ({ ...one, ttl });
+const withTtl = (lease: StoredKey, ttl: number): StoredKey => ({ ...lease, ttl });
 
 describe('a migration', () => {
   it('into an empty store copies all, the config last', () => {
@@ -85,10 +85,10 @@ describe('a migration', () => {
   });
 
   it('reports a conflict between a reservation and a node lease with the same key', () => {
-    const there = withTtl(node(11, RESERVATION), 900);
+    const existingLease = withTtl(node(11, RESERVATION), 900);
     const { changes, findings } = plan(
       buildSnapshot({ leases: [reservation('10.244.11.0-24', RESERVATION)] }),
-      buildSnapshot({ leases: [there] }),
+      buildSnapshot({ leases: [existingLease] }),
     );
     expect(changes).toEqual([]);
     expect(findings.map(({ rule }) => rule)).toEqual(['target-differs']);
@@ -131,9 +131,9 @@ describe('a migration', () => {
 });
 
 describe('a restore', () => {
-  const kept = buildSnapshot({ leases: [node(11), reservation('10.244.100.0-24', RESERVATION)] });
-  const restored = (live: DecodedSnapshot, withNodes = true) => {
-    const { changes, findings } = planEtcdRestore(kept, live, withNodes);
+  const backup = buildSnapshot({ leases: [node(11), reservation('10.244.100.0-24', RESERVATION)] });
+  const restored = (snapshot: DecodedSnapshot, withNodes = true) => {
+    const { changes, findings } = planEtcdRestore(backup, snapshot, withNodes);
     return {
       changes: changes.map(({ object, ttl }) => [object.slice(PREFIX.length + 1), ttl]),
       rules: findings.map(({ rule }) => rule),
@@ -153,8 +153,8 @@ describe('a restore', () => {
     ],
   ])(
     'into %s writes the config last, so that nodes that wait for it keep their subnets',
-    (_, live) => {
-      expect(restored(live).changes).toEqual([...LEASES, ['config', null]]);
+    (_, snapshot) => {
+      expect(restored(snapshot).changes).toEqual([...LEASES, ['config', null]]);
     },
   );
 
@@ -167,7 +167,7 @@ describe('a restore', () => {
   });
 
   it('keeps the subnet that a node has acquired since the backup', () => {
-    const live = buildSnapshot({ leases: [node(50, { PublicIP: '10.1.10.11' })] });
-    expect(restored(live)).toEqual({ changes: [LEASES[0]], rules: ['newer-lease'] });
+    const snapshot = buildSnapshot({ leases: [node(50, { PublicIP: '10.1.10.11' })] });
+    expect(restored(snapshot)).toEqual({ changes: [LEASES[0]], rules: ['newer-lease'] });
   });
 });

@@ -18,13 +18,13 @@ import { IN_SYNC_DEVICE } from './bigip/states.ts';
 
 describe('a BIG-IP whose subnet a node has taken', () => {
   const etcd = buildEtcdOnlyState(buildSnapshot({ leases: [node(20), node(1, {}, BIGIP_KEY)] }));
-  const live: ObservedState = {
+  const observed: ObservedState = {
     ...etcd,
     bigips: new Map([['bigip-1', read({ device: IN_SYNC_DEVICE, unsaved: null })]]),
   };
   const { changes, findings } = planApply(
     buildSite({ bigips: [{ ...BIGIP, cis: false }] }),
-    live,
+    observed,
     () => true,
   );
 
@@ -36,18 +36,20 @@ describe('a BIG-IP whose subnet a node has taken', () => {
   });
 
   it('gets no route there, which would cover the next hops of all other nodes', () => {
-    const routes = changes.filter((one) => one.kind === 'device' && one.target === 'route');
+    const routes = changes.filter(
+      (change) => change.kind === 'device' && change.target === 'route',
+    );
     expect(routes.map(({ after }) => after)).toMatchObject([{ network: '10.244.20.0/24' }]);
   });
 });
 
 const LEASED = buildEtcdOnlyState(buildSnapshot({ leases: [node(20)] }));
-const UNASKED_FOR = { state: 'skipped', why: 'nobody asks for it' } as const;
+const SKIPPED = { state: 'skipped', why: 'not requested' } as const;
 const LOST = { state: 'failed', at: 'etcd', why: new CliError('cannot reach etcd') } as const;
 
 it.each<[string, ObservedState['etcd'], boolean, string]>([
   ['is recreated with --replace', LEASED.etcd, true, 'apply --replace`. Impact: all traffic'],
-  ['is recreated with --replace if etcd is not selected', UNASKED_FOR, true, 'apply --replace'],
+  ['is recreated with --replace if etcd is not selected', SKIPPED, true, 'apply --replace'],
   ['is kept while etcd is unreachable', LOST, false, "Restore access to flannel's leases first"],
 ])('a tunnel with the wrong key %s', (_, etcd, isReplaced, advice) => {
   const tunnel = IN_SYNC_DEVICE.tunnel && { ...IN_SYNC_DEVICE.tunnel, key: 2 };

@@ -122,7 +122,7 @@ describe('ignore in a site file', () => {
   ])('rejects an entry with %s', (_, entry, rule) => {
     const { findings, site } = checkDocument(withIgnore(edited(SITE, PORT), entry), 'site.yaml');
     expect(site).toBeNull();
-    expect(findings.map((one) => one.rule)).toContain(rule);
+    expect(findings.map((finding) => finding.rule)).toContain(rule);
   });
 });
 

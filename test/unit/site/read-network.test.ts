@@ -32,7 +32,7 @@ it.each([
   ['calico', '10.244.0.0/16', 'or a list of CIDRs if cni is set'],
 ])('%s rejects the network %j', (cni, network, message) => {
   const errors = checked(cni, network).findings.filter(({ severity }) => severity === 'error');
-  expect(errors.map((one) => one.message).join()).toContain(message);
+  expect(errors.map((error) => error.message).join()).toContain(message);
 });
 
 it.each([
@@ -43,6 +43,6 @@ it.each([
   ['a pool beside the nodes', ['10.1.128.0/24'], ['10.1.128.0/17']],
   ['two families', ['10.48.1.0/24', 'fd00:48:0:1::/64'], ['10.48.0.0/16', 'fd00:48::/48']],
 ])('infers cluster CIDRs that exclude the node IPs, for %s', (_, podCIDRs, networks) => {
-  const nodes = podCIDRs.map((one, i) => kubeNode(11 + i, { podCIDRs: [one] }));
+  const nodes = podCIDRs.map((podCIDR, i) => kubeNode(11 + i, { podCIDRs: [podCIDR] }));
   expect(inferClusterCidrs(nodes, false).map(formatSubnet)).toEqual(networks);
 });

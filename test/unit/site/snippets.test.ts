@@ -42,26 +42,31 @@ function selfIpIn({ fix = '' }: Finding): string | null {
 }
 
 /** The site file after a person has done what a finding says, and nothing else. */
-function obeyed(document: Document, finding: Finding): Document {
+function followFix(document: Document, finding: Finding): Document {
   const fix = finding.fix?.toString() ?? '';
   const selfIp = selfIpIn(finding);
   const known = selfIp ? { ...KNOWN, 'SELF-IP': selfIp } : KNOWN;
-  const text = Object.entries(known).reduce((all, [from, to]) => all.replaceAll(from, to), fix);
+  const text = Object.entries(known).reduce(
+    (replaced, [from, to]) => replaced.replaceAll(from, to),
+    fix,
+  );
   const entries = [...text.matchAll(ENTRY)].map(([, entry = '']) => parse(entry) as Entry);
-  const kept = document.bigips.filter((one) => !entries.some(({ name }) => name === one.name));
-  const changed: Document = structuredClone({ ...document, bigips: [...kept, ...entries] });
-  const [, gone = '', pairs, inside, where = ''] = KEYS.exec(text) ?? [];
+  const otherBigips = document.bigips.filter(
+    (bigip) => !entries.some(({ name }) => name === bigip.name),
+  );
+  const changed: Document = structuredClone({ ...document, bigips: [...otherBigips, ...entries] });
+  const [, removedKeys = '', pairs, inside, where = ''] = KEYS.exec(text) ?? [];
   if (pairs === undefined && entries.length === 0) {
     if (selfIp) return document;
     throw new Error(`nothing to paste in: ${fix}`);
   }
   const unit = changed.bigips.find(({ name }) => name === where);
   const steps = unit ? [inside ?? []].flat() : where.split('.').filter((key) => key !== '');
-  const mapping = steps.reduce<Record<string, unknown>>((one, key) => {
-    one[key] ??= {};
-    return one[key] as Record<string, unknown>;
+  const mapping = steps.reduce<Record<string, unknown>>((parent, key) => {
+    parent[key] ??= {};
+    return parent[key] as Record<string, unknown>;
   }, unit ?? changed);
-  delete changed[gone];
+  delete changed[removedKeys];
   Object.assign(mapping, parse(`{ ${pairs ?? ''} }`));
   return changed;
 }
@@ -72,24 +77,30 @@ function check(document: Document) {
 
 function machine(n: number, parts: Partial<KubeNode> = {}): KubeNode {
   const annotations = buildFlannelAnnotations(`10.1.10.${n}`, `0a:00:00:00:00:${n}`);
-  const own = { podCIDRs: [`10.244.${n}.0/24`], kubelet: 'v1.31.2', annotations };
-  return kubeNode(n, { ...own, ...parts });
+  const nodeFields = { podCIDRs: [`10.244.${n}.0/24`], kubelet: 'v1.31.2', annotations };
+  return kubeNode(n, { ...nodeFields, ...parts });
 }
 
-function annotated(n: number, more: Readonly<Record<string, string>>): KubeNode {
-  return machine(n, { annotations: { ...machine(n).annotations, ...more } });
+function annotated(n: number, extraAnnotations: Readonly<Record<string, string>>): KubeNode {
+  return machine(n, { annotations: { ...machine(n).annotations, ...extraAnnotations } });
 }
 
 function planned(document: Document, nodes: readonly KubeNode[], device: DeviceState) {
   const { site, findings } = check(document);
   if (site === null) throw new Error(`the file is invalid: ${JSON.stringify(findings)}`);
   const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
-  const live = { etcd: NOT_READ, host: NOT_READ, nodes: read(nodes), bigips, flannelConfig: '' };
-  return planApply(site, live, () => true).findings;
+  const observed = {
+    etcd: NOT_READ,
+    host: NOT_READ,
+    nodes: read(nodes),
+    bigips,
+    flannelConfig: '',
+  };
+  return planApply(site, observed, () => true).findings;
 }
 
 /** A Node in another network than the BIG-IP. */
-function afar(n: number, parts: Partial<KubeNode> = {}): KubeNode {
+function buildRemoteNode(n: number, parts: Partial<KubeNode> = {}): KubeNode {
   const ip = `10.20.30.${n}`;
   const annotations = buildFlannelAnnotations(ip, `0a:00:00:00:00:${n}`);
   return machine(n, { internalIPs: [ip], annotations, ...parts });
@@ -97,12 +108,12 @@ function afar(n: number, parts: Partial<KubeNode> = {}): KubeNode {
 
 /** A BIG-IP with another self IP. */
 function withSelfIp(device: DeviceState, address: string): DeviceState {
-  const more = UNCONFIGURED_DEVICE.selfIps.map((one) => ({
-    ...one,
+  const extraSelfIps = UNCONFIGURED_DEVICE.selfIps.map((selfIp) => ({
+    ...selfIp,
     path: '/Common/nodes',
     address,
   }));
-  return { ...device, selfIps: [...device.selfIps, ...more] };
+  return { ...device, selfIps: [...device.selfIps, ...extraSelfIps] };
 }
 
 const BACKEND = 'flannel.alpha.coreos.com/backend';
@@ -159,21 +170,21 @@ it.each<Case>([
   [
     'gateway-unreachable',
     { ...IN_NODES, bigips: [ROUTED] },
-    [afar(11), afar(12)],
+    [buildRemoteNode(11), buildRemoteNode(12)],
     withSelfIp(UNCONFIGURED_DEVICE, '10.0.0.5/8'),
   ],
   ...['10.20.30.245', '10.9.9.245'].map(
     (publicIP): Case => [
       'gateway-unreachable',
       { ...IN_NODES, bigips: [{ ...ROUTED, publicIP }] },
-      [machine(11), afar(12)],
+      [machine(11), buildRemoteNode(12)],
     ],
   ),
-  ['gateway-unreachable', { ...IN_NODES, bigips: [ROUTED] }, [machine(11), afar(12)]],
+  ['gateway-unreachable', { ...IN_NODES, bigips: [ROUTED] }, [machine(11), buildRemoteNode(12)]],
   [
     'gateway-unreachable',
     { ...HEAD, cni: 'calico', network: ['10.244.0.0/16'], bigips: [ROUTED] },
-    [machine(11), afar(12, { network: 'calico' })],
+    [machine(11), buildRemoteNode(12, { network: 'calico' })],
   ],
   [
     'gateway-unreachable',
@@ -224,13 +235,15 @@ it.each<Case>([
 ])(
   '%s: applying the fix from diff gives a valid site file and resolves the finding: %#',
   (rule, document, nodes, device = UNCONFIGURED_DEVICE) => {
-    const found = planned(document, nodes, device).find((one) => one.rule === rule);
-    if (found === undefined) throw new Error('the case does not show it');
-    const selfIp = selfIpIn(found);
-    const then = selfIp ? withSelfIp(device, `${selfIp}/24`) : device;
-    const left = planned(obeyed(document, found), nodes, then).map((one) => one.rule);
-    expect(left).not.toContain(rule);
-    if (selfIp) expect(left).toEqual([]);
+    const reported = planned(document, nodes, device).find((finding) => finding.rule === rule);
+    if (reported === undefined) throw new Error('the case does not show it');
+    const selfIp = selfIpIn(reported);
+    const fixedDevice = selfIp ? withSelfIp(device, `${selfIp}/24`) : device;
+    const remainingRules = planned(followFix(document, reported), nodes, fixedDevice).map(
+      (finding) => finding.rule,
+    );
+    expect(remainingRules).not.toContain(rule);
+    if (selfIp) expect(remainingRules).toEqual([]);
   },
 );
 
@@ -242,17 +255,21 @@ it.each<[rule: string, document: Document]>([
 ])(
   '%s: applying the fix from validate gives a valid site file and resolves the finding',
   (rule, document) => {
-    const found = check(document).findings.find((one) => one.rule === rule);
-    if (found === undefined) throw new Error('the case does not show it');
-    const after = check(obeyed(document, found));
-    expect(after.findings.filter((one) => one.severity === 'error' || one.rule === rule)).toEqual(
-      [],
-    );
+    const reported = check(document).findings.find((finding) => finding.rule === rule);
+    if (reported === undefined) throw new Error('the case does not show it');
+    const after = check(followFix(document, reported));
+    expect(
+      after.findings.filter((finding) => finding.severity === 'error' || finding.rule === rule),
+    ).toEqual([]);
   },
 );
 
 it('reports a missing self IP once, although it makes every node unreachable', () => {
   const document = { ...IN_NODES, bigips: [{ ...ROUTED, publicIP: '10.20.30.245' }] };
-  const found = planned(document, [afar(11), afar(12)], UNCONFIGURED_DEVICE);
-  expect(found.map(({ rule }) => rule)).toEqual(['gateway-unreachable']);
+  const findings = planned(
+    document,
+    [buildRemoteNode(11), buildRemoteNode(12)],
+    UNCONFIGURED_DEVICE,
+  );
+  expect(findings.map(({ rule }) => rule)).toEqual(['gateway-unreachable']);
 });

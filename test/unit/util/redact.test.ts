@@ -35,7 +35,9 @@ describe('redaction', () => {
         fc.pre(!'********'.includes(known));
         const value = { [`a${known}`]: [`${around}${known}`, { deep: `${known}${around}` }] };
         const parts = Object.entries(redactSecrets(value, [known])).flat(3);
-        const text = parts.map((one) => (typeof one === 'string' ? one : Object.values(one)[0]));
+        const text = parts.map((part) =>
+          typeof part === 'string' ? part : Object.values(part)[0],
+        );
         for (const part of text) expect(part).not.toContain(known);
       }),
     );

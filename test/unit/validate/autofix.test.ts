@@ -5,11 +5,15 @@ import { parseSubnet } from '../../../src/net/address.ts';
 import { applyAutomaticFixes, checkDocument } from '../../../src/validate/document.ts';
 import { DUAL, edited, SITE } from '../site/rules/sites.ts';
 
-const RESERVED = [parseSubnet('10.244.100.0/24')].filter((one): one is Subnet => one !== null);
-const RESERVED6 = [parseSubnet('fd00:10:244:64::/64')].filter((one): one is Subnet => one !== null);
+const RESERVED = [parseSubnet('10.244.100.0/24')].filter(
+  (subnet): subnet is Subnet => subnet !== null,
+);
+const RESERVED6 = [parseSubnet('fd00:10:244:64::/64')].filter(
+  (subnet): subnet is Subnet => subnet !== null,
+);
 
-function lines(...all: readonly string[]): string {
-  return `${all.join('\n')}\n`;
+function lines(...texts: readonly string[]): string {
+  return `${texts.join('\n')}\n`;
 }
 
 describe('--fix on a standalone network config with a reserved BIG-IP subnet', () => {
@@ -220,7 +224,7 @@ describe('--fix on arbitrary configs', () => {
     .record({
       network: fc.tuple(
         key('Network'),
-        address.map((one) => `${one}/16`),
+        address.map((ip) => `${ip}/16`),
       ),
       min: fc.option(fc.tuple(key('SubnetMin'), address)),
       max: fc.option(fc.tuple(key('SubnetMax'), address)),

@@ -315,6 +315,6 @@ describe('the kubernetes section of a site file', () => {
   ])('is rejected at the invalid value: %j', (text, rule, pointer) => {
     const { site, findings } = withKubernetes(text);
     expect(site).toBeNull();
-    expect(findings.map((one) => [one.rule, one.path])).toEqual([[rule, pointer]]);
+    expect(findings.map((finding) => [finding.rule, finding.path])).toEqual([[rule, pointer]]);
   });
 });

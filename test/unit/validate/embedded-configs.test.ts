@@ -111,7 +111,7 @@ describe('a network config is found, with its position in the file,', () => {
 });
 
 describe("values of flannel's chart", () => {
-  const judged = (text: string) => {
+  const validateMarked = (text: string) => {
     const { text: plain, line, column } = marked(text);
     const { findings, lines, inKubernetes } = checkDocument(plain, 'values.yaml');
     expect(inKubernetes).toBe(true);
@@ -135,7 +135,7 @@ describe("values of flannel's chart", () => {
       'kube-flannel:\n  podCidr: «10.88.4.1/16\n  flannel: { backend: vxlan }\n',
     ],
   ])('are checked as the ConfigMap that they become: %s', (_, text) => {
-    const { found, at } = judged(text);
+    const { found, at } = validateMarked(text);
     expect(found).toEqual([at]);
   });
 
@@ -144,7 +144,7 @@ describe("values of flannel's chart", () => {
     'flannel: { backend: host-gw, image: { tag: v0.28.9 } }\n',
     'podCidr: ""\npodCidrv6: fd00:10:88::/48\nflannel: { backend: vxlan, vni: 1, directRouting: true }\n',
   ])('are valid: %j', (text) => {
-    expect(judged(`«${text}`).found).toEqual([]);
+    expect(validateMarked(`«${text}`).found).toEqual([]);
   });
 });
 

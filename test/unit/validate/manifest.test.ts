@@ -32,7 +32,7 @@ metadata:
 `;
 }
 
-function found(text: string, name = 'kube-flannel.yml') {
+function listFindings(text: string, name = 'kube-flannel.yml') {
   const { kind, findings, lines } = checkDocument(text, name);
   const places = findings.map(({ rule, path, span }) => ({
     rule,
@@ -44,12 +44,12 @@ function found(text: string, name = 'kube-flannel.yml') {
 
 describe('a Kubernetes manifest', () => {
   it('is validated by the network config in its ConfigMap', () => {
-    expect(found(manifest(NETWORK))).toEqual({ kind: 'manifest', places: [] });
+    expect(listFindings(manifest(NETWORK))).toEqual({ kind: 'manifest', places: [] });
   });
 
   it('reports findings at their position in the manifest', () => {
     const { text, line, column } = marked(manifest('{"Network":"10.244.0.0/16",«"SubnetMaks":1}'));
-    expect(found(text)).toEqual({
+    expect(listFindings(text)).toEqual({
       kind: 'manifest',
       places: [{ rule: 'unknown-key', path: '/SubnetMaks', line, column }],
     });
@@ -59,7 +59,7 @@ describe('a Kubernetes manifest', () => {
     const config = '{"Network":"10.244.0.0/15","SubnetLen":"24"}';
     const data = { 'net-conf.json': config };
     const text = JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', data });
-    const { kind, places } = found(text, 'cm.json');
+    const { kind, places } = listFindings(text, 'cm.json');
     expect(kind).toBe('manifest');
     const column = text.indexOf('\\"24') + 1;
     expect(places[0]).toEqual({ rule: 'flannel-rejects', path: '/SubnetLen', line: 1, column });
@@ -68,7 +68,7 @@ describe('a Kubernetes manifest', () => {
   it('may be a List', () => {
     const item = { apiVersion: 'v1', kind: 'ConfigMap', data: { 'net-conf.json': '{}' } };
     const list = { apiVersion: 'v1', kind: 'List', items: [{ kind: 'Secret' }, item] };
-    expect(found(JSON.stringify(list), 'list.json').places[0]?.rule).toBe('network-missing');
+    expect(listFindings(JSON.stringify(list), 'list.json').places[0]?.rule).toBe('network-missing');
   });
 
   it('may be an API server list whose items have no kind', () => {
@@ -77,12 +77,12 @@ describe('a Kubernetes manifest', () => {
       apiVersion: 'v1',
       items: [{ data: { 'net-conf.json': '{}' } }],
     };
-    expect(found(JSON.stringify(list), 'list.json').places[0]?.rule).toBe('network-missing');
+    expect(listFindings(JSON.stringify(list), 'list.json').places[0]?.rule).toBe('network-missing');
   });
 
   it('has all of its network configs validated', () => {
     const two = manifest('{"Network":"10.0.0.0/30"}') + manifest('{"Network":"x"}');
-    const rules = found(two).places.filter(({ rule }) => rule === 'flannel-rejects');
+    const rules = listFindings(two).places.filter(({ rule }) => rule === 'flannel-rejects');
     expect(rules).toHaveLength(2);
     expect(rules[1]?.line).toBeGreaterThan(rules[0]?.line ?? Number.POSITIVE_INFINITY);
   });
@@ -99,7 +99,7 @@ describe('a Kubernetes manifest', () => {
     ['with broken JSON', manifest('{"Network"}'), 'flannel-rejects'],
     ['that is no YAML', `${manifest(NETWORK)}---\na: [`, 'syntax'],
   ])('%s is invalid', (_, text, rule) => {
-    expect(found(text).places.map((place) => place.rule)).toEqual([rule]);
+    expect(listFindings(text).places.map((place) => place.rule)).toEqual([rule]);
   });
 });
 
@@ -108,7 +108,7 @@ describe('a manifest for flannel that keeps its leases in Kubernetes', () => {
   const HOST_GW =
     '{"Network":"10.244.0.0/16","SubnetMax":"10.244.200.0","Backend":{"Type":"host-gw"}}';
   const TODAY = ['range-includes-bigip', 'backend-not-vxlan'];
-  const rulesOf = (text: string) => {
+  const listRuleIds = (text: string) => {
     const { findings, inKubernetes } = checkDocument(text, 'x.yaml', { reserved: RESERVED });
     return [inKubernetes, findings.map(({ rule }) => rule)];
   };
@@ -132,7 +132,7 @@ describe('a manifest for flannel that keeps its leases in Kubernetes', () => {
       started({ image: 'ghcr.io/flannel-io/flannel:v0.28.9', args: ['--kube-subnet-mgr'] }),
     ],
   ])('is recognised by %s, and gets only the warning about SubnetMax', (_, text) => {
-    expect(rulesOf(text)).toEqual([true, ['key-unread']]);
+    expect(listRuleIds(text)).toEqual([true, ['key-unread']]);
   });
 
   const withKeys = (keys: object) =>
@@ -172,12 +172,12 @@ describe('a manifest for flannel that keeps its leases in Kubernetes', () => {
       }).replace('name: mine', 'name: kube-flannel-cfg'),
     ],
   ])('is not %s', (_, text) => {
-    expect(rulesOf(text)).toEqual([false, TODAY]);
+    expect(listRuleIds(text)).toEqual([false, TODAY]);
   });
 
   it("may be values of flannel's chart", () => {
     const values = 'podCidr: 10.244.0.0/16\nflannel:\n  backend: host-gw\n';
-    expect(rulesOf(values)).toEqual([true, []]);
+    expect(listRuleIds(values)).toEqual([true, []]);
   });
 
   it('still accepts --ignore for etcd-only findings', () => {
@@ -200,6 +200,6 @@ describe('a file that resembles a manifest', () => {
     const { text, line } = marked(
       'apiVersion: flannel-bigip/v1\n---\n«apiVersion: flannel-bigip/v1\n',
     );
-    expect(found(text).places).toEqual([{ rule: 'syntax', path: '', line, column: 1 }]);
+    expect(listFindings(text).places).toEqual([{ rule: 'syntax', path: '', line, column: 1 }]);
   });
 });

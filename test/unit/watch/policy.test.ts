@@ -22,7 +22,7 @@ import {
   type SnapshotParts,
 } from '../snapshots.ts';
 
-function liveWith(etcd: SnapshotParts, device?: DeviceState): ObservedState {
+function buildObservedState(etcd: SnapshotParts, device?: DeviceState): ObservedState {
   const none = new Map<string, number>();
   return {
     etcd: read({
@@ -50,34 +50,34 @@ const EVERYTHING = {
   reclaimLease: true,
   ignoreCisEntries: true,
 };
-const harmlessOf = (live: ObservedState) =>
-  planApply(WITHOUT_CIS, live, () => true, EVERYTHING)
+const listSafeChanges = (observed: ObservedState) =>
+  planApply(WITHOUT_CIS, observed, () => true, EVERYTHING)
     .changes.filter(isAutoApplicable)
     .map(({ action, object }) => `${action} ${object}`);
 
 describe('watch, if no node has a lease in etcd', () => {
-  const live = liveWith({ leases: [] }, IN_SYNC_DEVICE);
+  const observed = buildObservedState({ leases: [] }, IN_SYNC_DEVICE);
   const changesOf = (nodes: ObservedState['nodes']) =>
-    createLeaseTasks(WITHOUT_CIS, { ...live, nodes }).flatMap(({ changes }) => changes);
+    createLeaseTasks(WITHOUT_CIS, { ...observed, nodes }).flatMap(({ changes }) => changes);
   const annotations = {
     'flannel.alpha.coreos.com/kube-subnet-manager': 'true',
     'flannel.alpha.coreos.com/backend-data': '{"VNI":1,"VtepMAC":"0a:00:00:00:00:15"}',
   };
-  const why = new CliError('it is not read yet', { exit: EXIT.failed });
+  const error = new CliError('it is not read yet', { exit: EXIT.failed });
 
   it('writes the lease of a BIG-IP, unless flannel keeps its leases in Kubernetes', () => {
-    expect(changesOf(live.nodes)).toHaveLength(1);
+    expect(changesOf(observed.nodes)).toHaveLength(1);
     expect(changesOf(read([kubeNode(21, { annotations })]))).toEqual([]);
   });
 
   it('writes no lease until the Nodes are read', () => {
-    expect(changesOf({ state: 'failed', at: '', why })).toEqual([]);
+    expect(changesOf({ state: 'failed', at: '', why: error })).toEqual([]);
   });
 });
 
 describe('the changes that watch makes unattended', () => {
   it('include restoring leases, annotations, routes, FDB records and ARP entries', () => {
-    expect(harmlessOf(liveWith({ leases: [node(21)] }, IN_SYNC_DEVICE))).toEqual([
+    expect(listSafeChanges(buildObservedState({ leases: [node(21)] }, IN_SYNC_DEVICE))).toEqual([
       'create /Common/fl-tunnel 0a:00:00:00:00:15',
       'create /Common/flannel-site-a-10.244.100.1',
       'create /Common/flannel-site-a-10.244.21.0-24',
@@ -90,23 +90,26 @@ describe('the changes that watch makes unattended', () => {
     const old = reservation('10.244.101.0-24', RESERVATION);
     const leases = [reservation(BIGIP_KEY, RESERVATION), old];
     const config = { Network: '10.0.0.0/8', Backend: { Type: 'vxlan' } };
-    const live = liveWith({ leases, config }, { ...UNCONFIGURED_DEVICE, configsync: true });
-    const { changes } = planApply(WITHOUT_CIS, live, () => true, EVERYTHING);
+    const observed = buildObservedState(
+      { leases, config },
+      { ...UNCONFIGURED_DEVICE, configsync: true },
+    );
+    const { changes } = planApply(WITHOUT_CIS, observed, () => true, EVERYTHING);
 
     expect(changes.map(({ kind }) => kind)).toEqual(
       expect.arrayContaining(['config', 'lease', 'device']),
     );
-    expect(harmlessOf(live)).toEqual([]);
+    expect(listSafeChanges(observed)).toEqual([]);
   });
 
   it('exclude a lease if there is no network config', () => {
-    expect(harmlessOf(liveWith({ config: null }, IN_SYNC_DEVICE))).toEqual([]);
+    expect(listSafeChanges(buildObservedState({ config: null }, IN_SYNC_DEVICE))).toEqual([]);
   });
 });
 
 describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () => {
   const planOf = (device: DeviceState, leases = [node(21)]) =>
-    planApply(WITHOUT_CIS, liveWith({ leases }, device), (place) => place === 'bigip-1');
+    planApply(WITHOUT_CIS, buildObservedState({ leases }, device), (place) => place === 'bigip-1');
 
   it('is blocked while the tunnel is missing', () => {
     expect(rendered(createBigipTask(planOf(UNCONFIGURED_DEVICE), []))).toEqual({
@@ -117,24 +120,24 @@ describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () 
   });
 
   it('is blocked while the self IP is missing, because the next hops would be unreachable', () => {
-    const bare = { ...IN_SYNC_DEVICE, selfIps: UNCONFIGURED_DEVICE.selfIps };
-    expect(createBigipTask(planOf(bare), [])).toMatchObject({ changes: [] });
+    const withoutTunnelSelfIp = { ...IN_SYNC_DEVICE, selfIps: UNCONFIGURED_DEVICE.selfIps };
+    expect(createBigipTask(planOf(withoutTunnelSelfIp), [])).toMatchObject({ changes: [] });
   });
 
   it('updates a new MAC even if another node with running pods has no lease', () => {
     const steps = planOf(IN_SYNC_DEVICE, [node(21), node(22)]).changes as readonly DeviceChange[];
-    const made = stateAfter(
+    const configured = stateAfter(
       IN_SYNC_DEVICE,
-      steps.flatMap((one) =>
-        one.action === 'rewrite' ? [] : [{ ...one, action: one.action, path: one.object }],
+      steps.flatMap((step) =>
+        step.action === 'rewrite' ? [] : [{ ...step, action: step.action, path: step.object }],
       ),
     );
     const members = [{ pool: '/Common/web', address: '10.244.22.7', monitored: 'up' as const }];
     const VtepMAC = '02:00:00:00:00:77';
     const rebooted = node(21, { BackendData: { VNI: 1, VtepMAC } });
     const { changes, objection } = createBigipTask(
-      planOf({ ...made, members }, [rebooted]),
-      made.routes,
+      planOf({ ...configured, members }, [rebooted]),
+      configured.routes,
     );
     expect([objection, ...changes.map(({ action, object }) => `${action} ${object}`)]).toEqual([
       null,
@@ -172,9 +175,9 @@ it('watch deletes only a more-specific route that diverts traffic from a pod sub
     route('10.244.24.0/23', '10.1.10.24'),
     route('10.244.24.0/24', '10.1.10.25'),
   ];
-  const live = liveWith({ leases: [node(21)] }, { ...UNCONFIGURED_DEVICE, routes });
+  const observed = buildObservedState({ leases: [node(21)] }, { ...UNCONFIGURED_DEVICE, routes });
   const { changes } = createBigipTask(
-    planApply(site, live, (place) => place === 'bigip-1'),
+    planApply(site, observed, (place) => place === 'bigip-1'),
     routes,
   );
   expect(changes.map(({ action, object }) => `${action} ${object}`)).toEqual([
@@ -185,15 +188,20 @@ it('watch deletes only a more-specific route that diverts traffic from a pod sub
 it('watch creates routes to directly connected nodes, and reports the others', () => {
   const bigips = [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }];
   const site = buildSite({ bigips });
-  const [own] = UNCONFIGURED_DEVICE.selfIps;
-  const second = { ...own, path: '/Common/b', address: '10.1.20.245/24' } as typeof own & object;
+  const [underlay] = UNCONFIGURED_DEVICE.selfIps;
+  const second = { ...underlay, path: '/Common/b', address: '10.1.20.245/24' } as typeof underlay &
+    object;
   const device = { ...UNCONFIGURED_DEVICE, selfIps: [...UNCONFIGURED_DEVICE.selfIps, second] };
   const leases = [
     node(21),
     node(22, { PublicIP: '10.1.20.22' }),
     node(23, { PublicIP: '10.1.30.23' }),
   ];
-  const plan = planApply(site, liveWith({ leases }, device), (place) => place === 'bigip-1');
+  const plan = planApply(
+    site,
+    buildObservedState({ leases }, device),
+    (place) => place === 'bigip-1',
+  );
   expect(createBigipTask(plan, [])).toMatchObject({
     changes: [{ after: { gateway: '10.1.10.21' } }, { after: { gateway: '10.1.20.22' } }],
     objection: expect.stringMatching(
@@ -209,7 +217,7 @@ const SEEN = new Map([['bigip-1', parseLeaseValue(RESERVATION) as LeaseValue]]);
 describe('the task for the lease of a BIG-IP', () => {
   const site = buildSite();
   const taskOf = (parts: SnapshotParts, declared = site, last = NEVER_SEEN, device?: DeviceState) =>
-    createLeaseTasks(declared, { ...liveWith(parts, device), lastLeases: last })[0];
+    createLeaseTasks(declared, { ...buildObservedState(parts, device), lastLeases: last })[0];
 
   it('overwrites a value that flannel cannot parse', () => {
     const task = taskOf({ leases: [reservation(BIGIP_KEY, 'nonsense')] });
@@ -242,30 +250,37 @@ describe('the task for the lease of a BIG-IP', () => {
   describe('if the site file was edited but apply has not run', () => {
     const moved = buildSite({ bigips: [{ ...BIGIP, publicIP: '10.1.10.246' }] });
     const leases = [reservation(BIGIP_KEY, RESERVATION)];
-    const held = (why: string) => ({ changes: [], objection: expect.stringContaining(why) });
-
-    it.each([
-      ['present', leases],
-      ['deleted', []],
-      ['taken', [node(22, {}, BIGIP_KEY)]],
-    ])('is blocked while the tunnel has the old address (lease: %s)', (_, left) => {
-      const task = taskOf({ leases: left }, moved, SEEN, IN_SYNC_DEVICE);
-      expect(rendered(task)).toMatchObject(held("The tunnel's local address is 10.1.10.245"));
+    const blockedBecause = (reason: string) => ({
+      changes: [],
+      objection: expect.stringContaining(reason),
     });
 
     it.each([
       ['present', leases],
       ['deleted', []],
       ['taken', [node(22, {}, BIGIP_KEY)]],
-    ])('is blocked if only the old address is known (lease: %s)', (_, left) => {
-      const task = taskOf({ leases: left }, moved, SEEN);
-      expect(rendered(task)).toMatchObject(held("The lease's last known public IP is 10.1.10.245"));
+    ])('is blocked while the tunnel has the old address (lease: %s)', (_, remainingLease) => {
+      const task = taskOf({ leases: remainingLease }, moved, SEEN, IN_SYNC_DEVICE);
+      expect(rendered(task)).toMatchObject(
+        blockedBecause("The tunnel's local address is 10.1.10.245"),
+      );
+    });
+
+    it.each([
+      ['present', leases],
+      ['deleted', []],
+      ['taken', [node(22, {}, BIGIP_KEY)]],
+    ])('is blocked if only the old address is known (lease: %s)', (_, remainingLease) => {
+      const task = taskOf({ leases: remainingLease }, moved, SEEN);
+      expect(rendered(task)).toMatchObject(
+        blockedBecause("The lease's last known public IP is 10.1.10.245"),
+      );
     });
 
     it('is blocked while the tunnel has a different MAC', () => {
       const other = buildSite({ bigips: [{ ...BIGIP, vtepMAC: '00:0c:29:2e:db:77' }] });
       expect(rendered(taskOf({ leases }, other, SEEN, IN_SYNC_DEVICE))).toMatchObject(
-        held("The tunnel's MAC is 00:0c:29"),
+        blockedBecause("The tunnel's MAC is 00:0c:29"),
       );
     });
 
@@ -288,9 +303,9 @@ describe('the task for the lease of a BIG-IP', () => {
   });
 
   it('is blocked until a managed BIG-IP has been read', () => {
-    const why = new CliError('no answer', { exit: EXIT.failed });
-    const unread = new Map([['bigip-1', { state: 'failed', at: '', why } as const]]);
-    const [task] = createLeaseTasks(site, { ...liveWith({}), bigips: unread });
+    const error = new CliError('no answer', { exit: EXIT.failed });
+    const unread = new Map([['bigip-1', { state: 'failed', at: '', why: error } as const]]);
+    const [task] = createLeaseTasks(site, { ...buildObservedState({}), bigips: unread });
     expect(rendered(task)).toMatchObject({
       changes: [],
       objection: expect.stringContaining('tunnel on bigip-1 is unknown'),

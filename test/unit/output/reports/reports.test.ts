@@ -18,7 +18,7 @@ const ignoring = validated(
   'site.yaml',
   `${edited(SITE, [['{ Type: vxlan }', '{ Type: vxlan, GBP: true }']])}ignore: [{ rule: vxlan-gbp, reason: "tested, <all> of it" }]\n`,
 );
-const gone: ValidatedFile = {
+const unreadable: ValidatedFile = {
   file: 'gone.json',
   path: 'gone.json',
   kind: null,
@@ -29,9 +29,9 @@ const gone: ValidatedFile = {
   lines: null,
 };
 const NONE: ValidationResult = { files: [], notices: [], fixed: 0, fixable: 0, skipped: 0 };
-const ALL: ValidationResult = {
+const MIXED_RESULT: ValidationResult = {
   ...NONE,
-  files: [good, warned, bad, ignoring, gone],
+  files: [good, warned, bad, ignoring, unreadable],
   skipped: 3,
   notices: [
     {
@@ -46,7 +46,7 @@ const ALL: ValidationResult = {
 
 async function report(
   format: keyof typeof REPORT_FORMATTERS,
-  validation: Partial<ValidationResult> = ALL,
+  validation: Partial<ValidationResult> = MIXED_RESULT,
 ): Promise<string> {
   return REPORT_FORMATTERS[format]({ ...NONE, ...validation }, PLAIN);
 }
@@ -327,7 +327,9 @@ describe('the SARIF report', () => {
   it('describes every rule and links to its documentation', async () => {
     const { runs } = JSON.parse(await report('sarif', {}));
     const [{ tool }] = runs;
-    const rule = tool.driver.rules.find((one: { id: string }) => one.id === 'range-includes-bigip');
+    const rule = tool.driver.rules.find(
+      (rule: { id: string }) => rule.id === 'range-includes-bigip',
+    );
     expect({ name: tool.driver.name, version: tool.driver.version }).toEqual({
       name: PROGRAM,
       version: VERSION,
@@ -347,7 +349,7 @@ describe('the SARIF report', () => {
   });
 
   it('uses an absolute URI for a file outside the checkout', async () => {
-    const outside = { ...gone, path: '/var/a b/ü.json' };
+    const outside = { ...unreadable, path: '/var/a b/ü.json' };
     const { runs } = JSON.parse(await report('sarif', { files: [outside] }));
     expect(runs[0].results[0].locations[0].physicalLocation.artifactLocation.uri).toBe(
       'file:///var/a%20b/%C3%BC.json',

@@ -33,8 +33,11 @@ function manualRoute(subnet: number, values: Partial<Route> = {}): Route {
 function plan(state: Partial<DeviceState>, adopt: string | null) {
   const device = { ...UNCONFIGURED_DEVICE, ...state };
   const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
-  const live = { ...buildEtcdOnlyState(buildSnapshot({ leases: [node(23), node(24)] })), bigips };
-  const planned = planApply(SITE, live, (place) => place === 'bigip-1', {
+  const observed = {
+    ...buildEtcdOnlyState(buildSnapshot({ leases: [node(23), node(24)] })),
+    bigips,
+  };
+  const planned = planApply(SITE, observed, (place) => place === 'bigip-1', {
     ...DEFAULT_APPLY_OPTIONS,
     adopt,
   });

@@ -13,42 +13,44 @@ const OTHER = { ...ROUTED, name: 'bigip-2', publicIP: '10.1.10.246' };
 const PEER = { hostname: 'lb2.example.com', failoverState: 'standby', address: '10.1.1.246' };
 const UNIT: DeviceState = { ...UNCONFIGURED_DEVICE, peers: [PEER] };
 
-function told(bigips: readonly object[], read2: object | null = null, unit = UNIT) {
+function planFindings(bigips: readonly object[], read2: object | null = null, unit = UNIT) {
   const units = new Map([['bigip-1', read({ device: unit, unsaved: null })]]);
   if (read2)
     units.set('bigip-2', read({ device: { ...UNCONFIGURED_DEVICE, ...read2 }, unsaved: null }));
-  const live = { ...buildEtcdOnlyState(buildSnapshot({ leases: [node(20)] })), bigips: units };
-  const { findings } = planApply(buildSite({ bigips: [...bigips] }), live, () => true);
+  const observed = { ...buildEtcdOnlyState(buildSnapshot({ leases: [node(20)] })), bigips: units };
+  const { findings } = planApply(buildSite({ bigips: [...bigips] }), observed, () => true);
   return findings.filter(({ rule }) => rule === 'peer-missing');
 }
 
 it('reports an HA peer that is missing from the site file, and suggests its entry', () => {
-  const [found, ...more] = told([ROUTED]);
-  expect(more).toEqual([]);
-  expect(found?.message).toContain('lb2.example.com is an HA peer of bigip-1');
-  expect(rendered(found?.fix)).toContain(
+  const [finding, ...otherFindings] = planFindings([ROUTED]);
+  expect(otherFindings).toEqual([]);
+  expect(finding?.message).toContain('lb2.example.com is an HA peer of bigip-1');
+  expect(rendered(finding?.fix)).toContain(
     '{ name: lb2, mode: static-routes, publicIP: PEER-SELF-IP',
   );
-  expect(rendered(found?.fix)).toContain('https://10.1.1.246');
+  expect(rendered(finding?.fix)).toContain('https://10.1.1.246');
 });
 
 it('the entry to add has the port of the other unit, and a fingerprint if that has one', () => {
   const fingerprint = Array(32).fill('AB').join(':');
   const management = { url: 'https://10.1.1.245:8443', fingerprint };
-  expect(rendered(told([{ ...ROUTED, management }])[0]?.fix)).toContain(
+  expect(rendered(planFindings([{ ...ROUTED, management }])[0]?.fix)).toContain(
     'management: { url: https://10.1.1.246:8443, fingerprint: PEER-FINGERPRINT }',
   );
 });
 
 it('the entry to add has an IPv6 address in brackets', () => {
   const unit = { ...UNIT, peers: [{ ...PEER, address: 'fd00:9::2' }] };
-  expect(rendered(told([ROUTED], null, unit)[0]?.fix)).toContain('url: "https://[fd00:9::2]"');
+  expect(rendered(planFindings([ROUTED], null, unit)[0]?.fix)).toContain(
+    'url: "https://[fd00:9::2]"',
+  );
 });
 
 it('a peer is known by its hostname, or may be a BIG-IP that was not read', () => {
-  expect(told([ROUTED, OTHER], { hostname: PEER.hostname })).toEqual([]);
-  expect(told([ROUTED, OTHER])).toEqual([]);
-  expect(told([ROUTED, OTHER], { hostname: 'lb3.example.com' })).toHaveLength(1);
+  expect(planFindings([ROUTED, OTHER], { hostname: PEER.hostname })).toEqual([]);
+  expect(planFindings([ROUTED, OTHER])).toEqual([]);
+  expect(planFindings([ROUTED, OTHER], { hostname: 'lb3.example.com' })).toHaveLength(1);
 });
 
 it('doctor fails if an HA peer is missing from the site file', () => {
@@ -64,14 +66,14 @@ it('routes in /Common stay there while --only leaves the other unit out, and the
   const route = { path, network: '10.244.20.0/24', gateway: '10.1.10.20' };
   const routes = [{ ...route, description: 'flannel-bigip site-a' }];
   const bigips = new Map([['bigip-1', read({ device: { ...UNIT, routes }, unsaved: null })]]);
-  const live = { ...buildEtcdOnlyState(buildSnapshot({ leases: [node(20)] })), bigips };
+  const observed = { ...buildEtcdOnlyState(buildSnapshot({ leases: [node(20)] })), bigips };
   const site = buildSite({ bigips: [ROUTED, OTHER] });
-  const plan = planApply(site, live, (place) => place === 'bigip-1');
+  const plan = planApply(site, observed, (place) => place === 'bigip-1');
 
   expect(plan.changes).toEqual([]);
   expect(plan.findings.map(({ rule, fix }) => [rule, fix])).toEqual([
     ['routes-stay', 'Run the same command without --only.'],
   ]);
-  const text = formatPlan(plan, live, { site: 'site-a', confirmation: 'site-a' }, PLAIN);
+  const text = formatPlan(plan, observed, { site: 'site-a', confirmation: 'site-a' }, PLAIN);
   expect(text).not.toContain('matches the site file');
 });

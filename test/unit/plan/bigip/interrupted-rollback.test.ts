@@ -45,7 +45,7 @@ const SCENARIOS = fc.record({
   lastWriteLimits: fc.array(WRITE_LIMIT, { maxLength: 2 }),
 });
 
-const rulesOf = ({ findings }: Plan) => findings.map(({ rule }) => rule);
+const listRuleIds = ({ findings }: Plan) => findings.map(({ rule }) => rule);
 
 /** Checks that no write has cut off a node that was reachable at the start and is reachable now. */
 function expectNoOutage(lab: RouteLab, reachableAtStart: readonly string[]): void {
@@ -158,7 +158,7 @@ describe('a rollback', () => {
     const plan = lab.planRollback(lab.backups.slice(0, 1));
 
     expect(plan.changes).toEqual([]);
-    expect(rulesOf(plan)).toContain('routes-stay');
+    expect(listRuleIds(plan)).toContain('routes-stay');
   });
 
   it('keeps a route whose original has no recorded next hop', () => {
@@ -172,7 +172,7 @@ describe('a rollback', () => {
     const plan = lab.planRollback(JSON.parse(backups));
     lab.write(plan.changes);
 
-    expect(rulesOf(plan)).toContain('rollback-incomplete');
+    expect(listRuleIds(plan)).toContain('rollback-incomplete');
     expect(lab.routesInto(11)).toEqual([[manualRoute(11)]]);
     expect(lab.routesInto(12)).toEqual([[routeOfSite(SITE_NAME, 12)]]);
   });

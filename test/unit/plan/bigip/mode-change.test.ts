@@ -20,7 +20,7 @@ import {
   RESERVATION,
   reservation,
 } from '../../snapshots.ts';
-import { changed } from './refusals.ts';
+import { applyDeviceChange } from './refusals.ts';
 import { IN_SYNC_DEVICE, stateAfter, UNCONFIGURED_DEVICE } from './states.ts';
 
 const ROUTED = buildSite({
@@ -35,16 +35,19 @@ const HIDING = {
 };
 const OLD = reservation('10.244.100.0-24', RESERVATION);
 
-function liveWith(device: DeviceState | null, more: readonly StoredKey[] = []): ObservedState {
-  const leases = [node(20), node(21), OLD, ...more];
+function buildObservedState(
+  device: DeviceState | null,
+  extraLeases: readonly StoredKey[] = [],
+): ObservedState {
+  const leases = [node(20), node(21), OLD, ...extraLeases];
   const etcd = buildEtcdOnlyState(buildSnapshot({ config: NETWORK, leases }));
   if (device === null) return etcd;
   const value = { device, unsaved: null };
   return { ...etcd, bigips: new Map([['bigip-1', { state: 'read', at: '', value }]]) };
 }
 
-function pruned(live: ObservedState) {
-  const { changes, dangers } = planApply(ROUTED, live, () => true, {
+function pruned(observed: ObservedState) {
+  const { changes, dangers } = planApply(ROUTED, observed, () => true, {
     ...DEFAULT_APPLY_OPTIONS,
     prune: true,
   });
@@ -53,10 +56,14 @@ function pruned(live: ObservedState) {
 }
 
 describe('a BIG-IP with CIS after podRoutes is disabled', () => {
-  const mark = { description: 'flannel-bigip site-a' };
-  const arp = { ...mark, path: '/Common/flannel-site-a-10.244.100.1', ipAddress: '10.244.100.1' };
+  const ownerTag = { description: 'flannel-bigip site-a' };
+  const arp = {
+    ...ownerTag,
+    path: '/Common/flannel-site-a-10.244.100.1',
+    ipAddress: '10.244.100.1',
+  };
   const route = {
-    ...mark,
+    ...ownerTag,
     path: '/Common/flannel-site-a-10.244.20.0-24',
     network: '10.244.20.0/24',
   };
@@ -67,7 +74,10 @@ describe('a BIG-IP with CIS after podRoutes is disabled', () => {
     routes: [{ ...route, gateway: arp.ipAddress }],
   };
   const planOf = (state: DeviceState, prune: boolean) =>
-    planApply(buildSite(), liveWith(state), () => true, { ...DEFAULT_APPLY_OPTIONS, prune });
+    planApply(buildSite(), buildObservedState(state), () => true, {
+      ...DEFAULT_APPLY_OPTIONS,
+      prune,
+    });
 
   it('reports the leftover routes, and prunes them once the entries of CIS reach the same pods', () => {
     expect(planOf(device, false)).toMatchObject({
@@ -92,32 +102,32 @@ describe('a BIG-IP with CIS after podRoutes is disabled', () => {
 
 describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', () => {
   it('keeps what the tunnel needs until it has its routes', () => {
-    const first = pruned(liveWith({ ...UNCONFIGURED_DEVICE, arp: [HIDING] }));
+    const first = pruned(buildObservedState({ ...UNCONFIGURED_DEVICE, arp: [HIDING] }));
     expect(first.steps).toEqual([
       'create flannel-site-a-10.244.20.0-24',
       'create flannel-site-a-10.244.21.0-24',
       'update sys config',
     ]);
-    const made = stateAfter(
+    const deviceAfter = stateAfter(
       { ...UNCONFIGURED_DEVICE, arp: [HIDING] },
-      first.changes.flatMap((one) =>
-        one.kind === 'device' && one.action !== 'rewrite'
-          ? [{ ...one, action: one.action, path: one.object }]
+      first.changes.flatMap((change) =>
+        change.kind === 'device' && change.action !== 'rewrite'
+          ? [{ ...change, action: change.action, path: change.object }]
           : [],
       ),
     );
-    const { findings } = planApply(ROUTED, liveWith(made), () => true);
+    const { findings } = planApply(ROUTED, buildObservedState(deviceAfter), () => true);
     expect(findings.filter(({ severity }) => severity === 'error')).toMatchObject([
       { rule: 'node-arp-entry', object: HIDING.path },
     ]);
-    expect(pruned(liveWith(made))).toMatchObject({
+    expect(pruned(buildObservedState(deviceAfter))).toMatchObject({
       steps: ['delete k8s-10.1.10.20', 'update sys config', 'delete 10.244.100.0-24'],
       dangers: [],
     });
   });
 
   it('deletes floating self IPs of the tunnel first, since they need the others', () => {
-    const [own] = listTunnelSelfIps(IN_SYNC_DEVICE);
+    const [tunnelSelfIp] = listTunnelSelfIps(IN_SYNC_DEVICE);
     const floating = {
       path: '/Common/floats',
       address: '10.244.100.11/16',
@@ -125,24 +135,28 @@ describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', (
     };
     const device = {
       ...IN_SYNC_DEVICE,
-      selfIps: [...IN_SYNC_DEVICE.selfIps, ...(own ? [{ ...own, ...floating }] : [])],
+      selfIps: [
+        ...IN_SYNC_DEVICE.selfIps,
+        ...(tunnelSelfIp ? [{ ...tunnelSelfIp, ...floating }] : []),
+      ],
     };
-    const ready = planApply(ROUTED, liveWith(device), () => true)
-      .changes.filter((one) => one.kind === 'device')
+    const ready = planApply(ROUTED, buildObservedState(device), () => true)
+      .changes.filter((change) => change.kind === 'device')
       .reduce(simulateChange, device);
-    const { changes, steps } = pruned(liveWith(ready));
+    const { changes, steps } = pruned(buildObservedState(ready));
     expect(steps.slice(0, 2)).toEqual(['delete floats', 'delete 10.244.100.10']);
     const end = changes
-      .filter((one) => one.kind === 'device')
+      .filter((change) => change.kind === 'device')
       .reduce<DeviceState | string>(
-        (now, one) => (typeof now === 'string' ? now : changed(now, one)),
+        (current, change) =>
+          typeof current === 'string' ? current : applyDeviceChange(current, change),
         ready,
       );
     expect(end).toMatchObject({ tunnel: null, selfIps: UNCONFIGURED_DEVICE.selfIps });
   });
 
   it('is a disruptive change if the routes were not checked', () => {
-    expect(pruned(liveWith(null))).toMatchObject({
+    expect(pruned(buildObservedState(null))).toMatchObject({
       steps: ['delete 10.244.100.0-24'],
       dangers: [expect.stringContaining('The static routes on bigip-1 were not checked')],
     });
@@ -150,15 +164,19 @@ describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', (
 });
 
 it('advises apply before deleting a self IP that a floating self IP depends on', () => {
-  const selfIps = IN_SYNC_DEVICE.selfIps.flatMap((one) =>
-    one.path === '/Common/10.244.100.10'
+  const selfIps = IN_SYNC_DEVICE.selfIps.flatMap((selfIp) =>
+    selfIp.path === '/Common/10.244.100.10'
       ? [
-          { ...one, trafficGroup: DEFAULT_FLOATING_TRAFFIC_GROUP },
-          { ...one, path: '/Common/other', address: '10.244.100.11/16' },
+          { ...selfIp, trafficGroup: DEFAULT_FLOATING_TRAFFIC_GROUP },
+          { ...selfIp, path: '/Common/other', address: '10.244.100.11/16' },
         ]
-      : [one],
+      : [selfIp],
   );
-  const { findings } = planApply(buildSite(), liveWith({ ...IN_SYNC_DEVICE, selfIps }), () => true);
+  const { findings } = planApply(
+    buildSite(),
+    buildObservedState({ ...IN_SYNC_DEVICE, selfIps }),
+    () => true,
+  );
   expect(rendered(findings)).toMatchObject([
     {
       object: '/Common/other',
@@ -172,14 +190,14 @@ it('a BIG-IP without CIS that release 0.2 has set up reaches no pods before it h
     const mac = `0a:00:00:00:00:${n.toString(16)}`;
     return { mac, endpoint: `10.1.10.${n}`, description: 'flannel-bigip' };
   };
-  const live = liveWith({ ...IN_SYNC_DEVICE, fdb: [record(20), record(21)] });
+  const observed = buildObservedState({ ...IN_SYNC_DEVICE, fdb: [record(20), record(21)] });
   const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
-  const { reach } = planApply(site, live, () => true);
+  const { reach } = planApply(site, observed, () => true);
   expect(reach).toMatchObject([{ bigip: 'bigip-1', nodes: 2, now: 0, afterwards: 2 }]);
 });
 
 it('notes that a tunnel without FDB records is waiting for CIS', () => {
-  const { reach } = planApply(buildSite(), liveWith(IN_SYNC_DEVICE), () => true);
+  const { reach } = planApply(buildSite(), buildObservedState(IN_SYNC_DEVICE), () => true);
   expect(reach).toMatchObject([{ nodes: 2, afterwards: 0, awaitsCis: true }]);
 });
 
@@ -192,8 +210,8 @@ describe('a BIG-IP with static routes whose site file has mode vxlan now', () =>
   }));
 
   it('keeps its routes until CIS has written FDB records, and reports what is missing', () => {
-    const live = liveWith({ ...IN_SYNC_DEVICE, routes });
-    const plan = planApply(buildSite(), live, () => true, {
+    const observed = buildObservedState({ ...IN_SYNC_DEVICE, routes });
+    const plan = planApply(buildSite(), observed, () => true, {
       ...DEFAULT_APPLY_OPTIONS,
       prune: true,
     });
@@ -211,8 +229,8 @@ describe('a BIG-IP with static routes whose site file has mode vxlan now', () =>
       endpoint: `10.1.10.${n}`,
       description: null,
     }));
-    const live = liveWith({ ...IN_SYNC_DEVICE, routes, fdb });
-    const { changes } = planApply(buildSite(), live, () => true, {
+    const observed = buildObservedState({ ...IN_SYNC_DEVICE, routes, fdb });
+    const { changes } = planApply(buildSite(), observed, () => true, {
       ...DEFAULT_APPLY_OPTIONS,
       prune: true,
     });
@@ -225,11 +243,11 @@ describe('a BIG-IP whose tunnel works, and whose site file gives it the subnet o
     bigips: [{ ...BIGIP, subnet: '10.244.101.0/24', selfIP: '10.244.101.10', cis: false }],
   });
   const before = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
-  const with101 = (state: DeviceState) => liveWith(state, [node(101)]);
+  const with101 = (state: DeviceState) => buildObservedState(state, [node(101)]);
   const working = [1, 2].reduce((state) => {
     const { changes } = planApply(before, with101(state), () => true);
     return changes.reduce(
-      (now, one) => (one.kind === 'device' ? simulateChange(now, one) : now),
+      (current, change) => (change.kind === 'device' ? simulateChange(current, change) : current),
       state,
     );
   }, IN_SYNC_DEVICE);
@@ -253,7 +271,7 @@ describe('where flannel keeps its leases in Kubernetes', () => {
       internalIPs: [address],
       annotations: buildFlannelAnnotations(address, `0a:00:00:00:00:${n}`),
     });
-  const own = {
+  const bigipNode = {
     ...machine(99),
     name: 'bigip-1',
     kubelet: undefined,
@@ -265,22 +283,26 @@ describe('where flannel keeps its leases in Kubernetes', () => {
     bigips: new Map([['bigip-1', read({ device, unsaved: null })]]),
   });
   const site = buildSite({ subnetManager: 'kubernetes', bigips: [routed] });
-  const whole = (live: ObservedState, prune = false) =>
-    planApply(site, live, () => true, { ...DEFAULT_APPLY_OPTIONS, prune });
-  const after = (live: ObservedState, device: DeviceState) =>
-    whole(live).changes.reduce(
-      (now, one) => (one.kind === 'device' ? simulateChange(now, one) : now),
+  const planAllTargets = (observed: ObservedState, prune = false) =>
+    planApply(site, observed, () => true, { ...DEFAULT_APPLY_OPTIONS, prune });
+  const after = (observed: ObservedState, device: DeviceState) =>
+    planAllTargets(observed).changes.reduce(
+      (current, change) => (change.kind === 'device' ? simulateChange(current, change) : current),
       device,
     );
 
   it('--prune deletes the Node of the old tunnel once the routes exist', () => {
-    const nodes = [machine(11), own];
+    const nodes = [machine(11), bigipNode];
     const ready = after(inKubernetes(nodes, UNCONFIGURED_DEVICE), UNCONFIGURED_DEVICE);
-    expect(whole(inKubernetes(nodes, ready)).findings).toMatchObject([{ rule: 'other-mode-left' }]);
+    expect(planAllTargets(inKubernetes(nodes, ready)).findings).toMatchObject([
+      { rule: 'other-mode-left' },
+    ]);
     expect(
-      whole(inKubernetes(nodes, UNCONFIGURED_DEVICE), true).changes.map(({ place }) => place),
+      planAllTargets(inKubernetes(nodes, UNCONFIGURED_DEVICE), true).changes.map(
+        ({ place }) => place,
+      ),
     ).not.toContain('nodes');
-    expect(whole(inKubernetes(nodes, ready), true).changes).toMatchObject([
+    expect(planAllTargets(inKubernetes(nodes, ready), true).changes).toMatchObject([
       { action: 'delete', place: 'nodes', object: 'bigip-1' },
     ]);
   });
@@ -292,7 +314,7 @@ describe('where flannel keeps its leases in Kubernetes', () => {
       gateway: '10.244.99.1',
       description: 'flannel-bigip site-a',
     };
-    const { findings, dangers } = whole(
+    const { findings, dangers } = planAllTargets(
       inKubernetes([machine(11)], { ...IN_SYNC_DEVICE, routes: [through] }),
     );
     expect(findings.map(({ rule }) => rule)).not.toContain('other-cluster');
@@ -307,9 +329,9 @@ describe('where flannel keeps its leases in Kubernetes', () => {
       cis: false,
     };
     const lab = buildSite({ subnetManager: 'kubernetes', bigips: [tunnel] });
-    const live = inKubernetes([machine(11, '192.0.2.11')], UNCONFIGURED_DEVICE);
-    const records = planApply(lab, live, () => true).changes.filter(
-      (one) => one.kind === 'device' && one.target === 'fdb-record',
+    const observed = inKubernetes([machine(11, '192.0.2.11')], UNCONFIGURED_DEVICE);
+    const records = planApply(lab, observed, () => true).changes.filter(
+      (change) => change.kind === 'device' && change.target === 'fdb-record',
     );
     expect(records).toMatchObject([{ after: { endpoint: '192.0.2.11' } }]);
   });
@@ -320,9 +342,11 @@ it.each([
   ['10.244.20.5%2', []],
 ])("prunes CIS's ARP entries only in the site's route domain: %s", (ipAddress, expected) => {
   const arp = [{ ...HIDING, path: '/Common/k8s-10.244.20.5', ipAddress }];
-  const routed = pruned(liveWith(UNCONFIGURED_DEVICE)).changes.filter(
+  const routed = pruned(buildObservedState(UNCONFIGURED_DEVICE)).changes.filter(
     (change) => change.kind === 'device',
   );
   const device = routed.reduce(simulateChange, { ...IN_SYNC_DEVICE, arp });
-  expect(pruned(liveWith(device)).steps.filter((step) => step.includes('k8s-'))).toEqual(expected);
+  expect(pruned(buildObservedState(device)).steps.filter((step) => step.includes('k8s-'))).toEqual(
+    expected,
+  );
 });

@@ -26,7 +26,7 @@ interface Cluster {
   readonly nodes: Readonly<Record<number, string>>;
 }
 
-function liveIn({ site, nodes }: Cluster, device: DeviceState): ObservedState {
+function observeCluster({ site, nodes }: Cluster, device: DeviceState): ObservedState {
   const leases = Object.entries(nodes).map(([n, subnet]) => node(Number(n), {}, `${subnet}-24`));
   const keys = buildSnapshot({ config: site.network.text, leases });
   return {
@@ -37,14 +37,14 @@ function liveIn({ site, nodes }: Cluster, device: DeviceState): ObservedState {
 
 function carriedOut(device: DeviceState, { changes }: Pick<Plan, 'changes'>): DeviceState {
   return changes.reduce(
-    (now, one) => (one.kind === 'device' ? simulateChange(now, one) : now),
+    (current, change) => (change.kind === 'device' ? simulateChange(current, change) : current),
     device,
   );
 }
 
 function plan(cluster: Cluster, device: DeviceState, prune = false): Plan {
   const only = (place: string) => place === 'bigip-1';
-  return planApply(cluster.site, liveIn(cluster, device), only, {
+  return planApply(cluster.site, observeCluster(cluster, device), only, {
     ...DEFAULT_APPLY_OPTIONS,
     prune,
   });
@@ -69,26 +69,26 @@ describe('two clusters whose sites have the same name, on one BIG-IP', () => {
       TUNNEL,
       { ...TUNNEL, subnet: '10.245.100.0/24', selfIP: '10.245.100.10' },
     ],
-  ])('never delete the entries of the other site (%s)', (_, bare, first, second) => {
-    const one = { site: buildSite({ bigips: [first] }), nodes: NODES };
+  ])('never delete the entries of the other site (%s)', (_, emptyDevice, first, second) => {
+    const firstCluster = { site: buildSite({ bigips: [first] }), nodes: NODES };
     const other = {
       site: buildSite({ network: OTHER, bigips: [second] }),
       nodes: { 21: '10.245.21.0', 22: '10.245.22.0' },
     };
-    const both = [one, other].reduce((device, cluster) => {
+    const both = [firstCluster, other].reduce((device, cluster) => {
       const { dangers, changes } = plan(cluster, device);
       expect({ dangers, deleted: changes.filter(({ action }) => action === 'delete') }).toEqual({
         dangers: [],
         deleted: [],
       });
       return carriedOut(device, { changes });
-    }, bare);
+    }, emptyDevice);
     expect(both.routes).toHaveLength(4);
-    for (const cluster of [one, other]) {
+    for (const cluster of [firstCluster, other]) {
       const { changes, dangers, findings } = plan(cluster, both, true);
       expect({ changes, dangers }).toEqual({ changes: [], dangers: [] });
-      const kept = findings.filter(({ rule }) => rule === 'route-outside-network');
-      expect(kept.map(({ severity }) => severity)).toEqual(['warning', 'warning']);
+      const outsideFindings = findings.filter(({ rule }) => rule === 'route-outside-network');
+      expect(outsideFindings.map(({ severity }) => severity)).toEqual(['warning', 'warning']);
     }
   });
 
@@ -113,15 +113,18 @@ describe('two clusters whose sites have the same name, on one BIG-IP', () => {
 
 it('remove deletes the routes of its site, and reports those that may belong to a site with the same name', () => {
   const cluster = { site: buildSite({ bigips: [ROUTED] }), nodes: NODES };
-  const own = carriedOut(UNCONFIGURED_DEVICE, plan(cluster, UNCONFIGURED_DEVICE));
+  const deviceWithOwnRoutes = carriedOut(UNCONFIGURED_DEVICE, plan(cluster, UNCONFIGURED_DEVICE));
   const other = {
     site: buildSite({ network: OTHER, bigips: [ROUTED] }),
     nodes: { 21: '10.245.21.0' },
   };
-  const live = liveIn(cluster, carriedOut(own, plan(other, own)));
-  const { changes, findings } = planRemoval(['bigip-1'], live, cluster.site, () => true, false);
+  const observed = observeCluster(
+    cluster,
+    carriedOut(deviceWithOwnRoutes, plan(other, deviceWithOwnRoutes)),
+  );
+  const { changes, findings } = planRemoval(['bigip-1'], observed, cluster.site, () => true, false);
   expect(changes.map(({ object }) => object)).toEqual([
-    ...own.routes.map(({ path }) => path),
+    ...deviceWithOwnRoutes.routes.map(({ path }) => path),
     'sys config',
   ]);
   expect(findings).toMatchObject([
@@ -135,19 +138,19 @@ it('does not prune the tunnel of another cluster', () => {
     site: buildSite({ network: OTHER, bigips: [ROUTED] }),
     nodes: { 21: '10.245.21.0' },
   };
-  const made = carriedOut(IN_SYNC_DEVICE, plan(cluster, IN_SYNC_DEVICE));
-  expect(plan(cluster, made, true)).toMatchObject({ changes: [], findings: [] });
+  const configured = carriedOut(IN_SYNC_DEVICE, plan(cluster, IN_SYNC_DEVICE));
+  expect(plan(cluster, configured, true)).toMatchObject({ changes: [], findings: [] });
 });
 
 describe('a route inside the network, to a subnet that no node has', () => {
   const cluster = { site: buildSite({ bigips: [ROUTED] }), nodes: NODES };
-  const made = carriedOut(
+  const configured = carriedOut(
     UNCONFIGURED_DEVICE,
     plan({ ...cluster, nodes: { ...NODES, 13: '10.244.13.0' } }, UNCONFIGURED_DEVICE),
   );
-  const [, , third] = made.routes;
+  const [, , third] = configured.routes;
   const withMember = (monitored: PoolMember['monitored']): DeviceState => ({
-    ...made,
+    ...configured,
     members: [{ pool: '/Common/web', address: '10.244.13.7', monitored }],
   });
 

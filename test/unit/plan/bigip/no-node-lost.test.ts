@@ -15,61 +15,64 @@ import { stepToChange } from '../../../../src/plan/bigip/step.ts';
 import { renderTmshCommands } from '../../../../src/plan/bigip/tmsh.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import { diagnoseSite, read } from '../../doctor/observations.ts';
-import { changed, endOf } from './refusals.ts';
+import { applyDeviceChange, findDestination } from './refusals.ts';
 import {
-  after,
-  liveIn,
+  applyChange,
+  bootNode,
+  buildWorldSite,
+  deleteObject,
   MODES,
   type Mode,
   newWorld,
+  observeWorld,
   podOf,
-  siteIn,
-  started,
-  stopped,
+  removeCis,
+  removeNode,
   type World,
-  withoutCis,
-  withoutObject,
-  writtenByCis,
+  writeCisEntries,
 } from './world.ts';
 
-/** The nodes whose pods get packets of the BIG-IP, on which a second, plain look must agree, and answer them. */
-function reachedIn(world: World): readonly number[] {
+/** Lists the nodes whose pods receive the BIG-IP's packets and can reply. Checks the planner's verdict against a simpler model. */
+function listReachableNodes(world: World): readonly number[] {
   const { device } = world;
-  const site = siteIn(world);
-  const leases = getObservedLeases(liveIn(world), site) ?? [];
-  const ways = site.bigips.flatMap((one) =>
-    traceReachability(filterPodLeases(leases, site), device, one, site),
+  const site = buildWorldSite(world);
+  const leases = getObservedLeases(observeWorld(world), site) ?? [];
+  const paths = site.bigips.flatMap((bigip) =>
+    traceReachability(filterPodLeases(leases, site), device, bigip, site),
   );
-  const isAnswered = leases.some((lease) => leadsTo(lease, device));
-  const reached = ways.map(({ lease, subnet, ...way }) => {
+  const hasReturnPath = leases.some((lease) => pointsToTunnel(lease, device));
+  const reached = paths.map(({ lease, subnet, ...path }) => {
     const n = Number((subnet.base >> 8n) & 255n);
-    const end = endOf(device, podOf(n));
-    const other = endOf(device, `10.244.${n}.207`);
+    const destination = findDestination(device, podOf(n));
+    const otherDestination = findDestination(device, `10.244.${n}.207`);
     const mac = typeof lease.value === 'string' ? null : lease.value.vtepMAC;
     const [address] = leasePublicIPs(lease).map(addressToString);
     // A route leads to all pods; an ARP entry to one.
-    const isWhole = end?.mac !== null || other?.node === address;
-    const isThere = end?.node === address && isWhole && (end?.mac === null || end?.mac === mac);
-    expect(isReached(way), `node ${n} lacks ${way.missing?.text}`).toBe(isThere);
-    return isThere && (end?.mac === null || isAnswered) ? n : 0;
+    const coversAllPods = destination?.mac !== null || otherDestination?.node === address;
+    const reachesNode =
+      destination?.node === address &&
+      coversAllPods &&
+      (destination?.mac === null || destination?.mac === mac);
+    expect(isReached(path), `node ${n} lacks ${path.missing?.text}`).toBe(reachesNode);
+    return reachesNode && (destination?.mac === null || hasReturnPath) ? n : 0;
   });
   return reached.filter(Boolean);
 }
 
-/** Whether nodes send answers to the tunnel of the BIG-IP by this lease. */
-function leadsTo({ value, subnets }: Lease, device: DeviceState): boolean {
+/** Whether the lease makes nodes send return traffic to the BIG-IP's tunnel. */
+function pointsToTunnel({ value, subnets }: Lease, device: DeviceState): boolean {
   const addresses = listTunnelSelfIps(device).map(({ address }) => address);
   return (
     typeof value !== 'string' &&
     value.vtepMAC === device.mac &&
-    value.publicIPs.some((one) => addressToString(one) === device.tunnel?.localAddress) &&
+    value.publicIPs.some((publicIP) => addressToString(publicIP) === device.tunnel?.localAddress) &&
     subnets.some((subnet) => addresses.some((address) => isAddressInSubnet(address, subnet)))
   );
 }
 
 type Events = Readonly<Record<string, (world: World) => World>>;
 
-interface Asked {
+interface ApplyRequest {
   readonly prune?: boolean;
   readonly adopt?: string;
   readonly only?: string;
@@ -77,48 +80,53 @@ interface Asked {
   readonly cut?: number;
 }
 
-function planIn(world: World, { prune = false, adopt, only }: Asked): Plan {
-  const isAsked = (place: string) => only === undefined || place === only;
+function planWorld(world: World, { prune = false, adopt, only }: ApplyRequest): Plan {
+  const isSelected = (place: string) => only === undefined || place === only;
   const options = { ...DEFAULT_APPLY_OPTIONS, prune, adopt: adopt ?? null };
-  const { changes, ...plan } = planApply(siteIn(world), liveIn(world), isAsked, options);
-  const closed = plan.findings.filter(isBlocking).map(({ place }) => place);
-  const isOpen = ({ place, needs = [] }: Change) =>
-    ![place, ...needs].some((one) => closed.includes(one));
-  return { ...plan, changes: changes.filter(isOpen) };
+  const { changes, ...plan } = planApply(
+    buildWorldSite(world),
+    observeWorld(world),
+    isSelected,
+    options,
+  );
+  const blockedTargets = plan.findings.filter(isBlocking).map(({ place }) => place);
+  const isUnblocked = ({ place, needs = [] }: Change) =>
+    ![place, ...needs].some((target) => blockedTargets.includes(target));
+  return { ...plan, changes: changes.filter(isUnblocked) };
 }
 
 /** Whether a route or a Node is deleted only to be made again at once. */
-function isMadeAgain(change: Change, then: Change | undefined): boolean {
+function isRecreated(change: Change, nextChange: Change | undefined): boolean {
   const nameOf = ({ kind, object, before, after }: Change) =>
     (kind === 'device' && ((before ?? after) as Attributes | null)?.['network']) || object;
-  const isNext = change.action === 'delete' && then?.action === 'create';
-  return isNext && nameOf(change) === nameOf(then);
+  const isNext = change.action === 'delete' && nextChange?.action === 'create';
+  return isNext && nameOf(change) === nameOf(nextChange);
 }
 
 /** Carries out a plan, after each write of which no node may be lost. */
-function applied(world: World, asked: Asked): World {
-  const live = liveIn(world);
-  const { changes } = planIn(world, asked);
-  let [now, reached] = [world, reachedIn(world)];
-  for (const [i, change] of changes.slice(0, asked.cut).entries()) {
+function applyPlan(world: World, request: ApplyRequest): World {
+  const observed = observeWorld(world);
+  const { changes } = planWorld(world, request);
+  let [current, reached] = [world, listReachableNodes(world)];
+  for (const [i, change] of changes.slice(0, request.cut).entries()) {
     const what = `${change.action} ${change.object}`;
-    const next = after(now, change, live);
+    const next = applyChange(current, change, observed);
     if (typeof next === 'string') throw new Error(`${what} is refused: ${next}`);
-    now = next;
-    if (isMadeAgain(change, changes[i + 1])) continue;
-    const left = reachedIn(now);
-    const lost = reached.filter((n) => !left.includes(n));
+    current = next;
+    if (isRecreated(change, changes[i + 1])) continue;
+    const stillReachable = listReachableNodes(current);
+    const lost = reached.filter((n) => !stillReachable.includes(n));
     expect(lost, `lost by ${what}`).toEqual([]);
-    reached = left;
+    reached = stillReachable;
   }
-  return now;
+  return current;
 }
 
-/** What doctor says is broken. */
-function faultsIn(world: World): readonly string[] {
-  const { etcd, nodes, host } = liveIn(world);
+/** Lists the messages of doctor's failed checks. */
+function listFailures(world: World): readonly string[] {
+  const { etcd, nodes, host } = observeWorld(world);
   const bigip = read(world.device);
-  const { checks } = diagnoseSite({ site: siteIn(world), etcd, nodes, host, bigip });
+  const { checks } = diagnoseSite({ site: buildWorldSite(world), etcd, nodes, host, bigip });
   return checks.flatMap(({ status, message }) => (status === 'fail' ? message : []));
 }
 
@@ -126,34 +134,34 @@ function faultsIn(world: World): readonly string[] {
  * Carries out a whole plan. The next one is empty; with `--prune`, it may be for what had to wait. Then doctor says whether
  * packets flow.
  */
-function finished(world: World, asked: Asked): World {
-  const first = applied(world, asked);
-  const then = asked.prune ? applied(first, asked) : first;
-  const { changes, findings, reach: [reach] = [] } = planIn(then, asked);
+function applyUntilConverged(world: World, request: ApplyRequest): World {
+  const first = applyPlan(world, request);
+  const converged = request.prune ? applyPlan(first, request) : first;
+  const { changes, findings, reach: [reach] = [] } = planWorld(converged, request);
   expect(changes).toEqual([]);
-  if (asked.only || !reach?.nodes) return then;
-  const faults = faultsIn(then);
-  if (reach.now < reach.nodes) expect(faults).not.toEqual([]);
-  else if (findings.length === 0) expect(faults).toEqual([]);
-  return then;
+  if (request.only || !reach?.nodes) return converged;
+  const failures = listFailures(converged);
+  if (reach.now < reach.nodes) expect(failures).not.toEqual([]);
+  else if (findings.length === 0) expect(failures).toEqual([]);
+  return converged;
 }
 
 /** Does what a finding says, on the BIG-IP or with this program. */
-function obeyed(world: World, { fix: advice = '', byHand = [] }: Finding): World {
+function followFix(world: World, { fix: advice = '', byHand = [] }: Finding): World {
   const fix = advice.toString();
-  if (fix.startsWith('Run `flannel-bigip apply --adopt`')) return applied(world, { adopt: '' });
+  if (fix.startsWith('Run `flannel-bigip apply --adopt`')) return applyPlan(world, { adopt: '' });
   if (fix.startsWith('Run `flannel-bigip apply --prune --adopt`') && world.mode === 'routes') {
-    return finished(world, { prune: true, adopt: '' });
+    return applyUntilConverged(world, { prune: true, adopt: '' });
   }
   const lines = renderTmshCommands(byHand).make.slice(0, -1);
-  const said = lines.filter((line) => fix.includes(`tmsh ${line}`));
+  const advisedLines = lines.filter((line) => fix.includes(`tmsh ${line}`));
   // Each line is tried, so none is only text.
-  expect(fix.match(/\btmsh (?:delete|modify|create) /g) ?? []).toHaveLength(said.length);
-  if (said.length === 0) return world;
-  const start = fix.startsWith('Run `flannel-bigip apply` first') ? applied(world, {}) : world;
-  const device = byHand.reduce((now: DeviceState, { object: path, ...step }) => {
+  expect(fix.match(/\btmsh (?:delete|modify|create) /g) ?? []).toHaveLength(advisedLines.length);
+  if (advisedLines.length === 0) return world;
+  const start = fix.startsWith('Run `flannel-bigip apply` first') ? applyPlan(world, {}) : world;
+  const device = byHand.reduce((current: DeviceState, { object: path, ...step }) => {
     const action = step.after === null ? 'delete' : 'update';
-    const next = changed(now, stepToChange('bigip-1', { ...step, action, path }));
+    const next = applyDeviceChange(current, stepToChange('bigip-1', { ...step, action, path }));
     if (typeof next === 'string') throw new Error(`${fix}: refused: ${next}`);
     return next;
   }, start.device);
@@ -161,29 +169,31 @@ function obeyed(world: World, { fix: advice = '', byHand = [] }: Finding): World
 }
 
 /** A finding is gone once somebody has done what it says, and no node is lost by that. */
-function isTrue(world: World, finding: Finding): void {
-  const then = obeyed(world, finding);
-  if (then === world) return;
-  const left = reachedIn(then);
+function expectFixToResolve(world: World, finding: Finding): void {
+  const fixed = followFix(world, finding);
+  if (fixed === world) return;
+  const stillReachable = listReachableNodes(fixed);
   const { rule, object, fix } = finding;
   expect(
-    reachedIn(world).filter((n) => !left.includes(n)),
+    listReachableNodes(world).filter((n) => !stillReachable.includes(n)),
     fix?.toString(),
   ).toEqual([]);
-  const { findings } = planIn(applied(then, {}), {});
-  const still = findings.filter((one) => one.rule === rule && one.object === object);
-  expect(still, `still said after: ${fix}`).toEqual([]);
+  const { findings } = planWorld(applyPlan(fixed, {}), {});
+  const unresolved = findings.filter(
+    (candidate) => candidate.rule === rule && candidate.object === object,
+  );
+  expect(unresolved, `still reported after: ${fix}`).toEqual([]);
 }
 
-/** Somebody, or CIS, has made a route to each node already. */
+/** Adds a route to each node, as an administrator or CIS would. */
 function withRoutesOf(world: World, nameOf: (node: string, gateway: string) => string): World {
   const { device, nodes } = world;
   const taken = device.routes.map(({ network }) => network);
   // A BIG-IP refuses any other gateway.
-  const isBeside = (gateway: string) =>
+  const isOnLink = (gateway: string) =>
     device.selfIps.some(({ address }) => isAddressInSubnet(gateway, parseBigipSubnet(address)));
   const routes = nodes.flatMap(({ name, internalIPs: [gateway = ''], podCIDR }) =>
-    podCIDR && isBeside(gateway) && !taken.includes(podCIDR) && !isNear(device, podCIDR)
+    podCIDR && isOnLink(gateway) && !taken.includes(podCIDR) && !hasSelfIpIn(device, podCIDR)
       ? [{ path: `/Common/${nameOf(name, gateway)}`, network: podCIDR, gateway, description: null }]
       : [],
   );
@@ -191,46 +201,54 @@ function withRoutesOf(world: World, nameOf: (node: string, gateway: string) => s
 }
 
 /** A BIG-IP takes no route to a network that a self IP is in. */
-function isNear({ selfIps }: DeviceState, network: string): boolean {
+function hasSelfIpIn({ selfIps }: DeviceState, network: string): boolean {
   return selfIps.some(({ address }) => address.startsWith(network.replace(/\d+\/24$/, '')));
 }
 
 const ONLY = 'bigip-1';
 const PEER = { hostname: 'bigip-2.example.com', failoverState: 'standby' };
 
-const RUNS: Events = {
-  apply: (world) => finished(world, {}),
-  'apply --prune': (world) => finished(world, { prune: true }),
-  'apply --adopt': (world) => finished(world, { adopt: '' }),
-  'apply --only bigip-1': (world) => finished(world, { only: ONLY }),
-  'apply --prune --only bigip-1': (world) => finished(world, { prune: true, only: ONLY }),
-  ...eventsOf([1, 2, 3, 5, 8], 'apply, interrupted after', (world, cut) => applied(world, { cut })),
-  ...eventsOf([1, 3, 6], 'apply --prune, interrupted after', (world, cut) =>
-    applied(world, { prune: true, cut }),
+const APPLY_RUNS: Events = {
+  apply: (world) => applyUntilConverged(world, {}),
+  'apply --prune': (world) => applyUntilConverged(world, { prune: true }),
+  'apply --adopt': (world) => applyUntilConverged(world, { adopt: '' }),
+  'apply --only bigip-1': (world) => applyUntilConverged(world, { only: ONLY }),
+  'apply --prune --only bigip-1': (world) =>
+    applyUntilConverged(world, { prune: true, only: ONLY }),
+  ...buildEvents([1, 2, 3, 5, 8], 'apply, interrupted after', (world, cut) =>
+    applyPlan(world, { cut }),
+  ),
+  ...buildEvents([1, 3, 6], 'apply --prune, interrupted after', (world, cut) =>
+    applyPlan(world, { prune: true, cut }),
   ),
 };
 
 const NUMBERS = [11, 12, 101];
 
 /** What happens between two runs. */
-const NEWS: Events = {
-  'somebody makes routes': (world) => withRoutesOf(world, (node) => `to-${node}`),
+const EXTERNAL_EVENTS: Events = {
+  'an administrator makes routes': (world) => withRoutesOf(world, (node) => `to-${node}`),
   'CIS makes routes': (world) => withRoutesOf(world, (node, at) => `k8s-${node}-${at}`),
-  'CIS writes': writtenByCis,
-  'CIS is removed': withoutCis,
+  'CIS writes': writeCisEntries,
+  'CIS is removed': removeCis,
   'a peer joins': (world) => ({ ...world, device: { ...world.device, peers: [PEER] } }),
-  ...eventsOf(Object.keys(MODES) as Mode[], 'the mode is', (world, mode) => ({ ...world, mode })),
-  ...eventsOf(NUMBERS, 'boot of', started),
-  ...eventsOf(NUMBERS, 'end of', stopped),
-  ...eventsOf([0, 1, 2, 4, 7, 99], 'somebody deletes', withoutObject),
+  ...buildEvents(Object.keys(MODES) as Mode[], 'the mode is', (world, mode) => ({
+    ...world,
+    mode,
+  })),
+  ...buildEvents(NUMBERS, 'boot of', bootNode),
+  ...buildEvents(NUMBERS, 'end of', removeNode),
+  ...buildEvents([0, 1, 2, 4, 7, 99], 'an administrator deletes', deleteObject),
 };
 
-function eventsOf<T>(
-  all: readonly T[],
+function buildEvents<T>(
+  values: readonly T[],
   name: string,
-  next: (world: World, one: T) => World,
+  next: (world: World, value: T) => World,
 ): Events {
-  return Object.fromEntries(all.map((one) => [`${name} ${one}`, (world) => next(world, one)]));
+  return Object.fromEntries(
+    values.map((value) => [`${name} ${value}`, (world) => next(world, value)]),
+  );
 }
 
 /** Walks that random ones seldom take. */
@@ -241,7 +259,7 @@ const EXAMPLES = [
   ['boot of 101', 'apply', 'end of 101', 'the mode is no cis', 'apply'],
   // A node has the subnet of the old tunnel, where a self IP still is.
   [
-    ...['the mode is no cis', 'apply', 'the mode is routes', 'somebody deletes 99'],
+    ...['the mode is no cis', 'apply', 'the mode is routes', 'an administrator deletes 99'],
     ...['boot of 101', 'apply', 'apply --prune'],
   ],
   // The BIG-IP stays as it is, since CIS writes its tables, and so does the lease that answers need.
@@ -255,10 +273,10 @@ const EXAMPLES = [
   ['the mode is no cis', 'apply', 'the mode is cis', 'apply'],
 ];
 
-const EVENTS = { ...RUNS, ...NEWS };
+const EVENTS = { ...APPLY_RUNS, ...EXTERNAL_EVENTS };
 const NAMES = fc.oneof(
-  fc.constantFrom(...Object.keys(RUNS)),
-  fc.constantFrom(...Object.keys(NEWS)),
+  fc.constantFrom(...Object.keys(APPLY_RUNS)),
+  fc.constantFrom(...Object.keys(EXTERNAL_EVENTS)),
 );
 
 it.each(['etcd', 'kubernetes'] as const)(
@@ -278,8 +296,11 @@ it.each(['etcd', 'kubernetes'] as const)(
   (store) => {
     fc.assert(
       fc.property(fc.array(fc.constantFrom(...Object.keys(EVENTS)), { maxLength: 8 }), (walk) => {
-        const world = walk.reduce((now, name) => EVENTS[name]?.(now) ?? now, newWorld(store));
-        for (const finding of planIn(world, {}).findings) isTrue(world, finding);
+        const world = walk.reduce(
+          (current, name) => EVENTS[name]?.(current) ?? current,
+          newWorld(store),
+        );
+        for (const finding of planWorld(world, {}).findings) expectFixToResolve(world, finding);
       }),
       { seed: 1, numRuns: 100 },
     );
@@ -296,11 +317,14 @@ it.each(MODE_CHANGES)(
   'advised manual steps cut off no node after a change from $from to $to (leases in $store)',
   ({ store, from, to }) => {
     const walk = [`the mode is ${from}`, 'apply', 'CIS writes', 'apply', `the mode is ${to}`];
-    const switched = walk.reduce((now, name) => EVENTS[name]?.(now) ?? now, newWorld(store));
-    const variants = Object.values(NEWS).map((event) => event(switched));
+    const switched = walk.reduce(
+      (current, name) => EVENTS[name]?.(current) ?? current,
+      newWorld(store),
+    );
+    const variants = Object.values(EXTERNAL_EVENTS).map((event) => event(switched));
 
     for (const world of [switched, ...variants]) {
-      for (const finding of planIn(world, {}).findings) isTrue(world, finding);
+      for (const finding of planWorld(world, {}).findings) expectFixToResolve(world, finding);
     }
   },
 );
@@ -310,11 +334,14 @@ it.each([
   ['each node has a newer pool member without an ARP entry', ['10.244.11.8', '10.244.12.8']],
 ])('advises apply before deleting the ARP entries of a removed CIS when %s', (_, newPods) => {
   const walk = ['the mode is cis', 'apply', 'CIS writes', 'the mode is no cis'];
-  const world = walk.reduce((now, name) => EVENTS[name]?.(now) ?? now, newWorld('etcd'));
+  const world = walk.reduce(
+    (current, name) => EVENTS[name]?.(current) ?? current,
+    newWorld('etcd'),
+  );
   const added = newPods.map((address) => ({ pool: '/Common/new', address, monitored: null }));
   const device = { ...world.device, members: [...world.device.members, ...added] };
 
-  const { findings } = planIn({ ...world, device }, {});
+  const { findings } = planWorld({ ...world, device }, {});
 
   const advice = findings.find(({ rule }) => rule === 'fdb-not-ours')?.fix;
   expect(advice?.toString()).toMatch(

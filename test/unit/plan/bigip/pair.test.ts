@@ -11,10 +11,10 @@ import type { Site } from '../../../../src/site/site.ts';
 import { createBigipTask } from '../../../../src/watch/policy.ts';
 import { read } from '../../doctor/observations.ts';
 import { buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';
-import { changed, endOf, impossible } from './refusals.ts';
+import { applyDeviceChange, findDestination, findInvalidState } from './refusals.ts';
 import { UNCONFIGURED_DEVICE } from './states.ts';
 
-/** A pair whose `/Common` is in a device group, by itself synchronised or by hand. */
+/** An HA pair whose `/Common` is in a device group, with automatic or manual ConfigSync. */
 interface World {
   readonly units: readonly [DeviceState, DeviceState];
   readonly isAuto: boolean;
@@ -34,7 +34,7 @@ function addressOf(n: number, unit: number, { hasOwnWays, moves }: World): strin
   return `10.1.10.${n + 20 * (moves % 2) + (hasOwnWays ? 50 * unit : 0)}`;
 }
 
-function siteIn(world: World): Site {
+function buildWorldSite(world: World): Site {
   const { isShared } = world;
   const gateways = (i: number) =>
     Object.fromEntries([11, 12].map((n) => [`10.244.${n}.0/24`, addressOf(n, i, world)]));
@@ -46,7 +46,7 @@ function siteIn(world: World): Site {
   return buildSite({ bigips });
 }
 
-function liveIn({ units, leases }: World): ObservedState {
+function observeWorld({ units, leases }: World): ObservedState {
   const bigips = new Map(
     NAMES.map((name, i) => [
       name,
@@ -56,9 +56,9 @@ function liveIn({ units, leases }: World): ObservedState {
   return { ...buildEtcdOnlyState(buildSnapshot({ leases })), bigips };
 }
 
-function unitOf(i: number): DeviceState {
-  const selfIps = UNCONFIGURED_DEVICE.selfIps.map((one) => ({
-    ...one,
+function buildUnit(i: number): DeviceState {
+  const selfIps = UNCONFIGURED_DEVICE.selfIps.map((selfIp) => ({
+    ...selfIp,
     address: `10.1.10.${245 + i}/24`,
   }));
   const hostname = (n: number) => `${NAMES[n]}.example.com`;
@@ -87,9 +87,12 @@ function isShared({ path }: Named<object>): boolean {
 
 /** The unit after a sync from another one; null if it cannot have these routes, and stays as it is. */
 function synced(unit: DeviceState, from: DeviceState): DeviceState | null {
-  const routes = [...unit.routes.filter((one) => !isShared(one)), ...from.routes.filter(isShared)];
+  const routes = [
+    ...unit.routes.filter((route) => !isShared(route)),
+    ...from.routes.filter(isShared),
+  ];
   const next = { ...unit, routes };
-  return impossible(next) === undefined ? next : null;
+  return findInvalidState(next) === undefined ? next : null;
 }
 
 function withUnit(world: World, i: number, unit: DeviceState): World {
@@ -97,7 +100,7 @@ function withUnit(world: World, i: number, unit: DeviceState): World {
   return { ...world, units: i === 0 ? [unit, other] : [other, unit] };
 }
 
-/** Somebody copies the shared folder from one unit to the other. */
+/** Copies the shared folder from one unit to the other. */
 function copied(world: World, from: number): World {
   const [source = UNCONFIGURED_DEVICE, target = UNCONFIGURED_DEVICE] = [
     world.units[from],
@@ -107,27 +110,31 @@ function copied(world: World, from: number): World {
 }
 
 /** Each unit with the nodes that it reaches. */
-function reachedIn(world: World): readonly string[] {
+function listReachableNodes(world: World): readonly string[] {
   return world.units.flatMap((unit, i) =>
     world.leases.flatMap(({ key }) => {
       const n = Number(/10\.244\.(\d+)\.0/.exec(key)?.[1]);
       // In either half.
-      const ends = [7, 207].map((pod) => endOf(unit, `10.244.${n}.${pod}`)?.node);
+      const ends = [7, 207].map((pod) => findDestination(unit, `10.244.${n}.${pod}`)?.node);
       return ends.every((end) => end === addressOf(n, i, world)) ? [`${NAMES[i]} ${n}`] : [];
     }),
   );
 }
 
-function planIn(world: World, only: string | null): Plan {
-  return planApply(siteIn(world), liveIn(world), (place) => only === null || place === only);
+function planWorld(world: World, only: string | null): Plan {
+  return planApply(
+    buildWorldSite(world),
+    observeWorld(world),
+    (place) => only === null || place === only,
+  );
 }
 
 function afterWrite(world: World, change: DeviceChange): World {
   const i = NAMES.indexOf(change.place);
-  const now = world.units[i] ?? UNCONFIGURED_DEVICE;
+  const device = world.units[i] ?? UNCONFIGURED_DEVICE;
   const isDone =
-    change.action === 'delete' && !now.routes.some(({ path }) => path === change.object);
-  const next = isDone ? now : changed(now, change);
+    change.action === 'delete' && !device.routes.some(({ path }) => path === change.object);
+  const next = isDone ? device : applyDeviceChange(device, change);
   if (typeof next === 'string') throw new Error(`${change.place} refuses: ${next}`);
   const written = withUnit(world, i, next);
   if (!world.isAuto || !isShared({ path: change.object })) return written;
@@ -140,36 +147,38 @@ function afterWrite(world: World, change: DeviceChange): World {
 
 /** Carries out changes, after each of which no unit may have lost a node. */
 function written(world: World, changes: readonly Change[]): World {
-  let [now, reached] = [world, reachedIn(world)];
+  let [current, reached] = [world, listReachableNodes(world)];
   for (const change of changes) {
     if (change.kind !== 'device') continue;
-    now = afterWrite(now, change);
-    const left = reachedIn(now);
-    const lost = reached.filter((one) => !left.includes(one));
+    current = afterWrite(current, change);
+    const stillReachable = listReachableNodes(current);
+    const lost = reached.filter((pairedNode) => !stillReachable.includes(pairedNode));
     expect(lost, `lost by ${change.action} ${change.object} on ${change.place}`).toEqual([]);
-    reached = left;
+    reached = stillReachable;
   }
-  return now;
+  return current;
 }
 
 function applied(world: World, only: string | null = null, cut?: number): World {
-  return written(world, planIn(world, only).changes.slice(0, cut));
+  return written(world, planWorld(world, only).changes.slice(0, cut));
 }
 
 /** `watch` looks at each unit by itself. */
 function watched(world: World): World {
-  return NAMES.reduce((now, name, i) => {
-    const { changes } = createBigipTask(planIn(now, name), now.units[i]?.routes ?? []);
-    return written(now, changes);
+  return NAMES.reduce((current, name, i) => {
+    const { changes } = createBigipTask(planWorld(current, name), current.units[i]?.routes ?? []);
+    return written(current, changes);
   }, world);
 }
 
-/** Somebody starts a config-sync, as manual ones need it. */
+/** An administrator starts a ConfigSync, which a pair with manual sync requires. */
 function afterSync(world: World, from: number): World {
   const next = copied(world, from);
   // A shared folder is right on the first unit only.
   if (!world.isShared)
-    expect(reachedIn(next)).toEqual(expect.arrayContaining([...reachedIn(world)]));
+    expect(listReachableNodes(next)).toEqual(
+      expect.arrayContaining([...listReachableNodes(world)]),
+    );
   return next;
 }
 
@@ -177,10 +186,10 @@ function afterSync(world: World, from: number): World {
 function finished(world: World): World {
   const first = applied(world);
   // With a shared folder, the other unit gets its routes by a sync.
-  const then = world.isShared ? applied(copied(first, 0)) : first;
-  expect(planIn(then, null).changes).toEqual([]);
-  expect(reachedIn(then)).toHaveLength(2 * then.leases.length);
-  return then;
+  const synced = world.isShared ? applied(copied(first, 0)) : first;
+  expect(planWorld(synced, null).changes).toEqual([]);
+  expect(listReachableNodes(synced)).toHaveLength(2 * synced.leases.length);
+  return synced;
 }
 
 function withNode(world: World, n: number): World {
@@ -189,19 +198,23 @@ function withNode(world: World, n: number): World {
   return { ...world, leases: isGone ? others : [...others, node(n)] };
 }
 
-/** CIS writes its own routes, or somebody deletes them. */
+/** CIS writes its own routes, or an administrator deletes them. */
 function withCis(world: World): World {
   const route = ({ key }: StoredKey, i: number): Named<StaticRoute> => {
     const network = `${/10\.244\.\d+\.0/.exec(key)?.[0]}/24`;
     const gateway = '10.1.10.99';
     return { path: `/Common/k8s-node-${i}-${gateway}`, network, gateway, description: null };
   };
-  const isOfCis = ({ path }: Named<object>) => path.startsWith('/Common/k8s');
+  const isCisObject = ({ path }: Named<object>) => path.startsWith('/Common/k8s');
   const units = world.units.map((unit) => {
-    const own = unit.routes.filter((one) => !isOfCis(one));
-    const taken = new Set(own.map(({ network }) => network));
-    const theirs = world.leases.map(route).filter(({ network }) => !taken.has(network));
-    return { ...unit, routes: own.length < unit.routes.length ? own : [...own, ...theirs] };
+    const nonCisRoutes = unit.routes.filter((route) => !isCisObject(route));
+    const taken = new Set(nonCisRoutes.map(({ network }) => network));
+    const cisRoutes = world.leases.map(route).filter(({ network }) => !taken.has(network));
+    return {
+      ...unit,
+      routes:
+        nonCisRoutes.length < unit.routes.length ? nonCisRoutes : [...nonCisRoutes, ...cisRoutes],
+    };
   });
   return { ...world, units: [units[0] ?? UNCONFIGURED_DEVICE, units[1] ?? UNCONFIGURED_DEVICE] };
 }
@@ -232,7 +245,13 @@ const EVENTS: Readonly<Record<string, (world: World) => World>> = {
 
 const WALKS = fc.array(fc.constantFrom(...Object.keys(EVENTS)), { minLength: 2, maxLength: 10 });
 const PAIR: World = {
-  ...{ units: [unitOf(0), unitOf(1)], isAuto: true, isShared: true, hasOwnWays: false, moves: 0 },
+  ...{
+    units: [buildUnit(0), buildUnit(1)],
+    isAuto: true,
+    isShared: true,
+    hasOwnWays: false,
+    moves: 0,
+  },
   leases: [node(11), node(12)],
 };
 
@@ -253,9 +272,9 @@ it.each([true, false])(
 it.each([true, false])(
   'the routes of a unit stay correct when it gets a peer with different gateways (auto-sync: %s)',
   (isAuto) => {
-    const own = { ...PAIR, isAuto, hasOwnWays: true };
-    const alone = copied(applied(own, 'bigip-1'), 0);
-    expect(reachedIn(alone)).toEqual(['bigip-1 11', 'bigip-1 12']);
+    const pairWithOwnGateways = { ...PAIR, isAuto, hasOwnWays: true };
+    const alone = copied(applied(pairWithOwnGateways, 'bigip-1'), 0);
+    expect(listReachableNodes(alone)).toEqual(['bigip-1 11', 'bigip-1 12']);
     walkFrom({ ...alone, isShared: false });
   },
 );
@@ -264,10 +283,10 @@ it.each([
   ['bigip-2', PAIR],
   ['bigip-1', failedOver(PAIR)],
 ])('the standby unit %s is written before the active unit', (standby, world) => {
-  const { changes } = planIn({ ...world, isShared: false }, null);
+  const { changes } = planWorld({ ...world, isShared: false }, null);
   const places = [...new Set(changes.map(({ place }) => place))];
   expect(places).toEqual([standby, ...NAMES.filter((name) => name !== standby)]);
-  const needs = changes.map((one) => [one.place, one.needs]);
+  const needs = changes.map((change) => [change.place, change.needs]);
   expect(needs).toEqual(
     changes.map(({ place }) => [place, place === standby ? undefined : [standby]]),
   );
@@ -277,16 +296,16 @@ it('a standby unit whose plan is rejected does not block the active unit', () =>
   const [active, standby] = PAIR.units;
   const folders = [{ path: '/LOCAL_ONLY', deviceGroup: '/Common/dg1', trafficGroup: '' }];
   const world = { ...PAIR, isShared: false, units: [active, { ...standby, folders }] } as const;
-  const { changes, findings } = planIn(world, null);
+  const { changes, findings } = planWorld(world, null);
   expect(findings).toMatchObject([{ rule: 'folder-synchronised', place: 'bigip-2' }]);
   expect(changes.flatMap(({ needs = [] }) => needs)).toEqual([]);
 });
 
 it('the routes of CIS can be deleted without interrupting traffic', () => {
-  const beside = applied(withCis({ ...PAIR, isShared: false }));
-  expect(reachedIn(beside)).toHaveLength(4);
-  const alone = watched(withCis(beside));
-  expect(reachedIn(alone)).toHaveLength(4);
+  const worldWithCis = applied(withCis({ ...PAIR, isShared: false }));
+  expect(listReachableNodes(worldWithCis)).toHaveLength(4);
+  const alone = watched(withCis(worldWithCis));
+  expect(listReachableNodes(alone)).toHaveLength(4);
   expect(finished(alone).units[0].routes).toHaveLength(2);
 });
 
@@ -311,14 +330,16 @@ it.each([
     ...world,
     units: [units[0] ?? UNCONFIGURED_DEVICE, units[1] ?? UNCONFIGURED_DEVICE],
   } as const;
-  expect(planIn(before, null).changes).toEqual([]);
-  expect(reachedIn(before)).toHaveLength(4);
+  expect(planWorld(before, null).changes).toEqual([]);
+  expect(listReachableNodes(before)).toHaveLength(4);
   const options = { ...DEFAULT_APPLY_OPTIONS, adopt };
-  const { changes } = planApply(siteIn(before), liveIn(before), () => true, options);
+  const { changes } = planApply(buildWorldSite(before), observeWorld(before), () => true, options);
   // What a run has made that was interrupted follows the nodes.
   const cut = changes.findIndex(({ action }) => action === 'delete');
   const interrupted = written(before, changes.slice(0, cut));
-  expect(reachedIn(applied({ ...interrupted, moves: 1 }))).toHaveLength(4);
-  const own = [11, 12].map((n) => `/LOCAL_ONLY/flannel-site-a-10.244.${n}.0-24`);
-  expect(finished(written(before, changes)).units[0].routes.map(({ path }) => path)).toEqual(own);
+  expect(listReachableNodes(applied({ ...interrupted, moves: 1 }))).toHaveLength(4);
+  const localRoutePaths = [11, 12].map((n) => `/LOCAL_ONLY/flannel-site-a-10.244.${n}.0-24`);
+  expect(finished(written(before, changes)).units[0].routes.map(({ path }) => path)).toEqual(
+    localRoutePaths,
+  );
 });

@@ -30,18 +30,18 @@ function networkOf({ address }: SelfIp): string {
 
 /** The one with the longest prefix. */
 function entryFor({ routes, selfIps }: DeviceState, address: string): Entry | undefined {
-  const all: Entry[] = [
+  const entries: Entry[] = [
     ...routes.map(({ network, gateway }) => ({ network, gateway, link: null })),
     ...selfIps.map(({ address: network, vlan: link }) => ({ network, gateway: null, link })),
   ];
   const lengthOf = ({ network }: Entry) => Number(network.split('/')[1]);
-  return all
+  return entries
     .filter(({ network }) => isIn(address, network))
     .toSorted((a, b) => lengthOf(b) - lengthOf(a))[0];
 }
 
 /** The node that a packet to a pod is sent to, and the MAC that it has in a tunnel; null if it gets nowhere. */
-export function endOf(
+export function findDestination(
   device: DeviceState,
   pod: string,
 ): { readonly node: string; readonly mac: string | null } | null {
@@ -51,10 +51,10 @@ export function endOf(
   const link = entry?.link ?? entryFor(device, hop)?.link;
   const mac = arp.find(({ ipAddress }) => ipAddress === hop)?.macAddress ?? null;
   if (link && link === tunnel?.path) {
-    const record = fdb.find((one) => one.mac === mac);
+    const record = fdb.find((record) => record.mac === mac);
     return record ? { node: record.endpoint, mac } : null;
   }
-  // Outside of a tunnel nobody answers for a pod, and no node has the MAC of its tunnel.
+  // Outside a tunnel, ARP requests for a pod get no reply, and no node accepts frames for its VTEP MAC.
   return link && hop !== pod && mac === null ? { node: hop, mac } : null;
 }
 
@@ -62,17 +62,19 @@ export function endOf(
 function objectsOf({ profile, tunnel, selfIps, routes, arp, folders, fdb }: DeviceState) {
   const named: (Named<object> | null)[] = [profile, tunnel, ...selfIps, ...routes, ...arp];
   return new Map<string, object>([
-    ...[...named, ...folders].flatMap((one): [string, object][] => (one ? [[one.path, one]] : [])),
-    ...fdb.map((one): [string, object] => [`${tunnel?.path} ${one.mac}`, one]),
+    ...[...named, ...folders].flatMap((object): [string, object][] =>
+      object ? [[object.path, object]] : [],
+    ),
+    ...fdb.map((record): [string, object] => [`${tunnel?.path} ${record.mac}`, record]),
   ]);
 }
 
 function twice(values: readonly string[]): string | undefined {
-  return values.find((one, i) => values.indexOf(one) < i);
+  return values.find((value, i) => values.indexOf(value) < i);
 }
 
 /** What is wrong with a state that no BIG-IP can be in. */
-export function impossible({
+export function findInvalidState({
   routes,
   selfIps,
   arp,
@@ -84,35 +86,38 @@ export function impossible({
     ...selfIps.map(({ address }) => address.replace(/\/.*/, '')),
     ...arp.map(({ ipAddress }) => ipAddress),
   ];
-  const isConnected = (address: string) => selfIps.some((one) => isIn(address, one.address));
-  const near = new Set(selfIps.map((one) => `${networkOf(one)} ${one.vlan}`));
-  const networks = [...routes.map(({ network }) => network), ...near].map((one) =>
-    one.replace(/ .*/, ''),
+  const isConnected = (address: string) => selfIps.some((selfIp) => isIn(address, selfIp.address));
+  const near = new Set(selfIps.map((selfIp) => `${networkOf(selfIp)} ${selfIp.vlan}`));
+  const networks = [...routes.map(({ network }) => network), ...near].map((entry) =>
+    entry.replace(/ .*/, ''),
   );
-  const hasFixed = (one: SelfIp) =>
-    selfIps.some((it) => !isFloating(it) && it.vlan === one.vlan && isBeside(one, it));
-  const isBeside = (one: SelfIp, other: SelfIp) =>
-    isIn(one.address.split('/')[0] ?? '', other.address);
+  const hasFixed = (selfIp: SelfIp) =>
+    selfIps.some(
+      (candidate) =>
+        !isFloating(candidate) && candidate.vlan === selfIp.vlan && isInSubnetOf(selfIp, candidate),
+    );
+  const isInSubnetOf = (selfIp: SelfIp, other: SelfIp) =>
+    isIn(selfIp.address.split('/')[0] ?? '', other.address);
   const wrong: [string | undefined, string][] = [
     [twice(networks), 'has two routes'],
     [routes.find(({ gateway }) => !isConnected(gateway ?? ''))?.path, 'has no way to its gateway'],
     [selfIps.find(({ vlan }) => !links.includes(vlan))?.path, 'is on nothing'],
     [twice(addresses), 'is in use'],
-    [selfIps.find((one) => isFloating(one) && !hasFixed(one))?.path, 'floats alone'],
+    [selfIps.find((selfIp) => isFloating(selfIp) && !hasFixed(selfIp))?.path, 'floats alone'],
     [tunnel?.profile === profile?.path ? undefined : tunnel?.path, 'has no profile'],
   ];
-  return wrong.flatMap(([what, why]) => (what ? `${what} ${why}` : []))[0];
+  return wrong.flatMap(([what, reason]) => (what ? `${what} ${reason}` : []))[0];
 }
 
 /** The BIG-IP after a change; a text says why it refuses it. */
-export function changed(device: DeviceState, change: DeviceChange): DeviceState | string {
+export function applyDeviceChange(device: DeviceState, change: DeviceChange): DeviceState | string {
   const { target, object, action, before } = change;
   if (target === 'saved-config') return device;
-  const now = target === 'fdb' ? { records: device.fdb } : objectsOf(device).get(object);
-  if (action === 'create' && now) return `${object} exists`;
-  if (action !== 'create' && !(now && matchesAttributes(before ?? {}, now as Attributes))) {
+  const current = target === 'fdb' ? { records: device.fdb } : objectsOf(device).get(object);
+  if (action === 'create' && current) return `${object} exists`;
+  if (action !== 'create' && !(current && matchesAttributes(before ?? {}, current as Attributes))) {
     return `${object} is not as planned`;
   }
   const next = simulateChange(device, change);
-  return impossible(next) ?? next;
+  return findInvalidState(next) ?? next;
 }

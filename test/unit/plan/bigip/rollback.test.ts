@@ -6,15 +6,15 @@ import { planApply } from '../../../../src/plan/apply.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import { planObjectRollback } from '../../../../src/plan/rollback.ts';
 import {
-  after,
-  liveIn,
+  applyChange,
+  bootNode,
+  buildWorldSite,
   MODES,
   type Mode,
   newWorld,
-  siteIn,
-  started,
+  observeWorld,
   type World,
-  writtenByCis,
+  writeCisEntries,
 } from './world.ts';
 
 const OPTIONS = {
@@ -27,49 +27,58 @@ const OPTIONS = {
 
 /** What `apply` makes of a world, and what it keeps. */
 function applied(world: World): { readonly world: World; readonly kept: RollbackRecord[] } {
-  const live = liveIn(world);
-  const { changes } = planApply(siteIn(world), live, (place) => place !== 'host', OPTIONS);
+  const observed = observeWorld(world);
+  const { changes } = planApply(
+    buildWorldSite(world),
+    observed,
+    (place) => place !== 'host',
+    OPTIONS,
+  );
   const at = { name: 'bigip-1', at: 'https://10.1.1.245' };
-  const own = changes.filter(({ place }) => place === at.name);
-  const kept = [buildRollbackRecord(at, own, new Date(0)) ?? []].flat();
-  return { world: carriedOut(world, changes, live), kept: JSON.parse(JSON.stringify(kept)) };
+  const deviceChanges = changes.filter(({ place }) => place === at.name);
+  const records = [buildRollbackRecord(at, deviceChanges, new Date(0)) ?? []].flat();
+  return { world: carriedOut(world, changes, observed), kept: JSON.parse(JSON.stringify(records)) };
 }
 
-function carriedOut(world: World, changes: readonly Change[], live: ReturnType<typeof liveIn>) {
-  return changes.reduce((now, change) => {
-    const next = after(now, change, live);
+function carriedOut(
+  world: World,
+  changes: readonly Change[],
+  observed: ReturnType<typeof observeWorld>,
+) {
+  return changes.reduce((current, change) => {
+    const next = applyChange(current, change, observed);
     if (typeof next === 'string') throw new Error(`${change.object}: ${next}`);
     return next;
   }, world);
 }
 
-function undone(world: World, kept: RollbackRecord[]) {
-  const live = liveIn(world);
-  const plan = planObjectRollback(kept, siteIn(world), live);
-  return { plan, world: carriedOut(world, [...plan.changes], live) };
+function rollBack(world: World, records: RollbackRecord[]) {
+  const observed = observeWorld(world);
+  const plan = planObjectRollback(records, buildWorldSite(world), observed);
+  return { plan, world: carriedOut(world, [...plan.changes], observed) };
 }
 
 /** Without the order of objects, and the MAC that each tunnel gets anew. */
-function heldBy({ mac: _, ...device }: DeviceState) {
+function normalizeDevice({ mac: _, ...device }: DeviceState) {
   const sorted = (value: unknown) =>
-    Array.isArray(value) ? value.map((one) => JSON.stringify(one)).sort() : value;
+    Array.isArray(value) ? value.map((item) => JSON.stringify(item)).sort() : value;
   return Object.fromEntries(Object.entries(device).map(([key, value]) => [key, sorted(value)]));
 }
 
 const names = Object.keys(MODES) as Mode[];
-const WAYS = names.flatMap((from) => names.map((to) => [from, to] as const));
+const MODE_CHANGES = names.flatMap((from) => names.map((to) => [from, to] as const));
 
-it.each(WAYS)(
+it.each(MODE_CHANGES)(
   'rolls back a mode change from %s to %s during which node IPs changed',
   (from, to) => {
-    const start = writtenByCis(applied({ ...newWorld('etcd'), mode: from }).world);
-    const next = [12, 11].reduce(started, { ...start, mode: to });
+    const start = writeCisEntries(applied({ ...newWorld('etcd'), mode: from }).world);
+    const next = [12, 11].reduce(bootNode, { ...start, mode: to });
     const { world, kept } = applied(next);
 
-    const back = undone(world, kept);
+    const rolledBack = rollBack(world, kept);
 
-    expect(heldBy(back.world.device)).toEqual(heldBy(next.device));
-    expect(undone(back.world, kept).plan.changes).toEqual([]);
+    expect(normalizeDevice(rolledBack.world.device)).toEqual(normalizeDevice(next.device));
+    expect(rollBack(rolledBack.world, kept).plan.changes).toEqual([]);
   },
 );
 
@@ -77,7 +86,7 @@ it.each(names)('rolls back the first apply completely (%s)', (mode) => {
   const start = { ...newWorld('etcd'), mode };
   const { world, kept } = applied(start);
 
-  const back = undone(world, kept);
+  const rolledBack = rollBack(world, kept);
 
-  expect(heldBy(back.world.device)).toEqual(heldBy(start.device));
+  expect(normalizeDevice(rolledBack.world.device)).toEqual(normalizeDevice(start.device));
 });

@@ -13,7 +13,7 @@ import { planObjectRollback } from '../../../../src/plan/rollback.ts';
 import type { Site } from '../../../../src/site/site.ts';
 import { read } from '../../doctor/observations.ts';
 import { buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';
-import { changed, endOf, impossible } from './refusals.ts';
+import { applyDeviceChange, findDestination, findInvalidState } from './refusals.ts';
 import { UNCONFIGURED_DEVICE } from './states.ts';
 
 export type Route = Named<StaticRoute>;
@@ -133,7 +133,9 @@ export class RouteLab {
     return [...this.devices].flatMap(([name, device]) =>
       [...this.addresses]
         .filter(([number, address]) =>
-          [7, 207].every((pod) => endOf(device, `10.244.${number}.${pod}`)?.node === address),
+          [7, 207].every(
+            (pod) => findDestination(device, `10.244.${number}.${pod}`)?.node === address,
+          ),
         )
         .map(([number]) => `${name} ${number}`),
     );
@@ -159,7 +161,7 @@ export class RouteLab {
     const isCopied = this.topology === 'auto-sync' && isSynced(change.object);
     if (isCopied && isAlreadyDone(device, change)) return;
 
-    const written = changed(device, change);
+    const written = applyDeviceChange(device, change);
     if (typeof written === 'string') throw new Error(`${change.place} rejects: ${written}`);
     this.devices.set(change.place, written);
     if (isCopied) this.syncFrom(written);
@@ -170,7 +172,7 @@ export class RouteLab {
     for (const [name, device] of this.devices) {
       const localRoutes = device.routes.filter(({ path }) => !isSynced(path));
       const synced = { ...device, routes: [...localRoutes, ...syncedRoutes] };
-      const conflict = impossible(synced);
+      const conflict = findInvalidState(synced);
       if (conflict) throw new Error(`ConfigSync to ${name} fails: ${conflict}`);
       this.devices.set(name, synced);
     }

@@ -16,7 +16,7 @@ import {
 import { checkDocument } from '../../../../src/validate/document.ts';
 import { DEFAULT_SITE_YAML } from '../../../support/sites.ts';
 
-/** The site of the tests; its text edited first. */
+/** Parses the default site file after applying `edit` to its text. */
 export function buildEditedSite(edit: (text: string) => string = (text) => text): Site {
   const { site, findings } = checkDocument(edit(DEFAULT_SITE_YAML), 'site.yaml');
   if (site === null) throw new Error(JSON.stringify(findings));
@@ -42,7 +42,7 @@ const UNDERLAY: Named<SelfIp> = {
   trafficGroup: '/Common/traffic-group-local-only',
 };
 
-/** A unit that holds nothing of a site. */
+/** A BIG-IP that has none of the objects of a site. */
 export const UNCONFIGURED_DEVICE: DeviceState = {
   version: '15.1.5',
   build: '0.0.9',
@@ -66,7 +66,7 @@ export const UNCONFIGURED_DEVICE: DeviceState = {
   mac: null,
 };
 
-/** A unit that is as the site declares it. */
+/** A BIG-IP that matches the default site file. */
 export const IN_SYNC_DEVICE: DeviceState = {
   ...UNCONFIGURED_DEVICE,
   profile: DESIRED.profile,
@@ -80,7 +80,7 @@ export function stateAfter(state: DeviceState, steps: readonly DeviceStep[]): De
   return steps.map((step) => stepToChange('', step)).reduce(simulateChange, state);
 }
 
-/** The routes planned for a site's first BIG-IP, what they endanger, and the BIG-IP after them. */
+/** Plans the routes of a site's first BIG-IP. Also returns the plan's risks and the resulting state. */
 export function planFirstBigipRoutes(site: Site, device: DeviceState, leases: readonly Lease[]) {
   const [bigip] = routedBigips(site);
   if (bigip === undefined) throw new Error('the site has no BIG-IP');

@@ -19,7 +19,7 @@ import { CONFIG_VALUE, ETCD_PREFIX, nodeLease, siteFileHeader } from '../../../s
 import { read } from '../../doctor/observations.ts';
 import { rendered } from '../../rendered.ts';
 import { buildEtcdOnlyState, buildSnapshot, node } from '../../snapshots.ts';
-import { changed } from './refusals.ts';
+import { applyDeviceChange } from './refusals.ts';
 import {
   buildEditedSite,
   planFirstBigipRoutes,
@@ -57,15 +57,15 @@ function leasesOf(nodes: Record<number, string>, isReserved = false): readonly S
 
 const TWO = { 23: '10.1.10.151', 24: '10.1.10.152' };
 
-function plan(state: DeviceState, nodes: Record<number, string> = TWO, more = '') {
+function plan(state: DeviceState, nodes: Record<number, string> = TWO, extraYaml = '') {
   return planFirstBigipRoutes(
-    buildEditedSite(() => `${ROUTED}${more}`),
+    buildEditedSite(() => `${ROUTED}${extraYaml}`),
     state,
     leasesOf(nodes),
   );
 }
 
-const KEPT = stateAfter(UNCONFIGURED_DEVICE, plan(UNCONFIGURED_DEVICE).steps);
+const CONFIGURED_DEVICE = stateAfter(UNCONFIGURED_DEVICE, plan(UNCONFIGURED_DEVICE).steps);
 const PAIR: DeviceState = {
   ...UNCONFIGURED_DEVICE,
   peers: [{ hostname: 'bigip-2.example.com', failoverState: 'standby' }],
@@ -74,23 +74,26 @@ const PAIR: DeviceState = {
 const SITE = buildEditedSite(() => ROUTED);
 
 /** What was read of the BIG-IP and of a network with these leases. */
-function liveWith(device: DeviceState, ...leases: ReturnType<typeof node>[]): ObservedState {
+function buildObservedState(
+  device: DeviceState,
+  ...leases: ReturnType<typeof node>[]
+): ObservedState {
   const value = { device, unsaved: null };
   const bigips = new Map([['bigip-1', { state: 'read', at: '', value } as const]]);
   return { ...buildEtcdOnlyState(buildSnapshot({ leases })), bigips };
 }
 
-function told({ steps }: Pick<ReturnType<typeof planRoutes>, 'steps'>): string[] {
+function listTmshCommands({ steps }: Pick<ReturnType<typeof planRoutes>, 'steps'>): string[] {
   return renderTmshCommands(steps.map((step) => stepToChange('bigip-1', step))).make.slice(0, -1);
 }
 
 describe('static routes', () => {
   it('are created for each lease, with the site name in their name and description', () => {
-    expect(told(plan(UNCONFIGURED_DEVICE))).toEqual([
+    expect(listTmshCommands(plan(UNCONFIGURED_DEVICE))).toEqual([
       'create net route flannel-north-hall-10.244.23.0-24 network 10.244.23.0/24 gw 10.1.10.151 description "flannel-bigip north-hall"',
       'create net route flannel-north-hall-10.244.24.0-24 network 10.244.24.0/24 gw 10.1.10.152 description "flannel-bigip north-hall"',
     ]);
-    expect(plan(KEPT)).toMatchObject({ steps: [], findings: [], dangers: [] });
+    expect(plan(CONFIGURED_DEVICE)).toMatchObject({ steps: [], findings: [], dangers: [] });
   });
 
   it('are created for a node with a reservation, but never for a BIG-IP', () => {
@@ -116,22 +119,22 @@ describe('static routes', () => {
   });
 
   it('are updated in place when a node IP changes', () => {
-    expect(told(plan(KEPT, { 23: '10.1.10.161', 24: '10.1.10.152' }))).toEqual([
-      'modify net route flannel-north-hall-10.244.23.0-24 gw 10.1.10.161',
-    ]);
+    expect(
+      listTmshCommands(plan(CONFIGURED_DEVICE, { 23: '10.1.10.161', 24: '10.1.10.152' })),
+    ).toEqual(['modify net route flannel-north-hall-10.244.23.0-24 gw 10.1.10.161']);
   });
 
   it('are deleted for a removed node, and deleting more than half is a disruptive change', () => {
-    const { steps, dangers } = plan(KEPT, { 23: '10.1.10.151' });
+    const { steps, dangers } = plan(CONFIGURED_DEVICE, { 23: '10.1.10.151' });
     expect({ steps: steps.map(({ path }) => path), dangers }).toEqual({
       steps: ['/Common/flannel-north-hall-10.244.24.0-24'],
       dangers: [],
     });
-    expect(plan(KEPT, { 25: '10.1.10.153' }).dangers).toHaveLength(1);
+    expect(plan(CONFIGURED_DEVICE, { 25: '10.1.10.153' }).dangers).toHaveLength(1);
   });
 
   it('are deleted with a warning that only flanneld may have stopped', () => {
-    const { findings } = plan(KEPT, { 23: '10.1.10.151' });
+    const { findings } = plan(CONFIGURED_DEVICE, { 23: '10.1.10.151' });
     expect(findings).toEqual([
       expect.objectContaining({
         rule: 'route-without-lease',
@@ -141,8 +144,11 @@ describe('static routes', () => {
   });
 
   it('are left unchanged and reported if they belong to another site name', () => {
-    const renamed = KEPT.routes.map((one) => ({ ...one, description: 'flannel-bigip old' }));
-    const { steps, findings } = plan({ ...KEPT, routes: renamed }, TWO, MANAGED);
+    const renamed = CONFIGURED_DEVICE.routes.map((route) => ({
+      ...route,
+      description: 'flannel-bigip old',
+    }));
+    const { steps, findings } = plan({ ...CONFIGURED_DEVICE, routes: renamed }, TWO, MANAGED);
     expect(steps).toEqual([]);
     expect(findings[0]?.message).toContain('belongs to a site named old');
     expect(rendered(findings[0]?.fix)).toContain('apply --adopt=old');
@@ -155,17 +161,17 @@ describe('static routes', () => {
     'need confirmation to be deleted, and block remove, if their pool members %s',
     (_, monitored) => {
       const member = { pool: '/Common/web', address: '10.244.24.7', monitored };
-      const used = { ...KEPT, members: [member] };
+      const used = { ...CONFIGURED_DEVICE, members: [member] };
       const few = { 23: '10.1.10.151', 25: '10.1.10.153', 26: '10.1.10.154' };
       expect(plan(used, few).dangers).toEqual([expect.stringContaining('10.244.24.0/24')]);
-      expect(plan(KEPT, few).dangers).toEqual([]);
+      expect(plan(CONFIGURED_DEVICE, few).dangers).toEqual([]);
 
       const value = { device: used, unsaved: null };
       const bigips = new Map([['bigip-1', { state: 'read', at: '', value } as const]]);
-      const live = { ...buildEtcdOnlyState(buildSnapshot()), bigips };
+      const observed = { ...buildEtcdOnlyState(buildSnapshot()), bigips };
       const { findings } = planRemoval(
         ['bigip-1'],
-        live,
+        observed,
         buildEditedSite(() => ROUTED),
         () => true,
         false,
@@ -181,20 +187,20 @@ describe('static routes', () => {
   );
 
   it('come with an error if the BIG-IP does not have its publicIP', () => {
-    const rulesOf = (device: DeviceState) =>
-      planApply(SITE, liveWith(device), (place) => place === 'bigip-1').findings.map(
+    const listRuleIds = (device: DeviceState) =>
+      planApply(SITE, buildObservedState(device), (place) => place === 'bigip-1').findings.map(
         ({ rule, severity }) => `${severity} ${rule}`,
       );
     const [first] = UNCONFIGURED_DEVICE.selfIps;
     const renumbered = first ? [{ ...first, address: '10.1.10.244/24' }] : [];
-    expect(rulesOf({ ...UNCONFIGURED_DEVICE, selfIps: renumbered })).toContain(
+    expect(listRuleIds({ ...UNCONFIGURED_DEVICE, selfIps: renumbered })).toContain(
       'error local-address-no-self-ip',
     );
-    expect(rulesOf(UNCONFIGURED_DEVICE)).not.toContain('error local-address-no-self-ip');
+    expect(listRuleIds(UNCONFIGURED_DEVICE)).not.toContain('error local-address-no-self-ip');
   });
 
   it('are all kept if etcd has no leases', () => {
-    const { steps, findings } = plan(KEPT, {});
+    const { steps, findings } = plan(CONFIGURED_DEVICE, {});
     expect({ steps, findings: findings.map(({ rule }) => rule) }).toEqual({
       steps: [],
       findings: ['routes-no-leases'],
@@ -213,13 +219,16 @@ describe('static routes', () => {
       nodes,
       '    gateways: { 10.244.24.0/24: 10.1.10.117 }\n',
     );
-    expect(told(named)[1]).toContain('network 10.244.24.0/24 gw 10.1.10.117');
+    expect(listTmshCommands(named)[1]).toContain('network 10.244.24.0/24 gw 10.1.10.117');
   });
 
   it('never replace a foreign route, and report it', () => {
-    const theirs = { path: '/Common/by-hand', network: '10.244.23.0/24', description: null };
-    const held = { ...UNCONFIGURED_DEVICE, routes: [{ ...theirs, gateway: '10.1.10.9' }] };
-    const { steps, findings } = plan(held);
+    const manualRoute = { path: '/Common/by-hand', network: '10.244.23.0/24', description: null };
+    const deviceWithManualRoute = {
+      ...UNCONFIGURED_DEVICE,
+      routes: [{ ...manualRoute, gateway: '10.1.10.9' }],
+    };
+    const { steps, findings } = plan(deviceWithManualRoute);
     expect(steps.map(({ path }) => path)).toEqual(['/Common/flannel-north-hall-10.244.24.0-24']);
     expect(findings).toEqual([
       expect.objectContaining({
@@ -241,11 +250,11 @@ describe('static routes', () => {
     'come with a tmsh command that corrects a route created %s, if there is no management URL',
     (_, description, values) => {
       const wrong = { path: '/Common/flannel-x', network: '10.244.23.0/24', gateway: '10.1.10.9' };
-      const live = liveWith(
+      const observed = buildObservedState(
         { ...UNCONFIGURED_DEVICE, routes: [{ ...wrong, description }] },
         node(23),
       );
-      const { findings } = planApply(SITE, live, (place) => place === 'bigip-1');
+      const { findings } = planApply(SITE, observed, (place) => place === 'bigip-1');
       const taken = findings.find(({ rule }) => rule === 'network-taken');
       expect(taken?.fix).toContain(
         `:\n  tmsh modify net route flannel-x ${values}\n  tmsh save sys config`,
@@ -285,7 +294,7 @@ net route /LOCAL_ONLY/default {
       },
     );
     expect(routes).toEqual([
-      KEPT.routes[0],
+      CONFIGURED_DEVICE.routes[0],
       { path: '/LOCAL_ONLY/default', network: 'default', gateway: '10.1.10.1', description: null },
     ]);
   });
@@ -311,8 +320,8 @@ describe('routes that the site did not create', () => {
   const site = buildEditedSite(() => ROUTED);
   const planned = (device: DeviceState, adopt: string | null, leases = [node(23)]) => {
     const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
-    const live = { ...buildEtcdOnlyState(buildSnapshot({ leases })), bigips };
-    return planApply(site, live, (place) => place === 'bigip-1', {
+    const observed = { ...buildEtcdOnlyState(buildSnapshot({ leases })), bigips };
+    return planApply(site, observed, (place) => place === 'bigip-1', {
       ...DEFAULT_APPLY_OPTIONS,
       adopt,
     });
@@ -342,10 +351,10 @@ describe('routes that the site did not create', () => {
     ],
   ])('are adopted if %s', (_, adopt, routes) => {
     const { changes } = planned({ ...UNCONFIGURED_DEVICE, routes }, adopt);
-    const made = changes.filter((one) => one.kind === 'device');
-    const after = made.reduce(
-      (device: DeviceState, one) => {
-        const next = changed(device, one);
+    const deviceChanges = changes.filter((change) => change.kind === 'device');
+    const after = deviceChanges.reduce(
+      (device: DeviceState, change) => {
+        const next = applyDeviceChange(device, change);
         if (typeof next === 'string') throw new Error(next);
         return next;
       },
@@ -358,7 +367,7 @@ describe('routes that the site did not create', () => {
   });
 
   it('may move to another IP of the same node without a disruptive change', () => {
-    const one = leasesOf({ 23: '10.1.10.23' }).map((lease) => ({
+    const leases = leasesOf({ 23: '10.1.10.23' }).map((lease) => ({
       ...lease,
       addresses: ['10.1.10.23', '10.1.10.123'].flatMap((text) => parseAddress(text) ?? []),
     }));
@@ -369,11 +378,11 @@ describe('routes that the site did not create', () => {
       ...{ ...UNCONFIGURED_DEVICE, members: [member] },
       routes: [route('all', pods, gateway)],
     });
-    const course = { bigip, site, nodes: filterPodLeases(one, site), findings: [], lost: [] };
-    const dangers = (gateway: string) =>
-      assessRisks({ ...course, before: to(gateway), after: to('10.1.10.23') });
-    expect(dangers('10.1.10.123')).toEqual([]);
-    expect(dangers('10.1.10.99')).toHaveLength(1);
+    const riskInput = { bigip, site, nodes: filterPodLeases(leases, site), findings: [], lost: [] };
+    const listRisks = (gateway: string) =>
+      assessRisks({ ...riskInput, before: to(gateway), after: to('10.1.10.23') });
+    expect(listRisks('10.1.10.123')).toEqual([]);
+    expect(listRisks('10.1.10.99')).toHaveLength(1);
   });
 
   it('may belong to another active site, so adopting them reports what that site would lose', () => {

@@ -122,8 +122,8 @@ describe('management', () => {
   it('accepts SHA-256 fingerprints in the formats of openssl, browsers and Windows, and no other digest', () => {
     const octets = Array.from({ length: 32 }, (_, i) => i.toString(16).padStart(2, '0'));
     const digest = octets.join(':');
-    const read = (fingerprint: string, more = {}) =>
-      readManagementSection({ url: 'https://h', fingerprint, ...more }, '/m');
+    const read = (fingerprint: string, overrides = {}) =>
+      readManagementSection({ url: 'https://h', fingerprint, ...overrides }, '/m');
     const typed = [
       digest,
       `sha256 Fingerprint=${digest.toUpperCase()}`,

@@ -102,8 +102,8 @@ describe('the output of tmsh list', () => {
       `${COMMAND}${ONE}${COMMAND.replace('bigip1', 'bigip2')}${TWO}`,
       'it mixes the output of two BIG-IPs',
     ],
-  ])('is rejected: %j', (text, why) => {
+  ])('is rejected: %j', (text, reason) => {
     expect(() => parseTmshListing(text)).toThrow(InvalidListingError);
-    expect(() => parseTmshListing(text)).toThrow(why);
+    expect(() => parseTmshListing(text)).toThrow(reason);
   });
 });

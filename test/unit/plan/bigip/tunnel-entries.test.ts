@@ -14,13 +14,13 @@ import { buildEditedSite, IN_SYNC_DEVICE, stateAfter } from './states.ts';
 const SITE = buildEditedSite((text) => `${text}    cis: false\n`);
 const [BIGIP] = SITE.bigips as readonly [TunnelBigIp];
 const DESIRED = buildDesiredDevice(BIGIP, SITE.network.config);
-const MARK = 'flannel-bigip site-a';
+const OWNER_TAG = 'flannel-bigip site-a';
 const macOf = (n: number) => `02:00:00:00:00:${n.toString(16).padStart(2, '0')}`;
 
 /** Nodes by number, each with the MAC of a number. */
 type Macs = Readonly<Record<number, number>>;
 
-function liveOf(nodes: Macs): DecodedSnapshot {
+function buildNodeSnapshot(nodes: Macs): DecodedSnapshot {
   const stored = (key: string, value: string, expires: boolean) => {
     return { key: `${ETCD_PREFIX}/${key}`, value, revision: '1', expires, ttl: null };
   };
@@ -51,7 +51,7 @@ const plan = (state: DeviceState, nodes: Macs, bigip = BIGIP, overrides = {}) =>
       ...overrides,
     },
     DESIRED,
-    filterPodLeases(liveOf(nodes).leases, SITE),
+    filterPodLeases(buildNodeSnapshot(nodes).leases, SITE),
   );
 
 const NODES: fc.Arbitrary<Macs> = fc
@@ -70,7 +70,11 @@ const BOOTED = NODES.map(
 );
 
 /** Where a packet for each node's pods ends, by the objects of the BIG-IP alone. */
-function endsOf({ routes, arp, fdb }: DeviceState): Record<string, string | undefined> {
+function mapRoutesToEndpoints({
+  routes,
+  arp,
+  fdb,
+}: DeviceState): Record<string, string | undefined> {
   const end = ({ gateway }: StaticRoute) => {
     const mac = arp.find(({ ipAddress }) => ipAddress === gateway)?.macAddress;
     return fdb.find((record) => record.mac === mac)?.endpoint;
@@ -89,7 +93,10 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
       fc.property(NODES, NODES, (before, next) => {
         const first = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, before).steps);
         const second = stateAfter(first, plan(first, next).steps);
-        expect({ first: endsOf(first), second: endsOf(second) }).toEqual({
+        expect({
+          first: mapRoutesToEndpoints(first),
+          second: mapRoutesToEndpoints(second),
+        }).toEqual({
           first: wanted(before),
           second: wanted(next),
         });
@@ -107,7 +114,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
         const staying = Object.keys(wanted(before)).filter((network) => network in wanted(next));
         for (const step of plan(state, next).steps) {
           state = stateAfter(state, [step]);
-          const ends = endsOf(state);
+          const ends = mapRoutesToEndpoints(state);
           expect(staying.filter((network) => ends[network] !== wanted(next)[network])).toEqual([]);
         }
       }),
@@ -117,8 +124,8 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   it('never changes a foreign FDB record', () => {
     fc.assert(
       fc.property(NODES, NODES, (before, next) => {
-        const made = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, before).steps);
-        const shared = { ...made, fdb: [...made.fdb, FOREIGN] };
+        const configured = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, before).steps);
+        const shared = { ...configured, fdb: [...configured.fdb, FOREIGN] };
         const { steps } = plan(shared, next);
         expect(steps.some(({ path }) => path.includes(FOREIGN.mac))).toBe(false);
       }),
@@ -132,7 +139,7 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
     let state = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, nodes).steps);
     for (const step of plan(state, nodes, moved).steps) {
       state = stateAfter(state, [step]);
-      expect(endsOf(state)).toEqual(wanted(nodes));
+      expect(mapRoutesToEndpoints(state)).toEqual(wanted(nodes));
     }
     expect(state.routes.map(({ gateway }) => gateway)).toEqual(['10.244.102.1', '10.244.102.2']);
     expect(state.arp).toHaveLength(2);
@@ -178,46 +185,48 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   });
 
   it('replaces a next hop that another object now uses', () => {
-    const made = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, { 20: 1 }).steps);
-    const used = { ...made, addressesInUse: ['10.244.100.1'] };
+    const configured = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, { 20: 1 }).steps);
+    const used = { ...configured, addressesInUse: ['10.244.100.1'] };
     const next = stateAfter(used, plan(used, { 20: 1 }).steps);
     expect(next.routes).toMatchObject([{ gateway: '10.244.100.2' }]);
-    expect({ ends: endsOf(next), steps: plan(next, { 20: 1 }).steps }).toEqual({
+    expect({ ends: mapRoutesToEndpoints(next), steps: plan(next, { 20: 1 }).steps }).toEqual({
       ends: wanted({ 20: 1 }),
       steps: [],
     });
   });
 
   it('leaves the entries of another site on the same BIG-IP alone', () => {
-    const made = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, { 20: 1 }).steps);
-    const other = (text: string) => text.replace(MARK, 'flannel-bigip site-b');
-    const ofOther = made.arp.map((one) => ({
-      ...one,
-      path: other(one.path).replace('site-a', 'site-b'),
+    const configured = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, { 20: 1 }).steps);
+    const other = (text: string) => text.replace(OWNER_TAG, 'flannel-bigip site-b');
+    const ofOther = configured.arp.map((entry) => ({
+      ...entry,
+      path: other(entry.path).replace('site-a', 'site-b'),
       ipAddress: '10.9.0.1',
       description: 'flannel-bigip site-b',
     }));
     const ofItsCis = { path: '/Common/k8s-10.9.4.2', ipAddress: '10.9.4.2', description: null };
-    const arp = [...made.arp, ...ofOther, { ...ofItsCis, macAddress: macOf(9) }];
-    expect(plan({ ...made, arp }, { 20: 1 })).toMatchObject({ steps: [], findings: [] });
+    const arp = [...configured.arp, ...ofOther, { ...ofItsCis, macAddress: macOf(9) }];
+    expect(plan({ ...configured, arp }, { 20: 1 })).toMatchObject({ steps: [], findings: [] });
   });
 
   it('keeps the entries of a node whose lease has an invalid MAC, and does not advise deleting them', () => {
-    const made = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, { 20: 1, 21: 2 }).steps);
+    const configured = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, { 20: 1, 21: 2 }).steps);
     const damaged = { 20: 1, 21: Number.NaN };
-    expect(plan(made, damaged)).toMatchObject({ steps: [], findings: [] });
-    const fdb = made.fdb.map((one) => ({ ...one, description: null }));
-    const { findings } = plan({ ...made, fdb }, damaged);
+    expect(plan(configured, damaged)).toMatchObject({ steps: [], findings: [] });
+    const fdb = configured.fdb.map((record) => ({ ...record, description: null }));
+    const { findings } = plan({ ...configured, fdb }, damaged);
     expect(findings).toMatchObject([{ rule: 'fdb-not-ours' }]);
     expect(findings[0]?.byHand?.map(({ after }) => after)).toEqual([
-      { description: MARK },
-      { description: MARK },
+      { description: OWNER_TAG },
+      { description: OWNER_TAG },
     ]);
   });
 
   it('creates only FDB records if the tunnel has no self IP', () => {
-    const bare = { ...IN_SYNC_DEVICE, selfIps: [] };
-    expect(plan(bare, { 20: 1 }).steps.map(({ target }) => target)).toEqual(['fdb-record']);
+    const withoutSelfIps = { ...IN_SYNC_DEVICE, selfIps: [] };
+    expect(plan(withoutSelfIps, { 20: 1 }).steps.map(({ target }) => target)).toEqual([
+      'fdb-record',
+    ]);
   });
 });
 
@@ -231,7 +240,7 @@ it('adds missing records next to those of CIS only with ignoreCisEntries', () =>
   const forced = plan(state, nodes, BIGIP, { ignoreCisEntries: true });
 
   expect(stateAfter(state, plan(state, nodes).steps).fdb).toEqual(state.fdb);
-  expect(endsOf(stateAfter(state, forced.steps))).toEqual(wanted(nodes));
+  expect(mapRoutesToEndpoints(stateAfter(state, forced.steps))).toEqual(wanted(nodes));
   expect(forced.findings).toEqual([]);
 });
 
@@ -247,19 +256,19 @@ it('does not mention etcd when a site with leases in Kubernetes has no nodes', (
 });
 
 describe('podRoutes together with CIS', () => {
-  const beside = { ...BIGIP, cis: true, podRoutes: true };
+  const bigipWithCis = { ...BIGIP, cis: true, podRoutes: true };
   const ofCis = (mac: number) => [{ mac: macOf(mac), endpoint: '10.1.10.20', description: null }];
 
   it('gives the next hop a new MAC once the FDB of CIS has it', () => {
     const first = { ...IN_SYNC_DEVICE, fdb: ofCis(1) };
-    const made = stateAfter(first, plan(first, { 20: 1 }, beside).steps);
-    expect(endsOf(made)).toEqual(wanted({ 20: 1 }));
-    const rebooted = plan(made, { 20: 2 }, beside);
+    const configured = stateAfter(first, plan(first, { 20: 1 }, bigipWithCis).steps);
+    expect(mapRoutesToEndpoints(configured)).toEqual(wanted({ 20: 1 }));
+    const rebooted = plan(configured, { 20: 2 }, bigipWithCis);
     expect({ steps: rebooted.steps, findings: rebooted.findings.map(({ rule }) => rule) }).toEqual({
       steps: [],
       findings: ['next-hop-waits'],
     });
-    const { steps } = plan({ ...made, fdb: ofCis(2) }, { 20: 2 }, beside);
+    const { steps } = plan({ ...configured, fdb: ofCis(2) }, { 20: 2 }, bigipWithCis);
     expect(steps).toMatchObject([{ action: 'update', after: { macAddress: macOf(2) } }]);
   });
 });

@@ -32,7 +32,7 @@ const STATES: fc.Arbitrary<DeviceState> = fc
     const { profile, tunnel, selfIp } = DESIRED;
     const { hasTunnel, port, flooding, key, localAddress, allowService } = parts;
     const hasProfile = parts.hasProfile || hasTunnel;
-    const own = selfIp && {
+    const tunnelSelfIp = selfIp && {
       ...selfIp,
       path: `/Common/${parts.name}`,
       address: `10.244.100.10/${parts.mask}`,
@@ -44,7 +44,7 @@ const STATES: fc.Arbitrary<DeviceState> = fc
       tunnel: hasTunnel ? { ...tunnel, key, localAddress } : null,
       selfIps: [
         ...UNCONFIGURED_DEVICE.selfIps,
-        ...(own && hasTunnel && parts.hasSelfIp ? [own] : []),
+        ...(tunnelSelfIp && hasTunnel && parts.hasSelfIp ? [tunnelSelfIp] : []),
       ],
       fdb: hasTunnel
         ? parts.fdb.map((mac) => ({ mac, endpoint: '10.1.10.151', description: null }))
@@ -81,14 +81,14 @@ describe('the plan for a VXLAN tunnel', () => {
         const { steps, records } = planVtep(DESIRED, state);
         const halfway = stateAfter(state, steps.slice(0, cut));
         const rest = planVtep(DESIRED, halfway, { lostRecords: records }).steps;
-        const whole = stateAfter(state, steps);
+        const configured = stateAfter(state, steps);
         const resumed = stateAfter(halfway, rest);
         const shape = ({ profile, tunnel, fdb }: DeviceState) => ({
           profile,
           tunnel,
           fdb: fdb.map(({ mac }) => mac).toSorted(),
         });
-        expect(shape(resumed)).toEqual(shape(whole));
+        expect(shape(resumed)).toEqual(shape(configured));
         expect(planVtep(DESIRED, resumed, { lostRecords: records }).steps).toEqual([]);
       }),
     );
@@ -117,16 +117,16 @@ describe('the plan for a VXLAN tunnel', () => {
     fc.assert(
       fc.property(STATES, (state) => {
         const { recreateReason: recreate, steps } = planVtep(DESIRED, state);
-        const mustBe =
+        const needsReplacement =
           state.tunnel !== null &&
           (state.tunnel.key !== 1 ||
             state.tunnel.localAddress !== '10.1.10.245' ||
             state.profile?.flooding !== 'none');
-        expect(recreate !== null).toBe(mustBe);
+        expect(recreate !== null).toBe(needsReplacement);
         const isTornDown = steps.some(
           ({ target, action }) => target === 'tunnel' && action === 'delete',
         );
-        expect(isTornDown).toBe(mustBe);
+        expect(isTornDown).toBe(needsReplacement);
       }),
     );
   });
@@ -158,7 +158,7 @@ describe('the plan for a VXLAN tunnel', () => {
     ['no self IP at the local address', { selfIps: [] }, 'local-address-no-self-ip', 'warning'],
   ])('finds %s', (_, parts, rule, severity) => {
     const { findings } = planVtep(DESIRED, { ...UNCONFIGURED_DEVICE, ...parts });
-    expect(findings.map((one) => [one.rule, one.severity])).toEqual([[rule, severity]]);
+    expect(findings.map((finding) => [finding.rule, finding.severity])).toEqual([[rule, severity]]);
   });
 
   it('warns that no self IP is declared, and makes none', () => {
@@ -174,9 +174,14 @@ describe('the removal of a tunnel', () => {
       fc.property(fc.nat(4), (cut) => {
         const { steps } = planVtep(DESIRED, UNCONFIGURED_DEVICE);
         const state = stateAfter(UNCONFIGURED_DEVICE, steps.slice(0, cut));
-        const { steps: gone, findings } = planVtepRemoval(DESIRED, state, buildEditedSite(), false);
+        const { steps: removalSteps, findings } = planVtepRemoval(
+          DESIRED,
+          state,
+          buildEditedSite(),
+          false,
+        );
         expect(findings).toEqual([]);
-        expect(stateAfter(state, gone)).toEqual(UNCONFIGURED_DEVICE);
+        expect(stateAfter(state, removalSteps)).toEqual(UNCONFIGURED_DEVICE);
       }),
     );
   });
@@ -192,21 +197,21 @@ describe('with Declarative Onboarding installed', () => {
       '    cis: false\n    management: { url: "https://b", partition: k8s }\n',
       'deletes the routes',
     ],
-  ])('warns which objects a declaration deletes: %j', (more, expected) => {
-    const [bigip] = buildEditedSite((text) => `${text}${more}`).bigips;
-    const found = bigip
+  ])('warns which objects a declaration deletes: %j', (bigipFields, expected) => {
+    const [bigip] = buildEditedSite((text) => `${text}${bigipFields}`).bigips;
+    const findings = bigip
       ? checkDeclarativeOnboarding(bigip, { ...IN_SYNC_DEVICE, hasOnboarding: true })
       : [];
     expect(
-      found.map(({ message }) => message.replace(/.* posted to it (.*) of this site\.$/, '$1')),
+      findings.map(({ message }) => message.replace(/.* posted to it (.*) of this site\.$/, '$1')),
     ).toEqual(expected === null ? [] : [expected]);
   });
 });
 
 describe('the route domain of a site file that sets none', () => {
   const [bigip] = buildEditedSite().bigips;
-  const elsewhere = IN_SYNC_DEVICE.selfIps.map((one) =>
-    one.path === '/Common/underlay' ? { ...one, address: '10.1.10.245%2/24' } : one,
+  const elsewhere = IN_SYNC_DEVICE.selfIps.map((selfIp) =>
+    selfIp.path === '/Common/underlay' ? { ...selfIp, address: '10.1.10.245%2/24' } : selfIp,
   );
   it.each([
     ['that of the self IP publicIP', { ...UNCONFIGURED_DEVICE, selfIps: elsewhere }, 2],

@@ -81,10 +81,10 @@ describe('a wider route', () => {
     ['a blackhole', { blackhole: true }, null, 0, false, false],
   ] as const)(
     'is assessed for %s (%j) with monitor state %s',
-    (_, route, state, now, isNamed, isDisruptive) => {
+    (_, route, state, reachableNow, isNamed, isDisruptive) => {
       const device = buildDevice(route, { '10.244.23.5': state });
       const plan = planFor(device);
-      expect(plan.reach).toMatchObject([{ nodes: 2, now, afterwards: 2 }]);
+      expect(plan.reach).toMatchObject([{ nodes: 2, now: reachableNow, afterwards: 2 }]);
       expect(plan.findings.some(({ rule }) => rule === 'wider-route')).toBe(isNamed);
       expect(plan.dangers).toHaveLength(isDisruptive ? 1 : 0);
       expect(createBigipTask(plan, device.routes).changes.map(({ after }) => after)).toMatchObject([
@@ -107,12 +107,12 @@ describe('a wider route', () => {
     ['down', 0, 'error', false],
   ] as const)(
     'decides the severity for off-link nodes if members are %s',
-    (state, now, severity, isNamed) => {
+    (state, reachableNow, severity, isNamed) => {
       const device = buildDevice(GATEWAY, { '10.244.23.5': state });
       const selfIps = device.selfIps.filter(({ vlan }) => vlan === TUNNEL.interface);
       const { reach, findings } = planFor({ ...device, selfIps });
       const offLink = findings.filter(({ rule }) => rule === 'gateway-unreachable');
-      expect(reach).toMatchObject([{ now, afterwards: now }]);
+      expect(reach).toMatchObject([{ now: reachableNow, afterwards: reachableNow }]);
       expect(offLink).toMatchObject([{ severity }]);
       expect(offLink[0]?.message.includes('/Common/pods')).toBe(isNamed);
     },

@@ -18,7 +18,7 @@ import { completeChangeWithMac } from '../../../../src/plan/etcd/macs.ts';
 import type { Site } from '../../../../src/site/site.ts';
 import { kubeNode, macOf, NOT_READ, read } from '../../doctor/observations.ts';
 import { buildObservedEtcd, buildSite, buildSnapshot, node, reservation } from '../../snapshots.ts';
-import { changed } from './refusals.ts';
+import { applyDeviceChange } from './refusals.ts';
 import { UNCONFIGURED_DEVICE } from './states.ts';
 
 const BIGIP = '10.1.10.245';
@@ -48,14 +48,14 @@ export interface World {
 
 const SITES = new Map<string, Site>();
 
-export function siteIn({ store, mode }: Pick<World, 'store' | 'mode'>): Site {
+export function buildWorldSite({ store, mode }: Pick<World, 'store' | 'mode'>): Site {
   const known = SITES.get(`${store} ${mode}`);
   if (known) return known;
   // Kubernetes chooses one that is not declared.
-  const isPlaced = store === 'etcd' && mode !== 'routes';
+  const needsSubnet = store === 'etcd' && mode !== 'routes';
   const bigip = {
     ...{ name: 'bigip-1', publicIP: BIGIP, management: { url: 'https://10.1.1.245' } },
-    ...(isPlaced ? { subnet: '10.244.100.0/24', selfIP: '10.244.100.10' } : {}),
+    ...(needsSubnet ? { subnet: '10.244.100.0/24', selfIP: '10.244.100.10' } : {}),
     ...MODES[mode],
   };
   const site = buildSite({ bigips: [bigip], subnetManager: store });
@@ -65,17 +65,20 @@ export function siteIn({ store, mode }: Pick<World, 'store' | 'mode'>): Site {
 
 export function newWorld(store: World['store']): World {
   // Node 12 is in another network.
-  const more = UNCONFIGURED_DEVICE.selfIps.map((one) => ({
-    ...one,
+  const extraSelfIps = UNCONFIGURED_DEVICE.selfIps.map((selfIp) => ({
+    ...selfIp,
     path: '/Common/b',
     address: '10.1.20.245/24',
   }));
-  const device = { ...UNCONFIGURED_DEVICE, selfIps: [...UNCONFIGURED_DEVICE.selfIps, ...more] };
+  const device = {
+    ...UNCONFIGURED_DEVICE,
+    selfIps: [...UNCONFIGURED_DEVICE.selfIps, ...extraSelfIps],
+  };
   const nothing = { device, unsaved: null, keys: [], nodes: [], macs: 0 };
-  return [11, 12].reduce(started, { ...nothing, store, mode: 'routes' });
+  return [11, 12].reduce(bootNode, { ...nothing, store, mode: 'routes' });
 }
 
-export function liveIn({ store, device, unsaved, keys, nodes }: World): ObservedState {
+export function observeWorld({ store, device, unsaved, keys, nodes }: World): ObservedState {
   return {
     etcd: store === 'etcd' ? read(buildObservedEtcd(buildSnapshot({ leases: keys }))) : NOT_READ,
     nodes: read(nodes),
@@ -87,16 +90,16 @@ export function liveIn({ store, device, unsaved, keys, nodes }: World): Observed
 }
 
 /** A node boots and gets another address and MAC: `node-N` has the pods of 10.244.N.0/24, unless that subnet is taken. */
-export function started(world: World, n: number): World {
+export function bootNode(world: World, n: number): World {
   const { store, nodes, macs } = world;
   const [name, podCIDR] = [`node-${n}`, `10.244.${n}.0/24`];
-  const others = stopped(world, n);
+  const others = removeNode(world, n);
   const isTaken =
     others.keys.some(({ key }) => key.endsWith(`/10.244.${n}.0-24`)) ||
-    others.nodes.some((one) => one.podCIDR === podCIDR);
+    others.nodes.some((candidate) => candidate.podCIDR === podCIDR);
   if (isTaken) return world;
   const [address, mac] = [`10.1.${n === 12 ? 20 : 10}.${n + 50 * (macs % 2)}`, macOf(macs + 1)];
-  const before = nodes.find((one) => one.name === name)?.annotations ?? {};
+  const before = nodes.find((candidate) => candidate.name === name)?.annotations ?? {};
   // flanneld writes none where its leases are in etcd.
   const annotations = store === 'etcd' ? before : buildFlannelAnnotations(address, mac);
   const parts = { podCIDR, podCIDRs: [podCIDR], kubelet: 'v1.31.2', internalIPs: [address] };
@@ -114,12 +117,12 @@ export function started(world: World, n: number): World {
 }
 
 /** A node leaves for good, with its pods. */
-export function stopped({ keys, nodes, device, ...world }: World, n: number): World {
-  const isOwn = ({ key, value }: StoredKey) =>
+export function removeNode({ keys, nodes, device, ...world }: World, n: number): World {
+  const isNodeLease = ({ key, value }: StoredKey) =>
     key.endsWith(`/10.244.${n}.0-24`) && !value.includes(BIGIP);
   return {
     ...world,
-    keys: keys.filter((one) => !isOwn(one)),
+    keys: keys.filter((key) => !isNodeLease(key)),
     nodes: nodes.filter(({ name }) => name !== `node-${n}`),
     device: { ...device, members: device.members.filter(({ pool }) => !pool.endsWith(`-${n}`)) },
   };
@@ -130,7 +133,7 @@ export function podOf(n: number): string {
 }
 
 /** CIS writes its tables, as long as it runs for the tunnel: no ARP entry at all while one Node has no annotations. */
-export function writtenByCis(world: World): World {
+export function writeCisEntries(world: World): World {
   const { device, nodes, mode } = world;
   if (device.tunnel === null || !mode.startsWith('cis')) return world;
   const known = nodes.filter(({ isReady }) => isReady);
@@ -142,45 +145,51 @@ export function writtenByCis(world: World): World {
   if (known.some(({ annotations }) => macIn(annotations) === null)) {
     return { ...world, device: { ...device, fdb } };
   }
-  const own = device.arp.filter((one) => !listCisArpEntries(device).includes(one));
+  const nonCisEntries = device.arp.filter((entry) => !listCisArpEntries(device).includes(entry));
   const entries = device.members.map(({ pool, address }) => {
     const { annotations = {} } = known.find(({ name }) => pool.endsWith(name)) ?? {};
     const macAddress = macIn(annotations) ?? '';
     return { path: `/Common/k8s-${address}`, ipAddress: address, macAddress, description: null };
   });
-  return { ...world, device: { ...device, fdb, arp: [...own, ...entries] } };
+  return { ...world, device: { ...device, fdb, arp: [...nonCisEntries, ...entries] } };
 }
 
-/** Somebody stops CIS and deletes what it has written. */
-export function withoutCis({ device, ...world }: World): World {
+/** An administrator stops CIS and deletes the entries that it wrote. */
+export function removeCis({ device, ...world }: World): World {
   const fdb = device.fdb.filter(({ description }) => description !== null);
-  const arp = device.arp.filter((one) => !listCisArpEntries(device).includes(one));
+  const arp = device.arp.filter((entry) => !listCisArpEntries(device).includes(entry));
   return { ...world, device: { ...device, fdb, arp } };
 }
 
-/** Somebody deletes one of the objects by hand, if the BIG-IP lets them, or the lease of the BIG-IP. */
-export function withoutObject(world: World, n: number): World {
+/** An administrator deletes the BIG-IP's lease, or one of its objects if the BIG-IP allows that. */
+export function deleteObject(world: World, n: number): World {
   const { device, keys, nodes } = world;
   const { selfIps, arp, routes, fdb, tunnel, profile } = device;
-  const gone = (target: DeviceStep['target'], all: readonly Named<object>[]) =>
-    all.map(({ path }) => ({ action: 'delete', target, path, before: {}, after: null }) as const);
+  const buildDeletions = (target: DeviceStep['target'], namedObjects: readonly Named<object>[]) =>
+    namedObjects.map(
+      ({ path }) => ({ action: 'delete', target, path, before: {}, after: null }) as const,
+    );
   const objects = [
-    ...gone('route', routes),
-    ...gone('arp-entry', arp),
-    ...gone(
+    ...buildDeletions('route', routes),
+    ...buildDeletions('arp-entry', arp),
+    ...buildDeletions(
       'fdb-record',
       fdb.map(({ mac }) => ({ path: `${tunnel?.path} ${mac}` })),
     ),
-    ...gone('self-ip', selfIps.slice(1)),
-    ...gone('tunnel', tunnel ? [tunnel] : []),
-    ...gone('profile', profile ? [profile] : []),
+    ...buildDeletions('self-ip', selfIps.slice(1)),
+    ...buildDeletions('tunnel', tunnel ? [tunnel] : []),
+    ...buildDeletions('profile', profile ? [profile] : []),
   ];
-  const one = objects[n];
-  if (one === undefined) {
-    const isOfNode = ({ value }: StoredKey) => !value.includes(BIGIP);
-    return { ...world, keys: keys.filter(isOfNode), nodes: nodes.filter(({ isReady }) => isReady) };
+  const object = objects[n];
+  if (object === undefined) {
+    const isNodeLease = ({ value }: StoredKey) => !value.includes(BIGIP);
+    return {
+      ...world,
+      keys: keys.filter(isNodeLease),
+      nodes: nodes.filter(({ isReady }) => isReady),
+    };
   }
-  const next = changed(device, stepToChange('bigip-1', one));
+  const next = applyDeviceChange(device, stepToChange('bigip-1', object));
   if (typeof next === 'string') return world;
   return { ...world, device: { ...next, mac: next.tunnel && device.mac } };
 }
@@ -194,32 +203,32 @@ function macIn(annotations: KubeNode['annotations']): string | null {
  *
  * @param live what the plan was made from
  */
-export function after(world: World, change: Change, live: ObservedState): World | string {
+export function applyChange(world: World, change: Change, observed: ObservedState): World | string {
   switch (change.kind) {
     case 'device':
       return onDevice(world, change);
     case 'node':
-      return inKubernetes(world, change, live);
+      return inKubernetes(world, change, observed);
     case 'lease':
-      return inEtcd(world, change, live);
+      return inEtcd(world, change, observed);
     default:
       return `${change.object} is not to be changed`;
   }
 }
 
-function isFinding(one: Change | Finding): one is Finding {
-  return 'rule' in one;
+function isFinding(item: Change | Finding): item is Finding {
+  return 'rule' in item;
 }
 
 function onDevice(world: World, planned: DeviceChange): World | string {
-  const own = world.nodes.find(({ name }) => name === 'bigip-1')?.podCIDR;
-  const subnet = parseSubnet(own ?? '');
+  const bigipPodCidr = world.nodes.find(({ name }) => name === 'bigip-1')?.podCIDR;
+  const subnet = parseSubnet(bigipPodCidr ?? '');
   const change = planned.awaitsSubnet
     ? subnet && resolveAwaitedAddresses(planned, subnet)
     : planned;
   if (change === null || isFinding(change)) return change?.message ?? 'there is no subnet yet';
   const { device, macs } = world;
-  const next = changed(device, change);
+  const next = applyDeviceChange(device, change);
   if (typeof next === 'string') return next;
   const isNew = device.tunnel === null && next.tunnel !== null;
   const mac = next.tunnel && (isNew ? macOf(macs + 1) : device.mac);
@@ -233,10 +242,10 @@ function onDevice(world: World, planned: DeviceChange): World | string {
   };
 }
 
-function inEtcd(world: World, planned: EtcdChange, live: ObservedState): World | string {
+function inEtcd(world: World, planned: EtcdChange, observed: ObservedState): World | string {
   const { keys, device } = world;
   const change = planned.awaits
-    ? completeChangeWithMac(planned, device.mac ?? '', live, [])
+    ? completeChangeWithMac(planned, device.mac ?? '', observed, [])
     : planned;
   if (isFinding(change)) return change.message;
   const others = keys.filter(({ key }) => key !== change.object);
@@ -244,15 +253,15 @@ function inEtcd(world: World, planned: EtcdChange, live: ObservedState): World |
   return { ...world, keys: [...others, ...(change.value === null ? [] : [lease])] };
 }
 
-function inKubernetes(world: World, planned: NodeChange, live: ObservedState): World | string {
+function inKubernetes(world: World, planned: NodeChange, observed: ObservedState): World | string {
   const { nodes, device } = world;
   const change = planned.awaits
-    ? completeChangeWithMac(planned, device.mac ?? '', live, [])
+    ? completeChangeWithMac(planned, device.mac ?? '', observed, [])
     : planned;
   if (isFinding(change)) return change.message;
   const { object: name, action } = change;
-  const others = nodes.filter((one) => one.name !== name);
-  const before = nodes.find((one) => one.name === name);
+  const others = nodes.filter((candidate) => candidate.name !== name);
+  const before = nodes.find((candidate) => candidate.name === name);
   if ((action === 'create') !== (before === undefined)) return `${name} is not as planned`;
   if (action === 'delete') return { ...world, nodes: others };
   const annotations = Object.fromEntries(
@@ -261,8 +270,11 @@ function inKubernetes(world: World, planned: NodeChange, live: ObservedState): W
     ),
   );
   if (before) return { ...world, nodes: [...others, { ...before, annotations }] };
-  // A subnet that nobody had.
+  // The Node gets an unused subnet.
   const podCIDR = change.podCIDR ?? `10.244.${150 + world.macs}.0/24`;
-  const own = { name, internalIPs: [], isReady: false, annotations };
-  return { ...world, nodes: [...others, kubeNode(0, { ...own, podCIDR, podCIDRs: [podCIDR] })] };
+  const bigipNode = { name, internalIPs: [], isReady: false, annotations };
+  return {
+    ...world,
+    nodes: [...others, kubeNode(0, { ...bigipNode, podCIDR, podCIDRs: [podCIDR] })],
+  };
 }

@@ -20,13 +20,13 @@ function machine(n: number, parts: Partial<KubeNode> = {}): KubeNode {
   return kubeNode(n, { podCIDR, podCIDRs: [podCIDR], kubelet: 'v1.31.2', ...parts });
 }
 
-/** The Node of a BIG-IP that somebody made by hand. */
-function handmade(parts: Partial<KubeNode> = {}): KubeNode {
+/** Builds a manually created Node for the BIG-IP. */
+function buildManualNode(parts: Partial<KubeNode> = {}): KubeNode {
   const annotations = buildFlannelAnnotations('10.1.10.245', '00:00:00:00:00:01');
   return { ...machine(99), name: 'f5', kubelet: undefined, annotations, ...parts };
 }
 
-function liveOf(nodes: readonly KubeNode[], clusterCidr: string | null = null) {
+function buildObservedState(nodes: readonly KubeNode[], clusterCidr: string | null = null) {
   return {
     etcd: { state: 'skipped', why: '' } as const,
     host: { state: 'skipped', why: '' } as const,
@@ -41,14 +41,18 @@ function liveOf(nodes: readonly KubeNode[], clusterCidr: string | null = null) {
 
 function plan(
   nodes: readonly KubeNode[],
-  more: object = {},
+  extraFields: object = {},
   network: object = NETWORK,
   clusterCidr: string | null = '10.244.0.0/16',
 ) {
-  const site = buildSite({ subnetManager: 'kubernetes', network, bigips: [{ ...UNIT, ...more }] });
+  const site = buildSite({
+    subnetManager: 'kubernetes',
+    network,
+    bigips: [{ ...UNIT, ...extraFields }],
+  });
   const { changes, findings, dangers } = planBigipNodes(
     site,
-    liveOf(nodes, clusterCidr),
+    buildObservedState(nodes, clusterCidr),
     new Set(),
   );
   return {
@@ -110,18 +114,21 @@ describe('the placeholder Node of a BIG-IP', () => {
   });
 
   it('is adopted if it was created manually, and its MAC is updated in place', () => {
-    expect(plan([machine(11), handmade()])).toMatchObject({ changes: ['update f5'], dangers: [] });
+    expect(plan([machine(11), buildManualNode()])).toMatchObject({
+      changes: ['update f5'],
+      dangers: [],
+    });
   });
 
   it('is not changed if only its labels differ', () => {
     const labels = { 'topology.kubernetes.io/region': 'bigip' };
     const annotations = buildFlannelAnnotations('10.1.10.245', UNCONFIGURED_DEVICE.mac ?? MAC);
-    expect(plan([machine(11), handmade({ labels, annotations })]).changes).toEqual([]);
+    expect(plan([machine(11), buildManualNode({ labels, annotations })]).changes).toEqual([]);
   });
 
   it('is recreated if it has no podCIDR, because flanneld misses one that is added later', () => {
     const none = { name: 'bigip-1', podCIDR: null, podCIDRs: [], annotations: {} };
-    const { changes, dangers } = plan([machine(11), handmade(none)]);
+    const { changes, dangers } = plan([machine(11), buildManualNode(none)]);
     expect({ changes, dangers }).toEqual({
       changes: ['delete bigip-1', 'create bigip-1'],
       dangers: [],
@@ -137,7 +144,7 @@ describe('the placeholder Node of a BIG-IP', () => {
   });
 
   it('is not created when another tunnel has its MAC, which nodes could not tell apart', () => {
-    const twin = handmade({
+    const twin = buildManualNode({
       annotations: buildFlannelAnnotations('10.1.10.246', UNCONFIGURED_DEVICE.mac ?? MAC),
     });
     expect(rendered(plan([machine(11), twin]))).toMatchObject({
@@ -153,52 +160,69 @@ describe('the placeholder Node of a BIG-IP', () => {
       { name: 'bigip-2', publicIP: '10.1.10.246', vtepMAC: MAC.replace('2e', '3e') },
     ];
     const site = buildSite({ subnetManager: 'kubernetes', network: NETWORK, bigips });
-    const live = liveOf([machine(11)]);
-    const [one, two] = planBigipNodes(site, live, new Set(['bigip-1', 'bigip-2'])).changes;
-    if (one?.kind !== 'node' || two?.kind !== 'node') throw new Error('no Nodes are planned');
-    const written = completeChangeWithMac(one, MAC, live, []);
+    const observed = buildObservedState([machine(11)]);
+    const [firstChange, secondChange] = planBigipNodes(
+      site,
+      observed,
+      new Set(['bigip-1', 'bigip-2']),
+    ).changes;
+    if (firstChange?.kind !== 'node' || secondChange?.kind !== 'node')
+      throw new Error('no Nodes are planned');
+    const written = completeChangeWithMac(firstChange, MAC, observed, []);
     expect(written).toMatchObject({ object: 'bigip-1' });
     const others = 'rule' in written ? [] : [written];
-    expect(completeChangeWithMac(two, MAC, live, others)).toMatchObject({
+    expect(completeChangeWithMac(secondChange, MAC, observed, others)).toMatchObject({
       rule: 'vtep-mac-shared',
     });
   });
 
-  const HELD = { subnet: '10.244.11.0/24' };
-  const OWN = { name: 'bigip-1', podCIDR: HELD.subnet, podCIDRs: [HELD.subnet] };
+  const TAKEN_SUBNET = { subnet: '10.244.11.0/24' };
+  const BIGIP_NODE = {
+    name: 'bigip-1',
+    podCIDR: TAKEN_SUBNET.subnet,
+    podCIDRs: [TAKEN_SUBNET.subnet],
+  };
   it.each([
     [
       'has no Node yet',
-      HELD,
+      TAKEN_SUBNET,
       {},
       /^Remove the subnet key from the site file, so that Kubernetes allocates a free subnet\.$/,
     ],
     [
       'has it, too',
-      HELD,
-      OWN,
+      TAKEN_SUBNET,
+      BIGIP_NODE,
       /^Remove the subnet key .* Next, run `flannel-bigip remove bigip-1 --only nodes/,
     ],
     [
       'got it from Kubernetes',
       {},
-      OWN,
+      BIGIP_NODE,
       /^Run `flannel-bigip remove bigip-1 --only nodes`\. Immediately afterwards, run/,
     ],
     [
       'has another one',
-      HELD,
+      TAKEN_SUBNET,
       { name: 'bigip-1' },
       /^Remove the subnet key from the site file, so that Kubernetes allocates a free subnet\.$/,
     ],
-  ])("is not created with a real Node's podCIDR, when the BIG-IP %s", (_, more, own, fix) => {
-    const { rules, fixes } = plan([machine(11), ...('name' in own ? [handmade(own)] : [])], more);
-    expect(rules).toEqual(['error subnet-held-by-node']);
-    expect(rendered(fixes[0])).toMatch(fix);
-  });
+  ])(
+    "is not created with a real Node's podCIDR, when the BIG-IP %s",
+    (_, extraFields, bigipNodes, fix) => {
+      const { rules, fixes } = plan(
+        [machine(11), ...('name' in bigipNodes ? [buildManualNode(bigipNodes)] : [])],
+        extraFields,
+      );
+      expect(rules).toEqual(['error subnet-held-by-node']);
+      expect(rendered(fixes[0])).toMatch(fix);
+    },
+  );
 
   it('is recreated for a different subnet, which is a disruptive change', () => {
-    const { changes, dangers } = plan([machine(11), handmade()], { subnet: '10.244.100.0/24' });
+    const { changes, dangers } = plan([machine(11), buildManualNode()], {
+      subnet: '10.244.100.0/24',
+    });
     expect(changes).toEqual(['delete f5', 'create bigip-1']);
     expect(dangers).toHaveLength(1);
   });

@@ -33,7 +33,7 @@ interface Declared {
   readonly flannelConfig?: string;
 }
 
-function liveWith(
+function buildObservedState(
   nodes: readonly KubeNode[],
   { flannelConfig = '' }: Declared,
   device = UNCONFIGURED_DEVICE,
@@ -112,20 +112,23 @@ describe('a mismatch between the site file and the cluster', () => {
     ],
   ])('is reported by diff and doctor, with both values: %#', (nodes, declared, rule, values) => {
     const site = siteFor(declared);
-    const live = liveWith(nodes, declared);
-    const { findings } = planApply(site, live, () => true);
-    const found = findings.filter((one) => one.rule === rule);
-    expect(found).toHaveLength(1);
-    for (const value of values) expect(`${found[0]?.message} ${found[0]?.fix}`).toContain(value);
+    const observed = buildObservedState(nodes, declared);
+    const { findings } = planApply(site, observed, () => true);
+    const ruleFindings = findings.filter((finding) => finding.rule === rule);
+    expect(ruleFindings).toHaveLength(1);
+    for (const value of values)
+      expect(`${ruleFindings[0]?.message} ${ruleFindings[0]?.fix}`).toContain(value);
     if (declared.flannelConfig) return;
-    const { checks } = diagnoseSite({ site, ...live, bigip: read(IN_SYNC_DEVICE) });
-    expect(checks.filter((one) => one.status === 'fail').map((one) => one.rule)).toContain(rule);
+    const { checks } = diagnoseSite({ site, ...observed, bigip: read(IN_SYNC_DEVICE) });
+    expect(checks.filter((check) => check.status === 'fail').map((check) => check.rule)).toContain(
+      rule,
+    );
   });
 
   it('leaves the BIG-IP unchanged if no node would use its tunnel', () => {
     const declared = { bigip: TUNNEL };
-    const live = liveWith([withAnnotations(11, WIREGUARD)], declared);
-    expect(planApply(siteFor(declared), live, () => true).changes).toEqual([]);
+    const observed = buildObservedState([withAnnotations(11, WIREGUARD)], declared);
+    expect(planApply(siteFor(declared), observed, () => true).changes).toEqual([]);
   });
 
   it('creates no route outside the declared pod network, and does not delete an existing one', () => {
@@ -140,10 +143,10 @@ describe('a mismatch between the site file and the cluster', () => {
     const changed = (routes: readonly (typeof route)[]) =>
       planApply(
         siteFor(declared),
-        liveWith(nodes, declared, { ...UNCONFIGURED_DEVICE, routes }),
+        buildObservedState(nodes, declared, { ...UNCONFIGURED_DEVICE, routes }),
         () => true,
       )
-        .changes.filter((one) => one.kind === 'device' && one.target === 'route')
+        .changes.filter((change) => change.kind === 'device' && change.target === 'route')
         .map(({ action, object }) => `${action} ${object}`);
     expect(changed([])).toEqual(['create /Common/flannel-site-a-10.244.11.0-24']);
     expect(changed([route])).toEqual(['create /Common/flannel-site-a-10.244.11.0-24']);
@@ -167,8 +170,11 @@ it.each([
       ...(cni === 'flannel' ? { subnetManager: 'kubernetes' } : { cni }),
       bigips: [ROUTED],
     });
-    const live = { ...liveWith([machine(11, { network })], { bigip: ROUTED }), bigips: new Map() };
-    const { findings } = planApply(site, live, () => true);
+    const observed = {
+      ...buildObservedState([machine(11, { network })], { bigip: ROUTED }),
+      bigips: new Map(),
+    };
+    const { findings } = planApply(site, observed, () => true);
     expect(findings.filter(({ rule }) => rule === 'network-differs')).toEqual([
       expect.objectContaining({ severity, place: 'nodes', fix: expect.stringContaining(fix) }),
     ]);
@@ -186,8 +192,8 @@ it('points to the Calico pod, not the kubelet, when Calico has released a routed
     ...UNCONFIGURED_DEVICE,
     routes: [route('10.48.0.0/26'), route('10.48.0.64/26')],
   };
-  const live = liveWith([node], { bigip: ROUTED }, device);
-  const { findings } = planApply(site, live, () => true);
+  const observed = buildObservedState([node], { bigip: ROUTED }, device);
+  const { findings } = planApply(site, observed, () => true);
   expect(findings.filter(({ rule }) => rule === 'route-without-lease')).toMatchObject([
     {
       message:

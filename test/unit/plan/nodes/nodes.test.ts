@@ -100,19 +100,19 @@ describe('a lease', () => {
   });
 
   it('of a BIG-IP is never treated as a node lease, even if it has a TTL', () => {
-    for (const own of [
+    for (const bigipEntry of [
       reservation(BIGIP_KEY, RESERVATION),
       { ...reservation(BIGIP_KEY, RESERVATION), expires: true },
     ]) {
-      expect(match([], [own])).toMatchObject({ matches: [], rules: [] });
+      expect(match([], [bigipEntry])).toMatchObject({ matches: [], rules: [] });
     }
   });
 
   it('without a TTL is matched to the Node that has its public IP', () => {
-    const kept = { ...lease(21), expires: false };
-    expect(match([kubeNode(21)], [kept, reservation('10.244.7.0-24', '{}')]).matches).toEqual([
-      ['node-21', '10.244.21.0-24'],
-    ]);
+    const permanentLease = { ...lease(21), expires: false };
+    expect(
+      match([kubeNode(21)], [permanentLease, reservation('10.244.7.0-24', '{}')]).matches,
+    ).toEqual([['node-21', '10.244.21.0-24']]);
   });
 
   it.each([

@@ -10,8 +10,8 @@ import { kubeNode, NOT_READ, read } from '../../doctor/observations.ts';
 import { buildSite } from '../../snapshots.ts';
 import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';
 
-const [OWN, OTHER, SHARED] = ['10.1.10.245', '10.1.10.246', '10.1.10.240'];
-const bigips = [OWN, OTHER].map((publicIP, n) => {
+const [SELF_IP, PEER_IP, FLOATING_IP] = ['10.1.10.245', '10.1.10.246', '10.1.10.240'];
+const bigips = [SELF_IP, PEER_IP].map((publicIP, n) => {
   return { name: `bigip-${n + 1}`, mode: 'static-routes', publicIP };
 });
 const NETWORK = { cni: 'ovn-kubernetes', network: { Network: '10.244.0.0/16' } };
@@ -22,7 +22,7 @@ const selfIp = (address: string, trafficGroup = '/Common/traffic-group-local-onl
   address: `${address}/24`,
   ...{ vlan: '/Common/internal', allowService: 'none', trafficGroup },
 });
-const FLOATS = [selfIp(SHARED, DEFAULT_FLOATING_TRAFFIC_GROUP)];
+const FLOATS = [selfIp(FLOATING_IP, DEFAULT_FLOATING_TRAFFIC_GROUP)];
 
 function unitAt(address: string, parts: Partial<DeviceState> = {}, shared = FLOATS) {
   const peers = [{ hostname: 'other.example.com', failoverState: null }];
@@ -45,21 +45,21 @@ const policy = (
 ): ExternalGateway => ({
   ...{ policy: name, namespaces, hops },
 });
-const waysOf = (...all: ExternalGateway[]) => ({ knowsPolicies: true, all });
+const buildGateways = (...gateways: ExternalGateway[]) => ({ knowsPolicies: true, all: gateways });
 
 const NODE = kubeNode(11, { podCIDRs: ['10.244.11.0/24'], network: 'ovn-kubernetes' });
 
 function planFindings(parts: Partial<ObservedState>, rule = 'no-way-back', site = PAIR) {
   const bigips = new Map([
-    ['bigip-1', unitAt(OWN, SERVING)],
-    ['bigip-2', unitAt(OTHER, SERVING)],
+    ['bigip-1', unitAt(SELF_IP, SERVING)],
+    ['bigip-2', unitAt(PEER_IP, SERVING)],
   ]);
-  const live = {
+  const observed = {
     ...{ etcd: NOT_READ, host: NOT_READ, nodes: read([NODE]), bigips },
-    ...{ pods: PODS, waysOut: waysOf(), ...parts },
+    ...{ pods: PODS, waysOut: buildGateways(), ...parts },
   };
-  const { findings } = planApply(site, live, () => true);
-  return findings.filter((one) => one.rule === rule);
+  const { findings } = planApply(site, observed, () => true);
+  return findings.filter((finding) => finding.rule === rule);
 }
 
 /** The object in a finding, as a shell and then kubectl read it. */
@@ -68,26 +68,26 @@ function objectIn(fix = '') {
 }
 
 it('reports the namespaces once for an HA pair, with a policy that uses the floating self IP', () => {
-  const [found, ...more] = planFindings({});
-  expect(more).toEqual([]);
-  expect(found).toMatchObject({ severity: 'error', place: 'nodes' });
-  expect(found?.message).toMatch(/pods in shop, web do not reach bigip-1 and bigip-2/);
-  expect(found?.fix).toContain('needs a forwarding virtual server');
-  expect(objectIn(found?.fix?.toString())).toMatchObject({
+  const [finding, ...otherFindings] = planFindings({});
+  expect(otherFindings).toEqual([]);
+  expect(finding).toMatchObject({ severity: 'error', place: 'nodes' });
+  expect(finding?.message).toMatch(/pods in shop, web do not reach bigip-1 and bigip-2/);
+  expect(finding?.fix).toContain('needs a forwarding virtual server');
+  expect(objectIn(finding?.fix?.toString())).toMatchObject({
     metadata: { name: 'bigip-site-a' },
     spec: {
       from: { namespaceSelector: { matchExpressions: [{ values: ['shop', 'web'] }] } },
-      nextHops: { static: [{ ip: SHARED }] },
+      nextHops: { static: [{ ip: FLOATING_IP }] },
     },
   });
 });
 
 it('keeps the namespaces of an existing policy in the suggested manifest', () => {
-  const [found] = planFindings({
-    waysOut: waysOf(policy('bigip-site-a', [SHARED], 'shop', 'old')),
+  const [finding] = planFindings({
+    waysOut: buildGateways(policy('bigip-site-a', [FLOATING_IP], 'shop', 'old')),
   });
-  expect(found?.message).toContain('pods in web do');
-  const { from } = objectIn(found?.fix?.toString()).spec;
+  expect(finding?.message).toContain('pods in web do');
+  const { from } = objectIn(finding?.fix?.toString()).spec;
   expect(from.namespaceSelector.matchExpressions[0].values).toEqual(['old', 'shop', 'web']);
 });
 
@@ -95,8 +95,8 @@ it('uses publicIP as the next hop for a single BIG-IP whose self IPs are unknown
   const alone = buildSite({ ...NETWORK, bigips: bigips.slice(0, 1) });
   const listed = read({ device: { ...UNCONFIGURED_DEVICE, selfIps: [] }, unsaved: null });
   for (const bigips of [new Map(), new Map([['bigip-1', listed]])]) {
-    const [found] = planFindings({ bigips }, 'no-way-back', alone);
-    expect(objectIn(found?.fix?.toString()).spec.nextHops).toEqual({ static: [{ ip: OWN }] });
+    const [finding] = planFindings({ bigips }, 'no-way-back', alone);
+    expect(objectIn(finding?.fix?.toString()).spec.nextHops).toEqual({ static: [{ ip: SELF_IP }] });
     const far = { bigips, nodes: read([{ ...NODE, internalIPs: ['10.7.7.11'], annotations: {} }]) };
     expect(planFindings(far, 'no-way-back', alone)).toEqual([]);
     expect(planFindings(far, 'gateway-unreachable', alone)).toHaveLength(1);
@@ -105,44 +105,44 @@ it('uses publicIP as the next hop for a single BIG-IP whose self IPs are unknown
 
 it('does not overwrite a policy that may be newer than the node list file', () => {
   const listed = buildSite({ ...NETWORK, bigips, kubernetes: { nodeList: 'nodes.json' } });
-  const [found] = planFindings({}, 'no-way-back', listed);
-  expect(found?.fix).toContain('as follows. Make the BIG-IP');
-  expect(found?.fix).toMatch(
+  const [finding] = planFindings({}, 'no-way-back', listed);
+  expect(finding?.fix).toContain('as follows. Make the BIG-IP');
+  expect(finding?.fix).toMatch(
     /^Export a new node list first.*kubectl create -f -\nImpact: all egress traffic/s,
   );
 });
 
 it('does not count a policy that still has the NAMESPACE placeholder as a return path', () => {
-  const waysOut = waysOf(policy('bigip-site-a', [SHARED], 'NAMESPACE'));
-  const idle = new Map([['bigip-1', unitAt(OWN)]]);
+  const waysOut = buildGateways(policy('bigip-site-a', [FLOATING_IP], 'NAMESPACE'));
+  const idle = new Map([['bigip-1', unitAt(SELF_IP)]]);
   expect(planFindings({ waysOut, bigips: idle })).toHaveLength(1);
 });
 
 it("explains that OVN-Kubernetes accepts traffic only on br-ex if the BIG-IP is outside the nodes' network", () => {
   const parts = { nodes: read([{ ...NODE, internalIPs: ['10.7.7.11'], annotations: {} }]) };
   expect(planFindings(parts)).toEqual([]);
-  const [found] = planFindings(parts, 'gateway-unreachable');
-  expect(found?.fix).toMatch(
+  const [finding] = planFindings(parts, 'gateway-unreachable');
+  expect(finding?.fix).toMatch(
     /a self IP in 10.7.7.0\/24 on bigip-1\. .*only on br-ex.*ipForwarding/,
   );
-  expect(found?.fix).not.toContain('kubernetes.nodes');
+  expect(finding?.fix).not.toContain('kubernetes.nodes');
 });
 
-const ALL = ['shop', 'web'];
+const NAMESPACES = ['shop', 'web'];
 it.each<[what: string, parts: Partial<ObservedState>]>([
   [
     'the namespaces have the BIG-IP as their external gateway',
-    { waysOut: waysOf(policy('f5', [SHARED], ...ALL)) },
+    { waysOut: buildGateways(policy('f5', [FLOATING_IP], ...NAMESPACES)) },
   ],
   [
     'pool monitors are up, as with BGP',
-    { bigips: new Map([['bigip-1', unitAt(OWN, { members: membersThat('up') })]]) },
+    { bigips: new Map([['bigip-1', unitAt(SELF_IP, { members: membersThat('up') })]]) },
   ],
   [
     'no pool has a pod yet, and some namespace uses the BIG-IP as its gateway',
     {
-      bigips: new Map([['bigip-1', unitAt(OWN)]]),
-      waysOut: waysOf(policy('f5', [SHARED], 'shop')),
+      bigips: new Map([['bigip-1', unitAt(SELF_IP)]]),
+      waysOut: buildGateways(policy('f5', [FLOATING_IP], 'shop')),
     },
   ],
   [
@@ -150,7 +150,7 @@ it.each<[what: string, parts: Partial<ObservedState>]>([
     {
       waysOut: {
         knowsPolicies: false,
-        all: ALL.map((one) => ({ policy: null, namespaces: [one], hops: [SHARED] })),
+        all: NAMESPACES.map((name) => ({ policy: null, namespaces: [name], hops: [FLOATING_IP] })),
       },
     },
   ],
@@ -159,46 +159,46 @@ it.each<[what: string, parts: Partial<ObservedState>]>([
 });
 
 describe('reports', () => {
-  const bare = (parts: Partial<DeviceState>) =>
+  const buildPair = (parts: Partial<DeviceState>) =>
     new Map([
-      ['bigip-1', unitAt(OWN, parts, [])],
-      ['bigip-2', unitAt(OTHER, parts, [])],
+      ['bigip-1', unitAt(SELF_IP, parts, [])],
+      ['bigip-2', unitAt(PEER_IP, parts, [])],
     ]);
-  const annotation = { policy: null, namespaces: ALL, hops: [SHARED] };
+  const annotation = { policy: null, namespaces: NAMESPACES, hops: [FLOATING_IP] };
   it.each<
     [what: string, parts: Partial<ObservedState>, severity: string, message: RegExp, fix: string]
   >([
     [
       'the missing return path once, before any pool has a pod',
-      { bigips: new Map([['bigip-1', unitAt(OWN)]]) },
+      { bigips: new Map([['bigip-1', unitAt(SELF_IP)]]) },
       'warning',
       /^Replies from pods will not reach bigip-1\. /,
       'values: ["NAMESPACE"]',
     ],
     [
       'that a pair needs a floating self IP first',
-      { bigips: bare(SERVING) },
+      { bigips: buildPair(SERVING) },
       'error',
       /^bigip-1 and bigip-2 have no floating self IP/,
       'tmsh create net self /Common/flannel-traffic-group-1 address A-FREE-ADDRESS/24 vlan /Common/internal',
     ],
     [
       'that the policy has the addresses of both units',
-      { waysOut: waysOf(policy('both', [OWN, OTHER], ...ALL)) },
+      { waysOut: buildGateways(policy('both', [SELF_IP, PEER_IP], ...NAMESPACES)) },
       'error',
       /^The AdminPolicyBasedExternalRoute both sends egress traffic from shop, web to 10.1.10.245 and 10.1.10.246 instead of 10.1.10.240\.$/,
-      `kubectl patch adminpolicybasedexternalroute both --type merge -p '{"spec":{"nextHops":{"static":[{"ip":"${SHARED}"}]}}}'`,
+      `kubectl patch adminpolicybasedexternalroute both --type merge -p '{"spec":{"nextHops":{"static":[{"ip":"${FLOATING_IP}"}]}}}'`,
     ],
     [
       'that the namespaces use a different gateway',
-      { waysOut: waysOf(policy('firewall', ['10.1.10.1'], ...ALL)) },
+      { waysOut: buildGateways(policy('firewall', ['10.1.10.1'], ...NAMESPACES)) },
       'error',
       /sends egress traffic from shop, web to 10.1.10.1/,
       'Ask the owner of firewall',
     ],
     [
       'that newer releases ignore the annotation',
-      { waysOut: waysOf(annotation) },
+      { waysOut: buildGateways(annotation) },
       'warning',
       /shop, web to .* is configured with a namespace annotation, which newer releases/,
       'kind: AdminPolicyBasedExternalRoute',
@@ -208,7 +208,7 @@ describe('reports', () => {
       { waysOut: { knowsPolicies: false, all: [] } },
       'error',
       /^Replies from pods in shop, web/,
-      `kubectl annotate namespace shop web k8s.ovn.org/routing-external-gws=${SHARED}`,
+      `kubectl annotate namespace shop web k8s.ovn.org/routing-external-gws=${FLOATING_IP}`,
     ],
     [
       'the missing return path once if no BIG-IP was read',
@@ -229,14 +229,14 @@ describe('reports', () => {
       { waysOut: 'not read', nodes: read([{ ...NODE, kubelet: 'v1.24.6' }]) },
       'warning',
       /^Cannot verify the return path/,
-      `kubectl annotate namespace shop web k8s.ovn.org/routing-external-gws=${SHARED}`,
+      `kubectl annotate namespace shop web k8s.ovn.org/routing-external-gws=${FLOATING_IP}`,
     ],
   ])('%s', (_, parts, severity, message, fix) => {
-    const found = planFindings(parts);
-    expect(found).toEqual([
+    const findings = planFindings(parts);
+    expect(findings).toEqual([
       expect.objectContaining({ severity, message: expect.stringMatching(message) }),
     ]);
-    expect(found[0]?.fix).toContain(fix);
+    expect(findings[0]?.fix).toContain(fix);
   });
 });
 
@@ -245,9 +245,9 @@ it('warns before removing a BIG-IP that may be an external gateway', () => {
     ...{ path: `/Common/pods-${PAIR.name}-10.244.11.0-24`, network: '10.244.11.0/24' },
     ...{ gateway: '10.1.10.11', description: `flannel-bigip ${PAIR.name}` },
   };
-  const bigips = new Map([['bigip-1', unitAt(OWN, { routes: [route] })]]);
-  const live = { etcd: NOT_READ, host: NOT_READ, nodes: read([NODE]), bigips, pods: PODS };
-  const { findings } = planRemoval(['bigip-1'], live, PAIR, () => true, false);
+  const bigips = new Map([['bigip-1', unitAt(SELF_IP, { routes: [route] })]]);
+  const observed = { etcd: NOT_READ, host: NOT_READ, nodes: read([NODE]), bigips, pods: PODS };
+  const { findings } = planRemoval(['bigip-1'], observed, PAIR, () => true, false);
   expect(findings).toContainEqual(
     expect.objectContaining({
       rule: 'no-way-back',

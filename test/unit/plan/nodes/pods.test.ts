@@ -38,8 +38,8 @@ function planned({ cni, shown, subnets = (n) => [`10.244.${n}.0/24`], pods }: Ca
     bigips: [bigip],
   });
   const bigips = new Map([['bigip-1', read({ device: UNCONFIGURED_DEVICE, unsaved: null })]]);
-  const live = { etcd: NOT_READ, host: NOT_READ, nodes: read(nodes), bigips, pods };
-  const { changes, findings, reach = [] } = planApply(site, live, () => true);
+  const observed = { etcd: NOT_READ, host: NOT_READ, nodes: read(nodes), bigips, pods };
+  const { changes, findings, reach = [] } = planApply(site, observed, () => true);
   const routes = changes.flatMap(({ after }) => {
     const { network, gateway } = (after ?? {}) as Record<string, string>;
     return network ? `${network} via ${gateway}` : [];
@@ -52,11 +52,11 @@ const BOTH = ['10.244.11.0/24 via 10.1.10.11', '10.244.12.0/24 via 10.1.10.12'];
 describe('the IPs of pods behind Services', () => {
   it('confirm the CNI plugin despite Node annotations from a previous plugin', () => {
     const pods = podsAt((node, n) => `10.244.${node}.${n}`);
-    const one = { cni: 'cilium', shown: 'calico' } as const;
-    expect(planned({ ...one, pods })).toMatchObject({
+    const mismatchedCni = { cni: 'cilium', shown: 'calico' } as const;
+    expect(planned({ ...mismatchedCni, pods })).toMatchObject({
       ...{ routes: BOTH, findings: [], reach: { nodes: 2, now: 0, afterwards: 2 } },
     });
-    const unread = planned({ ...one, pods: 'forbidden' });
+    const unread = planned({ ...mismatchedCni, pods: 'forbidden' });
     expect(unread).toMatchObject({ routes: [], findings: [{ rule: 'network-differs' }] });
   });
 

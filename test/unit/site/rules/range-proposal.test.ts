@@ -116,7 +116,9 @@ function freeBlocks(range: AllocationRange, subnets: readonly Subnet[]): boolean
   const taken = subnets.map(subnetRange);
   return Array.from({ length: count }, (_, i) => {
     const first = range.subnetMin + BigInt(i) * size;
-    return !taken.some((one) => rangesOverlap(one, { first, last: first + size - 1n }));
+    return !taken.some((takenRange) =>
+      rangesOverlap(takenRange, { first, last: first + size - 1n }),
+    );
   });
 }
 
@@ -126,8 +128,8 @@ describe.each([4, 6] as const)('the suggested IPv%i allocation range', (family) 
       fc.property(layouts(family), ({ range, subnets }) => {
         const text = siteText(range, subnets);
         const free = freeBlocks(range, subnets);
-        const found = rangeFindings(text).filter(({ rule }) => rule === 'range-includes-bigip');
-        const fixes = [...new Set(found.map(({ fix }) => fix ?? ''))];
+        const findings = rangeFindings(text).filter(({ rule }) => rule === 'range-includes-bigip');
+        const fixes = [...new Set(findings.map(({ fix }) => fix ?? ''))];
         if (free.every(Boolean)) {
           expect(fixes).toEqual([]);
         } else if (free.some(Boolean)) {
@@ -148,13 +150,13 @@ describe.each([4, 6] as const)('the suggested IPv%i allocation range', (family) 
       fc.property(layouts(family), ({ range, subnets }) => {
         const free = freeBlocks(range, subnets);
         const size = subnetSize(range.family, range.subnetLen);
-        const cure = chooseRangeExcluding(subnets, range);
-        if (cure === null) {
+        const proposal = chooseRangeExcluding(subnets, range);
+        if (proposal === null) {
           expect(free).not.toContain(true);
           return;
         }
-        const first = Number((cure.subnetMin - range.subnetMin) / size);
-        const last = Number((cure.subnetMax - range.subnetMin) / size);
+        const first = Number((proposal.subnetMin - range.subnetMin) / size);
+        const last = Number((proposal.subnetMax - range.subnetMin) / size);
         expect(free.slice(first, last + 1)).not.toContain(false);
         expect(free[first - 1] ?? false).toBe(false);
         expect(free[last + 1] ?? false).toBe(false);

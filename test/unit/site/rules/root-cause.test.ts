@@ -28,5 +28,5 @@ it.each([
   ],
 ])('%s produces a single finding', (_, right, wrong, rule, fix) => {
   const { findings } = checkDocument(edited(PAIR, [[right, wrong]]), 'site.yaml');
-  expect(findings.map((one) => [one.rule, one.fix])).toEqual([[rule, fix]]);
+  expect(findings.map((finding) => [finding.rule, finding.fix])).toEqual([[rule, fix]]);
 });

@@ -43,23 +43,25 @@ describe('every file rule', () => {
     ]);
   });
 
-  it.each(RULE_CASES)('$rule is found at $path after $broken', (one) => {
-    const { text, line, column } = marked(edited(one.base, one.broken));
-    const { rule, severity, path } = one;
+  it.each(RULE_CASES)('$rule is found at $path after $broken', (ruleCase) => {
+    const { text, line, column } = marked(edited(ruleCase.base, ruleCase.broken));
+    const { rule, severity, path } = ruleCase;
     expect(placesOf(rule, check(text))).toEqual([{ severity, path, line, column }]);
   });
 
-  it.each(RULE_CASES)('$rule is not found at $path after $nearMiss', (one) => {
-    const places = placesOf(one.rule, check(edited(one.base, one.nearMiss)));
+  it.each(RULE_CASES)('$rule is not found at $path after $nearMiss', (ruleCase) => {
+    const places = placesOf(ruleCase.rule, check(edited(ruleCase.base, ruleCase.nearMiss)));
     expect(
-      places.filter(({ path, severity }) => path === one.path && severity === one.severity),
+      places.filter(
+        ({ path, severity }) => path === ruleCase.path && severity === ruleCase.severity,
+      ),
     ).toEqual([]);
   });
 
   it.each(RULE_CASES.filter(({ severity }) => severity === 'error'))(
     '$rule makes a site file with $broken invalid',
-    (one) => {
-      const { site } = check(marked(edited(one.base, one.broken)).text);
+    (ruleCase) => {
+      const { site } = check(marked(edited(ruleCase.base, ruleCase.broken)).text);
       expect(site).toBeNull();
     },
   );
