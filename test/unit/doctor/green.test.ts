@@ -119,7 +119,7 @@ describe('a check does not pass if its input was not read', () => {
   });
 
   const places = ['etcd', 'host', 'nodes', 'bigip'] as const;
-  const modes: [way: string, parts: Parts][] = Object.entries(PARTS_BY_MODE);
+  const modes: [mode: string, parts: Parts][] = Object.entries(PARTS_BY_MODE);
   const cases = modes.flatMap(([mode, parts]) =>
     places
       .filter((place) => parts[place] !== NOT_READ)

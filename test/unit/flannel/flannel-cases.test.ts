@@ -49,7 +49,7 @@ const COLUMNS_OF: Record<EtcdApi, readonly Column[]> = {
   auto: ['v0.12', 'v0.20'],
 };
 
-/** The cases that flannel-bigip may reject although flannel accepts them. */
+/** The rules by which flannel-bigip may reject a config that flannel accepts. */
 const STRICTER = [
   'flannel-rejects',
   'unknown-key',

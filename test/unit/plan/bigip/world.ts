@@ -270,7 +270,7 @@ function inKubernetes(world: World, planned: NodeChange, observed: ObservedState
     ),
   );
   if (before) return { ...world, nodes: [...others, { ...before, annotations }] };
-  // The Node gets an unused subnet.
+  // Unless the change sets a podCIDR, the Node gets an unused subnet.
   const podCIDR = change.podCIDR ?? `10.244.${150 + world.macs}.0/24`;
   const bigipNode = { name, internalIPs: [], isReady: false, annotations };
   return {
