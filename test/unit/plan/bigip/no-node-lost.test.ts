@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { type Lease, leasePublicIPs } from '../../../../src/flannel/lease.ts';
 import { filterPodLeases } from '../../../../src/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../../src/leases/leases.ts';
+import type { Advice } from '../../../../src/model/advice.ts';
 import { isAddressInSubnet, parseBigipSubnet } from '../../../../src/model/bigip/addresses.ts';
 import type { Attributes } from '../../../../src/model/bigip/attributes.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../../src/model/bigip/device-state.ts';
@@ -146,32 +147,63 @@ function applyUntilConverged(world: World, request: ApplyRequest): World {
   return converged;
 }
 
-/** Does what a finding says, on the BIG-IP or with this program. */
-function followFix(world: World, { fix: advice = '', byHand = [] }: Finding): World {
-  const fix = advice.toString();
-  if (fix.startsWith('Run `flannel-bigip apply --adopt`')) return applyPlan(world, { adopt: '' });
-  if (fix.startsWith('Run `flannel-bigip apply --prune --adopt`') && world.mode === 'routes') {
-    return applyUntilConverged(world, { prune: true, adopt: '' });
+/** The kinds of fix that these tests can carry out. */
+const FIX_KINDS = ['adopt', 'prune and adopt', 'tmsh', 'apply, then tmsh'] as const;
+type FixKind = (typeof FIX_KINDS)[number];
+
+/** Lists the flannel-bigip commands that a fix recommends, each with its arguments. */
+function listAdvisedCommands(fix: Advice): readonly string[] {
+  const parts = typeof fix === 'string' ? [] : fix.parts;
+  return parts.flatMap((part) =>
+    typeof part === 'string' ? [] : [[part.name, ...part.args].join(' ')],
+  );
+}
+
+/** Classifies a fix by its finding's rule id, manual steps and commands. Returns null if there is nothing to carry out. */
+function classifyFix(world: World, { rule, fix = '', byHand = [] }: Finding): FixKind | null {
+  const commands = listAdvisedCommands(fix);
+  if (rule === 'network-taken') {
+    if (commands.includes('apply --adopt')) return 'adopt';
+    if (commands.includes('apply --prune --adopt') && world.mode === 'routes') {
+      return 'prune and adopt';
+    }
   }
-  const lines = renderTmshCommands(byHand).make.slice(0, -1);
-  const advisedLines = lines.filter((line) => fix.includes(`tmsh ${line}`));
-  // Each line is tried, so none is only text.
-  expect(fix.match(/\btmsh (?:delete|modify|create) /g) ?? []).toHaveLength(advisedLines.length);
-  if (advisedLines.length === 0) return world;
-  const start = fix.startsWith('Run `flannel-bigip apply` first') ? applyPlan(world, {}) : world;
+
+  // A fix omits the finding's manual steps if they are unsafe. Every tmsh command that it does show must be one of the steps.
+  const text = fix.toString();
+  const stepCommands = renderTmshCommands(byHand).make.slice(0, -1);
+  const shownCommands = stepCommands.filter((command) => text.includes(`tmsh ${command}`));
+  expect(text.match(/\btmsh (?:delete|modify|create) /g) ?? []).toHaveLength(shownCommands.length);
+  if (shownCommands.length === 0) return null;
+  return commands.includes('apply') ? 'apply, then tmsh' : 'tmsh';
+}
+
+function runManualSteps(world: World, { fix, byHand = [] }: Finding): World {
   const device = byHand.reduce((current: DeviceState, { object: path, ...step }) => {
     const action = step.after === null ? 'delete' : 'update';
     const next = applyDeviceChange(current, stepToChange('bigip-1', { ...step, action, path }));
     if (typeof next === 'string') throw new Error(`${fix}: refused: ${next}`);
     return next;
-  }, start.device);
-  return { ...start, device };
+  }, world.device);
+  return { ...world, device };
 }
 
-/** A finding is gone once somebody has done what it says, and no node is lost by that. */
-function expectFixToResolve(world: World, finding: Finding): void {
-  const fixed = followFix(world, finding);
-  if (fixed === world) return;
+function followFix(world: World, finding: Finding, kind: FixKind): World {
+  switch (kind) {
+    case 'adopt':
+      return applyPlan(world, { adopt: '' });
+    case 'prune and adopt':
+      return applyUntilConverged(world, { prune: true, adopt: '' });
+    case 'tmsh':
+      return runManualSteps(world, finding);
+    case 'apply, then tmsh':
+      return runManualSteps(applyPlan(world, {}), finding);
+  }
+}
+
+/** Expects that following a fix resolves its finding and leaves every node reachable. */
+function expectFixToResolve(world: World, finding: Finding, kind: FixKind): void {
+  const fixed = followFix(world, finding, kind);
   const stillReachable = listReachableNodes(fixed);
   const { rule, object, fix } = finding;
   expect(
@@ -183,6 +215,16 @@ function expectFixToResolve(world: World, finding: Finding): void {
     (candidate) => candidate.rule === rule && candidate.object === object,
   );
   expect(unresolved, `still reported after: ${fix}`).toEqual([]);
+}
+
+/** Tests each fix of the current plan separately, and returns the kinds of fix that were carried out. */
+function verifyFixes(world: World): readonly FixKind[] {
+  return planWorld(world, {}).findings.flatMap((finding) => {
+    const kind = classifyFix(world, finding);
+    if (kind === null) return [];
+    expectFixToResolve(world, finding, kind);
+    return [kind];
+  });
 }
 
 /** Adds a route to each node, as an administrator or CIS would. */
@@ -279,31 +321,47 @@ const NAMES = fc.oneof(
   fc.constantFrom(...Object.keys(EXTERNAL_EVENTS)),
 );
 
+/** Returns the world that results from a sequence of named events. */
+function runEvents(store: World['store'], names: readonly string[]): World {
+  return names.reduce((world, name) => {
+    const event = EVENTS[name];
+    if (event === undefined) throw new Error(`Unknown event: ${name}`);
+    return event(world);
+  }, newWorld(store));
+}
+
 it.each(['etcd', 'kubernetes'] as const)(
   'apply converges from any state without making a node unreachable (leases in %s)',
   (store) => {
     fc.assert(
       fc.property(fc.array(NAMES, { minLength: 3, maxLength: 12 }), (walk) => {
-        walk.reduce((world, name) => EVENTS[name]?.(world) ?? world, newWorld(store));
+        runEvents(store, walk);
       }),
       { seed: 1, numRuns: 150, examples: EXAMPLES.map((walk) => [walk]) },
     );
   },
 );
 
+/** Leads to a route whose adoption requires --prune, because an ARP entry of CIS hides its gateway. */
+const PRUNE_AND_ADOPT_EXAMPLE = [
+  ...['the mode is cis', 'apply', 'CIS writes', 'apply'],
+  ...['the mode is routes', 'an administrator makes routes'],
+];
+
 it.each(['etcd', 'kubernetes'] as const)(
   'following a fix resolves its finding without making a node unreachable (leases in %s)',
   (store) => {
+    const followedKinds = new Set<FixKind>();
+
     fc.assert(
       fc.property(fc.array(fc.constantFrom(...Object.keys(EVENTS)), { maxLength: 8 }), (walk) => {
-        const world = walk.reduce(
-          (current, name) => EVENTS[name]?.(current) ?? current,
-          newWorld(store),
-        );
-        for (const finding of planWorld(world, {}).findings) expectFixToResolve(world, finding);
+        for (const kind of verifyFixes(runEvents(store, walk))) followedKinds.add(kind);
       }),
-      { seed: 1, numRuns: 100 },
+      // The example counts as a run.
+      { seed: 1, numRuns: 101, examples: [[PRUNE_AND_ADOPT_EXAMPLE]] },
     );
+
+    expect(followedKinds).toEqual(new Set(FIX_KINDS));
   },
 );
 
@@ -317,15 +375,16 @@ it.each(MODE_CHANGES)(
   'advised manual steps cut off no node after a change from $from to $to (leases in $store)',
   ({ store, from, to }) => {
     const walk = [`the mode is ${from}`, 'apply', 'CIS writes', 'apply', `the mode is ${to}`];
-    const switched = walk.reduce(
-      (current, name) => EVENTS[name]?.(current) ?? current,
-      newWorld(store),
-    );
+    const switched = runEvents(store, walk);
     const variants = Object.values(EXTERNAL_EVENTS).map((event) => event(switched));
 
-    for (const world of [switched, ...variants]) {
-      for (const finding of planWorld(world, {}).findings) expectFixToResolve(world, finding);
-    }
+    const followedKinds = new Set([switched, ...variants].flatMap(verifyFixes));
+
+    // Only some starting modes lead to manual steps. This assertion fails if those steps are no longer advised or recognised.
+    const usedCis = from === 'cis' || from === 'cis and routes';
+    const usedOwnSubnetInEtcd = from === 'no cis' && store === 'etcd';
+    expect(followedKinds.has('tmsh')).toBe(usedCis);
+    expect(followedKinds.has('apply, then tmsh')).toBe(usedCis || usedOwnSubnetInEtcd);
   },
 );
 
@@ -334,10 +393,7 @@ it.each([
   ['each node has a newer pool member without an ARP entry', ['10.244.11.8', '10.244.12.8']],
 ])('advises apply before deleting the ARP entries of a removed CIS when %s', (_, newPods) => {
   const walk = ['the mode is cis', 'apply', 'CIS writes', 'the mode is no cis'];
-  const world = walk.reduce(
-    (current, name) => EVENTS[name]?.(current) ?? current,
-    newWorld('etcd'),
-  );
+  const world = runEvents('etcd', walk);
   const added = newPods.map((address) => ({ pool: '/Common/new', address, monitored: null }));
   const device = { ...world.device, members: [...world.device.members, ...added] };
 
