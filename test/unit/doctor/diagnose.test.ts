@@ -374,7 +374,8 @@ describe("the local node's kernel state", () => {
       bigip: NOT_READ,
     });
     expect(idsOf(checks, 'fail')).toEqual(['linux-node']);
-    expect(checks.filter(({ message }) => message.includes('for deleted leases'))).toEqual([]);
+    const entryCheckIds = ['linux-route', 'linux-arp', 'linux-fdb'];
+    expect(idsOf(checks, 'warn').filter((id) => entryCheckIds.includes(id))).toEqual([]);
   });
 
   it.each<[what: string, links: typeof healthy.links, removal: string[]]>([

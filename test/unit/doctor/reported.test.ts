@@ -53,9 +53,11 @@ describe("nodes whose flanneld uses a different interface than the Node's IP", (
 
   it('are one failure, with a site file edit that maps Nodes to leases', () => {
     const { failure, warnings } = diagnoseLeases([...leases, BIGIP_RESERVATION], { nodes });
-    expect({ message: failure?.message, remediation: failure?.remediation, warnings }).toEqual({
-      message:
-        'No flannel lease matches the Node IP of node-11, node-12, node-13. The unmatched leases use 10.1.40.11, 10.1.40.12, 10.1.40.13.',
+    expect(failure?.message).toMatch(
+      /node-11, node-12, node-13\b.* 10\.1\.40\.11, 10\.1\.40\.12, 10\.1\.40\.13/,
+    );
+    expect({ rule: failure?.rule, remediation: failure?.remediation, warnings }).toEqual({
+      rule: 'node-without-lease',
       remediation: undefined,
       warnings: [],
     });

@@ -275,7 +275,7 @@ describe('a BIG-IP with routes through its tunnel', () => {
     const { checks } = diagnoseSite({ ...alone, site, keys, bigip });
     expect(idsOf(checks, 'fail')).toEqual([]);
     expect(checks.filter(({ status }) => status === 'warn')).toMatchObject([
-      { message: 'bigip-1 has stale routes to nodes that have no flannel lease: 10.1.10.12.' },
+      { id: 'bigip-routes', message: expect.stringContaining('no flannel lease: 10.1.10.12.') },
     ]);
   });
 

@@ -249,14 +249,8 @@ describe('a plan for a lease that differs', () => {
       leases: [reservation(DUAL_KEY, value)],
     });
     expect(planSite(dual, snapshot).findings.map(({ rule, message }) => [rule, message])).toEqual([
-      [
-        'stale-fdb-entry',
-        'Every node will keep an unused FDB entry for the old VTEP MAC 00:0c:29:00:00:01. The entry is harmless.',
-      ],
-      [
-        'stale-fdb-entry',
-        'Every node will keep an unused FDB entry for the old VTEP MAC 00:0c:29:00:00:02. The entry is harmless.',
-      ],
+      ['stale-fdb-entry', expect.stringContaining('00:0c:29:00:00:01')],
+      ['stale-fdb-entry', expect.stringContaining('00:0c:29:00:00:02')],
     ]);
   });
 });

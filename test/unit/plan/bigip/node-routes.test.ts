@@ -145,7 +145,8 @@ describe('the gateway of the route to a Node is', () => {
       findings: [
         {
           object: 'node-152',
-          message: expect.stringContaining('report the same IP 10.1.10.151 in Kubernetes'),
+          rule: 'gateway-shared',
+          message: expect.stringContaining('10.1.10.151'),
         },
       ],
     });
@@ -186,9 +187,7 @@ describe('if the self IPs are unknown, the gateway of the route to a Node is', (
       UNLISTED,
     );
     expect(routes).toEqual([]);
-    expect(findings).toMatchObject([
-      { severity: 'error', message: expect.stringContaining('the gateway cannot be chosen') },
-    ]);
+    expect(findings).toMatchObject([{ rule: 'gateway-unreachable', severity: 'error' }]);
   });
 });
 
@@ -211,7 +210,7 @@ describe('the Nodes of another cluster', () => {
 it('advises recreating the Node with the same podCIDR when its route is deleted', () => {
   const { findings } = plan(TWO.slice(0, 1), CONFIGURED_DEVICE);
   expect(findings).toMatchObject([
-    { message: expect.stringContaining('No Node has the pod subnet 10.244.24.0/24') },
+    { rule: 'route-without-lease', message: expect.stringContaining('10.244.24.0/24') },
   ]);
   expect(findings[0]?.fix).toMatch(
     /recreate its Node object with the same podCIDR\. Then restart the kubelet/,
