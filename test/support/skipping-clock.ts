@@ -50,6 +50,10 @@ export class SkippingClock implements Clock {
     return systemClock.timeoutSignal(delayMs);
   }
 
+  startTimer(delayMs: number, onTimeout: () => void): () => void {
+    return systemClock.startTimer(delayMs, onTimeout);
+  }
+
   /** Skips ahead. Sleeps that become due end in the next turn of the event loop, and the others end sooner. */
   advance(durationMs: number): void {
     this.#skippedMs += durationMs;
