@@ -1,13 +1,7 @@
 // Loads the command definitions that drive argument parsing and `--help`, so that the command
 // reference and the man pages are generated from the same source.
-import { mkdirSync } from 'node:fs';
-import path from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { build } from 'esbuild';
+import { importTypeScript } from './bundle-typescript.mjs';
 import './generate.mjs';
-import { root } from './root.mjs';
-
-const cacheFolder = path.join(root, 'node_modules/.cache/flannel-bigip');
 
 /** yargs adds these options to every command, so the command definitions do not list them. */
 const YARGS_OPTIONS = {
@@ -42,34 +36,16 @@ function flattenCommands(commands, definitions, parentWords = []) {
   });
 }
 
-/** Bundles and imports the command definitions, which are written in TypeScript. */
-async function importDefinitions() {
-  mkdirSync(cacheFolder, { recursive: true });
-  const outfile = path.join(cacheFolder, `commands-${process.pid}.mjs`);
-  await build({
-    absWorkingDir: root,
-    stdin: {
-      contents: `export { loadCommands } from './src/commands/index.ts';
-        export { defineCommand } from './src/commands/command.ts';
-        export * from './src/commands/options.ts';`,
-      resolveDir: root,
-    },
-    outfile,
-    bundle: true,
-    packages: 'external',
-    platform: 'node',
-    format: 'esm',
-    logLevel: 'warning',
-  });
-  return import(pathToFileURL(outfile).href);
-}
-
 /**
  * Returns all runnable commands and the options that they share. `globalOptions` apply to every
  * command. `commonOptions` and the titled `optionGroups` apply to many.
  */
 export async function loadCommandTable() {
-  const definitions = await importDefinitions();
+  const definitions = await importTypeScript(
+    'src/commands/index.ts',
+    'src/commands/command.ts',
+    'src/commands/options.ts',
+  );
   const { timeout, ...etcdOptions } = definitions.ETCD_OPTIONS;
   return {
     commands: flattenCommands(await definitions.loadCommands(), definitions),

@@ -104,19 +104,10 @@ async function runCommand(args, expectedStatus, env) {
   }
 }
 
-/** Bundles and imports the simulators, which are part of the tests and written in TypeScript. */
 async function loadSimulators() {
-  const { build } = await import('esbuild');
-  const outfile = path.join(folder, 'simulators.mjs');
-  await build({
-    entryPoints: [path.join(root, 'test/support/simulators.ts')],
-    outfile,
-    bundle: true,
-    platform: 'node',
-    format: 'esm',
-    logLevel: 'error',
-  });
-  return import(outfile);
+  // A static import would fail before `npm ci`, and hide the message that says to run it.
+  const { importTypeScript } = await import('./bundle-typescript.mjs');
+  return importTypeScript('test/support/simulators.ts');
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { importTypeScript } from './bundle-typescript.mjs';
 import { root } from './root.mjs';
 
 /** This path appears in the samples and reveals nothing about the host. An empty tmpfs is mounted on it. */
@@ -121,13 +122,7 @@ async function runCli(expectedExitCode, commandLine, env = {}, onSpawn = () => u
   return output.stdout;
 }
 
-async function importSimulators() {
-  const { build } = await import('esbuild');
-  const outfile = path.join(WORK_FOLDER, 'simulators.mjs');
-  const entry = path.join(root, 'test/support/simulators.ts');
-  await build({ entryPoints: [entry], outfile, bundle: true, platform: 'node', format: 'esm' });
-  return import(outfile);
-}
+const importSimulators = () => importTypeScript('test/support/simulators.ts');
 
 function saveSample(source, name = source) {
   cpSync(source, path.join(SAMPLE_FOLDER, name), { recursive: true });

@@ -3,29 +3,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { build } from 'esbuild';
+import { importTypeScript } from './bundle-typescript.mjs';
 import { root } from './root.mjs';
-
-async function importSuite() {
-  // From inside node_modules the bundle can import libraries, so they do not have to be bundled.
-  const bundleFolder = mkdtempSync(path.join(root, 'node_modules/.test-device-'));
-  const outfile = path.join(bundleFolder, 'suite.mjs');
-  try {
-    await build({
-      entryPoints: [path.join(root, 'test/device/suite.ts')],
-      outfile,
-      bundle: true,
-      packages: 'external',
-      platform: 'node',
-      format: 'esm',
-      logLevel: 'error',
-    });
-    return await import(pathToFileURL(outfile).href);
-  } finally {
-    rmSync(bundleFolder, { recursive: true, force: true });
-  }
-}
 
 // An ignored argument such as --dry-run or --help must not start a real run. Unless `--` precedes
 // --dry-run, npm takes the flag for itself, runs the script anyway, and only sets a variable.
@@ -34,7 +13,7 @@ if (process.argv.length > 2 || process.env.npm_config_dry_run === 'true') {
   process.exit(3);
 }
 
-const { runDeviceSuite } = await importSuite();
+const { runDeviceSuite } = await importTypeScript('test/device/suite.ts');
 
 // No signal may cut the cleanup short. One Ctrl-C can arrive twice, because npm forwards it.
 const interrupt = new AbortController();

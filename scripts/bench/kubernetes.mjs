@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Etcd3 } from 'etcd3';
+import { importTypeScript } from '../bundle-typescript.mjs';
 import { findFreePort, nodeIp, WRITES_PER_TRANSACTION } from './etcd.mjs';
-import { importTypeScript } from './watch.mjs';
 
 const PODS_PER_SERVICE = 6;
 
@@ -137,10 +137,7 @@ function writeSiteFile(folder, cluster, user, cni = 'calico') {
  * @returns the path of an admin kubeconfig, the paths of three site files, and a `stop` function
  */
 export async function startKubernetes(folder, etcdEndpoint, nodeCount, podCount) {
-  const { LabCluster } = await importTypeScript(
-    folder,
-    "export { LabCluster } from './test/lab/kubernetes/cluster.ts';",
-  );
+  const { LabCluster } = await importTypeScript('test/lab/kubernetes/cluster.ts');
   const port = await findFreePort();
   const cluster = new LabCluster(folder, '10.0.0.0/8', { etcd: etcdEndpoint, port });
   await cluster.serve();

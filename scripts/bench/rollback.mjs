@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { importTypeScript } from './watch.mjs';
+import { importTypeScript } from '../bundle-typescript.mjs';
 
 const RUNS = 3;
 const DESCRIPTION = 'flannel-bigip bench';
@@ -106,9 +106,8 @@ async function timeRollback([command, ...program], folder, device, lastNode) {
 /** Returns the shortest time, in milliseconds, in which the rollback of `routeCount` adopted routes is planned. */
 export async function benchRollback(commandLine, parentFolder, routeCount) {
   const testSupport = await importTypeScript(
-    parentFolder,
-    `export { startBigIp } from './test/support/bigip/device.ts';
-    export { nodeLease, storeWith } from './test/support/sites.ts';`,
+    'test/support/bigip/device.ts',
+    'test/support/sites.ts',
   );
   const folder = mkdtempSync(path.join(parentFolder, 'rollback-'));
   const nodes = Array.from({ length: routeCount }, (_, index) => createNode(index));

@@ -1,12 +1,10 @@
 // Measures how long `watch` takes to copy a changed lease to its Node's annotation, and how much
 // memory it uses.
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { build } from 'esbuild';
 import { Etcd3 } from 'etcd3';
-import { root } from '../root.mjs';
+import { importTypeScript } from '../bundle-typescript.mjs';
 import { createLeaseEntry, nodeIp, nodeVtepMac } from './etcd.mjs';
 
 const MEASURED_CHANGES = 200;
@@ -14,28 +12,11 @@ const MEASURED_CHANGES = 200;
 const WARM_UP_CHANGES = 5;
 const BACKEND_DATA_ANNOTATION = 'flannel.alpha.coreos.com/backend-data';
 
-/**
- * Bundles and imports TypeScript code, such as the test helpers.
- *
- * @param source the text of a module that re-exports the code, with paths relative to the repository root
- */
-export async function importTypeScript(folder, source) {
-  const outfile = path.join(mkdtempSync(path.join(folder, 'tests-')), 'bundle.mjs');
-  const stdin = { contents: source, resolveDir: root };
-  // Bundled CommonJS packages need `require` to load Node's built-in modules.
-  const banner = {
-    js: "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);",
-  };
-  await build({ stdin, outfile, bundle: true, platform: 'node', format: 'esm', banner });
-  return import(pathToFileURL(outfile).href);
-}
-
 /** Starts the fake API server of the tests, with Nodes whose annotations match their leases. */
-async function startFakeApiServer(folder, nodeCount) {
+async function startFakeApiServer(nodeCount) {
   const { startApiServer, buildFlannelAnnotations } = await importTypeScript(
-    folder,
-    `export { startApiServer } from './test/support/kubernetes/api-server.ts';
-    export { buildFlannelAnnotations } from './src/flannel/annotations.ts';`,
+    'test/support/kubernetes/api-server.ts',
+    'src/flannel/annotations.ts',
   );
   const nodes = Array.from({ length: nodeCount }, (_, index) => ({
     apiVersion: 'v1',
@@ -93,7 +74,7 @@ function readResidentMegabytes(pid) {
 
 /** Runs `watch` with `nodeCount` Nodes. Returns its 99th percentile latency in milliseconds and its memory use. */
 export async function benchWatch([command, ...programArgs], etcdEndpoint, folder, nodeCount) {
-  const apiServer = await startFakeApiServer(folder, nodeCount);
+  const apiServer = await startFakeApiServer(nodeCount);
   const etcdClient = new Etcd3({ hosts: etcdEndpoint });
   const args = [
     ...programArgs,
