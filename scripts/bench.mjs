@@ -10,6 +10,7 @@ import { KEY_PREFIX, startEtcd, writeLeases } from './bench/etcd.mjs';
 import { startKubernetes } from './bench/kubernetes.mjs';
 import { benchRollback } from './bench/rollback.mjs';
 import { benchWatch } from './bench/watch.mjs';
+import { addCondaProgramsToPath } from './conda-programs.mjs';
 import { root } from './root.mjs';
 
 const DEFAULT_RUNS = 11;
@@ -165,8 +166,11 @@ async function printEtcdBenchmarks(endpoint) {
 
 /** Runs the benchmarks that need a real API server, unless kube-apiserver is not installed. */
 async function printKubernetesBenchmarks(etcdEndpoint) {
+  addCondaProgramsToPath();
   if (spawnSync('kube-apiserver', ['--version']).status !== 0) {
-    console.log('kube-apiserver is not on PATH, so nothing is measured with a real cluster');
+    console.log(
+      'kube-apiserver is missing, so no real cluster is measured. Run: npm run test:setup -- --all',
+    );
     return;
   }
   const { kubeconfig, siteFiles, stop } = await startKubernetes(

@@ -4,7 +4,8 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { build } from 'esbuild';
+import { withBundle } from './bundle-typescript.mjs';
+import { addCondaProgramsToPath } from './conda-programs.mjs';
 import { root } from './root.mjs';
 
 // When the first process of a PID namespace exits, the kernel ends all others in it, including etcd
@@ -17,19 +18,6 @@ if (needsNamespaces && process.getuid?.() !== 0) {
     'The lab needs root privileges to create network namespaces. Run `npm run lab` as root.',
   );
   process.exit(1);
-}
-
-async function bundleLab(outdir) {
-  await build({
-    entryPoints: ['main', 'agent'].map((name) => path.join(root, `test/lab/${name}.ts`)),
-    outdir,
-    bundle: true,
-    splitting: true,
-    packages: 'external',
-    platform: 'node',
-    format: 'esm',
-    logLevel: 'error',
-  });
 }
 
 /** Runs the bundled lab with this script's arguments, and returns its exit code. */
@@ -52,12 +40,11 @@ function runLab(bundleFolder, tempFolder) {
   });
 }
 
+addCondaProgramsToPath();
 const tempFolder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-lab-'));
-// From inside node_modules the bundle can import libraries, so they do not have to be bundled.
-const bundleFolder = mkdtempSync(path.join(root, 'node_modules/.lab-'));
 try {
-  await bundleLab(bundleFolder);
-  process.exitCode = await runLab(bundleFolder, tempFolder);
+  const inputs = { entryPoints: ['test/lab/main.ts', 'test/lab/agent.ts'], splitting: true };
+  process.exitCode = await withBundle(inputs, (bundleFolder) => runLab(bundleFolder, tempFolder));
 } finally {
-  for (const folder of [tempFolder, bundleFolder]) rmSync(folder, { recursive: true, force: true });
+  rmSync(tempFolder, { recursive: true, force: true });
 }

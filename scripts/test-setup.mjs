@@ -1,7 +1,8 @@
 // Installs the external programs that `npm test` needs.
-// With `--all` it also installs those for all other tests and for `npm run release`.
+// With `--all` it also installs those for all other tests and for `npm run release`, including Helm and Kubernetes.
 // With `--check FILE..` it installs nothing, and fails if the given test files need a missing program.
 import { spawnSync } from 'node:child_process';
+import { installCondaPrograms } from './conda-programs.mjs';
 
 /** Each row lists a program, its Debian package, and the path prefixes (below test/) of the tests that need it. */
 const PROGRAMS = [
@@ -61,14 +62,17 @@ if (isSelectedTest === undefined) {
 const missingPrograms = PROGRAMS.filter(
   ([program, , ...testPrefixes]) => testPrefixes.some(isSelectedTest) && !isInstalled(program),
 );
-if (missingPrograms.length === 0) process.exit(0);
-console.error(`Missing for the tests: ${missingPrograms.map(([program]) => program).join(', ')}`);
+if (missingPrograms.length > 0) {
+  console.error(`Missing for the tests: ${missingPrograms.map(([program]) => program).join(', ')}`);
 
-if (option === '--check') {
-  const isDefaultSetupEnough = missingPrograms.every(([, , ...testPrefixes]) =>
-    testPrefixes.some(isMainTest),
-  );
-  console.error(`Run: npm run test:setup${isDefaultSetupEnough ? '' : ' -- --all'}`);
-  process.exit(1);
+  if (option === '--check') {
+    const isDefaultSetupEnough = missingPrograms.every(([, , ...testPrefixes]) =>
+      testPrefixes.some(isMainTest),
+    );
+    console.error(`Run: npm run test:setup${isDefaultSetupEnough ? '' : ' -- --all'}`);
+    process.exit(1);
+  }
+  const exitCode = installPackages(missingPrograms.map(([, debianPackage]) => debianPackage));
+  if (exitCode !== 0) process.exit(exitCode);
 }
-process.exit(installPackages(missingPrograms.map(([, debianPackage]) => debianPackage)));
+if (option === '--all') process.exit(installCondaPrograms());

@@ -186,19 +186,15 @@ it('every alert fires in a scenario', () => {
   for (const { alert } of RULES) expect(firedAlerts).toContain(`"${alert}"`);
 });
 
-if (spawnSync('promtool', ['--version']).error) {
-  console.warn('Skipped: evaluating the alert rules, because promtool is not on PATH');
-} else {
-  it('promtool accepts the alert rules', () => {
-    const { status, output } = runPromtool('check', 'rules', '--lint-fatal', RULE_FILE);
-    expect(status, output).toBe(0);
-  });
+it('promtool accepts the alert rules', () => {
+  const { status, output } = runPromtool('check', 'rules', '--lint-fatal', RULE_FILE);
+  expect(status, output).toBe(0);
+});
 
-  it('each alert fires only while its problem persists', () => {
-    const tests = { rule_files: [RULE_FILE], tests: SCENARIOS.map(toPromtoolTest) };
-    const folder = temporaryFolder({ 'tests.yaml': stringify(tests) });
+it('each alert fires only while its problem persists', () => {
+  const tests = { rule_files: [RULE_FILE], tests: SCENARIOS.map(toPromtoolTest) };
+  const folder = temporaryFolder({ 'tests.yaml': stringify(tests) });
 
-    const { status, output } = runPromtool('test', 'rules', path.join(folder, 'tests.yaml'));
-    expect(status, output).toBe(0);
-  });
-}
+  const { status, output } = runPromtool('test', 'rules', path.join(folder, 'tests.yaml'));
+  expect(status, output).toBe(0);
+});

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { V1ClusterRole, V1Deployment, V1Job, V1PodSpec } from '@kubernetes/client-node';
@@ -12,6 +11,7 @@ import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { leaseNode, nodeObject } from '../../support/kubernetes/nodes.ts';
 import { prepareContainer } from '../../support/kubernetes/pod-from-spec.ts';
 import { freePorts } from '../../support/network/ports.ts';
+import { requirePrograms } from '../../support/vitest/required-programs.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 const CHART = path.resolve('deploy/helm');
@@ -444,15 +444,9 @@ it('the chart has the version of the package', () => {
   expect(chart).toMatchObject({ version, appVersion: version });
 });
 
-const isInstalled = (program: string) => !spawnSync(program, ['--help']).error;
-
-if (isInstalled('helm')) {
-  describe('the templates of the Helm chart', defineTemplateTests);
-  if (isInstalled('kube-apiserver')) {
-    describe('the Helm chart on a real API server', defineClusterTests);
-  } else {
-    console.warn('Left out: the Helm chart on a real API server, since PATH lacks kube-apiserver');
-  }
-} else {
-  console.warn('Left out: the Helm chart, since PATH lacks helm');
-}
+describe('the templates of the Helm chart', requirePrograms('helm'), defineTemplateTests);
+describe(
+  'the Helm chart on a real API server',
+  requirePrograms('helm', 'kube-apiserver'),
+  defineClusterTests,
+);

@@ -12,6 +12,7 @@ import { nodeObject } from '../../support/kubernetes/nodes.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { siteFileHeader } from '../../support/sites.ts';
+import { requirePrograms } from '../../support/vitest/required-programs.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 const GROUP = 'crd.projectcalico.org';
@@ -288,56 +289,52 @@ network: [10.48.0.0/16]
   });
 });
 
-if (spawnSync('kube-apiserver', ['--version']).error) {
-  console.warn('Left out: blocks of Calico in a real Kubernetes, since PATH lacks kube-apiserver');
-} else {
-  describe('blocks of Calico in a real Kubernetes', () => {
-    const etcd = useEtcd();
-    let cluster: LabCluster;
+describe('blocks of Calico in a real Kubernetes', requirePrograms('kube-apiserver'), () => {
+  const etcd = useEtcd();
+  let cluster: LabCluster;
 
-    beforeAll(async () => {
-      const [port = 0] = await freePorts(1);
-      const addresses = { etcd: etcd.endpoints[0] ?? '', port };
-      cluster = new LabCluster(temporaryFolder(), '10.48.0.0/16', addresses);
-      await cluster.serve();
-      const create = (where: string, object: object) =>
-        cluster.must('admin', 'POST', where, object);
-      await create(DEFINITIONS, DEFINITION);
-      await create('/apis/apiregistration.k8s.io/v1/apiservices', DOWN);
-      for (const n of [151, 152]) await create('/api/v1/nodes', nodeObject(n));
-      const rules = readerRules();
-      const rulesWithout = (resource: string) =>
-        rules.filter((rule) => !rule.resources.includes(resource));
-      await cluster.allow('reader', rules);
-      await cluster.allow('reader-without-pods', rulesWithout('endpointslices'));
-      await cluster.allow('stranger', rulesWithout('blockaffinities'));
-      // The API server lets users see its APIs only some time after its start.
-      const isServed = async () => {
-        const requests = [
-          cluster.request('admin', 'GET', BLOCKS),
-          cluster.request('reader', 'GET', '/apis'),
-        ];
-        return (await Promise.all(requests)).every(({ status }) => status === 200);
-      };
-      await waitUntil('the blocks to be served', isServed);
-      await create(BLOCKS, block('node-151', '10.48.0.0/26'));
-      await create(BLOCKS, block('node-151', '10.48.0.64/26'));
-      await create(BLOCKS, block('node-152', '10.48.0.128/26'));
-      await create('/api/v1/namespaces', { metadata: { name: 'shop' } });
-      const pods = [2, 3, 4, 130, 131, 132].map((n) => [
-        `10.48.0.${n}`,
-        `node-${n < 64 ? 151 : 152}`,
-      ]);
-      const slices = '/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices';
-      await create(slices, sliceOf('web', Object.fromEntries(pods)));
-    }, 60_000);
+  beforeAll(async () => {
+    const [port = 0] = await freePorts(1);
+    const addresses = { etcd: etcd.endpoints[0] ?? '', port };
+    cluster = new LabCluster(temporaryFolder(), '10.48.0.0/16', addresses);
+    await cluster.serve();
+    const create = (where: string, object: object) => cluster.must('admin', 'POST', where, object);
+    await create(DEFINITIONS, DEFINITION);
+    await create('/apis/apiregistration.k8s.io/v1/apiservices', DOWN);
+    for (const n of [151, 152]) await create('/api/v1/nodes', nodeObject(n));
+    const rules = readerRules();
+    const rulesWithout = (resource: string) =>
+      rules.filter((rule) => !rule.resources.includes(resource));
+    await cluster.allow('reader', rules);
+    await cluster.allow('reader-without-pods', rulesWithout('endpointslices'));
+    await cluster.allow('stranger', rulesWithout('blockaffinities'));
+    // The API server lets users see its APIs only some time after its start.
+    const isServed = async () => {
+      const requests = [
+        cluster.request('admin', 'GET', BLOCKS),
+        cluster.request('reader', 'GET', '/apis'),
+      ];
+      return (await Promise.all(requests)).every(({ status }) => status === 200);
+    };
+    await waitUntil('the blocks to be served', isServed);
+    await create(BLOCKS, block('node-151', '10.48.0.0/26'));
+    await create(BLOCKS, block('node-151', '10.48.0.64/26'));
+    await create(BLOCKS, block('node-152', '10.48.0.128/26'));
+    await create('/api/v1/namespaces', { metadata: { name: 'shop' } });
+    const pods = [2, 3, 4, 130, 131, 132].map((n) => [
+      `10.48.0.${n}`,
+      `node-${n < 64 ? 151 : 152}`,
+    ]);
+    const slices = '/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices';
+    await create(slices, sliceOf('web', Object.fromEntries(pods)));
+  }, 60_000);
 
-    afterAll(() => cluster.stop());
+  afterAll(() => cluster.stop());
 
-    async function siteFor(user: string, cni = 'calico') {
-      const unit = await device();
-      const site = new BigIpSite([unit], {
-        'flannel-bigip.yaml': `${siteFileHeader('site-a')}cni: ${cni}
+  async function siteFor(user: string, cni = 'calico') {
+    const unit = await device();
+    const site = new BigIpSite([unit], {
+      'flannel-bigip.yaml': `${siteFileHeader('site-a')}cni: ${cni}
 network: { Network: 10.48.0.0/16 }
 kubernetes: { kubeconfig: "${cluster.kubeconfig(user)}" }
 bigips:
@@ -346,86 +343,85 @@ bigips:
     publicIP: 10.1.10.245
     management: { url: "${unit.url}", ca: "${unit.ca}" }
 `,
-      });
-      const routes = () => unit.list('net/route').map(({ network, gw }) => `${network} ${gw}`);
-      return { site, routes };
-    }
-
-    it('are detected by init, which confirms them with pod IPs if permitted', async () => {
-      const init = (user: string) => {
-        const line = ['init', '--yes', '--without-bigip', '--network', '10.48.0.0/16', '-f', '-'];
-        const words = [...line, '--kubeconfig', cluster.kubeconfig(user)];
-        return runBuiltCli(words, { cwd: temporaryFolder() });
-      };
-      const proof = 'The CNI plugin is calico. 6 of 6 pod IPs are in a pod subnet of their node';
-      expect(await init('reader')).toEndWith(0, { stdout: ['cni: calico'], stderr: [proof] });
-      expect(await init('reader-without-pods')).toEndWith(0, {
-        stdout: ['cni: calico'],
-        stderr: ['were not read: no permission to list endpointslices'],
-      });
     });
+    const routes = () => unit.list('net/route').map(({ network, gw }) => `${network} ${gw}`);
+    return { site, routes };
+  }
 
-    it('get a route each, and watch follows a block to its new node', async () => {
-      const { site, routes } = await siteFor('reader');
-      const [first, second] = ['10.48.0.0/26 10.1.10.151', '10.48.0.128/26 10.1.10.152'];
-      expect(await site.run(['apply', '--yes'])).toEndWith(0, { stderr: '' });
-      expect(routes()).toEqual([first, second, '10.48.0.64/26 10.1.10.151']);
-      const watching = site.start(['watch']);
-      await waitUntil('watch to look at the cluster', () =>
-        watching.stderr().includes('In sync with the site file'),
-      );
-      const { metadata } = block('node-151', '10.48.0.64/26');
-      await cluster.must('admin', 'DELETE', `${BLOCKS}/${metadata.name}`);
-      await cluster.must('admin', 'POST', BLOCKS, block('node-152', '10.48.0.64/26'));
-      await waitUntil('the new gateway', () => routes()[2] === '10.48.0.64/26 10.1.10.152');
-      watching.child.kill('SIGTERM');
-      expect(await watching.result).toEndWith(0);
-    });
-
-    it('accepts the OpenShift policy that diff prints, which resolves the return path finding', async () => {
-      await cluster.must('admin', 'POST', DEFINITIONS, POLICY_DEFINITION);
-      for (const [n, subnet] of [
-        [151, '10.48.0.0/25'],
-        [152, '10.48.0.128/25'],
-      ]) {
-        const annotations = { 'k8s.ovn.org/node-subnets': JSON.stringify({ default: subnet }) };
-        await cluster.must('admin', 'PATCH', `/api/v1/nodes/node-${n}`, {
-          metadata: { annotations },
-        });
-      }
-      const isServed = async () => (await cluster.request('admin', 'GET', POLICIES)).status === 200;
-      await waitUntil('the objects to be served', isServed);
-      const { site } = await siteFor('reader', 'ovn-kubernetes');
-      const [unit] = site.devices;
-      unit?.put('ltm/pool', {
-        name: 'web',
-        members: [{ name: '10.48.0.2:80', address: '10.48.0.2', state: 'down' }],
-      });
-      const readProblems = async () => {
-        const { stdout } = await site.run(['diff', '-o', 'json']);
-        const { problems } = JSON.parse(stdout) as { problems: { rule: string; fix: string }[] };
-        return problems.filter(({ rule }) => rule === 'no-way-back');
-      };
-      const { url, fingerprint } = unit ?? {};
-      const pair = ['--bigip', `${url},fingerprint=${fingerprint}`, '--network', '10.48.0.0/16'];
-      const words = ['init', '--yes', '-f', '-', '--kubeconfig', cluster.kubeconfig('reader')];
-      expect((await site.run([...words, ...pair])).stderr).toContain('values: ["shop"]');
-      const [problem] = await readProblems();
-      const pasted =
-        problem?.fix.replace(/^\S.*\n?/gm, '').replace('kubectl apply -f -', 'cat') ?? '';
-      const { stdout } = spawnSync('sh', ['-c', pasted.replaceAll(/^/gm, '    ')]);
-      await cluster.must('admin', 'POST', POLICIES, parse(String(stdout)));
-      expect(await readProblems()).toEqual([]);
-    });
-
-    it('are never replaced by podCIDRs for an account that may not read them', async () => {
-      const { site, routes } = await siteFor('stranger');
-      expect(await site.run(['apply', '--yes'])).toEndWith(1, {
-        stderr: [
-          `reader.yaml, which defines a service account that can read blockaffinities.${GROUP}`,
-        ],
-      });
-      expect(routes()).toEqual([]);
+  it('are detected by init, which confirms them with pod IPs if permitted', async () => {
+    const init = (user: string) => {
+      const line = ['init', '--yes', '--without-bigip', '--network', '10.48.0.0/16', '-f', '-'];
+      const words = [...line, '--kubeconfig', cluster.kubeconfig(user)];
+      return runBuiltCli(words, { cwd: temporaryFolder() });
+    };
+    const proof = 'The CNI plugin is calico. 6 of 6 pod IPs are in a pod subnet of their node';
+    expect(await init('reader')).toEndWith(0, { stdout: ['cni: calico'], stderr: [proof] });
+    expect(await init('reader-without-pods')).toEndWith(0, {
+      stdout: ['cni: calico'],
+      stderr: ['were not read: no permission to list endpointslices'],
     });
   });
-}
+
+  it('get a route each, and watch follows a block to its new node', async () => {
+    const { site, routes } = await siteFor('reader');
+    const [first, second] = ['10.48.0.0/26 10.1.10.151', '10.48.0.128/26 10.1.10.152'];
+    expect(await site.run(['apply', '--yes'])).toEndWith(0, { stderr: '' });
+    expect(routes()).toEqual([first, second, '10.48.0.64/26 10.1.10.151']);
+    const watching = site.start(['watch']);
+    await waitUntil('watch to look at the cluster', () =>
+      watching.stderr().includes('In sync with the site file'),
+    );
+    const { metadata } = block('node-151', '10.48.0.64/26');
+    await cluster.must('admin', 'DELETE', `${BLOCKS}/${metadata.name}`);
+    await cluster.must('admin', 'POST', BLOCKS, block('node-152', '10.48.0.64/26'));
+    await waitUntil('the new gateway', () => routes()[2] === '10.48.0.64/26 10.1.10.152');
+    watching.child.kill('SIGTERM');
+    expect(await watching.result).toEndWith(0);
+  });
+
+  it('accepts the OpenShift policy that diff prints, which resolves the return path finding', async () => {
+    await cluster.must('admin', 'POST', DEFINITIONS, POLICY_DEFINITION);
+    for (const [n, subnet] of [
+      [151, '10.48.0.0/25'],
+      [152, '10.48.0.128/25'],
+    ]) {
+      const annotations = { 'k8s.ovn.org/node-subnets': JSON.stringify({ default: subnet }) };
+      await cluster.must('admin', 'PATCH', `/api/v1/nodes/node-${n}`, {
+        metadata: { annotations },
+      });
+    }
+    const isServed = async () => (await cluster.request('admin', 'GET', POLICIES)).status === 200;
+    await waitUntil('the objects to be served', isServed);
+    const { site } = await siteFor('reader', 'ovn-kubernetes');
+    const [unit] = site.devices;
+    unit?.put('ltm/pool', {
+      name: 'web',
+      members: [{ name: '10.48.0.2:80', address: '10.48.0.2', state: 'down' }],
+    });
+    const readProblems = async () => {
+      const { stdout } = await site.run(['diff', '-o', 'json']);
+      const { problems } = JSON.parse(stdout) as { problems: { rule: string; fix: string }[] };
+      return problems.filter(({ rule }) => rule === 'no-way-back');
+    };
+    const { url, fingerprint } = unit ?? {};
+    const pair = ['--bigip', `${url},fingerprint=${fingerprint}`, '--network', '10.48.0.0/16'];
+    const words = ['init', '--yes', '-f', '-', '--kubeconfig', cluster.kubeconfig('reader')];
+    expect((await site.run([...words, ...pair])).stderr).toContain('values: ["shop"]');
+    const [problem] = await readProblems();
+    const pasted =
+      problem?.fix.replace(/^\S.*\n?/gm, '').replace('kubectl apply -f -', 'cat') ?? '';
+    const { stdout } = spawnSync('sh', ['-c', pasted.replaceAll(/^/gm, '    ')]);
+    await cluster.must('admin', 'POST', POLICIES, parse(String(stdout)));
+    expect(await readProblems()).toEqual([]);
+  });
+
+  it('are never replaced by podCIDRs for an account that may not read them', async () => {
+    const { site, routes } = await siteFor('stranger');
+    expect(await site.run(['apply', '--yes'])).toEndWith(1, {
+      stderr: [
+        `reader.yaml, which defines a service account that can read blockaffinities.${GROUP}`,
+      ],
+    });
+    expect(routes()).toEqual([]);
+  });
+});

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { TestProject } from 'vitest/node';
+import { addCondaProgramsToPath } from '../../../scripts/conda-programs.mjs';
 import { useRunFolder } from './run-folder.ts';
 
 /**
@@ -14,6 +15,7 @@ export default function setup({ tmpDir, vitest }: TestProject): void {
   const files = vitest.state.getPaths().map((file) => path.relative('test', file));
   const nonUnitFiles = files.filter((file) => !file.startsWith('unit'));
   if (nonUnitFiles.length === 0) return;
+  addCondaProgramsToPath();
   const checkArgs = ['scripts/test-setup.mjs', '--check', ...nonUnitFiles];
   if (spawnSync(process.execPath, checkArgs, { stdio: 'inherit' }).status !== 0) process.exit(1);
   const changedSource = findSourceNewerThanBuild();

@@ -1,0 +1,38 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import type { TestOptions } from 'vitest';
+
+declare module 'vitest' {
+  interface TaskMeta {
+    /** The programs whose absence is the reason for skipping a test. */
+    missingPrograms?: string[];
+  }
+}
+
+const isOnPath = (program: string) =>
+  (process.env['PATH'] ?? '')
+    .split(path.delimiter)
+    .some((folder) => existsSync(path.join(folder, program)));
+
+/**
+ * Returns the options for a test or suite that needs programs which `npm run test:setup` does not
+ * install. If one is missing, the tests are skipped, and the summary counts them.
+ */
+export function skipWithout(...programs: readonly string[]): TestOptions {
+  const missingPrograms = programs.filter((program) => !isOnPath(program));
+  return missingPrograms.length === 0 ? {} : { skip: true, meta: { missingPrograms } };
+}
+
+/**
+ * Like `skipWithout`, for the programs that `npm run test:setup -- --all` installs from conda-forge.
+ *
+ * @throws if a program is missing and CI=true, because CI must run these tests
+ */
+export function requirePrograms(...programs: readonly string[]): TestOptions {
+  const options = skipWithout(...programs);
+  if (options.skip && process.env['CI'] === 'true') {
+    const names = options.meta?.missingPrograms?.join(', ');
+    throw new Error(`Missing for the tests: ${names}. Run: npm run test:setup -- --all`);
+  }
+  return options;
+}
