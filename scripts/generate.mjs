@@ -1,7 +1,7 @@
 // Generates src/generated/ before every build, check and test, so that code cannot drift from its sources:
 // - validators, types and the list of site file keys, from schemas/*.schema.json
 // - rule ids and rule help texts, from docs/rules.md
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import Ajv2020 from 'ajv/dist/2020.js';
 import standalone from 'ajv/dist/standalone/index.js';
@@ -14,7 +14,12 @@ const outputFolder = new URL('src/generated/', rootUrl);
 
 const readSchema = (name) =>
   JSON.parse(readFileSync(new URL(`schemas/${name}.schema.json`, rootUrl), 'utf8'));
-const writeGenerated = (name, text) => writeFileSync(new URL(name, outputFolder), text);
+
+/** Does not rewrite an unchanged file, because a check or test in another process may be reading it. */
+function writeGenerated(name, text) {
+  const file = new URL(name, outputFolder);
+  if (!existsSync(file) || readFileSync(file, 'utf8') !== text) writeFileSync(file, text);
+}
 
 const siteSchema = readSchema('site');
 const networkSchema = readSchema('network-config');

@@ -1,16 +1,44 @@
+# Runs the steps of .ci/run in parallel jobs. After a change, check this file with `actionlint`.
 name: tests
 on: [push, pull_request]
 
 permissions:
   contents: read
 
+env:
+  NODE_VERSION: 20 # the oldest that is supported
+
 jobs:
-  tests:
+  check:
     runs-on: ubuntu-24.04
+    timeout-minutes: 10
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 20 # the oldest that is supported
-      # Only root may make network namespaces.
-      - run: sudo env "PATH=$PATH" .ci/run
+          node-version: ${{ env.NODE_VERSION }}
+      - run: npm ci --ignore-scripts
+      - run: npm run check
+
+  tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ${{ env.NODE_VERSION }}
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # Only root may create network namespaces. sudo resets PATH and removes CI.
+      - run: sudo env "PATH=$PATH" npm ci --ignore-scripts
+      - run: sudo env "PATH=$PATH" npm run test:setup -- --all
+      - run: sudo env "PATH=$PATH" npm run release
+      - run: sudo env "PATH=$PATH" CI=true npx vitest run --maxWorkers=4 --shard="$SHARD"
+        env:
+          SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}

@@ -1,0 +1,56 @@
+// Builds flannel-bigip once, and then runs the checks and the tests in parallel.
+// With `--all` it also builds the release, and runs the tests in test/more.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { root } from './root.mjs';
+
+const VITEST = 'node_modules/vitest/vitest.mjs';
+
+/** Runs Node.js scripts one after another, and returns false as soon as one fails. */
+async function runInOrder(...commandLines) {
+  for (const args of commandLines) {
+    const child = spawn(process.execPath, args, { cwd: root, stdio: 'inherit' });
+    const [status] = await once(child, 'close');
+    if (status !== 0) return false;
+  }
+  return true;
+}
+
+/** Runs a script of package.json. Its output is shown only if it fails, so that it does not mix with that of the tests. */
+async function runCheck(name) {
+  const stdio = ['ignore', 'pipe', 'pipe'];
+  const child = spawn('npm', ['run', '--silent', name], { cwd: root, stdio });
+  const [stdout, stderr, [status]] = await Promise.all([
+    text(child.stdout),
+    text(child.stderr),
+    once(child, 'close'),
+  ]);
+  if (status !== 0) console.error(`${stdout}${stderr}\`npm run ${name}\` failed.`);
+  return status === 0;
+}
+
+const runMainTests = () => runInOrder([VITEST, 'run', 'test/unit', 'test/main']);
+
+// There are more workers than cores, because many tests in test/more wait for servers.
+const runAllTests = () =>
+  runInOrder(['scripts/package.mjs'], ['scripts/release.mjs'], [VITEST, 'run', '--maxWorkers=4']);
+
+const options = process.argv.slice(2).join(' ');
+if (!['', '--all'].includes(options)) {
+  console.error(`Unknown option '${options}'. npm test [-- --all]`);
+  process.exit(64);
+}
+
+if (!(await runInOrder(['scripts/build.mjs']))) process.exit(1);
+
+const CHECKS = ['check:types', 'check:lint'];
+const [haveTestsPassed, ...checkResults] = await Promise.all([
+  options === '--all' ? runAllTests() : runMainTests(),
+  ...CHECKS.map(runCheck),
+]);
+
+// The output of a failed check may be far above the summary of the tests.
+const failedChecks = CHECKS.filter((_, index) => !checkResults[index]);
+if (failedChecks.length > 0) console.error(`Failed checks: ${failedChecks.join(', ')}. See above.`);
+process.exitCode = haveTestsPassed && failedChecks.length === 0 ? 0 : 1;
