@@ -10,7 +10,7 @@ export default defineConfig({
     sequence: { sequencer: SlowFirstSequencer },
     testTimeout: 30_000,
     hookTimeout: 60_000,
-    // As many as there are cores. `test:all` takes more: its tests wait for servers most of the time.
+    // As many as there are cores. `npm test -- --all` takes more, because many of its tests wait for servers.
     maxWorkers: 2,
     // Loading the program again for each file would take half of the time of the unit tests.
     isolate: false,

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { parse } from 'yaml';
 import { temporaryFolder } from '../../support/cli/process.ts';
 import { cleanEnvironment } from '../../support/etcd/server.ts';
@@ -28,6 +28,15 @@ const INVALID_SITE = DEFAULT_SITE_YAML.replace('SubnetMax: 10.244.99.0', 'Subnet
 const ACTION_TEXT = readFileSync('action.yml', 'utf8');
 const ACTION = parse(ACTION_TEXT) as Action;
 const { steps } = ACTION.runs;
+
+/** `npm ci` has cached the build dependencies. By default, npm would revalidate and audit each of them. */
+const INSTALL_ENV = {
+  ...cleanEnvironment(),
+  ...inject('registryEnvironment'),
+  npm_config_prefer_offline: 'true',
+  npm_config_audit: 'false',
+  npm_config_update_notifier: 'false',
+};
 
 let tarball: string;
 beforeAll(() => {
@@ -72,13 +81,12 @@ function runAction(workspace: string, inputs: Readonly<Record<string, string>>) 
     const done = spawnSync('bash', ['--noprofile', '--norc', '-eo', 'pipefail', script], {
       cwd: path.resolve(workspace, evaluated(step['working-directory'] ?? '.', given)),
       env: {
-        ...cleanEnvironment(),
+        ...INSTALL_ENV,
         ...Object.fromEntries(env),
         RUNNER_TEMP: temp,
         GITHUB_OUTPUT: outputFile,
         GITHUB_WORKSPACE: workspace,
         GITHUB_ACTION_PATH: given.package === '' ? checkout() : '',
-        npm_config_prefer_offline: 'true',
       },
       encoding: 'utf8',
     });
@@ -232,13 +240,11 @@ describe('.pre-commit-hooks.yaml', () => {
 /** npm leaves out there what the build needs. */
 describe('installed from a git URL', () => {
   const URL = `git+file://${process.cwd()}`;
-  // `npm ci` has cached the build dependencies. By default, npm would revalidate each of them.
-  const installEnv = { ...cleanEnvironment(), npm_config_prefer_offline: 'true' };
 
   it('runs after the npm install command from the README', { timeout: 300_000 }, () => {
     const folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
     const line = ['install', '--global', '--prefix', folder, '--install-links', '--silent', URL];
-    execFileSync('npm', line, { env: installEnv, cwd: folder, stdio: 'ignore' });
+    execFileSync('npm', line, { env: INSTALL_ENV, cwd: folder, stdio: 'ignore' });
 
     const program = path.join(folder, 'bin/flannel-bigip');
     const { status } = spawnSync(program, ['validate'], { cwd: folder, env: cleanEnvironment() });
@@ -247,7 +253,7 @@ describe('installed from a git URL', () => {
 
   it('runs as a hook of pre-commit', { timeout: 300_000 }, () => {
     const folder = temporaryFolder({ 'flannel-bigip.yaml': INVALID_SITE });
-    const env = { ...installEnv, PRE_COMMIT_HOME: temporaryFolder() };
+    const env = { ...INSTALL_ENV, PRE_COMMIT_HOME: temporaryFolder() };
     execFileSync('git', ['init', '--quiet'], { cwd: folder, env });
     execFileSync('git', ['add', '.'], { cwd: folder, env });
     const line = ['try-repo', process.cwd(), 'flannel-bigip', '--files', 'flannel-bigip.yaml'];

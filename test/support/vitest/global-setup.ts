@@ -3,15 +3,19 @@ import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { TestProject } from 'vitest/node';
 import { addCondaProgramsToPath } from '../../../scripts/conda-programs.mjs';
+import { tuneChildEnvironment } from './child-environment.ts';
 import { useRunFolder } from './run-folder.ts';
 
 /**
  * Aborts the test run if a prerequisite is missing. It does not install or build anything. Unit
  * tests need only Node.js.
  */
-export default function setup({ tmpDir, vitest }: TestProject): void {
+export default function setup(project: TestProject): void {
+  const { tmpDir, vitest } = project;
   // Vitest has already created its own temporary folder, and does not remove it if interrupted.
   useRunFolder(tmpDir);
+  tuneChildEnvironment(project);
+
   const files = vitest.state.getPaths().map((file) => path.relative('test', file));
   const nonUnitFiles = files.filter((file) => !file.startsWith('unit'));
   if (nonUnitFiles.length === 0) return;

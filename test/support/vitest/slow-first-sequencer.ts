@@ -3,6 +3,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** The slowest test files, in the order in which they start. */
 const SLOW_FILES: readonly string[] = [
+  'test/more/package/ci-files.test.ts',
+  'test/more/package/release.test.ts',
   'test/main/commands.test.ts',
   'test/unit/plan/bigip/no-node-lost.test.ts',
 
@@ -16,7 +18,6 @@ const SLOW_FILES: readonly string[] = [
   'test/more/kubernetes/watch.test.ts',
   'test/more/bigip/watch.test.ts',
 
-  'test/more/package/ci-files.test.ts',
   'test/more/lab/events.test.ts',
   'test/more/e2e/connections.test.ts',
   'test/more/lab/commands.test.ts',
@@ -27,7 +28,6 @@ const SLOW_FILES: readonly string[] = [
   'test/more/faults/files.test.ts',
   'test/more/faults/kill-v3.test.ts',
   'test/more/e2e/transcripts.test.ts',
-  'test/more/package/release.test.ts',
 ];
 
 /**
