@@ -223,8 +223,8 @@ function defineClusterTests(): void {
 
   beforeAll(async () => {
     const [port = 0] = await freePorts(1);
-    const at = { etcd: etcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', at);
+    const addresses = { etcd: etcd.endpoints[0] ?? '', port };
+    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', addresses);
     await cluster.serve();
     // The API server creates its default roles and namespaces shortly after it starts.
     await waitUntil('the API server to be ready', () => kubectl(['get', '--raw=/readyz']));

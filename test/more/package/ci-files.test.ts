@@ -50,15 +50,15 @@ beforeAll(() => {
   tarball = path.join(target, pack?.filename ?? '');
 });
 
-/** The action as GitHub's runner has it: what is in git, and nothing else. */
-function checkout(): string {
+/** Clones the repository, because GitHub's runner has only the committed files. */
+function cloneAction(): string {
   const folder = path.join(temporaryFolder(), 'action');
   execFileSync('git', ['clone', '--quiet', '--depth=1', `file://${process.cwd()}`, folder]);
   return folder;
 }
 
-/** What GitHub's runner puts in the place of an expression, as far as this action uses them. */
-function evaluated(text: string, inputs: Readonly<Record<string, string>>): string {
+/** Replaces the `inputs` expressions in a text, as GitHub's runner does. */
+function expandInputs(text: string, inputs: Readonly<Record<string, string>>): string {
   return text.replace(/\$\{\{ inputs\.([a-z-]+) \}\}/g, (_, name: string) => {
     const value = inputs[name] ?? ACTION.inputs[name]?.default;
     if (value === undefined) throw new Error(`there is no input ${name}`);
@@ -71,27 +71,30 @@ function runAction(workspace: string, inputs: Readonly<Record<string, string>>) 
   const temp = temporaryFolder();
   const outputFile = path.join(temp, 'output');
   writeFileSync(outputFile, '');
-  const given = { package: tarball, ...inputs };
+  const allInputs = { package: tarball, ...inputs };
   let stdout = '';
   let code = 0;
   for (const step of steps.filter(({ run }) => run !== undefined)) {
     const script = path.join(temp, 'step.sh');
     writeFileSync(script, step.run ?? '');
-    const env = Object.entries(step.env ?? {}).map(([key, text]) => [key, evaluated(text, given)]);
-    const done = spawnSync('bash', ['--noprofile', '--norc', '-eo', 'pipefail', script], {
-      cwd: path.resolve(workspace, evaluated(step['working-directory'] ?? '.', given)),
+    const env = Object.entries(step.env ?? {}).map(([key, text]) => [
+      key,
+      expandInputs(text, allInputs),
+    ]);
+    const result = spawnSync('bash', ['--noprofile', '--norc', '-eo', 'pipefail', script], {
+      cwd: path.resolve(workspace, expandInputs(step['working-directory'] ?? '.', allInputs)),
       env: {
         ...INSTALL_ENV,
         ...Object.fromEntries(env),
         RUNNER_TEMP: temp,
         GITHUB_OUTPUT: outputFile,
         GITHUB_WORKSPACE: workspace,
-        GITHUB_ACTION_PATH: given.package === '' ? checkout() : '',
+        GITHUB_ACTION_PATH: allInputs.package === '' ? cloneAction() : '',
       },
       encoding: 'utf8',
     });
-    stdout += done.stdout;
-    code = done.status ?? -1;
+    stdout += result.stdout;
+    code = result.status ?? -1;
     if (code !== 0) break;
   }
   const outputs = Object.fromEntries(
@@ -106,10 +109,12 @@ function runAction(workspace: string, inputs: Readonly<Record<string, string>>) 
 describe('action.yml', () => {
   it('passes every input through the environment instead of interpolating it into a script', () => {
     const scripts = steps.map(({ run }) => run ?? '').join('\n');
-    const used = [...ACTION_TEXT.matchAll(/inputs\.([a-z-]+)/g)].map(([, name]) => name ?? '');
+    const usedInputs = [...ACTION_TEXT.matchAll(/inputs\.([a-z-]+)/g)].map(
+      ([, name]) => name ?? '',
+    );
 
     expect(scripts).not.toContain('${{');
-    expect(new Set(used)).toEqual(new Set(Object.keys(ACTION.inputs)));
+    expect(new Set(usedInputs)).toEqual(new Set(Object.keys(ACTION.inputs)));
   });
 
   it('uploads the SARIF report whether or not the files are valid', () => {
@@ -165,7 +170,7 @@ describe('action.yml', () => {
     ]);
     expect(outputs['valid']).toBe('false');
     const { runs } = JSON.parse(readFileSync(outputs['sarif-file'] ?? '', 'utf8'));
-    expect(runs[0].results.map((one: { ruleId: string }) => one.ruleId)).toEqual([
+    expect(runs[0].results.map((result: { ruleId: string }) => result.ruleId)).toEqual([
       'range-includes-bigip',
       'bigip-outside-network',
       'backend-not-vxlan',
@@ -214,10 +219,10 @@ describe('.pre-commit-hooks.yaml', () => {
     ['flannel-network-config', 'deploy/kube-flannel.yml', true],
     ['flannel-network-config', 'kube-flannel-v6.yaml', true],
     ['flannel-network-config', 'cni-conf.json', false],
-  ])('%s on %s: %s', (id, file, wanted) => {
-    const hook = hooks.find((one) => one.id === id);
+  ])('%s on %s: %s', (id, file, isMatch) => {
+    const hook = hooks.find((candidate) => candidate.id === id);
 
-    expect(new RegExp(hook?.files ?? '').test(file)).toBe(wanted);
+    expect(new RegExp(hook?.files ?? '').test(file)).toBe(isMatch);
   });
 
   it.each(hooks)('$id runs the packaged CLI on the given files', ({ entry, language }) => {
@@ -237,14 +242,14 @@ describe('.pre-commit-hooks.yaml', () => {
   });
 });
 
-/** npm leaves out there what the build needs. */
+/** npm may omit the build dependencies when it installs from a git URL. */
 describe('installed from a git URL', () => {
   const URL = `git+file://${process.cwd()}`;
 
   it('runs after the npm install command from the README', { timeout: 300_000 }, () => {
     const folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-    const line = ['install', '--global', '--prefix', folder, '--install-links', '--silent', URL];
-    execFileSync('npm', line, { env: INSTALL_ENV, cwd: folder, stdio: 'ignore' });
+    const args = ['install', '--global', '--prefix', folder, '--install-links', '--silent', URL];
+    execFileSync('npm', args, { env: INSTALL_ENV, cwd: folder, stdio: 'ignore' });
 
     const program = path.join(folder, 'bin/flannel-bigip');
     const { status } = spawnSync(program, ['validate'], { cwd: folder, env: cleanEnvironment() });
@@ -256,9 +261,9 @@ describe('installed from a git URL', () => {
     const env = { ...INSTALL_ENV, PRE_COMMIT_HOME: temporaryFolder() };
     execFileSync('git', ['init', '--quiet'], { cwd: folder, env });
     execFileSync('git', ['add', '.'], { cwd: folder, env });
-    const line = ['try-repo', process.cwd(), 'flannel-bigip', '--files', 'flannel-bigip.yaml'];
+    const args = ['try-repo', process.cwd(), 'flannel-bigip', '--files', 'flannel-bigip.yaml'];
 
-    const { status, stdout } = spawnSync('pre-commit', line, {
+    const { status, stdout } = spawnSync('pre-commit', args, {
       cwd: folder,
       env,
       encoding: 'utf8',
@@ -280,7 +285,7 @@ describe('the GitLab example', () => {
     }
   >;
 
-  /** The job's own lines, with the packed program where the job would install from Git. */
+  /** Runs a job's script, but installs the local tarball instead of the Git URL. */
   function runJob(name: string, workspace: string, env: Readonly<Record<string, string>> = {}) {
     const prefix = temporaryFolder();
     const script = (jobs[name]?.script ?? [])
@@ -327,9 +332,14 @@ describe('the GitLab example', () => {
     writeFileSync(path.join(workspace, 'sites/site-a.yaml'), DEFAULT_SITE_YAML);
 
     const drifted = runJob('flannel-drift', workspace, { ETCDCTL_ENDPOINTS: 'file:store.json' });
-    const away = runJob('flannel-drift', workspace, { ETCDCTL_ENDPOINTS: 'http://127.0.0.1:1' });
+    const unreachable = runJob('flannel-drift', workspace, {
+      ETCDCTL_ENDPOINTS: 'http://127.0.0.1:1',
+    });
 
-    expect({ drifted: drifted.status, away: away.status }).toEqual({ drifted: 2, away: 1 });
+    expect({ drifted: drifted.status, unreachable: unreachable.status }).toEqual({
+      drifted: 2,
+      unreachable: 1,
+    });
     expect(jobs['flannel-drift']?.allow_failure).toEqual({ exit_codes: 2 });
   });
 });

@@ -29,8 +29,8 @@ function dpkg(target: string, ...args: string[]): void {
   });
 }
 
-/** A root folder of its own, with the package in it. */
-function installed(): string {
+/** Installs the package in a new root folder, and returns that folder. */
+function installInNewRoot(): string {
   const target = mkdtempSync(path.join(folder, 'root-'));
   for (const name of ['info', 'updates']) {
     mkdirSync(path.join(target, 'var/lib/dpkg', name), { recursive: true });
@@ -48,16 +48,16 @@ function filesBelow(target: string): string[] {
     .sort();
 }
 
-/** What none of the tests changes. */
+/** An installation for the tests that only read. */
 let root: string;
 beforeAll(() => {
-  root = installed();
+  root = installInNewRoot();
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
 describe('the Debian package', () => {
   it('installs a standalone executable with man pages and completions, and purges cleanly', () => {
-    const target = installed();
+    const target = installInNewRoot();
     const run = (command: string, ...args: string[]) =>
       spawnSync(command, args, { encoding: 'utf8', env: { PATH: '/nonexistent' } }).stdout;
     const program = path.join(target, 'usr/bin/flannel-bigip');
@@ -112,8 +112,11 @@ describe('the Debian package', () => {
     const pages = readdirSync(manual).sort();
     // Made from the table of commands.
     const commands = readFileSync('docs/commands.md', 'utf8').matchAll(/^- \[`(.+)`\]/gm);
-    const wanted = ['', ...[...commands].map(([, name = '']) => `-${name.replaceAll(' ', '-')}`)];
-    const warned = pages.map((page) => {
+    const expectedSuffixes = [
+      '',
+      ...[...commands].map(([, name = '']) => `-${name.replaceAll(' ', '-')}`),
+    ];
+    const renderResults = pages.map((page) => {
       const env = { ...process.env, MAN_KEEP_STDERR: '1', MANROFFSEQ: '', LC_ALL: 'C.UTF-8' };
       const read = spawnSync('man', ['--warnings', '-l', path.join(manual, page)], {
         encoding: 'utf8',
@@ -122,8 +125,8 @@ describe('the Debian package', () => {
       return [page, read.status, read.stderr];
     });
 
-    expect(warned).toEqual(pages.map((page) => [page, 0, '']));
-    expect(pages).toEqual(wanted.map((name) => `flannel-bigip${name}.1.gz`).sort());
+    expect(renderResults).toEqual(pages.map((page) => [page, 0, '']));
+    expect(pages).toEqual(expectedSuffixes.map((name) => `flannel-bigip${name}.1.gz`).sort());
   });
 
   it('documents every environment variable in the man page', () => {
@@ -131,7 +134,7 @@ describe('the Debian package', () => {
     const text = execFileSync('man', ['-P', 'cat', '-l', page], { encoding: 'utf8' });
     const read = globSync('src/**/*.ts').flatMap((file) =>
       [...readFileSync(file, 'utf8').matchAll(/env\['([A-Z_]+)'\]|env: \['(.*)'\]/g)].flatMap(
-        ([, one, several]) => one ?? several?.split("', '") ?? [],
+        ([, variable, variableList]) => variable ?? variableList?.split("', '") ?? [],
       ),
     );
     const system = new Set(['HOME', 'KUBERNETES_SERVICE_HOST', 'PATH']);
@@ -170,7 +173,7 @@ describe('the Debian package', () => {
   });
 
   it('does not enable the service on install, disables it on purge, and keeps backups', () => {
-    const target = installed();
+    const target = installInNewRoot();
     const wants = path.join(target, 'etc/systemd/system/multi-user.target.wants');
     const backup = 'var/lib/flannel-bigip/backups/one.json';
     dpkg(target, '--install', DEB);

@@ -27,19 +27,19 @@ const EXAMPLE = path.resolve('examples/site.yaml');
 const VALID = '1 file checked, all valid, 0 warnings\n';
 const INTERRUPT = '\u0003';
 
-const standalone = (args: readonly string[], options: CliRunOptions = {}) =>
+const runExecutable = (args: readonly string[], options: CliRunOptions = {}) =>
   runCli(args, { ...options, command: [PROGRAM] });
 
-// All other tests run the npm build on Node. These are about what another runtime may do otherwise.
+// All other tests run the npm build on Node. These tests cover what may differ on Bun.
 describe('the executable', () => {
   it('needs no Node on the PATH', async () => {
-    const result = await standalone(['validate', EXAMPLE], { env: { PATH: '/nonexistent' } });
+    const result = await runExecutable(['validate', EXAMPLE], { env: { PATH: '/nonexistent' } });
     expect(result).toEndWith(0, { stdout: VALID, stderr: '' });
   });
 
   it('reports its runtime in --version', async () => {
     const { version, devDependencies } = packageJson;
-    expect((await standalone(['--version'])).stdout).toBe(
+    expect((await runExecutable(['--version'])).stdout).toBe(
       `flannel-bigip ${version} (bun ${devDependencies.bun})\n`,
     );
   });
@@ -53,11 +53,11 @@ describe('the executable', () => {
       'tsconfig.json': '{"compilerOptions":{"paths":{"*":["./order.ts"]}}}',
       'bad.yaml': 'name: [',
     });
-    expect(await standalone(['validate', 'bad.yaml'], { cwd })).toEndWith(3, {
+    expect(await runExecutable(['validate', 'bad.yaml'], { cwd })).toEndWith(3, {
       stdout: /^bad\.yaml:1:8: error: /,
     });
     const list = async (env = {}) => {
-      const { stdout, stderr } = await standalone(['list', '--timeout', '1s'], { cwd, env });
+      const { stdout, stderr } = await runExecutable(['list', '--timeout', '1s'], { cwd, env });
       return stdout + stderr;
     };
     expect(await list({ ETCDCTL_ENDPOINTS: 'file:named.json' })).toContain('named.json');
@@ -71,7 +71,7 @@ describe('the executable', () => {
         'order.ts': 'console.log("preloaded"); process.exit(7);\n',
         'site.yaml': readFileSync(EXAMPLE, 'utf8'),
       });
-      const result = await standalone(['validate', 'site.yaml'], { cwd, env: { BUN_OPTIONS } });
+      const result = await runExecutable(['validate', 'site.yaml'], { cwd, env: { BUN_OPTIONS } });
       expect(result).toEndWith(0, { stdout: VALID, stderr: '' });
     },
   );
@@ -83,24 +83,27 @@ describe.each(['v2', 'v3'])('the executable and an etcd %s with TLS at an IP add
   const etcd = useEtcd({ tls: files, v2 });
   const misnamed = useEtcd({ tls: files, server: files.misnamedServer, v2 });
 
-  const at = ({ endpoints }: Etcd, ca = files.ca) => [
+  const connectionFlags = ({ endpoints }: Etcd, ca = files.ca) => [
     ...['--endpoints', ...endpoints, '--etcd-api', api, '--cacert', ca],
     ...['--cert', files.client.cert, '--key', files.client.key],
   ];
 
   it('writes and reads there', async () => {
     const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-    expect(await standalone(['apply', '--yes', ...at(etcd)], { cwd })).toEndWith(0, { stderr: '' });
-    expect(await standalone(['list', ...at(etcd)], { cwd })).toEndWith(0, {
+    expect(await runExecutable(['apply', '--yes', ...connectionFlags(etcd)], { cwd })).toEndWith(
+      0,
+      { stderr: '' },
+    );
+    expect(await runExecutable(['list', ...connectionFlags(etcd)], { cwd })).toEndWith(0, {
       stdout: ['10.244.100.0/24'],
     });
   });
 
   it('refuses a certificate of another CA, and one for another address', async () => {
-    expect(await standalone(['list', ...at(etcd, files.otherCa)])).toEndWith(1, {
+    expect(await runExecutable(['list', ...connectionFlags(etcd, files.otherCa)])).toEndWith(1, {
       stderr: ['is not signed by a trusted CA'],
     });
-    expect(await standalone(['list', ...at(misnamed)])).toEndWith(1, {
+    expect(await runExecutable(['list', ...connectionFlags(misnamed)])).toEndWith(1, {
       stderr: ['is not valid for this host name or IP address'],
     });
   });
@@ -127,9 +130,11 @@ describe.each(['v2', 'v3'])('the executable and an etcd %s with TLS at an IP add
   it('uses the proxy of the environment only when it is asked to', async () => {
     const proxy = await startTunnelProxy();
     const env = { http_proxy: proxy.url, https_proxy: proxy.url, HTTPS_PROXY: proxy.url };
-    const direct = await standalone(['list', ...at(etcd)], { env });
+    const direct = await runExecutable(['list', ...connectionFlags(etcd)], { env });
     const unused = proxy.tunnels.length;
-    const tunnelled = await standalone(['list', '--use-env-proxy', ...at(etcd)], { env });
+    const tunnelled = await runExecutable(['list', '--use-env-proxy', ...connectionFlags(etcd)], {
+      env,
+    });
     await proxy.stop();
 
     expect(direct).toEndWith(0);
@@ -140,32 +145,35 @@ describe.each(['v2', 'v3'])('the executable and an etcd %s with TLS at an IP add
 });
 
 describe('the executable, a BIG-IP and a cluster', () => {
-  const device = useBigipSimulators();
+  const startDevice = useBigipSimulators();
 
   it('sets up both over TLS', async () => {
     const api = await startApiServer([nodeObject(151), nodeObject(152)]);
-    const one = await device();
-    const result = await new BigIpSite([one]).run(
+    const bigip = await startDevice();
+    const result = await new BigIpSite([bigip]).run(
       ['apply', '--yes', '--kubeconfig', api.kubeconfig('admin')],
       { command: [PROGRAM] },
     );
     await api.stop();
 
     expect(result).toEndWith(0, { stderr: '' });
-    expect(one.saves).toBe(1);
-    expect([...one.tokens]).toEqual([]);
+    expect(bigip.saves).toBe(1);
+    expect([...bigip.tokens]).toEqual([]);
     expect(result.stdout).toContain('\nApplied and verified: 7 changes.\n');
   });
 
   it("reconciles and saves under the service's sandbox, with a read-only state directory", async () => {
-    const one = await device();
-    configureVxlanManually(one);
-    const text = bigipSiteYaml([one]).replace('    management:', '    cis: false\n    management:');
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
+    const bigip = await startDevice();
+    configureVxlanManually(bigip);
+    const text = bigipSiteYaml([bigip]).replace(
+      '    management:',
+      '    cis: false\n    management:',
+    );
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
     // Left by an apply that was interrupted.
-    const note = unsavedMarkerPath(site.env, one.url, '/Common/fl-tunnel');
-    mkdirSync(path.dirname(note), { recursive: true });
-    writeFileSync(note, '{}');
+    const marker = unsavedMarkerPath(site.env, bigip.url, '/Common/fl-tunnel');
+    mkdirSync(path.dirname(marker), { recursive: true });
+    writeFileSync(marker, '{}');
     // As ProtectSystem, ProtectHome and CapabilityBoundingSet in deploy/flannel-bigip-watch.service.
     const restricted = `mount -o remount,bind,ro / && mount -o bind,ro state state &&
 exec setpriv --no-new-privs --inh-caps=-all --bounding-set=-all,+dac_read_search "$@"`;
@@ -175,23 +183,23 @@ exec setpriv --no-new-privs --inh-caps=-all --bounding-set=-all,+dac_read_search
     await waitUntil('a save', () => running.stderr().includes('Saved the running configuration'));
     running.child.kill('SIGTERM');
     expect(await running.result).toEndWith(0);
-    expect(one.saves).toBe(1);
+    expect(bigip.saves).toBe(1);
     // Only apply can finish what it has begun.
-    expect(readFileSync(note, 'utf8')).toBe('{}');
+    expect(readFileSync(marker, 'utf8')).toBe('{}');
   });
 
   it('finishes the current write on SIGINT, and revokes its token', async () => {
-    const one = await device();
-    const running = new BigIpSite([one]).start(['apply', '--only', 'bigip', '--yes'], {
+    const bigip = await startDevice();
+    const running = new BigIpSite([bigip]).start(['apply', '--only', 'bigip', '--yes'], {
       command: [PROGRAM],
     });
-    one.before(async ({ method, path: at }) => {
-      if (method !== 'POST' || !at.endsWith('/net/tunnels/vxlan')) return;
+    bigip.before(async ({ method, path: requestPath }) => {
+      if (method !== 'POST' || !requestPath.endsWith('/net/tunnels/vxlan')) return;
       running.child.kill('SIGINT');
       await waitUntil('the signal to be heard', () => running.stderr().includes('Stopping'));
     });
     expect(await running.result).toEndWith(130, { stderr: ['1 of 4 changes was applied'] });
-    expect([...one.tokens]).toEqual([]);
+    expect([...bigip.tokens]).toEqual([]);
   });
 });
 
@@ -221,7 +229,7 @@ describe('the executable in a pipe', () => {
     );
 
   it('reads standard input and a named pipe', async () => {
-    const piped = await standalone(['validate', '-'], { input: DEFAULT_SITE_YAML });
+    const piped = await runExecutable(['validate', '-'], { input: DEFAULT_SITE_YAML });
     const cwd = temporaryFolder({ 'site.yaml': DEFAULT_SITE_YAML });
     const named = await shell('"$1" validate <(sleep 0.1; cat site.yaml)', cwd);
 

@@ -29,10 +29,10 @@ const filesIn = (archive: string) =>
     .split('\n')
     .filter((file) => file !== '' && !file.endsWith('/'));
 
-/** What lies in a folder of an archive. */
-const namesIn = (files: readonly string[], within: string) => {
-  const inside = files.filter((file) => file.startsWith(`${within}/`));
-  return [...new Set(inside.map((file) => file.slice(within.length + 1).split('/')[0]))].sort();
+/** Lists the direct children of a folder in an archive. */
+const namesIn = (files: readonly string[], parent: string) => {
+  const inside = files.filter((file) => file.startsWith(`${parent}/`));
+  return [...new Set(inside.map((file) => file.slice(parent.length + 1).split('/')[0]))].sort();
 };
 
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -146,7 +146,7 @@ describe('a release built in another directory, with restrictive permissions and
     for (const file of listed.split('\0').filter(Boolean)) cpSync(file, path.join(copy, file));
     plantKubeconfigs(copy);
     execFileSync('chmod', ['--recursive', 'go=', copy]);
-    // esbuild looks through a link to the folder and would see another one; hard links it cannot tell.
+    // esbuild would resolve a symlink and record the original paths, so the copy uses hard links.
     const link = spawnSync('cp', ['--archive', '--link', 'node_modules', copy]);
     if (link.status !== 0) execFileSync('cp', ['--archive', 'node_modules', copy]);
   });
@@ -155,17 +155,19 @@ describe('a release built in another directory, with restrictive permissions and
     const scripts = ['build', 'package', 'release'].map((name) => `node scripts/${name}.mjs`);
     const make = `umask 077; ${scripts.join(' && ')}`;
     execFileSync('sh', ['-c', make], { cwd: copy, env, stdio: 'pipe' });
-    const different = (ours: string, theirs: string) => {
-      const files = globSync('**', { cwd: ours });
-      expect(globSync('**', { cwd: theirs }).sort()).toEqual(files.sort());
+    const listDifferingFiles = (expectedFolder: string, actualFolder: string) => {
+      const files = globSync('**', { cwd: expectedFolder });
+      expect(globSync('**', { cwd: actualFolder }).sort()).toEqual(files.sort());
       return files.filter((file) => {
-        const [one, other] = [ours, theirs].map((root) => readFileSync(path.join(root, file)));
-        return !other || !one?.equals(other);
+        const [expected, actual] = [expectedFolder, actualFolder].map((root) =>
+          readFileSync(path.join(root, file)),
+        );
+        return !actual || !expected?.equals(actual);
       });
     };
 
-    expect(different('dist', path.join(copy, 'dist'))).toEqual([]);
-    expect(different(release, path.join(copy, 'release'))).toEqual([]);
+    expect(listDifferingFiles('dist', path.join(copy, 'dist'))).toEqual([]);
+    expect(listDifferingFiles(release, path.join(copy, 'release'))).toEqual([]);
   }, 400_000);
 
   it.each([

@@ -15,8 +15,12 @@ const env = { ...process.env, HOME: temporaryFolder() };
 const run = (command: string, ...args: string[]) =>
   execFileSync(command, args, { env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
 
-/** A root folder with what scriptlets need: a shell, and a systemctl that writes down what it is asked for. */
-function rootFolder(): { root: string; rpm: (...args: string[]) => string; calls: () => string[] } {
+/** Creates a root folder for the scriptlets, with a shell and a systemctl that records its arguments. */
+function createRootFolder(): {
+  root: string;
+  rpm: (...args: string[]) => string;
+  calls: () => string[];
+} {
   const root = temporaryFolder();
   for (const file of ['/bin/sh', ...(run('ldd', '/bin/sh').match(/\/\S+/g) ?? [])]) {
     cpSync(file, path.join(root, file), { dereference: true });
@@ -44,7 +48,7 @@ const filesBelow = (folder: string) =>
     .map((entry) => path.relative(folder, path.join(entry.parentPath, entry.name)));
 
 it('the RPM package installs, restarts a running service on upgrade, and uninstalls cleanly', () => {
-  const { root, rpm, calls } = rootFolder();
+  const { root, rpm, calls } = createRootFolder();
   const before = filesBelow(root).sort();
 
   rpm('--install', packageFor('x86_64'));

@@ -20,8 +20,8 @@ interface Component {
 
 const fullName = ({ group, name }: Component) => (group ? `${group}/${name}` : name);
 
-/** Names of the packages of which something is in the bundle. */
-function bundled(): Set<string> {
+/** Returns the names of the packages that contribute code to the bundle. */
+function listBundledPackages(): Set<string> {
   const metafile = JSON.parse(readFileSync('dist/meta.json', 'utf8')) as {
     outputs: Record<string, { inputs: object }>;
   };
@@ -53,17 +53,19 @@ describe('the dependency tree', () => {
   });
 
   it('is locked with a checksum for each package', () => {
-    const without = locked.filter(([, { integrity }]) => !integrity?.startsWith('sha512-'));
-    expect(without).toEqual([]);
+    const withoutChecksum = locked.filter(([, { integrity }]) => !integrity?.startsWith('sha512-'));
+    expect(withoutChecksum).toEqual([]);
   });
 
   it('comes only from registries', () => {
-    const strange = locked.filter(([, { resolved }]) => resolved && !/^https:\/\//.test(resolved));
-    expect(strange).toEqual([]);
+    const fromOtherSources = locked.filter(
+      ([, { resolved }]) => resolved && !/^https:\/\//.test(resolved),
+    );
+    expect(fromOtherSources).toEqual([]);
   });
 
   it('needs no install script', () => {
-    const scripted = locked.filter(([, one]) => one.hasInstallScript && !one.optional);
+    const scripted = locked.filter(([, entry]) => entry.hasInstallScript && !entry.optional);
     // protobufjs only looks at version ranges; the programs of Bun and esbuild come as packages.
     expect(scripted.map(([folder]) => folder)).toEqual([
       'node_modules/bun',
@@ -82,13 +84,13 @@ describe('the dependency tree', () => {
     };
     const { name, version } = manifest;
     const main = bom.metadata.component;
-    const runtime = bom.components.find((one) => one.name === 'bun');
+    const runtime = bom.components.find((component) => component.name === 'bun');
     const { integrity = '' } = packages['node_modules/bun'] ?? {};
 
     expect(bom.bomFormat).toBe('CycloneDX');
     expect(main).toMatchObject({ name, version });
     expect([...new Set(bom.components.map(fullName))].sort()).toEqual(
-      [...bundled(), 'bun', BUN, 'JavaScriptCore'].sort(),
+      [...listBundledPackages(), 'bun', BUN, 'JavaScriptCore'].sort(),
     );
     expect(bom.components.filter(({ licenses }) => !licenses?.length)).toEqual([]);
     expect(runtime?.purl).toBe(`pkg:npm/bun@${packages['node_modules/bun']?.version}`);
@@ -104,9 +106,9 @@ describe('the dependency tree', () => {
     const text = readFileSync('dist/THIRD-PARTY-LICENSES.txt', 'utf8');
     const named = [...text.matchAll(/^(\S+) \d\S* \([\w.-]+\)$/gm)].map(([, name]) => name);
 
-    expect([...new Set(named)].sort()).toEqual([...bundled()].sort());
+    expect([...new Set(named)].sort()).toEqual([...listBundledPackages()].sort());
     for (const part of [
-      // Of a package without a file of its own, and of one with.
+      // tr46 has no licence file, and yargs has one.
       /^tr46 0\.0\.3 \(MIT\)\n\nCopyright \(c\) Sebastian Mayr <npm@smayr.name>\n\nPermission is/m,
       /^yargs 18\S+ \(MIT\)\n\nMIT License\n\nCopyright 2010 James Halliday/m,
       /^Bun 1\.4\.5 \(MIT, /m,
