@@ -9,15 +9,17 @@ import {
   readBigipLeaseValue,
   readVxlanObjects,
 } from '../../support/bigip/vxlan-site.ts';
+import { FastForwardClock } from '../../support/fast-forward-clock.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 const device = useBigipSimulators();
+const APPLY_BIGIPS = ['apply', '--only', 'bigip', '--yes'];
 
 describe('an interrupted apply', () => {
   it('resumes and saves the configuration when it is run again', async () => {
     const one = await device();
     const site = new BigIpSite([one]);
-    const running = site.start(['apply', '--only', 'bigip', '--yes']);
+    const running = site.start(APPLY_BIGIPS);
     one.before(async ({ method, path: at }) => {
       if (method !== 'POST' || !at.endsWith('/net/self')) return;
       running.child.kill('SIGKILL');
@@ -72,7 +74,7 @@ describe('an interrupted apply', () => {
   it('finishes the current write on Ctrl-C, deletes its token and reports its progress', async () => {
     const one = await device();
     const site = new BigIpSite([one]);
-    const running = site.start(['apply', '--only', 'bigip', '--yes']);
+    const running = site.start(APPLY_BIGIPS);
     one.before(async ({ method, path: at }) => {
       if (method !== 'POST' || !at.endsWith('/net/tunnels/vxlan')) return;
       running.child.kill('SIGINT');
@@ -106,7 +108,8 @@ it('apply checks whether a write succeeded before retrying it after a lost respo
   const lost = ['reset', '502-page', 'reset', '502-page'] as const;
   for (const [i, answer] of lost.entries())
     one.fail({ method: 'POST', path: made[i] ?? '', answer, afterwards: true });
-  expect(await applyBigipsOnly(new BigIpSite([one]))).toEndWith(0, { stderr: '' });
+  const clock = new FastForwardClock();
+  expect(await new BigIpSite([one]).run(APPLY_BIGIPS, { clock })).toEndWith(0, { stderr: '' });
   expect(readVxlanObjects(one)).toEqual(EXPECTED_VXLAN_OBJECTS);
   const [profile, tunnel, selfIp, save] = made.map((at) => `POST ${at}`);
   // A save is no harm when it comes twice.
@@ -121,7 +124,8 @@ it('apply does not say that nothing was changed if it cannot read what it has wr
     if (method !== 'POST' || !at.endsWith(path)) return;
     one.fail({ method: 'GET', path, answer: '503-html', times: 99 });
   });
-  expect(await applyBigipsOnly(new BigIpSite([one]), '--timeout', '300ms')).toEndWith(1, {
+  const args = [...APPLY_BIGIPS, '--timeout', '300ms'];
+  expect(await new BigIpSite([one]).run(args, { clock: new FastForwardClock() })).toEndWith(1, {
     stderr: [
       'The write to /Common/fl-vxlan may or may not have been applied. Nothing else was changed.',
     ],

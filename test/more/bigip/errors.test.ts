@@ -11,6 +11,7 @@ import {
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { applyBigipsOnly, readBigipLeaseValue } from '../../support/bigip/vxlan-site.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
+import { FastForwardClock } from '../../support/fast-forward-clock.ts';
 import { listenOnFreePort } from '../../support/network/ports.ts';
 
 const device = useBigipSimulators();
@@ -25,7 +26,7 @@ const LOOK = ['diff', '--only', 'bigip'];
 const SEEN = 2;
 
 async function look(site: BigIpSite, ...args: string[]) {
-  const { code, stderr } = await site.run([...LOOK, ...args]);
+  const { code, stderr } = await site.run([...LOOK, ...args], { clock: new FastForwardClock() });
   return { code, stderr: plain(stderr) };
 }
 
@@ -54,7 +55,10 @@ describe('a login', () => {
     async (options, message) => {
       const one = await device(options);
       const env = { BIGIP_PASSWORD: 'wrong' };
-      const result = await new BigIpSite([one]).run([...LOOK, '--timeout', '1s'], { env });
+      const result = await new BigIpSite([one]).run([...LOOK, '--timeout', '1s'], {
+        env,
+        clock: new FastForwardClock(),
+      });
       expect(result).toEndWith(1);
       expect(plain(result.stderr)).toBe(`error: The BIG-IP ${message}\n`);
       expect(one.requests.filter(({ status }) => status === 401)).toHaveLength(1);
@@ -400,7 +404,9 @@ describe('secrets', () => {
       const one = await device();
       one.fail(fault);
       const args = ['apply', '--only', 'bigip', '--yes', '--verbose', '--timeout', '300ms'];
-      const { stdout, stderr } = await new BigIpSite([one]).run(args);
+      const { stdout, stderr } = await new BigIpSite([one]).run(args, {
+        clock: new FastForwardClock(),
+      });
       const basic = Buffer.from(`${one.user}:${one.password}`).toString('base64');
       expect(stderr).toContain('error: ');
       for (const secret of [one.password, basic, ...one.issued]) {

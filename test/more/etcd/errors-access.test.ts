@@ -21,6 +21,7 @@ import { createEtcdTestConnection } from '../../support/etcd/connection.ts';
 import { type Etcd, startEtcd } from '../../support/etcd/server.ts';
 import { captureStoreError } from '../../support/etcd/store-error.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
+import { FastForwardClock } from '../../support/fast-forward-clock.ts';
 import { listenOnFreePort } from '../../support/network/ports.ts';
 import { startProxy } from '../../support/network/proxy.ts';
 import { waitUntil } from '../../support/wait.ts';
@@ -176,7 +177,11 @@ describe.each(['v2', 'v3'] as const)('the %s store of a busy etcd', (api) => {
     const proxy = await startProxy(() => target);
     const Store = api === 'v2' ? V2Store : V3Store;
     const store = new Store(
-      createEtcdTestConnection([proxy.endpoint], { prefix: PREFIX, timeout }),
+      createEtcdTestConnection([proxy.endpoint], {
+        prefix: PREFIX,
+        timeout,
+        clock: new FastForwardClock(),
+      }),
     );
     onTestFinished(() => {
       store.close();

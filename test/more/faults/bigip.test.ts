@@ -9,6 +9,7 @@ import {
 } from '../../support/bigip/device.ts';
 import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
 import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../../support/bigip/site.ts';
+import { FastForwardClock } from '../../support/fast-forward-clock.ts';
 import { FULL, LONG } from './extent.ts';
 
 /** A command that changes a unit, and how the unit is before it. */
@@ -171,7 +172,7 @@ async function runWith({ device, site }: Staged, { args }: Scenario, number: num
     running?.child.kill('SIGKILL');
     await running?.result;
   });
-  const result = await (running?.result ?? site.run(words));
+  const result = await (running?.result ?? site.run(words, { clock: new FastForwardClock() }));
   device.before(null);
   return result;
 }

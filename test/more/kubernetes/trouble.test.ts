@@ -3,6 +3,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runCliFast } from '../../support/cli/built-cli.ts';
 import { startCli, temporaryFolder } from '../../support/cli/process.ts';
+import { FastForwardClock } from '../../support/fast-forward-clock.ts';
 import {
   clusterStoreJson,
   expectedNodeAnnotations,
@@ -18,7 +19,9 @@ import { waitUntil } from '../../support/wait.ts';
 const ALL = [21, 22, 23];
 
 let cluster: FakeCluster;
+let clock: FastForwardClock;
 beforeEach(async () => {
+  clock = new FastForwardClock();
   cluster = await startCluster(
     ALL.map((n) => nodeObject(n)),
     ALL,
@@ -27,15 +30,16 @@ beforeEach(async () => {
 afterEach(() => cluster.api.stop());
 
 const APPLY = ['apply', '--only', 'nodes', '--yes'];
-const apply = (...args: string[]) => cluster.runAs('annotator', [...APPLY, ...args]);
+const apply = (...args: string[]) => cluster.runAs('annotator', [...APPLY, ...args], { clock });
 
 describe('a failing API server', () => {
   it('is retried after the delay in Retry-After', async () => {
     cluster.api.fail({ verb: 'list', times: 1, answer: 429, retryAfter: 1 });
     cluster.api.fail({ verb: 'patch', times: 3, answer: 503 });
-    const began = performance.now();
+    const began = clock.monotonicMs();
     expect(await apply()).toEndWith(0);
-    expect(performance.now() - began).toBeGreaterThan(1_000);
+    expect(clock.monotonicMs() - began).toBeGreaterThan(1_000);
+    expect(clock.sleeps[0]).toBeGreaterThanOrEqual(1_000);
     expect(cluster.annotations()['node-22']).toEqual(expectedNodeAnnotations(22));
   });
 

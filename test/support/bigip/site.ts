@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { runCliFast } from '../cli/built-cli.ts';
+import { type FastCliOptions, runCliFast } from '../cli/built-cli.ts';
 import { type CliResult, type CliRunOptions, startCli, temporaryFolder } from '../cli/process.ts';
 import { CONFIG_VALUE, nodeLease, siteFileHeader, storeWith } from '../sites.ts';
 import type { BigIpSimulator } from './device.ts';
@@ -103,7 +103,7 @@ export class BigIpSite {
     };
   }
 
-  run(args: readonly string[], options: CliRunOptions = {}): Promise<CliResult> {
+  run(args: readonly string[], options: FastCliOptions = {}): Promise<CliResult> {
     return runCliFast(args, this.options(options));
   }
 
@@ -111,7 +111,7 @@ export class BigIpSite {
     return startCli(args, this.options(options));
   }
 
-  private options(options: CliRunOptions): CliRunOptions {
+  private options(options: FastCliOptions): FastCliOptions {
     return { cwd: this.folder, ...options, env: { ...this.env, ...options.env } };
   }
 }

@@ -20,10 +20,12 @@ import type { PromptResponse } from './prompts.ts';
  */
 export const builtCli: { readonly main: typeof main } = await import(path.resolve('dist/start.js'));
 
-interface Options extends Pick<CliRunOptions, 'cwd' | 'env' | 'input'> {
+export interface FastCliOptions extends CliRunOptions {
   /** The CLI's clock, which is the system's by default. A child process always uses the system's. */
   readonly clock?: Clock;
 }
+
+type Options = Pick<FastCliOptions, 'cwd' | 'env' | 'input' | 'clock'>;
 
 /** Runs the built CLI in the test's process, with the same defaults as for a child process. */
 export function runBuiltCli(
@@ -37,7 +39,7 @@ export function runBuiltCli(
 /** Runs the built CLI in the test's process, or in a child process if `options.command` is set. */
 export async function runCliFast(
   args: readonly string[],
-  options: CliRunOptions & Options = {},
+  options: FastCliOptions = {},
 ): Promise<CliResult> {
   if (options.command) return runProcess(args, options);
   return { ...(await runBuiltCli(args, options)), signal: null };

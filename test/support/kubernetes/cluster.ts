@@ -1,6 +1,6 @@
 import { buildFlannelAnnotations } from '../../../src/flannel/annotations.ts';
-import { runCliFast } from '../cli/built-cli.ts';
-import { type CliResult, type CliRunOptions, temporaryFolder } from '../cli/process.ts';
+import { type FastCliOptions, runCliFast } from '../cli/built-cli.ts';
+import { type CliResult, temporaryFolder } from '../cli/process.ts';
 import { DEFAULT_SITE_YAML, LEASE_VALUE, nodeLease, storeWith } from '../sites.ts';
 import { type ApiServer, startApiServer } from './api-server.ts';
 import type { NodeObject } from './node-store.ts';
@@ -38,7 +38,7 @@ export interface FakeCluster {
   readonly api: ApiServer;
   readonly folder: string;
   /** Runs a CLI command in the cluster's folder, as the given Kubernetes user. */
-  runAs(user: string, args: readonly string[], options?: CliRunOptions): Promise<CliResult>;
+  runAs(user: string, args: readonly string[], options?: FastCliOptions): Promise<CliResult>;
   /** Returns the annotations of each Node, by Node name. */
   annotations(): Record<string, Readonly<Record<string, string>> | undefined>;
   /** Lists the requests that the API server received, e.g. `patch node-21`. */
