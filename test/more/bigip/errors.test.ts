@@ -14,29 +14,31 @@ import { temporaryFolder } from '../../support/cli/process.ts';
 import { FastForwardClock } from '../../support/fast-forward-clock.ts';
 import { listenOnFreePort } from '../../support/network/ports.ts';
 
-const device = useBigipSimulators();
-const AT = /(?<=[Tt]he BIG-IP) at 127\.0\.0\.1:\d+/g;
+const startSimulator = useBigipSimulators();
+const BIGIP_ADDRESS = /(?<=[Tt]he BIG-IP) at 127\.0\.0\.1:\d+/g;
 
-function plain(stderr: string): string {
-  return stderr.replace(AT, '');
+function stripAddress(stderr: string): string {
+  return stderr.replace(BIGIP_ADDRESS, '');
 }
 
-const LOOK = ['diff', '--only', 'bigip'];
-/** The exit code of a look that succeeds: a bare BIG-IP has everything still to be made. */
-const SEEN = 2;
+const DIFF_BIGIPS = ['diff', '--only', 'bigip'];
+/** The exit code of a successful `diff`, which finds drift on an unconfigured BIG-IP. */
+const EXIT_DRIFT = 2;
 
-async function look(site: BigIpSite, ...args: string[]) {
-  const { code, stderr } = await site.run([...LOOK, ...args], { clock: new FastForwardClock() });
-  return { code, stderr: plain(stderr) };
+async function runDiff(site: BigIpSite, ...args: string[]) {
+  const { code, stderr } = await site.run([...DIFF_BIGIPS, ...args], {
+    clock: new FastForwardClock(),
+  });
+  return { code, stderr: stripAddress(stderr) };
 }
 
 describe('a login', () => {
   it('uses a token, which is deleted, and sends the password only once', async () => {
-    const one = await device();
-    expect(await look(new BigIpSite([one]))).toEndWith(SEEN);
-    expect(one.issued.length).toBe(1);
-    expect([...one.tokens]).toEqual([]);
-    const auths = new Set(one.requests.slice(1).map(({ auth }) => auth));
+    const bigip = await startSimulator();
+    expect(await runDiff(new BigIpSite([bigip]))).toEndWith(EXIT_DRIFT);
+    expect(bigip.issued.length).toBe(1);
+    expect([...bigip.tokens]).toEqual([]);
+    const auths = new Set(bigip.requests.slice(1).map(({ auth }) => auth));
     expect([...auths]).toEqual(['token']);
   });
 
@@ -45,7 +47,7 @@ describe('a login', () => {
       {},
       'rejected the user name or password. Check BIGIP_USERNAME and BIGIP_PASSWORD. The login is not retried, because repeated failures lock the user out.',
     ],
-    // It answers with a page, which says nothing.
+    // This release responds with an HTML page that gives no reason.
     [
       { version: '11.5.4', noTokens: true },
       'is still starting its REST service. Try again later, or increase --timeout.',
@@ -53,40 +55,40 @@ describe('a login', () => {
   ])(
     'is not retried after a rejection, which is reported in one line: %j',
     async (options, message) => {
-      const one = await device(options);
+      const bigip = await startSimulator(options);
       const env = { BIGIP_PASSWORD: 'wrong' };
-      const result = await new BigIpSite([one]).run([...LOOK, '--timeout', '1s'], {
+      const result = await new BigIpSite([bigip]).run([...DIFF_BIGIPS, '--timeout', '1s'], {
         env,
         clock: new FastForwardClock(),
       });
       expect(result).toEndWith(1);
-      expect(plain(result.stderr)).toBe(`error: The BIG-IP ${message}\n`);
-      expect(one.requests.filter(({ status }) => status === 401)).toHaveLength(1);
+      expect(stripAddress(result.stderr)).toBe(`error: The BIG-IP ${message}\n`);
+      expect(bigip.requests.filter(({ status }) => status === 401)).toHaveLength(1);
     },
   );
 
   it('uses basic authentication on releases whose tokens are read-only', async () => {
-    const unnamed: BigIpFault = { path: '/authn/login', answer: '401-provider', times: 9 };
+    const unknownProvider: BigIpFault = { path: '/authn/login', answer: '401-provider', times: 9 };
     for (const [options, fault] of [
       [{ version: '11.6.5' }],
-      [{ version: '11.6.0' }, unnamed],
+      [{ version: '11.6.0' }, unknownProvider],
       [{ version: '11.5.4', noTokens: true }],
     ] as const) {
-      const one = await device(options);
-      if (fault) one.fail(fault);
-      expect(await applyBigipsOnly(new BigIpSite([one]))).toEndWith(0, { stderr: '' });
-      expect([...one.tokens]).toEqual([]);
-      const writes = one.requests.filter(({ path }) => path.includes('/tm/net/'));
+      const bigip = await startSimulator(options);
+      if (fault) bigip.fail(fault);
+      expect(await applyBigipsOnly(new BigIpSite([bigip]))).toEndWith(0, { stderr: '' });
+      expect([...bigip.tokens]).toEqual([]);
+      const writes = bigip.requests.filter(({ path }) => path.includes('/tm/net/'));
       expect(new Set(writes.map(({ auth }) => auth))).toEqual(new Set(['basic']));
     }
   });
 
   it('takes its password from a file', async () => {
-    const one = await device();
-    const folder = temporaryFolder({ password: `${one.password}\n` });
-    const args = [...LOOK, '--bigip-password-file', `${folder}/password`];
-    expect(await new BigIpSite([one]).run(args, { env: { BIGIP_PASSWORD: 'wrong' } })).toEndWith(
-      SEEN,
+    const bigip = await startSimulator();
+    const folder = temporaryFolder({ password: `${bigip.password}\n` });
+    const args = [...DIFF_BIGIPS, '--bigip-password-file', `${folder}/password`];
+    expect(await new BigIpSite([bigip]).run(args, { env: { BIGIP_PASSWORD: 'wrong' } })).toEndWith(
+      EXIT_DRIFT,
     );
   });
 
@@ -99,21 +101,21 @@ describe('a login', () => {
     ['BIGIP_PASSWORD', '', 'No password is set for the BIG-IP user fluser. Set BIGIP_PASSWORD'],
     ['--bigip-password-file', '/none', 'The password file /none does not exist'],
     ['--bigip-password-file', '/dev/null', 'The password file /dev/null is empty. Put the'],
-  ])('fails before connecting if credentials are missing: %s=%s', async (name, value, why) => {
-    const one = await device();
+  ])('fails before connecting if credentials are missing: %s=%s', async (name, value, reason) => {
+    const bigip = await startSimulator();
     const isFile = name.startsWith('--');
     const options = isFile ? {} : { env: { [name]: value } };
-    const args = isFile ? [...LOOK, name, value] : LOOK;
-    expect(await new BigIpSite([one]).run(args, options)).toEndWith(1, {
-      stderr: [`error: ${why}`],
+    const args = isFile ? [...DIFF_BIGIPS, name, value] : DIFF_BIGIPS;
+    expect(await new BigIpSite([bigip]).run(args, options)).toEndWith(1, {
+      stderr: [`error: ${reason}`],
     });
-    expect(one.requests).toEqual([]);
+    expect(bigip.requests).toEqual([]);
   });
 
   it('reports the token limit without deleting tokens of other clients', async () => {
-    const one = await device();
-    one.addTokens(100);
-    expect(await look(new BigIpSite([one]))).toEndWith(1, {
+    const bigip = await startSimulator();
+    bigip.addTokens(100);
+    expect(await runDiff(new BigIpSite([bigip]))).toEndWith(1, {
       stderr: [
         'error: The BIG-IP has reached its limit of 100 active login tokens for this user. Wait 20 minutes for the tokens to expire, or delete all tokens, including those of other programs:',
         '  curl -u USER -X DELETE https://HOST/mgmt/shared/authz/tokens',
@@ -121,89 +123,91 @@ describe('a login', () => {
         '  find /run/pamcache -type f -mmin +120 -delete && bigstart restart restjavad\n',
       ].join('\n'),
     });
-    expect(one.tokens.size).toBe(100);
+    expect(bigip.tokens.size).toBe(100);
   });
 
   it.each(['401-dead-token', '401-page'] as const)(
     'is repeated once when a token is rejected (%s)',
     async (answer) => {
-      const one = await device();
-      one.fail({ path: '/net/self', answer });
-      expect(await look(new BigIpSite([one]))).toEndWith(SEEN);
-      expect(one.issued.length).toBe(2);
-      one.fail({ path: '/net/self', answer, times: 9 });
-      expect(await look(new BigIpSite([one]))).toEndWith(1, {
+      const bigip = await startSimulator();
+      bigip.fail({ path: '/net/self', answer });
+      expect(await runDiff(new BigIpSite([bigip]))).toEndWith(EXIT_DRIFT);
+      expect(bigip.issued.length).toBe(2);
+      bigip.fail({ path: '/net/self', answer, times: 9 });
+      expect(await runDiff(new BigIpSite([bigip]))).toEndWith(1, {
         stderr:
           /^error: The BIG-IP accepted the login, but rejected the token for GET \/mgmt\/tm\/net\/self/,
       });
-      expect(one.issued.length).toBe(4);
-      expect([...one.tokens]).toEqual([]);
+      expect(bigip.issued.length).toBe(4);
+      expect([...bigip.tokens]).toEqual([]);
     },
   );
 });
 
 describe('missing permissions', () => {
   it('to read the tunnel MAC cause an error only if the MAC is needed', async () => {
-    const one = await device({ role: 'resource-admin' });
-    configureVxlanManually(one);
-    const declared = bigipSiteYaml([one], { vtepMAC: '00:0c:29:2e:db:2e' });
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': declared });
-    expect(await site.run(['diff'])).toEndWith(SEEN);
-    expect(await look(new BigIpSite([one]))).toEndWith(0);
-    const result = await new BigIpSite([one]).run(['diff']);
+    const bigip = await startSimulator({ role: 'resource-admin' });
+    configureVxlanManually(bigip);
+    const declared = bigipSiteYaml([bigip], { vtepMAC: '00:0c:29:2e:db:2e' });
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': declared });
+    expect(await site.run(['diff'])).toEndWith(EXIT_DRIFT);
+    expect(await runDiff(new BigIpSite([bigip]))).toEndWith(0);
+    const result = await new BigIpSite([bigip]).run(['diff']);
     expect(result.code).toBe(1);
-    expect(plain(result.stderr)).toContain(
+    expect(stripAddress(result.stderr)).toContain(
       'rejected POST /mgmt/tm/util/bash (HTTP 400). Response: "bash" unexpected argument. Use an account with the Administrator role. Alternatively, set vtepMAC in the site file to the MAC address that this tmsh command shows:\n  show net tunnels tunnel fl-tunnel all-properties\nTo continue without bigip-1, pass --only etcd.',
     );
   });
 
   it('due to a disabled shell are reported before any write, with the name of the setting', async () => {
-    const one = await device({ disableBash: true });
-    const site = new BigIpSite([one]);
-    const why =
+    const bigip = await startSimulator({ disableBash: true });
+    const site = new BigIpSite([bigip]);
+    const reason =
       'The sys db variable systemauth.disablebash is true, which disables the shell even for Administrators.';
     const fix =
       'Set systemauth.disablebash to false. Alternatively, run `flannel-bigip apply --only bigip` to create the tunnel. Then set vtepMAC in the site file to the MAC address that this tmsh command shows:';
     const command = '  show net tunnels tunnel fl-tunnel all-properties\n';
     expect(await site.run(['diff'])).toEndWith(2, {
-      stdout: ['/Common/fl-tunnel', why, fix, command],
+      stdout: ['/Common/fl-tunnel', reason, fix, command],
     });
     const result = await site.run(['apply', '--yes']);
-    expect(result).toEndWith(1, { stderr: [`${why} ${fix}`, command] });
-    expect(listWriteRequests(one)).toEqual([]);
+    expect(result).toEndWith(1, { stderr: [`${reason} ${fix}`, command] });
+    expect(listWriteRequests(bigip)).toEqual([]);
     expect(readBigipLeaseValue(site)).toBeNull();
-    // As it says.
+    // Follow the suggested fix.
     expect(await applyBigipsOnly(site)).toEndWith(0);
-    const vtepMAC = one.macOf('/Common/fl-tunnel') ?? '';
-    const told = new BigIpSite([one], { 'flannel-bigip.yaml': bigipSiteYaml([one], { vtepMAC }) });
-    expect(await told.run(['apply', '--yes'])).toEndWith(0);
-    expect(readBigipLeaseValue(told)).toContain(vtepMAC);
+    const vtepMAC = bigip.macOf('/Common/fl-tunnel') ?? '';
+    const siteWithMac = new BigIpSite([bigip], {
+      'flannel-bigip.yaml': bigipSiteYaml([bigip], { vtepMAC }),
+    });
+    expect(await siteWithMac.run(['apply', '--yes'])).toEndWith(0);
+    expect(readBigipLeaseValue(siteWithMac)).toContain(vtepMAC);
   });
 
   it('for the shell do not prevent removing a lease that has no tunnel', async () => {
-    const one = await device({ disableBash: true });
+    const bigip = await startSimulator({ disableBash: true });
     const lease = { '10.244.100.0': '00:0c:29:2e:db:2e' };
-    const site = new BigIpSite([one], { 'store.json': bigipStoreJson(lease) });
+    const site = new BigIpSite([bigip], { 'store.json': bigipStoreJson(lease) });
     expect(readBigipLeaseValue(site)).not.toBeNull();
     expect(await site.run(['remove', 'bigip-1', '--yes'])).toEndWith(0);
     expect(readBigipLeaseValue(site)).toBeNull();
   });
 
   it('for the shell do not matter if the tunnel statistics include the MAC', async () => {
-    const one = await device({ role: 'resource-admin', showsMac: true });
-    const site = new BigIpSite([one]);
+    const bigip = await startSimulator({ role: 'resource-admin', showsMac: true });
+    const site = new BigIpSite([bigip]);
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
-    expect(readBigipLeaseValue(site)).toContain(one.macOf('/Common/fl-tunnel'));
+    expect(readBigipLeaseValue(site)).toContain(bigip.macOf('/Common/fl-tunnel'));
   });
 
   it('are reported with the required role', async () => {
-    const one = await device({ role: 'manager' });
-    const result = await applyBigipsOnly(new BigIpSite([one]));
+    const bigip = await startSimulator({ role: 'manager' });
+    const result = await applyBigipsOnly(new BigIpSite([bigip]));
     expect(result).toEndWith(1);
-    expect(plain(result.stderr)).toMatch(
+    expect(stripAddress(result.stderr)).toMatch(
       /^error: The BIG-IP does not allow POST \/mgmt\/tm\/net\/tunnels\/vxlan for this user's role\. Response: 01070822:3: Access Denied: .*\. Nothing was changed\. Use an account with the Resource Administrator role\. .*\n$/,
     );
-    const none = await look(new BigIpSite([await device({ role: 'none' })]));
+    const none = await runDiff(new BigIpSite([await startSimulator({ role: 'none' })]));
     expect(none).toEqual({
       code: 1,
       stderr:
@@ -212,19 +216,19 @@ describe('missing permissions', () => {
   });
 
   it('are not provoked by recreating a tunnel that is in a different route domain than publicIP', async () => {
-    const one = await device();
-    configureVxlanManually(one, { localAddress: '10.1.10.245%1' });
-    one.put('auth/partition', { name: 'x' });
-    const site = new BigIpSite([one]);
+    const bigip = await startSimulator();
+    configureVxlanManually(bigip, { localAddress: '10.1.10.245%1' });
+    bigip.put('auth/partition', { name: 'x' });
+    const site = new BigIpSite([bigip]);
     const { stdout } = await site.run(['diff']);
-    expect(plain(stdout)).toContain('Set routeDomain: 0 under management for bigip-1');
-    expect(plain(stdout)).not.toContain('recreated');
+    expect(stripAddress(stdout)).toContain('Set routeDomain: 0 under management for bigip-1');
+    expect(stripAddress(stdout)).not.toContain('recreated');
   });
 });
 
 describe('a device that is not ready', () => {
   it('is retried after every kind of temporary error', async () => {
-    const one = await device();
+    const bigip = await startSimulator();
     const faults: BigIpFault[] = [
       { path: '/authn/login', answer: 'reset' },
       { path: '/authn/login', answer: '401-starting' },
@@ -236,18 +240,18 @@ describe('a device that is not ready', () => {
       { path: '/net/self', answer: '401-no-auth' },
       { path: '/net/route', answer: 'reset', times: 2 },
     ];
-    for (const fault of faults) one.fail(fault);
-    expect(await look(new BigIpSite([one]))).toEndWith(SEEN, { stderr: '' });
-    expect([...one.tokens]).toEqual([]);
+    for (const fault of faults) bigip.fail(fault);
+    expect(await runDiff(new BigIpSite([bigip]))).toEndWith(EXIT_DRIFT, { stderr: '' });
+    expect([...bigip.tokens]).toEqual([]);
   });
 
   it('gets a longer timeout while an AS3 task runs', async () => {
-    const one = await device();
+    const bigip = await startSimulator();
     // Pauses of 0.2, 0.4 and 0.8 seconds.
-    one.fail({ path: '/net/self', answer: '503-task', times: 3 });
-    expect(await look(new BigIpSite([one]), '--timeout', '500ms')).toEndWith(SEEN);
-    one.fail({ path: '/net/self', answer: '503-task', times: 99 });
-    expect(await look(new BigIpSite([one]), '--timeout', '100ms')).toEndWith(1, {
+    bigip.fail({ path: '/net/self', answer: '503-task', times: 3 });
+    expect(await runDiff(new BigIpSite([bigip]), '--timeout', '500ms')).toEndWith(EXIT_DRIFT);
+    bigip.fail({ path: '/net/self', answer: '503-task', times: 99 });
+    expect(await runDiff(new BigIpSite([bigip]), '--timeout', '100ms')).toEndWith(1, {
       stderr:
         'error: The BIG-IP is busy with an AS3 task. Try again later, or increase --timeout.\n',
     });
@@ -261,7 +265,7 @@ describe('a device that is not ready', () => {
         'The BIG-IP lost the connection to its configuration daemon (mcpd). Try again later, or increase --timeout.',
       '502-page':
         'The BIG-IP got no response from its own REST service (HTTP 502). Try again later, or increase --timeout.',
-      // It is not taken for one without a tunnel.
+      // This 404 must not be mistaken for a missing tunnel.
       '404-starting':
         'The BIG-IP is still starting its REST service. Try again later, or increase --timeout.',
       '401-no-auth':
@@ -271,13 +275,13 @@ describe('a device that is not ready', () => {
       hang: 'Cannot connect to the BIG-IP: the request timed out. Check management.url in the site file and any firewalls, or increase --timeout.',
     };
     const answers = Object.keys(messages) as BigIpFault['answer'][];
-    const told = answers.map(async (answer) => {
-      const one = await device();
-      one.fail({ path: '/net/tunnels/tunnel', answer, times: 1000 });
-      const { code, stderr } = await look(new BigIpSite([one]), '--timeout', '1s');
+    const results = answers.map(async (answer) => {
+      const bigip = await startSimulator();
+      bigip.fail({ path: '/net/tunnels/tunnel', answer, times: 1000 });
+      const { code, stderr } = await runDiff(new BigIpSite([bigip]), '--timeout', '1s');
       return [answer, code, stderr];
     });
-    expect(await Promise.all(told)).toEqual(
+    expect(await Promise.all(results)).toEqual(
       answers.map((answer) => [answer, 1, `error: ${messages[answer]}\n`]),
     );
   });
@@ -294,80 +298,93 @@ describe('a server that is not a BIG-IP', () => {
       /does not respond like an iControl REST endpoint\. The response to \S+ \S+ is not JSON/,
     ],
   ] as const)('is recognised by its response (%s)', async (answer, message) => {
-    const one = await device();
-    one.fail({ answer, times: 100 });
-    expect(await look(new BigIpSite([one]))).toEndWith(1, { stderr: message });
+    const bigip = await startSimulator();
+    bigip.fail({ answer, times: 100 });
+    expect(await runDiff(new BigIpSite([bigip]))).toEndWith(1, { stderr: message });
   });
 
   it('is reported if it has no TLS, refuses the connection or cannot be resolved', async () => {
-    const one = await device();
+    const bigip = await startSimulator();
     const server = createServer((_, response) => response.end('hello'));
     const port = await listenOnFreePort(server);
-    const told = async (url: string) => {
-      const text = bigipSiteYaml([one]).replace(one.url, url);
-      return (await look(new BigIpSite([one], { 'flannel-bigip.yaml': text }))).stderr;
+    const readErrorFor = async (url: string) => {
+      const text = bigipSiteYaml([bigip]).replace(bigip.url, url);
+      return (await runDiff(new BigIpSite([bigip], { 'flannel-bigip.yaml': text }))).stderr;
     };
-    expect(await told(`https://127.0.0.1:${port}`)).toContain('the server does not use TLS');
+    expect(await readErrorFor(`https://127.0.0.1:${port}`)).toContain(
+      'the server does not use TLS',
+    );
     server.close();
-    expect(await told('https://127.0.0.1:1')).toContain(': the connection was refused');
-    expect(await told('https://bigip.invalid')).toContain('the host name cannot be resolved');
+    expect(await readErrorFor('https://127.0.0.1:1')).toContain(': the connection was refused');
+    expect(await readErrorFor('https://bigip.invalid')).toContain(
+      'the host name cannot be resolved',
+    );
   });
 });
 
 describe('a certificate', () => {
-  const told = async (options: Parameters<typeof device>[0], ...lines: string[]) => {
-    const one = await device(options);
-    const ca = `      ca: ${one.ca}\n`;
-    const wanted = lines.map((line) => `      ${fill(line, one)}\n`).join('');
-    const text = bigipSiteYaml([one]).replace(ca, wanted);
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
-    const { code, stderr } = await look(site);
-    return { code, stderr: plain(stderr), requests: one.requests.length };
+  const diffWithTrust = async (
+    options: Parameters<typeof startSimulator>[0],
+    ...lines: string[]
+  ) => {
+    const bigip = await startSimulator(options);
+    const ca = `      ca: ${bigip.ca}\n`;
+    const trustSettings = lines.map((line) => `      ${fillPlaceholders(line, bigip)}\n`).join('');
+    const text = bigipSiteYaml([bigip]).replace(ca, trustSettings);
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
+    const { code, stderr } = await runDiff(site);
+    return { code, stderr: stripAddress(stderr), requests: bigip.requests.length };
   };
-  const fill = (line: string, one: { ca: string; otherCa: string; fingerprint: string }) =>
-    line.replace('CA', one.ca).replace('OTHER', one.otherCa).replace('PRINT', one.fingerprint);
+  const fillPlaceholders = (
+    line: string,
+    bigip: { ca: string; otherCa: string; fingerprint: string },
+  ) =>
+    line
+      .replace('CA', bigip.ca)
+      .replace('OTHER', bigip.otherCa)
+      .replace('PRINT', bigip.fingerprint);
 
   it('is checked for its CA, host name and expiry before any request is sent', async () => {
-    expect(await told({}, 'ca: CA')).toEndWith(SEEN, { stderr: '' });
+    expect(await diffWithTrust({}, 'ca: CA')).toEndWith(EXIT_DRIFT, { stderr: '' });
     const unknown = 'its certificate is not signed by a trusted CA';
-    expect(await told({})).toMatchObject({
+    expect(await diffWithTrust({})).toMatchObject({
       code: 1,
       stderr: expect.stringContaining(unknown),
       requests: 0,
     });
-    expect(await told({}, 'ca: OTHER')).toMatchObject({
+    expect(await diffWithTrust({}, 'ca: OTHER')).toMatchObject({
       stderr: expect.stringContaining(unknown),
       requests: 0,
     });
     const names = 'its certificate is not valid for this host name';
-    expect(await told({ certificate: 'misnamed' }, 'ca: CA')).toMatchObject({
+    expect(await diffWithTrust({ certificate: 'misnamed' }, 'ca: CA')).toMatchObject({
       stderr: expect.stringContaining(names),
       requests: 0,
     });
     const expired = 'its certificate has expired';
-    expect(await told({ certificate: 'expired' }, 'ca: CA')).toMatchObject({
+    expect(await diffWithTrust({ certificate: 'expired' }, 'ca: CA')).toMatchObject({
       stderr: expect.stringContaining(expired),
       requests: 0,
     });
   });
 
   it('needs no CA if its fingerprint is configured, and must match that fingerprint', async () => {
-    expect(await told({ selfSigned: true }, 'fingerprint: "PRINT"')).toEndWith(SEEN);
-    expect(await told({ selfSigned: true }, 'fingerprint: "sha256 Fingerprint=PRINT"')).toEndWith(
-      SEEN,
-    );
+    expect(await diffWithTrust({ selfSigned: true }, 'fingerprint: "PRINT"')).toEndWith(EXIT_DRIFT);
+    expect(
+      await diffWithTrust({ selfSigned: true }, 'fingerprint: "sha256 Fingerprint=PRINT"'),
+    ).toEndWith(EXIT_DRIFT);
     const other = Array.from({ length: 32 }, () => 'AB').join(':');
-    const refused = await told({}, `fingerprint: "${other}"`);
+    const refused = await diffWithTrust({}, `fingerprint: "${other}"`);
     expect(refused).toMatchObject({ code: 1, requests: 0 });
     expect(refused.stderr).toContain('does not match the configured fingerprint');
   });
 
   it('is not verified with --insecure, which prints a warning', async () => {
-    const one = await device({ selfSigned: true });
-    const text = bigipSiteYaml([one]).replace(/ {6}ca: .*\n/, '');
-    const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
-    expect(await look(site, '--insecure')).toEndWith(SEEN, {
-      stderr: `warning: --insecure disables certificate verification for bigip-1. Any server that responds at ${one.url} will receive the password.\n`,
+    const bigip = await startSimulator({ selfSigned: true });
+    const text = bigipSiteYaml([bigip]).replace(/ {6}ca: .*\n/, '');
+    const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
+    expect(await runDiff(site, '--insecure')).toEndWith(EXIT_DRIFT, {
+      stderr: `warning: --insecure disables certificate verification for bigip-1. Any server that responds at ${bigip.url} will receive the password.\n`,
     });
   });
 
@@ -381,11 +398,14 @@ describe('a certificate', () => {
   ])(
     'cannot be verified with a CA file that %s, and the error names the file',
     async (_, file, message) => {
-      const one = await device();
+      const bigip = await startSimulator();
       const folder = temporaryFolder({ 'ca.pem': 'none' });
-      const text = bigipSiteYaml([one]).replace(one.ca, file.replace('FILE', `${folder}/ca.pem`));
-      const site = new BigIpSite([one], { 'flannel-bigip.yaml': text });
-      expect(await look(site)).toEndWith(1, { stderr: message });
+      const text = bigipSiteYaml([bigip]).replace(
+        bigip.ca,
+        file.replace('FILE', `${folder}/ca.pem`),
+      );
+      const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
+      expect(await runDiff(site)).toEndWith(1, { stderr: message });
     },
   );
 });
@@ -401,28 +421,30 @@ describe('secrets', () => {
       { path: '/authn/login', answer: '401-no-auth', times: 100 },
     ];
     for (const fault of faults) {
-      const one = await device();
-      one.fail(fault);
+      const bigip = await startSimulator();
+      bigip.fail(fault);
       const args = ['apply', '--only', 'bigip', '--yes', '--verbose', '--timeout', '300ms'];
-      const { stdout, stderr } = await new BigIpSite([one]).run(args, {
+      const { stdout, stderr } = await new BigIpSite([bigip]).run(args, {
         clock: new FastForwardClock(),
       });
-      const basic = Buffer.from(`${one.user}:${one.password}`).toString('base64');
+      const basic = Buffer.from(`${bigip.user}:${bigip.password}`).toString('base64');
       expect(stderr).toContain('error: ');
-      for (const secret of [one.password, basic, ...one.issued]) {
+      for (const secret of [bigip.password, basic, ...bigip.issued]) {
         expect(stdout + stderr).not.toContain(secret);
       }
     }
     const env = { BIGIP_PASSWORD: 'Wr0ng-secret' };
-    const wrong = await new BigIpSite([await device()]).run([...LOOK, '--verbose'], { env });
+    const wrong = await new BigIpSite([await startSimulator()]).run([...DIFF_BIGIPS, '--verbose'], {
+      env,
+    });
     expect(wrong.stdout + wrong.stderr).not.toContain('Wr0ng-secret');
   });
 
   it('in a management URL are rejected and not printed', async () => {
-    const one = await device();
-    const url = one.url.replace('//', '//admin:geheim@');
-    const text = bigipSiteYaml([one]).replace(one.url, url);
-    expect(await look(new BigIpSite([one], { 'flannel-bigip.yaml': text }))).toEndWith(3, {
+    const bigip = await startSimulator();
+    const url = bigip.url.replace('//', '//admin:geheim@');
+    const text = bigipSiteYaml([bigip]).replace(bigip.url, url);
+    expect(await runDiff(new BigIpSite([bigip], { 'flannel-bigip.yaml': text }))).toEndWith(3, {
       stderr: [
         'management URL must not contain credentials',
         expect.not.stringContaining('geheim'),

@@ -5,22 +5,25 @@ import type { BigIpFault, BigIpSimulator } from '../../support/bigip/device.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { FastForwardClock } from '../../support/fast-forward-clock.ts';
 
-const device = useBigipSimulators();
+const startSimulator = useBigipSimulators();
 let clock: FastForwardClock;
 beforeEach(() => {
   clock = new FastForwardClock();
 });
 
-const WRONG: BigIpFault = { path: '/authn/login', answer: '401-refused' };
+const WRONG_PASSWORD: BigIpFault = { path: '/authn/login', answer: '401-refused' };
 
-function clientOf({ url, ca, user, password }: BigIpSimulator, logins: LoginHistory): DeviceClient {
+function createClient(
+  { url, ca, user, password }: BigIpSimulator,
+  logins: LoginHistory,
+): DeviceClient {
   const trust = { ca, fingerprint: null, insecure: false };
   return new DeviceClient({ url, ...trust, user, password, timeout: 5_000, clock }, logins);
 }
 
-/** Connects as a command does. */
-async function look(one: BigIpSimulator, logins: LoginHistory): Promise<string> {
-  const client = clientOf(one, logins);
+/** Logs in and out as a command does. Returns `ok`, or the fix of the error. */
+async function tryLogin(bigip: BigIpSimulator, logins: LoginHistory): Promise<string> {
+  const client = createClient(bigip, logins);
   try {
     await client.open();
     return 'ok';
@@ -31,81 +34,87 @@ async function look(one: BigIpSimulator, logins: LoginHistory): Promise<string> 
   }
 }
 
-function later(minutes: number): void {
+function advanceMinutes(minutes: number): void {
   clock.advance(minutes * 60_000);
 }
 
 describe('a login that a BIG-IP rejects', () => {
-  it.each<[string, Parameters<typeof device>[0], BigIpFault]>([
-    ['for a token', {}, WRONG],
+  it.each<[string, Parameters<typeof startSimulator>[0], BigIpFault]>([
+    ['for a token', {}, WRONG_PASSWORD],
     [
       'by the password alone',
       { version: '11.5.4', noTokens: true },
       { path: '/sys/version', answer: '401-page' },
     ],
   ])('is retried by watch after an hour if it succeeded before: %s', async (_, options, fault) => {
-    const one = await device(options);
+    const bigip = await startSimulator(options);
     const logins = new LoginHistory(clock, true);
-    expect(await look(one, logins)).toBe('ok');
-    one.fail(fault);
+    expect(await tryLogin(bigip, logins)).toBe('ok');
+    bigip.fail(fault);
     const refused = expect.stringMatching(
       /If you change the credentials, restart `watch`\. .* so it is retried every hour/,
     );
-    expect(await look(one, logins)).toEqual(refused);
-    expect(await look(one, logins)).toEqual(refused);
-    later(60);
-    expect(await look(one, logins)).toBe('ok');
+    expect(await tryLogin(bigip, logins)).toEqual(refused);
+    expect(await tryLogin(bigip, logins)).toEqual(refused);
+    advanceMinutes(60);
+    expect(await tryLogin(bigip, logins)).toBe('ok');
   });
 
   it('is not retried if it never succeeded, or outside watch', async () => {
-    const one = await device();
+    const bigip = await startSimulator();
     const [service, command] = [new LoginHistory(clock, true), new LoginHistory(clock)];
-    expect(await look(one, command)).toBe('ok');
-    one.fail({ ...WRONG, times: 2 });
+    expect(await tryLogin(bigip, command)).toBe('ok');
+    bigip.fail({ ...WRONG_PASSWORD, times: 2 });
     const refused = expect.stringContaining('The login is not retried');
     const restart = expect.stringContaining('Then restart `watch`.');
-    expect([await look(one, service), await look(one, command)]).toEqual([restart, refused]);
-    later(60);
-    expect([await look(one, service), await look(one, command)]).toEqual([refused, refused]);
+    expect([await tryLogin(bigip, service), await tryLogin(bigip, command)]).toEqual([
+      restart,
+      refused,
+    ]);
+    advanceMinutes(60);
+    expect([await tryLogin(bigip, service), await tryLogin(bigip, command)]).toEqual([
+      refused,
+      refused,
+    ]);
     service.clearRejections();
-    expect(await look(one, service)).toBe('ok');
+    expect(await tryLogin(bigip, service)).toBe('ok');
   });
 });
 
 it('logs in a remote user once a starting BIG-IP is ready, although basic authentication was rejected', async () => {
-  const one = await device();
-  one.fail({ path: '/authn/login', answer: '404-starting', times: 2 });
-  one.fail({ path: '/sys/version', answer: '401-page' });
-  expect(await look(one, new LoginHistory(clock))).toBe('ok');
-  expect(one.requests.filter(({ auth }) => auth === 'basic')).toHaveLength(1);
+  const bigip = await startSimulator();
+  bigip.fail({ path: '/authn/login', answer: '404-starting', times: 2 });
+  bigip.fail({ path: '/sys/version', answer: '401-page' });
+  expect(await tryLogin(bigip, new LoginHistory(clock))).toBe('ok');
+  expect(bigip.requests.filter(({ auth }) => auth === 'basic')).toHaveLength(1);
 });
 
 it('logs in only once when the token of concurrent requests is invalidated', async () => {
-  const one = await device();
-  const client = clientOf(one, new LoginHistory(clock));
+  const bigip = await startSimulator();
+  const client = createClient(bigip, new LoginHistory(clock));
   await client.open();
-  one.reboot();
+  bigip.reboot();
   const paths = ['net/self', 'net/route', 'net/arp'];
-  const found = await Promise.all(paths.map((path) => client.get(`/mgmt/tm/${path}`)));
-  expect(found.map((body) => Array.isArray(body?.['items']))).toEqual([true, true, true]);
-  expect(one.issued).toHaveLength(2);
+  const replies = await Promise.all(paths.map((path) => client.get(`/mgmt/tm/${path}`)));
+  expect(replies.map((body) => Array.isArray(body?.['items']))).toEqual([true, true, true]);
+  expect(bigip.issued).toHaveLength(2);
   await client.close();
-  expect(one.tokens.size).toBe(0);
+  expect(bigip.tokens.size).toBe(0);
 });
 
 it('uses a token for most of its 20 minutes, and renews it before it expires', async () => {
-  const one = await device();
-  const client = clientOf(one, new LoginHistory(clock));
+  const bigip = await startSimulator();
+  const client = createClient(bigip, new LoginHistory(clock));
   const issued: number[] = [];
   for (const minutes of [0, 14, 2, 14]) {
-    later(minutes);
+    advanceMinutes(minutes);
     await client.open();
-    issued.push(one.issued.length);
+    issued.push(bigip.issued.length);
   }
   expect(issued).toEqual([1, 1, 2, 2]);
-  expect([...one.tokens]).toEqual(one.issued.slice(1));
+  expect([...bigip.tokens]).toEqual(bigip.issued.slice(1));
   await client.close();
-  expect(one.tokens.size).toBe(0);
+  expect(bigip.tokens.size).toBe(0);
 });
 
 it.each([
@@ -113,11 +122,11 @@ it.each([
   [9, 1],
 ])(
   'retries the deletion of a token once if the BIG-IP rejects it %i times',
-  async (times, left) => {
-    const one = await device();
-    one.fail({ method: 'DELETE', answer: '401-page', times });
-    expect(await look(one, new LoginHistory(clock))).toBe('ok');
-    expect(one.requests.filter(({ method }) => method === 'DELETE')).toHaveLength(2);
-    expect(one.tokens.size).toBe(left);
+  async (times, remainingTokens) => {
+    const bigip = await startSimulator();
+    bigip.fail({ method: 'DELETE', answer: '401-page', times });
+    expect(await tryLogin(bigip, new LoginHistory(clock))).toBe('ok');
+    expect(bigip.requests.filter(({ method }) => method === 'DELETE')).toHaveLength(2);
+    expect(bigip.tokens.size).toBe(remainingTokens);
   },
 );

@@ -37,7 +37,7 @@ beforeAll(async () => {
 });
 
 const url = (etcd: Etcd) => etcd.endpoints[0] ?? '';
-const hostOf = (etcd: Etcd) => new URL(url(etcd)).host;
+const getHost = (etcd: Etcd) => new URL(url(etcd)).host;
 const list = (api: string, endpoint: string, ...args: string[]) => [
   'list',
   '--endpoints',
@@ -85,13 +85,13 @@ describe.each(APIS)('a proxy in the environment, with etcd %s', (api) => {
 
   it('is used with --use-env-proxy, and its password is never printed', async () => {
     const env = { ...environment(proxy.url), ETCDCTL_PASSWORD: ETCD_FLANNEL_USER.password };
-    const asked = ['--use-env-proxy', '--verbose'];
+    const proxyArgs = ['--use-env-proxy', '--verbose'];
     const login = ['--prefix', '/site', '--user', ETCD_FLANNEL_USER.user];
-    const open = await runProcess(list(api, url(plain), ...asked), { env });
-    const tls = await runProcess(list(api, url(secure), ...asked, ...tlsArgs(certificates)), {
+    const open = await runProcess(list(api, url(plain), ...proxyArgs), { env });
+    const tls = await runProcess(list(api, url(secure), ...proxyArgs, ...tlsArgs(certificates)), {
       env,
     });
-    const loggedIn = await runProcess(list(api, url(guarded), ...asked, ...login), { env });
+    const loggedIn = await runProcess(list(api, url(guarded), ...proxyArgs, ...login), { env });
 
     expect(open).toEndWith(0, {
       stderr: [`proxy: http://${new URL(proxy.url).host} (environment)`],
@@ -99,45 +99,47 @@ describe.each(APIS)('a proxy in the environment, with etcd %s', (api) => {
     expect(tls).toEndWith(0);
     expect(loggedIn).toEndWith(0);
     expect([open, tls].map(({ stdout }) => JSON.parse(stdout).length)).toEqual([1, 1]);
-    expect([...new Set(proxy.tunnels)]).toEqual([plain, secure, guarded].map(hostOf));
+    expect([...new Set(proxy.tunnels)]).toEqual([plain, secure, guarded].map(getHost));
     expect(open.stderr + tls.stderr + loggedIn.stderr).not.toContain(PASSWORD);
   });
 
   it('is named in the error if it is unreachable or rejects the credentials', async () => {
-    const [dead] = await freePorts(1);
-    const within = ['--use-env-proxy', '--timeout', '3s'];
-    const away = await runProcess(list(api, url(plain), ...within), {
-      env: environment(`http://127.0.0.1:${dead}`),
+    const [closedPort] = await freePorts(1);
+    const proxyArgs = ['--use-env-proxy', '--timeout', '3s'];
+    const unreachable = await runProcess(list(api, url(plain), ...proxyArgs), {
+      env: environment(`http://127.0.0.1:${closedPort}`),
     });
-    const refused = await runProcess(list(api, url(plain), ...within), {
+    const refused = await runProcess(list(api, url(plain), ...proxyArgs), {
       env: environment(proxy.url.replace(PASSWORD, 'wrong')),
     });
 
-    expect(away).toEndWith(1, { stderr: [`The connection uses the proxy at 127.0.0.1:${dead}.`] });
+    expect(unreachable).toEndWith(1, {
+      stderr: [`The connection uses the proxy at 127.0.0.1:${closedPort}.`],
+    });
     expect(refused).toEndWith(1, {
       stderr: [
         `The connection uses the proxy at ${new URL(proxy.url).host}.`,
         expect.not.stringContaining('wrong'),
       ],
     });
-    const lines = [away, refused].map(({ stderr }) => stderr.trimEnd().split('\n').length);
+    const lines = [unreachable, refused].map(({ stderr }) => stderr.trimEnd().split('\n').length);
     expect(lines).toEqual([1, 1]);
   });
 });
 
 describe('a proxy in the environment', () => {
-  const use = (env: Record<string, string>) =>
+  const listWithProxy = (env: Record<string, string>) =>
     runProcess(list('v2', url(plain), '--use-env-proxy'), { env });
 
   it('is bypassed for hosts in a CIDR range in no_proxy', async () => {
     const proxy = await startTunnelProxy('me:x');
     const env = { http_proxy: proxy.url, no_proxy: 'elsewhere,127.0.0.0/8' };
-    expect(await use(env).finally(() => proxy.stop())).toEndWith(0);
+    expect(await listWithProxy(env).finally(() => proxy.stop())).toEndWith(0);
     expect(proxy.tunnels).toEqual([]);
   });
 
   it('is rejected if it is not an HTTP proxy', async () => {
-    expect(await use({ http_proxy: `socks5://${hostOf(plain)}` })).toEndWith(64, {
+    expect(await listWithProxy({ http_proxy: `socks5://${getHost(plain)}` })).toEndWith(64, {
       stderr: ['error: The proxy in the environment is not an http:// URL'],
     });
   });
@@ -189,11 +191,11 @@ describe.each(APIS)('certificates that are replaced between two commands, etcd %
 });
 
 it.each(APIS)('reads and writes etcd %s over a slow connection', async (api) => {
-  // Every piece, either way, takes its time.
+  // The proxy delays every chunk in both directions.
   const proxy = await startProxy(url(plain), { pass: () => pause(150, undefined) });
   const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-  const at = ['--endpoints', proxy.endpoint, '--etcd-api', api];
-  const applied = await runBuiltCli(['apply', '--yes', ...at], { cwd });
+  const connectionArgs = ['--endpoints', proxy.endpoint, '--etcd-api', api];
+  const applied = await runBuiltCli(['apply', '--yes', ...connectionArgs], { cwd });
   await proxy.stop();
   const keys = await createEtcdTestClient(plain, api).all();
 
@@ -203,7 +205,7 @@ it.each(APIS)('reads and writes etcd %s over a slow connection', async (api) => 
 
 describe.each(APIS)('the password of a user of etcd %s', (api) => {
   const { user, password } = ETCD_FLANNEL_USER;
-  const at = ['--endpoints', '', '--etcd-api', api, '--prefix', '/site'];
+  const connectionArgs = ['--endpoints', '', '--etcd-api', api, '--prefix', '/site'];
 
   it.each([
     ['a file', ['--user', user, '--password-file', 'password'], {}],
@@ -219,17 +221,17 @@ describe.each(APIS)('the password of a user of etcd %s', (api) => {
       'flannel-bigip.yaml': DEFAULT_SITE_YAML,
       password: `${password}\n`,
     });
-    at[1] = url(guarded);
-    const more = [...at, ...args, '--verbose'];
-    const applied = await runBuiltCli(['apply', '--yes', '--rewrite', ...more], { cwd, env });
-    const kept = await runBuiltCli(['backup', 'b.json', ...more], { cwd, env });
-    const saved = await runBuiltCli(['diff', '--save', 'p.json', ...more], { cwd, env });
+    connectionArgs[1] = url(guarded);
+    const commonArgs = [...connectionArgs, ...args, '--verbose'];
+    const applied = await runBuiltCli(['apply', '--yes', '--rewrite', ...commonArgs], { cwd, env });
+    const backedUp = await runBuiltCli(['backup', 'b.json', ...commonArgs], { cwd, env });
+    const saved = await runBuiltCli(['diff', '--save', 'p.json', ...commonArgs], { cwd, env });
 
     expect(applied).toEndWith(0);
-    expect(kept).toEndWith(0);
+    expect(backedUp).toEndWith(0);
     expect(saved).toEndWith(0);
-    const said = [applied, kept, saved].map(({ stdout, stderr }) => stdout + stderr).join('');
-    expect(said).not.toContain(password);
+    const output = [applied, backedUp, saved].map(({ stdout, stderr }) => stdout + stderr).join('');
+    expect(output).not.toContain(password);
     for (const file of readdirSync(cwd, { recursive: true, encoding: 'utf8' })) {
       if (!file.endsWith('.json')) continue;
       expect(readFileSync(path.join(cwd, file), 'utf8')).not.toContain(password);
@@ -238,7 +240,7 @@ describe.each(APIS)('the password of a user of etcd %s', (api) => {
 
   it('is reported as wrong without being printed', async () => {
     expect(
-      await runBuiltCli(['list', ...at.with(1, url(guarded)), '--verbose'], {
+      await runBuiltCli(['list', ...connectionArgs.with(1, url(guarded)), '--verbose'], {
         env: { ETCDCTL_USER: `${user}:not-the-password` },
       }),
     ).toEndWith(1, {
@@ -251,7 +253,7 @@ describe.each(APIS)('the password of a user of etcd %s', (api) => {
 });
 
 describe.each(APIS)('a host name with several addresses, one of which serves etcd %s', (api) => {
-  /** Reads from where only 127.0.0.1 and 10.1.10.151 answer. */
+  /** Runs `list` on a host from which only 127.0.0.1 and 10.1.10.151 are reachable. */
   async function listAt(addresses: readonly string[], timeout: string) {
     const names = ['127.0.0.1 localhost', ...addresses.map((address) => `${address} etcd.test`)];
     const host = await startHost({ hosts: `${names.join('\n')}\n` });
@@ -273,17 +275,17 @@ describe.each(APIS)('a host name with several addresses, one of which serves etc
   });
 
   it('is named in the error if no address responds', async () => {
-    const began = performance.now();
+    const startedAt = performance.now();
     expect(await listAt(['10.1.10.3', '10.1.10.4'], '1s')).toEndWith(1, {
       stderr: /^error: Cannot connect to etcd at etcd\.test:2379/,
     });
-    expect(performance.now() - began).toBeLessThan(10_000);
+    expect(performance.now() - startedAt).toBeLessThan(10_000);
   });
 });
 
 describe('an unreachable etcd', () => {
   const refused = 'error: Cannot connect to etcd at 127.0.0.1:2379: the connection was refused. ';
-  const since =
+  const defaultHint =
     'Make sure that etcd is running. No endpoint is configured, so the default was used. To use another endpoint, ';
 
   it.for([
@@ -291,9 +293,9 @@ describe('an unreachable etcd', () => {
     [['diff', '-f', 'site.yaml'], 'pass --endpoints, or set etcd.endpoints in the site file.'],
   ] as const)(
     'is identified as the default endpoint if none is configured: %s',
-    async ([args, how]) => {
+    async ([args, fix]) => {
       const host = await startHost({ 'site.yaml': DEFAULT_SITE_YAML });
-      const stderr = `${refused}${since}${how}\n`;
+      const stderr = `${refused}${defaultHint}${fix}\n`;
       expect(await host.run(...args)).toEndWith(1, { stderr: stderr });
     },
   );

@@ -16,13 +16,15 @@ const cluster = useEtcd({ members: 3, v2: true });
 
 /** The connection whose endpoint list has the member at this position. */
 function connectionWith(member: EtcdMember, position: number): EtcdConnection {
-  const others = cluster.members.filter((one) => one !== member).map((one) => one.endpoint);
+  const others = cluster.members
+    .filter((candidate) => candidate !== member)
+    .map((candidate) => candidate.endpoint);
   const endpoints = others.toSpliced(position, 0, member.endpoint);
   return createEtcdTestConnection(endpoints, { timeout: TIMEOUT, prefix: `/site-${++count}` });
 }
 
 /** Opens the store, creates the config, updates it, and is refused with an outdated revision. */
-async function work(connection: EtcdConnection, api: 'v2' | 'v3'): Promise<unknown[]> {
+async function exerciseStore(connection: EtcdConnection, api: 'v2' | 'v3'): Promise<unknown[]> {
   const { store, snapshot } = await openStore(connection, api);
   const config = { key: `${connection.prefix}/config`, configRevision: null };
   const absent = { liveValue: null, revision: null };
@@ -30,42 +32,52 @@ async function work(connection: EtcdConnection, api: 'v2' | 'v3'): Promise<unkno
   const revision = created.outcome === 'done' ? created.revision : 'none';
   const updated = await store.write({ ...config, liveValue: 'first', revision, value: 'second' });
   const outdated = await store.write({ ...config, liveValue: 'first', revision, value: 'third' });
-  const { config: now } = await store.read();
+  const { config: finalConfig } = await store.read();
   store.close();
-  return [snapshot.config, created.outcome, updated.outcome, outdated.outcome, now?.value];
+  return [snapshot.config, created.outcome, updated.outcome, outdated.outcome, finalConfig?.value];
 }
 
-const WORKED = [null, 'done', 'done', 'stale', 'second'];
+const EXPECTED_OUTCOMES = [null, 'done', 'done', 'stale', 'second'];
 
-async function memberThat(leads: boolean): Promise<EtcdMember> {
+async function findMember(isLeader: boolean): Promise<EtcdMember> {
   const statuses = await waitUntil('all members to agree on a leader', () => {
-    const all = JSON.parse(cluster.etcdctl(3, 'endpoint', 'status', '-w', 'json')) as {
+    const endpointStatuses = JSON.parse(cluster.etcdctl(3, 'endpoint', 'status', '-w', 'json')) as {
       Endpoint: string;
       Status: { leader: number; header: { member_id: number } };
     }[];
-    const leaders = new Set(all.map(({ Status }) => Status.leader));
-    return all.length === 3 && leaders.size === 1 && [...leaders].every(Boolean) && all;
+    const leaders = new Set(endpointStatuses.map(({ Status }) => Status.leader));
+    return (
+      endpointStatuses.length === 3 &&
+      leaders.size === 1 &&
+      [...leaders].every(Boolean) &&
+      endpointStatuses
+    );
   });
-  const found = statuses.find(
-    ({ Status }) => (Status.leader === Status.header.member_id) === leads,
+  const status = statuses.find(
+    ({ Status }) => (Status.leader === Status.header.member_id) === isLeader,
   );
-  const member = cluster.members.find((one) => one.endpoint === found?.Endpoint);
+  const member = cluster.members.find((candidate) => candidate.endpoint === status?.Endpoint);
   if (member === undefined) throw new Error('no such member');
   return member;
 }
 
 describe.each([
-  { role: 'leader', leads: true },
-  { role: 'follower', leads: false },
-])('a cluster whose $role has frozen', ({ leads }) => {
+  { role: 'leader', isLeader: true },
+  { role: 'follower', isLeader: false },
+])('a cluster whose $role has frozen', ({ isLeader }) => {
   it.each([0, 1, 2])(
     'is read and written when the frozen member is endpoint number %i',
     async (position) => {
-      const member = await memberThat(leads);
-      const [old, modern] = [connectionWith(member, position), connectionWith(member, position)];
+      const member = await findMember(isLeader);
+      const [v2Connection, v3Connection] = [
+        connectionWith(member, position),
+        connectionWith(member, position),
+      ];
       member.signal('SIGSTOP');
       try {
-        expect(await Promise.all([work(old, 'v2'), work(modern, 'v3')])).toEqual([WORKED, WORKED]);
+        expect(
+          await Promise.all([exerciseStore(v2Connection, 'v2'), exerciseStore(v3Connection, 'v3')]),
+        ).toEqual([EXPECTED_OUTCOMES, EXPECTED_OUTCOMES]);
       } finally {
         member.signal('SIGCONT');
       }
@@ -77,12 +89,17 @@ describe('a cluster of which members were killed', () => {
   let killed: EtcdMember;
 
   it('is read and written during and after the election, whichever endpoint was killed', async () => {
-    const member = await memberThat(true);
+    const member = await findMember(true);
     killed = member;
     member.signal('SIGKILL');
     for (const position of [0, 1, 2]) {
-      const [old, modern] = [connectionWith(member, position), connectionWith(member, position)];
-      expect(await Promise.all([work(old, 'v2'), work(modern, 'v3')])).toEqual([WORKED, WORKED]);
+      const [v2Connection, v3Connection] = [
+        connectionWith(member, position),
+        connectionWith(member, position),
+      ];
+      expect(
+        await Promise.all([exerciseStore(v2Connection, 'v2'), exerciseStore(v3Connection, 'v3')]),
+      ).toEqual([EXPECTED_OUTCOMES, EXPECTED_OUTCOMES]);
     }
   });
 

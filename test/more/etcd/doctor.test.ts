@@ -46,9 +46,9 @@ describe('doctor on an etcd without the v2 API', () => {
   beforeAll(() => start(false));
 
   it("passes on a healthy site, and fails after the BIG-IP's lease is removed", async () => {
-    const hand = createEtcdTestClient(etcd, 'v3');
-    await hand.put(`${ETCD_PREFIX}/config`, CONFIG_VALUE);
-    await hand.put(NODE, NODE_LEASE, 3600);
+    const externalClient = createEtcdTestClient(etcd, 'v3');
+    await externalClient.put(`${ETCD_PREFIX}/config`, CONFIG_VALUE);
+    await externalClient.put(NODE, NODE_LEASE, 3600);
     expect(await flannelBigip('apply', '--yes')).toEndWith(0);
     expect(await doctor()).toMatchObject({ code: 0, failed: [] });
     expect(await flannelBigip('remove', 'bigip-1', '--yes')).toEndWith(0);
@@ -80,8 +80,8 @@ describe('doctor on an etcd with both stores', () => {
   ] as const)(
     'reports a network config in the wrong key, with a working fix (%s, %s)',
     async (api, key) => {
-      const hand = createEtcdTestClient(etcd, api);
-      await hand.put(key, CONFIG_VALUE);
+      const externalClient = createEtcdTestClient(etcd, api);
+      await externalClient.put(key, CONFIG_VALUE);
       const { failed } = await doctor();
       expect(failed[0]?.message).toBe(
         `The network config is stored in the etcd key ${key}, but flanneld reads ${ETCD_PREFIX}/config.`,
@@ -90,12 +90,13 @@ describe('doctor on an etcd with both stores', () => {
       const removal = `ETCDCTL_API=2 etcdctl --endpoints ${etcd.endpoints[0]} rm ${key}`;
       expect(before).toEqual(api === 'v2' ? [removal] : []);
 
-      if (before.length > 0) await hand.remove(key);
+      if (before.length > 0) await externalClient.remove(key);
       const words = apply.split(' ').slice(1);
       expect(await runCliFast([...words, '--yes'], { cwd: folder })).toEndWith(0);
-      await hand.put(NODE, NODE_LEASE, 3600);
+      await externalClient.put(NODE, NODE_LEASE, 3600);
       expect((await doctor()).failed).toEqual([]);
-      for (const left of Object.keys(await hand.all())) await hand.remove(left);
+      for (const remainingKey of Object.keys(await externalClient.all()))
+        await externalClient.remove(remainingKey);
     },
   );
 
@@ -110,13 +111,13 @@ describe('doctor on an etcd with both stores', () => {
   });
 
   it('adds --etcd-api to a suggested apply if both stores hold flannel keys', async () => {
-    const hand = createEtcdTestClient(etcd, 'v3');
-    await hand.put(
+    const externalClient = createEtcdTestClient(etcd, 'v3');
+    await externalClient.put(
       `${ETCD_PREFIX}/config`,
       '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}',
     );
-    await hand.put(NODE, NODE_LEASE, 3600);
-    await hand.put(LEASE, LEASE_VALUE);
+    await externalClient.put(NODE, NODE_LEASE, 3600);
+    await externalClient.put(LEASE, LEASE_VALUE);
     await createEtcdTestClient(etcd, 'v2').put(NODE, NODE_LEASE);
     const { failed, checks } = await doctor();
     expect(failed).toMatchObject([{ id: 'etcd-config' }]);

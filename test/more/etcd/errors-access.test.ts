@@ -37,7 +37,7 @@ const NEW_CONFIG: GuardedWrite = {
 
 type Login = EtcdConnection['credentials'];
 
-function hostOf(etcd: Etcd): string {
+function getHost(etcd: Etcd): string {
   return new URL(etcd.endpoints[0] ?? '').host;
 }
 
@@ -65,7 +65,7 @@ describe.each(['v2', 'v3'] as const)('the %s store with users', (api) => {
 
   it('asks for a user when none is given', async () => {
     expect(await reading(null)).toBe(
-      `auth-needed: etcd at ${hostOf(guarded)} requires a user name and password. Pass --user and --password-file, or set ETCDCTL_USER.`,
+      `auth-needed: etcd at ${getHost(guarded)} requires a user name and password. Pass --user and --password-file, or set ETCDCTL_USER.`,
     );
   });
 
@@ -75,33 +75,44 @@ describe.each(['v2', 'v3'] as const)('the %s store with users', (api) => {
   ])('rejects $what without printing the credentials', async ({ login }) => {
     expect(await reading(login)).toBe(
       api === 'v2'
-        ? `${denied[0]}: etcd at ${hostOf(guarded)} ${denied[1]}`
-        : `auth-failed: etcd at ${hostOf(guarded)} rejected the user name or password. Check --user and the password file.`,
+        ? `${denied[0]}: etcd at ${getHost(guarded)} ${denied[1]}`
+        : `auth-failed: etcd at ${getHost(guarded)} rejected the user name or password. Check --user and the password file.`,
     );
   });
 
   it('prompts again after a mistyped password', async () => {
-    const at = ['--endpoints', guarded.endpoints.join(), '--prefix', PREFIX, '--etcd-api', api];
+    const connectionArgs = [
+      '--endpoints',
+      guarded.endpoints.join(),
+      '--prefix',
+      PREFIX,
+      '--etcd-api',
+      api,
+    ];
     const question = 'Password for reader on etcd:';
     expect(
-      await runWithPromptsInProcess(['list', ...at, '--user', 'reader'], temporaryFolder(), [
-        [question, 'wrong\r'],
-        ['Try again', ''],
-        [question, `${ETCD_READER_USER.password}\r`],
-      ]),
+      await runWithPromptsInProcess(
+        ['list', ...connectionArgs, '--user', 'reader'],
+        temporaryFolder(),
+        [
+          [question, 'wrong\r'],
+          ['Try again', ''],
+          [question, `${ETCD_READER_USER.password}\r`],
+        ],
+      ),
     ).toEndWith(0, { screen: ['leases or network config'] });
   });
 
   it('reports a missing read permission', async () => {
     expect(await reading(ETCD_FLANNEL_USER, '/elsewhere')).toBe(
-      `${denied[0]}: etcd at ${hostOf(guarded)} ${denied[1]}`,
+      `${denied[0]}: etcd at ${getHost(guarded)} ${denied[1]}`,
     );
   });
 
   it('reports a missing write permission', async () => {
     const { store } = await openStore(connection(guarded, ETCD_READER_USER), api);
     expect(await captureStoreError(store.write(NEW_CONFIG))).toBe(
-      `${denied[0]}: etcd at ${hostOf(guarded)} ${denied[1]}`,
+      `${denied[0]}: etcd at ${getHost(guarded)} ${denied[1]}`,
     );
     const { config } = await store.read();
     store.close();
@@ -225,7 +236,7 @@ describe('an etcd that is out of space', () => {
   it('is still readable, and a failed write explains how to free space', async () => {
     const { store } = await openStore(connection(full, null), 'v3');
     expect(await captureStoreError(store.write(NEW_CONFIG))).toBe(
-      `no-space: etcd at ${hostOf(full)} is out of space and rejects writes (NOSPACE alarm). Compact and defragment etcd, then run \`etcdctl alarm disarm\`.`,
+      `no-space: etcd at ${getHost(full)} is out of space and rejects writes (NOSPACE alarm). Compact and defragment etcd, then run \`etcdctl alarm disarm\`.`,
     );
     const { config } = await store.read();
     store.close();

@@ -15,7 +15,7 @@ let certificates: Certificates;
 let silent: net.Server;
 let web: http.Server;
 /** Ports of loopback where nothing listens. */
-let dead: readonly number[];
+let closedPorts: readonly number[];
 
 beforeAll(async () => {
   certificates = getTestCertificates();
@@ -25,14 +25,14 @@ beforeAll(async () => {
     response.end('<html><body>It works!</body></html>');
   });
   await Promise.all([silent, web].map(listenOnFreePort));
-  dead = await freePorts(2);
+  closedPorts = await freePorts(2);
 });
 afterAll(() => {
   silent.close();
   web.close();
 });
 
-function portOf(server: net.Server): number {
+function getPort(server: net.Server): number {
   return (server.address() as net.AddressInfo).port;
 }
 
@@ -41,13 +41,13 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
     captureStoreError(openStore(createEtcdTestConnection(endpoints, changes), api));
 
   it('names the host that refuses the connection', async () => {
-    expect(await open([`http://127.0.0.1:${dead[0]}`])).toBe(
-      `unreachable: Cannot connect to etcd at 127.0.0.1:${dead[0]}: the connection was refused. Check the endpoint address, and make sure that etcd is running.`,
+    expect(await open([`http://127.0.0.1:${closedPorts[0]}`])).toBe(
+      `unreachable: Cannot connect to etcd at 127.0.0.1:${closedPorts[0]}: the connection was refused. Check the endpoint address, and make sure that etcd is running.`,
     );
   });
 
   it('names every endpoint if all refuse the connection', async () => {
-    const [a, b] = dead.map((port) => `127.0.0.1:${port}`);
+    const [a, b] = closedPorts.map((port) => `127.0.0.1:${port}`);
     expect(await open([`http://${a}`, `http://${b}`])).toBe(
       `unreachable: All 2 etcd endpoints (${a}, ${b}) failed. ` +
         `Cannot connect to etcd at ${a}: the connection was refused. ` +
@@ -63,7 +63,7 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
   });
 
   it('reports a server that is not etcd', async () => {
-    const host = `127.0.0.1:${portOf(web)}`;
+    const host = `127.0.0.1:${getPort(web)}`;
     expect(await open([`http://${host}`])).toBe(
       api === 'v2'
         ? `refused: The server at ${host} is not etcd (HTTP 200). Check the address and port of the endpoint.`
@@ -72,7 +72,7 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
   });
 
   it.each(['http', 'https'])('times out over %s if the host does not respond', async (scheme) => {
-    const host = `127.0.0.1:${portOf(silent)}`;
+    const host = `127.0.0.1:${getPort(silent)}`;
     const tls = trustedTls(certificates);
     const start = performance.now();
     expect(await open([`${scheme}://${host}`], { timeout: 700, tls })).toBe(
@@ -84,7 +84,7 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
   it.each([500, 2500])(
     'times out within %i ms even if two hosts do not respond',
     async (timeout) => {
-      const [a, b] = [`127.0.0.1:${portOf(silent)}`, `localhost:${portOf(silent)}`];
+      const [a, b] = [`127.0.0.1:${getPort(silent)}`, `localhost:${getPort(silent)}`];
       const start = performance.now();
       expect(await open([`http://${a}`, `http://${b}`], { timeout })).toBe(
         `timeout: All 2 etcd endpoints (${a}, ${b}) failed. ` +

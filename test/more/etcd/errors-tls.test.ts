@@ -16,7 +16,7 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-function hostOf(etcd: Etcd): string {
+function getHost(etcd: Etcd): string {
   return new URL(etcd.endpoints[0] ?? '').host;
 }
 
@@ -30,7 +30,7 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
     captureStoreError(openStore(createEtcdTestConnection([endpoint], { tls }), api));
 
   it.each(['127.0.0.1', 'localhost'])('works over mutual TLS to %s', async (host) => {
-    const endpoint = `https://${hostOf(good).replace('127.0.0.1', host)}`;
+    const endpoint = `https://${getHost(good).replace('127.0.0.1', host)}`;
     const { store, snapshot } = await openStore(
       createEtcdTestConnection([endpoint], { tls: trusted }),
       api,
@@ -51,16 +51,16 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
     const { cert, key } = files.client;
     const given = ca();
     expect(
-      await open(`https://${hostOf(good)}`, { cert, key, ...(given ? { ca: given } : {}) }),
+      await open(`https://${getHost(good)}`, { cert, key, ...(given ? { ca: given } : {}) }),
     ).toBe(
-      `tls-untrusted: Cannot connect to etcd at ${hostOf(good)}: its certificate is not signed by a trusted CA. Pass etcd's CA certificate with --cacert. Without that flag, only the system's CAs are trusted.`,
+      `tls-untrusted: Cannot connect to etcd at ${getHost(good)}: its certificate is not signed by a trusted CA. Pass etcd's CA certificate with --cacert. Without that flag, only the system's CAs are trusted.`,
     );
   });
 
   it.each(['127.0.0.1', 'localhost'])(
     'rejects a certificate that is not valid for %s',
     async (name) => {
-      const host = hostOf(misnamed).replace('127.0.0.1', name);
+      const host = getHost(misnamed).replace('127.0.0.1', name);
       expect(await open(`https://${host}`, trusted)).toBe(
         `tls-name: Cannot connect to etcd at ${host}: its certificate is not valid for this host name or IP address. Connect with a name that the certificate lists, or add this name to the certificate.`,
       );
@@ -68,8 +68,8 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
   );
 
   it('rejects an expired server certificate', async () => {
-    expect(await open(`https://${hostOf(expired)}`, trusted)).toBe(
-      `tls-expired: Cannot connect to etcd at ${hostOf(expired)}: its certificate has expired. Renew the server's certificate.`,
+    expect(await open(`https://${getHost(expired)}`, trusted)).toBe(
+      `tls-expired: Cannot connect to etcd at ${getHost(expired)}: its certificate has expired. Renew the server's certificate.`,
     );
   });
 
@@ -77,8 +77,8 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
     { what: 'no client certificate', client: () => ({}) },
     { what: 'a client certificate of another CA', client: () => files.untrustedClient },
   ])('with $what is refused', async ({ client }) => {
-    expect(await open(`https://${hostOf(good)}`, { ca: files.ca, ...client() })).toBe(
-      `tls-client-certificate: Cannot connect to etcd at ${hostOf(good)}: the server requires a client certificate from a CA that it trusts. Pass a client certificate with --cert and --key.`,
+    expect(await open(`https://${getHost(good)}`, { ca: files.ca, ...client() })).toBe(
+      `tls-client-certificate: Cannot connect to etcd at ${getHost(good)}: the server requires a client certificate from a CA that it trusts. Pass a client certificate with --cert and --key.`,
     );
   });
 
@@ -87,20 +87,20 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
     const day = new Date(new X509Certificate(readFileSync(cert)).validTo)
       .toISOString()
       .slice(0, 10);
-    expect(await open(`https://${hostOf(good)}`, { ca: files.ca, ...files.expiredClient })).toBe(
+    expect(await open(`https://${getHost(good)}`, { ca: files.ca, ...files.expiredClient })).toBe(
       `tls-client-certificate: The client certificate ${cert} expired on ${day}. Renew the client certificate.`,
     );
   });
 
   it('over http to an etcd with TLS suggests the correct scheme', async () => {
-    expect(await open(`http://${hostOf(good)}`, trusted)).toBe(
-      `tls-mismatch: Cannot connect to etcd at ${hostOf(good)}: the server requires TLS. Use https:// in the address.`,
+    expect(await open(`http://${getHost(good)}`, trusted)).toBe(
+      `tls-mismatch: Cannot connect to etcd at ${getHost(good)}: the server requires TLS. Use https:// in the address.`,
     );
   });
 
   it('over https to an etcd without TLS suggests the correct scheme', async () => {
-    expect(await open(`https://${hostOf(plain)}`, trusted)).toBe(
-      `tls-mismatch: Cannot connect to etcd at ${hostOf(plain)}: the server does not use TLS. Check the port, or use http:// in the address.`,
+    expect(await open(`https://${getHost(plain)}`, trusted)).toBe(
+      `tls-mismatch: Cannot connect to etcd at ${getHost(plain)}: the server does not use TLS. Check the port, or use http:// in the address.`,
     );
   });
 
@@ -113,7 +113,7 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
 
   describe('with TLS files that cannot be used', () => {
     const openGood = (changes: TlsFiles) =>
-      open(`https://${hostOf(good)}`, { ...trusted, ...changes });
+      open(`https://${getHost(good)}`, { ...trusted, ...changes });
 
     it('names a key that does not belong to the certificate', async () => {
       const { cert } = files.client;
@@ -158,7 +158,7 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
       const { cert, key } = files.client;
       const half = given === 'key' ? { key } : { cert };
       const missing = given === 'key' ? 'certificate' : 'key';
-      expect(await open(`https://${hostOf(good)}`, { ca: files.ca, ...half })).toBe(
+      expect(await open(`https://${getHost(good)}`, { ca: files.ca, ...half })).toBe(
         `tls-file: A client ${given} was specified without its ${missing}. Pass both --cert and --key.`,
       );
     });

@@ -181,9 +181,9 @@ describe('a file store whose file', () => {
   ])('%s is an error, and is left as it is', async (_, text, why) => {
     const file = newFile();
     writeFileSync(file, text);
-    const said = `bad-store: ${file} ${why}`;
-    expect(await captureStoreError(open(file).read())).toBe(said);
-    expect(await captureStoreError(open(file).write(NEW_CONFIG))).toBe(said);
+    const expectedError = `bad-store: ${file} ${why}`;
+    expect(await captureStoreError(open(file).read())).toBe(expectedError);
+    expect(await captureStoreError(open(file).write(NEW_CONFIG))).toBe(expectedError);
     expect(readFileSync(file, 'utf8')).toBe(text);
   });
 
@@ -222,8 +222,8 @@ describe('a file store whose file', () => {
 });
 
 function update(liveValue: string | undefined, revision: string | undefined): GuardedWrite {
-  const now = { liveValue: liveValue ?? null, revision: revision ?? null };
-  return { ...NEW_CONFIG, ...now, value: 'new' };
+  const current = { liveValue: liveValue ?? null, revision: revision ?? null };
+  return { ...NEW_CONFIG, ...current, value: 'new' };
 }
 
 async function kill({ child, exitCode: end }: WriterProcess): Promise<void> {

@@ -31,14 +31,14 @@ let count = 0;
 
 describe.each(APIS)('a watch of etcd %s', (api) => {
   const etcd = useEtcd({ v2: api === 'v2' });
-  const hand = createEtcdTestClient(etcd, api);
+  const externalClient = createEtcdTestClient(etcd, api);
 
   let prefix: string;
   let proxy: TcpProxy;
   let watch: WatchLog;
   const put = (name: string, value: string, ttl?: number) =>
-    hand.put(`${prefix}/${name}`, value, ttl);
-  const remove = (name: string) => hand.remove(`${prefix}/${name}`);
+    externalClient.put(`${prefix}/${name}`, value, ttl);
+  const remove = (name: string) => externalClient.remove(`${prefix}/${name}`);
 
   beforeEach(async () => {
     prefix = `/watched-${++count}`;
@@ -64,25 +64,25 @@ describe.each(APIS)('a watch of etcd %s', (api) => {
       [() => remove('config'), 'subnets/b=1'],
       [() => remove('subnets/b'), 'nothing'],
     ];
-    for (const [change, told] of steps) {
-      await hand.put(`${prefix}x/config`, 'another network');
+    for (const [change, expectedLine] of steps) {
+      await externalClient.put(`${prefix}x/config`, 'another network');
       await put('other', 'x');
       await change();
-      await watch.waitForLastLines(told);
+      await watch.waitForLastLines(expectedLine);
     }
-    expect(watch.lines).toEqual(steps.map(([, told]) => told));
+    expect(watch.lines).toEqual(steps.map(([, expectedLine]) => expectedLine));
   });
 
   it('is notified of changes by the store', async () => {
     const store = open(api, createEtcdTestConnection(etcd.endpoints, { prefix }));
     const end = new AbortController();
-    let times = 0;
+    let notificationCount = 0;
     const listening = store.listen?.(() => {
-      times += 1;
+      notificationCount += 1;
     }, end.signal);
     await waitUntil('the store to tell', async () => {
       await put('subnets/a', '2');
-      return times > 0;
+      return notificationCount > 0;
     });
     end.abort();
     await listening;
@@ -129,46 +129,46 @@ describe.each(APIS)('a watch of a cluster, etcd %s', { timeout: 60_000 }, (api) 
 
   const watchFirst = async () => {
     // The first member is the one that fails.
-    const hand = createEtcdTestClient(
+    const externalClient = createEtcdTestClient(
       { ...cluster, endpoints: cluster.endpoints.toReversed() },
       api,
     );
-    await hand.put('/site/config', '0');
+    await externalClient.put('/site/config', '0');
     const watch = await startWatchLog(open(api, createEtcdTestConnection(cluster.endpoints, SITE)));
-    await hand.put('/site/config', '1');
+    await externalClient.put('/site/config', '1');
     await watch.waitForLastLines('config=1');
-    return { hand, watch };
+    return { externalClient, watch };
   };
 
   it('silently switches to another member if its member is killed', async () => {
-    const { hand, watch } = await watchFirst();
+    const { externalClient, watch } = await watchFirst();
     cluster.members[0]?.signal('SIGKILL');
-    await putOnceLed(hand);
+    await putAfterElection(externalClient);
     await watch.waitForLastLines('config=2');
     await watch.stop();
-    expect(told(watch)).toEqual(['config=1', 'config=2']);
+    expect(listDistinctLines(watch)).toEqual(['config=1', 'config=2']);
   });
 
   it('switches to another member if its member freezes', async () => {
-    const { hand, watch } = await watchFirst();
+    const { externalClient, watch } = await watchFirst();
     cluster.members[0]?.signal('SIGSTOP');
-    await putOnceLed(hand);
+    await putAfterElection(externalClient);
     await watch.waitForLastLines('config=2');
     cluster.members[0]?.signal('SIGCONT');
     await watch.stop();
-    expect(told(watch)).toEqual(['config=1', 'config=2']);
+    expect(listDistinctLines(watch)).toEqual(['config=1', 'config=2']);
   });
 
   it('waits for a leader', async () => {
-    const { hand, watch } = await watchFirst();
+    const { externalClient, watch } = await watchFirst();
     const others = cluster.members.slice(1);
     for (const member of others) member.signal('SIGSTOP');
     await waitUntil('the loss', () => watch.lines.length > 1);
     for (const member of others) member.signal('SIGCONT');
-    await putOnceLed(hand);
+    await putAfterElection(externalClient);
     await watch.waitForLastLines('config=2');
     await watch.stop();
-    expect(told(watch)).toEqual([
+    expect(listDistinctLines(watch)).toEqual([
       'config=1',
       // Which one depends on what etcd was doing just then.
       expect.stringMatching(/^lost: (no-leader|timeout)$/),
@@ -178,12 +178,12 @@ describe.each(APIS)('a watch of a cluster, etcd %s', { timeout: 60_000 }, (api) 
   });
 
   /** A write that etcd was too late to acknowledge may have been repeated. */
-  const told = (watch: WatchLog) => [...new Set(watch.lines)];
+  const listDistinctLines = (watch: WatchLog) => [...new Set(watch.lines)];
 
-  /** Until a leader is elected, etcd refuses. */
-  const putOnceLed = (hand: EtcdTestClient) =>
+  /** Retries the write, because etcd rejects it until a leader is elected. */
+  const putAfterElection = (externalClient: EtcdTestClient) =>
     waitUntil('the cluster to take a write', async () => {
-      await hand.put('/site/config', '2');
+      await externalClient.put('/site/config', '2');
       return true;
     });
 });
@@ -220,7 +220,7 @@ describe.each(APIS)('a watch of etcd %s with users', (api) => {
     await watch.waitForLastLines('config=2');
     proxy.block();
     await watch.waitForLastLines('config=2', 'lost: closed');
-    if (api === 'v3') await tokenToExpire();
+    if (api === 'v3') await waitForTokenExpiry();
     put('3');
     proxy.cut();
     await watch.waitForLastLines('lost: closed', 'back', 'config=3');
@@ -228,7 +228,7 @@ describe.each(APIS)('a watch of etcd %s with users', (api) => {
   });
 
   /** A token made now is younger than the one that the watch has. */
-  async function tokenToExpire(): Promise<void> {
+  async function waitForTokenExpiry(): Promise<void> {
     const post = async (path: string, body: object, headers = {}) =>
       fetch(`${guarded.endpoints[0]}/v3/${path}`, {
         method: 'POST',
@@ -266,14 +266,14 @@ describe.each(APIS)('a watch of etcd %s behind TLS', (api) => {
   it('reports changes', async () => {
     const certificates = getTestCertificates();
     const secured = await startEtcd({ tls: certificates, v2: api === 'v2' });
-    const hand = createEtcdTestClient(secured, api);
-    await hand.put('/site/config', '1');
+    const externalClient = createEtcdTestClient(secured, api);
+    await externalClient.put('/site/config', '1');
     const connection = createEtcdTestConnection(secured.endpoints, {
       ...SITE,
       tls: trustedTls(certificates),
     });
     const watch = await startWatchLog(open(api, connection));
-    await hand.put('/site/config', '2');
+    await externalClient.put('/site/config', '2');
     await watch.waitForLastLines('config=2');
     await watch.stop();
     await secured.stop();

@@ -21,22 +21,22 @@ interface Scenario {
   before(device: BigIpSimulator): void;
 }
 
-const bare = () => undefined;
+const leaveUnconfigured = () => undefined;
 const RECORDS = { '5a:7d:2e:91:0c:44': '10.1.10.151', '86:a8:e1:95:5e:cf': '10.1.10.152' };
 
-const UNITS = ['apply', '--only', 'bigip', '--yes'];
+const APPLY_BIGIPS = ['apply', '--only', 'bigip', '--yes'];
 
 const SCENARIOS: readonly Scenario[] = [
-  { name: 'apply', args: ['apply', '--yes'], before: bare },
+  { name: 'apply', args: ['apply', '--yes'], before: leaveUnconfigured },
   {
     name: 'apply on a unit of a pair',
-    args: [...UNITS, '--disable-configsync'],
+    args: [...APPLY_BIGIPS, '--disable-configsync'],
     options: { peer: 'bigip-2.example.com' },
-    before: bare,
+    before: leaveUnconfigured,
   },
   {
     name: 'apply in place',
-    args: UNITS,
+    args: APPLY_BIGIPS,
     before: (device) =>
       configureVxlanManually(device, {
         port: 4789,
@@ -50,7 +50,7 @@ const SCENARIOS: readonly Scenario[] = [
     before: (device) =>
       configureVxlanManually(device, { key: 7, floodingType: 'multipoint', records: RECORDS }),
   },
-  { name: 'apply without CIS', args: ['apply', '--yes'], cis: false, before: bare },
+  { name: 'apply without CIS', args: ['apply', '--yes'], cis: false, before: leaveUnconfigured },
   {
     name: 'remove',
     args: ['remove', 'bigip-1', '--yes'],
@@ -58,7 +58,7 @@ const SCENARIOS: readonly Scenario[] = [
   },
 ];
 
-/** What becomes of one write: whether it arrives, whether its answer does, and whether the program lives on. */
+/** A failure of one write: whether the BIG-IP performs it, how it responds, and whether the process is killed. */
 interface Fault {
   readonly name: string;
   readonly kills: boolean;
@@ -77,8 +77,8 @@ const FAULTS: readonly Fault[] = [
   { name: 'refused', kills: false, answer: 'role' },
 ];
 
-/** What belongs to others on the same unit. */
-function addForeign(device: BigIpSimulator): void {
+/** Adds objects that belong to other users of the BIG-IP. */
+function addForeignObjects(device: BigIpSimulator): void {
   const partition = 'Common';
   device.put('net/tunnels/vxlan', {
     name: 'vx',
@@ -109,8 +109,8 @@ function addForeign(device: BigIpSimulator): void {
 
 const VOLATILE = ['generation', 'selfLink', 'ifIndex'];
 
-/** Everything that a unit holds, by name, without what counts its changes. */
-function stateOf(device: BigIpSimulator): Record<string, unknown> {
+/** Returns all objects of a BIG-IP by name, without the fields that change with each write. */
+function readState(device: BigIpSimulator): Record<string, unknown> {
   const collections = [
     'net/tunnels/vxlan',
     'net/tunnels/tunnel',
@@ -118,28 +118,31 @@ function stateOf(device: BigIpSimulator): Record<string, unknown> {
     'net/arp',
     'net/fdb/tunnel/~Common~other/records',
   ];
-  const has = device.list('net/tunnels/tunnel').some(({ name }) => name === 'fl-tunnel');
-  const all = [...collections, ...(has ? ['net/fdb/tunnel/~Common~fl-tunnel/records'] : [])];
-  const objects = all.flatMap((collection) =>
+  const hasTunnel = device.list('net/tunnels/tunnel').some(({ name }) => name === 'fl-tunnel');
+  const allCollections = [
+    ...collections,
+    ...(hasTunnel ? ['net/fdb/tunnel/~Common~fl-tunnel/records'] : []),
+  ];
+  const objects = allCollections.flatMap((collection) =>
     device.list(collection).map((object) => {
-      const kept = Object.entries(object).filter(
+      const stableFields = Object.entries(object).filter(
         ([name]) => !VOLATILE.includes(name) && !name.endsWith('Reference'),
       );
-      return [`${collection} ${object['name']}`, Object.fromEntries(kept)] as const;
+      return [`${collection} ${object['name']}`, Object.fromEntries(stableFields)] as const;
     }),
   );
   return { ...Object.fromEntries(objects), configsync: device.db('iptunnel.configsync') };
 }
 
-const isForeign = (key: string) => / (vx|other|o|theirs|02:00:00:00:00:99)$/.test(key);
+const isForeign = (key: string) => / (vx|expected|o|theirs|02:00:00:00:00:99)$/.test(key);
 
-function foreignOf(device: BigIpSimulator): string {
-  const all = Object.entries(stateOf(device)).filter(([key]) => isForeign(key));
-  return JSON.stringify(all.toSorted());
+function readForeignObjects(device: BigIpSimulator): string {
+  const foreignObjects = Object.entries(readState(device)).filter(([key]) => isForeign(key));
+  return JSON.stringify(foreignObjects.toSorted());
 }
 
-const isWrite = ({ method, path: at }: { method: string; path: string }) =>
-  method !== 'GET' && !/authn|authz|util\/bash/.test(at);
+const isWrite = ({ method, path: requestPath }: { method: string; path: string }) =>
+  method !== 'GET' && !/authn|authz|util\/bash/.test(requestPath);
 
 interface Staged {
   readonly device: BigIpSimulator;
@@ -148,7 +151,7 @@ interface Staged {
 
 async function stage({ options, before, cis }: Scenario): Promise<Staged> {
   const device = await startBigIp({ macs: TUNNEL_MACS, macDelay: 0, ...options });
-  addForeign(device);
+  addForeignObjects(device);
   before(device);
   const text = bigipSiteYaml([device]).replace(
     '    management',
@@ -160,29 +163,30 @@ async function stage({ options, before, cis }: Scenario): Promise<Staged> {
 
 /** Runs a scenario in which one write, counted from 0, meets a fault. */
 async function runWith({ device, site }: Staged, { args }: Scenario, number: number, fault: Fault) {
-  let seen = 0;
-  const words = [...args, '--timeout', '5s'];
+  let writeCount = 0;
+  const commandLine = [...args, '--timeout', '5s'];
   // Only a process can be killed.
-  const running = fault.kills ? site.start(words) : null;
-  device.before(async ({ method, path: at }) => {
-    if (!isWrite({ method, path: at }) || seen++ !== number) return;
+  const running = fault.kills ? site.start(commandLine) : null;
+  device.before(async ({ method, path: requestPath }) => {
+    if (!isWrite({ method, path: requestPath }) || writeCount++ !== number) return;
     const { answer, afterwards = false, kills } = fault;
-    if (answer !== undefined) device.fail({ method, path: at, answer, afterwards });
+    if (answer !== undefined) device.fail({ method, path: requestPath, answer, afterwards });
     if (!kills) return;
     running?.child.kill('SIGKILL');
     await running?.result;
   });
-  const result = await (running?.result ?? site.run(words, { clock: new FastForwardClock() }));
+  const result = await (running?.result ??
+    site.run(commandLine, { clock: new FastForwardClock() }));
   device.before(null);
   return result;
 }
 
 /** The unit after a reboot, and the lease, which must be those of an undisturbed run. */
-function endOf({ device, site }: Staged): string {
+function readFinalState({ device, site }: Staged): string {
   device.reboot();
   const store = JSON.parse(readFileSync(path.join(site.folder, 'store.json'), 'utf8'));
   const leases = Object.keys(store.keys).toSorted();
-  return JSON.stringify([Object.entries(stateOf(device)).toSorted(), leases]);
+  return JSON.stringify([Object.entries(readState(device)).toSorted(), leases]);
 }
 
 interface Point {
@@ -192,31 +196,37 @@ interface Point {
 
 async function checkPoint(
   failures: string[],
-  where: string,
+  description: string,
   scenario: Scenario,
   { number, fault }: Point,
-  wanted: string,
+  expectedState: string,
 ): Promise<void> {
-  const made = await stage(scenario);
-  const foreign = foreignOf(made.device);
-  const first = await runWith(made, scenario, number, fault);
-  // Who is killed gives nothing back; a token that the device forgot is not there to be given back.
-  const keeps = fault.kills || fault.answer === '401-dead-token';
-  if (!keeps && made.device.tokens.size > 0) failures.push(`${where}: a token is left`);
-  if (first.stderr.includes('Unexpected error')) failures.push(`${where}: ${first.stderr}`);
-  const again = await made.site.run(scenario.args);
-  if (foreignOf(made.device) !== foreign) failures.push(where);
-  const end = endOf(made);
-  if (end !== wanted || again.code !== 0) {
-    failures.push(`${where}: ${again.code} ${again.stderr}${differing(end, wanted)}`);
+  const staged = await stage(scenario);
+  const foreign = readForeignObjects(staged.device);
+  const firstRun = await runWith(staged, scenario, number, fault);
+  // A killed process cannot delete its token, and neither can a process whose token was rejected.
+  const mayLeaveToken = fault.kills || fault.answer === '401-dead-token';
+  if (!mayLeaveToken && staged.device.tokens.size > 0)
+    failures.push(`${description}: a token is left`);
+  if (firstRun.stderr.includes('Unexpected error'))
+    failures.push(`${description}: ${firstRun.stderr}`);
+  const secondRun = await staged.site.run(scenario.args);
+  if (readForeignObjects(staged.device) !== foreign) failures.push(description);
+  const end = readFinalState(staged);
+  if (end !== expectedState || secondRun.code !== 0) {
+    failures.push(
+      `${description}: ${secondRun.code} ${secondRun.stderr}${describeDifference(end, expectedState)}`,
+    );
   }
-  await made.device.stop();
+  await staged.device.stop();
 }
 
 /** Where two texts begin to differ. */
-function differing(one: string, other: string): string {
-  const at = [...one].findIndex((letter, i) => letter !== other[i]);
-  return at < 0 ? '' : `${one.slice(at, at + 200)} instead of ${other.slice(at, at + 200)}`;
+function describeDifference(actual: string, expected: string): string {
+  const offset = [...actual].findIndex((letter, i) => letter !== expected[i]);
+  return offset < 0
+    ? ''
+    : `${actual.slice(offset, offset + 200)} instead of ${expected.slice(offset, offset + 200)}`;
 }
 
 describe('a failed write to a BIG-IP', () => {
@@ -228,17 +238,17 @@ describe('a failed write to a BIG-IP', () => {
       const clean = await stage(scenario);
       expect(await clean.site.run(scenario.args)).toEndWith(0);
       const writes = clean.device.requests.filter(isWrite).length;
-      const wanted = endOf(clean);
+      const expectedState = readFinalState(clean);
       await clean.device.stop();
-      // Every fault befalls every write, or each another one.
+      // A full run injects every fault into every write. Otherwise, the faults are spread over the writes.
       const points = FAULTS.flatMap((fault, i) => {
         const numbers = Array.from({ length: writes }, (_, number) => number);
-        const one = Math.floor(((i + 0.5) * writes) / FAULTS.length);
-        return (FULL ? numbers : [one]).map((number) => ({ number, fault }));
+        const sampledWrite = Math.floor(((i + 0.5) * writes) / FAULTS.length);
+        return (FULL ? numbers : [sampledWrite]).map((number) => ({ number, fault }));
       });
       for (const point of points) {
-        const where = `${scenario.name}: write ${point.number + 1} of ${writes} ${point.fault.name}`;
-        await checkPoint(failures, where, scenario, point, wanted);
+        const description = `${scenario.name}: write ${point.number + 1} of ${writes} ${point.fault.name}`;
+        await checkPoint(failures, description, scenario, point, expectedState);
       }
       expect(failures).toEqual([]);
     },

@@ -16,15 +16,15 @@ import { freePorts } from '../../support/network/ports.ts';
 import { DEFAULT_SITE_YAML } from '../../support/sites.ts';
 import { waitUntil } from '../../support/wait.ts';
 
-const ALL = [21, 22, 23];
+const NODE_NUMBERS = [21, 22, 23];
 
 let cluster: FakeCluster;
 let clock: FastForwardClock;
 beforeEach(async () => {
   clock = new FastForwardClock();
   cluster = await startCluster(
-    ALL.map((n) => nodeObject(n)),
-    ALL,
+    NODE_NUMBERS.map((n) => nodeObject(n)),
+    NODE_NUMBERS,
   );
 });
 afterEach(() => cluster.api.stop());
@@ -36,9 +36,9 @@ describe('a failing API server', () => {
   it('is retried after the delay in Retry-After', async () => {
     cluster.api.fail({ verb: 'list', times: 1, answer: 429, retryAfter: 1 });
     cluster.api.fail({ verb: 'patch', times: 3, answer: 503 });
-    const began = clock.monotonicMs();
+    const startedAt = clock.monotonicMs();
     expect(await apply()).toEndWith(0);
-    expect(clock.monotonicMs() - began).toBeGreaterThan(1_000);
+    expect(clock.monotonicMs() - startedAt).toBeGreaterThan(1_000);
     expect(clock.sleeps[0]).toBeGreaterThanOrEqual(1_000);
     expect(cluster.annotations()['node-22']).toEqual(expectedNodeAnnotations(22));
   });
@@ -67,10 +67,10 @@ describe('a failing API server', () => {
 
   it('may expire a continue token, after which the list is restarted', async () => {
     await cluster.api.stop();
-    const many = Array.from({ length: 600 }, (_, n) => n + 1);
+    const nodeNumbers = Array.from({ length: 600 }, (_, n) => n + 1);
     cluster = await startCluster(
-      many.map((n) => nodeObject(n)),
-      many,
+      nodeNumbers.map((n) => nodeObject(n)),
+      nodeNumbers,
     );
     let pages = 0;
     cluster.api.before(({ verb }) => {
@@ -88,14 +88,14 @@ describe('a failing API server', () => {
 describe('a Node that has changed since it was read', () => {
   it('is patched after a status update, but not after another client changed its annotations', async () => {
     const { store } = cluster.api;
-    const theirs = expectedNodeAnnotations(22, '02:00:00:00:00:01');
+    const foreignAnnotations = expectedNodeAnnotations(22, '02:00:00:00:00:01');
     let isFirst = true;
     cluster.api.before(({ verb }) => {
       if (verb !== 'patch' || !isFirst) return;
       isFirst = false;
       const kubelet = store.get('node-21');
       store.update({ ...kubelet, status: { ...(kubelet['status'] as object), phase: 'x' } });
-      store.update(nodeObject(22, { annotations: theirs }));
+      store.update(nodeObject(22, { annotations: foreignAnnotations }));
       store.remove('node-23');
     });
     expect(await apply()).toEndWith(1, {
@@ -107,7 +107,7 @@ describe('a Node that has changed since it was read', () => {
     });
     expect(cluster.annotations()).toEqual({
       'node-21': expectedNodeAnnotations(21),
-      'node-22': theirs,
+      'node-22': foreignAnnotations,
     });
   });
 });
@@ -130,21 +130,21 @@ describe('a run that is killed between two patches', () => {
     const { signal } = await running.result;
     await waitUntil('every request to be answered', () => patches >= 3);
     cluster.api.before(null);
-    const between = cluster.annotations();
+    const annotationsAfterKill = cluster.annotations();
     expect(await apply()).toEndWith(0);
     expect(signal).toBe('SIGKILL');
-    for (const n of ALL)
+    for (const n of NODE_NUMBERS)
       expect([INITIAL_NODE_ANNOTATIONS, expectedNodeAnnotations(n)]).toContainEqual(
-        between[`node-${n}`],
+        annotationsAfterKill[`node-${n}`],
       );
     expect(Object.values(cluster.annotations())).toEqual(
-      ALL.map((n) => expectedNodeAnnotations(n)),
+      NODE_NUMBERS.map((n) => expectedNodeAnnotations(n)),
     );
   });
 });
 
 describe('a kubeconfig', () => {
-  const own = () => readFileSync(cluster.api.kubeconfig('annotator'), 'utf8');
+  const readKubeconfig = () => readFileSync(cluster.api.kubeconfig('annotator'), 'utf8');
   const applyWith = (kubeconfig: string, ...args: string[]) => {
     const files = {
       'flannel-bigip.yaml': DEFAULT_SITE_YAML,
@@ -163,15 +163,17 @@ describe('a kubeconfig', () => {
     const server = what.startsWith('where')
       ? `https://127.0.0.1:${port}`
       : 'https://api.invalid:6443';
-    expect(await applyWith(own().replaceAll(cluster.api.url, server))).toEndWith(1, {
+    expect(await applyWith(readKubeconfig().replaceAll(cluster.api.url, server))).toEndWith(1, {
       stderr: [`Cannot connect to the API server at ${new URL(server).host}: ${message}`],
     });
   });
 
   it('may have wrong credentials, which are not shown', async () => {
-    const right = own();
-    const [token = ''] = /token-annotator-[\w-]+/.exec(right) ?? [];
-    expect(await applyWith(right.replace(token, `${token}-wrong`), '--verbose')).toEndWith(1, {
+    const validKubeconfig = readKubeconfig();
+    const [token = ''] = /token-annotator-[\w-]+/.exec(validKubeconfig) ?? [];
+    expect(
+      await applyWith(validKubeconfig.replace(token, `${token}-wrong`), '--verbose'),
+    ).toEndWith(1, {
       stderr: ['did not authenticate the user', expect.not.stringContaining(token)],
     });
   });

@@ -39,7 +39,7 @@ export abstract class EtcdTestClient implements ExternalStoreClient {
     const { tls } = etcd;
     if (!tls) return;
     // etcd's JSON gateway rejects client certificates that have a common name.
-    const { cert, key } = issueClientCertificate(tls, '/O=hand');
+    const { cert, key } = issueClientCertificate(tls, '/O=external-client');
     const connect = { ca: readFileSync(tls.ca), cert: readFileSync(cert), key: readFileSync(key) };
     this.#dispatcher = new Agent({ connect });
   }

@@ -40,9 +40,9 @@ export async function startWatchLog(store: KeyStore): Promise<WatchLog> {
   return {
     lines,
     waitForLastLines: (...expectedLines) =>
-      waitUntil(`the watch to tell ${expectedLines.join(', ')}`, () => {
+      waitUntil(`the watch to report ${expectedLines.join(', ')}`, () => {
         if (lines.slice(-expectedLines.length).join('\n') === expectedLines.join('\n')) return true;
-        throw new Error(`it told ${lines.join(', ')}`);
+        throw new Error(`it reported ${lines.join(', ')}`);
       }),
     end,
     async stop() {

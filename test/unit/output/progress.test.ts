@@ -7,7 +7,7 @@ import {
 } from '../../../src/output/terminal/progress.ts';
 
 /** A standard error that keeps what is written, as lines that are drawn over one another. */
-function screenOf({ isTTY = true, columns = 100, env = {} } = {}) {
+function createScreen({ isTTY = true, columns = 100, env = {} } = {}) {
   const stream = Object.assign(new PassThrough(), { isTTY, columns });
   const drawn = () => String(stream.read() ?? '').split('\r\u001b[K');
   return { screen: { stderr: stream, env }, drawn };
@@ -30,7 +30,7 @@ afterEach(() => {
 
 describe('the progress of many steps', () => {
   it('appears after a second, redraws at most ten times a second, and is erased', () => {
-    const { screen, drawn } = screenOf();
+    const { screen, drawn } = createScreen();
     const progress = new ProgressBar(screen, 'Writing', 50);
     for (let done = 1; done <= 50; done++) {
       progress.update(done);
@@ -50,7 +50,7 @@ describe('the progress of many steps', () => {
     ['a pipe', { isTTY: false }],
     ['a dumb terminal', { env: { TERM: 'dumb' } }],
   ])('is not shown on %s', (_, options) => {
-    const { screen, drawn } = screenOf(options);
+    const { screen, drawn } = createScreen(options);
     const progress = new ProgressBar(screen, 'Writing', 2);
     vi.advanceTimersByTime(5_000);
     progress.update(1);
@@ -64,7 +64,7 @@ describe('the progress of many steps', () => {
     [60, 'Copying to the other store 7 of 15'],
     [20, 'Copying to the othe'],
   ])('never wraps: %i columns', (columns, line) => {
-    const { screen, drawn } = screenOf({ columns });
+    const { screen, drawn } = createScreen({ columns });
     const progress = new ProgressBar(screen, 'Copying to the other store', 15);
     progress.update(7);
     vi.advanceTimersByTime(1_000);
@@ -76,7 +76,7 @@ describe('the progress of many steps', () => {
 
 describe('a wait', () => {
   it('shows the elapsed seconds, and is erased afterwards', async () => {
-    const { screen, drawn } = screenOf();
+    const { screen, drawn } = createScreen();
     const { promise, resolve } = pending<string>();
     let what = 'Waiting';
     const waiting = showWhileWaiting(screen, () => what, promise);
@@ -92,16 +92,16 @@ describe('a wait', () => {
   });
 
   it('passes an error on unchanged', async () => {
-    const { screen } = screenOf();
+    const { screen } = createScreen();
     await expect(
       showWhileWaiting(screen, 'Waiting', Promise.reject(new Error('gone'))),
     ).rejects.toThrow('gone');
   });
 
   it('does not overwrite a prompt or another progress line', async () => {
-    const { screen, drawn } = screenOf();
+    const { screen, drawn } = createScreen();
     const [outer, inner, question] = [pending<void>(), pending<void>(), pending<void>()];
-    const all = [
+    const waits = [
       showWhileWaiting(screen, 'outer', outer.promise),
       showWhileWaiting(screen, 'inner', inner.promise),
     ];
@@ -114,7 +114,7 @@ describe('a wait', () => {
     expect(drawn()).toEqual(['', 'outer (4 s)']);
     outer.resolve();
     inner.resolve();
-    await Promise.all(all);
+    await Promise.all(waits);
     expect(drawn()).toEqual(['', '']);
   });
 });

@@ -15,19 +15,19 @@ const LEASE = `${PREFIX}/subnets/10.244.1.0-24`;
 const OTHER = `${PREFIX}/subnets/10.244.100.0-24`;
 
 /** A store on a file with this text, and the file's name. */
-function storeOf(text: string, prefix = PREFIX) {
+function createStore(text: string, prefix = PREFIX) {
   const file = `${temporaryFolder({ dump: text })}/dump`;
   return { file, store: new FileStore(file, prefix, 1_000, systemClock) };
 }
 
 async function valuesIn(text: string, prefix?: string) {
-  const { config, leases } = await storeOf(text, prefix).store.read();
+  const { config, leases } = await createStore(text, prefix).store.read();
   return Object.fromEntries(
-    [config, ...leases].flatMap((one) => (one ? [[one.key, one.value]] : [])),
+    [config, ...leases].flatMap((entry) => (entry ? [[entry.key, entry.value]] : [])),
   );
 }
 
-const lines = (...all: string[]) => all.map((line) => `${line}\n`).join('');
+const lines = (...texts: string[]) => texts.map((line) => `${line}\n`).join('');
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 const answer = (revision: number, ...pairs: [key: string, value: string][]) =>
   JSON.stringify({
@@ -121,7 +121,7 @@ describe('a dump is read from', () => {
   });
 
   it('plain text, in which a lease expires if flanneld has written it', async () => {
-    const { leases } = await storeOf(lines(LEASE, NODE, OTHER, BIGIP)).store.read();
+    const { leases } = await createStore(lines(LEASE, NODE, OTHER, BIGIP)).store.read();
     expect(leases.map(({ expires }) => expires)).toEqual([true, false]);
   });
 });
@@ -237,12 +237,12 @@ describe('rejects a dump that', () => {
     ],
     ['has a time that is text', v2({ ttl: '1' }), 'v2 dump: it contains an invalid key or folder'],
   ])('%s', async (_, text, why) => {
-    expect(await captureStoreError(storeOf(text).store.read())).toMatch(why);
+    expect(await captureStoreError(createStore(text).store.read())).toMatch(why);
   });
 });
 
 it('rejects a binary etcd snapshot, and explains how to create a dump', async () => {
-  const { file, store } = storeOf('');
+  const { file, store } = createStore('');
   writeFileSync(file, Buffer.from('0000000000000000edda0ced', 'hex'));
   expect(await captureStoreError(store.read())).toMatch(
     /is not UTF-8 text.*etcdctl get --prefix PREFIX/,
@@ -250,7 +250,7 @@ it('rejects a binary etcd snapshot, and explains how to create a dump', async ()
 });
 
 it('a file that is too large for a dump is rejected before it is read', async () => {
-  const { file, store } = storeOf('');
+  const { file, store } = createStore('');
   truncateSync(file, 300 * 1024 * 1024);
   expect(await captureStoreError(store.read())).toContain('is larger than 256 MiB');
 });

@@ -9,25 +9,25 @@ import type { Clock } from '../../../../src/util/clock.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { FastForwardClock } from '../../../support/fast-forward-clock.ts';
 
-const clientOf = (clock: Clock = new FastForwardClock()) =>
+const createClient = (clock: Clock = new FastForwardClock()) =>
   new KubernetesClient({ server: 'https://10.1.10.2' } as LoadedKubeconfig, 500, clock);
 
 it('retries of a request share one deadline', async () => {
-  const client = clientOf();
+  const client = createClient();
   const limits = vi.spyOn(client.clock, 'timeoutSignal');
   vi.spyOn(client.requests, 'send').mockImplementation(async ({ signal }) => {
     signal(false);
     throw new HttpStatusError(503, {}, '');
   });
   await expect(client.getNode('node-11')).rejects.toThrow('HTTP 503');
-  const given = limits.mock.calls.map(([time]) => time);
-  expect(given.length).toBeGreaterThan(1);
-  expect(given).toEqual([...new Set(given)].toSorted((a, b) => b - a));
+  const timeouts = limits.mock.calls.map(([time]) => time);
+  expect(timeouts.length).toBeGreaterThan(1);
+  expect(timeouts).toEqual([...new Set(timeouts)].toSorted((a, b) => b - a));
 });
 
 it('the timeout of a request restarts after a new login', async () => {
   const clock = new FakeClock();
-  const client = clientOf(clock);
+  const client = createClient(clock);
   const limits = vi.spyOn(clock, 'timeoutSignal');
   vi.spyOn(client.requests, 'send').mockImplementation(async ({ signal }) => {
     signal(false);
@@ -40,7 +40,7 @@ it('the timeout of a request restarts after a new login', async () => {
 });
 
 it('reads Calico blocks from the CRDs if the Calico API server is down', async () => {
-  const client = clientOf();
+  const client = createClient();
   const send = vi.spyOn(client.requests, 'send').mockImplementation(async ({ path }) => {
     if (path === '/apis/projectcalico.org/v3') {
       throw new HttpStatusError(503, {}, 'service unavailable\n');

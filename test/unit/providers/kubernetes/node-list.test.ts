@@ -14,7 +14,7 @@ const TEXT = JSON.stringify({
   status: {},
 });
 
-function placeOf(file: string, content: Buffer) {
+function createProvider(file: string, content: Buffer) {
   const cwd = temporaryFolder();
   writeFileSync(path.join(cwd, 'nodes.json'), content);
   utimesSync(path.join(cwd, 'nodes.json'), 0, new Date('2026-01-01T00:00:00Z'));
@@ -26,15 +26,15 @@ it.each([
   ['a file', 'nodes.json', Buffer.from(TEXT), 'nodes.json, written 3 days ago'],
   ['standard input', '-', Buffer.from(TEXT), 'standard input'],
 ])('Nodes can be read repeatedly from %s', async (_, file, content, at) => {
-  const place = placeOf(file, content);
-  await place.read();
-  const nodes = await place.read();
-  expect({ nodes: nodes.map(({ name }) => name), at: place.at }).toEqual({
+  const provider = createProvider(file, content);
+  await provider.read();
+  const nodes = await provider.read();
+  expect({ nodes: nodes.map(({ name }) => name), at: provider.at }).toEqual({
     nodes: ['node-11'],
     at,
   });
 });
 
 it('the location of a Node list omits its age until the file is read', () => {
-  expect(placeOf('nodes.json', Buffer.from(TEXT)).at).toBe('nodes.json');
+  expect(createProvider('nodes.json', Buffer.from(TEXT)).at).toBe('nodes.json');
 });

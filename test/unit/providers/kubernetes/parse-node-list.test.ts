@@ -17,7 +17,7 @@ const JSON_TEXT = JSON.stringify(LIST, null, 4);
 const YAML_TEXT = stringify(LIST, { indentSeq: false });
 
 const named = (kind: string) => ({ kind, metadata: { name: 'node-11' } });
-const listOf = (parts: object) => JSON.stringify({ ...LIST, ...parts });
+const formatList = (parts: object) => JSON.stringify({ ...LIST, ...parts });
 
 it.each([
   ['JSON', JSON_TEXT],
@@ -40,7 +40,7 @@ it.each([
     'escaped JSON in an HTML page',
     `<p>Nodes:</p>\n<pre class="json"><code>${JSON_TEXT.replaceAll('"', '&quot;')}</code></pre>`,
   ],
-  ['JSON with <pre> in a value', listOf({ metadata: { note: '<pre>text</pre>' } })],
+  ['JSON with <pre> in a value', formatList({ metadata: { note: '<pre>text</pre>' } })],
   [
     'a one-line array that mentions kubectl',
     `${JSON.stringify(ITEMS.map((item) => ({ ...item, note: 'kubectl' })))}\n`,
@@ -48,11 +48,13 @@ it.each([
   ['YAML below its command', `PS C:\\> kubectl get nodes -o yaml\n${YAML_TEXT}`],
   [
     'a NodeList of the API server',
-    listOf({ kind: 'NodeList', items: ITEMS.map(({ kind: _, ...rest }) => rest) }),
+    formatList({ kind: 'NodeList', items: ITEMS.map(({ kind: _, ...rest }) => rest) }),
   ],
   [
     'a list with the objects of CNI plugins and EndpointSlices',
-    listOf({ items: [...ITEMS, ...['CiliumNode', 'BlockAffinity', 'EndpointSlice'].map(named)] }),
+    formatList({
+      items: [...ITEMS, ...['CiliumNode', 'BlockAffinity', 'EndpointSlice'].map(named)],
+    }),
   ],
 ])('Nodes are read from %s', (_, text) => {
   const { nodes } = parseNodeList(text, 'nodes.json');
@@ -93,7 +95,7 @@ it.each([
 
 it('a list without EndpointSlices says how to get them', () => {
   const items = [...ITEMS, named('CiliumNode')];
-  expect(parseNodeList(listOf({ items }), 'nodes.json').pods).toMatch(
+  expect(parseNodeList(formatList({ items }), 'nodes.json').pods).toMatch(
     /^nodes\.json contains no EndpointSlices\. .*kubectl get nodes,ciliumnodes\S*,endpointslices -A /,
   );
 });
@@ -106,7 +108,7 @@ it("reads flannel's ConfigMap and CIS Deployments, and ignores unrelated kinds",
     spec: { template: { spec: { containers: [{ image: 'f5networks/k8s-bigip-ctlr:2.18.1' }] } } },
   };
   const items = [...ITEMS, named('Service'), named('ConfigMap'), configMap('{}'), cis];
-  expect(parseNodeList(listOf({ items }), 'nodes.json')).toMatchObject({
+  expect(parseNodeList(formatList({ items }), 'nodes.json')).toMatchObject({
     nodes: { length: ITEMS.length },
     flannelConfig: '{}',
     cisDeployments: [{ version: '2.18.1' }],
@@ -115,11 +117,11 @@ it("reads flannel's ConfigMap and CIS Deployments, and ignores unrelated kinds",
 
 it('uses no network config if several ConfigMaps differ', () => {
   const items = [...ITEMS, configMap('{}'), configMap('{"Network":"10.244.0.0/16"}')];
-  expect(parseNodeList(listOf({ items }), 'nodes.json').flannelConfig).toBeUndefined();
+  expect(parseNodeList(formatList({ items }), 'nodes.json').flannelConfig).toBeUndefined();
 });
 
 it('an empty Node list is accepted', () => {
-  expect(parseNodeList(listOf({ items: [] }), 'nodes.json').nodes).toEqual([]);
+  expect(parseNodeList(formatList({ items: [] }), 'nodes.json').nodes).toEqual([]);
 });
 
 const TABLE =
@@ -147,21 +149,25 @@ it.each([
   ['broken YAML', 'items: "', 'is not valid YAML. A closing quote (") is missing'],
   [
     'Pods',
-    listOf({ kind: 'PodList', items: [{ status: {} }] }),
+    formatList({ kind: 'PodList', items: [{ status: {} }] }),
     'contains unexpected objects of kind Pod',
   ],
-  ['a List of Pods', listOf({ items: [{ kind: 'Pod', status: {} }] }), 'contains no Nodes'],
-  ['a list of pods by Service', listOf({ items: [named('EndpointSlice')] }), 'contains no Nodes'],
+  ['a List of Pods', formatList({ items: [{ kind: 'Pod', status: {} }] }), 'contains no Nodes'],
+  [
+    'a list of pods by Service',
+    formatList({ items: [named('EndpointSlice')] }),
+    'contains no Nodes',
+  ],
   ['a list of nothing', '{"items":[]}', 'contains no Nodes'],
   ['other JSON', '{"Network": "10.244.0.0/16"}', 'contains no Nodes'],
   [
     'Nodes without status',
-    listOf({ items: [{ kind: 'Node', metadata: { name: 'node-11' } }] }),
+    formatList({ items: [{ kind: 'Node', metadata: { name: 'node-11' } }] }),
     'contains Nodes without a status, so their IP addresses are unknown',
   ],
   [
     'a Node without a name',
-    listOf({ items: [{ ...node(11), metadata: {} }] }),
+    formatList({ items: [{ ...node(11), metadata: {} }] }),
     'contains a Node without a name',
   ],
   [
@@ -171,12 +177,12 @@ it.each([
   ],
   [
     'one page',
-    listOf({ metadata: { continue: 'eyJ2' } }),
+    formatList({ metadata: { continue: 'eyJ2' } }),
     'contains only one page of a paginated Node list',
   ],
   [
     'a Node with a wrong type',
-    listOf({ items: [{ ...node(11), status: { addresses: 'none' } }] }),
+    formatList({ items: [{ ...node(11), status: { addresses: 'none' } }] }),
     'is corrupt',
   ],
 ])('%s is rejected', (_, text, message) => {
@@ -255,6 +261,6 @@ it.each<[what: string, kubelet: string, items: readonly object[], found: unknown
     ),
   ],
 ])('external gateways are read from a list with %s', (_, kubelet, items, found) => {
-  const text = listOf({ items: [ofOvn(kubelet), ...items] });
+  const text = formatList({ items: [ofOvn(kubelet), ...items] });
   expect(parseNodeList(text, 'nodes.json').waysOut).toEqual(found);
 });

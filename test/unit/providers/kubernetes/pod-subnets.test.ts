@@ -96,21 +96,21 @@ it('a Node without CNI annotations does not confirm the declared CNI plugin', ()
 });
 
 it("Calico's addresses of a Node come before the others", () => {
-  const all = ['172.30.0.1', 'fd00:1::1', '10.1.10.1'];
-  expect(nodeRead('calico', CALICO)?.internalIPs).toEqual(all);
+  const addresses = ['172.30.0.1', 'fd00:1::1', '10.1.10.1'];
+  expect(nodeRead('calico', CALICO)?.internalIPs).toEqual(addresses);
 });
 
 describe('a Calico block that a node is releasing', () => {
-  const left = { name: 'a', node: 'node-1', subnets: [], legacySubnets: ['10.48.0.0/26'] };
-  const taken = { name: 'b', node: 'node-2', subnets: ['10.48.0.0/26'] };
+  const releasedBlock = { name: 'a', node: 'node-1', subnets: [], legacySubnets: ['10.48.0.0/26'] };
+  const claimedBlock = { name: 'b', node: 'node-2', subnets: ['10.48.0.0/26'] };
 
   it('belongs to that node until another node claims it', () => {
-    const held = new SubnetAssignmentIndex([left]);
-    expect(held.subnetsForNode('node-1')).toEqual(['10.48.0.0/26']);
-    expect(held.upsert(taken)).toEqual(['node-2', 'node-1']);
-    expect(held.subnetsForNode('node-1')).toEqual([]);
-    expect(held.subnetsForNode('node-2')).toEqual(['10.48.0.0/26']);
-    expect(held.remove('b')).toEqual(['node-2', 'node-1']);
-    expect(held.subnetsForNode('node-1')).toEqual(['10.48.0.0/26']);
+    const index = new SubnetAssignmentIndex([releasedBlock]);
+    expect(index.subnetsForNode('node-1')).toEqual(['10.48.0.0/26']);
+    expect(index.upsert(claimedBlock)).toEqual(['node-2', 'node-1']);
+    expect(index.subnetsForNode('node-1')).toEqual([]);
+    expect(index.subnetsForNode('node-2')).toEqual(['10.48.0.0/26']);
+    expect(index.remove('b')).toEqual(['node-2', 'node-1']);
+    expect(index.subnetsForNode('node-1')).toEqual(['10.48.0.0/26']);
   });
 });

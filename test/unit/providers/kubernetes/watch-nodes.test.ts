@@ -7,7 +7,7 @@ import { FakeClock } from '../../../support/fake-clock.ts';
 import { FastForwardClock } from '../../../support/fast-forward-clock.ts';
 
 it('backs off between Node lists without permission to watch', async () => {
-  const over = new AbortController();
+  const controller = new AbortController();
   const clock = new FastForwardClock();
   const api = {
     clock,
@@ -17,18 +17,18 @@ it('backs off between Node lists without permission to watch', async () => {
     listCollection: async () => ({ items: [], resourceVersion: '1' }),
     requests: {
       send: async () => {
-        if (clock.sleeps.length === 4) over.abort();
+        if (clock.sleeps.length === 4) controller.abort();
         throw new HttpStatusError(403, {}, '');
       },
     },
   } as unknown as KubernetesClient;
-  for await (const _ of watchNodes(api, over.signal));
+  for await (const _ of watchNodes(api, controller.signal));
   expect(clock.sleeps).toEqual([500, 1_000, 2_000, 4_000]);
 });
 
 it('a collection is listed again when it moves to another API', async () => {
   const [old, moved] = ['/apis/crd.projectcalico.org/v1/x', '/apis/projectcalico.org/v3/x'];
-  const over = new AbortController();
+  const controller = new AbortController();
   let watches = 0;
   const api = {
     clock: new FastForwardClock(),
@@ -37,15 +37,15 @@ it('a collection is listed again when it moves to another API', async () => {
       // Each watch ends at once, with only a bookmark.
       async send() {
         watches++;
-        if (watches === 4) over.abort();
+        if (watches === 4) controller.abort();
         return [Buffer.from('{"type":"BOOKMARK","object":{}}\n')];
       },
     },
   } as unknown as KubernetesClient;
-  const pathOf = async () => (watches < 2 ? old : moved);
+  const resolvePath = async () => (watches < 2 ? old : moved);
   const listed: (readonly string[])[] = [];
-  for await (const news of watchObjects(api, pathOf, String, over.signal)) {
-    if (news.kind === 'all') listed.push(news.objects);
+  for await (const event of watchObjects(api, resolvePath, String, controller.signal)) {
+    if (event.kind === 'all') listed.push(event.objects);
   }
   expect(listed).toEqual([[old], [moved]]);
 });
