@@ -57,7 +57,7 @@ describe('a login', () => {
     async (options, message) => {
       const bigip = await startSimulator(options);
       const env = { BIGIP_PASSWORD: 'wrong' };
-      const result = await new BigIpSite([bigip]).run([...DIFF_BIGIPS, '--timeout', '1s'], {
+      const result = await new BigIpSite([bigip]).run(DIFF_BIGIPS, {
         env,
         clock: new FastForwardClock(),
       });
@@ -247,11 +247,11 @@ describe('a device that is not ready', () => {
 
   it('gets a longer timeout while an AS3 task runs', async () => {
     const bigip = await startSimulator();
-    // Pauses of 0.2, 0.4 and 0.8 seconds.
-    bigip.fail({ path: '/net/self', answer: '503-task', times: 3 });
-    expect(await runDiff(new BigIpSite([bigip]), '--timeout', '500ms')).toEndWith(EXIT_DRIFT);
+    // The pauses between the retries add up to 7 seconds.
+    bigip.fail({ path: '/net/self', answer: '503-task', times: 6 });
+    expect(await runDiff(new BigIpSite([bigip]), '--timeout', '5s')).toEndWith(EXIT_DRIFT);
     bigip.fail({ path: '/net/self', answer: '503-task', times: 99 });
-    expect(await runDiff(new BigIpSite([bigip]), '--timeout', '100ms')).toEndWith(1, {
+    expect(await runDiff(new BigIpSite([bigip]), '--timeout', '2s')).toEndWith(1, {
       stderr:
         'error: The BIG-IP is busy with an AS3 task. Try again later, or increase --timeout.\n',
     });
@@ -278,7 +278,9 @@ describe('a device that is not ready', () => {
     const results = answers.map(async (answer) => {
       const bigip = await startSimulator();
       bigip.fail({ path: '/net/tunnels/tunnel', answer, times: 1000 });
-      const { code, stderr } = await runDiff(new BigIpSite([bigip]), '--timeout', '1s');
+      // The clock skips the pauses between retries, but a request that hangs takes real time.
+      const timeout = answer === 'hang' ? '1s' : '10s';
+      const { code, stderr } = await runDiff(new BigIpSite([bigip]), '--timeout', timeout);
       return [answer, code, stderr];
     });
     expect(await Promise.all(results)).toEqual(
