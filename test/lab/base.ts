@@ -6,6 +6,7 @@ import path from 'node:path';
 import { waitUntil } from '../support/wait.ts';
 import type { LabInfrastructure } from './infrastructure.ts';
 import type { LabMachine } from './machine.ts';
+import { type PingRequest, pingOnce } from './ping.ts';
 import { pipeSockets } from './pipe.ts';
 import { runInNamespace, type ShellResult } from './shell.ts';
 import type { LabMode } from './site.ts';
@@ -77,7 +78,7 @@ export abstract class LabBase {
       if (existsSync(requestFile)) {
         const verb = readFileSync(requestFile, 'utf8').trim();
         rmSync(requestFile);
-        if (verb === 'stop') node.stop();
+        if (verb === 'stop') await node.stop();
         else await node.start();
       }
     }
@@ -164,42 +165,41 @@ export abstract class LabBase {
 
   /** Pings between the pods and the BIG-IP, and updates the BIG-IP's pool with the results. */
   async testFlows(): Promise<Flows> {
-    const ping = async (from: string, to: string, flags = '') =>
-      (await runInNamespace(from, `ping -n -c 1 -W 0.4 ${flags} ${to}`)).code === 0;
-    const [first, second] = this.nodes;
-    const { selfIP } = this;
-    const mtu = await runInNamespace(first.spec.name, 'cat /sys/class/net/flannel.1/mtu');
-    const payloadBytes = (Number(mtu.stdout) || 1450) - 28;
-
-    const { newPod } = first;
-    const newPodFlows = newPod && {
-      bigIpToNewPod: await ping(BIGIP_NAMESPACE, newPod.ip),
-      newPodToBigIp: await ping(newPod.name, selfIP),
-    };
-    const ipv6Flows = first.ipv6NodeNumber !== null && {
-      bigIpToPodIpv6: await ping(BIGIP_NAMESPACE, `fd00:10:244:${first.ipv6NodeNumber}::2`),
-      podToBigIpIpv6: await ping(first.podNamespace, 'fd00:10:1::245'),
-    };
-    const [podToBigIp, podToBigIpFullSize, bigIpToPod, bigIpToOtherPod, podToPod] =
-      await Promise.all([
-        ping(first.podNamespace, selfIP),
-        ping(first.podNamespace, selfIP, `-M do -s ${payloadBytes}`),
-        ping(BIGIP_NAMESPACE, first.podIP),
-        ping(BIGIP_NAMESPACE, second.podIP),
-        ping(first.podNamespace, second.podIP),
-      ]);
+    const requests = Object.entries(await this.buildFlowRequests());
+    const replies = await pingOnce(requests.map(([, request]) => request));
+    const flows = Object.fromEntries(requests.map(([name], i) => [name, replies[i]]));
 
     // Give each pool member the state that a BIG-IP health monitor would report.
-    const members = [first, second].map(({ podIP }, i) => ({
+    const members = this.nodes.map(({ podIP }, i) => ({
       name: `${podIP}:80`,
       address: podIP,
-      state: [bigIpToPod, bigIpToOtherPod][i] ? 'up' : 'down',
+      state: [flows['bigIpToPod'], flows['bigIpToOtherPod']][i] ? 'up' : 'down',
     }));
     this.device.put('ltm/pool', { name: 'web', partition: 'Common', members });
+    return flows as Record<keyof Flows, boolean>;
+  }
+
+  private async buildFlowRequests(): Promise<{ [Name in keyof Flows]: PingRequest }> {
+    const [{ spec, podNamespace, podIP, newPod, ipv6NodeNumber }, second] = this.nodes;
+    const { selfIP } = this;
+    const mtu = await runInNamespace(spec.name, 'cat /sys/class/net/flannel.1/mtu');
+    const payloadBytes = (Number(mtu.stdout) || 1450) - 28;
+    const fullSizeFlags = ['-M', 'do', '-s', `${payloadBytes}`];
+
     return {
-      ...{ podToBigIp, podToBigIpFullSize, bigIpToPod, bigIpToOtherPod, podToPod },
-      ...newPodFlows,
-      ...ipv6Flows,
+      podToBigIp: { from: podNamespace, to: selfIP },
+      podToBigIpFullSize: { from: podNamespace, to: selfIP, flags: fullSizeFlags },
+      bigIpToPod: { from: BIGIP_NAMESPACE, to: podIP },
+      bigIpToOtherPod: { from: BIGIP_NAMESPACE, to: second.podIP },
+      podToPod: { from: podNamespace, to: second.podIP },
+      ...(newPod && {
+        bigIpToNewPod: { from: BIGIP_NAMESPACE, to: newPod.ip },
+        newPodToBigIp: { from: newPod.name, to: selfIP },
+      }),
+      ...(ipv6NodeNumber !== null && {
+        bigIpToPodIpv6: { from: BIGIP_NAMESPACE, to: `fd00:10:244:${ipv6NodeNumber}::2` },
+        podToBigIpIpv6: { from: podNamespace, to: 'fd00:10:1::245' },
+      }),
     };
   }
 

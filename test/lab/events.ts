@@ -1,8 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { waitUntil } from '../support/wait.ts';
 import type { Flows, LabBase } from './base.ts';
 import type { EtcdLab } from './lab.ts';
+import { type PacketCounts, startPinging } from './ping.ts';
 import { runInNamespaceOrThrow } from './shell.ts';
 import { BIGIP_NAMESPACE } from './vtep.ts';
 
@@ -22,7 +21,7 @@ export interface LabEvent<L extends LabBase = LabBase> {
 
 /** Stops flanneld on the second node and deletes its lease, as if the lease had expired. */
 async function expireSecondLease({ nodes: [, second], etcd }: EtcdLab): Promise<void> {
-  second.stop();
+  await second.stop();
   await etcd.remove(`subnets/${second.leaseKey}`);
 }
 
@@ -77,10 +76,8 @@ export const ETCD_EVENTS: readonly LabEvent<EtcdLab>[] = [
 const RECOVERY_TIMEOUT_MS = 45_000;
 
 /** The packet counts of one ping that ran during an event. */
-interface Traffic {
+interface Traffic extends PacketCounts {
   readonly way: string;
-  readonly sent: number;
-  readonly received: number;
 }
 
 /** The effect of an event on traffic and on the BIG-IP's routes. */
@@ -118,6 +115,8 @@ export async function observeEvent(lab: LabBase, event: LabEvent): Promise<Event
   const traffic = await Promise.all(runningPings.map((stopPings) => stopPings()));
   watch.kill('SIGTERM');
   await watchExited;
+  // `watch` may have written to the BIG-IP or the leases after the flows were tested.
+  await lab.settle();
   const routes = lab.device.list('net/route').map(({ network }) => String(network));
   return { traffic, flows, routes: routes.sort() };
 }
@@ -139,32 +138,8 @@ async function waitForRecovery(lab: LabBase, { breaks }: LabEvent): Promise<Flow
   }
 }
 
-/**
- * Starts sending ten pings a second, and waits for the result of the first one. The returned
- * function stops the pings and returns the counts.
- */
-async function startPings(
-  description: string,
-  from: string,
-  to: string,
-): Promise<() => Promise<Traffic>> {
-  // With -O, ping also prints a line for a request that got no reply.
-  const args = ['netns', 'exec', from, 'ping', '-n', '-O', '-i', '0.1', to];
-  const child: ChildProcess = spawn('ip', args, { stdio: ['ignore', 'pipe', 'ignore'] });
-  const closed = once(child, 'close');
-  let output = '';
-  child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
-    output += chunk;
-  });
-  // ping exits immediately if there is no route to the destination.
-  const hasStarted = () => output.includes('icmp_seq=') || child.exitCode !== null;
-  await waitUntil(`the first ping from ${description}`, hasStarted);
-
-  return async () => {
-    child.kill('SIGINT');
-    await closed;
-    const [, sent = 0, received = 0] =
-      /(\d+) packets transmitted, (\d+) received/.exec(output) ?? [];
-    return { way: description, sent: Number(sent), received: Number(received) };
-  };
+/** Starts continuous pings. The returned function stops them and returns the counts. */
+async function startPings(way: string, from: string, to: string): Promise<() => Promise<Traffic>> {
+  const stopPinging = await startPinging({ from, to });
+  return async () => ({ way, ...(await stopPinging()) });
 }

@@ -2,7 +2,8 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
-import { runInNamespace, runInNamespaceOrThrow } from './shell.ts';
+import { pingOnce } from './ping.ts';
+import { runInNamespaceOrThrow } from './shell.ts';
 import { BIGIP_NAMESPACE, LabVtep } from './vtep.ts';
 
 /** The infrastructure that every lab is built on. */
@@ -36,7 +37,7 @@ export async function startLabInfrastructure(
   writeShims(root, folder, flanneld);
 
   const isAnswering = async (address: string) =>
-    (await runInNamespace(BIGIP_NAMESPACE, `ping -c 1 -W 1 ${address}`)).code === 0;
+    (await pingOnce([{ from: BIGIP_NAMESPACE, to: address }])).every(Boolean);
   const device = await startBigIp({ isAnswering });
   const vtep = new LabVtep(device);
   await vtep.boot();

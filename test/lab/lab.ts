@@ -173,7 +173,7 @@ export class EtcdLab extends LabBase {
   /** Makes the network dual-stack, like an administrator who first deletes all leases. */
   private async addIpv6(): Promise<void> {
     const { etcd, nodes, device } = this;
-    for (const node of nodes) node.stop();
+    for (const node of nodes) await node.stop();
     await etcd.clear();
     await etcd.put('config', JSON.stringify(withIpv6(LAB_NETWORK_CONFIG)), 'for-ever');
     for (const node of nodes) {

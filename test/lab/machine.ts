@@ -1,5 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { waitUntil } from '../support/wait.ts';
 import { runInNamespaceOrThrow } from './shell.ts';
 import { LAB_IPV6_POD_NETWORK } from './site.ts';
 
@@ -11,6 +13,12 @@ export interface LabNodeSpec {
   readonly subnet: string;
   readonly mac: string;
 }
+
+/**
+ * A bridge without a fixed MAC takes the lowest MAC of its ports. A new pod could then change the
+ * MAC, which makes Linux discard the bridge's ARP entries and the packets that wait for them.
+ */
+const BRIDGE_MAC = '02:42:0a:f4:00:01';
 
 /** Which lease events the simulated flanneld receives. 'not-the-next' loses exactly one event. */
 export type LeaseEventDelivery = 'everything' | 'not-the-next' | 'nothing';
@@ -77,15 +85,16 @@ export abstract class LabMachine {
   /** Lets flanneld process the lease changes since the previous call. */
   abstract settle(): Promise<void>;
 
-  /** Kills flanneld. The node keeps running. */
-  stop(): void {
-    this.flanneld?.kill('SIGKILL');
+  /** Kills flanneld and waits until it has exited. The node keeps running. */
+  async stop(): Promise<void> {
+    const { flanneld } = this;
     this.flanneld = null;
+    if (flanneld?.kill('SIGKILL')) await once(flanneld, 'exit');
   }
 
   /** Simulates powering off the node. */
   async shutDown(): Promise<void> {
-    this.stop();
+    await this.stop();
     await runInNamespaceOrThrow(this.spec.name, 'ip link set eth0 down');
   }
 
@@ -122,7 +131,7 @@ export abstract class LabMachine {
   async boot(mac = this.spec.mac): Promise<void> {
     const { name, publicIP, subnet } = this.spec;
     const gateway = subnet.replace(/0$/, '1');
-    this.stop();
+    await this.stop();
     this.release = 'v0.20.0';
     this.receivedEvents = 'everything';
     this.newPod = null;
@@ -137,7 +146,7 @@ export abstract class LabMachine {
        ip addr flush dev eth0 scope global; ip route flush table all scope global 2>/dev/null || true; ip link set eth0 mtu 1500 up
        ip addr add ${publicIP}/24 dev eth0
        sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.default.rp_filter=0 net.ipv4.conf.eth0.rp_filter=0
-       ip link add ${this.bridge} mtu 1450 type bridge; ip link set ${this.bridge} up; ip addr add ${gateway}/24 dev ${this.bridge}`,
+       ip link add ${this.bridge} address ${BRIDGE_MAC} mtu 1450 type bridge; ip link set ${this.bridge} up; ip addr add ${gateway}/24 dev ${this.bridge}`,
     );
     await this.connectPod(this.podNamespace, 'pod', this.podIP);
     await this.start(mac);
@@ -162,6 +171,14 @@ export abstract class LabMachine {
     await runInNamespaceOrThrow(
       pod,
       `ip link set eth0 up; ip addr add ${ip}/24 dev eth0; ip route add default via ${gateway}`,
+    );
+
+    // The kernel activates a link in the background, and drops the link's packets until then.
+    const checkLinks = `grep -qx up /sys/class/net/${link}/operstate
+      grep -qx up /sys/class/net/${this.bridge}/operstate
+      nsenter --net=/run/netns/${pod} ip link show eth0 | grep 'state UP'`;
+    await waitUntil(`the link of ${pod} to come up`, () =>
+      runInNamespaceOrThrow(this.spec.name, checkLinks),
     );
   }
 

@@ -28,7 +28,7 @@ export class EtcdLabNode extends LabMachine {
    */
   async start(mac = this.spec.mac): Promise<void> {
     const { name, subnet } = this.spec;
-    this.stop();
+    await this.stop();
     rmSync(`${this.folder}/${name}.log`, { force: true });
     const program = `${this.folder}/bin/flanneld`;
     const args = [`--subnet-file=${this.folder}/${name}.env`, '--iface=eth0'];

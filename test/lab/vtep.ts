@@ -10,6 +10,9 @@ export const BIGIP_NAMESPACE = 'bigip';
  */
 const ARP_TIMEOUT_SECONDS = 300;
 
+/** The lower 24 bits of a firewall mark identify a MAC, and the upper 8 bits an interface. */
+const MARKS_PER_INTERFACE = 2 ** 24;
+
 /** Maps each command that creates a kernel entry to the command that deletes it. */
 type EntryCommands = ReadonlyMap<string, string>;
 
@@ -137,28 +140,32 @@ export class LabVtep {
  * Returns a script that simulates Auto Last Hop: a BIG-IP sends a reply to the MAC that the request
  * came from, regardless of its ARP entries and routes.
  *
- * The script sets a firewall mark on incoming packets, which only their replies inherit. Marked
- * replies are routed out of the same interface to a dummy next hop, and get the recorded MAC on
- * egress.
+ * The script marks each incoming packet with the number of its interface and a hash of its source
+ * MAC. Only replies inherit the mark. They are routed out of the same interface to a dummy next
+ * hop, and get the MAC that belongs to the mark on egress.
+ *
+ * Entries of the map are never replaced. nftables can only delete an entry and add it again, which
+ * loses the replies that are sent in between, and fails while deleted entries await collection.
  */
-function autoLastHopScript(dev: string, mark: number): string {
-  return `ip rule del fwmark ${mark} 2>/dev/null || true; ip rule add fwmark ${mark} lookup ${mark}
-    ip route replace default via 192.0.2.1 dev ${dev} onlink table ${mark}
+function autoLastHopScript(dev: string, table: number): string {
+  const firstMark = table * MARKS_PER_INTERFACE;
+  const selector = `fwmark ${firstMark}/0xff000000`;
+  return `ip rule del ${selector} 2>/dev/null || true; ip rule add ${selector} lookup ${table}
+    ip route replace default via 192.0.2.1 dev ${dev} onlink table ${table}
     ip neigh replace 192.0.2.1 lladdr 02:00:00:00:00:00 dev ${dev} nud permanent
     nft -f - <<'END'
     table netdev ${dev}
     delete table netdev ${dev}
     table netdev ${dev} {
-      map came_from { type ipv4_addr : ether_addr; flags dynamic; size 1024; }
+      map came_from { type mark : ether_addr; flags dynamic; size 1024; }
       chain in {
         type filter hook ingress device ${dev} priority 0
-        meta mark set ${mark}
-        delete @came_from { ip saddr : ether saddr }
-        add @came_from { ip saddr : ether saddr }
+        meta mark set jhash ether saddr mod ${MARKS_PER_INTERFACE} seed 1 offset ${firstMark}
+        add @came_from { meta mark : ether saddr }
       }
       chain out {
         type filter hook egress device ${dev} priority 0
-        meta mark ${mark} ether daddr set ip daddr map @came_from meta mark set 0
+        ether daddr set meta mark map @came_from meta mark set 0
       }
     }
 END`;

@@ -14,15 +14,14 @@ import {
 function recreateVxlanDevice(vxlanOptions: string) {
   return runOnFirstNode(`
     mac=$(cat /sys/class/net/flannel.1/address)
-    bridge fdb show dev flannel.1 > /tmp/fdb.$$; ip route show dev flannel.1 > /tmp/route.$$
-    ip neigh show dev flannel.1 > /tmp/neigh.$$
+    fdb=$(bridge fdb show dev flannel.1); routes=$(ip route show dev flannel.1)
+    neighbours=$(ip neigh show dev flannel.1)
     ip link del flannel.1
     ip link add flannel.1 address $mac mtu 1450 type vxlan local 10.1.10.151 dev eth0 nolearning ${vxlanOptions}
     ip link set flannel.1 up; ip addr add 10.244.10.0/32 dev flannel.1
-    while read -r mac dst to rest; do bridge fdb replace $mac dev flannel.1 dst $to self permanent; done < /tmp/fdb.$$
-    while read -r net via gw rest; do ip route replace $net via $gw dev flannel.1 onlink; done < /tmp/route.$$
-    while read -r ip lladdr mac rest; do ip neigh replace $ip lladdr $mac dev flannel.1 nud permanent; done < /tmp/neigh.$$
-    rm /tmp/fdb.$$ /tmp/route.$$ /tmp/neigh.$$`);
+    echo "$fdb" | while read -r mac dst to rest; do bridge fdb replace $mac dev flannel.1 dst $to self permanent; done
+    echo "$routes" | while read -r net via gw rest; do ip route replace $net via $gw dev flannel.1 onlink; done
+    echo "$neighbours" | while read -r ip lladdr mac rest; do ip neigh replace $ip lladdr $mac dev flannel.1 nud permanent; done`);
 }
 
 /** Faults in flanneld, and in the node's network setup between the pods and the tunnel. */
@@ -145,7 +144,7 @@ export const NODE_FAULTS: readonly LabFault[] = [
     what: 'flanneld does not run any more',
     check: 'linux-flanneld',
     breaks: [],
-    inject: async (lab) => lab.node.stop(),
+    inject: (lab) => lab.node.stop(),
   },
   {
     name: 'device-recreated',

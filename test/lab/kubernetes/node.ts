@@ -27,7 +27,7 @@ export class KubernetesNode extends LabMachine {
   async start(mac = this.spec.mac): Promise<void> {
     const { folder, cluster } = this;
     const { name } = this.spec;
-    this.stop();
+    await this.stop();
     const log = openSync(`${folder}/${name}.log`, 'w');
     const args = [
       '--kube-subnet-mgr',
