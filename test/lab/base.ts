@@ -96,10 +96,10 @@ export abstract class LabBase {
       LANG: 'C.UTF-8',
     };
 
+    // Shell commands need the agent too, because it forwards the ports of the servers.
+    const agent = await this.ensureAgent(node);
     const [program, ...args] = command.split(' ');
-    const agent = this.#agents.get(node);
-    // The agent runs only plain flannel-bigip commands. Everything else runs in a new shell.
-    if (program !== 'flannel-bigip' || /[^\w .,/:=-]/.test(command) || agent === undefined) {
+    if (program !== 'flannel-bigip' || /[^\w .,/:=-]/.test(command)) {
       return runInNamespace(node.spec.name, command, { ...this.shellEnvironment(node), ...env });
     }
 
@@ -203,35 +203,35 @@ export abstract class LabBase {
     };
   }
 
-  readonly #agents = new Map<LabMachine, ChildProcess>();
+  readonly #agents = new Map<LabMachine, Promise<ChildProcess>>();
+  #forwardedPorts: readonly string[] = [];
 
-  /**
-   * Starts an agent (see agent.ts) on each node.
-   *
-   * @param urls servers on the lab's loopback interface that each node must reach on its own
-   * loopback
-   */
-  protected async startAgents(
-    nodes: readonly LabMachine[],
-    urls: readonly string[],
-  ): Promise<void> {
-    const ports = urls.map((url) => new URL(url).port);
-    for (const port of ports) {
+  /** Makes servers on the lab's loopback interface reachable on the loopback of each node. */
+  protected forwardToNodes(urls: readonly string[]): void {
+    this.#forwardedPorts = urls.map((url) => new URL(url).port);
+    for (const port of this.#forwardedPorts) {
       const server = net.createServer((client) =>
         pipeSockets(client, net.connect(Number(port), '127.0.0.1')),
       );
       server.listen(path.join(this.folder, port)).unref();
     }
+  }
 
-    const agentArgs = [path.join(import.meta.dirname, 'agent.js'), this.root, this.folder];
-    const startAgent = async (node: LabMachine) => {
-      const { name } = node.spec;
-      const args = ['netns', 'exec', name, process.execPath, ...agentArgs, ...ports];
-      const env = { ...process.env, ...this.shellEnvironment(node) };
-      const child = spawn('ip', args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], env });
-      this.#agents.set(node, child);
-      await once(child, 'message');
-    };
-    await Promise.all(nodes.map(startAgent));
+  /** Returns the agent of a node (see agent.ts), and starts it on first use. */
+  protected ensureAgent(node: LabMachine): Promise<ChildProcess> {
+    const agent = this.#agents.get(node) ?? this.startAgent(node);
+    this.#agents.set(node, agent);
+    return agent;
+  }
+
+  private async startAgent(node: LabMachine): Promise<ChildProcess> {
+    const agentFile = path.join(import.meta.dirname, 'agent.js');
+    const command = [process.execPath, agentFile, this.root, this.folder, ...this.#forwardedPorts];
+    const child = spawn('ip', ['netns', 'exec', node.spec.name, ...command], {
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      env: { ...process.env, ...this.shellEnvironment(node) },
+    });
+    await once(child, 'message');
+    return child;
   }
 }

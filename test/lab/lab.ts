@@ -71,7 +71,7 @@ export class EtcdLab extends LabBase {
 
     await etcd.waitUntilReady();
     await Promise.all(lab.nodes.map((node) => node.create()));
-    await lab.startAgents(lab.nodes, [ground.device.url, cluster.url]);
+    lab.forwardToNodes([ground.device.url, cluster.url]);
     await lab.reset();
     return lab;
   }

@@ -30,7 +30,8 @@ const HELP = `Usage: npm run lab -- [OPTIONS]
 
 Builds a site in network namespaces and runs doctor on it. Requires root.
 
-  --fault NAME     Inject a fault or event first. With --all, a comma-separated list
+  --fault NAME     Inject a fault or event first. With --all, a comma-separated list,
+                   in which "none" is the healthy site
   --mode MODE      How the BIG-IP reaches pods. Every mode except vxlan also has events
                      vxlan              VXLAN tunnel with CIS (default)
                      without-cis        VXLAN tunnel without CIS
@@ -177,15 +178,18 @@ function formatFlows(flows: Flows): string {
 }
 
 /** Returns whether `--all` includes a fault or event. */
-function isSelected({ name }: LabFault | LabEvent): boolean {
+function isSelected({ name }: { readonly name: string }): boolean {
   return !options.fault || options.fault.split(',').includes(name);
 }
 
-/** Prints one line of JSON for the healthy site, and one for each selected fault. */
+/** Prints one line of JSON for each selected fault. The name `none` selects the healthy site. */
 async function showAllFaults(lab: EtcdLab): Promise<void> {
-  for (const fault of [null, ...FAULTS.filter(isSelected)]) {
+  if (isSelected({ name: 'none' })) console.log(JSON.stringify(await runFaultScenario(lab, null)));
+
+  const selectedFaults = FAULTS.filter(isSelected);
+  for (const fault of selectedFaults) {
     console.log(JSON.stringify(await runFaultScenario(lab, fault)));
-    if (fault) await lab.reset();
+    if (fault !== selectedFaults.at(-1)) await lab.reset();
   }
 }
 

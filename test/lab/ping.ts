@@ -70,8 +70,12 @@ class PingProcess {
    * for a reply, and a reply makes it runnable at once, however busy the machine is.
    */
   get isWaitingForReply(): boolean {
-    if (this.#child.exitCode !== null) return false;
-    return readFileSync(`/proc/${this.#child.pid}/stat`, 'utf8').includes('(ping) S ');
+    try {
+      return readFileSync(`/proc/${this.#child.pid}/stat`, 'utf8').includes('(ping) S ');
+    } catch {
+      // The process has exited.
+      return false;
+    }
   }
 
   async stop(): Promise<void> {

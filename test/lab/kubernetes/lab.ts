@@ -68,7 +68,9 @@ export class KubernetesLab extends LabBase {
 
     await etcd.waitUntilReady();
     await Promise.all([cluster.start(), ...lab.machines.map((machine) => machine.create())]);
-    await lab.startAgents(lab.machines, [device.url, cluster.url]);
+    lab.forwardToNodes([device.url, cluster.url]);
+    // The real flanneld reaches the API server through the agent of its node.
+    if (flanneld !== null) await Promise.all(lab.machines.map((node) => lab.ensureAgent(node)));
     await lab.reset();
     return lab;
   }

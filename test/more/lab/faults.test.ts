@@ -21,8 +21,8 @@ interface Answer {
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
-/** A fault takes longer to be waited for than to be worked on: so many labs stand side by side. */
-const LABS = 4;
+/** How many labs run at the same time. A lab mostly waits for the pings of `doctor` to time out. */
+const LABS = 7;
 
 const rounds = new Map<string | null, Round>();
 
@@ -30,7 +30,7 @@ beforeAll(async () => {
   await Promise.all(
     Array.from({ length: LABS }, (_, lab) => {
       const names = FAULTS.filter((_, i) => i % LABS === lab).map(({ name }) => name);
-      return runLab(names);
+      return runLab(lab === LABS - 1 ? ['none', ...names] : names);
     }),
   );
 }, 900_000);
