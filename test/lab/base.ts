@@ -41,12 +41,12 @@ export abstract class LabBase {
   /** The address at which pods reach the BIG-IP. */
   selfIP = '10.1.10.245';
 
-  constructor(ground: LabInfrastructure) {
-    this.root = ground.root;
-    this.folder = ground.folder;
-    this.device = ground.device;
-    this.vtep = ground.vtep;
-    this.flanneld = ground.flanneld;
+  constructor(infrastructure: LabInfrastructure) {
+    this.root = infrastructure.root;
+    this.folder = infrastructure.folder;
+    this.device = infrastructure.device;
+    this.vtep = infrastructure.vtep;
+    this.flanneld = infrastructure.flanneld;
   }
 
   /** The first node, on which commands run by default. */

@@ -77,7 +77,7 @@ const RECOVERY_TIMEOUT_MS = 45_000;
 
 /** The packet counts of one ping that ran during an event. */
 interface Traffic extends PacketCounts {
-  readonly way: string;
+  readonly path: string;
 }
 
 /** The effect of an event on traffic and on the BIG-IP's routes. */
@@ -139,7 +139,7 @@ async function waitForRecovery(lab: LabBase, { breaks }: LabEvent): Promise<Flow
 }
 
 /** Starts continuous pings. The returned function stops them and returns the counts. */
-async function startPings(way: string, from: string, to: string): Promise<() => Promise<Traffic>> {
+async function startPings(path: string, from: string, to: string): Promise<() => Promise<Traffic>> {
   const stopPinging = await startPinging({ from, to });
-  return async () => ({ way, ...(await stopPinging()) });
+  return async () => ({ path, ...(await stopPinging()) });
 }

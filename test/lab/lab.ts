@@ -39,20 +39,20 @@ export class EtcdLab extends LabBase {
   readonly leaseStoreDescription = 'etcd at 10.1.10.150';
 
   private constructor(
-    ground: LabInfrastructure,
+    infrastructure: LabInfrastructure,
     readonly etcd: LabEtcd,
     readonly cluster: ApiServer,
     readonly cis: LabCis,
   ) {
-    super(ground);
-    const { folder, flanneld } = ground;
+    super(infrastructure);
+    const { folder, flanneld } = infrastructure;
     const node = (spec: LabNodeSpec) => new EtcdLabNode(spec, etcd, folder, flanneld !== null);
     this.nodes = [node(NODE_SPECS[0]), node(NODE_SPECS[1])];
   }
 
   static async start(root: string, flanneld: string | null): Promise<EtcdLab> {
-    const ground = await startLabInfrastructure(root, flanneld);
-    const etcd = new LabEtcd(ground.folder);
+    const infrastructure = await startLabInfrastructure(root, flanneld);
+    const etcd = new LabEtcd(infrastructure.folder);
     const cluster = await startApiServer(
       NODE_SPECS.map(({ name }) => nodeObject(Number(name.slice(5)))),
     );
@@ -67,11 +67,16 @@ export class EtcdLab extends LabBase {
       conditions: { ready: true },
     }));
     cluster.lists.set('/apis/discovery.k8s.io/v1/endpointslices', [{ ...slice, endpoints }]);
-    const lab = new EtcdLab(ground, etcd, cluster, new LabCis(ground.device, cluster, pods));
+    const lab = new EtcdLab(
+      infrastructure,
+      etcd,
+      cluster,
+      new LabCis(infrastructure.device, cluster, pods),
+    );
 
     await etcd.waitUntilReady();
     await Promise.all(lab.nodes.map((node) => node.create()));
-    lab.forwardToNodes([ground.device.url, cluster.url]);
+    lab.forwardToNodes([infrastructure.device.url, cluster.url]);
     await lab.reset();
     return lab;
   }

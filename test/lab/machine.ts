@@ -109,8 +109,8 @@ export abstract class LabMachine {
     const { name, publicIP } = this.spec;
     await runInNamespaceOrThrow(
       null,
-      `for one in ${name} ${this.podNamespace}; do
-         ip netns add $one; ip netns exec $one sysctl -qw net.ipv6.conf.default.accept_dad=0
+      `for namespace in ${name} ${this.podNamespace}; do
+         ip netns add $namespace; ip netns exec $namespace sysctl -qw net.ipv6.conf.default.accept_dad=0
        done
        ip link add lab-${name} type veth peer name eth0 netns ${name}
        ip link set lab-${name} master lab0 up`,
@@ -138,8 +138,8 @@ export abstract class LabMachine {
     this.ipv6NodeNumber = null;
     await runInNamespaceOrThrow(
       name,
-      `for one in $(ls /sys/class/net); do
-         case $one in lo|eth0|bonding_masters) ;; *) ip link del $one 2>/dev/null || true ;; esac
+      `for link in $(ls /sys/class/net); do
+         case $link in lo|eth0|bonding_masters) ;; *) ip link del $link 2>/dev/null || true ;; esac
        done
        nft flush ruleset; [ ! -s /proc/net/ip_tables_names ] || iptables-legacy -F
        ip rule flush; ip rule add lookup main priority 32766; ip rule add lookup default priority 32767

@@ -125,15 +125,15 @@ function mostUrgentCheck(checks: readonly ReportedCheck[]): ReportedCheck | unde
 async function runFaultScenario(lab: EtcdLab, fault: LabFault | null): Promise<object> {
   await fault?.inject(lab);
   const [flows, doctor] = [await lab.testFlows(), await runDoctorAsJson(lab)];
-  const cures = [];
+  const fixes = [];
   for (const command of fault ? (mostUrgentCheck(doctor.checks)?.fix ?? []) : []) {
     const { code, stderr } = await lab.runRemediation(command);
-    cures.push({ command, code, stderr });
+    fixes.push({ command, code, stderr });
   }
-  if (fault === null) return { fault: null, flows, doctor, cures };
+  if (fault === null) return { fault: null, flows, doctor, fixes };
   await fault.followAdvice?.(lab);
-  const [flowsCured, doctorCured] = [await lab.testFlows(), await runDoctorAsJson(lab)];
-  return { fault: fault.name, flows, doctor, cures, flowsCured, doctorCured };
+  const [flowsAfterFix, doctorAfterFix] = [await lab.testFlows(), await runDoctorAsJson(lab)];
+  return { fault: fault.name, flows, doctor, fixes, flowsAfterFix, doctorAfterFix };
 }
 
 function findScenario<T extends LabFault | LabEvent>(name: string, scenarios: readonly T[]): T {
@@ -209,8 +209,8 @@ async function showAllEvents(lab: LabBase): Promise<void> {
 async function showEvent(lab: LabBase, event: LabEvent): Promise<void> {
   const { traffic } = await observeEvent(lab, event);
   console.log(`\nEvent: ${event.what}. No manual action was taken.\n`);
-  for (const { way, sent, received } of traffic) {
-    console.log(`  ${String(received).padStart(3)} of ${sent} packets  ${way}`);
+  for (const { path: trafficPath, sent, received } of traffic) {
+    console.log(`  ${String(received).padStart(3)} of ${sent} packets  ${trafficPath}`);
   }
 }
 

@@ -34,13 +34,13 @@ export class KubernetesLab extends LabBase {
   readonly machines: readonly [KubernetesNode, KubernetesNode, KubernetesNode];
 
   private constructor(
-    ground: LabInfrastructure,
+    infrastructure: LabInfrastructure,
     readonly etcd: LabEtcd,
     readonly cluster: LabCluster,
     readonly mode: KubernetesMode,
   ) {
-    super(ground);
-    const { folder, flanneld } = ground;
+    super(infrastructure);
+    const { folder, flanneld } = infrastructure;
     const machine = (i: 0 | 1 | 2) =>
       new KubernetesNode(NODE_SPECS[i], cluster, folder, flanneld !== null);
     this.machines = [machine(0), machine(1), machine(2)];
@@ -52,11 +52,11 @@ export class KubernetesLab extends LabBase {
     flanneld: string | null,
     mode: KubernetesMode,
   ): Promise<KubernetesLab> {
-    const ground = await startLabInfrastructure(root, flanneld);
-    const { folder, device } = ground;
+    const infrastructure = await startLabInfrastructure(root, flanneld);
+    const { folder, device } = infrastructure;
     const etcd = new LabEtcd(folder);
     const cluster = new LabCluster(folder, CLUSTER_CIDR[mode]);
-    const lab = new KubernetesLab(ground, etcd, cluster, mode);
+    const lab = new KubernetesLab(infrastructure, etcd, cluster, mode);
 
     const networkConfig = { Network: LAB_POD_NETWORK, Backend: { Type: 'vxlan' } };
     writeFileSync(path.join(folder, 'net-conf.json'), JSON.stringify(networkConfig));

@@ -4,79 +4,78 @@ import { expect, it } from 'vitest';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
-/** What a shell command on the node printed after a fault, without the lab's own words. */
-async function afterFault(
+/** Injects a fault, runs a shell command on a node, and returns only that command's output. */
+async function runAfterFault(
   fault: string | null,
   command: string,
-  ...more: readonly string[]
+  ...extraArgs: readonly string[]
 ): Promise<string> {
-  const words = [...(fault ? ['--fault', fault] : []), '--shell', command, ...more];
-  const child = spawn(process.execPath, ['scripts/lab.mjs', ...words], {
+  const args = [...(fault ? ['--fault', fault] : []), '--shell', command, ...extraArgs];
+  const child = spawn(process.execPath, ['scripts/lab.mjs', ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  let text = '';
+  let stdout = '';
   child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-    text += chunk;
+    stdout += chunk;
   });
-  await new Promise((done) => child.once('close', done));
-  const begin = text.lastIndexOf(`$ ${command}\n`);
-  return text.slice(begin + command.length + 3).trim();
+  await new Promise((resolve) => child.once('close', resolve));
+  const commandStart = stdout.lastIndexOf(`$ ${command}\n`);
+  return stdout.slice(commandStart + command.length + 3).trim();
 }
 
-// The labs stand side by side, since they mostly wait.
-const LIMIT = 300_000;
+const TIMEOUT_MS = 300_000;
 
 it.concurrent(
   'doctor without root says what it did not check',
   async () => {
     const asNobody = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
-    // Nobody may look into the folder of the project everywhere.
+    // The user `nobody` may have no permission to read the checkout.
     const copy = `mkdir app && cp -r ${ROOT}/bin ${ROOT}/dist ${ROOT}/package.json app && chmod -R a+rX app flannel-bigip.yaml && chmod 755 . ..`;
     const doctor = `${asNobody} ${process.execPath} app/bin/flannel-bigip.js doctor --only etcd,host -o json`;
     const command = `${copy}; ${doctor} > out.json; jq -c '[.checks[] | select(.status != "pass") | [.id, .status]]' out.json; jq .ok out.json`;
     // The lab's nodes are one host with several flannelds: only root sees which one is this node's.
     const skipped = ['linux-flanneld', 'linux-subnet-env', 'linux-packet-filter'];
-    expect(await afterFault(null, command)).toBe(
+    expect(await runAfterFault(null, command)).toBe(
       `${JSON.stringify(skipped.map((id) => [id, 'skip']))}\ntrue\n(exit code 0)`,
     );
   },
-  LIMIT,
+  TIMEOUT_MS,
 );
 
 it.concurrent(
   'doctor gives the same results for a support bundle as for the live site',
   async () => {
-    const told = `jq -c '[.checks[] | [.id, .status, .subject]]'`;
-    const command = `flannel-bigip doctor -o json | ${told} > live.json; flannel-bigip doctor bundle x.tar.gz > /dev/null; env -u BIGIP_PASSWORD flannel-bigip doctor --from x.tar.gz -o json | ${told} | cmp - live.json && wc -c < live.json; gunzip < x.tar.gz | grep -c "$BIGIP_PASSWORD"`;
-    const [size = '', secrets] = (await afterFault('annotation-stale', command)).split('\n');
+    const summarize = `jq -c '[.checks[] | [.id, .status, .subject]]'`;
+    const command = `flannel-bigip doctor -o json | ${summarize} > live.json; flannel-bigip doctor bundle x.tar.gz > /dev/null; env -u BIGIP_PASSWORD flannel-bigip doctor --from x.tar.gz -o json | ${summarize} | cmp - live.json && wc -c < live.json; gunzip < x.tar.gz | grep -c "$BIGIP_PASSWORD"`;
+    const [size = '', secrets] = (await runAfterFault('annotation-stale', command)).split('\n');
     expect(Number(size)).toBeGreaterThan(500);
     expect(secrets).toBe('0');
   },
-  LIMIT,
+  TIMEOUT_MS,
 );
 
 it.concurrent(
   'doctor --wait exits once the problem is fixed',
   async () => {
-    const cure = '(ip route replace 10.244.100.0/24 via 10.244.100.0 dev flannel.1 onlink) &';
-    const command = `${cure} flannel-bigip doctor --wait 30s -o json | jq .ok`;
-    expect(await afterFault('route-missing', command)).toBe('true\n(exit code 0)');
+    const fix = '(ip route replace 10.244.100.0/24 via 10.244.100.0 dev flannel.1 onlink) &';
+    const command = `${fix} flannel-bigip doctor --wait 30s -o json | jq .ok`;
+    expect(await runAfterFault('route-missing', command)).toBe('true\n(exit code 0)');
   },
-  LIMIT,
+  TIMEOUT_MS,
 );
 
-const REAL = 'flanneld-v0.28';
-if (spawnSync(REAL, ['--version']).error) {
-  console.warn(`Skipped: doctor with the real flanneld, because ${REAL} is not on PATH`);
+const REAL_FLANNELD = 'flanneld-v0.28';
+if (spawnSync(REAL_FLANNELD, ['--version']).error) {
+  console.warn(`Skipped: doctor with the real flanneld, because ${REAL_FLANNELD} is not on PATH`);
 } else {
   it.concurrent(
     'doctor passes on nodes that run the real flanneld',
     async () => {
       const notPassed = `jq -c '[.checks[] | select(.status != "pass") | .id]'`;
       const command = `flanneld --version 2>&1; flannel-bigip doctor -o json | ${notPassed}`;
-      const told = await afterFault(null, command, '--release', 'v0.28');
-      expect(told).toBe('v0.28.9\n[]\n(exit code 0)');
+      const output = await runAfterFault(null, command, '--release', 'v0.28');
+      expect(output).toBe('v0.28.9\n[]\n(exit code 0)');
     },
-    LIMIT,
+    TIMEOUT_MS,
   );
 }

@@ -4,16 +4,16 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { FAULTS } from '../../lab/faults/index.ts';
 
 /** A line that `scripts/lab.mjs --all` prints. */
-interface Round {
+interface FaultResult {
   readonly fault: string | null;
   readonly flows: Readonly<Record<string, boolean>>;
-  readonly doctor: Answer;
-  readonly cures: readonly { readonly command: string; readonly code: number }[];
-  readonly flowsCured: Readonly<Record<string, boolean>>;
-  readonly doctorCured: Answer;
+  readonly doctor: DoctorResult;
+  readonly fixes: readonly { readonly command: string; readonly code: number }[];
+  readonly flowsAfterFix: Readonly<Record<string, boolean>>;
+  readonly doctorAfterFix: DoctorResult;
 }
 
-interface Answer {
+interface DoctorResult {
   readonly code: number;
   readonly checks: readonly { readonly id: string; readonly status: string }[];
   readonly stderr: string;
@@ -22,54 +22,54 @@ interface Answer {
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
 /** How many labs run at the same time. A lab mostly waits for the pings of `doctor` to time out. */
-const LABS = 7;
+const LAB_COUNT = 7;
 
-const rounds = new Map<string | null, Round>();
+const results = new Map<string | null, FaultResult>();
 
 beforeAll(async () => {
   await Promise.all(
-    Array.from({ length: LABS }, (_, lab) => {
-      const names = FAULTS.filter((_, i) => i % LABS === lab).map(({ name }) => name);
-      return runLab(lab === LABS - 1 ? ['none', ...names] : names);
+    Array.from({ length: LAB_COUNT }, (_, lab) => {
+      const names = FAULTS.filter((_, i) => i % LAB_COUNT === lab).map(({ name }) => name);
+      return runLab(lab === LAB_COUNT - 1 ? ['none', ...names] : names);
     }),
   );
 }, 900_000);
 
 async function runLab(faults: readonly string[]): Promise<void> {
-  const words = ['scripts/lab.mjs', '--all', '--fault', faults.join(',')];
-  const child = spawn(process.execPath, words, { cwd: ROOT, stdio: ['ignore', 'pipe', 'inherit'] });
-  let text = '';
+  const args = ['scripts/lab.mjs', '--all', '--fault', faults.join(',')];
+  const child = spawn(process.execPath, args, { cwd: ROOT, stdio: ['ignore', 'pipe', 'inherit'] });
+  let stdout = '';
   child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-    text += chunk;
+    stdout += chunk;
   });
-  expect(await new Promise((done) => child.once('close', done))).toBe(0);
-  for (const line of text.trim().split('\n')) {
-    const round = JSON.parse(line) as Round;
-    rounds.set(round.fault, round);
+  expect(await new Promise((resolve) => child.once('close', resolve))).toBe(0);
+  for (const line of stdout.trim().split('\n')) {
+    const result = JSON.parse(line) as FaultResult;
+    results.set(result.fault, result);
   }
 }
 
-function roundOf(fault: string | null): Round {
-  const round = rounds.get(fault);
-  if (round === undefined) throw new Error(`The lab reported no result for ${fault}`);
-  return round;
+function getResult(fault: string | null): FaultResult {
+  const result = results.get(fault);
+  if (result === undefined) throw new Error(`The lab reported no result for ${fault}`);
+  return result;
 }
 
-function broken(flows: Readonly<Record<string, boolean>>): string[] {
+function listBrokenFlows(flows: Readonly<Record<string, boolean>>): string[] {
   return Object.keys(flows)
     .filter((name) => !flows[name])
     .sort();
 }
 
-/** The ids of checks with a status, each once. */
-function idsOf({ checks }: Answer, status: string): string[] {
-  return [...new Set(checks.filter((one) => one.status === status).map(({ id }) => id))];
+/** Returns the distinct ids of the checks that have a status. */
+function listCheckIds({ checks }: DoctorResult, status: string): string[] {
+  return [...new Set(checks.filter((check) => check.status === status).map(({ id }) => id))];
 }
 
 it('a healthy site passes every check and carries traffic', () => {
-  const { flows, doctor } = roundOf(null);
+  const { flows, doctor } = getResult(null);
   expect({
-    broken: broken(flows),
+    broken: listBrokenFlows(flows),
     code: doctor.code,
     notPassed: doctor.checks.filter(({ status }) => status !== 'pass').map(({ id }) => id),
     stderr: doctor.stderr,
@@ -77,38 +77,41 @@ it('a healthy site passes every check and carries traffic', () => {
 });
 
 describe.each(FAULTS)('$name: $what', (fault) => {
-  const { name, check, breaks, isHarmless, needsExternalFix: isElsewhere } = fault;
+  const { name, check, breaks, isHarmless, needsExternalFix } = fault;
 
   it('breaks exactly the expected flows', () => {
-    expect(broken(roundOf(name).flows)).toEqual([...breaks].sort());
+    expect(listBrokenFlows(getResult(name).flows)).toEqual([...breaks].sort());
   });
 
   it(`is reported by ${check}, and no other check fails`, () => {
-    const { doctor } = roundOf(name);
-    const told = { failed: idsOf(doctor, 'fail'), code: doctor.code };
+    const { doctor } = getResult(name);
+    const outcome = { failed: listCheckIds(doctor, 'fail'), code: doctor.code };
     if (isHarmless) {
-      expect({ ...told, warned: idsOf(doctor, 'warn') }).toEqual({
+      expect({ ...outcome, warned: listCheckIds(doctor, 'warn') }).toEqual({
         ...{ failed: [], code: 0, warned: [check] },
       });
-    } else expect(told).toEqual({ failed: [check], code: 2 });
+    } else expect(outcome).toEqual({ failed: [check], code: 2 });
   });
 
   it('is not made worse by the suggested fix', () => {
-    const { flows, flowsCured } = roundOf(name);
-    expect(broken(flowsCured).filter((flow) => flows[flow])).toEqual([]);
+    const { flows, flowsAfterFix } = getResult(name);
+    expect(listBrokenFlows(flowsAfterFix).filter((flow) => flows[flow])).toEqual([]);
   });
 
-  if (isElsewhere) {
+  if (needsExternalFix) {
     it('gets no command, because the fix is in another system', () => {
-      expect(roundOf(name).cures).toEqual([]);
+      expect(getResult(name).fixes).toEqual([]);
     });
 
     if (fault.followAdvice) {
       it("is resolved by following doctor's advice", () => {
-        const { flowsCured, doctorCured } = roundOf(name);
-        expect({ broken: broken(flowsCured), idsOf: idsOf(doctorCured, 'fail') }).toEqual({
+        const { flowsAfterFix, doctorAfterFix } = getResult(name);
+        expect({
+          broken: listBrokenFlows(flowsAfterFix),
+          failed: listCheckIds(doctorAfterFix, 'fail'),
+        }).toEqual({
           broken: [],
-          idsOf: [],
+          failed: [],
         });
       });
     }
@@ -116,12 +119,12 @@ describe.each(FAULTS)('$name: $what', (fault) => {
   }
 
   it('is resolved by running the suggested commands once', () => {
-    const { cures, flowsCured, doctorCured } = roundOf(name);
+    const { fixes, flowsAfterFix, doctorAfterFix } = getResult(name);
     expect({
-      hasCure: cures.length > 0,
-      failed: cures.filter(({ code }) => code !== 0),
-      broken: broken(flowsCured),
-      faults: idsOf(doctorCured, 'fail'),
-    }).toEqual({ hasCure: true, failed: [], broken: [], faults: [] });
+      hasFix: fixes.length > 0,
+      failed: fixes.filter(({ code }) => code !== 0),
+      broken: listBrokenFlows(flowsAfterFix),
+      faults: listCheckIds(doctorAfterFix, 'fail'),
+    }).toEqual({ hasFix: true, failed: [], broken: [], faults: [] });
   });
 });

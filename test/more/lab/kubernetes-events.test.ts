@@ -1,7 +1,14 @@
 import { spawnSync } from 'node:child_process';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { KUBERNETES_EVENTS, TUNNEL_EVENTS } from '../../lab/kubernetes/events.ts';
-import { brokenIn, courseIn, listProblems, lostIn, runAll, type Told } from './event-results.ts';
+import {
+  countLostPackets,
+  type EventResult,
+  findResult,
+  listBrokenFlows,
+  listProblems,
+  runEvents,
+} from './event-results.ts';
 
 const PROGRAMS = ['kube-apiserver', 'kube-controller-manager'];
 const missing = PROGRAMS.filter((program) => spawnSync(program, ['--version']).error);
@@ -11,50 +18,52 @@ if (missing.length > 0) {
   );
 } else {
   describe('a BIG-IP where leases are in a real Kubernetes', () => {
-    let courses: readonly Told[];
-    let tunnelCourses: readonly Told[];
+    let results: readonly EventResult[];
+    let tunnelResults: readonly EventResult[];
     beforeAll(async () => {
-      const look = 'flannel-bigip list -o json | jq -r .[].node; flannel-bigip diff > /dev/null';
-      [courses, tunnelCourses] = await Promise.all([
-        runAll('kubernetes', '--shell', look),
-        runAll('kubernetes-tunnel'),
+      const command = 'flannel-bigip list -o json | jq -r .[].node; flannel-bigip diff > /dev/null';
+      [results, tunnelResults] = await Promise.all([
+        runEvents('kubernetes', '--shell', command),
+        runEvents('kubernetes-tunnel'),
       ]);
     }, 300_000);
 
-    /** Nodes besides the one to which nothing happens. */
-    const OTHERS: Readonly<Record<string, string[]>> = {
+    /** The nodes besides node-151 after an event. The default is node-152. */
+    const OTHER_NODES: Readonly<Record<string, string[]>> = {
       'node-left': [],
       'node-replaced': ['node-153'],
     };
 
     it.each(KUBERNETES_EVENTS)('reaches every remaining pod after $what', ({ name, breaks }) => {
-      const course = courseIn(courses, name);
-      expect(brokenIn(course)).toEqual([...breaks].sort());
-      expect(course.routes).toEqual(['10.244.20.0/24', '10.244.21.0/24']);
+      const result = findResult(results, name);
+      expect(listBrokenFlows(result)).toEqual([...breaks].sort());
+      expect(result.routes).toEqual(['10.244.20.0/24', '10.244.21.0/24']);
       const untouched = name === 'node-rebooted' ? 'node-152' : 'node-151';
-      expect(lostIn(course)[`BIG-IP to the pod of ${untouched}`]).toBe(0);
-      const { doctor, shell } = course;
+      expect(countLostPackets(result)[`BIG-IP to the pod of ${untouched}`]).toBe(0);
+      const { doctor, shell } = result;
       expect(shell?.stdout.trim().split('\n')).toEqual([
         'node-151',
-        ...(OTHERS[name] ?? ['node-152']),
+        ...(OTHER_NODES[name] ?? ['node-152']),
       ]);
       // Only `apply` deletes a route.
-      expect([doctor.code, listProblems(course), shell?.code]).toEqual(
+      expect([doctor.code, listProblems(result), shell?.code]).toEqual(
         name === 'node-left' ? [0, ['bigip-routes'], 2] : [0, [], 0],
       );
     });
 
     it('loses no packet while a Node is not ready', () => {
-      expect(Object.values(lostIn(courseIn(courses, 'node-not-ready')))).toEqual([0, 0, 0, 0]);
+      expect(Object.values(countLostPackets(findResult(results, 'node-not-ready')))).toEqual([
+        0, 0, 0, 0,
+      ]);
     });
 
     it.each(TUNNEL_EVENTS)(
       'exchanges traffic with every pod through a tunnel after $what',
       ({ name }) => {
-        const course = courseIn(tunnelCourses, name);
-        expect(Object.keys(course.flows)).toHaveLength(7);
-        expect(brokenIn(course)).toEqual([]);
-        expect([course.doctor.code, listProblems(course)]).toEqual([0, []]);
+        const result = findResult(tunnelResults, name);
+        expect(Object.keys(result.flows)).toHaveLength(7);
+        expect(listBrokenFlows(result)).toEqual([]);
+        expect([result.doctor.code, listProblems(result)]).toEqual([0, []]);
       },
     );
   });

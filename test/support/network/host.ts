@@ -59,7 +59,7 @@ export async function startHost(
   await Promise.race([once(namespaceHolder.stdout, 'data'), failOnExit]);
 
   const targetFlags = [`--target=${namespaceHolder.pid}`, `--wd=${folder}`];
-  const words = [
+  const commandPrefix = [
     'nsenter',
     '--user',
     '--preserve-credentials',
@@ -67,17 +67,19 @@ export async function startHost(
     '--mount',
     ...targetFlags,
   ] as const;
-  const inside = (program: string, ...args: string[]) =>
-    execFileSync(words[0], [...words.slice(1), program, ...args], { encoding: 'utf8' });
-  const ip = (...args: string[]) => inside('ip', ...args);
+  const execInHost = (program: string, ...args: string[]) =>
+    execFileSync(commandPrefix[0], [...commandPrefix.slice(1), program, ...args], {
+      encoding: 'utf8',
+    });
+  const ip = (...args: string[]) => execInHost('ip', ...args);
   const startCliInHost = (...args: string[]) =>
-    startCli(args, { cwd: folder, command: [...words, ...CLI_COMMAND] });
+    startCli(args, { cwd: folder, command: [...commandPrefix, ...CLI_COMMAND] });
   return {
     folder,
-    commandPrefix: words,
-    exec: inside,
+    commandPrefix,
+    exec: execInHost,
     ip,
-    bridge: (...args) => inside('bridge', ...args),
+    bridge: (...args) => execInHost('bridge', ...args),
     addFlannelInterface: (mac, name = 'flannel.1', local = '10.1.10.151') => {
       const vxlan = `type vxlan id 1 local ${local} dev eth0 dstport 8472 nolearning`;
       ip(...`link add ${name} address ${mac} ${vxlan}`.split(' '));
