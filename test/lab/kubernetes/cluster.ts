@@ -22,6 +22,8 @@ const ROLES = {
   'flannel-bigip-tunnel': [rbacRule('nodes', 'get', 'list', 'watch', 'create', 'patch', 'delete')],
 };
 
+const STARTUP_TIMEOUT_MS = 60_000;
+
 function rbacRule(resource: string, ...verbs: readonly string[]) {
   return { apiGroups: [''], resources: [resource], verbs };
 }
@@ -69,7 +71,7 @@ export class LabCluster {
     const hasExited = () => apiServer.exitCode !== null;
     const isReadyOrExited = async () =>
       hasExited() || (await this.request('admin', 'GET', '/api/v1/nodes')).status === 200;
-    await waitUntil('kube-apiserver to start', isReadyOrExited, 60_000);
+    await waitUntil('kube-apiserver to start', isReadyOrExited, STARTUP_TIMEOUT_MS);
     if (hasExited()) throw new Error(readFileSync(`${this.folder}/kube-apiserver.log`, 'utf8'));
   }
 
@@ -146,7 +148,8 @@ export class LabCluster {
     const allocatedCidr = async () => (await this.node(name))?.spec.podCIDR;
 
     await create({});
-    await waitUntil(`${name} to get a subnet`, async () => (await allocatedCidr()) !== undefined);
+    // The first Node also waits for kube-controller-manager to start.
+    await waitUntil(`${name} to get a subnet`, allocatedCidr, STARTUP_TIMEOUT_MS);
     if ((await allocatedCidr()) === podCIDR) return;
     await this.deleteNode(name);
     await create({ podCIDR });
