@@ -1,6 +1,6 @@
 /**
  * Pings over links that delay or drop packets, and prints the results as JSON. ping.test.ts runs
- * this program in new namespaces.
+ * this file in new namespaces.
  */
 import { startLabInfrastructure } from '../../lab/infrastructure.ts';
 import { pingOnce, startPinging } from '../../lab/ping.ts';
