@@ -1,6 +1,7 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { skipWithout } from '../../support/vitest/required-programs.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
@@ -64,18 +65,11 @@ it.concurrent(
   TIMEOUT_MS,
 );
 
-const REAL_FLANNELD = 'flanneld-v0.28';
-if (spawnSync(REAL_FLANNELD, ['--version']).error) {
-  console.warn(`Skipped: doctor with the real flanneld, because ${REAL_FLANNELD} is not on PATH`);
-} else {
-  it.concurrent(
-    'doctor passes on nodes that run the real flanneld',
-    async () => {
-      const notPassed = `jq -c '[.checks[] | select(.status != "pass") | .id]'`;
-      const command = `flanneld --version 2>&1; flannel-bigip doctor -o json | ${notPassed}`;
-      const output = await runAfterFault(null, command, '--release', 'v0.28');
-      expect(output).toBe('v0.28.9\n[]\n(exit code 0)');
-    },
-    TIMEOUT_MS,
-  );
-}
+const flanneldOptions = { ...skipWithout('flanneld-v0.28'), timeout: TIMEOUT_MS };
+
+it.concurrent('doctor passes on nodes that run the real flanneld', flanneldOptions, async () => {
+  const notPassed = `jq -c '[.checks[] | select(.status != "pass") | .id]'`;
+  const command = `flanneld --version 2>&1; flannel-bigip doctor -o json | ${notPassed}`;
+  const output = await runAfterFault(null, command, '--release', 'v0.28');
+  expect(output).toBe('v0.28.9\n[]\n(exit code 0)');
+});

@@ -19,6 +19,7 @@ const SLOW_FILES: readonly string[] = [
   'test/more/bigip/watch.test.ts',
 
   'test/more/lab/events.test.ts',
+  'test/more/lab/kubernetes-events.test.ts',
   'test/more/e2e/connections.test.ts',
   'test/more/lab/commands.test.ts',
   'test/more/kubernetes/helm-chart.test.ts',
