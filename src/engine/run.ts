@@ -242,11 +242,12 @@ class JobRun {
     const { report, options, runtime, job, providers } = this;
     report.outcome = 'failed';
     const onChangeWritten = (write: WriteResult) => job.onChangeWritten?.(write);
+    const origin = { site: job.siteName, command: job.commandName ?? 'apply' };
     const result = await writeChanges(
       changes,
       report.observed,
       providers,
-      { ...options, onChangeWritten },
+      { ...options, origin, onChangeWritten },
       runtime,
     );
     report.written = result.written;

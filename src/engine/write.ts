@@ -1,5 +1,3 @@
-import { backupPath, resolveBackupFolder, UNWRITABLE_BACKUP_FOLDER_FIX } from '../files/backup.ts';
-import { writePrivateJson } from '../files/private-file.ts';
 import type { BackupFileRef } from '../model/backup.ts';
 import { type Change, type ChangeGroup, groupChangesByProvider } from '../model/change.ts';
 import { CliError } from '../model/errors.ts';
@@ -11,6 +9,7 @@ import { ProgressBar } from '../output/terminal/progress.ts';
 import { resolveAwaitedAddresses } from '../plan/bigip/vxlan/awaited-subnet.ts';
 import { completeChangeWithMac } from '../plan/etcd/macs.ts';
 import { describeProvider, type ProviderSet } from './providers.ts';
+import { type BackupOptions, RunBackups } from './run-backups.ts';
 
 /** The result of writing a list of changes. */
 export interface WriteOutcome {
@@ -20,9 +19,7 @@ export interface WriteOutcome {
   readonly isInterrupted: boolean;
 }
 
-export interface WriteOptions {
-  /** The folder for backups. Undefined selects the default folder, and null disables backups. */
-  readonly backupDir?: string | null | undefined;
+export interface WriteOptions extends BackupOptions {
   /** Called after each successful write, before the next one. It can throw a `CliError` to stop. */
   readonly onChangeWritten?: ((written: WriteResult) => void) | undefined;
 }
@@ -38,7 +35,8 @@ export async function writeChanges(
   options: WriteOptions,
   runtime: Runtime,
 ): Promise<WriteOutcome> {
-  const writer = new ChangeWriter(changes, observed, providers, options, runtime);
+  const backups = new RunBackups(changes, observed, options, runtime);
+  const writer = new ChangeWriter(backups, observed, providers, options, runtime);
   const progress = new ProgressBar(runtime, 'Writing', changes.length);
   try {
     for (const group of groupChangesByProvider(changes)) {
@@ -51,9 +49,9 @@ export async function writeChanges(
     progress.end();
   }
 
-  const { written, backups } = writer;
+  const { written } = writer;
   const isInterrupted = runtime.signal.aborted && written.length < changes.length;
-  return { written, backups, isInterrupted };
+  return { written, backups: backups.finish(written), isInterrupted };
 }
 
 function retryLaterError(message: string): CliError {
@@ -70,15 +68,13 @@ function unwrapCompletedChange<T extends Change>(result: T | Finding, objectLabe
   throw new CliError(`${message} The BIG-IP's ${objectLabel} was not written.`, { fix });
 }
 
-/** Writes groups of changes, and tracks the results, backups and failed providers across groups. */
+/** Writes groups of changes, and tracks the results and failed providers across groups. */
 class ChangeWriter {
   readonly written: WriteResult[] = [];
-  readonly backups: BackupFileRef[] = [];
   readonly #failedProviders = new Set<string>();
-  readonly #backedUpProviders = new Set<string>();
 
   constructor(
-    readonly changes: readonly Change[],
+    readonly backups: RunBackups,
     readonly observed: ObservedState,
     readonly providers: ProviderSet,
     readonly options: WriteOptions,
@@ -93,7 +89,7 @@ class ChangeWriter {
 
     const provider = this.providers.getWritable(group.place);
     try {
-      await this.backUpOnce(provider);
+      await this.backups.backUpOnce(provider);
       const plannedByCompleted = await this.completeChanges(pendingChanges);
       for await (const result of provider.write(
         [...plannedByCompleted.keys()],
@@ -113,24 +109,6 @@ class ChangeWriter {
       );
       if (change) this.written.push({ change, status: 'failed', error });
     }
-  }
-
-  /** Backs up the objects that this run will replace in a provider, unless that is already done. */
-  private async backUpOnce(provider: Provider): Promise<void> {
-    const { backupDir } = this.options;
-    if (backupDir === null || this.#backedUpProviders.has(provider.name)) return;
-
-    const { observed, runtime } = this;
-    const changes = this.changes.filter((change) => change.place === provider.name);
-    const backup = await provider.backUp?.(changes, observed, runtime.clock.now());
-    if (backup) {
-      const folder = resolveBackupFolder(backupDir, runtime.env, runtime.cwd);
-      const nameSuffix = backup.kind === 'Backup' ? undefined : provider.name;
-      const file = backupPath(folder, backup.createdAt, nameSuffix);
-      await writePrivateJson(file, backup, UNWRITABLE_BACKUP_FOLDER_FIX);
-      this.backups.push({ place: provider.name, file });
-    }
-    this.#backedUpProviders.add(provider.name);
   }
 
   /**

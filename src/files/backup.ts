@@ -3,6 +3,7 @@ import path from 'node:path';
 import type { StoredBackup } from '../model/backup.ts';
 import { CliError, fileAccessError } from '../model/errors.ts';
 import { parseBackupFile } from './backup-document.ts';
+import { writePrivateJson } from './private-file.ts';
 import { resolveStateFolder } from './state-folder.ts';
 import { BACKUP_OR_PLAN_FILE, readFileText } from './text-file.ts';
 
@@ -34,6 +35,23 @@ function formatFileNameSuffix(name: string): string {
 }
 
 export const UNWRITABLE_BACKUP_FOLDER_FIX = 'Use --backup-dir to choose a writable folder.';
+
+/** A backup cannot be written. The message names only the folder, so it is the same at every attempt. */
+export class BackupFolderError extends CliError {}
+
+/**
+ * Writes a backup to a path from `backupPath`, and creates the backup folder if it is missing.
+ *
+ * @throws BackupFolderError (exit 1) if the file cannot be written
+ */
+export async function writeBackup(file: string, backup: object): Promise<void> {
+  try {
+    await writePrivateJson(file, backup);
+  } catch (cause) {
+    const { message } = fileAccessError(`Cannot write a backup to ${path.dirname(file)}`, cause);
+    throw new BackupFolderError(message, { fix: UNWRITABLE_BACKUP_FOLDER_FIX, cause });
+  }
+}
 
 /**
  * Lists the backups in a folder, oldest first. A file that cannot be read or parsed has `backup: null`.

@@ -17,6 +17,14 @@ export interface RollbackEntry {
   readonly after?: unknown;
 }
 
+/** Says who wrote a backup. */
+export interface BackupOrigin {
+  /** The site's name. Null if the command ran without a site file. */
+  readonly site: string | null;
+  /** The command without its arguments, such as `apply` or `watch`. */
+  readonly command: string;
+}
+
 /** A backup that records what a command changed on a BIG-IP or in Nodes, so that `restore` can roll it back. */
 export interface RollbackRecord {
   readonly apiVersion: 'flannel-bigip/v1';

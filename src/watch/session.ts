@@ -366,7 +366,8 @@ export class WatchSession {
     const backupDir = isBackedUp ? service.backupDir : null;
     const signal = isShuttingDown ? new AbortController().signal : abortController.signal;
     const runtime = { ...service.runtime, signal };
-    return writeChanges(changes, this.observed, this.providers, { backupDir }, runtime);
+    const origin = { site: this.watched.site.name, command: 'watch' };
+    return writeChanges(changes, this.observed, this.providers, { backupDir, origin }, runtime);
   }
 }
 
