@@ -1,4 +1,5 @@
 import type { Readable, Writable } from 'node:stream';
+import type { Transport } from '../model/transport.ts';
 import type { Clock } from '../util/clock.ts';
 
 interface Terminal {
@@ -29,6 +30,8 @@ export interface Runtime {
   /** Calls the listener on each SIGHUP, instead of letting the signal terminate the process. */
   onHangUp(listener: () => void): void;
   readonly clock: Clock;
+  /** If absent, the providers connect through the network. */
+  readonly transport?: Transport;
 }
 
 /** Returns whether the user can answer prompts: stdin and stderr are terminals, and this is not a CI job. */

@@ -113,6 +113,7 @@ export function createBigipProviderFactory(
       insecure,
       timeout,
       clock: runtime.clock,
+      transport: runtime.transport,
     };
 
     let credentials: BigipCredentials;

@@ -125,6 +125,7 @@ export async function resolveEtcdConnection(
     passwordFile: passwordFile && path.resolve(passwordFile.baseFolder, passwordFile.value),
     proxy: flags.useEnvProxy && !isFile ? resolveProxy(endpointUrls, runtime, origins) : null,
     clock: runtime.clock,
+    transport: runtime.transport,
   };
 
   let currentCredentials = connection.credentials;

@@ -133,6 +133,7 @@ function resolveClusterAccess(
 ): NodesAccess | null {
   const access = {
     context,
+    transport: runtime.transport,
     ...createCredentialPluginContext(runtime, parseDuration(timeout, 'timeout')),
   };
   if (kubeconfig) return { ...access, kubeconfig: resolveKubeconfigList(kubeconfig, runtime.cwd) };

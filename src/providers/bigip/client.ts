@@ -356,7 +356,8 @@ export class DeviceClient {
     body: RestObject | undefined,
     timeoutMs: number,
   ): Promise<RawReply> {
-    const response = await request(`${this.access.url}${path}`, {
+    const send = this.access.transport?.sendHttpRequest ?? request;
+    const response = await send(`${this.access.url}${path}`, {
       method,
       dispatcher: this.#agent,
       headers: {

@@ -4,6 +4,7 @@ import { connect, rootCertificates, type TLSSocket } from 'node:tls';
 import { Agent, buildConnector } from 'undici';
 import { readFileText } from '../../files/text-file.ts';
 import { fileAccessError } from '../../model/errors.ts';
+import type { Transport } from '../../model/transport.ts';
 import type { Clock } from '../../util/clock.ts';
 import { DeviceError } from './errors.ts';
 
@@ -26,6 +27,7 @@ export interface DeviceAccess {
   /** The timeout of each request in milliseconds, including its retries. */
   readonly timeout: number;
   readonly clock: Clock;
+  readonly transport?: Transport | undefined;
 }
 
 export interface ServerCertificate {

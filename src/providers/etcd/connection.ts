@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { NotTextError, readFileText } from '../../files/text-file.ts';
+import type { Transport } from '../../model/transport.ts';
 import type { Clock } from '../../util/clock.ts';
 import { StoreError } from './errors.ts';
 
@@ -24,6 +25,7 @@ export interface EtcdConnection {
   /** The proxy to connect through, or null to connect directly. */
   readonly proxy: HttpProxy | null;
   readonly clock: Clock;
+  readonly transport?: Transport | undefined;
 }
 
 /** An HTTP proxy that supports CONNECT (RFC 9110 section 9.3.6). */

@@ -5,6 +5,7 @@ import { ensureFolder } from '../../files/state-folder.ts';
 import { FileTooLargeError, NotTextError, readFileText } from '../../files/text-file.ts';
 import { configKey, type Snapshot, type StoredKey, subnetsFolder } from '../../flannel/snapshot.ts';
 import { CliError } from '../../model/errors.ts';
+import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../model/key-store.ts';
 import { parseJsonValues } from '../../syntax/json.ts';
 import type { Clock } from '../../util/clock.ts';
 import { checkJsonData, checkLineCount } from '../../util/input-limits.ts';
@@ -14,12 +15,7 @@ import { type EtcdDump, extractDumpText, findUnlistedLeaseFolder, NOT_A_DUMP } f
 import { StoreError } from './errors.ts';
 import { withFileLock } from './file-lock.ts';
 import { readJsonDumps } from './json-dump.ts';
-import {
-  findNetworkConfigKeys,
-  type GuardedWrite,
-  type KeyStore,
-  type KeyWriteResult,
-} from './store.ts';
+import { findNetworkConfigKeys } from './store.ts';
 import { readTextDump } from './text-dump.ts';
 
 interface StoreDocument {

@@ -11,9 +11,9 @@ import {
   type StoreApi,
 } from '../../flannel/snapshot.ts';
 import { CliError } from '../../model/errors.ts';
+import type { KeyStore } from '../../model/key-store.ts';
 import type { EtcdConnection } from './connection.ts';
 import { StoreError } from './errors.ts';
-import type { KeyStore } from './store.ts';
 
 /** An open store, with the snapshot that was read when it was opened. */
 export interface OpenStore {
@@ -76,7 +76,10 @@ export async function openAvailableStores(
   api: EtcdApi,
   apiSource = '--etcd-api',
 ): Promise<readonly OpenStore[]> {
-  const file = connection.endpoints.find((endpoint) => endpoint.startsWith('file:'));
+  const { transport, endpoints, prefix } = connection;
+  if (transport) return [await readStore(transport.openKeyStore(endpoints, prefix))];
+
+  const file = endpoints.find((endpoint) => endpoint.startsWith('file:'));
   if (file !== undefined) {
     const path = file.slice('file:'.length);
     const opened = await readStore(await createFileStore(path, connection));
@@ -98,7 +101,7 @@ export async function openOtherStore(
   api: StoreApi,
   isRequired: boolean,
 ): Promise<OpenStore | null> {
-  if (api === 'file') return null;
+  if (api === 'file' || connection.transport) return null;
   try {
     return await readStore(
       api === 'v2' ? await createV3Store(connection) : await createV2Store(connection),

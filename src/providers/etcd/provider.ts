@@ -11,6 +11,7 @@ import type { BackupDocument } from '../../generated/documents.ts';
 import type { Advice } from '../../model/advice.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
+import type { KeyStore } from '../../model/key-store.ts';
 import type {
   NetworkConfigLocation,
   ObservedEtcd,
@@ -22,7 +23,6 @@ import type {
 import type { EtcdConnection } from './connection.ts';
 import { StoreError, V2UnavailableError } from './errors.ts';
 import { type OpenStore, openOtherStore, openStore } from './open-store.ts';
-import type { KeyStore } from './store.ts';
 import { watchStore } from './watch.ts';
 
 export interface EtcdProviderOptions {

@@ -1,6 +1,6 @@
 import type { Snapshot, StoredKey } from '../../flannel/snapshot.ts';
+import type { KeyStore } from '../../model/key-store.ts';
 import { StoreError } from './errors.ts';
-import type { KeyStore } from './store.ts';
 
 /** The interval at which a watched store is read if it reports no changes. */
 export const STORE_POLL_INTERVAL_MS = 1_000;

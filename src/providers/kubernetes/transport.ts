@@ -1,5 +1,6 @@
 import type { RequestOptions } from 'node:https';
 import { type Dispatcher, request } from 'undici';
+import type { HttpResponse, Transport } from '../../model/transport.ts';
 import { readBoundedReply } from '../../util/bounded-reply.ts';
 import type { LoadedKubeconfig } from './kubeconfig.ts';
 import { createKubeDispatcher } from './proxy.ts';
@@ -8,7 +9,7 @@ import { createKubeDispatcher } from './proxy.ts';
 export class HttpStatusError extends Error {
   constructor(
     readonly code: number,
-    readonly headers: Dispatcher.ResponseData['headers'],
+    readonly headers: HttpResponse['headers'],
     /** The body is usually a Kubernetes `Status` object in JSON. */
     readonly body: string,
   ) {
@@ -38,7 +39,10 @@ export class KubeTransport {
   /** The connection pool, with a key that identifies its TLS settings. */
   #pool: { readonly tlsKey: string; readonly dispatcher: Dispatcher } | null = null;
 
-  constructor(readonly kubeconfig: LoadedKubeconfig) {}
+  constructor(
+    readonly kubeconfig: LoadedKubeconfig,
+    readonly transport?: Transport,
+  ) {}
 
   /**
    * Sends a request. If the credentials from a plugin are rejected, it retries once with new ones.
@@ -46,7 +50,7 @@ export class KubeTransport {
    * @returns the body of the reply as a stream
    * @throws HttpStatusError, a connection error, or an error from the credential plugin
    */
-  async send(kubeRequest: KubeRequest, isRetry = false): Promise<Dispatcher.ResponseData['body']> {
+  async send(kubeRequest: KubeRequest, isRetry = false): Promise<HttpResponse['body']> {
     const { method, path, body: payload, signal } = kubeRequest;
     const { config, server, headers: kubeconfigHeaders, plugin } = this.kubeconfig;
 
@@ -55,7 +59,8 @@ export class KubeTransport {
     await config.applyToHTTPSOptions(options);
     const credentialsGeneration = plugin?.generation ?? 0;
 
-    const { statusCode, headers, body } = await request(`${server}${path}`, {
+    const send = this.transport?.sendHttpRequest ?? request;
+    const { statusCode, headers, body } = await send(`${server}${path}`, {
       method,
       dispatcher: this.getDispatcher(options),
       headers: {
@@ -75,12 +80,12 @@ export class KubeTransport {
     });
     if (statusCode >= 200 && statusCode < 300) return body;
 
+    const errorBody = await readBoundedReply(body);
     if (statusCode === 401 && plugin && !isRetry) {
-      await body.dump();
       plugin.invalidate(credentialsGeneration);
       return this.send(kubeRequest, true);
     }
-    throw new HttpStatusError(statusCode, headers, await readBoundedReply(body));
+    throw new HttpStatusError(statusCode, headers, errorBody);
   }
 
   /** Reuses the connection pool until the TLS settings change. */

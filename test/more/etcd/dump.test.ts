@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Snapshot } from '../../../src/flannel/snapshot.ts';
+import type { KeyStore } from '../../../src/model/key-store.ts';
 import { FileStore } from '../../../src/providers/etcd/file-store.ts';
 import { openStore } from '../../../src/providers/etcd/open-store.ts';
-import type { KeyStore } from '../../../src/providers/etcd/store.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
 import { createEtcdTestConnection } from '../../support/etcd/connection.ts';

@@ -1,14 +1,9 @@
 import { configKey, type Snapshot, subnetsFolder } from '../../../flannel/snapshot.ts';
+import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../model/key-store.ts';
 import type { Clock } from '../../../util/clock.ts';
 import type { EtcdConnection } from '../connection.ts';
 import { StoreError } from '../errors.ts';
-import {
-  findNetworkConfigKeys,
-  type GuardedWrite,
-  type KeyStore,
-  type KeyWriteResult,
-  KUBERNETES_KEY_FOLDER,
-} from '../store.ts';
+import { findNetworkConfigKeys, KUBERNETES_KEY_FOLDER } from '../store.ts';
 import { STORE_POLL_INTERVAL_MS } from '../watch.ts';
 import { KEY_NOT_FOUND, V2Client } from './client.ts';
 import { listLeafNodes, v2NodeToStoredKey } from './node.ts';

@@ -5,17 +5,11 @@ import {
   type StoredKey,
   subnetsFolder,
 } from '../../../flannel/snapshot.ts';
+import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../model/key-store.ts';
 import type { Clock } from '../../../util/clock.ts';
 import { type EtcdConnection, readTlsFiles } from '../connection.ts';
 import { EndpointPool } from '../endpoints.ts';
-import {
-  findNetworkConfigKeys,
-  type GuardedWrite,
-  type KeyStore,
-  type KeyWriteResult,
-  KUBERNETES_KEY_FOLDER,
-  mayBeConfigKey,
-} from '../store.ts';
+import { findNetworkConfigKeys, KUBERNETES_KEY_FOLDER, mayBeConfigKey } from '../store.ts';
 import { STORE_POLL_INTERVAL_MS } from '../watch.ts';
 import { EndpointClient } from './client.ts';
 import { explainV3Error } from './errors.ts';
