@@ -13,6 +13,30 @@ export function matchesAttributes(expected: Attributes, current: Attributes): bo
   );
 }
 
+/** A route has exactly one of these attributes. */
+const NEXT_HOP_ATTRIBUTES: readonly string[] = ['gateway', 'interface', 'pool', 'blackhole'];
+
+export function isNextHopAttribute(name: string): boolean {
+  return NEXT_HOP_ATTRIBUTES.includes(name);
+}
+
+/** Returns whether the attributes set a route's gateway, interface, pool or blackhole flag. */
+export function hasNextHop(attributes: Attributes): boolean {
+  return NEXT_HOP_ATTRIBUTES.some((name) => Boolean(attributes[name]));
+}
+
+/**
+ * Returns an object as it is after an update. As on a BIG-IP, a route's new next hop replaces the old one, even if the
+ * update does not unset the old one.
+ */
+export function applyAttributes<T extends object>(current: T, update: Attributes): T {
+  if (!hasNextHop(update)) return { ...current, ...update };
+  const retained = Object.entries({ ...current, gateway: null }).filter(
+    ([name]) => name === 'gateway' || !isNextHopAttribute(name),
+  );
+  return { ...Object.fromEntries(retained), ...update } as T;
+}
+
 export function isSameAttributeValue(
   a: DeviceValue | undefined,
   b: DeviceValue | undefined,

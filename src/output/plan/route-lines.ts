@@ -1,4 +1,8 @@
-import { type Attributes, isSameAttributeValue } from '../../model/bigip/attributes.ts';
+import {
+  type Attributes,
+  applyAttributes,
+  isSameAttributeValue,
+} from '../../model/bigip/attributes.ts';
 import { getObjectName, getParentFolder } from '../../model/bigip/full-paths.ts';
 import type { DeviceChange } from '../../model/change.ts';
 import type { RouteReplacement } from './route-replacements.ts';
@@ -36,7 +40,7 @@ export function describeRoute(change: DeviceChange, replacement?: RouteReplaceme
   const { before, after } = change;
   if (before === null || after === null) return `via ${formatNextHop(after ?? before)}`;
   // An update lists only the attributes that it sets.
-  const updated = { ...before, ...after };
+  const updated = applyAttributes(before, after);
   return [
     describeNextHops([before], updated),
     ...describeAttributes(

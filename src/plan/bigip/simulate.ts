@@ -1,3 +1,4 @@
+import { applyAttributes } from '../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { ResourceKind } from '../../model/bigip/kinds.ts';
 import type { FdbRecord } from '../../model/bigip/objects.ts';
@@ -120,7 +121,7 @@ function applyToObject<T>(
   current: T | null | undefined,
   { object: path, after }: ManualStep,
 ): T | null {
-  return after === null ? null : ({ ...current, ...after, path } as T);
+  return after === null ? null : ({ ...applyAttributes(current ?? {}, after), path } as T);
 }
 
 function indexByMac(records: readonly FdbRecord[]): Map<string, FdbRecord> {

@@ -2,7 +2,7 @@
 // that a rollback knows the original routes of each network and can recognize every intermediate state.
 
 import { parseBigipSubnet } from '../../../model/bigip/addresses.ts';
-import type { Attributes } from '../../../model/bigip/attributes.ts';
+import { type Attributes, applyAttributes } from '../../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { parseOwnerTag } from '../routes/ownership.ts';
@@ -114,7 +114,7 @@ function completeWrites(
 
   let latest = { ...(complete ?? current), path } as DeviceRoute;
   const applyValues = (values: Attributes): DeviceRoute => {
-    latest = { ...('network' in values ? {} : latest), ...values, path } as DeviceRoute;
+    latest = { ...applyAttributes('network' in values ? {} : latest, values), path } as DeviceRoute;
     return latest;
   };
   return recorded.map(({ position, ...values }) => {

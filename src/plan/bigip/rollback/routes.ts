@@ -1,7 +1,7 @@
 // Routes are rolled back declaratively. The backup gives the desired routes of each network, and the steps that `apply` uses
 // lead there from whatever the device has now. An interrupted rollback therefore continues where it stopped.
 
-import { matchesAttributes } from '../../../model/bigip/attributes.ts';
+import { hasNextHop, matchesAttributes } from '../../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../../model/bigip/full-paths.ts';
 import { isCisRoute, LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
@@ -124,7 +124,7 @@ function chooseDesiredRoutes(
   const movedPart = currentRoutes.parts.find(hasNewGateway);
   if (movedPart) return followMovedNode(currentRoutes, isRestored ? current : original, movedPart);
 
-  if (original && !isRestored && !hasNextHop(original)) {
+  if (original && !isRestored && !hasNextHop(getObjectAttributes(original))) {
     return { desired: currentRoutes, obstacle: 'no-next-hop' };
   }
 
@@ -181,13 +181,6 @@ function isRecorded(route: DeviceRoute, { writes }: NetworkHistory, ownerTag: st
  */
 function matchesRecordedRoute(route: DeviceRoute, recorded: DeviceRoute): boolean {
   return matchesAttributes(getObjectAttributes(recorded), getObjectAttributes(route));
-}
-
-const NEXT_HOP_ATTRIBUTES = ['gateway', 'interface', 'pool', 'blackhole'];
-
-function hasNextHop(route: DeviceRoute): boolean {
-  const values = getObjectAttributes(route);
-  return NEXT_HOP_ATTRIBUTES.some((name) => Boolean(values[name]));
 }
 
 /** Another unit of the device group that is rolled back in the same run. */

@@ -2,7 +2,12 @@
 // its path is deleted and created again. Two temporary more-specific routes carry its traffic in between.
 
 import { parseBigipSubnet, parseRouteDomain } from '../../../model/bigip/addresses.ts';
-import { isSameAttributeValue } from '../../../model/bigip/attributes.ts';
+import {
+  applyAttributes,
+  hasNextHop,
+  isNextHopAttribute,
+  isSameAttributeValue,
+} from '../../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../../model/bigip/full-paths.ts';
 import {
@@ -73,7 +78,8 @@ export function chooseNetworkRoutes(
   if (hasForeignRoute || mustStay)
     return { ...current, parts: buildTemporaryRoutes(desired, current.parts, options) };
   if (!receivesRoutesBySync) {
-    return { whole: [isInPlace ? { ...existing, gateway: desired.gateway } : desired], parts: [] };
+    const route = isInPlace ? applyAttributes(existing, { gateway: desired.gateway }) : desired;
+    return { whole: [route], parts: [] };
   }
 
   if (isInPlace) return { ...current, parts: [] };
@@ -117,11 +123,16 @@ export function planRouteSteps(
   ];
 }
 
-/** Returns whether a route must be deleted and created again. An update can neither change the path nor unset an attribute. */
+/**
+ * Returns whether a route must be deleted and created again. An update cannot change the path. It cannot unset an attribute
+ * either, except by replacing the next hop.
+ */
 export function mustRecreateRoute(current: DeviceRoute, desired: DeviceRoute): boolean {
   const desiredValues = getObjectAttributes(desired);
+  const isReplaced = (name: string) => isNextHopAttribute(name) && hasNextHop(desiredValues);
   const losesAttribute = Object.entries(getObjectAttributes(current)).some(
-    ([name, value]) => value !== null && (desiredValues[name] ?? null) === null,
+    ([name, value]) =>
+      value !== null && (desiredValues[name] ?? null) === null && !isReplaced(name),
   );
   return current.path !== desired.path || losesAttribute;
 }
@@ -176,11 +187,9 @@ function buildTemporaryRoutes(
   );
   return [
     // A route that was created under the site's former name keeps its path and gets the new owner tag.
-    ...existingParts.map((part) => ({
-      ...part,
-      gateway: template.gateway,
-      description: template.description,
-    })),
+    ...existingParts.map((part) =>
+      applyAttributes(part, { gateway: template.gateway, description: template.description }),
+    ),
     ...missingNetworks.map((network) => ({
       ...template,
       network,
