@@ -46,7 +46,11 @@ const backupPruneCommand = defineCommand({
   usage: 'prune',
   describe: 'Delete old backups',
   options: {
-    keep: { type: 'string', describe: 'Number of most recent backups to keep' },
+    keep: {
+      type: 'string',
+      describe:
+        'Number of most recent runs whose backups are kept. Runs of watch are counted separately',
+    },
     'older-than': {
       type: 'string',
       describe: 'Delete only backups older than this age, e.g. 30d or 12h',
@@ -58,7 +62,7 @@ const backupPruneCommand = defineCommand({
   examples: [
     [
       'flannel-bigip backup prune --keep 20 --older-than 90d',
-      'Delete backups older than 90 days, but keep the 20 most recent',
+      'Delete backups older than 90 days, except those of the 20 most recent runs',
     ],
   ],
   async run(flags, { runtime }) {
@@ -88,7 +92,7 @@ function parseRetention(count: string | undefined, age: string | undefined): Bac
     );
   }
   if (count !== undefined && !/^\d{1,6}$/.test(count)) {
-    throw usageError(`--keep ${count} is not a valid number of backups.`);
+    throw usageError(`--keep ${count} is not a valid number of runs.`);
   }
   return {
     keep: count === undefined ? 0 : Number(count),
@@ -122,6 +126,6 @@ export const backupCommand = defineCommand({
       readOtherStore: () => false,
       readTtls: true,
     });
-    return saveBackup(flags.to, access, flags, runtime);
+    return saveBackup(flags.to, loaded?.site.name ?? null, access, flags, runtime);
   },
 });

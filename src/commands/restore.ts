@@ -39,7 +39,11 @@ export const restoreCommand = defineCommand({
     },
     'other-cluster': {
       type: 'boolean',
-      describe: 'Allow a backup from a different cluster, etcd store, key prefix or BIG-IP',
+      describe: 'Allow a backup from a different site, cluster, etcd store, key prefix or BIG-IP',
+    },
+    save: {
+      type: 'boolean',
+      describe: 'Save the configuration of each BIG-IP, even if nothing is left to roll back',
     },
     ...defineOutputOption('table', 'json'),
     ...CONNECTION_OPTIONS,
@@ -54,8 +58,8 @@ export const restoreCommand = defineCommand({
   async run(flags, { runtime, loadCommandFormatter }) {
     const names = [flags.backup, ...(flags.more ?? [])];
     const { backup, objects } = await readRestoreFiles(names, flags.backupDir, runtime);
-    const { includeNodes = false, otherCluster = false } = flags;
-    const request = { backup, objects, includeNodes, otherCluster };
+    const { includeNodes = false, otherCluster = false, save = false } = flags;
+    const request = { backup, objects, includeNodes, otherCluster, save };
 
     const qualifyAdvice = await createAdviceQualifier(flags, { loadCommandFormatter });
     const context = { runtime, options: flags, loadCommandFormatter, qualifyAdvice };

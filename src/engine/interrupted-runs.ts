@@ -1,15 +1,18 @@
 import path from 'node:path';
-import { listBackups } from '../files/backup.ts';
+import { listBackups, resolveBackupFolder } from '../files/backup.ts';
+import { hasUnsavedMarkerFolder } from '../files/unsaved-device.ts';
 import type { BackupFileRef, RollbackRecord } from '../model/backup.ts';
 import type { Plan } from '../model/change.ts';
 import { CliError } from '../model/errors.ts';
 import type { ObservedState } from '../model/state.ts';
+import type { Runtime } from '../output/runtime.ts';
 import { findHaPeers } from '../plan/bigip/ha-pair.ts';
 import {
   type BackupHistory,
   mayContinueEarlierRun,
   selectContinuedBackups,
 } from '../plan/bigip/rollback/continued-runs.ts';
+import { groupBy } from '../util/group-by.ts';
 import type { WriteOutcome } from './write.ts';
 
 /** Finds the BIG-IP backups of the interrupted runs that a run continued. They are in the same folder as the run's own backups. */
@@ -45,6 +48,28 @@ export function findInterruptedRunBackups(
   return [...fileByRecord]
     .filter(([record]) => records.includes(record))
     .map(([{ place }, file]) => ({ place, file }));
+}
+
+/**
+ * Finds the BIG-IPs on which a `restore` ran with this state folder after the given backups were made. If that run did not
+ * save the configuration, it has left a marker. A folder from --backup-dir proves nothing, because other machines may share it.
+ */
+export function findTrackedBigips(
+  records: readonly RollbackRecord[],
+  { env, cwd }: Pick<Runtime, 'env' | 'cwd'>,
+): ReadonlySet<string> {
+  // The backups may have been copied here without the markers.
+  if (!hasUnsavedMarkerFolder(env)) return new Set();
+
+  const folder = resolveBackupFolder(undefined, env, cwd);
+  const isRestoredSince = ({ place, at, createdAt }: RollbackRecord) =>
+    listDeviceBackups(folder, place, at).some(
+      ({ record }) => record.origin?.command === 'restore' && record.createdAt > createdAt,
+    );
+  const recordsByProvider = [...groupBy(records, ({ place }) => place)];
+  return new Set(
+    recordsByProvider.filter(([, backups]) => backups.every(isRestoredSince)).map(([name]) => name),
+  );
 }
 
 /** Lists the backups of the BIG-IP with this name and address, oldest first. Returns none if the folder cannot be listed. */

@@ -1,8 +1,17 @@
-import { backupPath, resolveBackupFolder, writeBackup } from '../files/backup.ts';
-import type { BackupFileRef, BackupOrigin } from '../model/backup.ts';
+import {
+  assignRunId,
+  backupPath,
+  deleteBackups,
+  findPreviousBackup,
+  resolveBackupFolder,
+  writeBackup,
+} from '../files/backup.ts';
+import type { Backup, BackupFileRef, BackupOrigin, RecordedOrigin } from '../model/backup.ts';
 import type { Change } from '../model/change.ts';
+import { CliError } from '../model/errors.ts';
 import type { ObservedState, Provider, WriteResult } from '../model/state.ts';
 import type { Runtime } from '../output/runtime.ts';
+import { repeatsBackup } from '../plan/backup-retention.ts';
 
 export interface BackupOptions {
   /** The folder for backups. Undefined selects the default folder, and null disables backups. */
@@ -12,7 +21,8 @@ export interface BackupOptions {
 
 /** The backups of one run: one file for each provider that the run writes to. */
 export class RunBackups {
-  readonly #files: BackupFileRef[] = [];
+  readonly #origin: RecordedOrigin;
+  readonly #stored: (BackupFileRef & { readonly backup: Backup })[] = [];
   readonly #backedUpProviders = new Set<string>();
 
   constructor(
@@ -20,7 +30,9 @@ export class RunBackups {
     readonly observed: ObservedState,
     readonly options: BackupOptions,
     readonly runtime: Runtime,
-  ) {}
+  ) {
+    this.#origin = assignRunId(options.origin);
+  }
 
   /**
    * Backs up the objects that this run will replace in a provider, unless that is already done.
@@ -33,19 +45,41 @@ export class RunBackups {
 
     const { observed, runtime } = this;
     const changes = this.changes.filter((change) => change.place === provider.name);
-    const backup = await provider.backUp?.(changes, observed, runtime.clock.now());
-    if (backup) {
+    const content = await provider.backUp?.(changes, observed, runtime.clock.now());
+    if (content) {
+      const backup = { ...content, origin: this.#origin };
       const folder = resolveBackupFolder(backupDir, runtime.env, runtime.cwd);
       const nameSuffix = backup.kind === 'Backup' ? undefined : provider.name;
       const file = backupPath(folder, backup.createdAt, nameSuffix);
       await writeBackup(file, backup);
-      this.#files.push({ place: provider.name, file });
+      this.#stored.push({ place: provider.name, file, backup });
     }
     this.#backedUpProviders.add(provider.name);
   }
 
-  /** Ends the run, and returns its backup files. Call it once, after the last write. */
-  finish(_written: readonly WriteResult[]): readonly BackupFileRef[] {
-    return this.#files;
+  /**
+   * Ends the run, and returns its backup files. Call it once, after the last write. If no write succeeded, the run
+   * discards each backup that only repeats the previous one, so that retries do not fill the folder.
+   */
+  finish(written: readonly WriteResult[]): readonly BackupFileRef[] {
+    const hasWritten = written.some(({ status }) => status === 'done');
+    return this.#stored.map(({ place, file, backup }) => ({
+      place,
+      file: hasWritten ? file : discardIfRepeated(file, backup),
+    }));
+  }
+}
+
+/** Deletes a backup file if the previous backup has the same values. Returns the file that has the values afterwards. */
+function discardIfRepeated(file: string, backup: Backup): string {
+  try {
+    const previous = findPreviousBackup(file, backup);
+    if (!previous?.backup || !repeatsBackup(backup, previous.backup)) return file;
+    deleteBackups([file]);
+    return previous.file;
+  } catch (error) {
+    // A redundant backup is harmless, and this error must not hide why the run failed.
+    if (error instanceof CliError) return file;
+    throw error;
   }
 }

@@ -12,7 +12,7 @@ import {
 } from '../flannel/snapshot.ts';
 import { validateBackup } from '../generated/backup-validator.js';
 import type { BackupDocument, BackupKey } from '../generated/documents.ts';
-import type { RollbackRecord } from '../model/backup.ts';
+import type { Backup, RecordedOrigin, RollbackRecord } from '../model/backup.ts';
 import type { ResourceKind } from '../model/bigip/kinds.ts';
 import { CliError, EXIT } from '../model/errors.ts';
 import { describeSchemaError, parseStoredJson } from '../syntax/json.ts';
@@ -58,15 +58,26 @@ export function createEtcdBackup(
  *
  * @throws CliError (exit 3) if the text is not a backup
  */
-export function parseBackupFile(text: string, file: string): BackupDocument | RollbackRecord {
+export function parseBackupFile(text: string, file: string): Backup {
   const document = upgradeLegacyBackup(
     parseBackupJson(text, file),
     file,
   ) as Partial<RollbackRecord> | null;
-  const { kind, createdAt, place, objects } = document ?? {};
+  const { kind, createdAt, origin, place, objects } = document ?? {};
   const isRollbackRecord =
     kind === 'ReplacedObjects' && createdAt && place && Array.isArray(objects);
-  return isRollbackRecord ? (document as RollbackRecord) : parseEtcdBackup(text, file);
+  if (!isRollbackRecord) return parseEtcdBackup(text, file);
+
+  if (origin !== undefined && !isValidOrigin(origin)) {
+    throw invalidBackupError(file, 'its origin does not name a site, a command and a run');
+  }
+  return document as RollbackRecord;
+}
+
+function isValidOrigin(origin: Partial<RecordedOrigin> | null): boolean {
+  const { site, command, run } = origin ?? {};
+  const hasSite = site === null || typeof site === 'string';
+  return hasSite && typeof command === 'string' && typeof run === 'string';
 }
 
 /** Converts a BIG-IP or Node backup from release 0.1 to the current format. Returns other documents unchanged. */

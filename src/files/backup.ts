@@ -1,6 +1,13 @@
+import { randomBytes } from 'node:crypto';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
-import type { StoredBackup } from '../model/backup.ts';
+import {
+  type Backup,
+  type BackupOrigin,
+  identifyBackupSource,
+  type RecordedOrigin,
+  type StoredBackup,
+} from '../model/backup.ts';
 import { CliError, fileAccessError } from '../model/errors.ts';
 import { parseBackupFile } from './backup-document.ts';
 import { writePrivateJson } from './private-file.ts';
@@ -34,7 +41,12 @@ function formatFileNameSuffix(name: string): string {
   return `-${characters.join('')}.json`;
 }
 
-export const UNWRITABLE_BACKUP_FOLDER_FIX = 'Use --backup-dir to choose a writable folder.';
+/** Gives a run the ID that its backups record. */
+export function assignRunId(origin: BackupOrigin): RecordedOrigin {
+  return { ...origin, run: randomBytes(4).toString('hex') };
+}
+
+const UNWRITABLE_BACKUP_FOLDER_FIX = 'Use --backup-dir to choose a writable folder.';
 
 /** A backup cannot be written. The message names only the folder, so it is the same at every attempt. */
 export class BackupFolderError extends CliError {}
@@ -44,7 +56,7 @@ export class BackupFolderError extends CliError {}
  *
  * @throws BackupFolderError (exit 1) if the file cannot be written
  */
-export async function writeBackup(file: string, backup: object): Promise<void> {
+export async function writeBackup(file: string, backup: Backup): Promise<void> {
   try {
     await writePrivateJson(file, backup);
   } catch (cause) {
@@ -61,22 +73,46 @@ export async function writeBackup(file: string, backup: object): Promise<void> {
 export function listBackups(folder: string, providerName?: string): StoredBackup[] {
   const suffix = providerName === undefined ? '' : formatFileNameSuffix(providerName);
   const names = listBackupFileNames(folder).filter((name) => name.endsWith(suffix));
-  return names.map((name) => {
-    const file = path.join(folder, name);
-    // The file may be a dangling symlink.
-    const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
-    try {
-      return {
-        file,
-        size,
-        backup: parseBackupFile(readFileText(file, folder, BACKUP_OR_PLAN_FILE), file),
-      };
-    } catch (error) {
-      if (!(error instanceof CliError)) throw error;
-      return { file, size, backup: null };
-    }
-  });
+  return names.map((name) => readStoredBackup(folder, name));
 }
+
+/** Limits the search of `findPreviousBackup`, which `watch` may repeat every few seconds. */
+const MAX_SEARCHED_BACKUPS = 20;
+
+/** Finds the latest backup that the same site took of the same system before it wrote `backup` to `file`. */
+export function findPreviousBackup(file: string, backup: Backup): StoredBackup | undefined {
+  const folder = path.dirname(file);
+  const isNamedAlike = (name: string) =>
+    backup.kind === 'Backup'
+      ? ETCD_BACKUP_SUFFIX.test(name)
+      : name.endsWith(formatFileNameSuffix(backup.place));
+  const earlierNames = listBackupFileNames(folder).filter(
+    (name) => name < path.basename(file) && isNamedAlike(name),
+  );
+
+  for (const name of earlierNames.slice(-MAX_SEARCHED_BACKUPS).reverse()) {
+    const stored = readStoredBackup(folder, name);
+    if (stored.backup === null || stored.backup.origin?.site !== backup.origin?.site) continue;
+    if (identifyBackupSource(stored.backup) === identifyBackupSource(backup)) return stored;
+  }
+  return undefined;
+}
+
+function readStoredBackup(folder: string, name: string): StoredBackup {
+  const file = path.join(folder, name);
+  // The file may be a dangling symlink.
+  const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+  try {
+    const backup = parseBackupFile(readFileText(file, folder, BACKUP_OR_PLAN_FILE), file);
+    return { file, size, backup };
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    return { file, size, backup: null };
+  }
+}
+
+/** The name of an etcd backup ends with a process ID. */
+const ETCD_BACKUP_SUFFIX = /Z-\d+\.json$/;
 
 /** Matches the file names that `backupPath` generates. Other files in the backup folder are ignored. */
 const BACKUP_FILE_NAME = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}Z-.+\.json$/;

@@ -4,12 +4,14 @@
  */
 
 import { createHash } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import type { UnsavedRun } from '../model/state.ts';
 import { parseJsonObject } from '../util/json-object.ts';
 import { readFileIfExists, writePrivateJson } from './private-file.ts';
 import { resolveStateFolder } from './state-folder.ts';
+
+const MARKER_FOLDER = 'unsaved';
 
 /** Returns the path of the marker file that records unsaved changes on a BIG-IP. Each tunnel has its own file. */
 export function unsavedMarkerPath(
@@ -18,7 +20,12 @@ export function unsavedMarkerPath(
   tunnel: string,
 ): string {
   const id = createHash('sha256').update(`${url} ${tunnel}`).digest('hex').slice(0, 16);
-  return path.join(resolveStateFolder(env), 'unsaved', `${id}.json`);
+  return path.join(resolveStateFolder(env), MARKER_FOLDER, `${id}.json`);
+}
+
+/** Returns whether any run has written a marker in this state folder. The folder of the markers remains after a save. */
+export function hasUnsavedMarkerFolder(env: Readonly<Record<string, string | undefined>>): boolean {
+  return existsSync(path.join(resolveStateFolder(env), MARKER_FOLDER));
 }
 
 /**

@@ -25,17 +25,33 @@ export interface BackupOrigin {
   readonly command: string;
 }
 
+/** The origin as a backup file stores it. */
+export interface RecordedOrigin extends BackupOrigin {
+  /** An ID that all backups of one run share. */
+  readonly run: string;
+}
+
 /** A backup that records what a command changed on a BIG-IP or in Nodes, so that `restore` can roll it back. */
 export interface RollbackRecord {
   readonly apiVersion: 'flannel-bigip/v1';
   readonly kind: 'ReplacedObjects';
   readonly createdAt: string;
+  /** Absent in backups of release 0.5 and earlier. */
+  readonly origin?: RecordedOrigin;
   /** The provider's name: `nodes` or the name of a BIG-IP. */
   readonly place: string;
   /** The description of the system that was changed, from `Provider.at`. */
   readonly at: string;
   /** The changed objects, in the order in which they were written. */
   readonly objects: readonly RollbackEntry[];
+}
+
+/** The content of a backup file. */
+export type Backup = BackupDocument | RollbackRecord;
+
+/** Identifies the system that a backup was taken from. */
+export function identifyBackupSource(backup: Backup): string {
+  return backup.kind === 'Backup' ? backup.store : `${backup.place} at ${backup.at}`;
 }
 
 /** Builds the backup for one provider's changes. Returns null if there is nothing to record. */
@@ -81,5 +97,5 @@ export interface StoredBackup {
   /** The file size in bytes. */
   readonly size: number;
   /** The file's content. Null if the file cannot be read as a backup. */
-  readonly backup: BackupDocument | RollbackRecord | null;
+  readonly backup: Backup | null;
 }

@@ -1,22 +1,98 @@
-import type { StoredBackup } from '../model/backup.ts';
+// Decides which backups are kept. A rollback needs every file of a run, so the files of a run are kept or deleted together.
+
+import { type Backup, identifyBackupSource, type StoredBackup } from '../model/backup.ts';
+import { groupBy } from '../util/group-by.ts';
 
 export interface BackupRetention {
-  /** How many of the newest backups to keep regardless of their age. */
+  /** How many of the newest runs to keep regardless of their age. The runs of `watch` are counted separately. */
   readonly keep: number;
-  /** Backups younger than this are kept too. Null if only `keep` protects backups. */
+  /** Runs younger than this are kept too. Null if only `keep` protects backups. */
   readonly maxAgeMs: number | null;
 }
 
-/** Selects the backups to delete. `backups` is sorted from oldest to newest. */
+/** The backups of one run, oldest first. */
+type Run = readonly Backup[];
+
+/** A run backs up a provider just before it writes to it, so its files are as far apart as its writes take. */
+const MAX_GAP_WITHIN_RUN_MS = 600_000;
+
+/** Selects the backups to delete. `stored` is sorted from oldest to newest. */
 export function selectOutdatedBackups(
-  backups: readonly StoredBackup[],
+  stored: readonly StoredBackup[],
   { keep, maxAgeMs }: BackupRetention,
   now: Date,
 ): readonly StoredBackup[] {
-  const newest = new Set(keep === 0 ? [] : backups.slice(-keep));
-  return backups.filter((entry) => {
-    // A file that cannot be parsed is never deleted, because the user may still need it.
-    if (entry.backup === null || newest.has(entry)) return false;
-    return maxAgeMs === null || Date.parse(entry.backup.createdAt) < now.getTime() - maxAgeMs;
+  // A file that cannot be parsed is never deleted, because the user may still need it.
+  const backups = stored.flatMap(({ backup }) => backup ?? []);
+  const isOld = (run: Run) => maxAgeMs === null || getEndTime(run) < now.getTime() - maxAgeMs;
+  const selectOutdatedRuns = (runs: readonly Run[]) =>
+    runs
+      .toSorted((a, b) => getEndTime(a) - getEndTime(b))
+      .slice(0, Math.max(0, runs.length - keep))
+      .filter(isOld);
+
+  const outdated = new Set(
+    [listWatchRuns(backups), listOtherRuns(backups)].flatMap(selectOutdatedRuns).flat(),
+  );
+  return stored.filter(({ backup }) => backup !== null && outdated.has(backup));
+}
+
+/** `watch` writes to each unit of an HA pair under another run ID, so its runs are inferred too. */
+function listWatchRuns(backups: readonly Backup[]): Run[] {
+  const bySite = groupBy(backups.filter(isFromWatch), ({ origin }) => origin?.site ?? '');
+  return [...bySite.values()].flatMap(inferRuns);
+}
+
+function listOtherRuns(backups: readonly Backup[]): Run[] {
+  const withRunId = backups.filter((backup) => backup.origin && !isFromWatch(backup));
+  return [
+    ...inferRuns(backups.filter(({ origin }) => origin === undefined)),
+    ...groupBy(withRunId, ({ origin }) => origin?.run ?? '').values(),
+  ];
+}
+
+function isFromWatch({ origin }: Backup): boolean {
+  return origin?.command === 'watch';
+}
+
+/** Groups backups that no run ID connects. The closest neighbours are joined first, and a run has one backup of each system. */
+function inferRuns(backups: readonly Backup[]): Run[] {
+  const neighbours = backups.flatMap((earlier, index) => {
+    const later = backups[index + 1];
+    return later ? [{ earlier, later, gapMs: getTime(later) - getTime(earlier) }] : [];
   });
+  const closestFirst = neighbours
+    .filter(({ gapMs }) => gapMs <= MAX_GAP_WITHIN_RUN_MS)
+    .toSorted((a, b) => a.gapMs - b.gapMs);
+
+  const runByBackup = new Map<Backup, Run>(backups.map((backup) => [backup, [backup]]));
+  for (const { earlier, later } of closestFirst) {
+    const joined = [earlier, later].flatMap((backup) => runByBackup.get(backup) ?? []);
+    if (new Set(joined.map(identifyBackupSource)).size < joined.length) continue;
+    for (const backup of joined) runByBackup.set(backup, joined);
+  }
+  return [...new Set(runByBackup.values())];
+}
+
+function getTime({ createdAt }: Backup): number {
+  return Date.parse(createdAt);
+}
+
+function getEndTime(run: Run): number {
+  return Math.max(...run.map(getTime));
+}
+
+/** Returns whether the same command has already stored every value of a backup in an earlier backup of the same system. */
+export function repeatsBackup(backup: Backup, earlier: Backup): boolean {
+  if (backup.origin?.command !== earlier.origin?.command) return false;
+  const earlierValues = new Set(listValues(earlier));
+  return listValues(backup).every((value) => earlierValues.has(value));
+}
+
+/** Serializes what `restore` uses of a backup. Revisions and TTLs are omitted, because each renewal of a lease changes them. */
+function listValues(backup: Backup): string[] {
+  if (backup.kind !== 'Backup') return backup.objects.map((entry) => JSON.stringify(entry));
+  return [backup.config, ...backup.leases].map((stored) =>
+    JSON.stringify([backup.clusterId, stored?.key, stored?.value, stored?.expires]),
+  );
 }

@@ -12,7 +12,9 @@ import { EMPTY_PLAN, mergePlans, type Plan } from '../model/change.ts';
 import { CliError } from '../model/errors.ts';
 import { listActiveReadResults, type ObservedState, unwrapReadResult } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
+import { assertSameSite } from './bigip/rollback/backup-owner.ts';
 import { inferResourceKind } from './bigip/rollback/rollback.ts';
+import { planSavesOfUnchangedBigips, type SaveOptions } from './bigip/rollback/saving.ts';
 import { planCreatesTunnel } from './bigip/vxlan/tunnel-bigip.ts';
 import { alignLeasesWithTunnelMacs } from './etcd/macs.ts';
 import { planEtcdRestore } from './etcd/restore.ts';
@@ -26,7 +28,7 @@ export interface RestoreRequest {
   readonly objects: readonly RollbackRecord[];
   /** True if the leases of nodes are restored too. */
   readonly includeNodes: boolean;
-  /** True if the backups may come from another cluster or another address. */
+  /** True if the backups may come from another site, cluster or address. */
   readonly otherCluster: boolean;
 }
 
@@ -62,14 +64,19 @@ export function selectRollbackProviders(
 
 /** Plans the rollback of BIG-IPs and Nodes together with the restore of etcd. */
 export function planSiteRollback(
-  request: RestoreRequest,
+  request: RestoreRequest & SaveOptions,
   site: Site,
   observed: ObservedState,
 ): Plan {
   const { objects, otherCluster } = request;
-  if (!otherCluster) assertSameAddresses(objects, observed);
+  if (!otherCluster) {
+    assertSameSite(objects, site.name, observed);
+    assertSameAddresses(objects, observed);
+  }
+  const rollback = planObjectRollback(objects, site, observed);
   const plan = mergePlans([
-    planObjectRollback(objects, site, observed),
+    rollback,
+    planSavesOfUnchangedBigips(rollback, observed, request),
     planEtcdBackupRestore(request, observed),
   ]);
 

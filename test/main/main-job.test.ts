@@ -123,7 +123,8 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
     await client.put(LEASE_KEY, LEASE_VALUE.replace('2e"}}', '99"}}'));
     const before = await client.all();
     expect(await command('apply', '--yes', '--backup-dir', '/proc/none/such')).toEndWith(1, {
-      stderr: /^error: Cannot write \/proc\/none\/such\/\S+ \(ENOENT\)\. Nothing was changed\./,
+      stderr:
+        /^error: Cannot write a backup to \/proc\/none\/such \(ENOENT\)\. Nothing was changed\./,
     });
     expect(await client.all()).toEqual(before);
   });

@@ -1,10 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import {
-  backupPath,
-  resolveBackupFolder,
-  UNWRITABLE_BACKUP_FOLDER_FIX,
-} from '../../files/backup.ts';
+import { assignRunId, backupPath, resolveBackupFolder, writeBackup } from '../../files/backup.ts';
 import { createEtcdBackup } from '../../files/backup-document.ts';
 import { writePrivateJson } from '../../files/private-file.ts';
 import { CliError, EXIT, type ExitCode } from '../../model/errors.ts';
@@ -24,6 +20,7 @@ import { withEtcd } from '../with-etcd.ts';
  */
 export function saveBackup(
   file: string | undefined,
+  siteName: string | null,
   access: EtcdProviderOptions,
   options: RunOptions & { readonly force: boolean | undefined },
   runtime: Runtime,
@@ -45,8 +42,13 @@ export function saveBackup(
             document.createdAt,
           )
         : resolveTargetFile(file, options.force, runtime);
-    const fix = file === undefined ? UNWRITABLE_BACKUP_FOLDER_FIX : 'Specify a writable file.';
-    if (!options.dryRun) await writePrivateJson(target, document, fix);
+    if (!options.dryRun && file === undefined) {
+      const origin = assignRunId({ site: siteName, command: 'backup' });
+      await writeBackup(target, { ...document, origin });
+    } else if (!options.dryRun) {
+      // Release 0.5 and earlier reject `origin`. A named file omits it, so that it can be restored after a downgrade.
+      await writePrivateJson(target, document, 'Specify a writable file.');
+    }
 
     if (options.output === 'json') {
       await writeDocument(runtime.stdout, 'json', backupToJson(target, document));

@@ -49,6 +49,7 @@ export async function copyKeysBetweenStores(
   const job: Job = {
     siteName,
     summaryVerb: 'Copied',
+    commandName: 'migrate',
     noChangesMessage: `The ${to} store already has every key that can be copied.`,
     plan(observed) {
       const { keys, ttls, other: otherStore, otherTtls } = unwrapReadResult(observed.etcd);
@@ -103,6 +104,7 @@ export function retireEtcdStore(
   const job: Job = {
     siteName,
     summaryVerb: 'Removed',
+    commandName: 'migrate',
     noChangesMessage: `The ${store} store has no flannel keys.`,
     plan(observed) {
       const { keys, other: otherStore } = unwrapReadResult(observed.etcd);

@@ -31,6 +31,7 @@ export function annotateLocalNode(
   const job: Job = {
     siteName: site?.name ?? null,
     summaryVerb: 'Annotated',
+    commandName: 'node annotate',
     noChangesMessage: "The Node's annotations match its lease.",
     plan: (observed) => planLocalNodeAnnotations(observed, site),
   };

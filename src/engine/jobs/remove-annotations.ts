@@ -31,6 +31,7 @@ export async function removeAnnotations(
   const job: Job = {
     siteName: site?.name ?? null,
     summaryVerb: 'Removed',
+    commandName: 'remove',
     noChangesMessage: 'No Node has flannel annotations.',
     plan: (observed) => planNamedAnnotationsRemoval(names, observed, site, subnetManagerFinding),
   };

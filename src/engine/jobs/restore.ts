@@ -1,5 +1,6 @@
 import type { ExitCode } from '../../model/errors.ts';
 import { marksIncompleteRollback } from '../../plan/bigip/rollback/findings.ts';
+import type { SaveOptions } from '../../plan/bigip/rollback/saving.ts';
 import {
   planEtcdBackupRestore,
   planSiteRollback,
@@ -7,6 +8,7 @@ import {
 } from '../../plan/restore.ts';
 import type { EtcdProviderOptions } from '../../providers/etcd/provider.ts';
 import type { Site } from '../../site/site.ts';
+import { findTrackedBigips } from '../interrupted-runs.ts';
 import type { Job } from '../job.ts';
 import { type ProviderAccess, withProviders } from '../providers.ts';
 import { executeJob } from '../run.ts';
@@ -37,11 +39,12 @@ export function restoreEtcd(
  * Rolls back an `apply` on BIG-IPs and Nodes, and also in etcd if the request has an etcd backup.
  */
 export function rollBackSite(
-  request: RestoreRequest,
+  request: RestoreRequest & Pick<SaveOptions, 'save'>,
   site: Site,
   access: ProviderAccess,
   { runtime, options, loadCommandFormatter, qualifyAdvice }: JobContext,
 ): Promise<ExitCode> {
+  const trackedBigips = findTrackedBigips(request.objects, runtime);
   const job: Job = {
     siteName: site.name,
     summaryVerb: 'Restored',
@@ -52,7 +55,8 @@ export function rollBackSite(
       findings.some(marksIncompleteRollback)
         ? 'The rollback is incomplete. The warnings above list what remains.'
         : null,
-    plan: (observed) => qualifyAdvice(planSiteRollback(request, site, observed)),
+    plan: (observed) =>
+      qualifyAdvice(planSiteRollback({ ...request, trackedBigips }, site, observed)),
   };
   return withProviders(access, runtime, (providers) => executeJob(job, providers, options));
 }

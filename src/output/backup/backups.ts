@@ -1,13 +1,23 @@
 import path from 'node:path';
 import type { BackupDocument } from '../../generated/documents.ts';
-import type { StoredBackup } from '../../model/backup.ts';
+import { type Backup, identifyBackupSource, type StoredBackup } from '../../model/backup.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
 import { pluralize } from '../../util/wording.ts';
 import type { Style } from '../terminal/style.ts';
 import { formatTable } from '../terminal/table.ts';
 import { wrapLine } from '../terminal/width.ts';
 
-const HEADER = ['CREATED', 'STORE', 'CONFIG', 'RESERVATIONS', 'NODES', 'FILE'];
+const HEADER = [
+  'CREATED',
+  'STORE',
+  'CONFIG',
+  'RESERVATIONS',
+  'NODES',
+  'FILE',
+  'SITE',
+  'COMMAND',
+  'RUN',
+];
 const KEY_COLUMNS = ['CREATED', 'FILE'];
 const OPTIONAL_COLUMNS = ['CONFIG', 'RESERVATIONS', 'NODES'];
 
@@ -39,10 +49,15 @@ function summarizeContents({ config, leases }: BackupDocument) {
 export function backupListToJson(backups: readonly StoredBackup[]): unknown {
   return backups.map(({ file, size, backup }) => {
     if (backup === null) return { file, size };
-    if (backup.kind === 'Backup') return { size, ...backupToJson(file, backup) };
+    const origin = originToJson(backup);
+    if (backup.kind === 'Backup') return { size, ...backupToJson(file, backup), ...origin };
     const { createdAt, place, at, objects } = backup;
-    return { size, file, createdAt, place, at, objects: objects.length };
+    return { size, file, createdAt, place, at, objects: objects.length, ...origin };
   });
+}
+
+function originToJson({ origin }: Backup) {
+  return { site: origin?.site ?? null, command: origin?.command ?? null, run: origin?.run ?? null };
 }
 
 /**
@@ -58,21 +73,32 @@ export function formatBackupList(
     return wrapLine(escapeUnprintable(`No backups found in ${folder}`), style, 2);
 
   const isTerminal = style.width !== null;
-  const rows = backups.map((backup) => buildRow(backup, isTerminal));
-  const table = formatTable(HEADER, rows, style, { keys: KEY_COLUMNS, spare: OPTIONAL_COLUMNS });
+  const rows = backups.map((stored) => [
+    ...buildContentCells(stored, isTerminal),
+    ...buildOriginCells(stored),
+  ]);
+  // A file's name already shows its target, so on a narrow terminal the site and the command are worth more than the store.
+  const hasOrigins = backups.some(({ backup }) => backup?.origin !== undefined);
+  const spare = hasOrigins ? [...OPTIONAL_COLUMNS, 'STORE', 'RUN'] : OPTIONAL_COLUMNS;
+  const table = formatTable(HEADER, rows, style, { keys: KEY_COLUMNS, spare });
   if (!isTerminal) return table;
 
   const footer = escapeUnprintable(`${pluralize(backups.length, 'backup')} in ${folder}`);
   return `${table}\n\n${wrapLine(footer, style, 2)}`;
 }
 
-function buildRow({ file, backup }: StoredBackup, isTerminal: boolean): string[] {
+function buildOriginCells({ backup }: StoredBackup): string[] {
+  const { site, command, run } = backup?.origin ?? {};
+  return [site ?? '-', command ?? '-', run ?? '-'];
+}
+
+function buildContentCells({ file, backup }: StoredBackup, isTerminal: boolean): string[] {
   const name = isTerminal ? path.basename(file) : file;
   if (backup === null) return ['-', 'Unreadable', '-', '-', '-', name];
 
   const time = isTerminal ? truncateToMinute(backup.createdAt) : backup.createdAt;
   if (backup.kind === 'ReplacedObjects') {
-    return [time, `${backup.place} at ${backup.at}`, '-', '-', '-', name];
+    return [time, identifyBackupSource(backup), '-', '-', '-', name];
   }
   const { config: hasConfig, reservations, nodes } = summarizeContents(backup);
   return [time, backup.store, hasConfig ? 'yes' : 'no', String(reservations), String(nodes), name];

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import {
@@ -6,6 +6,7 @@ import {
   bigipSiteYaml,
   bigipStoreJson,
   DEFAULT_TEST_NODES,
+  listWriteRequests,
   TUNNEL_MACS,
 } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
@@ -40,9 +41,7 @@ async function applied(units: readonly BigIpSimulator[]) {
     .replace(/^ +(vtepMAC|selfIP): .*\n/gm, '')
     .replace(/subnet: .*/g, 'mode: static-routes');
   const site = new BigIpSite(units, { 'flannel-bigip.yaml': text });
-  const { stdout } = await site.run(['apply', '--adopt', '--yes']);
-  const [, words = ''] = /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
-  return { site, rollbackArgs: words.split(' ') };
+  return { site, rollbackArgs: extractRollbackArgs(await site.run(['apply', '--adopt', '--yes'])) };
 }
 
 it('rolls back several BIG-IPs with one command, requires confirmation, and is idempotent', async () => {
@@ -86,11 +85,8 @@ it('keeps a folder that contains a newer route, and is idempotent', async () => 
 it('writes the MAC of a recreated tunnel to the lease', async () => {
   const bigip = await device();
   const site = new BigIpSite([bigip]);
-  const runForRollbackArgs = async (...args: string[]) => {
-    const { stdout } = await site.run([...args, '--yes']);
-    const [, words = ''] = /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
-    return words.split(' ');
-  };
+  const runForRollbackArgs = async (...args: string[]) =>
+    extractRollbackArgs(await site.run([...args, '--yes']));
   const macs = () => [
     readBigipLeaseValue(site)?.split('"').at(-2),
     bigip.macOf('/Common/fl-tunnel'),
@@ -178,6 +174,100 @@ it('rejects a backup of another BIG-IP', async () => {
   expect(await otherSite.run([command, backupPath, '--yes'])).toEndWith(1, {
     stderr: ['The backup of bigip-1 is from https://', 'pass --other-cluster'],
   });
+});
+
+function renameSite({ folder }: BigIpSite, name: string): void {
+  const file = `${folder}/flannel-bigip.yaml`;
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/^name: .*/m, `name: ${name}`));
+}
+
+function extractRollbackArgs({ stdout }: { readonly stdout: string }): string[] {
+  const [, words = ''] = /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
+  return words.split(' ');
+}
+
+it('restores the backup of another site on the same BIG-IP only with --other-cluster', async () => {
+  const bigip = await device();
+  const { site, rollbackArgs } = await applied([bigip]);
+  const routes = listRoutes(bigip);
+  renameSite(site, 'site-b');
+
+  const confirmed = [...rollbackArgs, '--confirm', 'site-b'];
+  expect(await site.run(confirmed)).toEndWith(1, {
+    stderr: ['belongs to the site site-a, but the site file is for site-b', '--other-cluster'],
+  });
+  expect(listRoutes(bigip)).toEqual(routes);
+  expect(await site.run([...confirmed, '--other-cluster'])).toEndWith(0);
+  expect(listRoutes(bigip)).toEqual(['/Common/mine 10.1.10.151']);
+});
+
+it('undoes a rename with the site file that has the old name', async () => {
+  const bigip = await device();
+  const { site } = await applied([bigip]);
+  const routes = listRoutes(bigip).toSorted();
+  renameSite(site, 'site-b');
+  const renamed = await site.run(['apply', '--adopt=site-a', '--confirm', 'site-b']);
+  expect(listRoutes(bigip).join()).not.toContain('site-a');
+
+  renameSite(site, 'site-a');
+  expect(await site.run([...extractRollbackArgs(renamed), '--yes'])).toEndWith(0);
+  expect(listRoutes(bigip).toSorted()).toEqual(routes);
+});
+
+it('lists the site, command and run of each backup, and prunes whole runs', async () => {
+  const { site, rollbackArgs } = await applied(await pair());
+  await site.run([...rollbackArgs, '--confirm', 'site-a']);
+  expect(await site.run(['backup', 'prune', '--keep', '1'])).toEndWith(0, {
+    stdout: ['Deleted 2 of 4 backups'],
+  });
+
+  const backups = JSON.parse((await site.run(['backup', 'list', '-o', 'json'])).stdout);
+  const origin = { site: 'site-a', command: 'restore', run: backups[0].run };
+  expect(origin.run).toMatch(/^[0-9a-f]{8}$/);
+  expect(backups).toMatchObject([origin, origin]);
+});
+
+it('cannot tell without its state folder whether a rollback is saved, and saves with --save', async () => {
+  const bigip = await device();
+  const { site, rollbackArgs } = await applied([bigip]);
+  const confirmed = [...rollbackArgs, '--confirm', 'site-a'];
+  const countSaves = () =>
+    listWriteRequests(bigip).filter((line) => /sys\/config/.test(line)).length;
+  await site.run(confirmed);
+  expect((await site.run(confirmed)).stdout).not.toContain('Cannot tell');
+
+  rmSync(`${site.folder}/state/flannel-bigip/unsaved`, { recursive: true });
+  const earlierSaves = countSaves();
+  expect(await site.run(confirmed)).toEndWith(0, {
+    stdout: ['Cannot tell whether bigip-1 has saved its configuration', 'again with --save'],
+  });
+  expect(countSaves()).toBe(earlierSaves);
+
+  const saved = await site.run([...confirmed, '--save']);
+  expect(saved).toEndWith(0);
+  expect(saved.stdout).not.toContain('Cannot tell');
+  expect(countSaves()).toBe(earlierSaves + 1);
+});
+
+it.each([
+  ['blackhole', { blackhole: true }],
+  ['/Common/routers', { pool: '/Common/routers' }],
+])('brings back the next hop %s that apply replaced', async (label, nextHop) => {
+  const bigip = await device();
+  const { site } = await applied([bigip]);
+  const [name, network] = ['flannel-site-a-10.244.61.0-24', '10.244.61.0/24'];
+  const findRoute = () => bigip.list('net/route').find((route) => route['name'] === name);
+  const description = 'flannel-bigip site-a';
+  bigip.put('ltm/pool', { name: 'routers' });
+  bigip.put('net/route', { name, partition: 'Common', network, description, mtu: 0, ...nextHop });
+  const original = findRoute();
+
+  const replaced = await site.run(['apply', '--confirm', 'site-a']);
+  expect(replaced).toEndWith(0, { stdout: [`via ${label} -> 10.1.10.152`, '2/2 after apply'] });
+  const restored = await site.run([...extractRollbackArgs(replaced), '--confirm', 'site-a']);
+  expect(restored).toEndWith(0, { stdout: [`via 10.1.10.152 -> ${label}`] });
+  expect(restored.stdout).not.toContain('changed after the backup');
+  expect(findRoute()).toEqual(original);
 });
 
 it('remove warns that watch would recreate the routes, and shows the lost reachability', async () => {

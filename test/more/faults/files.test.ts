@@ -192,7 +192,7 @@ describe('a disk that is full', () => {
   it('stops apply from changing anything that it could not back up', async () => {
     expect(await onSmallDisk(['apply', '--yes', '--backup-dir', 'disk'])).toEndWith(1, {
       stdout: /disk\/b\.json\nold\n$/,
-      stderr: /Cannot write \S+\.json \(ENOSPC\)\. Nothing was changed/,
+      stderr: /Cannot write a backup to \S+\/disk \(ENOSPC\)\. Nothing was changed/,
     });
   });
 });

@@ -1,5 +1,9 @@
 import { expect, it } from 'vitest';
-import { createEtcdBackup, parseEtcdBackup } from '../../../src/files/backup-document.ts';
+import {
+  createEtcdBackup,
+  parseBackupFile,
+  parseEtcdBackup,
+} from '../../../src/files/backup-document.ts';
 import { buildSnapshot, node, RESERVATION, reservation } from '../snapshots.ts';
 
 it.each(['', '..', 'a//b', '../config'])(
@@ -11,5 +15,19 @@ it.each(['', '..', 'a//b', '../config'])(
 
     const { leases } = parseEtcdBackup(JSON.stringify(backup), 'backup.json');
     expect(leases.map(({ key }) => key)).toEqual([snapshot.leases[0]?.key]);
+  },
+);
+
+it.each([null, 'site-a', { site: 1, command: 'apply', run: '1' }, { site: 'site-a' }])(
+  'rejects a backup with the origin %j',
+  (origin) => {
+    const createdAt = new Date(0).toISOString();
+    const ofBigip = { kind: 'ReplacedObjects', createdAt, place: 'bigip-1', objects: [] };
+    const ofEtcd = createEtcdBackup(buildSnapshot({}).snapshot, 'etcd v3', new Date(0));
+    for (const backup of [ofBigip, ofEtcd]) {
+      expect(() => parseBackupFile(JSON.stringify({ ...backup, origin }), 'b.json')).toThrow(
+        /^b\.json is not a valid backup: .*origin/,
+      );
+    }
   },
 );

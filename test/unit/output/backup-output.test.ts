@@ -29,11 +29,22 @@ const shown = (width: number | null) =>
 
 describe('the table of backups', () => {
   it('shows full timestamps and paths if the output is not a terminal', () => {
-    expect(shown(null)).toEqual([
-      'CREATED                   STORE                                CONFIG  RESERVATIONS  NODES  FILE',
-      `2026-11-28T13:16:21.000Z  bigip-1 at https://10.1.1.245        -       -             -      ${FOLDER}/2026-11-28T13-16-21.000Z-bigip-1.json`,
-      `2026-11-28T13:16:22.123Z  etcd v3 at https://10.1.10.151:2379  yes     1             1      ${FOLDER}/2026-11-28T13-16-22.123Z-12345.json`,
-      `-                         Unreadable                           -       -             -      ${FOLDER}/2026-11-28T13-17-01.004Z-12399.json`,
+    const rows = shown(null).map((line) => line.split(/ {2,}/).join(' | '));
+    expect(rows).toEqual([
+      'CREATED | STORE | CONFIG | RESERVATIONS | NODES | FILE | SITE | COMMAND | RUN',
+      `2026-11-28T13:16:21.000Z | bigip-1 at https://10.1.1.245 | - | - | - | ${FOLDER}/2026-11-28T13-16-21.000Z-bigip-1.json | - | - | -`,
+      `2026-11-28T13:16:22.123Z | etcd v3 at https://10.1.10.151:2379 | yes | 1 | 1 | ${FOLDER}/2026-11-28T13-16-22.123Z-12345.json | - | - | -`,
+      `- | Unreadable | - | - | - | ${FOLDER}/2026-11-28T13-17-01.004Z-12399.json | - | - | -`,
+    ]);
+  });
+
+  it('prefers the site and the command to the store on 80 columns', () => {
+    const origin = { site: 'site-a', command: 'apply', run: '9f3c21ab' };
+    const file = `${FOLDER}/2026-11-28T13-16-21.000Z-bigip-1.json`;
+    const stored = [{ file, size: 1, backup: { ...objects, origin } }];
+    expect(formatBackupList(stored, FOLDER, { ...PLAIN, width: 80 }).split('\n', 2)).toEqual([
+      'CREATED            FILE                                   SITE    COMMAND',
+      '2026-11-28 13:16Z  2026-11-28T13-16-21.000Z-bigip-1.json  site-a  apply',
     ]);
   });
 

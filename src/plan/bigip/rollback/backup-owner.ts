@@ -1,0 +1,78 @@
+// Several sites may share a BIG-IP and a backup folder. A site that rolled back another site's run would delete that
+// site's routes, and would see no risk in it, because it does not know that site's nodes.
+
+import type { RollbackEntry, RollbackRecord } from '../../../model/backup.ts';
+import type { Attributes } from '../../../model/bigip/attributes.ts';
+import { CliError } from '../../../model/errors.ts';
+import type { ObservedState } from '../../../model/state.ts';
+import { parseOwnerTag } from '../routes/ownership.ts';
+import { inferResourceKind } from './rollback.ts';
+
+/**
+ * Rejects the backups of other sites. The backup of a rename has the site's old and new name, and so proves that both
+ * names mean the same site. A backup that names no site is accepted.
+ *
+ * @throws CliError (exit 1) if a backup belongs to another site
+ */
+export function assertSameSite(
+  records: readonly RollbackRecord[],
+  siteName: string,
+  observed: ObservedState,
+): void {
+  const backups = records.map((record) => ({ record, names: listSiteNames(record, observed) }));
+
+  // The loop also visits the names that it adds, and so follows several renames.
+  const ownNames = new Set([siteName]);
+  for (const ownName of ownNames) {
+    const related = backups.filter(({ names }) => names.includes(ownName));
+    for (const name of related.flatMap(({ names }) => names)) ownNames.add(name);
+  }
+
+  for (const { record, names } of backups) {
+    const otherSite = names.find((name) => !ownNames.has(name));
+    if (otherSite === undefined) continue;
+    throw new CliError(
+      `The backup of ${record.place} belongs to the site ${otherSite}, but the site file is for ${siteName}. Nothing was changed.`,
+      {
+        fix: `Use --file to select the site file of ${otherSite}. If ${otherSite} is another name of this site, pass --other-cluster.`,
+      },
+    );
+  }
+}
+
+/** Lists the names under which a backup's site appears in it. There are two if the run renamed the site. */
+function listSiteNames(record: RollbackRecord, observed: ObservedState): string[] {
+  const routeEntries = record.objects.filter((entry) => inferResourceKind(entry) === 'route');
+  const recordedSite = record.origin?.site ?? [];
+  const names = [recordedSite, listRecordedOwners(routeEntries)].flat();
+  if (names.length > 0) return [...new Set(names)];
+
+  // An older backup may have no routes, or only their changed attributes.
+  const otherNames = [
+    ...listRecordedOwners(record.objects),
+    ...listCurrentOwners(record, observed),
+  ];
+  return [...new Set(otherNames)];
+}
+
+function listRecordedOwners(entries: readonly RollbackEntry[]): string[] {
+  return entries
+    .flatMap(({ before, after }) => [after, before] as (Attributes | null | undefined)[])
+    .flatMap((attributes) => parseOwnerTag(String(attributes?.['description'] ?? '')) ?? []);
+}
+
+/** Lists the sites that now own the routes, ARP entries and FDB records in a backup. */
+function listCurrentOwners(
+  { place, objects }: RollbackRecord,
+  { bigips }: ObservedState,
+): string[] {
+  const result = bigips.get(place);
+  if (result?.state !== 'read') return [];
+
+  const { routes, arp, fdb, tunnel } = result.value.device;
+  const fdbRecords = fdb.map((record) => ({ ...record, path: `${tunnel?.path} ${record.mac}` }));
+  const paths = new Set(objects.map(({ object }) => object));
+  return [...routes, ...arp, ...fdbRecords]
+    .filter(({ path }) => paths.has(path))
+    .flatMap(({ description }) => parseOwnerTag(description) ?? []);
+}
