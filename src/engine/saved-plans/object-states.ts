@@ -1,22 +1,14 @@
 // Compares the changes of a saved plan with the current state of their objects.
 
-import { type Attributes, matchesAttributes } from '../../model/bigip/attributes.ts';
+import type { Attributes } from '../../model/bigip/attributes.ts';
+import { compareWithChange, type ObjectState } from '../../model/bigip/change-state.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
-import type { FdbRecord } from '../../model/bigip/objects.ts';
 import type { Change, DeviceChange, EtcdChange, NodeChange } from '../../model/change.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { createAttributeLookup } from '../../plan/bigip/rollback/current-attributes.ts';
 import { getObjectAttributes } from '../../plan/bigip/step.ts';
 import { isKeyAlreadyWritten, listStoredKeys } from './etcd-plan.ts';
-
-/** How the current state of an object relates to one change. */
-export interface ObjectState {
-  /** True if the object is as the change expects to find it. */
-  readonly isBefore: boolean;
-  /** True if the object is as the change leaves it. */
-  readonly isAfter: boolean;
-}
 
 const UNREAD_OBJECT: ObjectState = { isBefore: false, isAfter: false };
 
@@ -47,7 +39,7 @@ export class ObservedObjects {
     switch (change.kind) {
       case 'device': {
         const findAttributes = this.#deviceLookups.get(change.place);
-        return findAttributes ? compareDeviceObject(change, findAttributes(change)) : UNREAD_OBJECT;
+        return findAttributes ? compareWithChange(change, findAttributes(change)) : UNREAD_OBJECT;
       }
       case 'node':
         return this.#nodes ? compareNode(change, this.#nodes.get(change.object)) : UNREAD_OBJECT;
@@ -87,28 +79,6 @@ function createDeviceLookup(device: DeviceState): (change: DeviceChange) => Attr
   const findOtherObject = createAttributeLookup(device);
   return (change) =>
     change.target === 'route' ? (routes.get(change.object) ?? null) : findOtherObject(change);
-}
-
-function compareDeviceObject(
-  { target, before, after }: DeviceChange,
-  current: Attributes | null,
-): ObjectState {
-  // The restored FDB records of a recreated tunnel are merged with any that CIS has written.
-  const restoredMacs = target === 'fdb' ? listFdbMacs(after) : [];
-  if (restoredMacs.length > 0) {
-    const currentMacs = new Set(listFdbMacs(current));
-    return { isBefore: true, isAfter: restoredMacs.every((mac) => currentMacs.has(mac)) };
-  }
-
-  const matches = (expected: Attributes | null) =>
-    expected === null || current === null
-      ? expected === current
-      : matchesAttributes(expected, current);
-  return { isBefore: matches(before), isAfter: matches(after) };
-}
-
-function listFdbMacs(attributes: Attributes | null): string[] {
-  return ((attributes?.['records'] ?? []) as readonly FdbRecord[]).map(({ mac }) => mac);
 }
 
 function compareNode(change: NodeChange, node: KubeNode | undefined): ObjectState {

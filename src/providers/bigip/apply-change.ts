@@ -1,8 +1,5 @@
-import {
-  type Attributes,
-  matchesAttributes,
-  qualifyAddressesForPartition,
-} from '../../model/bigip/attributes.ts';
+import { type Attributes, qualifyAddressesForPartition } from '../../model/bigip/attributes.ts';
+import { compareWithChange, getFdbRecords, isFdbRestore } from '../../model/bigip/change-state.ts';
 import type { ResourceKind } from '../../model/bigip/kinds.ts';
 import { getAttributeDefinitions, getExternalAttributeName } from '../../model/bigip/kinds.ts';
 import { type FdbRecord, mergeFdbRecords } from '../../model/bigip/objects.ts';
@@ -95,37 +92,10 @@ function needsWrite(
   change: DeviceChange,
   current: Attributes | null,
 ): boolean {
-  if (isAlreadyApplied(change, current)) return false;
-  if (!isUnchangedSincePlan(change, current)) throw conflictError(client, change);
+  const { isBefore, isAfter } = compareWithChange(change, current);
+  if (isAfter) return false;
+  if (!isBefore) throw conflictError(client, change);
   return true;
-}
-
-function isAlreadyApplied(change: DeviceChange, current: Attributes | null): boolean {
-  const { after } = change;
-  if (after === null || current === null) return after === current;
-  if (!isFdbRestore(change)) return matchesAttributes(after, current);
-
-  const existingMacs = new Set(getFdbRecords(current).map(({ mac }) => mac));
-  return getFdbRecords(after).every(({ mac }) => existingMacs.has(mac));
-}
-
-function isUnchangedSincePlan(change: DeviceChange, current: Attributes | null): boolean {
-  const { before } = change;
-  if (isFdbRestore(change)) return true;
-  if (before === null || current === null) return before === current;
-  return matchesAttributes(before, current);
-}
-
-/**
- * Returns whether a change restores the FDB records of a recreated tunnel. Such records are merged
- * with any that CIS has written in the meantime.
- */
-function isFdbRestore({ target, after }: DeviceChange): boolean {
-  return target === 'fdb' && getFdbRecords(after).length > 0;
-}
-
-function getFdbRecords(attributes: Attributes | null): readonly FdbRecord[] {
-  return (attributes?.['records'] ?? []) as readonly FdbRecord[];
 }
 
 /** @throws DeviceError if the BIG-IP's release can only replace a tunnel's whole FDB table */
