@@ -1,5 +1,4 @@
-// The values that a saved plan depends on, apart from the objects that it changes. Each value is
-// stored under the name that an error uses for it, so the names are part of the file format.
+// The values that a saved plan depends on, apart from the objects that it changes.
 
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
@@ -7,8 +6,7 @@ import type { Change } from '../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { fingerprintValue } from './fingerprint.ts';
-
-type NamedValues = Record<string, string>;
+import { formatValueId, type ValuesById } from './value-ids.ts';
 
 /**
  * Hashes the desired state and the BIG-IPs' URLs. The settings for credentials and certificates are
@@ -35,26 +33,28 @@ export function fingerprintSite(site: Site): string {
 export function describeTargets(
   { bigips, etcd, nodes }: ObservedState,
   changes: readonly Change[],
-): NamedValues {
-  const targets: NamedValues = {};
+): ValuesById {
+  const targets: ValuesById = {};
   for (const [name, result] of bigips) {
     if (result.state !== 'read') continue;
-    const { hostname, failoverState, peers } = result.value.device;
+    const { hostname, chassisId, baseMac, failoverState, peers } = result.value.device;
     const peerNames = peers.map((peer) => peer.hostname).toSorted();
-    targets[`hostname of ${name}`] = hostname;
-    targets[`failover state of ${name}`] = failoverState ?? 'unknown';
-    targets[`HA peer of ${name}`] = peerNames.join(', ') || 'none';
+    targets[formatValueId('bigip-hostname', name)] = hostname;
+    if (chassisId) targets[formatValueId('bigip-chassis-id', name)] = chassisId;
+    if (baseMac) targets[formatValueId('bigip-base-mac', name)] = baseMac;
+    targets[formatValueId('bigip-failover-state', name)] = failoverState ?? 'unknown';
+    targets[formatValueId('bigip-peers', name)] = peerNames.join(', ') || 'none';
   }
 
   const writtenProviders = new Set(changes.map(({ place }) => place));
   if (etcd.state === 'read' && writtenProviders.has('etcd')) {
     const { clusterId, api, prefix } = etcd.value.keys.snapshot;
-    targets['etcd cluster ID'] = clusterId ?? 'unknown';
-    targets['etcd store'] = api;
-    targets['etcd prefix'] = prefix;
+    targets[formatValueId('etcd-cluster-id')] = clusterId ?? 'unknown';
+    targets[formatValueId('etcd-api')] = api;
+    targets[formatValueId('etcd-prefix')] = prefix;
   }
   if (nodes.state === 'read' && writtenProviders.has('nodes')) {
-    targets['Kubernetes API server'] = nodes.address ?? nodes.at;
+    targets[formatValueId('kubernetes-api-server')] = nodes.address ?? nodes.at;
   }
   return targets;
 }
@@ -68,22 +68,22 @@ export function fingerprintInputs(
   site: Site,
   observed: ObservedState,
   changes: readonly Change[],
-): NamedValues {
+): ValuesById {
   const changedObjects = new Set(changes.map(({ place, object }) => `${place} ${object}`));
   const isChanged = (providerName: string, object: string) =>
     changedObjects.has(`${providerName} ${object}`);
-  const inputs: NamedValues = {};
+  const inputs: ValuesById = {};
 
   for (const lease of filterPodLeases(getObservedLeases(observed, site) ?? [], site)) {
     if (isChanged('etcd', lease.object) || isChanged('nodes', lease.object)) continue;
     const { subnets, addresses, secondaryAddresses, value } = lease;
     const fingerprint = fingerprintValue({ subnets, addresses, secondaryAddresses, value });
-    inputs[`the subnets or addresses of ${lease.name}`] = fingerprint;
+    inputs[formatValueId('node-addresses', lease.name)] = fingerprint;
   }
 
   const config = observed.etcd.state === 'read' ? observed.etcd.value.keys.snapshot.config : null;
   if (config !== null && !isChanged('etcd', config.key)) {
-    inputs['the network config'] = fingerprintValue(config.value);
+    inputs[formatValueId('network-config')] = fingerprintValue(config.value);
   }
 
   for (const { name } of site.bigips) {
@@ -93,16 +93,10 @@ export function fingerprintInputs(
     const addresses = selfIps
       .filter(({ path }) => !isChanged(name, path))
       .map(({ address }) => address);
-    inputs[`the self IPs of ${name}`] = fingerprintValue(addresses.toSorted());
+    inputs[formatValueId('bigip-self-ips', name)] = fingerprintValue(addresses.toSorted());
     if (tunnel !== null && !isChanged(name, tunnel.path)) {
-      inputs[`the tunnel of ${name}`] = fingerprintValue({ tunnel, mac });
+      inputs[formatValueId('bigip-tunnel', name)] = fingerprintValue({ tunnel, mac });
     }
   }
   return inputs;
-}
-
-/** Lists the names of the values that were added, removed or changed. */
-export function listModifiedValues(saved: NamedValues, current: NamedValues): string[] {
-  const names = new Set([...Object.keys(saved), ...Object.keys(current)]);
-  return [...names].filter((name) => saved[name] !== current[name]);
 }

@@ -4,7 +4,7 @@ import { truncatedList } from '../../util/wording.ts';
 const NEW_PLAN_FIX = 'Create a new plan with `flannel-bigip diff --save FILE`.';
 
 /** The maximum number of values or changes that an error about a stale plan lists. */
-export const MAX_LISTED_DIFFERENCES = 5;
+const MAX_LISTED_DIFFERENCES = 5;
 
 /**
  * Creates the error that rejects a saved plan.
@@ -21,5 +21,12 @@ export function stalePlanError(cause: string): CliError {
 export function modifiedValuesError(names: readonly string[]): CliError {
   return stalePlanError(
     `${truncatedList(names, MAX_LISTED_DIFFERENCES)} changed after the plan was created`,
+  );
+}
+
+/** Creates the error that rejects a saved plan because a new plan would not write the same values to the named objects. */
+export function differentChangesError(objects: readonly string[]): CliError {
+  return stalePlanError(
+    `a new plan would have different changes for ${truncatedList(objects, MAX_LISTED_DIFFERENCES)}`,
   );
 }

@@ -74,7 +74,10 @@ export class ObservedObjects {
   }
 }
 
-function createDeviceLookup(device: DeviceState): (change: DeviceChange) => Attributes | null {
+/** Returns a function that finds the attributes of a change's object, or null if the object does not exist. */
+export function createDeviceLookup(
+  device: DeviceState,
+): (change: DeviceChange) => Attributes | null {
   const routes = new Map(device.routes.map((route) => [route.path, getObjectAttributes(route)]));
   const findOtherObject = createAttributeLookup(device);
   return (change) =>

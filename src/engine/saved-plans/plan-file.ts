@@ -12,6 +12,7 @@ import type { Runtime } from '../../output/runtime.ts';
 import { describeSchemaError, parseStoredJson } from '../../syntax/json.ts';
 import { isObject, type JsonObject } from '../../util/json-object.ts';
 import { hasValidChecksum } from './site-plan.ts';
+import { upgradeLegacyKeys } from './value-ids.ts';
 
 /**
  * Prevents `diff --save` from overwriting a file that is not a saved plan, such as the site file.
@@ -39,7 +40,7 @@ export async function loadSavedPlan(file: string, runtime: Runtime): Promise<Pla
 }
 
 /**
- * Parses the text of a saved plan, including plans from release 0.1.
+ * Parses the text of a saved plan, and converts a plan of an earlier release to the current format.
  *
  * @throws CliError (exit 3) if it is not a saved plan, was edited, or changes a key outside its own prefix
  */
@@ -53,8 +54,10 @@ export function parseSavedPlan(text: string, file: string): PlanDocument {
   if (!validatePlan(document)) throw invalidPlanError(describeSchemaError(validatePlan.errors));
 
   if (document.kind === 'SitePlan') {
-    if (hasValidChecksum(document)) return document;
-    throw invalidPlanError('the file was edited after it was saved');
+    if (!hasValidChecksum(document))
+      throw invalidPlanError('the file was edited after it was saved');
+    const { targets, inputs } = document;
+    return { ...document, targets: upgradeLegacyKeys(targets), inputs: upgradeLegacyKeys(inputs) };
   }
 
   const { prefix, changes } = document;

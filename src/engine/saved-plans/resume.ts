@@ -16,17 +16,13 @@ import { buildDevicePlanInput, simulateSteps } from '../../plan/bigip/plan-devic
 import { buildDeviceStep } from '../../plan/bigip/step.ts';
 import { computeEffectiveSite } from '../../plan/effective-site.ts';
 import type { Site } from '../../site/site.ts';
-import { truncatedList } from '../../util/wording.ts';
-import {
-  describeTargets,
-  fingerprintInputs,
-  fingerprintSite,
-  listModifiedValues,
-} from './dependencies.ts';
-import { MAX_LISTED_DIFFERENCES, modifiedValuesError, stalePlanError } from './errors.ts';
+import { describeTargets, fingerprintInputs, fingerprintSite } from './dependencies.ts';
+import { differentChangesError, modifiedValuesError, stalePlanError } from './errors.ts';
 import { fingerprintValue } from './fingerprint.ts';
 import { changesObject, measureProgress } from './progress.ts';
 import { getSavedChanges } from './site-plan.ts';
+import { requireNoConflictingEntries } from './started-plan.ts';
+import { describeValue, listModifiedValues } from './value-ids.ts';
 
 /** @throws CliError (exit 1) unless the site file declares the same state as when the plan was saved */
 export function requireSameSite(saved: SitePlanDocument, site: Site): void {
@@ -73,18 +69,16 @@ export function resumeSitePlan(
   const modifiedInputs = listModifiedValues(saved.inputs, currentInputs);
   const simulate = () => simulateDeviceChanges(remaining, currentPlan, saved, site, observed);
   if (modifiedInputs.length > 0) {
-    const hasOnlyNewInputs = modifiedInputs.every((name) => !(name in saved.inputs));
+    const hasOnlyNewInputs = modifiedInputs.every((id) => !(id in saved.inputs));
     const plan =
       hasOnlyNewInputs && addsOnlyNodeEntries(remaining, currentPlan.changes)
         ? planWithoutJoinedNodes(remaining, currentPlan, simulate())
         : null;
-    if (plan === null) throw modifiedValuesError(modifiedInputs);
+    if (plan === null) throw modifiedValuesError(modifiedInputs.map(describeValue));
     return plan;
   }
-  if (!isStarted) {
-    const objects = truncatedList(differences, MAX_LISTED_DIFFERENCES);
-    throw stalePlanError(`a new plan would have different changes for ${objects}`);
-  }
+  if (!isStarted) throw differentChangesError(differences);
+  requireNoConflictingEntries(remaining, currentPlan.changes, observed);
 
   const { dangers: currentRisks, reach = [], takeovers = [] } = simulate();
   const risks = remaining.some(changesObject)
@@ -127,10 +121,10 @@ function planWithoutJoinedNodes(
 
 function requireSameTargets(saved: SitePlanDocument, observed: ObservedState): void {
   const current = describeTargets(observed, getSavedChanges(saved));
-  const [name] = listModifiedValues(saved.targets, current);
-  if (name === undefined) return;
+  const [id] = listModifiedValues(saved.targets, current);
+  if (id === undefined) return;
   throw stalePlanError(
-    `the ${name} changed from ${saved.targets[name] ?? 'unknown'} to ${current[name] ?? 'unknown'}`,
+    `${describeValue(id)} changed from ${saved.targets[id] ?? 'unknown'} to ${current[id] ?? 'unknown'}`,
   );
 }
 

@@ -2,6 +2,7 @@ import path from 'node:path';
 import { writePrivateJson } from '../../files/private-file.ts';
 import type { PlanDocument } from '../../generated/documents.ts';
 import type { Plan } from '../../model/change.ts';
+import type { ObservedState } from '../../model/state.ts';
 import type { Runtime } from '../../output/runtime.ts';
 import { buildEtcdPlanDocument } from './etcd-plan.ts';
 import { buildSitePlanDocument, type SitePlanOrigin } from './site-plan.ts';
@@ -22,16 +23,25 @@ export async function savePlan(
   await writePrivateJson(path.resolve(runtime.cwd, file), document);
 }
 
-/** Chooses the format. A plan that changes only etcd has the format that earlier releases can apply too. */
+/** Chooses the format. A plan that concerns only etcd has the format that earlier releases can apply too. */
 function buildPlanDocument(plan: Plan, origin: SitePlanOrigin, now: Date): PlanDocument {
   const { site, observed, flags } = origin;
   const { etcd } = observed;
   const selectsEtcd = flags.only?.split(',').includes('etcd') ?? true;
   const changesOnlyEtcd = plan.changes.every(({ place }) => place === 'etcd');
-  if (etcd.state !== 'read' || !selectsEtcd || !changesOnlyEtcd) {
+  if (etcd.state !== 'read' || !selectsEtcd || !changesOnlyEtcd || dependsOnBigip(plan, observed)) {
     return buildSitePlanDocument(plan, origin, now);
   }
 
   const { snapshot } = etcd.value.keys;
   return buildEtcdPlanDocument(plan, { site: site.name, store: etcd.at, snapshot, now });
+}
+
+/**
+ * Returns whether a plan changes leases on the basis of what a BIG-IP reported. A lease holds the
+ * MAC of the BIG-IP's tunnel, and is pruned only if the BIG-IP's static routes have replaced the tunnel.
+ */
+function dependsOnBigip({ changes }: Plan, { bigips }: ObservedState): boolean {
+  const isAnyBigipRead = [...bigips.values()].some(({ state }) => state === 'read');
+  return isAnyBigipRead && changes.some(({ kind }) => kind === 'lease');
 }

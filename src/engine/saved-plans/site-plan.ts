@@ -1,4 +1,4 @@
-// The format of saved plans that change BIG-IPs or Nodes.
+// The format of saved plans that change BIG-IPs or Nodes, or depend on a BIG-IP.
 
 import type { SitePlanDocument } from '../../generated/documents.ts';
 import type { Change, Plan } from '../../model/change.ts';

@@ -36,6 +36,10 @@ export interface DeviceState {
   readonly version: string;
   readonly build: string;
   readonly hostname: string;
+  /** Identifies the appliance or virtual machine, whereas two devices can have the same hostname. Absent if unknown. */
+  readonly chassisId?: string;
+  /** The device's base MAC address, which tells apart devices that share a chassis. Absent if unknown. */
+  readonly baseMac?: string;
   readonly failoverState: string | null;
   readonly peers: readonly PeerDevice[];
   /** Whether ConfigSync copies tunnels to the peer (`sys db iptunnel.configsync`). Null if unknown. */

@@ -193,10 +193,18 @@ function listGroupMembers(deviceGroup: RestObject): string[] {
 
 function parseFailoverUnits(
   units: readonly RestObject[],
-): Pick<DeviceState, 'hostname' | 'failoverState' | 'peers'> {
+): Pick<DeviceState, 'hostname' | 'chassisId' | 'baseMac' | 'failoverState' | 'peers'> {
   const self = units.find(isSelfDevice) ?? units[0];
   const { hostname, failoverState } = parseUnit(self ?? {});
-  return { hostname, failoverState, peers: units.filter((unit) => unit !== self).map(parseUnit) };
+  const chassisId = getStringField(self ?? {}, 'chassisId');
+  const baseMac = getStringField(self ?? {}, 'baseMac');
+  return {
+    hostname,
+    ...(chassisId ? { chassisId } : {}),
+    ...(baseMac ? { baseMac } : {}),
+    failoverState,
+    peers: units.filter((unit) => unit !== self).map(parseUnit),
+  };
 }
 
 function parseUnit(unit: RestObject) {

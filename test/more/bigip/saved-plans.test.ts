@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { fingerprintValue } from '../../../src/engine/saved-plans/fingerprint.ts';
 import type { DeviceChange } from '../../../src/model/change.ts';
 import type { BigIpOptions, BigIpSimulator } from '../../support/bigip/device.ts';
 import {
@@ -75,6 +76,27 @@ async function saveCalicoPlan() {
 async function replaceDevice(device: BigIpSimulator, options: BigIpOptions) {
   await device.stop();
   return startDevice({ ...options, port: Number(new URL(device.url).port) });
+}
+
+/** Changes what a standalone BIG-IP reports about itself. An undefined value removes the field. */
+function editIdentity(device: BigIpSimulator, fields: Record<string, string | undefined>): void {
+  device.put('cm/device', { ...device.list('cm/device')[0], ...fields });
+}
+
+/** Applies only the first change of the saved plan. */
+async function startSavedPlan(site: BigIpSite, ...flags: readonly string[]): Promise<void> {
+  allowOneWrite(site.devices);
+  const { stdout } = await site.run([...APPLY, ...flags, '-o', 'json']);
+  expect(JSON.parse(stdout).outcome).toBe('partial');
+  for (const device of site.devices) device.before(null);
+}
+
+/** Expects that the saved plan is rejected without a write, even if its risks are confirmed. */
+async function expectStalePlan(site: BigIpSite, cause: string): Promise<void> {
+  const earlierWrites = site.devices.map(listWriteRequests);
+  const result = await site.run([...APPLY, '--confirm', 'site-a']);
+  expect(site.devices.map(listWriteRequests)).toEqual(earlierWrites);
+  expect(result).toEndWith(1, { stderr: ['stale', cause] });
 }
 
 /** Lets the BIG-IPs accept one more change to an object between them, and reject all later writes. */
@@ -169,6 +191,25 @@ describe('a saved plan for static routes', () => {
     expect(listWriteRequests(replacement)).toEqual([]);
   });
 
+  it.each([
+    ['chassis ID', { chassisId: 'f5-abcd-efgh' }],
+    ['base MAC address', { baseMac: '00:50:56:00:00:99' }],
+  ])(
+    'is rejected by a device with the same URL and hostname, but another %s',
+    async (value, fields) => {
+      const { device, site } = await saveCalicoPlan();
+      editIdentity(device, fields);
+      await expectStalePlan(site, `the ${value} of bigip-1 changed`);
+    },
+  );
+
+  it('is applied to a BIG-IP that does not report a chassis ID or a base MAC address', async () => {
+    const { device, site } = await saveCalicoPlan();
+    editIdentity(device, { chassisId: undefined, baseMac: undefined });
+    expect(await site.run(APPLY)).toEndWith(0);
+    expect(listRoutes(device)).toEqual(CALICO_ROUTES);
+  });
+
   it('is rejected before connecting if the site file names another URL', async () => {
     const { device, site } = await saveCalicoPlan();
     const otherDevice = await startDevice();
@@ -256,6 +297,64 @@ describe('a saved plan for static routes', () => {
   });
 });
 
+describe('a started plan', () => {
+  it.each([
+    ['another gateway', '10.1.10.9', []],
+    ['the same gateway', '10.1.10.153', []],
+    ['the same gateway, even with --adopt', '10.1.10.153', ['--adopt']],
+  ])('writes nothing if a manual route to one of its subnets has %s', async (_, gw, flags) => {
+    const device = await startDevice();
+    const site = createCalicoSite([device]);
+    writeFile(site, 'nodes.json', calicoNodeList([151, 152, 153]));
+    expect(await site.run([...SAVE, ...flags])).toEndWith(2);
+    await startSavedPlan(site);
+
+    device.put('net/route', { name: 'manual', network: '10.48.153.0/26', gw });
+    await expectStalePlan(site, 'bigip-1 now has another route to 10.48.153.0/26 (/Common/manual)');
+
+    device.drop('net/route/~Common~manual');
+    expect(await site.run(APPLY)).toEndWith(0);
+  });
+
+  it('writes nothing if a manual route has the network of one of its temporary routes', async () => {
+    const device = await startDevice();
+    device.put('net/route', { name: 'manual', network: '10.48.152.0/26', gw: '10.1.10.152' });
+    const site = createCalicoSite([device]);
+    expect(await site.run([...SAVE, '--adopt'])).toEndWith(2);
+    await startSavedPlan(site);
+
+    device.put('net/route', { name: 'half', network: '10.48.152.32/27', gw: '10.1.10.9' });
+    await expectStalePlan(site, 'another route to 10.48.152.32/27');
+  });
+
+  it('does not override a manual route that has replaced a route of CIS', async () => {
+    const device = await startDevice();
+    for (const node of [151, 152]) {
+      const gw = `10.1.10.${node}`;
+      device.put('net/route', {
+        name: `k8s-node-${node}-${gw}`,
+        network: `10.48.${node}.0/26`,
+        gw,
+      });
+    }
+    const site = createCalicoSite([device]);
+    expect(await site.run(SAVE)).toEndWith(2);
+    await startSavedPlan(site);
+
+    device.drop('net/route/~Common~k8s-node-152-10.1.10.152');
+    device.put('net/route', { name: 'manual', network: '10.48.152.0/26', gw: '10.1.10.9' });
+    await expectStalePlan(site, 'a new plan would have different changes');
+  });
+
+  it('is resumed after every write if it creates a tunnel with its entries', async () => {
+    const site = new BigIpSite([await startDevice()]);
+    editFile(site, 'flannel-bigip.yaml', '    management:', '    cis: false\n    management:');
+    expect(await site.run([...SAVE, '--only', 'bigip'])).toEndWith(2);
+    await applyOneWriteAtATime(site);
+    expect(await site.run(['diff', '--only', 'bigip'])).toEndWith(0);
+  });
+});
+
 describe('a saved plan for an HA pair with auto-sync', () => {
   it('moves routes out of /Common, and resumes after an interruption at any write', async () => {
     const [a, b] = [
@@ -288,6 +387,52 @@ describe('a saved plan for an HA pair with auto-sync', () => {
 });
 
 describe('a plan file', () => {
+  it('stores the values that it depends on by id', async () => {
+    const { site } = await saveCalicoPlan();
+    const { targets, inputs } = JSON.parse(readFile(site, 'plan.json'));
+    expect(Object.keys({ ...targets, ...inputs })).toEqual([
+      'bigip-hostname/bigip-1',
+      'bigip-chassis-id/bigip-1',
+      'bigip-base-mac/bigip-1',
+      'bigip-failover-state/bigip-1',
+      'bigip-peers/bigip-1',
+      'node-addresses/node-151',
+      'node-addresses/node-152',
+      'bigip-self-ips/bigip-1',
+    ]);
+  });
+
+  it('is checked and resumed if it has the keys of release 0.5', async () => {
+    const { device, site } = await saveCalicoPlan();
+    const { checksum: _, inputs, ...plan } = JSON.parse(readFile(site, 'plan.json'));
+    const content = {
+      ...plan,
+      targets: {
+        'hostname of bigip-1': 'bigip-1.example.com',
+        'failover state of bigip-1': 'active',
+        'HA peer of bigip-1': 'none',
+      },
+      inputs: {
+        'the subnets or addresses of node-151': inputs['node-addresses/node-151'],
+        'the subnets or addresses of node-152': inputs['node-addresses/node-152'],
+        'the self IPs of bigip-1': inputs['bigip-self-ips/bigip-1'],
+      },
+    };
+    writeFile(
+      site,
+      'plan.json',
+      JSON.stringify({ ...content, checksum: fingerprintValue(content) }),
+    );
+    await startSavedPlan(site);
+
+    writeFile(site, 'nodes.json', calicoNodeList([151]));
+    await expectStalePlan(site, 'because the subnets or addresses of node-152 changed');
+
+    writeFile(site, 'nodes.json', calicoNodeList([151, 152, 153]));
+    expect(await site.run(APPLY)).toEndWith(0);
+    expect(listRoutes(device)).toEqual(CALICO_ROUTES);
+  });
+
   it('is rejected if it was edited or truncated, but not if it was reformatted', async () => {
     const { device, site } = await saveCalicoPlan();
     const text = readFile(site, 'plan.json');
@@ -334,6 +479,18 @@ describe('a saved plan for a site with etcd', () => {
     expect(device.macOf('/Common/fl-tunnel')).toBe(null);
     expect(readFile(site, 'store.json')).not.toContain('10.244.100.0');
     expect(await site.run(['diff', '--prune'])).toEndWith(0);
+  });
+
+  it('does not write a lease with the MAC of a device that was replaced', async () => {
+    const device = await startDevice();
+    const site = new BigIpSite([device]);
+    expect(await site.run(['apply', '--only', 'bigip', '--yes'])).toEndWith(0);
+    expect(await site.run([...SAVE, '--only', 'etcd,bigip'])).toEndWith(2);
+    expect(JSON.parse(readFile(site, 'plan.json')).changes).toMatchObject([{ kind: 'lease' }]);
+
+    editIdentity(device, { chassisId: 'f5-abcd-efgh' });
+    await expectStalePlan(site, 'the chassis ID of bigip-1 changed');
+    expect(readFile(site, 'store.json')).not.toContain('10.244.100.0');
   });
 
   it('does not depend on lease renewals', async () => {

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { SimulatorConfiguration } from './configuration.ts';
 import { memberStats } from './member-stats.ts';
@@ -10,6 +11,18 @@ import {
 } from './responses.ts';
 import { Sessions } from './sessions.ts';
 import type { JsonFields, ParsedRestRequest, SimulatorSettings } from './types.ts';
+
+/**
+ * Returns a chassis ID and a base MAC in the format of a BIG-IP Virtual Edition. They are derived
+ * from the hostname, so that the units of a pair report the same values for each other.
+ */
+function deriveHardwareIdentity(hostname: string): JsonFields {
+  const digest = createHash('sha256').update(hostname).digest('hex');
+  return {
+    chassisId: digest.replace(/^(.{8})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4'),
+    baseMac: digest.replace(/^(..)(..)(..).*/, '00:50:56:$1:$2:$3'),
+  };
+}
 
 /** The backend of the simulator, which dispatches each REST request to its handler. */
 export class SimulatorBackend {
@@ -40,7 +53,13 @@ export class SimulatorBackend {
       const fields = { profile: '/Common/tcp-forward', key: 0, localAddress: 'any6' };
       objects.put('net/tunnels/tunnel', { name, ...fields });
     }
-    objects.put('cm/device', { name: hostname, hostname, selfDevice: 'true', failoverState });
+    objects.put('cm/device', {
+      name: hostname,
+      hostname,
+      selfDevice: 'true',
+      failoverState,
+      ...deriveHardwareIdentity(hostname),
+    });
     if (peer !== null) {
       const peerState = failoverState === 'active' ? 'standby' : 'active';
       const managementIp = peerAddress === '' ? {} : { managementIp: peerAddress };
@@ -48,6 +67,7 @@ export class SimulatorBackend {
         hostname: peer,
         selfDevice: 'false',
         failoverState: peerState,
+        ...deriveHardwareIdentity(peer),
         ...managementIp,
       };
       objects.put('cm/device', { name: peer, ...fields });

@@ -1,0 +1,65 @@
+// The remaining changes of a started plan may differ from those of a new plan, so they cannot be
+// compared one by one. These checks find the objects that another user has put in their way.
+
+import { isInState } from '../../model/bigip/change-state.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
+import { type Change, type DeviceChange, filterDeviceChanges } from '../../model/change.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { simulateChanges } from '../../plan/bigip/simulate.ts';
+import { differentChangesError, stalePlanError } from './errors.ts';
+import { createDeviceLookup } from './object-states.ts';
+
+/**
+ * @param remaining the changes of the saved plan that are not done
+ * @param current the changes of a new plan
+ * @throws CliError (exit 1) if a BIG-IP would reject a remaining route, or if a new plan would not
+ *   result in the same route, ARP entry or FDB record
+ */
+export function requireNoConflictingEntries(
+  remaining: readonly Change[],
+  current: readonly Change[],
+  observed: ObservedState,
+): void {
+  for (const name of observed.bigips.keys()) {
+    const device = getObservedDevice(observed, name);
+    if (device === null) continue;
+    const savedChanges = filterDeviceChanges(remaining, name);
+
+    const route = findConflictingRoute(savedChanges, device);
+    if (route) {
+      throw stalePlanError(`${name} now has another route to ${route.network} (${route.path})`);
+    }
+
+    const paths = listOutdatedEntries(savedChanges, filterDeviceChanges(current, name), device);
+    if (paths.length > 0) throw differentChangesError(paths.map((path) => `${path} on ${name}`));
+  }
+}
+
+/** Finds a route that the changes do not delete, although they create one to the same network. A BIG-IP allows only one. */
+function findConflictingRoute(changes: readonly DeviceChange[], { routes }: DeviceState) {
+  const filterRouteChanges = (action: DeviceChange['action']) =>
+    changes.filter((change) => change.target === 'route' && change.action === action);
+  const newNetworks = new Set(filterRouteChanges('create').map(({ after }) => after?.['network']));
+  const deletedPaths = new Set(filterRouteChanges('delete').map(({ object }) => object));
+  return routes.find(({ network, path }) => newNetworks.has(network) && !deletedPaths.has(path));
+}
+
+/**
+ * Lists the routes, ARP entries and FDB records that the saved changes write and retain, but that
+ * would be different or absent after the current changes. For example, the saved changes override a
+ * route of CIS with more-specific routes, but another user has replaced that route since.
+ */
+function listOutdatedEntries(
+  savedChanges: readonly DeviceChange[],
+  currentChanges: readonly DeviceChange[],
+  device: DeviceState,
+): string[] {
+  const findSavedResult = createDeviceLookup(simulateChanges(device, savedChanges));
+  const findCurrentResult = createDeviceLookup(simulateChanges(device, currentChanges));
+  const outdatedChanges = savedChanges.filter((change) => {
+    const result = RESOURCE_KINDS[change.target].followsNodes ? findSavedResult(change) : null;
+    return result !== null && !isInState(result, findCurrentResult(change));
+  });
+  return [...new Set(outdatedChanges.map(({ object }) => object))];
+}
