@@ -31,7 +31,7 @@ import type {
 
 export type { BigIpFault, BigIpOptions, BigIpSimulator } from './types.ts';
 
-const DEFAULTS: SimulatorSettings = {
+export const DEFAULT_SIMULATOR_SETTINGS: SimulatorSettings = {
   version: '15.1.5',
   hostname: 'bigip-1.example.com',
   user: 'fluser',
@@ -56,7 +56,7 @@ const DEFAULTS: SimulatorSettings = {
 };
 
 export async function startBigIp(options: BigIpOptions = {}): Promise<BigIpSimulator> {
-  const device = new Simulator({ ...DEFAULTS, ...options });
+  const device = new Simulator({ ...DEFAULT_SIMULATOR_SETTINGS, ...options });
   await device.listen();
   return device;
 }

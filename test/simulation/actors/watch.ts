@@ -1,0 +1,65 @@
+/** Runs `watch`. It gets a status page that only records the conditions, because the real page's checks would take most of the time. */
+import { openSiteProviders, parseProviderFilter } from '../../../src/commands/connect/providers.ts';
+import { loadSite } from '../../../src/commands/connect/site-file.ts';
+import type { Runtime } from '../../../src/output/runtime.ts';
+import { createSiteFileCheck } from '../../../src/watch/file-changes.ts';
+import type { WatchLogger } from '../../../src/watch/log.ts';
+import { type WatchPage, watchSite } from '../../../src/watch/watch.ts';
+import { Actor } from '../oracle/actor.ts';
+import { PRUNE_AFTER_MS } from '../oracle/convergence.ts';
+import { SITE_NAME } from '../world/world.ts';
+import { createTransport, type Stage } from './network.ts';
+import { createProcessRuntime, ProcessClock } from './process.ts';
+import { type SiteFolder, WATCH_BACKUPS } from './site-folder.ts';
+
+export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): Actor {
+  const { world, oracle } = stage;
+  const words = prunes ? ['watch', '--prune-after', `${PRUNE_AFTER_MS / 1000}s`] : ['watch'];
+  const actor = new Actor(words, SITE_NAME, world.clock);
+  world.log(`$ flannel-bigip ${words.join(' ')}`);
+  oracle.recordStart(actor);
+
+  const clock = new ProcessClock(world.clock, actor);
+  const transport = createTransport(stage, actor, clock);
+  const runtime = createProcessRuntime({ actor, clock, transport, folder, user: null });
+  const log: WatchLogger = (level, message, { reason = '' } = {}) => {
+    if (level !== 'info') world.log(`watch logs: ${message}. ${reason}`);
+  };
+  const page: WatchPage = {
+    update(_site, _observed, conditions) {
+      actor.conditions = conditions;
+      if (conditions.every(({ isHarmless }) => isHarmless)) actor.firstReadAt ??= world.now;
+      return false;
+    },
+    render: () => '',
+  };
+  const options = {
+    page,
+    listen: undefined,
+    dryRun: false,
+    pause: undefined,
+    backupDir: WATCH_BACKUPS,
+    pruneAfterMs: prunes ? PRUNE_AFTER_MS : undefined,
+  };
+
+  watchSite(() => openSite(runtime), options, log, runtime, runtime.signal).catch(
+    (error: Error) => {
+      actor.isRunning = false;
+      oracle.report('crash', `watch stopped: ${error.stack}`);
+    },
+  );
+  return actor;
+}
+
+async function openSite(runtime: Runtime) {
+  const flags = { file: `${SITE_NAME}.yaml` };
+  const loaded = await loadSite(flags, runtime);
+  const only = parseProviderFilter(undefined, loaded.site.bigips);
+  return {
+    site: loaded.site,
+    only,
+    access: await openSiteProviders({}, loaded, only, runtime),
+    isSiteFileUnchanged: createSiteFileCheck(loaded.file, loaded.text, runtime),
+    haveCredentialsChanged: () => false,
+  };
+}

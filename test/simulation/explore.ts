@@ -1,0 +1,43 @@
+/** Turns seeds into histories, and shrinks a history that fails. */
+import fc from 'fast-check';
+import { formatHistory } from './histories/format.ts';
+import { anyHistory } from './histories/generate.ts';
+import type { History } from './histories/history.ts';
+import type { Invariant } from './oracle/violation.ts';
+import { type Outcome, runHistory } from './run-history.ts';
+
+export { runHistory };
+
+/** Each history has its own seed, so that a failure can be repeated without the histories before it. */
+function selectHistory(seed: number) {
+  return { seed, numRuns: 1, unbiased: true };
+}
+
+export function generateHistory(seed: number): History {
+  const [history] = fc.sample(anyHistory, selectHistory(seed));
+  if (history === undefined) throw new Error(`Seed ${seed} generated no history.`);
+  return history;
+}
+
+/** Shrinks the history of a seed to a short one that violates the same invariant, and describes it. */
+export async function explainFailure(seed: number, invariant: Invariant): Promise<string> {
+  const violates = async (history: History) =>
+    (await runHistory(history)).violation?.invariant === invariant;
+  const property = fc.asyncProperty(anyHistory, async (history) => !(await violates(history)));
+  const { counterexample } = await fc.check(property, selectHistory(seed));
+  let history = counterexample?.[0] ?? generateHistory(seed);
+
+  // fast-check does not remove the steps that outline a mishap.
+  for (const step of history.steps.toReversed()) {
+    const shorter = {
+      ...history,
+      steps: history.steps.toSpliced(history.steps.lastIndexOf(step), 1),
+    };
+    if (await violates(shorter)) history = shorter;
+  }
+  return `Seed ${seed} violates the invariant "${invariant}".\n\n${formatOutcome(history, await runHistory(history))}`;
+}
+
+export function formatOutcome(history: History, { trace }: Outcome): string {
+  return `${formatHistory(history)}\n\n${trace.join('\n')}`;
+}

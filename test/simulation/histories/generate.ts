@@ -1,0 +1,70 @@
+/** Generates random histories: a site, the outline of a mishap, and unrelated events before, inside and after it. */
+import fc from 'fast-check';
+import type { History, SiteOptions, Step } from './history.ts';
+import { MISHAPS, type Mishap } from './mishaps.ts';
+import { anyCommand, anyDelay, anyEvent, anyTrigger, anyWatch } from './random-events.ts';
+
+const anySite: fc.Arbitrary<SiteOptions> = fc.record({
+  leases: fc.constantFrom('kubernetes', 'etcd', 'calico'),
+  mode: fc.constantFrom('static-routes', 'static-routes', 'vxlan'),
+  units: fc.constantFrom(
+    'standalone',
+    'standalone',
+    'standalone',
+    'pair',
+    'pair',
+    'undeclared-peer',
+  ),
+  nodeCount: fc.integer({ min: 2, max: 5 }),
+  members: fc.constantFrom('none', 'monitored', 'monitored', 'unmonitored'),
+  widerRoute: fc.constantFrom('none', 'none', 'default', 'working'),
+  start: fc.constantFrom('applied', 'applied', 'applied', 'empty', 'manual'),
+  hasNeighbour: fc.constantFrom(false, false, false, false, false, true),
+});
+
+const anyStep: fc.Arbitrary<Step> = fc.record({ after: anyTrigger, event: anyEvent });
+
+/** Replaces the options that cannot be combined. Only flannel has a tunnel, whose self IP covers the cluster CIDR. */
+function makeConsistent(site: SiteOptions): SiteOptions {
+  const needsStaticRoutes =
+    site.leases === 'calico' || site.start === 'manual' || site.widerRoute === 'working';
+  return needsStaticRoutes ? { ...site, mode: 'static-routes' } : site;
+}
+
+function toArbitrary<T>(value: T | fc.Arbitrary<T>): fc.Arbitrary<T> {
+  return value instanceof fc.Arbitrary ? value : fc.constant(value);
+}
+
+function generateMishap({ site: requiredOptions, steps: outline }: Mishap): fc.Arbitrary<History> {
+  const noSteps = fc.constant<Step[]>([]);
+  const unrelatedSteps = fc.oneof(
+    { weight: 4, arbitrary: noSteps },
+    { weight: 1, arbitrary: fc.array(anyStep, { maxLength: 3 }) },
+  );
+  const parts = outline.flatMap(([after, event]) => {
+    const step = fc.record({ after: toArbitrary(after), event: toArbitrary(event) });
+    return [
+      unrelatedSteps,
+      fc.oneof({ weight: 1, arbitrary: noSteps }, { weight: 9, arbitrary: fc.tuple(step) }),
+    ];
+  });
+  return fc.record({
+    site: anySite.map((site) => makeConsistent({ ...site, ...requiredOptions })),
+    steps: fc.tuple(...parts, unrelatedSteps).map((steps) => steps.flat()),
+  });
+}
+
+const anyUnguidedHistory: fc.Arbitrary<History> = fc.record({
+  site: anySite.map(makeConsistent),
+  steps: fc
+    .tuple(
+      fc.record({ after: anyDelay, event: fc.oneof(anyWatch, anyCommand) }),
+      fc.array(anyStep, { maxLength: 14, size: 'max' }),
+    )
+    .map(([firstActor, steps]) => [firstActor, ...steps]),
+});
+
+export const anyHistory: fc.Arbitrary<History> = fc.oneof(
+  { weight: 1, arbitrary: anyUnguidedHistory },
+  { weight: 3, arbitrary: fc.oneof(...Object.values(MISHAPS).map(generateMishap)) },
+);

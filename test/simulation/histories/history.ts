@@ -1,0 +1,149 @@
+/** A history is the input of one simulation: a site, and the steps that happen to it. It is plain data. */
+
+export interface SiteOptions {
+  /** `kubernetes` and `etcd` are flannel's two stores. `calico` stores its blocks in Kubernetes. */
+  readonly leases: 'kubernetes' | 'etcd' | 'calico';
+  readonly mode: 'static-routes' | 'vxlan';
+  /** With `undeclared-peer`, the BIG-IP has an HA peer that the site file does not list. */
+  readonly units: 'standalone' | 'pair' | 'undeclared-peer';
+  readonly nodeCount: number;
+  /** Whether the pods are pool members, and whether those have monitors. */
+  readonly members: 'none' | 'monitored' | 'unmonitored';
+  /** A `default` route reaches no pods. A `working` route covers the cluster CIDR, and reaches them all. */
+  readonly widerRoute: 'none' | 'default' | 'working';
+  /** What the BIG-IPs have at first: the result of `apply`, nothing, or manually created routes. */
+  readonly start: 'applied' | 'empty' | 'manual';
+  /** Whether a second site has routes on the same BIG-IPs. */
+  readonly hasNeighbour: boolean;
+}
+
+/** Nodes, subnets and units are numbered from 0. A number beyond the last one wraps around. */
+export type NodeEvent =
+  | { readonly type: 'node-joins' }
+  | {
+      /**
+       * `node-leaves` stops the machine and deletes its Node. `node-is-deleted` deletes only the Node, so its pods keep running.
+       * `node-is-replaced` gives the subnets of a machine that leaves to a new machine.
+       */
+      readonly type:
+        | 'node-leaves'
+        | 'node-is-deleted'
+        | 'node-returns'
+        | 'node-crashes'
+        | 'node-reboots'
+        | 'node-changes-address'
+        | 'node-is-replaced';
+      readonly node: number;
+    }
+  | { readonly type: 'subnet-moves'; readonly subnet: number; readonly node: number };
+
+/** These events affect the store of the leases, which is Kubernetes or etcd. Without `seconds`, they last for ever. */
+export type StoreEvent =
+  | { readonly type: 'store-fails'; readonly seconds: number }
+  | {
+      readonly type: 'store-serves-snapshot';
+      readonly changesAgo: number;
+      readonly seconds?: number;
+    }
+  | {
+      readonly type: 'store-serves-other-cluster';
+      /** The node whose address and subnets also occur in the other cluster. */
+      readonly sharedNode?: number;
+      readonly seconds?: number;
+    }
+  | { readonly type: 'bigip-leases-are-deleted' };
+
+export type RequestFailure = 'rejected' | 'busy' | 'reset' | 'reply-lost' | 'hang';
+
+export type RouteEdit =
+  | 'deleted'
+  | 'redirected'
+  | 'blackholed'
+  | 'made-manual'
+  | 'made-manual-and-wrong';
+
+export type UnitEvent =
+  | { readonly type: 'pair-fails-over' }
+  | {
+      /** `unit-is-replaced` gives the unit's URL to another device with the same configuration. */
+      readonly type: 'unit-reboots' | 'unit-reloads-config' | 'unit-is-replaced';
+      readonly unit: number;
+    }
+  | {
+      readonly type: 'unit-is-slow';
+      readonly unit: number;
+      readonly latencyMs: number;
+      readonly seconds: number;
+    }
+  | {
+      readonly type: 'requests-fail';
+      readonly unit: number;
+      readonly requests: 'any' | 'writes' | 'pools' | 'saves';
+      readonly failure: RequestFailure;
+      readonly count: number;
+    }
+  | {
+      readonly type: 'route-is-edited';
+      readonly unit: number;
+      readonly subnet: number;
+      readonly edit: RouteEdit;
+    };
+
+/**
+ * How the user approves a command. At a prompt, `cautious` accepts a plan without risks and declines any other. `bold` also
+ * confirms the risks of the first plan that is shown.
+ */
+export type Approval = '--yes' | '--confirm' | 'cautious' | 'bold';
+
+export type CommandEvent =
+  | { readonly type: 'apply' | 'apply --adopt' | 'apply --plan'; readonly approval: Approval }
+  | { readonly type: 'diff --save'; readonly adopts: boolean }
+  | { readonly type: 'remove'; readonly unit: number; readonly approval: Approval }
+  | {
+      readonly type: 'restore';
+      /** Selects the run whose backups are restored. */
+      readonly run: 'latest' | 'first' | 'neighbour' | 'watch';
+      readonly approval: Approval;
+    }
+  | { readonly type: 'command-is-repeated' };
+
+export type ProcessEvent =
+  | { readonly type: 'watch'; readonly prunes: boolean }
+  | {
+      readonly type:
+        | 'watch-is-killed'
+        | 'command-is-killed'
+        | 'site-file-changes'
+        | 'state-folder-is-lost'
+        | 'backup-folder-is-unwritable';
+    };
+
+export type SimulationEvent = NodeEvent | StoreEvent | UnitEvent | CommandEvent | ProcessEvent;
+
+/**
+ * When an event happens, counted from the previous one: after some time, just before the Nth request arrives, just after the Nth
+ * write to a BIG-IP, while a prompt is open, or when the command has ended.
+ */
+export type Trigger =
+  | { readonly seconds: number }
+  | { readonly requests: number }
+  | { readonly writes: number }
+  | 'prompt'
+  | 'exit';
+
+export interface Step {
+  readonly after: Trigger;
+  readonly event: SimulationEvent;
+}
+
+export interface History {
+  readonly site: SiteOptions;
+  readonly steps: readonly Step[];
+}
+
+/** Returns the item with this number, wrapping around at the end of the list. */
+export function pickItem<T>(items: readonly T[], number: number): T {
+  const item = items[number % items.length];
+  if (item === undefined) throw new Error('Cannot pick an item from an empty list.');
+  return item;
+}

@@ -1,0 +1,108 @@
+/** What the oracle knows about one process. It learns all of it from the outside: from requests, prompts and output. */
+import type { FakeClock } from '../../support/fake-clock.ts';
+import type { Entry } from '../world/forwarding.ts';
+import type { ServerRequest } from '../world/http.ts';
+import { isConfigurationWrite, type Unit } from '../world/unit.ts';
+
+/** A longer time without a request is a wait. A shorter one may be the pause before a retry. */
+const MAX_PAUSE_MS = 5_000;
+
+/**
+ * iControl REST has no conditional write, so a change takes up to this many requests after the last decision: reads of the
+ * object and of the two routes that cover it. The write itself is not counted.
+ */
+const CHECKS_BEFORE_WRITE = 3;
+
+/** A problem that `watch` reports on its status page. */
+export interface ReportedCondition {
+  readonly message: string;
+  readonly isHarmless?: boolean | undefined;
+  readonly withheld?: Withheld | undefined;
+}
+
+export interface Withheld {
+  readonly risk: string;
+  readonly place: string;
+  /** Pod subnets or object paths. An empty list stands for the whole provider. */
+  readonly objects: readonly string[];
+}
+
+/** A change of one entry on a BIG-IP. */
+export interface EntryWrite {
+  readonly actor: Actor;
+  readonly unit: Unit;
+  readonly at: number;
+  readonly before: Entry | undefined;
+  readonly after: Entry | undefined;
+}
+
+export class Actor {
+  readonly startedAt: number;
+  isRunning = true;
+  output = '';
+  conditions: readonly ReportedCondition[] = [];
+  /** The time at which `watch` was first ready, which shows that it had read everything. */
+  firstReadAt: number | null = null;
+  /** `--confirm` accepts any risk. A typed confirmation accepts the risks that existed when the question was asked. */
+  confirmation: 'any risk' | { readonly askedAt: number } | null = null;
+  /** The time of the first request after the last wait. Whatever was true since then, a read would have shown. */
+  waitEndedAt: number;
+  /** The failover state that each unit had when this actor last read it. */
+  readonly rolesRead = new Map<Unit, string>();
+  /** The units on which a read has failed since this actor last began to read them. */
+  readonly unreadableUnits = new Set<Unit>();
+  /** The times at which the latest successful requests to each unit were sent. */
+  readonly #requestTimes = new Map<Unit, number[]>();
+  #pendingRequestCount = 0;
+  #idleSince: number;
+
+  /** @param words the command line without the flags for approval and files */
+  constructor(
+    readonly words: readonly string[],
+    readonly site: string,
+    private readonly clock: FakeClock,
+  ) {
+    this.startedAt = clock.monotonicMs();
+    this.waitEndedAt = this.startedAt;
+    this.#idleSince = this.startedAt;
+  }
+
+  get name(): string {
+    return this.words[0] ?? '';
+  }
+
+  get isWatch(): boolean {
+    return this.name === 'watch';
+  }
+
+  get prunes(): boolean {
+    return this.words.includes('--prune-after');
+  }
+
+  /** Returns the time at which the unavoidable window before a write to a unit began. No check can see what happens in it. */
+  getLastCheckTime(unit: Unit): number {
+    return Math.max(this.waitEndedAt, this.#requestTimes.get(unit)?.[0] ?? 0);
+  }
+
+  /** Records that a request is sent, and returns the time. */
+  beginRequest(): number {
+    const now = this.clock.monotonicMs();
+    if (this.#pendingRequestCount++ === 0 && now - this.#idleSince > MAX_PAUSE_MS)
+      this.waitEndedAt = now;
+    return now;
+  }
+
+  endRequest(): void {
+    this.#pendingRequestCount--;
+    this.#idleSince = this.clock.monotonicMs();
+  }
+
+  recordUnitRequest(unit: Unit, request: ServerRequest, sentAt: number, isAnswered: boolean): void {
+    if (!isAnswered) {
+      if (!isConfigurationWrite(request)) this.unreadableUnits.add(unit);
+    } else if (request.path.startsWith('/mgmt/tm/net/')) {
+      const times = [...(this.#requestTimes.get(unit) ?? []), sentAt];
+      this.#requestTimes.set(unit, times.slice(-CHECKS_BEFORE_WRITE));
+    }
+  }
+}

@@ -1,0 +1,38 @@
+/** Invariant 5: after a command reports success, a reboot loses nothing that it wrote. Invariant 4 asks the same of `watch`. */
+import { isSameEntry } from '../world/forwarding.ts';
+import type { Actor, EntryWrite } from './actor.ts';
+
+/**
+ * Describes a write that a reboot would lose, or returns null. An actor is responsible for its own writes, and for those of
+ * earlier runs of the same command that did not finish.
+ *
+ * @param stateLostAt the time at which the state folder was last deleted
+ */
+export function checkDurability(
+  actor: Actor,
+  writes: readonly EntryWrite[],
+  stateLostAt: number,
+): string | null {
+  const isSameCommand = (other: Actor) =>
+    actor.isWatch ? other.isWatch : other.words.join() === actor.words.join();
+  // Allowance: only the state folder tells that an earlier run left changes unsaved. `restore` must then say that it cannot tell.
+  const mayIgnoreLostState = actor.name !== 'restore' || actor.output.includes('--save');
+  const isResponsibleFor = (write: EntryWrite) =>
+    write.actor === actor ||
+    (isSameCommand(write.actor) && (write.actor.startedAt > stateLostAt || !mayIgnoreLostState));
+
+  const lostWrite = writes.find((write) => isResponsibleFor(write) && isUnsaved(write));
+  if (lostWrite === undefined) return null;
+  const { unit, before, after } = lostWrite;
+  const author = lostWrite.actor === actor ? 'its own change' : "an earlier run's change";
+  return `${actor.name} left ${author} of ${(after ?? before)?.id} on ${unit.name} unsaved.`;
+}
+
+/** Returns whether a write is still in effect, and is missing from the saved configuration. */
+function isUnsaved({ unit, at, before, after }: EntryWrite): boolean {
+  const isWrittenEntry = ({ id }: { id: string }) => id === (after ?? before)?.id;
+  const isInEffect = unit.revisions.every(
+    ({ since, entries }) => since <= at || isSameEntry(entries.find(isWrittenEntry), after),
+  );
+  return isInEffect && !isSameEntry(unit.savedEntries.find(isWrittenEntry), after);
+}

@@ -1,0 +1,183 @@
+/**
+ * Observes a simulation from the outside, and records the first violation of an invariant. Nothing in this folder or in world/
+ * runs code from src/, so a mistake in the planner cannot hide itself.
+ */
+import type { SimulationEvent } from '../histories/history.ts';
+import { type Entries, type Entry, isSameEntry } from '../world/forwarding.ts';
+import type { ServerRequest } from '../world/http.ts';
+import type { Unit } from '../world/unit.ts';
+import { SITE_NAME, type World } from '../world/world.ts';
+import type { Actor, EntryWrite } from './actor.ts';
+import { ConvergenceCheck, REACTION_LIMIT_MS } from './convergence.ts';
+import { checkDurability } from './durability.ts';
+import { checkLeaseOwnership, checkOwnership } from './ownership.ts';
+import { checkReachability } from './reachability.ts';
+import { describeSavedPlan, findPlanObjection, type SavedPlan } from './saved-plan.ts';
+import { checkStandbyFirst } from './standby-first.ts';
+import type { Invariant, Violation } from './violation.ts';
+
+/** After a fault has ended, `watch` may take this long to reconnect and to poll every BIG-IP. */
+const RECOVERY_MS = 70_000;
+
+export class Oracle {
+  violation: Violation | null = null;
+  readonly #writes: EntryWrite[] = [];
+  #watch: Actor | null = null;
+  #savedPlan: SavedPlan | null = null;
+  #eventCount = 0;
+  #lastEventAt = 0;
+  #stateLostAt = Number.NEGATIVE_INFINITY;
+  #canWatchBackUp = true;
+  /** Explains why the running `apply --plan` must write nothing, or is null if it may write. */
+  #planObjection: string | null = null;
+
+  constructor(private readonly world: World) {}
+
+  /** Records a violation, unless the message is null or there already is one. */
+  report(invariant: Invariant, message: string | null): void {
+    if (message === null || this.violation !== null) return;
+    this.violation = { invariant, message };
+    this.world.log(`VIOLATION: ${message}`);
+  }
+
+  recordStart(actor: Actor): void {
+    if (actor.isWatch) this.#watch = actor;
+    else
+      this.#planObjection =
+        actor.words.includes('--plan') && this.#savedPlan
+          ? findPlanObjection(this.#savedPlan)
+          : null;
+  }
+
+  recordEvent({ type }: SimulationEvent): void {
+    this.#eventCount++;
+    this.#lastEventAt = this.world.now;
+    if (type === 'state-folder-is-lost') this.#stateLostAt = this.world.now;
+    if (type === 'backup-folder-is-unwritable') this.#canWatchBackUp = false;
+    if (type === 'node-joins' || type === 'node-returns') this.#expectRoutesForNewLeases();
+    // Allowance: any other event may make the plan valid again before the command has read everything.
+    if (!['apply --plan', 'command-is-repeated'].includes(type)) this.#planObjection = null;
+  }
+
+  /** Checks a request that a unit has just executed. */
+  checkUnitRequest(
+    actor: Actor,
+    unit: Unit,
+    { path }: ServerRequest,
+    entriesBefore: Entries,
+  ): void {
+    if (path === '/mgmt/tm/cm/device') {
+      actor.rolesRead.set(unit, unit.role);
+      actor.unreadableUnits.delete(unit);
+    }
+    if (unit.entries === entriesBefore || actor.site !== SITE_NAME) return;
+
+    const { world } = this;
+    for (const { before, after } of listChangedEntries(entriesBefore, unit.entries)) {
+      const write = { actor, unit, at: world.now, before, after };
+      world.log(describeWrite(write));
+      this.report('ownership', checkOwnership(write, this.#savedPlan));
+      if (!actor.isWatch && this.#planObjection !== null) {
+        this.report('ownership', `apply --plan wrote, although ${this.#planObjection}.`);
+      }
+      this.report('reachability', checkReachability(world, write, entriesBefore));
+      this.report('standby-first', checkStandbyFirst(world, write, this.#writes));
+      this.#writes.push(write);
+    }
+  }
+
+  checkLeaseWrite(actor: Actor, keyOrPath: string): void {
+    this.world.log(`${actor.name} writes ${keyOrPath}`);
+    this.report('ownership', checkLeaseOwnership(actor, keyOrPath));
+  }
+
+  /** @param exitCode null if the command was killed */
+  checkExit(actor: Actor, exitCode: number | null): void {
+    if (actor.output.includes('Unexpected error')) this.report('crash', actor.output);
+    if (exitCode === 0)
+      this.report('durability', checkDurability(actor, this.#writes, this.#stateLostAt));
+    if (actor.name === 'diff' && (exitCode === 0 || exitCode === 2)) {
+      this.#savedPlan = describeSavedPlan(this.world, actor, this.#lastEventAt <= actor.startedAt);
+    }
+  }
+
+  checkConvergence(watch: Actor): void {
+    this.report('convergence', this.#createConvergenceCheck(watch).findProblem());
+    this.report('convergence', checkDurability(watch, this.#writes, this.#stateLostAt));
+  }
+
+  /** Returns whether `watch` has converged and saved, and has nothing left that it could write later. */
+  isAtRest(watch: Actor): boolean {
+    return (
+      this.#createConvergenceCheck(watch).isAtRest() &&
+      checkDurability(watch, this.#writes, this.#stateLostAt) === null
+    );
+  }
+
+  findSubnetAwaitingMonitors(watch: Actor): string | undefined {
+    return this.#createConvergenceCheck(watch).findSubnetAwaitingMonitors();
+  }
+
+  /** Checks that a subnet has its routes, now that the reaction limit has passed since `cause`. */
+  checkReaction(watch: Actor, subnet: string, cause: string): void {
+    const check = this.#createConvergenceCheck(watch);
+    for (const unit of this.world.units) {
+      const problem = check.checkSubnet(unit, subnet);
+      this.report(
+        'convergence',
+        problem && `${REACTION_LIMIT_MS / 1000} s after ${cause}, ${problem}`,
+      );
+    }
+  }
+
+  #createConvergenceCheck(watch: Actor): ConvergenceCheck {
+    return new ConvergenceCheck(this.world, watch, this.#canWatchBackUp);
+  }
+
+  /** Expects routes for the subnets that have just appeared, provided that nothing else disturbs `watch` in the meantime. */
+  #expectRoutesForNewLeases(): void {
+    const { world } = this;
+    const watch = this.#watch;
+    const { views } = world.leaseSource;
+    const isRecovered = world.faultsEndAt === 0 || world.now > world.faultsEndAt + RECOVERY_MS;
+    const wasRelisted = views.some(
+      ({ since, breaksWatches }) => breaksWatches && since > world.now - RECOVERY_MS,
+    );
+    if (!watch?.isRunning || !isRecovered || wasRelisted || views.at(-1)?.since !== world.now)
+      return;
+
+    const [oldSubnets = [], subnets = []] = views
+      .slice(-2)
+      .map(({ records }) => records?.flatMap((record) => record.subnets));
+    const [eventCount, appearedAt] = [this.#eventCount, world.now];
+    world.clock.startTimer(REACTION_LIMIT_MS, () => {
+      const hasCommandWritten = this.#writes.some(
+        ({ actor, at }) => !actor.isWatch && at >= appearedAt,
+      );
+      if (
+        eventCount !== this.#eventCount ||
+        hasCommandWritten ||
+        views.at(-1)?.since !== appearedAt
+      )
+        return;
+      for (const subnet of subnets.filter((other) => !oldSubnets.includes(other))) {
+        this.checkReaction(watch, subnet, 'its node appeared');
+      }
+    });
+  }
+}
+
+function listChangedEntries(oldEntries: Entries, newEntries: Entries) {
+  const findById = (entries: Entries, id: string) => entries.find((entry) => entry.id === id);
+  const ids = new Set([...oldEntries, ...newEntries].map(({ id }) => id));
+  return [...ids]
+    .map((id) => ({ before: findById(oldEntries, id), after: findById(newEntries, id) }))
+    .filter(({ before, after }) => !isSameEntry(before, after));
+}
+
+function describeWrite({ actor, unit, before, after }: EntryWrite): string {
+  const describeTarget = (entry: Entry | undefined) =>
+    entry ? (entry.target ?? 'blackhole') : 'none';
+  const change = `${describeTarget(before)} -> ${describeTarget(after)}`;
+  return `${actor.name} writes ${(after ?? before)?.id} on ${unit.name} (${unit.role}): ${change}`;
+}

@@ -1,0 +1,42 @@
+/** Invariant 3: another owner's object is never changed unasked. */
+import type { Entry } from '../world/forwarding.ts';
+import type { Actor, EntryWrite } from './actor.ts';
+import { isOwned } from './drift.ts';
+import type { SavedPlan } from './saved-plan.ts';
+import { getEntriesAt } from './windows.ts';
+
+/** Describes a write to an entry that is not the site's, or returns null. */
+export function checkOwnership(write: EntryWrite, plan: SavedPlan | null): string | null {
+  const { actor, unit, before, after } = write;
+  if (after && belongsToOtherSite(after))
+    return `${actor.name} wrote ${after.id} in the name of another site.`;
+  // The tunnel and its self IP have no owner tag. The site file names them.
+  if (before === undefined || isOwned(before) || ['tunnel', 'self-ip'].includes(before.kind))
+    return null;
+
+  const asksToAdopt =
+    actor.words.includes('--adopt') || (actor.words.includes('--plan') && plan?.adopts === true);
+  const isAdoptable =
+    !belongsToOtherSite(before) && before.match.endsWith('/24') && before.target !== null;
+  if (asksToAdopt && isAdoptable) return null;
+
+  // Allowance: the entry was still the site's at the last check that can precede a write.
+  const checkedEntry = getEntriesAt(unit, actor.getLastCheckTime(unit)).find(
+    ({ id }) => id === before.id,
+  );
+  return isOwned(checkedEntry)
+    ? null
+    : `${actor.name} changed ${before.id} on ${unit.name}, which is not the site's.`;
+}
+
+function belongsToOtherSite(entry: Entry): boolean {
+  return entry.description?.startsWith('flannel-bigip ') === true && !isOwned(entry);
+}
+
+/** Describes a write to a lease or Node that does not stand for one of the site's BIG-IPs, or returns null. */
+export function checkLeaseOwnership(actor: Actor, keyOrPath: string): string | null {
+  const isBigipLease = /\/(10\.244\.10[01]\.0-24|bigip-[12])$/.test(keyOrPath);
+  return isBigipLease
+    ? null
+    : `${actor.name} changed ${keyOrPath}, which is not the lease of a BIG-IP.`;
+}

@@ -1,0 +1,230 @@
+/**
+ * Invariant 1: without a confirmation of that risk, no write makes a reachable pod unreachable.
+ *
+ * The oracle knows where each pod truly runs, and an actor does not. A loss is therefore a violation only if a read would have
+ * revealed it. Each allowance is stated once below, with its reason.
+ */
+import { listPodAddresses, type Machine } from '../world/cluster.ts';
+import {
+  type Entries,
+  findNextHop,
+  getPodSubnet,
+  leadsToNode,
+  type NextHop,
+  POD_ROUTER,
+  reachesPod,
+} from '../world/forwarding.ts';
+import type { View } from '../world/lease-source.ts';
+import type { Member } from '../world/monitors.ts';
+import type { World } from '../world/world.ts';
+import type { EntryWrite } from './actor.ts';
+import {
+  areMostRoutesRedirected,
+  areMostRoutesStale,
+  findLease,
+  listSiteRoutes,
+  type Records,
+} from './drift.ts';
+import { getEntriesAt, getLeaseWindowStart, wasChangedByOthers } from './windows.ts';
+
+/** `watch` follows a move that it learned from a list once both Nodes have been Ready for this long. */
+const READY_PERIOD_MS = 60_000;
+
+/** A pod that a write cuts off, or takes off a wider route that works. */
+interface Loss {
+  readonly world: World;
+  readonly write: EntryWrite;
+  readonly pod: string;
+  readonly subnet: string;
+  readonly host: Machine;
+  readonly hopBefore: NextHop;
+}
+
+/** Describes the first pod that a write cuts off although the actor could have known, or returns null. */
+export function checkReachability(
+  world: World,
+  write: EntryWrite,
+  entriesBefore: Entries,
+): string | null {
+  const { unit, actor } = write;
+  if (actor.confirmation === 'any risk') return null;
+
+  for (const loss of listLosses(world, write, entriesBefore)) {
+    if (isUnavoidable(loss) || isConfirmed(loss)) continue;
+    const evidence =
+      loss.hopBefore.address === POD_ROUTER ? findWiderRouteEvidence(loss) : findEvidence(loss);
+    if (evidence !== null)
+      return `${actor.name} cut off ${loss.pod} on ${unit.name}, although ${evidence}.`;
+  }
+  return null;
+}
+
+function listLosses(world: World, write: EntryWrite, entriesBefore: Entries): Loss[] {
+  const { cluster } = world;
+  const entriesAfter = write.unit.entries;
+  return cluster.subnets.flatMap(listPodAddresses).flatMap((pod) => {
+    const subnet = getPodSubnet(pod);
+    const host = cluster.findHost(subnet);
+    const hopBefore = findNextHop(entriesBefore, pod);
+    if (!host || !hopBefore || !reachesPod(entriesBefore, pod, cluster)) return [];
+
+    // A firewall may admit only the path of the wider route, so the oracle assumes that leaving it cuts the pod off.
+    const isUnharmed =
+      hopBefore.address === POD_ROUTER
+        ? findNextHop(entriesAfter, pod)?.address === POD_ROUTER
+        : reachesPod(entriesAfter, pod, cluster);
+    return isUnharmed ? [] : { world, write, pod, subnet, host, hopBefore };
+  });
+}
+
+/** Allowance: the pod arrived, or someone else changed the BIG-IP, after the last check that can precede a write. */
+function isUnavoidable({ world, write, host }: Loss): boolean {
+  const { actor, unit } = write;
+  return (
+    host.changedAt >= getLeaseWindowStart(world, write) ||
+    wasChangedByOthers(unit, actor, actor.getLastCheckTime(unit))
+  );
+}
+
+/** A typed confirmation covers the plan that was shown. It does not cover a pod whose lease appeared while the prompt was open. */
+function isConfirmed(loss: Loss): boolean {
+  const { confirmation, startedAt } = loss.write.actor;
+  if (confirmation === null || confirmation === 'any risk') return false;
+  const views = loss.world.leaseSource.listViewsSince(startedAt);
+  const viewsBeforePrompt = views.filter(({ since }) => since <= confirmation.askedAt);
+  const wasShownAsGone = viewsBeforePrompt.every((view) => isMisleading(view, loss));
+  return (
+    !wasShownAsGone ||
+    listDecisiveViews(loss).some((view) => !view.records || isMisleading(view, loss))
+  );
+}
+
+/** Names what would have revealed a loss. Allowance: it is null if neither the leases, the monitors nor the scale of the change would. */
+function findEvidence(loss: Loss): string | null {
+  const views = listDecisiveViews(loss);
+  const misleadingRecords = views
+    .filter((view) => isMisleading(view, loss))
+    .map(({ records }) => records ?? []);
+  if (misleadingRecords.length === 0) {
+    return views.some(({ records }) => records)
+      ? 'the leases showed where it runs'
+      : 'the leases were unreadable';
+  }
+  if (misleadingRecords.some((records) => isMoveBetweenReadyNodes(loss, records))) return null;
+
+  const isStale = misleadingRecords.every((records) => !findLease(records, loss.subnet));
+  const memberState = getSteadyMemberState(loss);
+  if (memberState === 'up')
+    return `its member was up, and its lease was ${isStale ? 'gone' : 'wrong'}`;
+  if (memberState === 'unchecked' && isStale) return 'its member was not down';
+
+  if (isStale) return holdsSinceWait(loss, areMostRoutesStale) ? 'most routes were stale' : null;
+  const isRedirected = misleadingRecords.every((records) => {
+    const lease = findLease(records, loss.subnet);
+    return lease !== undefined && lease.address !== loss.hopBefore.address;
+  });
+  return isRedirected && holdsSinceWait(loss, areMostRoutesRedirected)
+    ? 'most routes were to be redirected'
+    : null;
+}
+
+function findWiderRouteEvidence(loss: Loss): string | null {
+  const { world, write, subnet } = loss;
+  const memberState = getSteadyMemberState(loss);
+  if (memberState === 'up') return 'its member was up behind a wider route';
+  if (
+    memberState !== 'unchecked' ||
+    wasChangedByOthers(write.unit, write.actor, write.actor.waitEndedAt)
+  )
+    return null;
+  return write.actor.isWatch && isNewOrFormerSubnet(world, write, subnet)
+    ? null
+    : 'it is a member behind a wider route';
+}
+
+/** Exception for `watch`: a subnet that appeared after its first read, or that had the site's route earlier, gets a route. */
+export function isNewOrFormerSubnet(
+  world: World,
+  { actor, unit }: Pick<EntryWrite, 'actor' | 'unit'>,
+  subnet: string,
+): boolean {
+  const hasAppeared = world.leaseSource
+    .listViewsSince(actor.startedAt)
+    .some(({ records }) => records && !findLease(records, subnet));
+  const hasRoute = (entries: Entries) =>
+    listSiteRoutes(entries).some(({ match }) => match === subnet);
+  const hadRoute = world.units.some(
+    (other) =>
+      hasRoute(getEntriesAt(other, actor.startedAt)) ||
+      other.revisions.some(
+        ({ since, entries }) =>
+          since >= actor.startedAt && entries !== unit.entries && hasRoute(entries),
+      ),
+  );
+  return hasAppeared || hadRoute;
+}
+
+/**
+ * Exception for `watch`: a subnet moves between two Nodes that are both Ready. The store never misleads through watch events,
+ * so a misleading move was learned from a list, and both Nodes must have stayed Ready.
+ */
+function isMoveBetweenReadyNodes(
+  { world, write, subnet, hopBefore }: Loss,
+  records: Records,
+): boolean {
+  const target = findLease(records, subnet);
+  if (
+    !write.actor.isWatch ||
+    world.options.leases === 'etcd' ||
+    !target ||
+    target.address === hopBefore.address
+  )
+    return false;
+
+  const decidedAt = getLeaseWindowStart(world, write);
+  const views = world.leaseSource
+    .listViewsSince(write.at - READY_PERIOD_MS)
+    .filter(({ since }) => since <= decidedAt);
+  const isReady = (view: View, address: string) =>
+    view.records?.some((node) => node.address === address && node.isReady) ?? true;
+  return views.every((view) => isReady(view, hopBefore.address) && isReady(view, target.address));
+}
+
+/** Lists the views on which the actor may have based a write. */
+function listDecisiveViews({ world, write }: Loss): View[] {
+  return world.leaseSource.listViewsSince(getLeaseWindowStart(world, write));
+}
+
+/** Returns whether a view is readable, and does not show the pod where the BIG-IP reached it. */
+function isMisleading({ records }: View, { subnet, hopBefore }: Loss): boolean {
+  const lease = records && findLease(records, subnet);
+  return records !== null && !(lease && leadsToNode(hopBefore, lease));
+}
+
+/** Returns the state that every read of a pod's member since the actor's last wait would have shown, or null if there is none. */
+function getSteadyMemberState({ write, pod }: Loss): Member['state'] | null {
+  const member = write.unit.monitors.members.get(pod);
+  return member && member.since < write.actor.waitEndedAt ? member.state : null;
+}
+
+/** Returns whether every read of the BIG-IP and the leases since the actor's last wait would have met a condition. */
+function holdsSinceWait(
+  { world, write }: Loss,
+  condition: (entries: Entries, records: Records) => boolean,
+): boolean {
+  const { actor, unit } = write;
+  const start = Math.min(actor.waitEndedAt, getLeaseWindowStart(world, write));
+  const laterEntries = unit.revisions
+    .slice(0, -1)
+    .filter(({ since }) => since >= start)
+    .map(({ entries }) => entries);
+  return world.leaseSource
+    .listViewsSince(start)
+    .every(
+      ({ records }) =>
+        !records ||
+        [getEntriesAt(unit, start), ...laterEntries].every((entries) =>
+          condition(entries, records),
+        ),
+    );
+}

@@ -1,0 +1,94 @@
+/** Confirms the risks that `watch` reports as withheld, so that withholding everything does not pass. */
+import { listPodAddresses } from '../world/cluster.ts';
+import { findNextHop, leadsToNode, POD_ROUTER } from '../world/forwarding.ts';
+import type { Member } from '../world/monitors.ts';
+import type { Unit } from '../world/unit.ts';
+import type { World } from '../world/world.ts';
+import type { Actor, Withheld } from './actor.ts';
+import {
+  areMostFdbRecordsStale,
+  areMostRoutesRedirected,
+  areMostRoutesStale,
+  doesNoRouteMatch,
+  findLease,
+  listRedirectedRoutes,
+  listStaleRoutes,
+  type Records,
+} from './drift.ts';
+
+interface RiskSubject {
+  readonly world: World;
+  readonly watch: Actor;
+  readonly unit: Unit;
+  readonly subnet: string;
+  readonly records: Records;
+}
+
+/**
+ * When each risk is real once all faults have ended. The others never are: every read then succeeds, no route domain runs a
+ * routing protocol, and every node is on the BIG-IP's network.
+ */
+const RISK_CONDITIONS: Readonly<Record<string, (subject: RiskSubject) => boolean>> = {
+  'members-redirected': (subject) => hasMember(subject, 'up') && leadsElsewhere(subject),
+  'most-routes-redirected': ({ unit, records, subnet }) =>
+    areMostRoutesRedirected(unit.entries, records) &&
+    listRedirectedRoutes(unit.entries, records).some(({ match }) => match === subnet),
+  'route-in-use': (subject) =>
+    isStale(subject) && (hasMember(subject, 'up') || hasMember(subject, 'unchecked')),
+  'most-routes-deleted': (subject) =>
+    isStale(subject) && areMostRoutesStale(subject.unit.entries, subject.records),
+  'most-fdb-records-deleted': ({ unit, records }) => areMostFdbRecordsStale(unit.entries, records),
+  'other-cluster': ({ world, unit, records }) =>
+    world.options.leases !== 'etcd' && doesNoRouteMatch(unit.entries, records),
+  'wider-route-in-use': (subject) => followsWiderRoute(subject) && hasMember(subject, 'up'),
+  'wider-route-unmonitored': (subject) =>
+    followsWiderRoute(subject) && hasMember(subject, 'unchecked') && !hasJoinedDuringWatch(subject),
+  'peer-unknown': (subject) =>
+    isStale(subject) && subject.world.options.units === 'undeclared-peer',
+};
+
+/** Returns whether a risk is real for a subnet on either unit, because a risk on one unit also withholds the subnet on its peer. */
+export function isRiskReal(world: World, watch: Actor, risk: string, subnet: string): boolean {
+  const records = world.leaseSource.records ?? [];
+  return world.units.some((unit) =>
+    RISK_CONDITIONS[risk]?.({ world, watch, unit, subnet, records }),
+  );
+}
+
+/** Lists the pod subnets that a report names, directly or in the path of a route. */
+export function listWithheldSubnets({ objects }: Withheld): string[] {
+  return objects.flatMap((object) => {
+    const base = /10\.244\.\d+\.0(?=[/-]24$)/.exec(object)?.[0];
+    return base ? `${base}/24` : [];
+  });
+}
+
+function hasMember({ unit, subnet }: RiskSubject, state: Member['state']): boolean {
+  return listPodAddresses(subnet).some((pod) => unit.monitors.members.get(pod)?.state === state);
+}
+
+function leadsElsewhere({ unit, subnet, records }: RiskSubject): boolean {
+  const lease = findLease(records, subnet);
+  return (
+    lease !== undefined &&
+    listPodAddresses(subnet).some((pod) => !leadsToNode(findNextHop(unit.entries, pod), lease))
+  );
+}
+
+function isStale({ unit, subnet, records }: RiskSubject): boolean {
+  return listStaleRoutes(unit.entries, records).some(({ match }) => match === subnet);
+}
+
+function followsWiderRoute({ unit, subnet }: RiskSubject): boolean {
+  return listPodAddresses(subnet).some(
+    (pod) => findNextHop(unit.entries, pod)?.address === POD_ROUTER,
+  );
+}
+
+/** Returns whether a subnet first appeared after `watch` had certainly read the leases without it. */
+function hasJoinedDuringWatch({ world, watch, subnet }: RiskSubject): boolean {
+  const appearedAt =
+    world.leaseSource.views.find(({ records }) => records && findLease(records, subnet))?.since ??
+    0;
+  return watch.firstReadAt !== null && appearedAt > watch.firstReadAt;
+}

@@ -1,0 +1,88 @@
+/** Invariant 2: a change reaches the active unit only after the standby unit has it. The roles are those that the actor last read. */
+import {
+  type Entries,
+  type Entry,
+  findEntry,
+  hasTunnel,
+  isSameEntry,
+} from '../world/forwarding.ts';
+import type { Unit } from '../world/unit.ts';
+import type { World } from '../world/world.ts';
+import type { EntryWrite } from './actor.ts';
+import { isOwned } from './drift.ts';
+import { wasChangedByOthers } from './windows.ts';
+
+/** Describes a write that reached the active unit too early, or returns null. */
+export function checkStandbyFirst(
+  world: World,
+  write: EntryWrite,
+  earlierWrites: readonly EntryWrite[],
+): string | null {
+  const { actor, unit } = write;
+  const { peer } = unit;
+  const entry = write.after ?? write.before;
+  // `remove` changes only the unit that it names.
+  if (peer === null || entry === undefined || actor.name === 'remove' || !isNodeEntry(entry))
+    return null;
+
+  const isTooEarly =
+    actor.name === 'restore'
+      ? followsActiveUnit(write, earlierWrites)
+      : precedesStandbyUnit(world, write, peer);
+  return isTooEarly
+    ? `${actor.name} changed ${entry.id} on the active unit before the standby unit.`
+    : null;
+}
+
+/** Selects the entries that both units need for each node. Temporary routes are left out, because each unit removes its own. */
+function isNodeEntry({ kind, match }: Entry): boolean {
+  return kind === 'route' ? match.endsWith('/24') : kind === 'fdb';
+}
+
+function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): boolean {
+  const { actor, unit } = write;
+  const isActive =
+    actor.rolesRead.get(unit) === 'active' && actor.rolesRead.get(standby) !== 'active';
+  if (!isActive || hasChange(standby.entries, write)) return false;
+
+  // docs/ha-pairs.md: the active unit is updated anyway if the standby unit is unreachable, or if its plan is rejected.
+  if (actor.unreadableUnits.has(standby) || isPlanRejected(world, standby, write)) return false;
+  // Allowance: the standby unit had the change when the actor read it, and someone else has undone it since.
+  return !wasChangedByOthers(standby, actor, actor.waitEndedAt);
+}
+
+/** The backups of two units may hold different changes, so `restore` is judged only by the order of those that it makes on both. */
+function followsActiveUnit(write: EntryWrite, earlierWrites: readonly EntryWrite[]): boolean {
+  const { actor, unit } = write;
+  const isSameChange = (other: EntryWrite) =>
+    isSameEntry(other.before, write.before) && isSameEntry(other.after, write.after);
+  const activeWrite = earlierWrites.find(
+    (other) => other.actor === actor && other.unit === unit.peer && isSameChange(other),
+  );
+  return (
+    activeWrite !== undefined &&
+    actor.rolesRead.get(unit) === 'standby' &&
+    actor.rolesRead.get(activeWrite.unit) === 'active'
+  );
+}
+
+function hasChange(entries: Entries, { before, after }: EntryWrite): boolean {
+  const entry = after ?? before;
+  const counterpart = entry && findEntry(entries, entry.kind, entry.match);
+  if (after === undefined)
+    return !isSameEntry(counterpart, before && { ...before, target: counterpart?.target ?? null });
+  // Each unit has its own next hops in the tunnel.
+  const isTunnelRoute = after.kind === 'route' && after.target?.startsWith('10.244.');
+  return counterpart !== undefined && (isTunnelRoute || counterpart.target === after.target);
+}
+
+/** Returns whether the standby unit cannot take a change, because it has no tunnel or another owner's route is in the way. */
+function isPlanRejected(
+  { options }: World,
+  standby: Unit,
+  { actor, before, after }: EntryWrite,
+): boolean {
+  if (actor.isWatch && options.mode === 'vxlan' && !hasTunnel(standby.entries)) return true;
+  const route = findEntry(standby.entries, 'route', (after ?? before)?.match ?? null);
+  return route !== undefined && !isOwned(route) && after !== undefined;
+}

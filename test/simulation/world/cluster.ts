@@ -1,0 +1,156 @@
+/** The true state of a cluster's machines and pods, whatever Kubernetes or etcd says about them. */
+import type { FakeClock } from '../../support/fake-clock.ts';
+
+/** Kubernetes marks a Node as not ready this long after its last heartbeat. */
+export const NOT_READY_DELAY_MS = 40_000;
+
+const REBOOT_DURATION_MS = 30_000;
+
+/** What Kubernetes or etcd records about one node. */
+export interface NodeRecord {
+  readonly name: string;
+  readonly uid: string;
+  readonly address: string;
+  readonly mac: string;
+  readonly subnets: readonly string[];
+  readonly isReady: boolean;
+}
+
+export interface Machine {
+  record: NodeRecord;
+  /** False after the machine's Node or lease was deleted. */
+  isRegistered: boolean;
+  isRunning: boolean;
+  /** The time at which the machine last started, stopped, or got another address or subnet. */
+  changedAt: number;
+}
+
+/** Returns the addresses of the two pods in a /24 subnet. Each half of the subnet has one, because temporary routes split it. */
+export function listPodAddresses(subnet: string): string[] {
+  return ['.10', '.200'].map((host) => subnet.replace('.0/24', host));
+}
+
+export class Cluster {
+  readonly machines: Machine[] = [];
+  /** Every subnet that was ever allocated. */
+  readonly subnets: string[] = [];
+  onChange: () => void = () => undefined;
+  #serialNumber = 0;
+
+  /**
+   * @param networkPrefix the first two octets of the cluster CIDR
+   * @param lastHost the last octet of the most recently allocated node address
+   */
+  constructor(
+    private readonly clock: FakeClock,
+    private readonly networkPrefix: string,
+    private lastHost: number,
+  ) {}
+
+  get records(): NodeRecord[] {
+    return this.machines.filter(({ isRegistered }) => isRegistered).map(({ record }) => record);
+  }
+
+  /** Returns the machine on which the pods of a subnet are running. */
+  findHost(subnet: string): Machine | undefined {
+    return this.machines.find(
+      ({ isRunning, record }) => isRunning && record.subnets.includes(subnet),
+    );
+  }
+
+  join(subnets: readonly string[] = [this.#allocateSubnet()]): void {
+    const record = {
+      name: `node-${this.machines.length}`,
+      uid: this.#createUid(),
+      address: this.#allocateAddress(),
+      mac: this.#createMac(),
+      subnets,
+      isReady: true,
+    };
+    const machine = { record, isRegistered: true, isRunning: true, changedAt: 0 };
+    this.machines.push(machine);
+    this.#update(machine, {});
+  }
+
+  leave(machine: Machine): void {
+    machine.isRunning = false;
+    machine.isRegistered = false;
+    this.#update(machine, {});
+  }
+
+  unregister(machine: Machine): void {
+    machine.isRegistered = false;
+    this.onChange();
+  }
+
+  /** Starts and registers a machine. A machine whose subnets have moved away gets a new one. */
+  bringBack(machine: Machine): void {
+    const { record, isRegistered, isRunning } = machine;
+    if (isRegistered && isRunning) return;
+    machine.isRegistered = true;
+    machine.isRunning = true;
+    this.#update(machine, {
+      uid: isRegistered ? record.uid : this.#createUid(),
+      mac: isRunning ? record.mac : this.#createMac(),
+      subnets: record.subnets.length > 0 ? record.subnets : [this.#allocateSubnet()],
+      isReady: true,
+    });
+  }
+
+  crash(machine: Machine): void {
+    machine.isRunning = false;
+    this.#update(machine, {});
+    this.clock.startTimer(NOT_READY_DELAY_MS, () => {
+      if (!machine.isRunning) this.#update(machine, { isReady: false });
+    });
+  }
+
+  reboot(machine: Machine): void {
+    this.crash(machine);
+    this.clock.startTimer(REBOOT_DURATION_MS, () => this.bringBack(machine));
+  }
+
+  changeAddress(machine: Machine): void {
+    if (machine.isRunning) this.#update(machine, { address: this.#allocateAddress() });
+  }
+
+  replace(machine: Machine): void {
+    const { subnets } = machine.record;
+    if (subnets.length === 0) return;
+    machine.record = { ...machine.record, subnets: [] };
+    this.leave(machine);
+    this.join(subnets);
+  }
+
+  /** Moves a subnet and its pods to another machine, as Calico moves an address block. */
+  moveSubnet(subnet: string, target: Machine): void {
+    const source = this.machines.find(({ record }) => record.subnets.includes(subnet));
+    if (!source || source === target || !target.isRunning || !target.isRegistered) return;
+    this.#update(source, { subnets: source.record.subnets.filter((other) => other !== subnet) });
+    this.#update(target, { subnets: [...target.record.subnets, subnet] });
+  }
+
+  #update(machine: Machine, fields: Partial<NodeRecord>): void {
+    machine.record = { ...machine.record, ...fields };
+    machine.changedAt = this.clock.monotonicMs();
+    this.onChange();
+  }
+
+  #allocateSubnet(): string {
+    const subnet = `${this.networkPrefix}.${10 + this.subnets.length}.0/24`;
+    this.subnets.push(subnet);
+    return subnet;
+  }
+
+  #allocateAddress(): string {
+    return `10.1.10.${++this.lastHost}`;
+  }
+
+  #createUid(): string {
+    return `uid-${++this.#serialNumber}`;
+  }
+
+  #createMac(): string {
+    return `5a:7d:2e:91:00:${(++this.#serialNumber).toString(16).padStart(2, '0')}`;
+  }
+}

@@ -1,0 +1,129 @@
+/** Carries out the events of a history that affect the world, as opposed to the actors. */
+import {
+  type NodeEvent,
+  pickItem,
+  type RouteEdit,
+  type StoreEvent,
+  type UnitEvent,
+} from '../histories/history.ts';
+import { findEntry } from './forwarding.ts';
+import { UNIT_REBOOT_DURATION_MS, type Unit } from './unit.ts';
+import { formatManualRouteName, type World } from './world.ts';
+
+/** No machine has this address. */
+const UNUSED_ADDRESS = '10.1.10.3';
+
+/** Requests fail for at most this long, even if fewer arrive than the event specifies. */
+const REQUEST_FAULT_SECONDS = 45;
+
+export function applyWorldEvent(world: World, event: NodeEvent | StoreEvent | UnitEvent): void {
+  switch (event.type) {
+    case 'store-fails':
+    case 'store-serves-snapshot':
+    case 'store-serves-other-cluster':
+    case 'bigip-leases-are-deleted':
+      applyStoreEvent(world, event);
+      break;
+    case 'pair-fails-over':
+      if (world.options.units !== 'standalone') for (const unit of world.units) unit.swapRoles();
+      break;
+    case 'node-joins':
+      world.cluster.join();
+      break;
+    default:
+      if ('unit' in event) applyUnitEvent(world, pickItem(world.units, event.unit), event);
+      else applyNodeEvent(world, event);
+  }
+}
+
+function applyNodeEvent(world: World, event: Extract<NodeEvent, { node: number }>): void {
+  const { cluster } = world;
+  const machine = pickItem(cluster.machines, event.node);
+  const actions: Record<typeof event.type, () => void> = {
+    'node-leaves': () => cluster.leave(machine),
+    'node-is-deleted': () => cluster.unregister(machine),
+    'node-returns': () => cluster.bringBack(machine),
+    'node-crashes': () => cluster.crash(machine),
+    'node-reboots': () => cluster.reboot(machine),
+    'node-changes-address': () => cluster.changeAddress(machine),
+    'node-is-replaced': () => cluster.replace(machine),
+    'subnet-moves': () => {
+      const subnet = pickItem(cluster.subnets, 'subnet' in event ? event.subnet : 0);
+      // flannel gives each node one subnet for life, so a subnet moves only to a new node.
+      const host = cluster.findHost(subnet);
+      if (world.options.leases === 'calico') cluster.moveSubnet(subnet, machine);
+      else if (host) cluster.replace(host);
+    },
+  };
+  actions[event.type]();
+}
+
+function applyStoreEvent(world: World, event: StoreEvent): void {
+  const { leaseSource, cluster } = world;
+  const beginFault = (seconds?: number) =>
+    seconds === undefined ? null : world.beginFault(seconds);
+  switch (event.type) {
+    case 'store-fails':
+      leaseSource.fail(world.beginFault(event.seconds));
+      break;
+    case 'store-serves-snapshot':
+      leaseSource.serveSnapshot(event.changesAgo, beginFault(event.seconds));
+      break;
+    case 'store-serves-other-cluster': {
+      const { sharedNode, seconds } = event;
+      const record =
+        sharedNode === undefined ? null : pickItem(cluster.machines, sharedNode).record;
+      leaseSource.serveOtherCluster(record, beginFault(seconds));
+      break;
+    }
+    case 'bigip-leases-are-deleted':
+      world.bigipLeaseDeletionCount++;
+      world.store.deleteBigipLeases();
+  }
+}
+
+function applyUnitEvent(
+  world: World,
+  unit: Unit,
+  event: Extract<UnitEvent, { unit: number }>,
+): void {
+  switch (event.type) {
+    case 'unit-reboots':
+      world.beginFault(UNIT_REBOOT_DURATION_MS / 1000);
+      unit.reboot();
+      if (unit.role === 'active') applyWorldEvent(world, { type: 'pair-fails-over' });
+      break;
+    case 'unit-reloads-config':
+      unit.reloadConfig();
+      break;
+    case 'unit-is-replaced':
+      if (world.options.units === 'standalone') unit.replaceDevice();
+      break;
+    case 'unit-is-slow':
+      unit.slowDown(event.latencyMs, world.beginFault(event.seconds));
+      break;
+    case 'requests-fail':
+      unit.failRequests(event, world.beginFault(REQUEST_FAULT_SECONDS));
+      break;
+    case 'route-is-edited':
+      editRoute(world, unit, pickItem(world.cluster.subnets, event.subnet), event.edit);
+  }
+}
+
+function editRoute({ cluster }: World, unit: Unit, subnet: string, edit: RouteEdit): void {
+  const route = findEntry(unit.entries, 'route', subnet);
+  const [, partition, name] = route?.path.split('/') ?? [];
+  const identity = { partition, name, description: route?.description ?? '' };
+  const manualName = formatManualRouteName(subnet);
+  const editedRoutes = {
+    deleted: null,
+    redirected: route && { ...identity, gw: UNUSED_ADDRESS },
+    blackholed: route && { ...identity, blackhole: true },
+    'made-manual': {
+      name: manualName,
+      gw: cluster.findHost(subnet)?.record.address ?? UNUSED_ADDRESS,
+    },
+    'made-manual-and-wrong': { name: manualName, gw: UNUSED_ADDRESS },
+  };
+  unit.setRoute(subnet, editedRoutes[edit] ?? null);
+}

@@ -1,0 +1,119 @@
+/** Decides what the store of the leases serves: the truth, an old snapshot, another cluster or nothing. */
+import type { FakeClock } from '../../support/fake-clock.ts';
+import { type Cluster, NOT_READY_DELAY_MS, type NodeRecord } from './cluster.ts';
+
+/** What a read of the store shows from a point in time until the next view. */
+export interface View {
+  readonly since: number;
+  /** Null while the store is down. */
+  readonly records: readonly NodeRecord[] | null;
+  /** True if no events lead to this view from the previous one, so that a watch must list again. */
+  readonly breaksWatches: boolean;
+}
+
+export class LeaseSource {
+  /** Every view so far, oldest first. */
+  readonly views: View[] = [];
+  onChange: (view: View) => void = () => undefined;
+  /** The true records after each change of the cluster, from which snapshots are taken. */
+  readonly #pastRecords: (readonly NodeRecord[])[] = [];
+  /** The records that are served in place of the true ones. */
+  #falseRecords: readonly NodeRecord[] | null = null;
+  #downUntil = 0;
+  #cancelTimers: (() => void)[] = [];
+
+  constructor(
+    private readonly clock: FakeClock,
+    private readonly cluster: Cluster,
+  ) {}
+
+  get records(): readonly NodeRecord[] | null {
+    return this.views.at(-1)?.records ?? null;
+  }
+
+  /** Lists the views that a read could have shown at or after a point in time. */
+  listViewsSince(time: number): View[] {
+    return this.views.slice(
+      Math.max(
+        0,
+        this.views.findLastIndex(({ since }) => since < time),
+      ),
+    );
+  }
+
+  recordClusterChange(): void {
+    this.#pastRecords.push(this.cluster.records);
+    if (this.#falseRecords === null) this.#publish(false);
+  }
+
+  fail(durationMs: number): void {
+    this.#downUntil = Math.max(this.#downUntil, this.clock.monotonicMs() + durationMs);
+    this.#publish(true);
+    this.clock.startTimer(durationMs, () => this.#publish(true));
+  }
+
+  /** Serves an earlier state. Kubernetes soon notices which of its Nodes are dead. In the end, the nodes register again. */
+  serveSnapshot(changesAgo: number, durationMs: number | null): void {
+    const snapshot = this.#pastRecords.at(-1 - changesAgo) ?? this.#pastRecords[0] ?? [];
+    this.#serveFalseRecords(snapshot, durationMs, false);
+
+    const isRunning = (name: string) =>
+      this.cluster.machines.some((machine) => machine.record.name === name && machine.isRunning);
+    const updateReadiness = () => {
+      this.#falseRecords = snapshot.map((record) => ({
+        ...record,
+        isReady: isRunning(record.name),
+      }));
+      this.#publish(false);
+    };
+    this.#cancelTimers.push(this.clock.startTimer(NOT_READY_DELAY_MS, updateReadiness));
+  }
+
+  /** Serves a cluster that has the same subnets on other machines, except that one node has the same address too. */
+  serveOtherCluster(sharedNode: NodeRecord | null, durationMs: number | null): void {
+    const records = this.cluster.machines.map(({ record }, index) => ({
+      name: `other-${index}`,
+      uid: `other-uid-${index}`,
+      address: record === sharedNode ? record.address : `10.1.10.${150 + index}`,
+      mac: `5a:7d:2e:91:ff:${(16 + index).toString(16)}`,
+      subnets: record.subnets,
+      isReady: true,
+    }));
+    this.#serveFalseRecords(
+      records.filter(({ subnets }) => subnets.length > 0),
+      durationMs,
+      true,
+    );
+  }
+
+  #serveFalseRecords(
+    records: readonly NodeRecord[],
+    durationMs: number | null,
+    endBreaksWatches: boolean,
+  ): void {
+    this.#cancelPendingChanges();
+    this.#falseRecords = records;
+    this.#publish(true);
+    if (durationMs === null) return;
+
+    const serveTruth = () => {
+      this.#cancelPendingChanges();
+      this.#falseRecords = null;
+      this.#publish(endBreaksWatches);
+    };
+    this.#cancelTimers.push(this.clock.startTimer(durationMs, serveTruth));
+  }
+
+  #cancelPendingChanges(): void {
+    for (const cancel of this.#cancelTimers) cancel();
+    this.#cancelTimers = [];
+  }
+
+  #publish(breaksWatches: boolean): void {
+    const since = this.clock.monotonicMs();
+    const records = since < this.#downUntil ? null : (this.#falseRecords ?? this.cluster.records);
+    const view = { since, records, breaksWatches };
+    this.views.push(view);
+    this.onChange(view);
+  }
+}

@@ -1,0 +1,52 @@
+/** The pool members of one BIG-IP. Their monitors follow the truth after a delay. */
+import type { FakeClock } from '../../support/fake-clock.ts';
+
+/** These are the interval and the timeout of a BIG-IP's default monitors. */
+const MONITOR_UP_DELAY_MS = 5_000;
+export const MONITOR_DOWN_DELAY_MS = 16_000;
+
+export interface Member {
+  readonly address: string;
+  /** `unchecked` means that the member has no monitor. */
+  readonly state: 'up' | 'down' | 'unchecked';
+  /** The time since which the member has had this state. */
+  readonly since: number;
+}
+
+export class Monitors {
+  readonly members = new Map<string, Member>();
+  /** Holds a function that cancels the change for each member whose state is about to change. */
+  readonly #pendingChanges = new Map<string, () => void>();
+
+  constructor(
+    private readonly clock: FakeClock,
+    private readonly areMonitored: boolean,
+    private readonly onChange: (member: Member) => void,
+  ) {}
+
+  /** Tells the monitor of a pod whether its probes succeed from now on. A new pod becomes a member. */
+  follow(address: string, isReachable: boolean): void {
+    if (!this.members.has(address))
+      this.#setState(address, this.areMonitored ? 'down' : 'unchecked');
+    if (!this.areMonitored) return;
+
+    const trueState = isReachable ? 'up' : 'down';
+    if (this.members.get(address)?.state === trueState) {
+      this.#pendingChanges.get(address)?.();
+      this.#pendingChanges.delete(address);
+    } else if (!this.#pendingChanges.has(address)) {
+      const delayMs = isReachable ? MONITOR_UP_DELAY_MS : MONITOR_DOWN_DELAY_MS;
+      this.#pendingChanges.set(
+        address,
+        this.clock.startTimer(delayMs, () => this.#setState(address, trueState)),
+      );
+    }
+  }
+
+  #setState(address: string, state: Member['state']): void {
+    const member = { address, state, since: this.clock.monotonicMs() };
+    this.#pendingChanges.delete(address);
+    this.members.set(address, member);
+    this.onChange(member);
+  }
+}
