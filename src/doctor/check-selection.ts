@@ -70,7 +70,10 @@ export function expandCheckPrefixes(only: string | undefined, site: Site): strin
   return selectors.join(',');
 }
 
-/** Returns whether `--only` explicitly selects checks of this host. The name of a BIG-IP never selects them. */
+/**
+ * Returns whether `--only` asks for the checks of this host even if the host does not look like a
+ * node. The prefix `linux` and the name of a BIG-IP never do.
+ */
 export function selectsHostChecks(selectors: readonly string[], { bigips }: Site): boolean {
   const isBigipName = (selector: string) => bigips.some(({ name }) => name === selector);
   return selectors.some((selector) => !isBigipName(selector) && isHostSelector(selector));
@@ -79,10 +82,11 @@ export function selectsHostChecks(selectors: readonly string[], { bigips }: Site
 /** Returns whether `--only` names only checks of this host that can run without a site file. */
 export function isSiteFileOptional(only: string | undefined): boolean {
   // `packets` pings the self IPs of the BIG-IPs, which only the site file has.
-  const needsNoSiteFile = (selector: string) => isHostSelector(selector) && selector !== 'packets';
+  const needsNoSiteFile = (selector: string) =>
+    selector === 'linux' || (isHostSelector(selector) && selector !== 'packets');
   return only?.split(',').every(needsNoSiteFile) ?? false;
 }
 
 function isHostSelector(selector: string): boolean {
-  return ['host', 'packets', 'linux'].includes(selector) || selector.startsWith('linux-');
+  return ['host', 'packets'].includes(selector) || selector.startsWith('linux-');
 }
