@@ -1,7 +1,7 @@
 /** Finds the environment variables and arguments with which flanneld is started, in any kind of file that starts it. */
 
-import { parseAllDocuments } from 'yaml';
-import { hasTooManyYamlTokens } from '../syntax/yaml-limits.ts';
+import { toPlainValue } from '../syntax/ast.ts';
+import { parseYamlDocuments } from '../syntax/yaml.ts';
 import { expandVariables, splitShellWords } from './shell-words.ts';
 
 /** The environment variables and arguments with which a file starts flanneld. */
@@ -151,15 +151,8 @@ function readManifest(text: string): FlanneldStart | null {
 }
 
 function parseManifestDocuments(text: string): unknown[] {
-  if (hasTooManyYamlTokens(text)) return [];
-  try {
-    const documents = [parseAllDocuments(text)].flat();
-    const hasErrors = documents.some(({ errors }) => errors.length > 0);
-    return hasErrors ? [] : documents.map((document) => document.toJS());
-  } catch {
-    // The YAML library throws if a document has too many aliases.
-    return [];
-  }
+  const parsed = parseYamlDocuments(text);
+  return parsed.ok ? parsed.roots.map(toPlainValue) : [];
 }
 
 /**
