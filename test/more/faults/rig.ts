@@ -86,10 +86,13 @@ export async function listen(
   if (api === 'v2') {
     const since = await readV2Index(endpoint);
     return async (failures, where) => {
-      for (const { action, key } of await readV2Events(endpoint, '', since)) {
+      for (const { action, key, isFolder } of await readV2Events(endpoint, '', since)) {
         // Only these are known to every flanneld; a compareAndDelete deafens it for good.
         const isKnown = /^(create|set|update|compareAndSwap|expire)$/.test(action);
-        if (!isKnown) failures.push(`${where}: a flanneld on v2 saw ${action} of ${key}`);
+        // etcd 3.5.30 cannot let a folder expire. flanneld handles `delete` exactly like `expire`.
+        const isFolderRemoval = action === 'delete' && isFolder;
+        if (!isKnown && !isFolderRemoval)
+          failures.push(`${where}: a flanneld on v2 saw ${action} of ${key}`);
       }
     };
   }

@@ -4,11 +4,13 @@ import { Etcd3 } from 'etcd3';
 export interface V2Event {
   readonly action: string;
   readonly key: string;
+  /** Present only if the key is a folder. */
+  readonly isFolder?: true;
 }
 
 interface EventReply {
   readonly action: string;
-  readonly node: { readonly key: string; readonly modifiedIndex: number };
+  readonly node: { readonly key: string; readonly dir?: true; readonly modifiedIndex: number };
 }
 
 /** Returns all events below a v2 folder after the given index, in order. */
@@ -27,8 +29,9 @@ export async function readV2Events(
       .then((reply) => reply.json() as Promise<EventReply>)
       .catch(() => null);
     if (event === null) break;
-    events.push({ action: event.action, key: event.node.key });
-    index = event.node.modifiedIndex + 1;
+    const { action, node } = event;
+    events.push({ action, key: node.key, ...(node.dir && { isFolder: true }) });
+    index = node.modifiedIndex + 1;
   }
   return events;
 }
