@@ -5,6 +5,7 @@ import https from 'node:https';
 import type net from 'node:net';
 import type { V1Deployment } from '@kubernetes/client-node';
 import { getTestCertificates } from '../network/certificates.ts';
+import { reservePort } from '../network/ports.ts';
 import { handleDiscovery } from './discovery.ts';
 import { createCertificateCredentials, writeKubeconfig } from './kubeconfig.ts';
 import { type NodeObject, NodeStore } from './node-store.ts';
@@ -150,8 +151,9 @@ class FakeApiServer implements ApiServer {
       socket.on('close', () => this.#sockets.delete(socket));
     });
     const listening = this.#server;
+    // The port is reserved, so that no other process takes it while the server is offline.
+    this.#port ||= await reservePort();
     await new Promise<void>((resolve) => listening.listen(this.#port, '127.0.0.1', resolve));
-    this.#port = (listening.address() as net.AddressInfo).port;
   }
 
   async goOffline(): Promise<void> {
