@@ -3,21 +3,22 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { withBundle } from '../../../scripts/bundle-typescript.mjs';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-ping-'));
 let results: Readonly<Record<string, unknown>>;
 
 beforeAll(async () => {
-  const outfile = path.join(folder, 'scenarios.mjs');
-  const entryPoints = [path.join(import.meta.dirname, 'ping-scenarios.ts')];
-  await build({ entryPoints, outfile, bundle: true, platform: 'node', format: 'esm' });
-
+  const entryPoints = ['test/more/lab/ping-scenarios.ts'];
   const namespaceFlags = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
-  const args = [...namespaceFlags, process.execPath, outfile];
   const env = { ...process.env, TMPDIR: folder };
-  results = JSON.parse((await promisify(execFile)('unshare', args, { env })).stdout);
+
+  const { stdout } = await withBundle({ entryPoints }, (bundleFolder) => {
+    const script = path.join(bundleFolder, 'ping-scenarios.js');
+    return promisify(execFile)('unshare', [...namespaceFlags, process.execPath, script], { env });
+  });
+  results = JSON.parse(stdout);
 }, 120_000);
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
