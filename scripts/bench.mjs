@@ -1,13 +1,15 @@
 // Measures the speed and memory use of flannel-bigip, and prints each result beside its limit.
 // Most times are ratios to a reference command that runs alternately with the measured one, so
 // that they do not depend on the speed of the machine.
-// With the argument `rollback`, only the rollback is measured. That needs neither etcd nor the executable.
+// With the argument `rollback` or `new-node`, only that benchmark runs. Neither needs etcd or the
+// executable. A second argument names another built checkout to measure, such as an earlier release.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { KEY_PREFIX, startEtcd, writeLeases } from './bench/etcd.mjs';
 import { startKubernetes } from './bench/kubernetes.mjs';
+import { benchNewNode } from './bench/new-node.mjs';
 import { benchRollback } from './bench/rollback.mjs';
 import { benchWatch } from './bench/watch.mjs';
 import { addCondaProgramsToPath } from './conda-programs.mjs';
@@ -20,8 +22,9 @@ const LEASE_COUNT = 20_000;
 const POD_COUNT = 150_000;
 const EXAMPLE_SITE_FILE = path.join(root, 'examples/site.yaml');
 const EMPTY_NODE_PROGRAM = ['node', '-e', '0'];
+const [selectedBenchmark, checkout = root] = process.argv.slice(2);
 const executable = path.join(root, 'dist/flannel-bigip');
-const npmBuild = ['node', path.join(root, 'bin/flannel-bigip.js')];
+const npmBuild = ['node', path.resolve(checkout, 'bin/flannel-bigip.js')];
 
 const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-bench-'));
 // The simulators write certificates to TMPDIR. This way they are deleted with the folder.
@@ -101,6 +104,22 @@ async function printRollbackScaling() {
   const duration = await benchRollback(npmBuild, folder, NODE_COUNT);
   const measured = `${(duration / baseline).toFixed(1)} x that of ${fewRoutes} (${duration.toFixed(0)} ms)`;
   printResult(`npm build: restore, ${NODE_COUNT} routes`, measured, '15 x');
+}
+
+/** Prints the median time from a new Node to its route, as a multiple of one request to the BIG-IP. */
+async function printNewNodeLatency() {
+  const scenarios = [
+    { title: 'watch: Node to route', hasDefaultRoute: false, limit: 4 },
+    { title: 'watch: Node to route, default route', hasDefaultRoute: true, limit: 25 },
+  ];
+  for (const { title, hasDefaultRoute, limit } of scenarios) {
+    const { durations, requestDurations } = await benchNewNode(npmBuild, folder, {
+      hasDefaultRoute,
+    });
+    const duration = median(durations);
+    const ratio = `${(duration / median(requestDurations)).toFixed(1)} x one BIG-IP request`;
+    printResult(title, `${ratio} (${duration.toFixed(0)} ms)`, `${limit} x`);
+  }
 }
 
 function printStartupBenchmarks() {
@@ -208,16 +227,24 @@ async function printKubernetesBenchmarks(etcdEndpoint) {
   }
 }
 
-let etcd;
-try {
+async function printAllBenchmarks() {
   await printRollbackScaling();
-  if (process.argv[2] !== 'rollback') {
-    printStartupBenchmarks();
-    etcd = await startEtcd(folder);
+  await printNewNodeLatency();
+  printStartupBenchmarks();
+  const etcd = await startEtcd(folder);
+  try {
     await printEtcdBenchmarks(etcd.endpoint);
     await printKubernetesBenchmarks(etcd.endpoint);
+  } finally {
+    etcd.stop();
   }
+}
+
+try {
+  if (selectedBenchmark === undefined) await printAllBenchmarks();
+  else if (selectedBenchmark === 'rollback') await printRollbackScaling();
+  else if (selectedBenchmark === 'new-node') await printNewNodeLatency();
+  else throw new Error(`Unknown benchmark ${selectedBenchmark}. Use rollback or new-node.`);
 } finally {
-  etcd?.stop();
   rmSync(folder, { recursive: true, force: true });
 }
