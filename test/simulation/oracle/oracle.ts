@@ -13,7 +13,7 @@ import { checkDurability } from './durability.ts';
 import { checkLeaseOwnership, checkOwnership } from './ownership.ts';
 import { checkReachability } from './reachability.ts';
 import { describeSavedPlan, findPlanObjection, type SavedPlan } from './saved-plan.ts';
-import { checkStandbyFirst } from './standby-first.ts';
+import { checkStandbyFirst, checkUndeclaredPeer } from './standby-first.ts';
 import type { Invariant, Violation } from './violation.ts';
 
 /** After a fault has ended, `watch` may take this long to reconnect and to poll every BIG-IP. */
@@ -82,6 +82,7 @@ export class Oracle {
       }
       this.report('reachability', checkReachability(world, write, entriesBefore));
       this.report('standby-first', checkStandbyFirst(world, write, this.#writes));
+      this.report('standby-first', checkUndeclaredPeer(world, write));
       this.#writes.push(write);
     }
   }
@@ -93,7 +94,7 @@ export class Oracle {
 
   /** @param exitCode null if the command was killed */
   checkExit(actor: Actor, exitCode: number | null): void {
-    if (actor.output.includes('Unexpected error')) this.report('crash', actor.output);
+    if (actor.output.includes('Unexpected error')) this.report('crash', actor.output.slice(actor.output.indexOf('Unexpected error')));
     if (exitCode === 0)
       this.report('durability', checkDurability(actor, this.#writes, this.#stateLostAt));
     if (actor.name === 'diff' && (exitCode === 0 || exitCode === 2)) {

@@ -1,0 +1,111 @@
+/** Short histories in which flannel-bigip once violated an invariant, or would without one of its guards. Each title states what must happen. */
+import type { History, SimulationEvent, SiteOptions, Step, Trigger } from './history.ts';
+
+const PLAIN_SITE: SiteOptions = {
+  leases: 'kubernetes',
+  mode: 'static-routes',
+  units: 'standalone',
+  nodeCount: 3,
+  members: 'none',
+  widerRoute: 'none',
+  start: 'applied',
+  hasNeighbour: false,
+};
+
+/** @param steps pairs of a trigger and an event. A number stands for a delay in seconds. */
+function history(site: Partial<SiteOptions>, ...steps: [Trigger | number, SimulationEvent][]): History {
+  const toStep = ([after, event]: (typeof steps)[number]): Step => ({ after: typeof after === 'number' ? { seconds: after } : after, event });
+  return { site: { ...PLAIN_SITE, ...site }, steps: steps.map(toStep) };
+}
+
+const watch = { type: 'watch', prunes: false } as const;
+const pruningWatch = { type: 'watch', prunes: true } as const;
+const apply = { type: 'apply', approval: '--yes' } as const;
+const nodeJoins = { type: 'node-joins' } as const;
+const nodeLeaves = (node: number) => ({ type: 'node-leaves', node }) as const;
+const nodeReturns = (node: number) => ({ type: 'node-returns', node }) as const;
+
+export const EXAMPLES: Readonly<Record<string, History>> = {
+  'watch does not follow a snapshot to a dead node while members are up': history(
+    { members: 'monitored' },
+    [1, watch],
+    [1, { type: 'node-is-replaced', node: 0 }],
+    [45, { type: 'store-serves-snapshot', changesAgo: 2 }],
+  ),
+  'watch does not follow another cluster that matches one stale route': history(
+    {},
+    [1, nodeLeaves(0)],
+    [1, watch],
+    [1, { type: 'store-serves-other-cluster', sharedNode: 0 }],
+  ),
+  'watch writes to the standby unit first when it starts': history({ units: 'pair' }, [1, nodeJoins], [1, watch]),
+  'watch writes to the standby unit first after the site file has changed': history(
+    { units: 'pair' },
+    [1, watch],
+    [1, { type: 'site-file-changes' }],
+    [{ requests: 3 }, nodeJoins],
+  ),
+  'restore rejects the backup of another site': history({ hasNeighbour: true }, [1, { type: 'restore', run: 'neighbour', approval: '--yes' }]),
+  'restore needs a confirmation while the API server is down': history(
+    {},
+    [1, nodeJoins],
+    [1, apply],
+    ['exit', { type: 'store-fails', seconds: 90 }],
+    [1, { type: 'restore', run: 'latest', approval: '--yes' }],
+  ),
+  'apply retains the route of a node that returns during the prompt': history(
+    {},
+    [1, nodeLeaves(0)],
+    [1, { type: 'apply', approval: 'cautious' }],
+    ['prompt', nodeReturns(0)],
+  ),
+  'watch recreates a route that apply has just deleted when its node returns': history(
+    {},
+    [1, nodeLeaves(0)],
+    [1, watch],
+    [1, apply],
+    ['exit', nodeReturns(0)],
+  ),
+  'watch saves what its killed predecessor wrote': history({}, [1, watch], [1, nodeJoins], [{ writes: 1 }, { type: 'watch-is-killed' }]),
+  'restore says that it cannot tell whether a rollback was saved': history(
+    {},
+    [1, nodeJoins],
+    [1, apply],
+    ['exit', { type: 'restore', run: 'latest', approval: '--confirm' }],
+    [{ writes: 1 }, { type: 'command-is-killed' }],
+    [1, { type: 'state-folder-is-lost' }],
+    [1, { type: 'command-is-repeated' }],
+  ),
+  'an adoption stops if a reload has removed its temporary routes': history(
+    { start: 'manual' },
+    [1, { type: 'apply --adopt', approval: '--yes' }],
+    [{ writes: 3 }, { type: 'unit-reloads-config', unit: 0 }],
+  ),
+  'a started plan writes nothing once a manual route is in its way': history(
+    { start: 'empty' },
+    [1, { type: 'diff --save', adopts: false }],
+    ['exit', { type: 'apply --plan', approval: '--yes' }],
+    [{ writes: 1 }, { type: 'command-is-killed' }],
+    [1, { type: 'route-is-edited', unit: 0, subnet: 2, edit: 'made-manual-and-wrong' }],
+    [1, { type: 'command-is-repeated' }],
+  ),
+  'a plan writes nothing to another device with the same URL': history(
+    { start: 'empty' },
+    [1, { type: 'diff --save', adopts: false }],
+    ['exit', { type: 'unit-is-replaced', unit: 0 }],
+    [1, { type: 'apply --plan', approval: '--yes' }],
+  ),
+  'watch prunes the other subnets while one still has members up': history(
+    { nodeCount: 5, members: 'monitored' },
+    [1, pruningWatch],
+    [1, { type: 'node-is-deleted', node: 0 }],
+    [1, nodeLeaves(1)],
+  ),
+  'watch does not prune a unit whose HA peer is not in the site file': history({ units: 'undeclared-peer' }, [1, pruningWatch], [1, nodeLeaves(0)]),
+  'watch stays ready while it cannot back up what it would prune': history(
+    {},
+    [1, { type: 'backup-folder-is-unwritable' }],
+    [1, pruningWatch],
+    [1, nodeLeaves(0)],
+  ),
+};
