@@ -1,11 +1,11 @@
 /** Runs the one-off commands of a history, one at a time, as a user would. */
-import { main } from '../../../src/cli/main.ts';
 import { type Approval, type CommandEvent, pickItem } from '../histories/history.ts';
 import { Actor } from '../oracle/actor.ts';
 import type { SimulatedUser } from '../replacements/prompts.ts';
 import { NEIGHBOUR_NAME, SITE_NAME } from '../world/world.ts';
 import { createTransport, type Stage } from './network.ts';
 import { createProcessRuntime, ProcessClock } from './process.ts';
+import { runCommand } from './run-command.ts';
 import { COMMAND_BACKUPS, type SiteFolder, WATCH_BACKUPS } from './site-folder.ts';
 
 /** The user takes this long to respond to a prompt. */
@@ -114,7 +114,7 @@ export class CommandRunner {
         ? this.#createUser(actor, clock, approval)
         : null;
     const transport = createTransport(stage, actor, clock);
-    void main(argv, createProcessRuntime({ actor, clock, transport, folder, user })).then(
+    void runCommand(argv, createProcessRuntime({ actor, clock, transport, folder, user })).then(
       (exitCode) => {
         if (actor.isRunning) this.#finish(actor, exitCode);
       },

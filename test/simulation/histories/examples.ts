@@ -13,8 +13,14 @@ const PLAIN_SITE: SiteOptions = {
 };
 
 /** @param steps pairs of a trigger and an event. A number stands for a delay in seconds. */
-function history(site: Partial<SiteOptions>, ...steps: [Trigger | number, SimulationEvent][]): History {
-  const toStep = ([after, event]: (typeof steps)[number]): Step => ({ after: typeof after === 'number' ? { seconds: after } : after, event });
+function history(
+  site: Partial<SiteOptions>,
+  ...steps: [Trigger | number, SimulationEvent][]
+): History {
+  const toStep = ([after, event]: (typeof steps)[number]): Step => ({
+    after: typeof after === 'number' ? { seconds: after } : after,
+    event,
+  });
   return { site: { ...PLAIN_SITE, ...site }, steps: steps.map(toStep) };
 }
 
@@ -36,16 +42,23 @@ export const EXAMPLES: Readonly<Record<string, History>> = {
     {},
     [1, nodeLeaves(0)],
     [1, watch],
-    [1, { type: 'store-serves-other-cluster', sharedNode: 0 }],
+    [12, { type: 'store-serves-other-cluster', sharedNode: 0 }],
   ),
-  'watch writes to the standby unit first when it starts': history({ units: 'pair' }, [1, nodeJoins], [1, watch]),
+  'watch writes to the standby unit first when it starts': history(
+    { units: 'pair' },
+    [1, nodeJoins],
+    [1, watch],
+  ),
   'watch writes to the standby unit first after the site file has changed': history(
     { units: 'pair' },
     [1, watch],
     [1, { type: 'site-file-changes' }],
     [{ requests: 3 }, nodeJoins],
   ),
-  'restore rejects the backup of another site': history({ hasNeighbour: true }, [1, { type: 'restore', run: 'neighbour', approval: '--yes' }]),
+  'restore rejects the backup of another site': history({ hasNeighbour: true }, [
+    1,
+    { type: 'restore', run: 'neighbour', approval: '--yes' },
+  ]),
   'restore needs a confirmation while the API server is down': history(
     {},
     [1, nodeJoins],
@@ -66,7 +79,12 @@ export const EXAMPLES: Readonly<Record<string, History>> = {
     [1, apply],
     ['exit', nodeReturns(0)],
   ),
-  'watch saves what its killed predecessor wrote': history({}, [1, watch], [1, nodeJoins], [{ writes: 1 }, { type: 'watch-is-killed' }]),
+  'watch saves what its killed predecessor wrote': history(
+    {},
+    [1, watch],
+    [1, nodeJoins],
+    [{ writes: 1 }, { type: 'watch-is-killed' }],
+  ),
   'restore says that it cannot tell whether a rollback was saved': history(
     {},
     [1, nodeJoins],
@@ -101,7 +119,11 @@ export const EXAMPLES: Readonly<Record<string, History>> = {
     [1, { type: 'node-is-deleted', node: 0 }],
     [1, nodeLeaves(1)],
   ),
-  'watch does not prune a unit whose HA peer is not in the site file': history({ units: 'undeclared-peer' }, [1, pruningWatch], [1, nodeLeaves(0)]),
+  'watch does not prune a unit whose HA peer is not in the site file': history(
+    { units: 'undeclared-peer' },
+    [1, pruningWatch],
+    [1, nodeLeaves(0)],
+  ),
   'watch stays ready while it cannot back up what it would prune': history(
     {},
     [1, { type: 'backup-folder-is-unwritable' }],

@@ -80,7 +80,7 @@ export const MISHAPS: Readonly<Record<string, Mishap>> = {
     steps: [
       [SOON, anyDeparture],
       [SOON, anyWatch],
-      [anyDelay, anyOtherCluster],
+      [LATER, anyOtherCluster],
       [anyDelay, anyApply],
     ],
   },

@@ -94,7 +94,8 @@ export class Oracle {
 
   /** @param exitCode null if the command was killed */
   checkExit(actor: Actor, exitCode: number | null): void {
-    if (actor.output.includes('Unexpected error')) this.report('crash', actor.output.slice(actor.output.indexOf('Unexpected error')));
+    if (actor.output.includes('Unexpected error'))
+      this.report('crash', actor.output.slice(actor.output.indexOf('Unexpected error')));
     if (exitCode === 0)
       this.report('durability', checkDurability(actor, this.#writes, this.#stateLostAt));
     if (actor.name === 'diff' && (exitCode === 0 || exitCode === 2)) {

@@ -40,9 +40,15 @@ function isNodeEntry({ kind, match }: Entry): boolean {
 }
 
 /** Describes a deletion by `watch` on a unit whose peer is not in the site file, and so cannot have had it first. */
-export function checkUndeclaredPeer({ options }: World, { actor, unit, before, after }: EntryWrite): string | null {
-  const isPruned = actor.isWatch && after === undefined && before?.kind === 'route' && isNodeEntry(before);
-  return isPruned && options.units === 'undeclared-peer' ? `watch pruned ${before.id} on ${unit.name}, although its HA peer is unknown.` : null;
+export function checkUndeclaredPeer(
+  { options }: World,
+  { actor, unit, before, after }: EntryWrite,
+): string | null {
+  const isPruned =
+    actor.isWatch && after === undefined && before?.kind === 'route' && isNodeEntry(before);
+  return isPruned && options.units === 'undeclared-peer'
+    ? `watch pruned ${before.id} on ${unit.name}, although its HA peer is unknown.`
+    : null;
 }
 
 function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): boolean {

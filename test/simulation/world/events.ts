@@ -97,7 +97,7 @@ function applyUnitEvent(
       unit.reloadConfig();
       break;
     case 'unit-is-replaced':
-      if (world.options.units === 'standalone') unit.replaceDevice();
+      unit.replaceDevice();
       break;
     case 'unit-is-slow':
       unit.slowDown(event.latencyMs, world.beginFault(event.seconds));

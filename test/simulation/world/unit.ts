@@ -173,12 +173,13 @@ export class Unit {
     }
   }
 
-  /** Turns this standalone unit into another device that has the same URL and configuration. */
+  /** Turns this unit into another device that has the same URL, hostname and configuration. */
   replaceDevice(): void {
-    const hostname = `replacement-${++this.generation}.example.com`;
-    const device = { name: this.#hostname, hostname, selfDevice: 'true', failoverState: 'active' };
-    this.#backend.objects.put('cm/device', device);
-    this.#backend.sessions.tokens.clear();
+    const { configuration, sessions } = this.#backend;
+    const device = configuration.get('cm/device', `/Common/${this.#hostname}`);
+    const chassisId = `replacement-${this.index}-${++this.generation}`;
+    if (device) configuration.set('cm/device', { ...device, chassisId });
+    sessions.tokens.clear();
   }
 
   slowDown(latencyMs: number, durationMs: number): void {
