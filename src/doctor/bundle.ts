@@ -118,7 +118,7 @@ function encodeResult<T, Encoded>(
     const { address: _, ...storedFields } = result;
     return { ...storedFields, value: encode(result.value) };
   }
-  if (result.state === 'skipped') return result;
+  if (result.state !== 'failed') return { state: 'skipped', why: result.why };
 
   const { message, fix } = result.why;
   return { state: 'failed', at: result.at, why: message, ...(fix === undefined ? {} : { fix }) };

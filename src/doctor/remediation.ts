@@ -2,9 +2,9 @@ import { type FieldChange, maskConfigField } from '../flannel/compare-config.ts'
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../flannel/unreadable-entry.ts';
 import type { Plan } from '../model/change.ts';
 import { isBlocking } from '../model/finding.ts';
+import { listRiskMessages } from '../model/risk.ts';
 import { FLANNELD_RESTART_IMPACT } from '../plan/etcd/restart.ts';
 import { escapeUnprintable } from '../util/printable.ts';
-import { withFullStop } from '../util/wording.ts';
 import type {
   Check,
   CheckDetails,
@@ -34,7 +34,7 @@ export function createFlanneldStartupFix(...commands: readonly FixCommand[]): Re
  * @param args the subcommand and flags that produce the plan
  */
 export function suggestApply(
-  { findings, dangers: risks }: Plan,
+  { findings, risks }: Plan,
   results: CheckResults,
   args = 'apply',
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
@@ -48,7 +48,7 @@ export function suggestApply(
   const interrupts =
     risks.length === 0
       ? 'nothing'
-      : `This is a disruptive change, so \`apply\` asks for confirmation. ${risks.map(withFullStop).join(' ')}`;
+      : `This is a disruptive change, so \`apply\` asks for confirmation. ${listRiskMessages(risks).join(' ')}`;
   return { remediation: { commands: [results.formatCommand(args)], interrupts } };
 }
 

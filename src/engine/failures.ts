@@ -78,13 +78,6 @@ function joinFixes(fixes: readonly (string | undefined)[]): string | undefined {
   return distinctFixes.join(separator) || undefined;
 }
 
-/** Returns the names of the providers that could not be read. */
-export function listFailedProviders(observed: ObservedState): string[] {
-  return listActiveReadResults(observed).flatMap(([name, { state }]) =>
-    state === 'failed' ? [name] : [],
-  );
-}
-
 /** Returns an error if drift will remain even after the plan is applied, or null otherwise. */
 export function findIncompletePlanError({ findings }: Plan): CliError | null {
   const [first, ...otherFindings] = findings.filter(leavesPlanIncomplete);

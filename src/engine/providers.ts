@@ -75,6 +75,8 @@ export function getKubernetesProvider({
 
 /** Reads a command's providers in parallel, looks them up for writing, and closes them. */
 export class ProviderSet {
+  /** The monotonic time at which etcd and the Nodes were last read. */
+  leasesReadAt = Number.NEGATIVE_INFINITY;
   readonly #removeExitHandler: () => void;
 
   constructor(
@@ -95,9 +97,8 @@ export class ProviderSet {
     const bigipReads = [...bigips].map(
       async ([name, slot]) => [name, await this.readSlot(slot, before?.bigips.get(name))] as const,
     );
-    const [etcdResult, initialNodesResult, hostResult, bigipResults] = await Promise.all([
-      this.readSlot(etcd, before?.etcd),
-      this.readSlot(nodes.role === 'look' ? EXCLUDED_PROVIDER : nodes, before?.nodes),
+    const [[etcdResult, initialNodesResult], hostResult, bigipResults] = await Promise.all([
+      this.readLeaseStores(before),
       this.readSlot(host, before?.host),
       Promise.all(bigipReads),
     ]);
@@ -132,6 +133,24 @@ export class ProviderSet {
     return this.waitWithProgress(cluster, rejectUnsupportedCluster(observed, cluster, declaredCni));
   }
 
+  /** Returns an earlier result with the current content of etcd and the current Nodes. */
+  async readLeasesAgain(before: ObservedState): Promise<ObservedState> {
+    const [etcd, nodes] = await this.readLeaseStores(before);
+    // A provider that was read only for reference keeps that role.
+    const role = before.etcd.state === 'read' ? before.etcd.role : undefined;
+    return { ...before, etcd: role && etcd.state === 'read' ? { ...etcd, role } : etcd, nodes };
+  }
+
+  private async readLeaseStores(before?: ObservedState) {
+    const { etcd, nodes } = this.access;
+    const results = await Promise.all([
+      this.readSlot(etcd, before?.etcd),
+      this.readSlot(nodes.role === 'look' ? EXCLUDED_PROVIDER : nodes, before?.nodes),
+    ]);
+    this.leasesReadAt = this.runtime.clock.monotonicMs();
+    return results;
+  }
+
   private async readSlot<T>(
     slot: ProviderSlot<Provider<T>>,
     before?: ReadResult<T>,
@@ -145,7 +164,8 @@ export class ProviderSet {
       return { state: 'read', at: provider.at, address: provider.address, value };
     } catch (error) {
       if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
-      if (role === 'look') return this.readSlot(EXCLUDED_PROVIDER);
+      if (role === 'look')
+        return { state: 'skipped', why: EXCLUDED_PROVIDER.skipped, hasFailed: true };
       // A usage error ends the whole command instead of failing one provider.
       if (error.exit === EXIT.usage) throw error;
       return { state: 'failed', at: provider.at, address: provider.address, why: error };

@@ -1,28 +1,31 @@
 import path from 'node:path';
-import { EMPTY_PLAN, isInSync, type Plan } from '../model/change.ts';
-import { CliError, EXIT, type ExitCode } from '../model/errors.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { type Change, EMPTY_PLAN, identifyWrite, isInSync, type Plan } from '../model/change.ts';
+import { type CliError, EXIT, type ExitCode } from '../model/errors.ts';
+import { isKnownRisk } from '../model/risk.ts';
 import { listActiveReadResults, type ObservedState, type WriteResult } from '../model/state.ts';
 import { writeDocument } from '../output/formats/json-yaml.ts';
 import { computeNetChanges } from '../output/plan/net-changes.ts';
 import { type RunReport, runReportToJson } from '../output/plan/plan-json.ts';
-import {
-  formatPlan,
-  formatPlanHeading,
-  formatRiskSentence,
-  type PlanTextOptions,
-} from '../output/plan/plan-text.ts';
+import { formatPlan, formatPlanHeading, type PlanTextOptions } from '../output/plan/plan-text.ts';
 import { canPrompt, type Runtime, writeLine } from '../output/runtime.ts';
 import { hasSharedDestination } from '../output/shared-destination.ts';
-import { askConfirmation, askTypedConfirmation, reportDeclined } from '../output/terminal/ask.ts';
+import { reportDeclined } from '../output/terminal/ask.ts';
 import { detectStyle } from '../output/terminal/style.ts';
 import { writeWrapped } from '../output/terminal/write-wrapped.ts';
 import { describeRequiredRestarts } from '../plan/etcd/restart.ts';
-import { formatShellOption } from '../util/shell-quote.ts';
+import type { Approval } from '../plan/gate/approval.ts';
+import { decideWrites, type WriteDecision } from '../plan/gate/gate.ts';
 import { pluralize } from '../util/wording.ts';
+import {
+  type ApprovalFlags,
+  type ApprovalRequest,
+  obtainApproval,
+  skipsPrompt,
+} from './ask-approval.ts';
 import {
   findRejections,
   listBackupsWithOldValues,
-  listFailedProviders,
   summarizeReadFailures,
   summarizeWriteFailures,
   verifyWrites,
@@ -31,14 +34,12 @@ import { findInterruptedRunBackups } from './interrupted-runs.ts';
 import type { Job } from './job.ts';
 import { buildPlanRefusal } from './plan-refusal.ts';
 import type { ProviderSet } from './providers.ts';
+import { createLeaseRefresher, createRecheck, type Recheck } from './recheck.ts';
 import { buildRollbackCommands } from './rollback-commands.ts';
 import { type WriteOutcome, writeChanges } from './write.ts';
 
-export interface RunOptions {
+export interface RunOptions extends ApprovalFlags {
   readonly output: 'table' | 'json' | 'yaml';
-  readonly yes?: boolean | undefined;
-  readonly confirm?: string | undefined;
-  readonly dryRun?: boolean | undefined;
   readonly backupDir?: string | undefined;
   /** If true, JSON output reports the outcome `in-sync` as `unchanged`, as release 0.1 did. */
   readonly unchanged?: boolean | undefined;
@@ -108,8 +109,7 @@ export async function executeJob(
 
   try {
     report.plan = job.plan(observed);
-    const yes = job.isReviewed ? report.plan.dangers.length === 0 : options.yes;
-    return await new JobRun(job, providers, { ...options, yes }, runtime, report).run();
+    return await new JobRun(job, providers, options, runtime, report).run();
   } finally {
     // The JSON report is printed even if the run failed.
     if (options.output === 'json') {
@@ -120,50 +120,92 @@ export async function executeJob(
 
 /** One execution of a planned job. It records its progress in `report`. */
 class JobRun {
-  readonly #textOptions: PlanTextOptions;
-
   constructor(
     readonly job: Job,
     readonly providers: ProviderSet,
     readonly options: RunOptions,
     readonly runtime: Runtime,
     readonly report: RunReport,
-  ) {
-    this.#textOptions = buildPlanTextOptions(job, report.observed, report.plan);
-  }
+  ) {}
 
+  /** Shows the plan and obtains approval. After a prompt, it reads and plans again, and repeats both steps if the plan differs. */
   async run(): Promise<ExitCode> {
     const { report, options, runtime, job } = this;
-    const { plan, observed } = report;
-    const rejections = findRejections(plan, this.providers);
-    const blockedProviders = new Set([
-      ...rejections.map(({ place }) => place),
-      ...listFailedProviders(observed),
-    ]);
-    const changes = plan.changes.filter(
-      ({ place, needs = [] }) => ![place, ...needs].some((name) => blockedProviders.has(name)),
-    );
+    const { plan, changes } = this.decide(report.plan, report.observed, { level: 'confirm' });
+    report.plan = plan;
+    const flags = job.isReviewed ? { ...options, yes: plan.risks.length === 0 } : options;
 
-    // This error is thrown last, so that the changes to unaffected providers are still written.
-    const readError = summarizeReadFailures(observed, this.providers.access, plan.changes);
-    const error = buildPlanRefusal(plan, rejections, readError, this.isPlanVisibleWithErrors());
+    if (isAnythingRead(report.observed)) this.printPlan(changes.length > 0, flags);
+    if (changes.length === 0) return this.finishWithoutChanges();
 
-    if (isAnythingRead(observed)) this.printPlan(changes.length > 0);
-    if (changes.length === 0) {
-      if (rejections.length === 0) this.reportNoChanges(error);
-      return finishRun(error);
-    }
-
-    if (!(await this.getApproval())) {
+    const approval = await obtainApproval(this.buildApprovalRequest(), flags, runtime);
+    if (approval === null) {
       report.outcome = 'declined';
       return reportDeclined(job.summaryVerb.toLowerCase(), runtime);
     }
     if (options.dryRun) {
       report.outcome = 'dry-run';
       this.printMessage('\nDry run: nothing was written.');
-      return finishRun(error);
+      return finishRun(this.findRefusal());
     }
-    return runtime.whileWriting(() => this.write(changes, error));
+
+    if (!skipsPrompt(flags) && !(await this.replanAndCompare(changes))) {
+      writeLine(
+        runtime.stderr,
+        '\nThe live state changed while waiting for your answer, so the plan was made again.\n',
+      );
+      return this.run();
+    }
+    return runtime.whileWriting(() => this.write(approval));
+  }
+
+  private decide(plan: Plan, observed: ObservedState, approval: Approval): WriteDecision {
+    const providerNames = [...new Set(plan.changes.map(({ place }) => place))];
+    const readOnlyProviders = providerNames.filter(
+      (name) => this.providers.getWritable(name).readOnly,
+    );
+    return decideWrites(plan, observed, approval, readOnlyProviders);
+  }
+
+  private buildApprovalRequest(): ApprovalRequest {
+    const { plan, observed } = this.report;
+    const textOptions = buildPlanTextOptions(this.job, observed, plan);
+    return {
+      risks: this.decide(plan, observed, { level: 'yes' }).withheld.map(({ risk }) => risk),
+      heading: formatPlanHeading(observed, textOptions),
+      confirmation: textOptions.confirmation,
+      isPlanVisible: this.isPlanVisibleWithErrors(),
+    };
+  }
+
+  /** Replaces the plan with one for the current state. Returns whether it has the approved changes, and no further risk. */
+  private async replanAndCompare(approvedChanges: readonly Change[]): Promise<boolean> {
+    const { report, job, providers } = this;
+    const { risks: approvedRisks } = report.plan;
+    const observed = await providers.read(report.observed);
+    const { plan, changes } = this.decide(job.plan(observed), observed, { level: 'confirm' });
+    report.observed = observed;
+    report.plan = plan;
+
+    return (
+      isDeepStrictEqual(changes.map(identifyWrite), approvedChanges.map(identifyWrite)) &&
+      plan.risks.every((risk) => isKnownRisk(risk, approvedRisks))
+    );
+  }
+
+  /** Returns the error for the part of the plan that cannot be written. It is thrown last, so that the rest is still written. */
+  private findRefusal(): CliError | null {
+    const { plan, observed } = this.report;
+    const readError = summarizeReadFailures(observed, this.providers.access, plan.changes);
+    const rejections = findRejections(plan, this.providers);
+    return buildPlanRefusal(plan, rejections, readError, this.isPlanVisibleWithErrors());
+  }
+
+  private finishWithoutChanges(): ExitCode {
+    const error = this.findRefusal();
+    const isRejected = findRejections(this.report.plan, this.providers).length > 0;
+    if (!isRejected) this.reportNoChanges(error);
+    return finishRun(error);
   }
 
   /** Returns whether the user sees the plan directly above an error, which then need not repeat the plan. */
@@ -181,56 +223,21 @@ class JobRun {
   }
 
   /**
-   * Returns whether the user approves the plan, through `--yes`, `--confirm NAME` or a prompt. For
-   * a plan with risks, `--yes` is not enough. A dry run needs no approval, but its flags are still
-   * checked.
-   *
-   * @throws CliError (exit 64) if the flags are insufficient or wrong, or prompting is impossible
-   */
-  private async getApproval(): Promise<boolean> {
-    const { runtime, report } = this;
-    const { yes, confirm, dryRun } = this.options;
-    const { dangers: risks } = report.plan;
-    const { confirmation } = this.#textOptions;
-    if (confirm !== undefined && confirm !== confirmation) {
-      const message = `--confirm ${confirm} does not match this site. The expected value is ${confirmation}.`;
-      throw new CliError(message, { exit: EXIT.usage });
-    }
-
-    const hasRisks = risks.length > 0;
-    if (confirm !== undefined || (yes && !hasRisks)) return true;
-
-    const confirmHint = `Pass ${formatShellOption('confirm', confirmation)} to proceed.`;
-    const impact = risks.map(formatRiskSentence).join(' ');
-    const heading = formatPlanHeading(report.observed, this.#textOptions);
-    if (yes) {
-      const refusal = 'The plan contains a disruptive change, so --yes is not sufficient.';
-      const message = this.isPlanVisibleWithErrors() ? refusal : `${refusal} ${impact}`;
-      throw new CliError(message, { exit: EXIT.usage, fix: confirmHint });
-    }
-
-    if (dryRun) return true;
-    if (!hasRisks) {
-      return askConfirmation(runtime, `${heading}\nApply these changes?`, 'Pass --yes to confirm.');
-    }
-    const warning = `${heading}\nThe plan contains a disruptive change. ${impact}\nType ${confirmation} to continue:`;
-    return askTypedConfirmation(runtime, warning, confirmation, confirmHint);
-  }
-
-  /**
    * Prints the plan. If a prompt follows and stdout does not show the plan on the terminal, it is
    * printed to stderr.
    */
-  private printPlan(hasChanges: boolean): void {
+  private printPlan(hasChanges: boolean, flags: ApprovalFlags): void {
     const { options, runtime, report } = this;
-    const skipsPrompt = options.yes || options.confirm !== undefined || options.dryRun;
-    const willPrompt = hasChanges && !skipsPrompt && canPrompt(runtime);
+    const willPrompt = hasChanges && !skipsPrompt(flags) && canPrompt(runtime);
 
     const isJson = options.output === 'json';
     const streams = isJson ? [] : [runtime.stdout];
     if (willPrompt && (isJson || !runtime.stdout.isTTY)) streams.push(runtime.stderr);
     // Read errors are reported when the run ends. Before changes are written, the user needs to see them too.
-    const textOptions = { ...this.#textOptions, showsReadErrors: hasChanges && !options.dryRun };
+    const textOptions = {
+      ...buildPlanTextOptions(this.job, report.observed, report.plan),
+      showsReadErrors: hasChanges && !options.dryRun,
+    };
     for (const stream of streams) {
       const style = detectStyle(stream, runtime.env);
       writeLine(stream, formatPlan(report.plan, report.observed, textOptions, style));
@@ -238,8 +245,24 @@ class JobRun {
     if (willPrompt) writeLine(runtime.stderr, '');
   }
 
-  private async write(changes: Plan['changes'], error: CliError | null): Promise<ExitCode> {
+  /** Creates the check that repeats the decision during a slow batch. A risk that was not part of the approved plan stops the batch. */
+  private createRecheck(approval: Approval): Recheck {
+    const { plan: approvedPlan, observed: plannedState } = this.report;
+    return createRecheck(
+      plannedState,
+      createLeaseRefresher(this.providers, plannedState),
+      (observed) => {
+        const { plan, changes } = this.decide(this.job.plan(observed), observed, approval);
+        return plan.risks.every((risk) => isKnownRisk(risk, approvedPlan.risks)) ? changes : [];
+      },
+    );
+  }
+
+  private async write(approval: Approval): Promise<ExitCode> {
     const { report, options, runtime, job, providers } = this;
+    const { plan, changes } = this.decide(report.plan, report.observed, approval);
+    const error = this.findRefusal();
+    report.plan = plan;
     report.outcome = 'failed';
     const onChangeWritten = (write: WriteResult) => job.onChangeWritten?.(write);
     const origin = { site: job.siteName, command: job.commandName ?? 'apply' };
@@ -247,7 +270,7 @@ class JobRun {
       changes,
       report.observed,
       providers,
-      { ...options, origin, onChangeWritten },
+      { ...options, origin, onChangeWritten, recheck: this.createRecheck(approval) },
       runtime,
     );
     report.written = result.written;

@@ -6,9 +6,12 @@ import type { ObservedState, Provider, WriteResult } from '../model/state.ts';
 import { parseSubnet, type Subnet } from '../net/address.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { ProgressBar } from '../output/terminal/progress.ts';
+import { ExpectedRoutes } from '../plan/bigip/routes/route-covers.ts';
 import { resolveAwaitedAddresses } from '../plan/bigip/vxlan/awaited-subnet.ts';
 import { completeChangeWithMac } from '../plan/etcd/macs.ts';
+import type { ApprovedChanges } from '../plan/gate/gate.ts';
 import { describeProvider, type ProviderSet } from './providers.ts';
+import { needsRecheck, type Recheck } from './recheck.ts';
 import { type BackupOptions, RunBackups } from './run-backups.ts';
 
 /** The result of writing a list of changes. */
@@ -22,6 +25,8 @@ export interface WriteOutcome {
 export interface WriteOptions extends BackupOptions {
   /** Called after each successful write, before the next one. It can throw a `CliError` to stop. */
   readonly onChangeWritten?: ((written: WriteResult) => void) | undefined;
+  /** Called just before each write that `needsRecheck` selects. */
+  readonly recheck?: Recheck | undefined;
 }
 
 /**
@@ -29,7 +34,7 @@ export interface WriteOptions extends BackupOptions {
  * only the changes that depend on it are skipped. An interrupt takes effect between two writes.
  */
 export async function writeChanges(
-  changes: readonly Change[],
+  changes: ApprovedChanges,
   observed: ObservedState,
   providers: ProviderSet,
   options: WriteOptions,
@@ -68,10 +73,22 @@ function unwrapCompletedChange<T extends Change>(result: T | Finding, objectLabe
   throw new CliError(`${message} The BIG-IP's ${objectLabel} was not written.`, { fix });
 }
 
+/** Splits changes into batches, so that each change that must be checked again starts a batch. */
+function splitBeforeRechecks(changes: readonly Change[]): [Change, ...Change[]][] {
+  const batches: [Change, ...Change[]][] = [];
+  for (const change of changes) {
+    const lastBatch = batches.at(-1);
+    if (lastBatch === undefined || needsRecheck(change)) batches.push([change]);
+    else lastBatch.push(change);
+  }
+  return batches;
+}
+
 /** Writes groups of changes, and tracks the results and failed providers across groups. */
 class ChangeWriter {
   readonly written: WriteResult[] = [];
   readonly #failedProviders = new Set<string>();
+  readonly #expectedRoutes: ExpectedRoutes;
 
   constructor(
     readonly backups: RunBackups,
@@ -79,7 +96,9 @@ class ChangeWriter {
     readonly providers: ProviderSet,
     readonly options: WriteOptions,
     readonly runtime: Runtime,
-  ) {}
+  ) {
+    this.#expectedRoutes = new ExpectedRoutes(observed);
+  }
 
   async write(group: ChangeGroup, progress: (count: number) => void): Promise<void> {
     const pendingChanges = group.changes.filter(
@@ -91,15 +110,10 @@ class ChangeWriter {
     try {
       await this.backups.backUpOnce(provider);
       const plannedByCompleted = await this.completeChanges(pendingChanges);
-      for await (const result of provider.write(
-        [...plannedByCompleted.keys()],
-        this.runtime.signal,
-      )) {
-        // The result refers to the planned change, but has the name and value that were written.
-        const { after, object } = result.change;
-        const change = plannedByCompleted.get(result.change) ?? result.change;
-        this.recordResult(provider, { ...result, after, object, change });
-        progress(this.written.length);
+      for (const batch of splitBeforeRechecks([...plannedByCompleted.keys()])) {
+        if (this.#failedProviders.has(group.place) || this.runtime.signal.aborted) return;
+        await this.requireStillSafe(batch[0]);
+        await this.writeBatch(provider, batch, plannedByCompleted, progress);
       }
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
@@ -108,6 +122,31 @@ class ChangeWriter {
         (pending) => !this.written.some((result) => result.change === pending),
       );
       if (change) this.written.push({ change, status: 'failed', error });
+    }
+  }
+
+  private async writeBatch(
+    provider: Provider,
+    batch: readonly Change[],
+    plannedByCompleted: ReadonlyMap<Change, Change>,
+    progress: (count: number) => void,
+  ): Promise<void> {
+    for await (const result of provider.write(batch, this.runtime.signal)) {
+      // The result refers to the planned change, but has the name and value that were written.
+      const { after, object } = result.change;
+      const change = plannedByCompleted.get(result.change) ?? result.change;
+      if (result.status === 'done') this.#expectedRoutes.record(result.change);
+      this.recordResult(provider, { ...result, after, object, change });
+      progress(this.written.length);
+    }
+  }
+
+  /** @throws CliError if a change has become unsafe since it was planned */
+  private async requireStillSafe(change: Change): Promise<void> {
+    if (!needsRecheck(change)) return;
+    await this.options.recheck?.(change);
+    for (const { bigip, routes } of this.#expectedRoutes.listCovers(change)) {
+      await this.providers.getWritable(bigip).verifyRoutes?.(routes);
     }
   }
 

@@ -19,13 +19,31 @@ export function unsavedMarkerPath(
   url: string,
   tunnel: string,
 ): string {
-  const id = createHash('sha256').update(`${url} ${tunnel}`).digest('hex').slice(0, 16);
-  return path.join(resolveStateFolder(env), MARKER_FOLDER, `${id}.json`);
+  return path.join(resolveStateFolder(env), MARKER_FOLDER, formatMarkerName(`${url} ${tunnel}`));
 }
 
 /** Returns whether any run has written a marker in this state folder. The folder of the markers remains after a save. */
 export function hasUnsavedMarkerFolder(env: Readonly<Record<string, string | undefined>>): boolean {
   return existsSync(path.join(resolveStateFolder(env), MARKER_FOLDER));
+}
+
+/**
+ * Returns the path of the marker file of `watch` for one site on a BIG-IP. It is separate from the marker of `apply`, which
+ * may hold FDB records that only `apply` restores.
+ */
+export function watchMarkerPath(
+  env: Readonly<Record<string, string | undefined>>,
+  url: string,
+  siteName: string,
+): string {
+  // systemd sets this variable. Under the packaged unit, it names the only writable folder.
+  const [unitFolder] = env['STATE_DIRECTORY']?.split(':') ?? [];
+  const stateFolder = unitFolder || resolveStateFolder(env);
+  return path.join(stateFolder, 'unsaved-by-watch', formatMarkerName(`${url} ${siteName}`));
+}
+
+function formatMarkerName(key: string): string {
+  return `${createHash('sha256').update(key).digest('hex').slice(0, 16)}.json`;
 }
 
 /**
@@ -48,7 +66,7 @@ export function readUnsavedMarker(file: string): UnsavedRun | null {
  */
 export async function writeUnsavedMarker(
   file: string,
-  run: UnsavedRun & { readonly url: string; readonly tunnel: string },
+  run: UnsavedRun & { readonly url: string; readonly tunnel?: string },
 ): Promise<void> {
   const document = { apiVersion: 'flannel-bigip/v1', kind: 'UnsavedDevice', ...run };
   await writePrivateJson(file, document, 'Set XDG_STATE_HOME to a writable folder.');

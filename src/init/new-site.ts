@@ -2,7 +2,6 @@ import { filterNodeLeases } from '../leases/bigip-lease.ts';
 import type { ObservedBigip, ObservedState, ReadResult } from '../model/state.ts';
 import { assessConfigRisks } from '../plan/etcd/risks.ts';
 import { parseManagementUrl } from '../site/read-management.ts';
-import { withFullStop } from '../util/wording.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from './answers.ts';
 import { buildImportNotes } from './import-live.ts';
 import type { InitOptions } from './options.ts';
@@ -57,7 +56,7 @@ export function describeNetworkChangeRisks(answers: Answers, facts: InitFacts): 
   if (etcdState === null || config === null) return null;
   return (
     assessConfigRisks(etcdState, config, filterNodeLeases(etcdState.leases, []))
-      .map(withFullStop)
+      .map(({ message }) => message)
       .join(' ') || null
   );
 }

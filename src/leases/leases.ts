@@ -2,7 +2,7 @@
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import type { Lease } from '../flannel/lease.ts';
 import { getKnownPods } from '../model/pod.ts';
-import type { ObservedState } from '../model/state.ts';
+import { isStateUnknown, type ObservedState } from '../model/state.ts';
 import { type Subnet, subnetContains } from '../net/address.ts';
 import { type BigIp, hasAddressFamily, type Site } from '../site/site.ts';
 import { buildLeasesFromNodes } from './from-nodes.ts';
@@ -18,6 +18,11 @@ export function getObservedLeases(
     return dropStaleSubnetClaims(buildLeasesFromNodes(nodes.value, site), getKnownPods(pods));
   }
   return etcd.state === 'read' ? etcd.value.keys.leases : null;
+}
+
+/** Returns whether a command tried to read the site's leases, and does not know their current state. */
+export function areLeasesUnknown(observed: ObservedState, site: Site): boolean {
+  return isStateUnknown(observed[getLeaseProviderName(site)]);
 }
 
 /** Returns the name of the provider that stores the site's leases. Without a site file, that is etcd. */

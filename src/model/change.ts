@@ -1,8 +1,10 @@
 /** Plans and their changes. Both are stored in JSON output and saved plans, so property names must not change. */
+
 import type { FieldChange } from '../flannel/compare-config.ts';
 import type { Attributes } from './bigip/attributes.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
 import type { Finding } from './finding.ts';
+import type { Risk } from './risk.ts';
 
 /** What a change does. `rewrite` writes an unchanged value again, for nodes whose flanneld missed the first event. */
 export type ChangeAction = 'create' | 'update' | 'delete' | 'rewrite';
@@ -72,6 +74,11 @@ export function isDeviceChange(change: Change, target: ResourceKind): change is 
   return change.kind === 'device' && change.target === target;
 }
 
+/** Identifies what a change writes, so that the same change can be recognised in a later plan. Guards and TTLs are omitted. */
+export function identifyWrite({ place, kind, action, object, before, after }: Change): string {
+  return JSON.stringify([place, kind, action, object, before, after]);
+}
+
 /** Returns the changes to the objects of one BIG-IP. */
 export function filterDeviceChanges(changes: readonly Change[], bigipName: string): DeviceChange[] {
   return changes
@@ -92,22 +99,12 @@ export interface Plan<C extends Change = Change> {
   /** The changes, in the order in which they are applied. */
   readonly changes: readonly C[];
   readonly findings: readonly Finding[];
-  /** The plan's risks: descriptions of how the changes could disrupt traffic. */
-  readonly dangers: readonly string[];
+  /** The ways in which the changes could disrupt traffic. Stored formats have their texts in the field `dangers`. */
+  readonly risks: readonly Risk[];
   /** The number of node leases that the plan leaves unchanged. */
   readonly nodeCount: number;
   /** The number of nodes that each BIG-IP can reach. Absent if no BIG-IP was read. */
   readonly reach?: readonly ReachabilityCount[];
-  /** The wider routes from which the changes take traffic. Absent if there are none. */
-  readonly takeovers?: readonly RouteTakeover[];
-}
-
-/** The effect of a plan on an existing wider route, whose traffic would follow new, more-specific routes. */
-export interface RouteTakeover {
-  /** The paths of the new objects that would move the traffic of active pool members. */
-  readonly disruptiveObjects: readonly string[];
-  /** The entry of `dangers` that describes the takeover. Null if no active pool member is affected. */
-  readonly risk: string | null;
 }
 
 /** The number of nodes whose pods a BIG-IP can reach, according to its configuration. */
@@ -126,18 +123,16 @@ export interface ReachabilityCount {
   readonly widerRoutes?: readonly string[];
 }
 
-export const EMPTY_PLAN: Plan = { changes: [], findings: [], dangers: [], nodeCount: 0 };
+export const EMPTY_PLAN: Plan = { changes: [], findings: [], risks: [], nodeCount: 0 };
 
 /** Combines several plans into one and preserves their order. */
 export function mergePlans(plans: readonly Plan[]): Plan {
-  const takeovers = plans.flatMap((plan) => plan.takeovers ?? []);
   return {
     changes: plans.flatMap(({ changes }) => changes),
     findings: plans.flatMap(({ findings }) => findings),
-    dangers: plans.flatMap(({ dangers }) => dangers),
+    risks: plans.flatMap(({ risks }) => risks),
     nodeCount: Math.max(0, ...plans.map(({ nodeCount }) => nodeCount)),
     reach: plans.flatMap(({ reach = [] }) => reach),
-    ...(takeovers.length > 0 ? { takeovers } : {}),
   };
 }
 

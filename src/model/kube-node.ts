@@ -10,6 +10,8 @@ export type CniName = NonNullable<SiteDocument['cni']>;
 /** The fields of a Kubernetes Node that flannel-bigip uses. Support bundles store them under these names. */
 export interface KubeNode {
   readonly name: string;
+  /** Distinguishes the Node from an earlier one with the same name. Absent if a node list or support bundle omits it. */
+  readonly uid?: string | undefined;
   readonly resourceVersion: string;
   /** The InternalIP entries of `status.addresses`, unparsed. */
   readonly internalIPs: readonly string[];

@@ -7,7 +7,7 @@ import type { DecodedSnapshot, StoreApi } from '../flannel/snapshot.ts';
 import type { BackupDocument } from '../generated/documents.ts';
 import type { RollbackRecord } from './backup.ts';
 import type { DeviceState } from './bigip/device-state.ts';
-import type { FdbRecord } from './bigip/objects.ts';
+import type { FdbRecord, Named, StaticRoute } from './bigip/objects.ts';
 import type { Change } from './change.ts';
 import type { CliError } from './errors.ts';
 import type { Finding } from './finding.ts';
@@ -24,6 +24,8 @@ export type ReadResult<T> =
       readonly value: T;
       /** `look` marks a provider that `--only` excludes. It was read for reference, and no changes are planned for it. */
       readonly role?: 'look';
+      /** True if `watch` has lost its connection to the system since the value was read. */
+      readonly isOutdated?: true;
     }
   /** The system was unreachable, denied access, or requires credentials. */
   | {
@@ -32,8 +34,22 @@ export type ReadResult<T> =
       readonly address?: string | undefined;
       readonly why: CliError;
     }
+  /** `watch` has started its first read, which has neither succeeded nor failed yet. */
+  | { readonly state: 'pending'; readonly why: string }
   /** The site file does not configure access to the system, or the user excluded it. */
-  | { readonly state: 'skipped'; readonly why: string };
+  | {
+      readonly state: 'skipped';
+      readonly why: string;
+      /** True if the system was excluded, and an optional read of it was attempted and failed. */
+      readonly hasFailed?: true;
+    };
+
+/** Returns whether a command tried to read a system, and does not know its current state. */
+export function isStateUnknown(result: ReadResult<unknown> | undefined): boolean {
+  if (result === undefined) return false;
+  if (result.state === 'read') return result.isOutdated === true;
+  return result.state !== 'skipped' || result.hasFailed === true;
+}
 
 /** Returns the observed state of a BIG-IP, or null if the BIG-IP was not read. */
 export function getObservedDevice(
@@ -96,9 +112,9 @@ export interface ObservedState {
   readonly unread?: readonly string[] | undefined;
 }
 
-type AttemptedRead = Exclude<ReadResult<unknown>, { state: 'skipped' }>;
+type AttemptedRead = Extract<ReadResult<unknown>, { state: 'read' | 'failed' }>;
 
-/** Lists the read results by provider name, except for providers that were skipped or read only for reference. */
+/** Lists the read results by provider name, except for providers that were skipped, are pending, or were read only for reference. */
 export function listActiveReadResults(
   observed: ObservedState,
 ): [providerName: string, result: AttemptedRead][] {
@@ -110,9 +126,15 @@ export function listActiveReadResults(
   ];
   return results.filter((entry): entry is [string, AttemptedRead] => {
     const [, result] = entry;
-    const isForReference = result.state === 'read' && result.role;
-    return result.state !== 'skipped' && !isForReference;
+    return result.state === 'read' ? result.role === undefined : result.state === 'failed';
   });
+}
+
+/** Returns the names of the providers that could not be read. */
+export function listFailedProviders(observed: ObservedState): string[] {
+  return listActiveReadResults(observed).flatMap(([name, { state }]) =>
+    state === 'failed' ? [name] : [],
+  );
 }
 
 export interface ObservedEtcd {
@@ -136,6 +158,8 @@ export interface ObservedBigip {
   readonly device: DeviceState;
   /** Why the request that detects Declarative Onboarding was inconclusive. Absent if it was conclusive or was not sent. */
   readonly onboardingUnknownBecause?: string;
+  /** Explains in a sentence why `device.members` is empty although there may be pools. Only `watch` reads a BIG-IP without its pools. */
+  readonly poolsUnknownBecause?: string;
   /** An earlier run that changed the BIG-IP without saving its configuration. Null if there is none. */
   readonly unsaved: UnsavedRun | null;
 }
@@ -216,6 +240,12 @@ export interface Provider<T = unknown> {
    * @throws CliError if the request fails
    */
   readTunnelMac?(): Promise<string | null>;
+  /**
+   * Checks that routes still exist on a BIG-IP, with the same gateways.
+   *
+   * @throws CliError if one of them does not, or if the request fails
+   */
+  verifyRoutes?(routes: readonly Named<StaticRoute>[]): Promise<void>;
   /** Closes open connections. Absent if the provider has none. */
   close?(): Promise<void>;
 }

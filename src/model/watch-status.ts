@@ -1,9 +1,12 @@
+import type { RiskId } from './risk.ts';
+
 /** The names under which `watch` and its status page report the objects that it reconciles. */
 export const CONDITION_KEYS = {
   entries: 'unreadable entries',
   lease: (bigip: string) => `the lease of ${bigip}`,
   routes: (bigip: string) => `the routes of ${bigip}`,
   oldRoutes: (bigip: string) => `old routes of ${bigip}`,
+  withheld: (bigip: string) => `the withheld routes of ${bigip}`,
   undone: (bigip: string) => `writes to ${bigip}`,
 } as const;
 
@@ -20,6 +23,12 @@ export interface ActiveCondition {
   readonly since: Date;
   /** True if all pods are reachable despite the problem, so that `watch` still reports itself as ready. */
   readonly isHarmless?: boolean;
+  /** Set if the safety gate withholds changes. `objects` are the pod subnets concerned, or else the objects themselves. */
+  readonly withheld?: {
+    readonly risk: RiskId;
+    readonly place: string;
+    readonly objects: readonly string[];
+  };
 }
 
 export interface RestoredObjects {

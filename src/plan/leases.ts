@@ -2,6 +2,7 @@ import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.t
 import { advise, citeCommand } from '../model/advice.ts';
 import { dependOnDevice, EMPTY_PLAN, type EtcdChange, type Plan } from '../model/change.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
+import type { Risk } from '../model/risk.ts';
 import { getObservedDevice, type ObservedEtcd, type ObservedState } from '../model/state.ts';
 import { type BigIp, type Site, vxlanBigips } from '../site/site.ts';
 import { disownForeignRoutes } from './bigip/routes/name-collisions.ts';
@@ -132,13 +133,7 @@ function planEtcdLeases(
 
   return {
     ...plan,
-    dangers: [
-      ...plan.dangers,
-      ...bigipsInUse.map(
-        ({ name }) =>
-          `${name} already has routes or FDB records for the nodes of another flannel network. Check that --prefix is correct.`,
-      ),
-    ],
+    risks: [...plan.risks, ...bigipsInUse.map(createOtherPrefixRisk)],
     changes: plan.changes.map((change) =>
       change.about !== null && blockedChanges.has(change)
         ? { ...change, needs: [change.about] }
@@ -150,6 +145,11 @@ function planEtcdLeases(
       ...[...blockedChanges].map(createBlockedLeaseWarning),
     ],
   };
+}
+
+function createOtherPrefixRisk({ name }: BigIp): Risk {
+  const message = `${name} already has routes or FDB records for the nodes of another flannel network. Check that --prefix is correct.`;
+  return { id: 'other-prefix', place: 'etcd', objects: [], message };
 }
 
 /** Returns whether a BIG-IP has routes or FDB records of this site, which shows that a flannel network already exists. */

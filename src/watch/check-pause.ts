@@ -1,5 +1,6 @@
 /** Limits how much time `watch` spends on the checks of its status page, which take seconds with thousands of nodes. */
-import { hasRecentPageVisitor, type WatchSession } from './session.ts';
+import { hasRecentPageVisitor } from './service.ts';
+import type { WatchSession } from './session.ts';
 
 /** The pause is this many times as long as the checks, so that they rarely delay the reconcilers. */
 const PAUSE_FACTOR = { withVisitor: 20, withoutVisitor: 100 };
@@ -28,7 +29,8 @@ export async function pauseAfterChecks(
 }
 
 function getPauseMs(session: WatchSession, checkDurationMs: number): number {
-  const { service, clock, writesInProgress, lastWriteAt } = session;
+  const { service, clock } = session;
+  const { writesInProgress, lastWriteAt } = session.writer;
   const factor = PAUSE_FACTOR[hasRecentPageVisitor(service) ? 'withVisitor' : 'withoutVisitor'];
   const pauseMs = factor * checkDurationMs;
 

@@ -8,7 +8,7 @@ import {
 import { readTextInput } from '../files/text-file.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { splitKubeconfigPaths } from '../providers/kubernetes/kubeconfig-paths.ts';
-import type { WatchedSite } from './session.ts';
+import type { WatchedSite } from './service.ts';
 
 /** Returns a function that checks whether the site file still contains `originalText`. */
 export function createSiteFileCheck(

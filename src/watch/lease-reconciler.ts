@@ -2,7 +2,8 @@ import { findBigipForLease } from '../leases/bigip-lease.ts';
 import { getObservedLeases } from '../leases/leases.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { describeRequiredRestarts } from '../plan/etcd/restart.ts';
-import { createLeaseTasks, type LeaseTask } from './policy.ts';
+import { NO_CHANGES } from '../plan/gate/gate.ts';
+import { createLeaseTasks, type LeaseTask } from './lease-policy.ts';
 import {
   combineRoundResults,
   type Reconciler,
@@ -21,7 +22,7 @@ export class LeaseReconciler implements Reconciler {
     const { watched, abortController, service, clock } = this.session;
     const etcd = watched.access.etcd.provider;
     const driftedTasks = this.planTasks().filter(({ changes }) => changes.length > 0);
-    if (driftedTasks.length > 0 && !this.session.areWritesDisabled) {
+    if (driftedTasks.length > 0 && !this.session.writer.areWritesDisabled) {
       // Wait before writing, because flannel v0.18.0 to v0.21.2 processes only the first of several events that arrive together.
       if (etcd) await clock.sleep(etcd.access.connection.settle, abortController.signal);
       // Read the BIG-IP again, because the changed lease may be correct if the tunnel was recreated with a new MAC.
@@ -66,7 +67,7 @@ export class LeaseReconciler implements Reconciler {
 
     return {
       ...task,
-      changes: [],
+      changes: NO_CHANGES,
       objection: `The lease is ${leaseState}, and was already restored three times in ten minutes.`,
       fix: 'Find and stop the client that changes the lease, then send SIGHUP to watch.',
     };
@@ -74,7 +75,7 @@ export class LeaseReconciler implements Reconciler {
 
   private async restore({ bigip, ...task }: LeaseTask): Promise<RoundResult> {
     const { observed, service } = this.session;
-    const { written, conditions } = await this.session.executeTask(
+    const { written, conditions } = await this.session.writer.execute(
       CONDITION_KEYS.lease(bigip),
       task,
     );

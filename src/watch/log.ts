@@ -44,7 +44,7 @@ function quoteFieldValue(value: string): string {
 }
 
 /** A problem that `watch` currently has, such as an unreachable BIG-IP. It appears in the log, on the status page and in `/readyz`. */
-export interface Condition extends Pick<ActiveCondition, 'about' | 'isHarmless'> {
+export interface Condition extends Pick<ActiveCondition, 'about' | 'isHarmless' | 'withheld'> {
   /** Names the problem in a short phrase without a full stop. This is the message of the log record. */
   readonly message: string;
   /** Explains the cause in complete sentences. */
@@ -110,7 +110,7 @@ export class ConditionTracker {
       const unchanged = previous.find(
         ({ about, message }) => about === rendered.about && message === rendered.message,
       );
-      if (unchanged) return unchanged;
+      if (unchanged) return { ...rendered, since: unchanged.since };
 
       const { message, reason, fix } = condition;
       if (level !== null) this.log(level, message, { ...logFields, reason, fix });

@@ -4,6 +4,7 @@ import type { Change, Plan } from '../model/change.ts';
 import type { KubeNode } from '../model/kube-node.ts';
 import type { ObservedState } from '../model/state.ts';
 import { planApply } from '../plan/apply.ts';
+import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../plan/gate/gate.ts';
 import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
 import {
   applyNodeEvent,
@@ -11,13 +12,13 @@ import {
   watchNodes,
 } from '../providers/kubernetes/watch-nodes.ts';
 import { groupBy } from '../util/group-by.ts';
-import { isAutoApplicable, type ReconcileTask } from './policy.ts';
 import {
   combineRoundResults,
   type Reconciler,
   type RoundResult,
   type WatchSession,
 } from './session.ts';
+import type { ReconcileTask } from './writer.ts';
 
 /**
  * Reconciles Kubernetes Nodes. If flannel stores its leases in etcd, it copies each lease to the
@@ -45,8 +46,14 @@ export class NodeReconciler implements Reconciler {
 
   private handleEvent(event: NodeWatchEvent): void {
     this.session.recordConnectionStatus('kubernetes', event.kind === 'lost' ? event.error : null);
-    if (event.kind === 'all') this.#nodes ??= new Map();
-    if (this.#nodes === null || !applyNodeEvent(this.#nodes, event)) return;
+    if (event.kind === 'all') {
+      this.#nodes ??= new Map();
+      this.session.lastRelistAt = this.session.clock.monotonicMs();
+    }
+    if (this.#nodes === null) return;
+
+    this.session.nodeHistory.record(event, this.#nodes);
+    if (!applyNodeEvent(this.#nodes, event)) return;
 
     this.session.updateObserved({ nodes: this.toReadResult(this.#nodes) });
   }
@@ -67,15 +74,18 @@ export class NodeReconciler implements Reconciler {
     const observed = { ...session.observed, nodes: this.toReadResult(nodes) };
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.logFindings(plan);
+    // An error about one Node is logged, and must not leave the other Nodes without their annotations.
+    const decide = (changes: readonly Change[]) =>
+      decideWrites({ ...plan, changes, findings: [] }, observed, { level: 'unattended' }).changes;
 
     if (storesSubnetsInKubernetes(site)) {
-      return this.restoreBigipNodes(isSelected(provider.name) ? plan.changes : []);
+      return this.restoreBigipNodes(isSelected(provider.name) ? plan.changes : [], decide);
     }
 
-    const changes = plan.changes.filter(isAutoApplicable);
+    const changes = decide(plan.changes);
     const { lastLeaseChangeAt } = session;
     const task = { changes, objection: null };
-    const { written, conditions } = await session.executeTask('the Node annotations', task);
+    const { written, conditions } = await session.writer.execute('the Node annotations', task);
     if (written === null) return { conditions, isDone: false };
 
     if (written.length > 0 && lastLeaseChangeAt !== this.#lastProcessedLeaseChangeAt) {
@@ -96,7 +106,10 @@ export class NodeReconciler implements Reconciler {
     return { conditions, isDone: written.length === changes.length };
   }
 
-  private async restoreBigipNodes(changes: readonly Change[]): Promise<RoundResult> {
+  private async restoreBigipNodes(
+    changes: readonly Change[],
+    decide: (changes: readonly Change[]) => ApprovedChanges,
+  ): Promise<RoundResult> {
     const { watched, service } = this.session;
     const changesByBigip = groupBy(changes, ({ about }) => about ?? '');
     for (const { name } of watched.site.bigips) {
@@ -108,19 +121,21 @@ export class NodeReconciler implements Reconciler {
     for (const [bigipName, nodeChanges] of changesByBigip) {
       // The BIG-IP must be read first, because its self IP shows which subnet its Node had.
       if (this.session.isAwaitingFirstRead(bigipName)) continue;
-      results.push(await this.restoreBigipNode(bigipName, nodeChanges));
+      results.push(await this.restoreBigipNode(bigipName, nodeChanges, decide(nodeChanges)));
     }
     return combineRoundResults(results);
   }
 
   private async restoreBigipNode(
     bigipName: string,
-    changes: readonly Change[],
+    planned: readonly Change[],
+    changes: ApprovedChanges,
   ): Promise<RoundResult> {
     const { session } = this;
-    const blocker = this.findRestoreBlocker(bigipName, changes);
-    const task = blocker === null ? { changes, objection: null } : { changes: [], ...blocker };
-    const { written, conditions } = await session.executeTask(`the Node of ${bigipName}`, task);
+    const blocker = this.findRestoreBlocker(bigipName, planned, changes);
+    const task =
+      blocker === null ? { changes, objection: null } : { changes: NO_CHANGES, ...blocker };
+    const { written, conditions } = await session.writer.execute(`the Node of ${bigipName}`, task);
 
     const writtenActions = (written ?? []).map(({ change }) => change.action);
     if (writtenActions.includes('create')) session.service.leaseRestores.record(bigipName);
@@ -130,10 +145,11 @@ export class NodeReconciler implements Reconciler {
   /** Explains why `watch` must not restore the Node of a BIG-IP, and what the user can do. Returns null if it may be restored. */
   private findRestoreBlocker(
     bigipName: string,
-    changes: readonly Change[],
+    planned: readonly Change[],
+    changes: ApprovedChanges,
   ): Omit<ReconcileTask, 'changes'> | null {
     // A different subnet would also require changes on the BIG-IP.
-    if (!changes.every(isAutoApplicable)) {
+    if (changes.length < planned.length) {
       const objection = 'The Node needs a different pod subnet than it had before.';
       return { objection, fix: advise`Run ${citeCommand('apply')}.` };
     }

@@ -1,106 +1,88 @@
 /** Decides which stale routes and tunnel entries `watch --prune-after` may delete. */
 import { filterNodeLeases, filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases } from '../leases/leases.ts';
+import { toPlainSubnet } from '../model/bigip/addresses.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
-import { type Change, isDeviceChange, type Plan } from '../model/change.ts';
-import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { findHaPeers } from '../plan/bigip/ha-pair.ts';
-import { findEnclosingNetwork, findNetworksWithMembers } from '../plan/bigip/routes/route-steps.ts';
-import { findDeletionsNeededByRoutes } from '../plan/bigip/vxlan/entries-only.ts';
+import { filterDeviceChanges, type Plan } from '../model/change.ts';
+import type { Risk } from '../model/risk.ts';
+import { getObservedDevice, isStateUnknown, type ObservedState } from '../model/state.ts';
+import { findKnownHaPeers } from '../plan/bigip/ha-pair.ts';
+import { findNetworksWithMembers } from '../plan/bigip/routes/route-steps.ts';
+import {
+  type ApprovedChanges,
+  decideWrites,
+  NO_CHANGES,
+  type WriteDecision,
+} from '../plan/gate/gate.ts';
 import type { Site } from '../site/site.ts';
 import { truncatedList } from '../util/wording.ts';
-import { createBigipTask, getObservedRoutes, planSingleBigip } from './policy.ts';
-import {
-  findDueSubnets,
-  getRouteSubnet,
-  listAbandonedRoutes,
-  listStaleRoutes,
-  type PruneTimers,
-} from './stale-routes.ts';
+import { planBigips } from './route-decision.ts';
+import { listAbandonedRoutes } from './stale-routes.ts';
 
 export interface PruneInput {
   readonly site: Site;
   /** The Nodes, the leases and the BIG-IPs with their pool members. They must have been read for this decision. */
   readonly observed: ObservedState;
-  readonly timers: PruneTimers;
-  /** The current time, on the clock of `timers`. */
-  readonly now: number;
+  /** The subnets that have had no node for long enough. */
+  readonly dueSubnets: ReadonlySet<string>;
+}
+
+/** The reason why a BIG-IP keeps routes although their timers have expired. */
+export interface PruneObjection {
+  readonly bigip: string;
+  readonly reason: string;
+  /** The risk that the reason describes, with the subnets that it protects. */
+  readonly withheld?: { readonly risk: Risk['id']; readonly objects: readonly string[] };
 }
 
 export interface PruneDecision {
+  readonly plan: Plan;
   /** The deletions that may be written, in order. */
-  readonly changes: readonly Change[];
-  /** Explains why some or all routes stay although their timers have expired. Null if none stay. */
-  readonly objection: string | null;
+  readonly changes: ApprovedChanges;
+  readonly objections: readonly PruneObjection[];
 }
 
-/**
- * Selects the deletions on one BIG-IP. They are a subset of what `apply` would delete. The units of an HA pair are assessed
- * together, because either may carry the traffic after a failover, and ConfigSync may copy a deletion.
- */
-export function decidePruning(bigipName: string, input: PruneInput): PruneDecision {
-  const { site, observed, timers, now } = input;
-  const readFailure = describeReadFailure(bigipName, observed);
-  if (readFailure !== null) return { changes: [], objection: readFailure };
+/** Selects the deletions on the units of one HA group. They are a subset of what `apply --yes` would delete. */
+export function decidePruning(names: readonly string[], input: PruneInput): PruneDecision {
+  const { site, observed } = input;
+  const applyPlan = planBigips(names, site, observed);
+  const obstacle = describeReadFailure(names, observed) ?? describeMissingNodes(site, observed);
+  if (obstacle !== null) {
+    const objections = names.map((bigip) => ({ bigip, reason: obstacle }));
+    return { plan: applyPlan, changes: NO_CHANGES, objections };
+  }
 
-  const dueSubnets = findDueSubnets(timers, now);
-  const dueRoutes = listAbandonedRoutes(bigipName, site, observed).filter((route) =>
-    dueSubnets.has(getRouteSubnet(route)),
-  );
-  if (dueRoutes.length === 0) return { changes: [], objection: null };
-  if (!hasNodes(site, observed)) return { changes: [], objection: 'No node is left.' };
-
-  const unitNames = listHaUnits(bigipName, observed);
-  const subnetsInUse = new Set(unitNames.flatMap((name) => listSubnetsInUse(name, input)));
-  const isInUse = (route: StaticRoute) => subnetsInUse.has(getRouteSubnet(route));
-  const routesInUse = dueRoutes.filter(isInUse);
-  const unusedRoutes = dueRoutes.filter((route) => !isInUse(route));
-
-  // Routes in use are never selected, so the risk of deleting them must not block the others.
-  const assessedState = omitUnmonitoredStaleMembers(site, observed);
-  const plan = planSingleBigip(bigipName, site, assessedState);
-  const peerRisks = unitNames
-    .filter((name) => name !== bigipName)
-    .flatMap((name) => planSingleBigip(name, site, assessedState).dangers);
-  const blockers = [...listBlockers(bigipName, plan, observed), ...peerRisks];
-  const changes =
-    blockers.length > 0 ? [] : selectDeletions(plan, new Set(unusedRoutes.map(({ path }) => path)));
-
-  const deletedPaths = new Set(changes.map(({ object }) => object));
-  const retainedRoutes = unusedRoutes.filter(({ path }) => !deletedPaths.has(path));
-  const reasons = [
-    routesInUse.length > 0 &&
-      `Pool members in ${listNetworks(routesInUse)} are not marked down by a monitor.`,
-    ...blockers,
-    blockers.length === 0 &&
-      retainedRoutes.length > 0 &&
-      `The routes to ${listNetworks(retainedRoutes)} cannot be deleted until other drift is corrected.`,
+  const risks = [
+    ...applyPlan.risks.filter(({ id }) => id !== 'route-in-use'),
+    ...names.flatMap((name) => [
+      ...assessRoutesInUse(name, input),
+      ...assessUnknownPeers(name, names, observed),
+    ]),
   ];
-  return { changes, objection: reasons.filter(Boolean).join(' ') || null };
+  const subnetsToPrune = new Set(names.flatMap((name) => listDueRoutes(name, input)).map(toSubnet));
+  const decision = decideWrites({ ...applyPlan, risks }, observed, {
+    level: 'unattended',
+    subnetsToPrune,
+  });
+  const objections = names.flatMap((name) => listObjections(name, decision, input));
+  return { plan: decision.plan, changes: decision.changes, objections };
 }
 
-function listNetworks(routes: readonly StaticRoute[]): string {
-  return truncatedList(routes.map(({ network }) => network));
+function toSubnet({ network }: StaticRoute): string {
+  return toPlainSubnet(network);
 }
 
-/** Lists a BIG-IP and its HA peers. If a peer cannot be identified, any BIG-IP that could not be read may be that peer. */
-export function listHaUnits(bigipName: string, observed: ObservedState): readonly string[] {
-  const peerHostnames = getObservedDevice(observed, bigipName)?.peers.map(
-    ({ hostname }) => hostname,
+function listDueRoutes(bigipName: string, { site, observed, dueSubnets }: PruneInput) {
+  return listAbandonedRoutes(bigipName, site, observed).filter((route) =>
+    dueSubnets.has(toSubnet(route)),
   );
-  const possiblePeers = [...observed.bigips].filter(
-    ([, result]) =>
-      result.state === 'failed' ||
-      (result.state === 'read' && peerHostnames?.includes(result.value.device.hostname)),
-  );
-  return [bigipName, ...(findHaPeers(bigipName, observed) ?? possiblePeers.map(([name]) => name))];
 }
 
-function describeReadFailure(bigipName: string, observed: ObservedState): string | null {
+function describeReadFailure(names: readonly string[], observed: ObservedState): string | null {
   const results = [
     ['Kubernetes', observed.nodes] as const,
     ['etcd', observed.etcd] as const,
-    ...listHaUnits(bigipName, observed).map((name) => [name, observed.bigips.get(name)] as const),
+    ...names.map((name) => [name, observed.bigips.get(name)] as const),
   ];
   const failures = results.flatMap(([source, result]) =>
     result?.state === 'failed' ? [`Failed to read from ${source}. ${result.why.message}`] : [],
@@ -108,74 +90,88 @@ function describeReadFailure(bigipName: string, observed: ObservedState): string
   return failures.join(' ') || null;
 }
 
-/** Returns whether at least one node is left. The leases and Nodes of BIG-IPs do not count. */
-function hasNodes(site: Site, observed: ObservedState): boolean {
+/** Objects to pruning if no node is left. The leases and Nodes of BIG-IPs do not count. */
+function describeMissingNodes(site: Site, observed: ObservedState): string | null {
   const { nodes } = observed;
-  if (nodes.state === 'read' && nodes.value.length === 0) return false;
   const podLeases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
-  return filterNodeLeases(podLeases, site.bigips).length > 0;
+  const hasNoNodes = nodes.state === 'read' && nodes.value.length === 0;
+  const hasNoLeases = filterNodeLeases(podLeases, site.bigips).length === 0;
+  return hasNoNodes || hasNoLeases ? 'No node is left.' : null;
 }
 
-/** Lists the abandoned subnets with a pool member that may still receive traffic. A member without a monitor is never down. */
-function listSubnetsInUse(bigipName: string, { site, observed }: PruneInput): string[] {
-  const members = getObservedDevice(observed, bigipName)?.members ?? [];
-  const routes = listAbandonedRoutes(bigipName, site, observed);
+/**
+ * Reports the due routes with a pool member that may still receive traffic. A member without a monitor is never down. This
+ * includes the routes that `apply` keeps without naming a risk, because the HA peer must keep them too.
+ */
+function assessRoutesInUse(bigipName: string, input: PruneInput): Risk[] {
+  const members = getObservedDevice(input.observed, bigipName)?.members ?? [];
+  const routes = listDueRoutes(bigipName, input);
   const networksInUse = findNetworksWithMembers(
     members.filter(({ monitored }) => monitored !== 'down'),
     new Set(routes.map(({ network }) => network)),
   );
-  return routes.filter(({ network }) => networksInUse.has(network)).map(getRouteSubnet);
+  const objects = routes.filter(({ network }) => networksInUse.has(network)).map(toSubnet);
+  if (objects.length === 0) return [];
+
+  const message = `Pool members in ${truncatedList(objects)} are not marked down by a monitor.`;
+  return [{ id: 'route-in-use', place: bigipName, objects, message }];
 }
 
-/**
- * Removes the pool members without a monitor that are behind a stale route. A plan for the result deletes the same routes, so
- * its other risks still count those routes, such as the risk of losing more than half of all routes.
- */
-function omitUnmonitoredStaleMembers(site: Site, observed: ObservedState): ObservedState {
-  const bigips = new Map(observed.bigips);
-  for (const [name, result] of observed.bigips) {
-    if (result.state !== 'read') continue;
-    const staleRoutes = listStaleRoutes(name, site, observed) ?? [];
-    const staleNetworks = new Set(staleRoutes.map(({ network }) => network));
-    const { device } = result.value;
-    const members = device.members.filter(
-      (member) =>
-        member.monitored !== null || findNetworksWithMembers([member], staleNetworks).has(null),
-    );
-    bigips.set(name, { ...result, value: { ...result.value, device: { ...device, members } } });
+/** Reports HA peers whose monitors are unknown. ConfigSync may copy a deletion to them. A BIG-IP that was skipped on purpose adds no risk. */
+function assessUnknownPeers(
+  bigipName: string,
+  groupNames: readonly string[],
+  observed: ObservedState,
+): Risk[] {
+  const peers = getObservedDevice(observed, bigipName)?.peers ?? [];
+  const assessedPeers = findKnownHaPeers(bigipName, observed).filter((name) =>
+    groupNames.includes(name),
+  );
+  const unknownPeerCount = peers.length - assessedPeers.length;
+  if (unknownPeerCount === 0) return [];
+
+  const risk = { id: 'peer-unknown', place: bigipName, objects: [] } as const;
+  const results = [...observed.bigips];
+  const unreadNames = results.filter(([, result]) => isStateUnknown(result)).map(([name]) => name);
+  if (unreadNames.length > 0) {
+    const message = `Failed to read from ${unreadNames.join(', ')}, which may be the HA peer of ${bigipName} and may still need the routes.`;
+    return [{ ...risk, message }];
   }
-  return { ...observed, bigips };
+
+  const skippedCount = results.filter(([, { state }]) => state === 'skipped').length;
+  const message = `An HA peer of ${bigipName} is not in the site file, so it is unknown whether that peer still needs the routes.`;
+  return unknownPeerCount > skippedCount ? [{ ...risk, message }] : [];
 }
 
-/** Lists the reasons why `apply` would need `--confirm` for a BIG-IP, or why `watch` must not write to it at all. */
-function listBlockers(bigipName: string, plan: Plan, observed: ObservedState): readonly string[] {
-  const { objection, isPartial } = createBigipTask(plan, getObservedRoutes(bigipName, observed));
-  return [...(objection === null || isPartial ? [] : [objection]), ...plan.dangers];
-}
-
-/** Selects the planned deletions of some routes, and of the ARP entries and FDB records that no remaining route needs. */
-function selectDeletions({ changes }: Plan, routePaths: ReadonlySet<string>): readonly Change[] {
-  const routeChanges = changes.filter((change) => isDeviceChange(change, 'route'));
-  const deletions = routeChanges.filter(({ action }) => action === 'delete');
-  const candidates = deletions.filter(({ object }) => routePaths.has(object));
-  const getNetwork = (attributes: unknown) => (attributes as StaticRoute).network;
-
-  // A wider stale route may carry a node's traffic until the node's own route has been created.
-  const candidateNetworks = new Set(candidates.map(({ before }) => getNetwork(before)));
-  const stillNeededNetworks = new Set(
-    routeChanges
-      .filter(({ action }) => action === 'create')
-      .map(({ after }) => findEnclosingNetwork({ network: getNetwork(after) }, candidateNetworks)),
+/** Explains each due route of a BIG-IP that the decision does not delete. */
+function listObjections(
+  bigip: string,
+  decision: WriteDecision,
+  input: PruneInput,
+): PruneObjection[] {
+  const deletedPaths = new Set(
+    filterDeviceChanges(decision.changes, bigip).map(({ object }) => object),
   );
-  const prunedRoutes = new Set<Change>(
-    candidates.filter(({ before }) => !stillNeededNetworks.has(getNetwork(before))),
-  );
+  const retained = listDueRoutes(bigip, input)
+    .filter(({ path }) => !deletedPaths.has(path))
+    .map(toSubnet);
 
-  const remainingRoutes = deletions.filter((change) => !prunedRoutes.has(change));
-  const prunedEntries = findDeletionsNeededByRoutes([...prunedRoutes], changes);
-  const remainingEntries = findDeletionsNeededByRoutes(remainingRoutes, changes);
-  return changes.filter(
-    (change) =>
-      prunedRoutes.has(change) || (prunedEntries.has(change) && !remainingEntries.has(change)),
+  const risks = new Set([
+    ...decision.withheld
+      .filter(({ changes }) => changes.some(({ place }) => place === bigip))
+      .map(({ risk }) => risk),
+    // The plan contains no deletion for some of these routes, so the gate has nothing to withhold.
+    ...decision.plan.risks.filter(({ id, place }) => id === 'route-in-use' && place === bigip),
+  ]);
+  const explained = [...risks].map(({ id, objects, message }) => {
+    const subnets = retained.filter((subnet) => objects.length === 0 || objects.includes(subnet));
+    return { bigip, reason: message, withheld: { risk: id, objects: subnets } };
+  });
+
+  const unexplained = retained.filter(
+    (subnet) => !explained.some(({ withheld }) => withheld.objects.includes(subnet)),
   );
+  if (unexplained.length === 0) return explained;
+  const reason = `The routes to ${truncatedList(unexplained)} cannot be deleted until other drift is corrected.`;
+  return [...explained, { bigip, reason }];
 }

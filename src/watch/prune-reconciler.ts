@@ -1,12 +1,17 @@
 import { getActiveProvider, getKubernetesProvider } from '../engine/providers.ts';
-import { advise, citeCommand } from '../model/advice.ts';
-import { CliError } from '../model/errors.ts';
-import type { ObservedState, Provider, ReadResult } from '../model/state.ts';
-import { findStandbyPeers } from '../plan/bigip/ha-pair.ts';
-import type { BigipReconciler } from './bigip-reconciler.ts';
+import { createRecheck } from '../engine/recheck.ts';
+import { BackupFolderError } from '../files/backup.ts';
+import { type Advice, advise, citeCommand } from '../model/advice.ts';
+import { toPlainSubnet } from '../model/bigip/addresses.ts';
+import type { ObservedState, WriteResult } from '../model/state.ts';
+import { runExclusivelyOnAll } from './bigip-poller.ts';
+import type { ClusterSupportMonitor } from './cluster-support.ts';
 import type { Condition } from './log.ts';
-import { decidePruning, listHaUnits, type PruneDecision } from './prune-policy.ts';
+import { decidePruning, type PruneObjection } from './prune-policy.ts';
+import { adviseOnMostlyStaleRoutes } from './route-conditions.ts';
+import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
 import {
+  attemptRead,
   RESYNC_INTERVAL_MS,
   RETRY_INTERVAL_MS,
   type Reconciler,
@@ -15,26 +20,19 @@ import {
 } from './session.ts';
 import {
   findDueSubnets,
-  getRouteSubnet,
   listAbandonedRoutes,
   type PruneTimers,
   updatePruneTimers,
 } from './stale-routes.ts';
+import { findWriteError, listTaskConditions } from './writer.ts';
 
-/** Returns the reconciler for `--prune-after`, or an empty list without that flag. */
-export function createPruneReconcilers(
-  session: WatchSession,
-  bigips: ReadonlyMap<string, BigipReconciler>,
-): Reconciler[] {
-  const { pruneAfterMs } = session.service;
-  return pruneAfterMs === undefined ? [] : [new PruneReconciler(session, bigips, pruneAfterMs)];
-}
+const describeStaleRoutes = (bigipName: string) => `the stale routes of ${bigipName}`;
 
 /**
  * Deletes the routes and tunnel entries of subnets that have had no node for the duration of `--prune-after`. The watched state
  * only drives the timers. Each deletion is decided on state that is read immediately before it, because a watch can lag behind.
  */
-class PruneReconciler implements Reconciler {
+export class PruneReconciler implements Reconciler {
   #timers: PruneTimers = new Map();
   /** Lists the subnets of the last attempt that still have a stale route. */
   #attemptedSubnets: readonly string[] = [];
@@ -42,7 +40,8 @@ class PruneReconciler implements Reconciler {
 
   constructor(
     readonly session: WatchSession,
-    readonly bigips: ReadonlyMap<string, BigipReconciler>,
+    readonly units: readonly RoutedUnit[],
+    readonly clusterSupport: ClusterSupportMonitor | null,
     readonly pruneAfterMs: number,
   ) {
     // A round can take long, and a node that returns briefly in the meantime must still reset its timer.
@@ -89,76 +88,84 @@ class PruneReconciler implements Reconciler {
     this.#timers = new Map([...this.#timers, ...subnets.map((subnet) => [subnet, dueAt] as const)]);
   }
 
-  private listAbandonedSubnets(
-    observed: ObservedState,
-    names: readonly string[] = this.listPrunedBigips(),
-  ): string[] {
+  private listAbandonedSubnets(observed: ObservedState, units = this.units): string[] {
     const { site } = this.session.watched;
-    return names.flatMap((name) => listAbandonedRoutes(name, site, observed).map(getRouteSubnet));
-  }
-
-  private listPrunedBigips(): string[] {
-    const { only: isSelected } = this.session.watched;
-    return [...this.bigips]
-      .filter(([name, { managesRoutes }]) => managesRoutes && isSelected(name))
-      .map(([name]) => name);
+    const routes = units.flatMap(({ name }) => listAbandonedRoutes(name, site, observed));
+    return routes.map(({ network }) => toPlainSubnet(network));
   }
 
   /** @param now the time before the reads, so that no timer counts that expires during them */
   private async prune(dueSubnets: ReadonlySet<string>, now: number): Promise<Condition[]> {
-    const { observed: watchedState, watched } = this.session;
-    const names = this.listPrunedBigips().filter((name) =>
-      this.listAbandonedSubnets(watchedState, [name]).some((subnet) => dueSubnets.has(subnet)),
-    );
-    const observed = await this.readCurrentState(names);
-    this.restartTimersOfReturnedNodes(names, observed);
+    if ((await this.clusterSupport?.allowsRoutes()) === false) return [];
 
-    const countStandbys = (name: string) => findStandbyPeers(name, observed).length;
+    const { observed } = this.session;
     const conditions: Condition[] = [];
-    const failedBigips = new Set<string>();
-    for (const name of names.toSorted((a, b) => countStandbys(a) - countStandbys(b))) {
-      const failedStandby = findStandbyPeers(name, observed).find((peer) => failedBigips.has(peer));
-      const decide = (): PruneDecision =>
-        failedStandby === undefined
-          ? decidePruning(name, { site: watched.site, observed, timers: this.#timers, now })
-          : { changes: [], objection: `The standby unit ${failedStandby} must be pruned first.` };
-
-      const result = await this.bigips.get(name)?.prune(decide);
-      if (result?.hasFailed) failedBigips.add(name);
-      if (result?.objection) conditions.push(describePostponedPruning(name, result.objection));
-      conditions.push(...(result?.conditions ?? []));
+    for (const units of groupRoutedUnits(this.units, observed)) {
+      const subnets = this.listAbandonedSubnets(observed, units);
+      if (!subnets.some((subnet) => dueSubnets.has(subnet))) continue;
+      const pollers = units.map(({ poller }) => poller);
+      conditions.push(...(await runExclusivelyOnAll(pollers, () => this.pruneGroup(units, now))));
     }
     return conditions;
   }
 
-  /** Reads the pools first, because that is slow, and the Nodes and leases last. */
-  private async readCurrentState(names: readonly string[]): Promise<ObservedState> {
+  private async pruneGroup(units: readonly RoutedUnit[], now: number): Promise<Condition[]> {
     const { session } = this;
-    const { access } = session.watched;
-    const bigips = new Map(session.observed.bigips);
-    const unitNames = new Set(names.flatMap((name) => listHaUnits(name, session.observed)));
+    const { site } = session.watched;
+    const names = units.map(({ name }) => name);
+    const observed = await this.readCurrentState(units);
+    this.restartTimersOfReturnedNodes(units, observed);
+
+    // A node that returns during the writes resets its timer.
+    const decide = () =>
+      decidePruning(names, { site, observed, dueSubnets: findDueSubnets(this.#timers, now) });
+    const { plan, changes, objections } = decide();
+    const recheck = createRecheck(
+      session.leaseVersion,
+      () => session.leaseVersion,
+      () => decide().changes,
+    );
+    const taskKey = describeStaleRoutes(names.join());
+    const options = { observed, recheck, needsBackup: true };
+    const results =
+      (await session.writer.write(taskKey, changes, describeStaleRoutes, options)) ?? [];
+    if (results.length > 0)
+      await Promise.all(units.map(({ poller }) => poller.rereadConfiguration()));
+
+    const fix =
+      adviseOnMostlyStaleRoutes(names, plan, site) ??
+      advise`Wait for the next attempt, or run ${citeCommand('apply')} to review the deletions.`;
+    return [
+      ...objections.map((objection) => describePostponedPruning(objection, fix)),
+      ...names.flatMap((name) => describeFailedPruning(name, results)),
+    ];
+  }
+
+  /** Reads the pools first, because that is slow, and the Nodes and leases last. */
+  private async readCurrentState(units: readonly RoutedUnit[]): Promise<ObservedState> {
+    const { session } = this;
     await Promise.all(
-      [...unitNames].map(async (name) => {
-        const result = await this.bigips.get(name)?.readWithPools();
-        if (result) bigips.set(name, result);
+      units.map(async ({ poller }) => {
+        await poller.rereadConfiguration();
+        await poller.rereadPools();
       }),
     );
 
-    const kubernetes = getKubernetesProvider(access);
-    const etcdProvider = getActiveProvider(access.etcd);
+    const kubernetes = getKubernetesProvider(session.watched.access);
+    const etcdProvider = getActiveProvider(session.watched.access.etcd);
     const [nodes, etcd] = await Promise.all([
       kubernetes ? attemptRead(kubernetes) : session.observed.nodes,
       etcdProvider ? attemptRead(etcdProvider) : session.observed.etcd,
     ]);
-    return { ...session.observed, bigips, nodes, etcd };
+    return { ...session.observed, nodes, etcd };
   }
 
   /** Restarts the timers of subnets that have a node, although no watch has reported it yet. */
-  private restartTimersOfReturnedNodes(names: readonly string[], current: ObservedState): void {
+  private restartTimersOfReturnedNodes(units: readonly RoutedUnit[], current: ObservedState): void {
     if (current.nodes.state === 'failed' || current.etcd.state === 'failed') return;
     const { nodes, etcd } = this.session.observed;
-    const stillAbandoned = new Set(this.listAbandonedSubnets(current, names));
-    const returned = this.listAbandonedSubnets({ ...current, nodes, etcd }, names).filter(
+    const stillAbandoned = new Set(this.listAbandonedSubnets(current, units));
+    const returned = this.listAbandonedSubnets({ ...current, nodes, etcd }, units).filter(
       (subnet) => !stillAbandoned.has(subnet),
     );
     this.setTimers(
@@ -168,22 +175,29 @@ class PruneReconciler implements Reconciler {
   }
 }
 
-async function attemptRead<T>(provider: Provider<T>): Promise<ReadResult<T>> {
-  try {
-    return { state: 'read', at: provider.at, value: await provider.read() };
-  } catch (error) {
-    if (!(error instanceof CliError)) throw error;
-    return { state: 'failed', at: provider.at, why: error };
-  }
-}
-
-function describePostponedPruning(bigipName: string, reason: string): Condition {
+function describePostponedPruning(
+  { bigip, reason, withheld }: PruneObjection,
+  fix: Advice | undefined,
+): Condition {
   return {
-    about: `the postponed pruning of ${bigipName}`,
-    message: `Postponed pruning stale routes on ${bigipName}`,
+    about: `the postponed pruning of ${bigip}`,
+    message: `Postponed pruning stale routes on ${bigip}`,
     reason,
-    fix: advise`Wait for the next attempt, or run ${citeCommand('apply')} to review the deletions.`,
+    fix,
     level: 'warn',
     isHarmless: true,
+    ...(withheld && {
+      withheld: { ...withheld, place: bigip },
+      logFields: { risk: withheld.risk, place: bigip },
+    }),
   };
+}
+
+/** Stale routes do no harm, so an unwritable backup folder only postpones their deletion. */
+function describeFailedPruning(bigip: string, results: readonly WriteResult[]): Condition[] {
+  const error = findWriteError(results.filter(({ change }) => change.place === bigip));
+  if (error instanceof BackupFolderError) {
+    return [describePostponedPruning({ bigip, reason: error.message }, error.fix)];
+  }
+  return listTaskConditions(describeStaleRoutes(bigip), { objection: null }, error);
 }

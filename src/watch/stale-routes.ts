@@ -52,7 +52,7 @@ export function listAbandonedRoutes(
   const { nodes } = observed;
   if (device === null || routes.length === 0) return [];
   if (storesSubnetsInKubernetes(site) || nodes.state === 'skipped') return routes;
-  if (nodes.state === 'failed') return [];
+  if (nodes.state !== 'read') return [];
 
   const leaseAddresses = (getObservedLeases(observed, site) ?? []).flatMap((lease) => [
     ...listLeaseNodeAddresses(lease, 4),
@@ -71,16 +71,11 @@ export function listAbandonedRoutes(
 }
 
 /** Lists the addresses in a Node's status, and those that flannel used, which may be on another interface. */
-function listNodeAddresses({ internalIPs, externalIPs, annotations }: KubeNode): string[] {
+export function listNodeAddresses({ internalIPs, externalIPs, annotations }: KubeNode): string[] {
   const flannelAddresses = Object.entries(annotations)
     .filter(([key]) => /\/public-ip(v6)?$/.test(key))
     .map(([, address]) => address);
   return [...internalIPs, ...externalIPs, ...flannelAddresses];
-}
-
-/** Returns the destination of a route without its route domain, so that it is the same on every BIG-IP. */
-export function getRouteSubnet({ network }: Pick<StaticRoute, 'network'>): string {
-  return network.replace(/%\d+/, '');
 }
 
 /** Maps each subnet without a node to the time, in milliseconds, at which pruning it is next attempted. */

@@ -6,7 +6,7 @@ import { describeUnreadableEntryImpact } from '../flannel/unreadable-entry.ts';
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { advise, citeCommand } from '../model/advice.ts';
 import { CliError } from '../model/errors.ts';
-import type { ObservedState } from '../model/state.ts';
+import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import {
   type ActiveCondition,
   CONDITION_KEYS,
@@ -17,7 +17,7 @@ import { LoginHistory } from '../providers/bigip/login-history.ts';
 import type { EtcdProvider } from '../providers/etcd/provider.ts';
 import { hasPodRoutes, type Site } from '../site/site.ts';
 import { truncatedList } from '../util/wording.ts';
-import { BigipReconciler } from './bigip-reconciler.ts';
+import { BigipPoller } from './bigip-poller.ts';
 import { pauseAfterChecks } from './check-pause.ts';
 import { ClusterSupportMonitor } from './cluster-support.ts';
 import { serveHealth } from './health.ts';
@@ -25,16 +25,14 @@ import { LeaseReconciler } from './lease-reconciler.ts';
 import { type Condition, ConditionTracker, type WatchLogger } from './log.ts';
 import { createWatchMetrics } from './metrics.ts';
 import { NodeReconciler } from './node-reconciler.ts';
-import { createPruneReconcilers } from './prune-reconciler.ts';
+import { PruneReconciler } from './prune-reconciler.ts';
 import { RestoreHistory } from './restore-history.ts';
-import {
-  checkPauseFile,
-  hasRecentPageVisitor,
-  RETRY_INTERVAL_MS,
-  type WatchedSite,
-  type WatchService,
-  WatchSession,
-} from './session.ts';
+import { RouteReconciler } from './route-reconciler.ts';
+import { RoutedUnit } from './routed-unit.ts';
+import { hasRecentPageVisitor, type WatchedSite, type WatchService } from './service.ts';
+import { RETRY_INTERVAL_MS, type Reconciler, WatchSession } from './session.ts';
+import { UnsavedChanges } from './unsaved-changes.ts';
+import { checkPauseFile } from './writer.ts';
 
 export interface WatchOptions
   extends Pick<WatchService, 'dryRun' | 'pause' | 'backupDir' | 'pruneAfterMs'> {
@@ -73,9 +71,10 @@ export async function watchSite(
   runtime: Runtime,
   signal: AbortSignal,
 ): Promise<void> {
+  const conditions = new ConditionTracker(log, runtime.clock);
   const service: WatchService = {
     runtime,
-    conditions: new ConditionTracker(log, runtime.clock),
+    conditions,
     metrics: createWatchMetrics(),
     dryRun,
     pause,
@@ -84,7 +83,7 @@ export async function watchSite(
     lastLeases: new Map(),
     leaseRestores: new RestoreHistory(runtime.clock),
     loginHistory: new LoginHistory(runtime.clock, true),
-    unsavedSince: new Map(),
+    unsavedChanges: new UnsavedChanges(runtime, conditions),
     recentRestores: [],
     lastPageVisitAt: Number.NEGATIVE_INFINITY,
     onFirstPageVisit: () => undefined,
@@ -177,20 +176,25 @@ async function runSession(
       kubernetes && storesSubnetsInKubernetes(watched.site)
         ? new ClusterSupportMonitor(session, kubernetes)
         : null;
-    const bigipReconcilers = createBigipReconcilers(session, clusterSupport);
-    const refreshBigip = async (name: string) => bigipReconcilers.get(name)?.refresh();
+    const pollers = createBigipPollers(session);
+    const refreshBigip = async (bigipName: string) => {
+      const poller = pollers.find(({ name }) => name === bigipName);
+      // A BIG-IP that is unreachable or has not responded yet must not delay the restore of its lease.
+      if (getObservedDevice(session.observed, bigipName) === null) return;
+      await poller?.runExclusively(() => poller.rereadConfiguration());
+    };
     const leaseReconcilers = isSelected('etcd') ? [new LeaseReconciler(session, refreshBigip)] : [];
     const reconcilers = [
       ...(clusterSupport ? [clusterSupport] : []),
       ...nodeReconcilers,
       ...leaseReconcilers,
-      ...bigipReconcilers.values(),
-      ...createPruneReconcilers(session, bigipReconcilers),
+      ...pollers,
+      ...createRouteReconcilers(session, pollers, clusterSupport),
     ];
 
     if (getActiveProvider(access.etcd)) session.reportConnecting('etcd');
     if (kubernetes) session.reportConnecting('kubernetes');
-    for (const name of bigipReconcilers.keys()) session.reportConnecting(name);
+    for (const { name } of pollers) session.reportConnecting(name);
 
     // An error in any of these loops is a bug and stops `watch`. Only errors of the status page are tolerated.
     await Promise.all([
@@ -207,7 +211,7 @@ async function runSession(
         }),
     ]).finally(async () => {
       abortController.abort();
-      await Promise.all([...bigipReconcilers.values()].map((reconciler) => reconciler.shutDown()));
+      await Promise.all(pollers.map((poller) => poller.shutDown()));
     });
   });
 }
@@ -229,30 +233,41 @@ async function updateStatusPage(session: WatchSession, page: WatchPage): Promise
   );
 
   // A write is often observed before it is logged, and the in-sync message must come after it.
-  const isIdle = session.writesInProgress === 0;
+  const isIdle = session.writer.writesInProgress === 0;
   if (isIdle) service.conditions.reportSyncStatus(isInSync);
 
   await pauseAfterChecks(session, session.clock.monotonicMs() - startedAt);
   return isIdle;
 }
 
-/** Creates a reconciler for every accessible BIG-IP. Even a BIG-IP without routes is polled, because its lease must match its tunnel. */
-function createBigipReconcilers(
-  session: WatchSession,
-  clusterSupport: ClusterSupportMonitor | null,
-): Map<string, BigipReconciler> {
+/** Creates a poller for every accessible BIG-IP. Even a BIG-IP without routes is polled, because its lease must match its tunnel. */
+function createBigipPollers(session: WatchSession): BigipPoller[] {
   const { site, access } = session.watched;
-  const reconcilers = new Map<string, BigipReconciler>();
-  for (const bigip of site.bigips) {
-    const provider = access.bigips.get(bigip.name)?.provider;
-    if (!provider) continue;
+  return site.bigips.flatMap(({ name }) => {
+    const provider = access.bigips.get(name)?.provider;
+    if (!provider) return [];
     provider.loginHistory = session.service.loginHistory;
-    reconcilers.set(
-      bigip.name,
-      new BigipReconciler(session, provider, hasPodRoutes(bigip), clusterSupport),
-    );
-  }
-  return reconcilers;
+    return new BigipPoller(session, provider);
+  });
+}
+
+/** Creates the reconcilers that write routes and, with `--prune-after`, the one that deletes them. */
+function createRouteReconcilers(
+  session: WatchSession,
+  pollers: readonly BigipPoller[],
+  clusterSupport: ClusterSupportMonitor | null,
+): Reconciler[] {
+  const routedNames = session.watched.site.bigips.filter(hasPodRoutes).map(({ name }) => name);
+  const units = pollers
+    .filter(({ name }) => routedNames.includes(name))
+    .map((poller) => new RoutedUnit(session, poller));
+  const { pruneAfterMs } = session.service;
+  return [
+    ...units.map((unit) => new RouteReconciler(session, unit, units, clusterSupport)),
+    ...(pruneAfterMs === undefined
+      ? []
+      : [new PruneReconciler(session, units, clusterSupport, pruneAfterMs)]),
+  ];
 }
 
 /** Ends the session when the site file changes, or when a credential file changes while a source is unreachable. */

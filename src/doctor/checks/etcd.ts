@@ -211,7 +211,7 @@ function reportConfigDrift(
 ): void {
   const currentBackend = fields.find(({ field }) => field === 'Backend.Type')?.before;
   const runsOtherBackend = currentBackend !== undefined && currentBackend !== 'vxlan';
-  if (keys.config !== null && plan.dangers.length > 0 && runsOtherBackend) {
+  if (keys.config !== null && plan.risks.length > 0 && runsOtherBackend) {
     results.fail('etcd-config', {
       message: `The nodes use flannel's ${currentBackend} backend, but the site file specifies a different backend.`,
       ...formatExpectedAndFound(fields),
@@ -310,7 +310,7 @@ function suggestPrune(
   if (!deletesLease) return undefined;
 
   const { remediation } = suggestApply(plan, results, 'apply --prune');
-  if (!remediation || plan.dangers.length > 0 || !violatedRules.has('vtep-mac-shared')) {
+  if (!remediation || plan.risks.length > 0 || !violatedRules.has('vtep-mac-shared')) {
     return remediation;
   }
   return {

@@ -20,7 +20,7 @@ export function checkSiteFile(
 ): void {
   const isFixable = findings.some(({ correction }) => correction !== undefined);
   const plan = isFixable ? planApply(applyCorrections(site, findings), observed, () => true) : null;
-  const hasRisks = plan !== null && plan.dangers.length > 0;
+  const hasRisks = plan !== null && plan.risks.length > 0;
 
   for (const finding of findings) {
     const { rule, correction, fix } = finding;

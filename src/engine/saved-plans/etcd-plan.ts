@@ -12,6 +12,7 @@ import type { EtcdPlanDocument } from '../../generated/documents.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import { renderFindingFix } from '../../model/finding.ts';
+import { listRiskMessages, toSavedRisks } from '../../model/risk.ts';
 import { modifiedValuesError } from './errors.ts';
 import { summarizePlan } from './summary.ts';
 
@@ -41,7 +42,7 @@ export function buildEtcdPlanDocument(plan: Plan, origin: PlanOrigin): EtcdPlanD
     // BIG-IP changes. The cast is necessary because the schema's type does not cover every value.
     changes: plan.changes.map(({ needs: _, ...change }) => change) as EtcdPlanDocument['changes'],
     problems: plan.findings.map(renderFindingFix),
-    dangers: [...plan.dangers],
+    dangers: listRiskMessages(plan.risks),
     nodeCount: plan.nodeCount,
     read: Object.fromEntries(
       listStoredKeys(snapshot).map((stored) => [stored.key, fingerprintKey(stored)]),
@@ -105,7 +106,7 @@ export function planRemainingChanges(saved: EtcdPlanDocument, snapshot: Snapshot
       .filter((change) => !appliedChanges.has(change))
       .map((change) => ({ ...change, configRevision })),
     findings: saved.problems as unknown as Plan['findings'],
-    dangers: saved.dangers,
+    risks: toSavedRisks(saved.dangers),
     nodeCount: saved.nodeCount,
   };
 }

@@ -11,6 +11,7 @@ import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
 import { type Change, filterDeviceChanges, mergePlans, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import { isBlocking } from '../../model/finding.ts';
+import { isKnownRisk, type Risk, toSavedRisks } from '../../model/risk.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { buildDevicePlanInput, simulateSteps } from '../../plan/bigip/plan-device.ts';
 import { buildDeviceStep } from '../../plan/bigip/step.ts';
@@ -23,6 +24,13 @@ import { changesObject, measureProgress } from './progress.ts';
 import { getSavedChanges } from './site-plan.ts';
 import { requireNoConflictingEntries } from './started-plan.ts';
 import { describeValue, listModifiedValues } from './value-ids.ts';
+
+/** The risks that arise from creating a route. */
+const NEW_ROUTE_RISKS: readonly Risk['id'][] = [
+  'wider-route-in-use',
+  'wider-route-unmonitored',
+  'dynamic-route-overridden',
+];
 
 /** @throws CliError (exit 1) unless the site file declares the same state as when the plan was saved */
 export function requireSameSite(saved: SitePlanDocument, site: Site): void {
@@ -80,11 +88,11 @@ export function resumeSitePlan(
   if (!isStarted) throw differentChangesError(differences);
   requireNoConflictingEntries(remaining, currentPlan.changes, observed);
 
-  const { dangers: currentRisks, reach = [], takeovers = [] } = simulate();
+  const { risks: currentRisks, reach = [] } = simulate();
   const risks = remaining.some(changesObject)
-    ? [...new Set([...saved.dangers, ...currentRisks])]
+    ? [...toSavedRisks(saved.dangers), ...currentRisks]
     : [];
-  return { ...currentPlan, changes: remaining, dangers: risks, reach, takeovers };
+  return { ...currentPlan, changes: remaining, risks, reach };
 }
 
 /** Returns whether the current changes consist of the saved ones, and of the entries and annotations that a new node needs. */
@@ -109,14 +117,16 @@ function addsOnlyNodeEntries(saved: readonly Change[], current: readonly Change[
 function planWithoutJoinedNodes(
   changes: readonly Change[],
   currentPlan: Plan,
-  { dangers: simulatedRisks, reach = [], takeovers = [] }: Plan,
+  { risks: simulatedRisks, reach = [] }: Plan,
 ): Plan | null {
-  if (simulatedRisks.some((risk) => !currentPlan.dangers.includes(risk))) return null;
-  const takeoverRisks = new Set(currentPlan.takeovers?.map(({ risk }) => risk));
-  const risks = currentPlan.dangers.filter(
-    (risk) => !takeoverRisks.has(risk) || simulatedRisks.includes(risk),
-  );
-  return { ...currentPlan, changes, dangers: risks, reach, takeovers };
+  if (!simulatedRisks.every((risk) => isKnownRisk(risk, currentPlan.risks))) return null;
+  // Only the simulation shows which of these risks remain without the routes of the new nodes.
+  const comesFromNewRoute = ({ id }: Risk) => NEW_ROUTE_RISKS.includes(id);
+  const risks = [
+    ...currentPlan.risks.filter((risk) => !comesFromNewRoute(risk)),
+    ...simulatedRisks.filter(comesFromNewRoute),
+  ];
+  return { ...currentPlan, changes, risks, reach };
 }
 
 function requireSameTargets(saved: SitePlanDocument, observed: ObservedState): void {

@@ -4,6 +4,7 @@ import type { SitePlanDocument } from '../../generated/documents.ts';
 import type { Change, Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import { isBlocking, renderFindingFix } from '../../model/finding.ts';
+import { listRiskMessages } from '../../model/risk.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { describeTargets, fingerprintInputs, fingerprintSite } from './dependencies.ts';
@@ -45,7 +46,7 @@ export function buildSitePlanDocument(
     // The cast is necessary because the schema's type does not cover every value.
     changes: plan.changes as SitePlanDocument['changes'],
     problems: plan.findings.map(renderFindingFix),
-    dangers: plan.dangers.slice(),
+    dangers: listRiskMessages(plan.risks),
     targets: describeTargets(observed, plan.changes),
     inputs: fingerprintInputs(site, observed, plan.changes),
   } as const;

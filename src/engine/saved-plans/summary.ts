@@ -1,5 +1,6 @@
 import type { PlanSummary } from '../../generated/documents.ts';
 import { type Change, isInSync, type Plan } from '../../model/change.ts';
+import { listRiskMessages } from '../../model/risk.ts';
 
 /** Computes the totals that a saved plan provides for scripts. */
 export function summarizePlan(plan: Plan): PlanSummary {
@@ -12,6 +13,6 @@ export function summarizePlan(plan: Plan): PlanSummary {
     remove: count('delete'),
     rewrite: count('rewrite'),
     errors: plan.findings.filter(({ severity }) => severity === 'error').length,
-    dangers: plan.dangers.length,
+    dangers: listRiskMessages(plan.risks).length,
   };
 }

@@ -7,9 +7,14 @@ export function toPlainAddress(address: string): string {
   return address.replace(/[%/].*$/, '');
 }
 
+/** Strips the route domain from a network, so that it is the same on every BIG-IP: `10.0.0.0%2/24` becomes `10.0.0.0/24`. */
+export function toPlainSubnet(network: string): string {
+  return network.replace(/%\d+/, '');
+}
+
 /** Parses the network of a route or self IP, ignoring its route domain. Returns null for the default route. */
 export function parseBigipSubnet(network: string): Subnet | null {
-  return parseSubnet(network.replace(/%\d+/, ''));
+  return parseSubnet(toPlainSubnet(network));
 }
 
 /** Parses the destination of a route. Unlike `parseBigipSubnet`, it also accepts the BIG-IP's names for the default route. */

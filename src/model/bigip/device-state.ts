@@ -73,10 +73,20 @@ export interface DeviceState {
   readonly routeDomains?: RouteDomains;
   /** The route domains with their VLAN lists. Absent if only route domain 0 is in use, and in support bundles of release 0.5 and earlier. */
   readonly routeDomainVlans?: readonly Named<RouteDomain>[];
+  /** The dynamic routing protocols by route domain ID. Absent if no route domain runs one, and null without permission to read them. */
+  readonly routingProtocols?: Readonly<Record<number, readonly string[]>> | null;
 }
 
 /** The default route domain of each partition. Partitions that use route domain 0 are omitted. */
 export type RouteDomains = Readonly<Record<string, number>>;
+
+/** Lists the dynamic routing protocols that a route domain runs. Returns null if they could not be read. */
+export function listRoutingProtocols(
+  { routingProtocols }: DeviceState,
+  routeDomain: number,
+): readonly string[] | null {
+  return routingProtocols === null ? null : (routingProtocols?.[routeDomain] ?? []);
+}
 
 /** Lists the self IPs that are on the site's VXLAN tunnel. */
 export function listTunnelSelfIps({ tunnel, selfIps }: DeviceState): readonly Named<SelfIp>[] {

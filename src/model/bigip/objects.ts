@@ -39,6 +39,8 @@ export interface RouteDomain {
   readonly id: number;
   /** The full paths of the VLANs and tunnels in the route domain. */
   readonly vlans: readonly string[];
+  /** The dynamic routing protocols, such as `BGP`. Absent if the route domain runs none. */
+  readonly routingProtocols?: readonly string[];
 }
 
 /** A record in a tunnel's forwarding database (FDB). It maps a VTEP MAC to an underlay address. */

@@ -38,10 +38,7 @@ export async function printApplySuggestion(
 }
 
 /** Builds the `apply` command to suggest after `diff`. Returns null if the plan is empty, blocked, or a risky adoption of routes. */
-function buildApplySubcommand(
-  { changes, findings, dangers: risks }: Plan,
-  flags: DiffFlags,
-): string | null {
+function buildApplySubcommand({ changes, findings, risks }: Plan, flags: DiffFlags): string | null {
   if (findings.some(isBlocking) || changes.length === 0) return null;
   const { save, only, prune, disableConfigsync, adopt } = flags;
   // A risky adoption is never suggested, because the routes may belong to another cluster.

@@ -31,17 +31,21 @@ interface LegacyReportInput {
 }
 
 type SuccessfulRead<T> = Extract<ReadResult<T>, { state: 'read' }>;
-type AttemptedRead<T> = Exclude<ReadResult<T>, { state: 'skipped' }>;
+type AttemptedRead<T> = Extract<ReadResult<T>, { state: 'read' | 'failed' }>;
+
+function isAttempted<T>(result: ReadResult<T>): result is AttemptedRead<T> {
+  return result.state === 'read' || result.state === 'failed';
+}
 
 /** Builds the top-level JSON fields of release 0.1. `nodes` and `bigips` are present only if those providers were read. */
 export function buildLegacyReportFields(input: LegacyReportInput) {
   const { etcd, nodes, bigips } = input.observed;
   const bigipReports = [...bigips].flatMap(([name, result]) =>
-    result.state === 'skipped' ? [] : [buildBigipReport(name, result, input)],
+    isAttempted(result) ? [buildBigipReport(name, result, input)] : [],
   );
   return {
     inSync: input.outcome === 'in-sync',
-    store: etcd.state === 'skipped' ? null : (etcd.address ?? etcd.at),
+    store: isAttempted(etcd) ? (etcd.address ?? etcd.at) : null,
     prefix: etcd.state === 'read' ? etcd.value.keys.snapshot.prefix : null,
     backup: findBackupFile('etcd', input),
     // In release 0.1, the commands that only concerned BIG-IPs named this list `units`.

@@ -2,6 +2,7 @@ import { maskConfigSecrets } from '../../flannel/compare-config.ts';
 import type { BackupFileRef } from '../../model/backup.ts';
 import type { Change, Plan } from '../../model/change.ts';
 import { formatErrorWithFix } from '../../model/errors.ts';
+import { listRiskMessages } from '../../model/risk.ts';
 import { listActiveReadResults, type ObservedState, type WriteResult } from '../../model/state.ts';
 import {
   buildLegacyChangeFields,
@@ -24,7 +25,7 @@ export interface RunReport {
   outcome: Outcome;
   /** The site's name, or null if there is no site file. */
   readonly site: string | null;
-  readonly observed: ObservedState;
+  observed: ObservedState;
   plan: Plan;
   written: readonly WriteResult[];
   backups: readonly BackupFileRef[];
@@ -58,7 +59,7 @@ export function runReportToJson(
       fix: fix?.toString() ?? null,
       ...buildLegacyFindingFields(object),
     })),
-    dangers: plan.dangers,
+    dangers: listRiskMessages(plan.risks),
     reach: (plan.reach ?? []).map(({ awaitsCis: _, ...count }) => count),
     backups: backups.map(({ file }) => file),
     ...buildLegacyReportFields({ outcome, observed, plan, writeResults, backups }),

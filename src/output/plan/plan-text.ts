@@ -6,6 +6,7 @@ import {
   type ReachabilityCount,
 } from '../../model/change.ts';
 import type { Finding, RuleId } from '../../model/finding.ts';
+import { listRiskMessages } from '../../model/risk.ts';
 import { listActiveReadResults, type ObservedState } from '../../model/state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
@@ -78,7 +79,7 @@ export function formatPlan(
   const notes = [
     ...(usesTemporaryRoutes ? [wrapLine(`  ${TEMPORARY_ROUTES_NOTE}`, style, 2)] : []),
     ...formatFindingLines(plan.findings, style, bigipsToName),
-    ...plan.dangers.map((risk) => formatRisk(risk, options, style)),
+    ...listRiskMessages(plan.risks).map((risk) => formatRisk(risk, options, style)),
   ];
 
   const totals = summarizePlan({ ...plan, changes }, observed, options);
@@ -270,7 +271,7 @@ function summarizePlan(
     : `No changes can be applied. See the warnings above.${leaseNote}`;
 }
 
-function describeUntouchedLeases({ nodeCount, dangers: risks }: Plan): string {
+function describeUntouchedLeases({ nodeCount, risks }: Plan): string {
   // This reassurance would be misleading if the plan has risks.
   if (nodeCount === 0 || risks.length > 0) return '';
   return nodeCount === 1

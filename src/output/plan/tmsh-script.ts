@@ -1,6 +1,7 @@
 import { EMPTY_PLAN, filterDeviceChanges, isInSync, type Plan } from '../../model/change.ts';
 import { EXIT, type ExitCode, formatErrorWithFix } from '../../model/errors.ts';
 import type { Finding } from '../../model/finding.ts';
+import { listRiskMessages } from '../../model/risk.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { formatNameOverrides, resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { renderTmshCommands } from '../../plan/bigip/tmsh.ts';
@@ -45,7 +46,7 @@ export function writeTmshScript(
     return [...toComments([title, ...notes]), ...commands, ...toComments(rollback)];
   });
   const warnings = toComments([
-    ...plan.dangers.map((risk) => `Disruptive change: ${risk}`),
+    ...listRiskMessages(plan.risks).map((risk) => `Disruptive change: ${risk}`),
     ...nodeFindings.map(formatFindingWithFix),
   ]);
   for (const line of [...warnings, ...bigipLines]) writeLine(stdout, escapeUnprintable(line));

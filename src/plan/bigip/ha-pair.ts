@@ -68,6 +68,40 @@ export function findStandbyPeers(
   return peers.filter((peer) => peer.failoverState === 'standby').map((peer) => peer.name);
 }
 
+/** Returns the names of those HA peers of a BIG-IP that were read. */
+export function findKnownHaPeers(
+  name: string,
+  observed: Pick<ObservedState, 'bigips'>,
+): readonly string[] {
+  return findDeviceGroup(name, observed).peers.map((peer) => peer.name);
+}
+
+/** Returns whether a BIG-IP is active, and its standby peer may be one of the BIG-IPs whose first read has not finished. */
+export function mayHaveUnreadStandby(
+  name: string,
+  observed: Pick<ObservedState, 'bigips'>,
+): boolean {
+  const isAnyPending = [...observed.bigips.values()].some(({ state }) => state === 'pending');
+  const isActive = getObservedDevice(observed, name)?.failoverState === 'active';
+  return isAnyPending && isActive && findHaPeers(name, observed) === null;
+}
+
+/** Divides BIG-IPs into HA groups. A BIG-IP that is standalone or was not read forms a group of its own. The order is preserved. */
+export function groupHaUnits(
+  names: readonly string[],
+  observed: Pick<ObservedState, 'bigips'>,
+): (readonly string[])[] {
+  const ungroupedNames = new Set(names);
+  const groups: string[][] = [];
+  for (const name of ungroupedNames) {
+    const unitNames = [name, ...findKnownHaPeers(name, observed)];
+    const group = [...ungroupedNames].filter((candidate) => unitNames.includes(candidate));
+    for (const unitName of group) ungroupedNames.delete(unitName);
+    groups.push(group);
+  }
+  return groups;
+}
+
 /** Returns the observed state of a BIG-IP, and of each of its HA peers that was read. */
 function findDeviceGroup(bigipName: string, { bigips }: Pick<ObservedState, 'bigips'>) {
   const devices = [...bigips].flatMap(([name, result]) =>
@@ -126,9 +160,7 @@ export function orderStandbyFirst(
     const isUnconditional = (change: Change) =>
       laterStages.length > 0 && isDeviceChange(change, 'saved-config');
     const dependOn = (providerNames: readonly string[]) => (change: Change) =>
-      providerNames.length === 0 || isUnconditional(change)
-        ? change
-        : { ...change, needs: [...(change.needs ?? []), ...providerNames] };
+      isUnconditional(change) ? change : addNeeds(change, providerNames);
     const stages = [
       firstStage.map(dependOn(standbys)),
       ...laterStages.map((stage) => stage.map(dependOn(peers))),
@@ -152,6 +184,13 @@ export function orderStandbyFirst(
     return isDeviceChange(change, 'db') ? -1 : 0;
   };
   return stageByStage.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** Makes a change depend on further providers. Returns the same change if it already depends on all of them. */
+function addNeeds(change: Change, providerNames: readonly string[]): Change {
+  const { needs = [] } = change;
+  const missingNames = providerNames.filter((name) => !needs.includes(name));
+  return missingNames.length === 0 ? change : { ...change, needs: [...needs, ...missingNames] };
 }
 
 /**

@@ -1,5 +1,6 @@
 import { isNodeLease, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, isBigipLease } from '../../leases/bigip-lease.ts';
+import { areLeasesUnknown } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
@@ -17,12 +18,14 @@ import {
   traceReachability,
 } from './reachability.ts';
 import { assessRisks } from './risks.ts';
+import { listRouteMoves } from './route-moves.ts';
 import { disownForeignRoutes } from './routes/name-collisions.ts';
 import { checkDeclarativeOnboarding } from './routes/onboarding.ts';
 import { planRoutedBigip } from './routes/routed-bigip.ts';
 import { simulateChanges } from './simulate.ts';
 import { type DeviceStep, stepsToChanges } from './step.ts';
 import { assessTakeovers } from './takeovers.ts';
+import { assessUnknowns } from './unknown-risks.ts';
 import { planTunnelBigip } from './vxlan/tunnel-bigip.ts';
 import { findCoveredSubnets, selectWorkingRoutes } from './wider-routes.ts';
 
@@ -135,6 +138,7 @@ export function buildDevicePlanInput(
     leases,
     pods,
     canMoveRoutes: false,
+    areLeasesUnknown: areLeasesUnknown(observed, site),
   };
 }
 
@@ -211,15 +215,12 @@ function assessPlan(
 
   const lost = findLostReachability(reachabilityNow, reachabilityAfter);
   const coveredSubnets = before === after ? [] : findCoveredSubnets(nodes, before, bigip, site);
-  const { takeovers, findings: takeoverWarnings } = assessTakeovers(
-    bigip,
-    coveredSubnets,
-    before,
-    after,
-  );
+  const takeovers = assessTakeovers(bigip, coveredSubnets, before, after);
+  const moves = before === after ? [] : listRouteMoves(before, after);
   const risks = [
-    ...assessRisks({ bigip, site, nodes, findings, lost, coveredSubnets, before, after }),
-    ...takeovers.flatMap(({ risk }) => risk ?? []),
+    ...assessRisks({ bigip, site, nodes, findings, lost, coveredSubnets, before, after, moves }),
+    ...takeovers.risks,
+    ...assessUnknowns(input, changes, moves),
   ];
   const findingsWithAdvice = sequenceManualSteps(findings, {
     before,
@@ -233,10 +234,9 @@ function assessPlan(
   return {
     ...EMPTY_PLAN,
     changes,
-    findings: [...findingsWithAdvice, ...takeoverWarnings],
-    dangers: risks,
+    findings: [...findingsWithAdvice, ...takeovers.findings],
+    risks,
     reach: leases ? [reach] : [],
-    ...(takeovers.length > 0 ? { takeovers } : {}),
   };
 }
 

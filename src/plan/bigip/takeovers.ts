@@ -9,9 +9,9 @@ import {
 } from '../../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
-import type { RouteTakeover } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
-import { addressToString, type Family, parseAddress } from '../../net/address.ts';
+import type { Risk } from '../../model/risk.ts';
+import { addressToString, type Family, formatSubnet, parseAddress } from '../../net/address.ts';
 import type { BigIp } from '../../site/site.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
@@ -26,7 +26,7 @@ interface MovedSubnet extends CoveredSubnet {
 }
 
 interface TakeoverAssessment {
-  readonly takeovers: readonly RouteTakeover[];
+  readonly risks: readonly Risk[];
   readonly findings: readonly Finding[];
 }
 
@@ -37,7 +37,7 @@ export function assessTakeovers(
   before: DeviceState,
   after: DeviceState,
 ): TakeoverAssessment {
-  if (before === after || coveredSubnets.length === 0) return { takeovers: [], findings: [] };
+  if (before === after || coveredSubnets.length === 0) return { risks: [], findings: [] };
   const { routeDomain } = resolveDeviceNames(bigip);
   const tableAfter = new ForwardingTable(after, routeDomain);
   const listSourcesBefore = createSourceAddressLookup(before, routeDomain);
@@ -49,7 +49,7 @@ export function assessTakeovers(
     return leadsToOwnNode(covered) && newEntry.kind === 'route' ? [] : { ...covered, newEntry };
   });
 
-  const takeovers: RouteTakeover[] = [];
+  const risks: Risk[] = [];
   const findings: Finding[] = [];
   for (const [route, subnets] of groupBy(movedSubnets, (moved) => moved.route)) {
     const family = subnets[0]?.subnet.family ?? 4;
@@ -60,16 +60,8 @@ export function assessTakeovers(
     const sourceChange = describeSourceChange(oldSources, newSources);
 
     const liveSubnets = subnets.filter((moved) => listActiveMembers(moved).length > 0);
-    const activeAddresses = listDistinct(
-      liveSubnets.flatMap(listActiveMembers).map(({ address }) => toPlainAddress(address)),
-    );
     const isLive = liveSubnets.length > 0;
-    takeovers.push({
-      disruptiveObjects: liveSubnets.map(({ newEntry }) => newEntry.object.path),
-      risk: isLive
-        ? `${bigip.name} would move live traffic off the route ${route.path}, for the pool members ${truncatedList(activeAddresses)}. ${sourceChange}`
-        : null,
-    });
+    risks.push(...describeTakeoverRisks(bigip, route.path, liveSubnets, sourceChange));
 
     // Almost every BIG-IP has a default route, and it rarely leads to pods.
     if (!isLive && isDefaultRoute(route.network)) continue;
@@ -78,7 +70,28 @@ export function assessTakeovers(
     const fix = `Before you apply the changes, check that firewalls and network policies allow traffic from ${newSources.join(' and ') || 'the BIG-IP'} to the pods.`;
     findings.push({ ...liveWarning('wider-route', route.path, message, fix), place: bigip.name });
   }
-  return { takeovers, findings };
+  return { risks, findings };
+}
+
+/** Describes the subnets in which a monitor proves that the wider route works separately from those without such proof. */
+function describeTakeoverRisks(
+  { name }: BigIp,
+  routePath: string,
+  liveSubnets: readonly MovedSubnet[],
+  sourceChange: string,
+): Risk[] {
+  const subnetsByRisk = groupBy(liveSubnets, ({ members }): Risk['id'] =>
+    members.some(({ monitored }) => monitored === 'up')
+      ? 'wider-route-in-use'
+      : 'wider-route-unmonitored',
+  );
+  return [...subnetsByRisk].map(([id, subnets]) => {
+    const addresses = listDistinct(
+      subnets.flatMap(listActiveMembers).map(({ address }) => toPlainAddress(address)),
+    );
+    const message = `${name} would move live traffic off the route ${routePath}, for the pool members ${truncatedList(addresses)}. ${sourceChange}`;
+    return { id, place: name, objects: subnets.map(({ subnet }) => formatSubnet(subnet)), message };
+  });
 }
 
 /** Returns whether the gateway of the wider route is the subnet's own node, so that a route to that node changes nothing. */

@@ -53,7 +53,7 @@ export function planLeaseCopies(
   return {
     changes,
     findings: keyPlans.flatMap((plan) => plan.findings).map(assignFindingToEtcd),
-    dangers: [],
+    risks: [],
     nodeCount: nodeLeases.filter(({ stored }) => !changedKeys.has(stored.key)).length,
   };
 }

@@ -1,4 +1,5 @@
 /** Plans the etcd keys that a site file describes: flannel's network config, and a reservation for each VXLAN BIG-IP. */
+
 import { overlapsAllocationRange } from '../../flannel/allocation.ts';
 import { isEquivalentConfig } from '../../flannel/compare-config.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
@@ -33,6 +34,7 @@ import {
 import { advise, citeCommand } from '../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
+import type { Risk } from '../../model/risk.ts';
 import type { ObservedEtcd, ObservedState } from '../../model/state.ts';
 import { type BigIp, type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { createLeaseLookupByNode, formatLeasePublicIP } from '../nodes/match-nodes.ts';
@@ -46,7 +48,7 @@ import {
   TTL_REMOVED_FIELD,
 } from './key-changes.ts';
 import { FLANNELD_RESTART_IMPACT, isConfigAlreadyInUse } from './restart.ts';
-import { assessConfigRisks, assessReservationPruneRisks } from './risks.ts';
+import { assessConfigRisks, assessReclaimRisks, assessReservationPruneRisks } from './risks.ts';
 
 export interface EtcdPlanOptions extends Pick<ApplyOptions, 'prune' | 'rewrite' | 'reclaimLease'> {
   /** The BIG-IPs that still depend on the reservation of their previous tunnel or subnet. */
@@ -105,7 +107,11 @@ export function planDeclaredKeys(
   return {
     changes,
     findings: findings.map((finding) => ({ ...finding, place: 'etcd' })),
-    dangers: [...configRisks, ...assessReservationPruneRisks(pruned, podLeases)],
+    risks: [
+      ...configRisks,
+      ...assessReservationPruneRisks(pruned, podLeases),
+      ...(options.reclaimLease ? assessReclaimRisks(reservationChanges, nodeLeases) : []),
+    ],
     nodeCount: nodeLeases.filter(({ stored }) => !changedKeys.has(stored.key)).length,
   };
 }
@@ -300,7 +306,7 @@ function checkMacChange(
 export function checkFlanneldRestartNeeded(
   configChange: EtcdChange | undefined,
   store: DecodedSnapshot,
-  risks: readonly string[],
+  risks: readonly Risk[],
 ): Finding[] {
   if (configChange === undefined || store.snapshot.config === null) return [];
   if (isConfigAlreadyInUse(configChange, store.leases)) return [];

@@ -51,7 +51,7 @@ export function planEtcdRestore(
   ];
   return {
     ...plan,
-    dangers: risks,
+    risks,
     findings: [...plan.findings, ...warnings.map(assignFindingToEtcd)],
   };
 }

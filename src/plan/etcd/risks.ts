@@ -1,7 +1,9 @@
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
-import type { DecodedSnapshot, StoredLease } from '../../flannel/snapshot.ts';
+import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
+import type { EtcdChange } from '../../model/change.ts';
+import type { Risk } from '../../model/risk.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 
 /** Describes how a new network config would disrupt the running nodes. Returns an empty list if it would not. */
@@ -9,26 +11,25 @@ export function assessConfigRisks(
   store: DecodedSnapshot,
   desired: NetworkConfig,
   nodeLeases: readonly StoredLease[],
-): string[] {
+): Risk[] {
   if (nodeLeases.length === 0) return [];
   const current = store.config;
-  const risks: string[] = [];
+  const configRisk = { place: 'etcd', objects: [configKey(store.snapshot.prefix)] };
+  const risks: Risk[] = [];
 
   const lostSubnets = nodeLeases
     .filter((lease) => current === null || keepsSubnetOnRestart(lease, current))
     .filter((lease) => !keepsSubnetOnRestart(lease, desired))
     .map((lease) => lease.name);
   if (lostSubnets.length > 0) {
-    risks.push(
-      `${pluralize(lostSubnets.length, 'running node')} would get a different subnet when flanneld restarts: ${truncatedList(lostSubnets, 10)}.`,
-    );
+    const message = `${pluralize(lostSubnets.length, 'running node')} would get a different subnet when flanneld restarts: ${truncatedList(lostSubnets, 10)}.`;
+    risks.push({ ...configRisk, id: 'node-subnets-change', message });
   }
 
   const tunnelChanges = current === null ? [] : describeTunnelChanges(current, desired);
   for (const change of tunnelChanges) {
-    risks.push(
-      `${change}, which affects ${pluralize(nodeLeases.length, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`,
-    );
+    const message = `${change}, which affects ${pluralize(nodeLeases.length, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`;
+    risks.push({ ...configRisk, id: 'tunnel-settings-change', message });
   }
   return risks;
 }
@@ -37,12 +38,26 @@ export function assessConfigRisks(
 export function assessReservationPruneRisks(
   pruned: readonly StoredLease[],
   podLeases: readonly StoredLease[],
-): string[] {
-  const names = pruned.filter((lease) => podLeases.includes(lease)).map(({ name }) => name);
-  if (names.length === 0) return [];
-  return [
-    `Pruning deletes reservations whose public IP matches no BIG-IP in the site file: ${truncatedList(names, 10)}. If one belongs to a node, that node's pods become unreachable.`,
-  ];
+): Risk[] {
+  const leases = pruned.filter((lease) => podLeases.includes(lease));
+  if (leases.length === 0) return [];
+  const names = leases.map(({ name }) => name);
+  const message = `Pruning deletes reservations whose public IP matches no BIG-IP in the site file: ${truncatedList(names, 10)}. If one belongs to a node, that node's pods become unreachable.`;
+  const objects = leases.map(({ object }) => object);
+  return [{ id: 'reservation-pruned', place: 'etcd', objects, message }];
+}
+
+/** Describes the risk of overwriting the lease of a node to which flannel has allocated a BIG-IP's subnet. */
+export function assessReclaimRisks(
+  reservationChanges: readonly EtcdChange[],
+  nodeLeases: readonly StoredLease[],
+): Risk[] {
+  return reservationChanges.flatMap(({ object, about: bigipName }): Risk[] => {
+    const lease = nodeLeases.find((candidate) => candidate.object === object);
+    if (lease === undefined) return [];
+    const message = `${lease.name} is taken back for ${bigipName}. Pods that a node has started in that subnet become unreachable.`;
+    return [{ id: 'lease-reclaimed', place: 'etcd', objects: [object], message }];
+  });
 }
 
 /** Describes the changes to settings that must be identical on all nodes. */

@@ -2,6 +2,7 @@
  * When flannel stores its leases in Kubernetes, it learns about tunnel endpoints only from Nodes. Each BIG-IP in VXLAN
  * mode therefore needs a placeholder Node with its subnet, VTEP address and VTEP MAC.
  */
+
 import {
   BACKEND_DATA,
   diffFlannelAnnotations,
@@ -12,6 +13,7 @@ import { advise, citeCommand } from '../../model/advice.ts';
 import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
 import { liveWarning } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
+import type { Risk } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { addressToString, formatSubnet, sameSubnet } from '../../net/address.ts';
 import {
@@ -79,7 +81,7 @@ export function planBigipNodes(
     ...EMPTY_PLAN,
     changes,
     findings: findings.map((finding) => ({ ...finding, place: 'nodes' })),
-    dangers: plans.flatMap((plan) => plan.dangers),
+    risks: plans.flatMap((plan) => plan.risks),
   };
 }
 
@@ -125,16 +127,15 @@ function planBigipNode(
   }
 
   // The Node must be replaced: a podCIDR is immutable, and flanneld misses one that is added after the annotations.
-  const risks =
+  const message = `Node ${node.name} is recreated to change its podCIDR from ${node.podCIDR} to ${formatSubnet(bigip.ipv4.subnet)}. Pods cannot reach ${bigip.name} until the new Node exists.`;
+  const risks: Risk[] =
     node.podCIDR === null
       ? []
-      : [
-          `Node ${node.name} is recreated to change its podCIDR from ${node.podCIDR} to ${formatSubnet(bigip.ipv4.subnet)}. Pods cannot reach ${bigip.name} until the new Node exists.`,
-        ];
+      : [{ id: 'bigip-node-recreated', place: 'nodes', objects: [node.name], message }];
   return {
     ...EMPTY_PLAN,
     changes: [buildNodeDeletion(node, bigip.name), creation],
-    dangers: risks,
+    risks,
   };
 }
 

@@ -127,10 +127,12 @@ export function parseRestRoute(body: RestObject, defaultDomain: number): Named<S
 
 /** Parses a route domain from an iControl REST reply. */
 export function parseRestRouteDomain(body: RestObject): Named<RouteDomain> {
+  const routingProtocols = getStringListField(body, 'routingProtocol');
   return {
     path: getFullPath(body),
     id: Number(body['id'] ?? 0),
     vlans: getStringListField(body, 'vlans'),
+    ...(routingProtocols.length > 0 ? { routingProtocols } : {}),
   };
 }
 

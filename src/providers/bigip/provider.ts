@@ -4,7 +4,12 @@ import {
   writeUnsavedMarker,
 } from '../../files/unsaved-device.ts';
 import { buildRollbackRecord, type RollbackRecord } from '../../model/backup.ts';
-import { mergeFdbRecords } from '../../model/bigip/objects.ts';
+import {
+  mergeFdbRecords,
+  type Named,
+  type PoolMember,
+  type StaticRoute,
+} from '../../model/bigip/objects.ts';
 import { type Change, type DeviceChange, isDeviceChange } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import type {
@@ -71,7 +76,7 @@ export class BigipProvider implements Provider<ObservedBigip> {
 
   /**
    * The file that records unsaved changes on the BIG-IP. Null for `watch`, which does not finish
-   * interrupted runs and may lack permission to read the file.
+   * the interrupted runs of commands, and keeps a marker of its own.
    */
   private get unsavedStateFile(): string | null {
     return this.loginHistory.isService ? null : this.access.unsavedStateFile;
@@ -135,6 +140,22 @@ export class BigipProvider implements Provider<ObservedBigip> {
       yield result;
       if (result.status !== 'done') return;
     }
+  }
+
+  /**
+   * Reads the members of the named pools, or of all pools.
+   *
+   * @throws DeviceError
+   */
+  async readPoolMembers(pools?: readonly string[]): Promise<PoolMember[]> {
+    const { readMembersOfPools, readPoolMembers } = await import('./read-device.ts');
+    const client = await this.connect();
+    return pools ? readMembersOfPools(client, pools) : readPoolMembers(client);
+  }
+
+  async verifyRoutes(routes: readonly Named<StaticRoute>[]): Promise<void> {
+    const { verifyRoutes } = await import('./verify-routes.ts');
+    return verifyRoutes(await this.connect(), routes);
   }
 
   async readTunnelMac(): Promise<string | null> {

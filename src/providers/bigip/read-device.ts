@@ -32,7 +32,7 @@ import {
 } from './objects.ts';
 import { checkMacIsReadable, readTunnelMac } from './read-mac.ts';
 import type { RestObject } from './reply.ts';
-import { readRouteDomains } from './route-domains.ts';
+import { indexRoutingProtocols, readRouteDomains } from './route-domains.ts';
 import {
   collectionUrl,
   DEVICE_GROUPS_URL,
@@ -41,6 +41,7 @@ import {
   fdbRecordsUrl,
   objectUrl,
   POOLS_URL,
+  poolMembersUrl,
   SNAT_ADDRESSES_URL,
   SNAT_POOLS_URL,
   VIRTUAL_ADDRESSES_URL,
@@ -85,6 +86,8 @@ export async function readDevice(
   const selfIps = await readCollection(client, collectionUrl('self-ip'), parseRestSelfIp);
   const routeDomains = await readDefaultRouteDomains(client, [partitionPrefix, ...folderPaths]);
 
+  const allRouteDomains = await readRouteDomains(client);
+
   // If the site file names no route domain, it is later derived from one of the other values.
   const usesRouteDomains = [
     names.routeDomain,
@@ -115,7 +118,8 @@ export async function readDevice(
     routes: await readCollection(client, collectionUrl('route'), parseRestRoute),
     folders,
     routeDomains,
-    ...(usesRouteDomains ? { routeDomainVlans: await readRouteDomains(client) } : {}),
+    ...(usesRouteDomains ? { routeDomainVlans: allRouteDomains ?? [] } : {}),
+    ...indexRoutingProtocols(allRouteDomains),
     members: withPools ? await readPoolMembers(client) : [],
     ...(await readSnatSettings(client, virtualAddresses)),
     mac: tunnel === null ? null : await readMacIfPermitted(client, tunnel.path, needsMac),
@@ -352,19 +356,35 @@ function parseVirtualServer(
   };
 }
 
-async function readPoolMembers(client: DeviceReader): Promise<PoolMember[]> {
-  const membersByPool = await readCollection(client, POOLS_URL, parsePoolMembers);
+/** Reads the members of all pools. */
+export async function readPoolMembers(client: DeviceReader): Promise<PoolMember[]> {
+  const membersByPool = await readCollection(client, POOLS_URL, (pool, defaultDomain) => {
+    const path = getStringField(pool, 'fullPath') || getStringField(pool, 'name');
+    const members = getCollectionItems((pool['membersReference'] ?? {}) as RestObject);
+    return members.map((member) => parsePoolMember(member, path, defaultDomain));
+  });
   return membersByPool.flat();
 }
 
-function parsePoolMembers(pool: RestObject, defaultDomain: number): PoolMember[] {
-  const members = (pool['membersReference'] ?? {}) as RestObject;
-  return getCollectionItems(members).map((member) => {
-    const state = getStringField(member, 'state');
-    return {
-      pool: getStringField(pool, 'fullPath') || getStringField(pool, 'name'),
-      address: parseRestAddress(member, defaultDomain),
-      monitored: state === 'up' || state === 'down' ? state : null,
-    };
-  });
+/** Reads the members of some pools, with one request for each. A pool that no longer exists has no members. */
+export async function readMembersOfPools(
+  client: DeviceReader,
+  pools: readonly string[],
+): Promise<PoolMember[]> {
+  const members: PoolMember[] = [];
+  for (const pool of pools) {
+    const defaultDomain = await client.defaultRouteDomain(extractPartition(pool));
+    const bodies = await client.list(poolMembersUrl(pool));
+    members.push(...bodies.map((member) => parsePoolMember(member, pool, defaultDomain)));
+  }
+  return members;
+}
+
+function parsePoolMember(member: RestObject, pool: string, defaultDomain: number): PoolMember {
+  const state = getStringField(member, 'state');
+  return {
+    pool,
+    address: parseRestAddress(member, defaultDomain),
+    monitored: state === 'up' || state === 'down' ? state : null,
+  };
 }

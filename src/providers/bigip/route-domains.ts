@@ -1,4 +1,5 @@
 import type { Attributes } from '../../model/bigip/attributes.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { Named, RouteDomain } from '../../model/bigip/objects.ts';
 import { setVlanEntry, splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
 import type { DeviceChange } from '../../model/change.ts';
@@ -7,14 +8,25 @@ import { DeviceError, isDeviceRejection } from './errors.ts';
 import { parseRestRouteDomain } from './objects.ts';
 import { objectUrl, ROUTE_DOMAINS_URL } from './urls.ts';
 
-/** Reads all route domains with their VLAN lists. Returns none if the user's role may not list them. */
-export async function readRouteDomains(client: DeviceReader): Promise<Named<RouteDomain>[]> {
+/** Reads all route domains with their VLAN lists. Returns null if the user's role may not list them. */
+export async function readRouteDomains(client: DeviceReader): Promise<Named<RouteDomain>[] | null> {
   try {
     return (await client.list(ROUTE_DOMAINS_URL)).map(parseRestRouteDomain);
   } catch (error) {
     if (!isDeviceRejection(error)) throw error;
-    return [];
+    return null;
   }
+}
+
+/** Builds the `routingProtocols` field of a BIG-IP's state from the result of `readRouteDomains`. */
+export function indexRoutingProtocols(
+  routeDomains: readonly RouteDomain[] | null,
+): Pick<DeviceState, 'routingProtocols'> {
+  if (routeDomains === null) return { routingProtocols: null };
+  const entries = routeDomains.flatMap(({ id, routingProtocols }) =>
+    routingProtocols ? [[id, routingProtocols] as const] : [],
+  );
+  return entries.length > 0 ? { routingProtocols: Object.fromEntries(entries) } : {};
 }
 
 /** Reads a tunnel's entry in the VLAN list of a route domain. Returns null if the tunnel is not in the list. */

@@ -12,7 +12,7 @@ export const TM_URL = '/mgmt/tm';
 export const DEVICES_URL = `${TM_URL}/cm/device`;
 export const DEVICE_GROUPS_URL = `${TM_URL}/cm/device-group?expandSubcollections=true`;
 export const PARTITIONS_URL = `${TM_URL}/auth/partition?$select=name,fullPath,defaultRouteDomain`;
-export const ROUTE_DOMAINS_URL = `${TM_URL}/net/route-domain?$select=name,fullPath,id,vlans`;
+export const ROUTE_DOMAINS_URL = `${TM_URL}/net/route-domain?$select=name,fullPath,id,vlans,routingProtocol`;
 export const POOLS_URL = `${TM_URL}/ltm/pool?expandSubcollections=true`;
 export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,pool,rules,ipForward,l2Forward,sourceAddressTranslation`;
 export const SNAT_POOLS_URL = `${TM_URL}/ltm/snatpool`;
@@ -46,9 +46,14 @@ export function tunnelStatsUrl(tunnel: string): string {
   return `${objectUrl('tunnel', tunnel)}/stats?options=all-properties`;
 }
 
+/** Returns the URL that lists the members of one pool. */
+export function poolMembersUrl(pool: string): string {
+  return `${TM_URL}/ltm/pool/${encodeFullPath(pool)}/members`;
+}
+
 /** Returns the URL of the cumulative traffic counters of a pool's members. */
 export function memberStatsUrl(pool: string): string {
-  return `${TM_URL}/ltm/pool/${encodeFullPath(pool)}/members/stats`;
+  return `${poolMembersUrl(pool)}/stats`;
 }
 
 /** Encodes a full path as one URL segment: `/Common/fl-tunnel` becomes `~Common~fl-tunnel`. */

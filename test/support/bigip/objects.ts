@@ -28,6 +28,11 @@ function applyPatch(object: ConfigObject | null, body: JsonFields): JsonFields {
   return { ...Object.fromEntries(retained), ...body };
 }
 
+function selectPage<T>(items: readonly T[], query: URLSearchParams): T[] {
+  const skip = Number(query.get('$skip') ?? 0);
+  return items.slice(skip, skip + Number(query.get('$top') ?? Number.POSITIVE_INFINITY));
+}
+
 /** Handles the REST requests that list, read, create, update and delete configuration objects. */
 export class ObjectHandler {
   constructor(
@@ -48,12 +53,18 @@ export class ObjectHandler {
       if (method === 'GET') return this.#list(resourcePath, query);
       return this.#createOrUpdate(resourcePath, body, null, tunnel);
     }
+    const pool = /^ltm\/pool\/(~[^/]+)\/members$/.exec(resourcePath)?.[1];
+    if (pool && method === 'GET') return this.#listMembers(pool, query);
     const lastSlash = resourcePath.lastIndexOf('/');
     const collection = resourcePath.slice(0, lastSlash);
     if (!findCollectionSchema(collection)) throw pathNotRegisteredError(path);
     const existing = this.#getOrThrow(collection, resourcePath.slice(lastSlash + 1));
     if (method === 'GET') return okResponse(existing);
     if (method === 'PATCH') return this.#createOrUpdate(collection, body, existing, tunnel);
+    return this.#delete(collection, existing);
+  }
+
+  #delete(collection: string, existing: ConfigObject): SimulatorResponse {
     validateDeletion(collection, existing, this.configuration);
     this.configuration.remove(collection, existing.fullPath);
     if (collection === 'sys/folder' && existing['subPath'] === '/') {
@@ -72,11 +83,13 @@ export class ObjectHandler {
     if (collection === 'auth/partition') this.put('sys/folder', { name, subPath: '/' });
   }
 
+  #listMembers(pool: string, query: URLSearchParams): SimulatorResponse {
+    const members = (this.#getOrThrow('ltm/pool', pool)['members'] ?? []) as JsonFields[];
+    return okResponse({ items: selectPage(members, query) });
+  }
+
   #list(collection: string, query: URLSearchParams): SimulatorResponse {
-    const skip = Number(query.get('$skip') ?? 0);
-    const items = this.configuration
-      .all(collection)
-      .slice(skip, skip + Number(query.get('$top') ?? Number.POSITIVE_INFINITY));
+    const items = selectPage(this.configuration.all(collection), query);
     if (items.length > MAX_ITEMS_PER_RESPONSE) return BACKEND_TIMEOUT;
     const selected = query.get('$select')?.split(',');
     const isExpanded = query.get('expandSubcollections') === 'true';

@@ -83,8 +83,8 @@ describe('pool members of another cluster with the same pod network in another r
 
       const outdatedRoutes = routes.map((route) => ({ ...route, gateway: '10.1.10.99' }));
       const device = { ...UNCONFIGURED_DEVICE, routes: outdatedRoutes, members };
-      const { dangers } = planFirstBigipRoutes(site, device, keys.leases);
-      expect(dangers.filter((risk) => risk.includes('to a different node'))).toHaveLength(count);
+      const { risks } = planFirstBigipRoutes(site, device, keys.leases);
+      expect(risks.filter((risk) => risk.includes('to a different node'))).toHaveLength(count);
     },
   );
 });

@@ -280,7 +280,7 @@ it('reports a risk when a new network is created while a BIG-IP routes to the no
       buildSite(),
       { ...buildEtcdOnlyState(buildSnapshot({ config: null })), bigips },
       () => true,
-    ).dangers;
+    ).risks.map(({ message }) => message);
   };
   const record = { mac: '0a:00:00:00:00:14', endpoint: '10.1.10.20', description: 'flannel-bigip' };
   expect(listRisks(IN_SYNC_DEVICE)).toEqual([]);

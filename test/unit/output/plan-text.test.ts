@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { DecodedSnapshot } from '../../../src/flannel/snapshot.ts';
 import { EMPTY_PLAN, type EtcdChange, type Plan } from '../../../src/model/change.ts';
 import { type Finding, liveWarning } from '../../../src/model/finding.ts';
+import { toSavedRisks } from '../../../src/model/risk.ts';
 import { runReportToJson } from '../../../src/output/plan/plan-json.ts';
 import {
   formatFindingLines,
@@ -81,7 +82,7 @@ describe('the text of a plan', () => {
   });
 
   it('shell-quotes the value for --confirm', () => {
-    const plan = { ...planSite(site, buildSnapshot()), dangers: ['nodes suffer'] };
+    const plan = { ...planSite(site, buildSnapshot()), risks: toSavedRisks(['nodes suffer']) };
     const text = formatPlan(plan, observed, { ...head, confirmation: 'DC North 1' }, PLAIN);
 
     expect(text).toContain("x disruptive change: Nodes suffer. Requires --confirm 'DC North 1'.");
@@ -183,7 +184,7 @@ describe('text from the live state', () => {
     const plan: Plan = {
       changes: [nasty],
       findings: [problem],
-      dangers: [`${NASTY}.`],
+      risks: toSavedRisks([`${NASTY}.`]),
       nodeCount: 0,
     };
     expect(lines(plan)).toEqual([
@@ -201,7 +202,7 @@ describe('text from the live state', () => {
 
   it('never prints control characters that stand in the name of a field', () => {
     const fields = [{ field: NASTY, before: 1, after: 2 }];
-    const plan: Plan = { changes: [{ ...nasty, fields }], findings: [], dangers: [], nodeCount: 0 };
+    const plan: Plan = { changes: [{ ...nasty, fields }], findings: [], risks: [], nodeCount: 0 };
     expect(lines(plan)[3]).toBe(`      ${SHOWN.padEnd(22)} 1 -> 2`);
   });
 

@@ -63,7 +63,7 @@ function routesAfter(
   const site = buildSite({ network: DUAL, bigips: [unit], ...siteFields });
   const bigips = new Map([['bigip-1', read({ device: state, unsaved: null })]]);
   const only = (place: string) => place === 'bigip-1';
-  const { changes, findings, dangers } = planApply(site, { ...observed, bigips }, only);
+  const { changes, findings, risks } = planApply(site, { ...observed, bigips }, only);
   const routes = changes.flatMap((change) =>
     change.kind === 'device' && change.target === 'route' && change.action !== 'delete'
       ? [{ path: change.object, ...change.after }]
@@ -74,7 +74,7 @@ function routesAfter(
     deleted: changes.filter(({ action }) => action === 'delete').length,
     texts: routes.map(({ network, gateway }) => `${network} ${gateway}`).toSorted(),
     errors: findings.filter(({ severity }) => severity === 'error'),
-    dangers,
+    risks: risks.map(({ message }) => message),
   };
 }
 
@@ -101,7 +101,7 @@ describe.each([
     const before = { ...UNIT_STATE, routes: plan(BOTH).routes };
     expect(plan(UNIT, before)).toMatchObject({
       ...{ texts: [], deleted: V6.length },
-      dangers: [expect.stringContaining('the site file has no IPv6 address for this BIG-IP')],
+      risks: [expect.stringContaining('the site file has no IPv6 address for this BIG-IP')],
     });
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { DecodedSnapshot } from '../../../src/flannel/snapshot.ts';
 import { type Change, isInSync } from '../../../src/model/change.ts';
+import { listRiskMessages } from '../../../src/model/risk.ts';
 import type { EtcdPlanOptions } from '../../../src/plan/etcd/declared-keys.ts';
 import { buildLeaseRemoval } from '../../../src/plan/etcd/key-changes.ts';
 import type { Site } from '../../../src/site/site.ts';
@@ -129,7 +130,7 @@ describe('a plan for an empty store', () => {
           object: '/coreos.com/network/config',
         },
       ],
-      dangers: [],
+      risks: [],
       nodeCount: 0,
     });
     expect(isInSync(plan)).toBe(false);
@@ -156,7 +157,7 @@ describe('a plan for a state that is in sync', () => {
   ])('has no change with %s', (_, value) => {
     const leases = [reservation(BIGIP_KEY, value), node(20), node(21)];
     const plan = planSite(site, buildSnapshot({ leases }));
-    expect(plan).toEqual({ changes: [], findings: [], dangers: [], nodeCount: 2 });
+    expect(plan).toEqual({ changes: [], findings: [], risks: [], nodeCount: 2 });
     expect(isInSync(plan)).toBe(true);
   });
 
@@ -293,7 +294,9 @@ describe('reservations that the site does not declare', () => {
   it('may belong to nodes, so deleting them is a disruptive change', () => {
     const old = reservation('10.244.101.0-24', RESERVATION);
     const listRisks = (lease: typeof old) =>
-      planSite(site, buildSnapshot({ leases: [bigipReservation, lease] }), { prune: true }).dangers;
+      listRiskMessages(
+        planSite(site, buildSnapshot({ leases: [bigipReservation, lease] }), { prune: true }).risks,
+      );
     expect(listRisks(other('10.244.23.0-24'))).toEqual([expect.stringContaining('10.244.23.0-24')]);
     expect(listRisks(old)).toEqual([]);
   });
@@ -395,7 +398,7 @@ describe('a plan for a config that differs', () => {
       }),
     ]);
     expect(plan.findings.map(({ rule }) => rule)).toEqual(['flanneld-restart']);
-    expect(plan.dangers).toEqual([]);
+    expect(plan.risks).toEqual([]);
   });
 
   it.each([
@@ -429,10 +432,10 @@ describe('a plan for a config that differs', () => {
         '3 running nodes would get a different subnet when flanneld restarts: 10.244.20.0-24, 10.244.21.0-24, 10.244.30.0-24.',
       ],
     ],
-  ])('reports the disruptive changes of %s', (_, network, dangers) => {
+  ])('reports the disruptive changes of %s', (_, network, risks) => {
     const next = buildSite({ network: { ...NETWORK, ...network } });
     const snapshot = buildSnapshot({ leases: [bigipReservation, node(20), node(21), node(30)] });
-    expect(planSite(next, snapshot).dangers).toEqual(dangers);
+    expect(listRiskMessages(planSite(next, snapshot).risks)).toEqual(risks);
   });
 
   it('reports no disruptive change for the VNI that nodes still use, even if etcd has another', () => {
@@ -441,41 +444,43 @@ describe('a plan for a config that differs', () => {
       const BackendData = { VNI, VtepMAC: '0a:00:00:00:00:11' };
       return planSite(buildSite(), buildSnapshot({ config, leases: [node(11, { BackendData })] }));
     };
-    const { dangers, findings } = planWith(1);
-    expect({ dangers, findings: findings.map(({ rule }) => rule) }).toEqual({
-      dangers: [],
+    const { risks, findings } = planWith(1);
+    expect({ risks, findings: findings.map(({ rule }) => rule) }).toEqual({
+      risks: [],
       findings: [],
     });
-    expect(planWith(100).dangers).toHaveLength(1);
+    expect(planWith(100).risks).toHaveLength(1);
   });
 
   it('reports a second address family and another backend as disruptive changes', () => {
     const leases = [node(20)];
     const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
-    expect(planSite(dual, buildSnapshot({ leases })).dangers).toEqual([
+    expect(listRiskMessages(planSite(dual, buildSnapshot({ leases })).risks)).toEqual([
       '1 running node would get a different subnet when flanneld restarts: 10.244.20.0-24.',
       'The address family changes from IPv4 to IPv4 and IPv6, which affects 1 running node. Pods may be unable to reach each other until flanneld has restarted on every node.',
     ]);
     const hostGw = { ...NETWORK, Backend: { Type: 'host-gw' } };
-    expect(planSite(site, buildSnapshot({ config: hostGw, leases })).dangers).toEqual([
+    expect(
+      listRiskMessages(planSite(site, buildSnapshot({ config: hostGw, leases })).risks),
+    ).toEqual([
       'The flannel backend changes from host-gw to vxlan, which affects 1 running node. Pods may be unable to reach each other until flanneld has restarted on every node.',
     ]);
   });
 
   it('does not report a node that is already outside the allocation range', () => {
     const next = buildSite({ network: { ...NETWORK, SubnetMin: '10.244.15.0' } });
-    expect(planSite(next, buildSnapshot({ leases: [node(5), node(20)] })).dangers).toEqual([]);
+    expect(planSite(next, buildSnapshot({ leases: [node(5), node(20)] })).risks).toEqual([]);
   });
 
   it('reports the nodes that would change subnet when an unparsable config is replaced', () => {
     const snapshot = buildSnapshot({ config: 'no JSON', leases: [node(5), node(20)] });
-    expect(planSite(site, snapshot).dangers).toEqual([
+    expect(listRiskMessages(planSite(site, snapshot).risks)).toEqual([
       '1 running node would get a different subnet when flanneld restarts: 10.244.5.0-24.',
     ]);
   });
 
   it('reports no disruptive change if there are no nodes', () => {
     const next = buildSite({ network: { ...NETWORK, Backend: { Type: 'vxlan', VNI: 7 } } });
-    expect(planSite(next, buildSnapshot({ leases: [bigipReservation] })).dangers).toEqual([]);
+    expect(planSite(next, buildSnapshot({ leases: [bigipReservation] })).risks).toEqual([]);
   });
 });

@@ -12,8 +12,7 @@ function createSession() {
   return {
     clock,
     abortController: new AbortController(),
-    writesInProgress: 0,
-    lastWriteAt: Number.NEGATIVE_INFINITY,
+    writer: { writesInProgress: 0, lastWriteAt: Number.NEGATIVE_INFINITY },
     service: {
       runtime: { clock },
       conditions: new ConditionTracker(() => undefined, clock),
@@ -47,9 +46,10 @@ it('repeats slow checks soon if watch is idle and has not logged that it is in s
 });
 
 it('ends the pause when the last write has finished', async () => {
-  const session = { ...createSession(), writesInProgress: 1 };
+  const session = createSession();
+  session.writer.writesInProgress = 1;
   const finishWrite = (second: number) => {
-    if (second === 12) session.writesInProgress = 0;
+    if (second === 12) session.writer.writesInProgress = 0;
   };
   expect(await measurePause(session, finishWrite)).toBe(12);
 });
@@ -57,7 +57,7 @@ it('ends the pause when the last write has finished', async () => {
 it('does not run slow checks between the writes of a burst', async () => {
   const session = createSession();
   const writeEverySecond = (second: number) => {
-    if (second <= 20) session.lastWriteAt = second * 1000;
+    if (second <= 20) session.writer.lastWriteAt = second * 1000;
   };
   expect(await measurePause(session, writeEverySecond)).toBe(25);
 });

@@ -5,7 +5,9 @@ import type { DeviceChange } from '../../../src/model/change.ts';
 import { CliError, EXIT } from '../../../src/model/errors.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
-import { createBigipTask, createLeaseTasks, isAutoApplicable } from '../../../src/watch/policy.ts';
+import type { Site } from '../../../src/site/site.ts';
+import { createLeaseTasks } from '../../../src/watch/lease-policy.ts';
+import { describePlanErrors } from '../../../src/watch/route-conditions.ts';
 import { kubeNode, NOT_READ, read } from '../doctor/observations.ts';
 import { IN_SYNC_DEVICE, stateAfter, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { rendered } from '../rendered.ts';
@@ -21,6 +23,7 @@ import {
   reservation,
   type SnapshotParts,
 } from '../snapshots.ts';
+import { decideUnattended } from './unattended.ts';
 
 function buildObservedState(etcd: SnapshotParts, device?: DeviceState): ObservedState {
   const none = new Map<string, number>();
@@ -51,9 +54,18 @@ const EVERYTHING = {
   ignoreCisEntries: true,
 };
 const listSafeChanges = (observed: ObservedState) =>
-  planApply(WITHOUT_CIS, observed, () => true, EVERYTHING)
-    .changes.filter(isAutoApplicable)
-    .map(({ action, object }) => `${action} ${object}`);
+  decideUnattended(
+    planApply(WITHOUT_CIS, observed, () => true, EVERYTHING),
+    observed,
+  ).changes.map(({ action, object }) => `${action} ${object}`);
+
+/** Returns what watch writes to the BIG-IP, the errors that it reports, and the risks that it does not take. */
+function decideRoutes(site: Site, observed: ObservedState) {
+  const plan = planApply(site, observed, (place) => place === 'bigip-1');
+  const { changes, withheld } = decideUnattended(plan, observed);
+  const risks = withheld.map(({ risk }) => risk.id);
+  return { changes, risks, ...describePlanErrors('bigip-1', plan) };
+}
 
 describe('watch, if no node has a lease in etcd', () => {
   const observed = buildObservedState({ leases: [] }, IN_SYNC_DEVICE);
@@ -108,11 +120,11 @@ describe('the changes that watch makes unattended', () => {
 });
 
 describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () => {
-  const planOf = (device: DeviceState, leases = [node(21)]) =>
-    planApply(WITHOUT_CIS, buildObservedState({ leases }, device), (place) => place === 'bigip-1');
+  const taskOf = (device: DeviceState, leases = [node(21)]) =>
+    decideRoutes(WITHOUT_CIS, buildObservedState({ leases }, device));
 
   it('is blocked while the tunnel is missing', () => {
-    expect(rendered(createBigipTask(planOf(UNCONFIGURED_DEVICE), []))).toEqual({
+    expect(rendered(taskOf(UNCONFIGURED_DEVICE))).toMatchObject({
       changes: [],
       objection: 'The VXLAN tunnel or its self IP is missing.',
       fix: 'Run `flannel-bigip apply`.',
@@ -121,11 +133,11 @@ describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () 
 
   it('is blocked while the self IP is missing, because the next hops would be unreachable', () => {
     const withoutTunnelSelfIp = { ...IN_SYNC_DEVICE, selfIps: UNCONFIGURED_DEVICE.selfIps };
-    expect(createBigipTask(planOf(withoutTunnelSelfIp), [])).toMatchObject({ changes: [] });
+    expect(taskOf(withoutTunnelSelfIp)).toMatchObject({ changes: [] });
   });
 
   it('updates a new MAC even if another node with running pods has no lease', () => {
-    const steps = planOf(IN_SYNC_DEVICE, [node(21), node(22)]).changes as readonly DeviceChange[];
+    const steps = taskOf(IN_SYNC_DEVICE, [node(21), node(22)]).changes as readonly DeviceChange[];
     const configured = stateAfter(
       IN_SYNC_DEVICE,
       steps.flatMap((step) =>
@@ -135,10 +147,7 @@ describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () 
     const members = [{ pool: '/Common/web', address: '10.244.22.7', monitored: 'up' as const }];
     const VtepMAC = '02:00:00:00:00:77';
     const rebooted = node(21, { BackendData: { VNI: 1, VtepMAC } });
-    const { changes, objection } = createBigipTask(
-      planOf({ ...configured, members }, [rebooted]),
-      configured.routes,
-    );
+    const { changes, objection } = taskOf({ ...configured, members }, [rebooted]);
     expect([objection, ...changes.map(({ action, object }) => `${action} ${object}`)]).toEqual([
       null,
       `create /Common/fl-tunnel ${VtepMAC}`,
@@ -147,43 +156,50 @@ describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () 
     ]);
   });
 
-  it('is blocked if most FDB records would be deleted', () => {
+  it('deletes no FDB record if most would be deleted, but adds the new node', () => {
     const fdb = [1, 2, 3].map((n) => ({
       mac: `0a:00:00:00:00:0${n}`,
       endpoint: `10.1.10.${n}`,
       description: 'flannel-bigip',
     }));
-    expect(createBigipTask(planOf({ ...IN_SYNC_DEVICE, fdb }), [])).toEqual({
-      changes: [],
-      objection: expect.stringContaining('its FDB records (3 of 3)'),
+    expect(taskOf({ ...IN_SYNC_DEVICE, fdb })).toMatchObject({
+      changes: [{ action: 'create' }, { action: 'create' }, { action: 'create' }],
+      risks: ['most-fdb-records-deleted'],
     });
   });
 });
 
-it('watch deletes only a more-specific route that diverts traffic from a pod subnet in use', () => {
-  const bigips = [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }];
-  const site = buildSite({ bigips });
-  const route = (network: string, gateway: string) => {
-    const path = `/Common/flannel-site-a-${network.replace('/', '-')}`;
-    return { path, network, gateway, description: 'flannel-bigip site-a' };
-  };
-  const routes = [
-    route('10.244.21.0/24', '10.1.10.21'),
-    route('10.244.21.64/26', '10.1.10.99'),
-    route('10.244.22.0/24', '10.1.10.22'),
-    // Neither is leased.
-    route('10.244.24.0/23', '10.1.10.24'),
-    route('10.244.24.0/24', '10.1.10.25'),
-  ];
-  const observed = buildObservedState({ leases: [node(21)] }, { ...UNCONFIGURED_DEVICE, routes });
-  const { changes } = createBigipTask(
-    planApply(site, observed, (place) => place === 'bigip-1'),
-    routes,
-  );
-  expect(changes.map(({ action, object }) => `${action} ${object}`)).toEqual([
-    'delete /Common/flannel-site-a-10.244.21.64-26',
-  ]);
-});
+it.each([
+  ['a node', '10.1.10.23', ['delete /Common/flannel-site-a-10.244.21.64-26'], []],
+  // An interrupted rollback may have left this route to serve another cluster, so apply needs --confirm.
+  ['an unknown host', '10.1.10.99', [], ['foreign-routes-adopted']],
+])(
+  'watch decides on a more-specific route that diverts a pod subnet to %s',
+  (_, gateway, writes, expectedRisks) => {
+    const bigips = [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }];
+    const site = buildSite({ bigips });
+    const route = (network: string, gateway: string) => {
+      const path = `/Common/flannel-site-a-${network.replace('/', '-')}`;
+      return { path, network, gateway, description: 'flannel-bigip site-a' };
+    };
+    const routes = [
+      route('10.244.21.0/24', '10.1.10.21'),
+      route('10.244.21.64/26', gateway),
+      route('10.244.23.0/24', '10.1.10.23'),
+      route('10.244.22.0/24', '10.1.10.22'),
+      // Neither is leased.
+      route('10.244.24.0/23', '10.1.10.24'),
+      route('10.244.24.0/24', '10.1.10.25'),
+    ];
+    const observed = buildObservedState(
+      { leases: [node(21), node(23)] },
+      { ...UNCONFIGURED_DEVICE, routes },
+    );
+    const { changes, risks } = decideRoutes(site, observed);
+    expect(changes.map(({ action, object }) => `${action} ${object}`)).toEqual(writes);
+    expect(risks).toEqual(expectedRisks);
+  },
+);
 
 it('watch creates routes to directly connected nodes, and reports the others', () => {
   const bigips = [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' }];
@@ -197,12 +213,7 @@ it('watch creates routes to directly connected nodes, and reports the others', (
     node(22, { PublicIP: '10.1.20.22' }),
     node(23, { PublicIP: '10.1.30.23' }),
   ];
-  const plan = planApply(
-    site,
-    buildObservedState({ leases }, device),
-    (place) => place === 'bigip-1',
-  );
-  expect(createBigipTask(plan, [])).toMatchObject({
+  expect(decideRoutes(site, buildObservedState({ leases }, device))).toMatchObject({
     changes: [{ after: { gateway: '10.1.10.21' } }, { after: { gateway: '10.1.20.22' } }],
     objection: expect.stringMatching(
       /no self IP in the network of 10.1.30.23\. .* 10.244.23.0-24 cannot be created\.$/,

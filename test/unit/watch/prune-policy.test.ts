@@ -4,11 +4,16 @@ import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import { filterDeviceChanges } from '../../../src/model/change.ts';
 import { CliError } from '../../../src/model/errors.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
+import { findKnownHaPeers } from '../../../src/plan/bigip/ha-pair.ts';
 import { simulateChanges } from '../../../src/plan/bigip/simulate.ts';
 import type { Site } from '../../../src/site/site.ts';
-import { planSingleBigip } from '../../../src/watch/policy.ts';
 import { decidePruning } from '../../../src/watch/prune-policy.ts';
-import { listStaleRoutes, updatePruneTimers } from '../../../src/watch/stale-routes.ts';
+import { planBigips } from '../../../src/watch/route-decision.ts';
+import {
+  findDueSubnets,
+  listStaleRoutes,
+  updatePruneTimers,
+} from '../../../src/watch/stale-routes.ts';
 import { kubeNode, NOT_READ, read } from '../doctor/observations.ts';
 import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { BIGIP, buildSite, buildSnapshot, node } from '../snapshots.ts';
@@ -50,8 +55,16 @@ function decide(
   { site = ROUTED_SITE as Site, now = DUE_AT, subnets = ['10.244.24.0/24'] } = {},
 ) {
   const timers = updatePruneTimers(new Map(), subnets, 0, DUE_AT);
-  const { changes, objection } = decidePruning('bigip-1', { site, observed, timers, now });
-  return { changes: changes.map(({ action, object }) => `${action} ${object}`), objection };
+  const dueSubnets = findDueSubnets(timers, now);
+  const group = ['bigip-1', ...findKnownHaPeers('bigip-1', observed)];
+  const { changes, objections } = decidePruning(group, { site, observed, dueSubnets });
+  const reasons = objections.filter(({ bigip }) => bigip === 'bigip-1').map(({ reason }) => reason);
+  return {
+    changes: filterDeviceChanges(changes, 'bigip-1').map(
+      ({ action, object }) => `${action} ${object}`,
+    ),
+    objection: reasons.join(' ') || null,
+  };
 }
 
 const keptBecause = (reason: string) => ({
@@ -167,7 +180,7 @@ describe('pruning on an HA pair', () => {
 
 it('prunes the route, the ARP entry and the FDB record of a node in that order', () => {
   const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
-  const { changes } = planSingleBigip('bigip-1', site, observe([21, 22, 23, 24], IN_SYNC_DEVICE));
+  const { changes } = planBigips(['bigip-1'], site, observe([21, 22, 23, 24], IN_SYNC_DEVICE));
   const device = simulateChanges(IN_SYNC_DEVICE, filterDeviceChanges(changes, 'bigip-1'));
   expect(decide(observe([21, 22], device), { site }).changes).toEqual([
     DELETE_24,

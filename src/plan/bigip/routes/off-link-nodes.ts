@@ -11,7 +11,7 @@ import {
 } from '../../../model/bigip/addresses.ts';
 import { isFloating, type Named, type SelfIp } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
-import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
+import { getObservedDevice, isStateUnknown, type ObservedState } from '../../../model/state.ts';
 import {
   type Address,
   addressToString,
@@ -117,7 +117,7 @@ function describeOffLinkNodes(
 export function checkPublicIpsNearNodes(site: Site, observed: ObservedState): Finding[] {
   const bigipsToCheck = routedBigips(site).filter(({ name, gateways }) => {
     const knowsSelfIps = (getObservedDevice(observed, name)?.selfIps ?? []).length > 0;
-    return !knowsSelfIps && observed.bigips.get(name)?.state !== 'failed' && gateways.size === 0;
+    return !knowsSelfIps && !isStateUnknown(observed.bigips.get(name)) && gateways.size === 0;
   });
   if (bigipsToCheck.length === 0) return [];
 

@@ -211,7 +211,7 @@ export function splitNetworkInHalf(network: string): string[] {
 /** Finds the smallest of `candidates` that contains a route's network and is larger than it. Returns null if there is none. */
 export function findEnclosingNetwork(
   { network }: Pick<StaticRoute, 'network'>,
-  candidates: ReadonlySet<string | null>,
+  candidates: { has(network: string): boolean },
 ): string | null {
   const subnet = parseBigipSubnet(network);
   if (subnet === null) return null;

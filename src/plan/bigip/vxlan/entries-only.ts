@@ -50,7 +50,7 @@ export function restrictPlanToNodeEntries(plan: Plan, isForced: boolean): Plan {
     ...plan,
     changes: plan.changes.filter(isIncluded),
     findings: [...findings, ...missingTunnelErrors],
-    dangers: isForced ? [] : plan.dangers,
+    risks: isForced ? [] : plan.risks,
   };
 }
 

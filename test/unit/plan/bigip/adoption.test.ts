@@ -106,18 +106,18 @@ describe('manually created routes whose gateways are not nodes of this cluster',
   const foreign = manualRoute(23, { gateway: '10.1.10.99' });
 
   it('are a risk to adopt, even without pool members', () => {
-    expect(plan({ routes: [foreign] }, '').dangers).toEqual([
-      expect.stringContaining('10.244.23.0/24 via 10.1.10.99'),
+    expect(plan({ routes: [foreign] }, '').risks).toMatchObject([
+      { message: expect.stringContaining('10.244.23.0/24 via 10.1.10.99') },
     ]);
   });
 
   it('are a risk to adopt after apply has created the other routes', () => {
     const applied = plan({ routes: [foreign] }, null).stopAfter(Infinity);
-    expect(plan(applied, '').dangers).toHaveLength(1);
+    expect(plan(applied, '').risks).toHaveLength(1);
   });
 
   it('are a risk to adopt on one unit of an HA pair, which only gets temporary routes', () => {
-    expect(plan({ routes: [foreign], peers: [PEER] }, '').dangers).toHaveLength(1);
+    expect(plan({ routes: [foreign], peers: [PEER] }, '').risks).toHaveLength(1);
   });
 
   it.each([
@@ -131,22 +131,22 @@ describe('manually created routes whose gateways are not nodes of this cluster',
     const state = { routes: [foreign, ...temporaryRoutes] };
 
     expect(temporaryRoutes).toHaveLength(2);
-    expect(plan(state, '').dangers).toHaveLength(1);
-    expect(plan(state, null).dangers).toHaveLength(1);
+    expect(plan(state, '').risks).toHaveLength(1);
+    expect(plan(state, null).risks.map(({ id }) => id)).toContain('foreign-routes-adopted');
     expect(JSON.stringify(plan(state, null).findings)).not.toContain('--adopt');
   });
 
   it('are reported without the advice to adopt them', () => {
-    const { taken, dangers } = plan({ routes: [foreign] }, null);
+    const { taken, risks } = plan({ routes: [foreign] }, null);
     expect(taken[0]?.fix).toContain('another cluster');
     expect(taken[0]?.fix).not.toContain('--adopt');
-    expect(dangers).toEqual([]);
+    expect(risks).toEqual([]);
   });
 
   it('are no risk if another route uses a node, wherever the adoption is interrupted', () => {
     const first = plan({ routes: [manualRoute(24), foreign] }, '');
     for (let writes = 0; writes <= first.changes.length; writes++) {
-      expect(plan(first.stopAfter(writes), '').dangers).toEqual([]);
+      expect(plan(first.stopAfter(writes), '').risks).toEqual([]);
     }
   });
 });

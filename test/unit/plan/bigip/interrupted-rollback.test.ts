@@ -131,7 +131,7 @@ describe('a rollback', () => {
     const lab = new RouteLab('single', MANUAL_ROUTES);
     lab.apply('', 3);
 
-    expect(lab.planRollback().dangers).toEqual([]);
+    expect(lab.planRollback().risks).toEqual([]);
     lab.rollBack();
 
     expect(lab.devices.get('bigip-1')?.routes).toEqual(MANUAL_ROUTES);

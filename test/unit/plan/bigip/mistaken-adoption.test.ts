@@ -20,8 +20,8 @@ describe.each<Topology>(['single', 'auto-sync'])('topology: %s', (topology) => {
       lab.rollBack(writes);
       const reachableBefore = lab.reachable();
 
-      const { changes, dangers } = lab.planApply(null);
-      if (dangers.length === 0) lab.write(changes);
+      const { changes, risks } = lab.planApply(null);
+      if (risks.length === 0) lab.write(changes);
 
       expect(lab.reachable(), `rollback stopped after ${writes} writes`).toEqual(reachableBefore);
     }
@@ -35,7 +35,7 @@ describe.each<Topology>(['single', 'auto-sync'])('topology: %s', (topology) => {
       lab.apply('', writes);
       lab.moveNode(11, '10.1.10.111');
 
-      expect(lab.planApply('').dangers, `adoption stopped after ${writes} writes`).toEqual([]);
+      expect(lab.planApply('').risks, `adoption stopped after ${writes} writes`).toEqual([]);
     }
   });
 });

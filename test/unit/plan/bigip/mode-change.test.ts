@@ -47,12 +47,12 @@ function buildObservedState(
 }
 
 function pruned(observed: ObservedState) {
-  const { changes, dangers } = planApply(ROUTED, observed, () => true, {
+  const { changes, risks } = planApply(ROUTED, observed, () => true, {
     ...DEFAULT_APPLY_OPTIONS,
     prune: true,
   });
   const steps = changes.map(({ action, object }) => `${action} ${object.split('/').at(-1)}`);
-  return { steps, dangers, changes };
+  return { steps, risks, changes };
 }
 
 describe('a BIG-IP with CIS after podRoutes is disabled', () => {
@@ -122,7 +122,7 @@ describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', (
     ]);
     expect(pruned(buildObservedState(deviceAfter))).toMatchObject({
       steps: ['delete k8s-10.1.10.20', 'update sys config', 'delete 10.244.100.0-24'],
-      dangers: [],
+      risks: [],
     });
   });
 
@@ -158,7 +158,7 @@ describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', (
   it('is a disruptive change if the routes were not checked', () => {
     expect(pruned(buildObservedState(null))).toMatchObject({
       steps: ['delete 10.244.100.0-24'],
-      dangers: [expect.stringContaining('The static routes on bigip-1 were not checked')],
+      risks: [{ id: 'routes-unknown', place: 'etcd' }],
     });
   });
 });
@@ -217,7 +217,7 @@ describe('a BIG-IP with static routes whose site file has mode vxlan now', () =>
     });
     expect(plan).toMatchObject({
       changes: [],
-      dangers: [],
+      risks: [],
       findings: [{ rule: 'other-mode-left', message: expect.stringContaining('an FDB record') }],
       reach: [{ bigip: 'bigip-1', nodes: 2, now: 2, afterwards: 2 }],
     });
@@ -314,11 +314,11 @@ describe('where flannel keeps its leases in Kubernetes', () => {
       gateway: '10.244.99.1',
       description: 'flannel-bigip site-a',
     };
-    const { findings, dangers } = planAllTargets(
+    const { findings, risks } = planAllTargets(
       inKubernetes([machine(11)], { ...IN_SYNC_DEVICE, routes: [through] }),
     );
     expect(findings.map(({ rule }) => rule)).not.toContain('other-cluster');
-    expect(dangers).toEqual([]);
+    expect(risks).toEqual([]);
   });
 
   it('nodes may be in the network that examples use (192.0.2.0/24)', () => {

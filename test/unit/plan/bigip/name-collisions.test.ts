@@ -76,17 +76,17 @@ describe('two clusters whose sites have the same name, on one BIG-IP', () => {
       nodes: { 21: '10.245.21.0', 22: '10.245.22.0' },
     };
     const both = [firstCluster, other].reduce((device, cluster) => {
-      const { dangers, changes } = plan(cluster, device);
-      expect({ dangers, deleted: changes.filter(({ action }) => action === 'delete') }).toEqual({
-        dangers: [],
+      const { risks, changes } = plan(cluster, device);
+      expect({ risks, deleted: changes.filter(({ action }) => action === 'delete') }).toEqual({
+        risks: [],
         deleted: [],
       });
       return carriedOut(device, { changes });
     }, emptyDevice);
     expect(both.routes).toHaveLength(4);
     for (const cluster of [firstCluster, other]) {
-      const { changes, dangers, findings } = plan(cluster, both, true);
-      expect({ changes, dangers }).toEqual({ changes: [], dangers: [] });
+      const { changes, risks, findings } = plan(cluster, both, true);
+      expect({ changes, risks }).toEqual({ changes: [], risks: [] });
       const outsideFindings = findings.filter(({ rule }) => rule === 'route-outside-network');
       expect(outsideFindings.map(({ severity }) => severity)).toEqual(['warning', 'warning']);
     }
@@ -155,8 +155,8 @@ describe('a route inside the network, to a subnet that no node has', () => {
   });
 
   it('is kept while pool members behind it are up, with a tmsh command to delete it', () => {
-    const { changes, dangers, findings } = plan(cluster, withMember('up'), true);
-    expect({ changes, dangers }).toEqual({ changes: [], dangers: [] });
+    const { changes, risks, findings } = plan(cluster, withMember('up'), true);
+    expect({ changes, risks }).toEqual({ changes: [], risks: [] });
     expect(findings).toMatchObject([
       {
         ...{ rule: 'route-in-use', severity: 'warning', place: 'bigip-1', object: third?.path },

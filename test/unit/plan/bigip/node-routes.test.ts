@@ -194,9 +194,9 @@ describe('if the self IPs are unknown, the gateway of the route to a Node is', (
 describe('the Nodes of another cluster', () => {
   it('are reported as a disruptive change, even without flannel', () => {
     const calico = parseKubeNode({ ...nodeObject(51), spec: { podCIDR: '10.244.23.0/24' } });
-    const { dangers, rules } = plan([calico], CONFIGURED_DEVICE);
+    const { risks, rules } = plan([calico], CONFIGURED_DEVICE);
     expect(rules).toContain('warning other-cluster');
-    expect(dangers).toContainEqual(expect.stringContaining('another cluster'));
+    expect(risks).toContainEqual(expect.stringContaining('another cluster'));
   });
 
   it('are not suspected where a Node has lost its annotations', () => {

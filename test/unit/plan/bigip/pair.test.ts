@@ -8,9 +8,9 @@ import type { ObservedState } from '../../../../src/model/state.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import type { Site } from '../../../../src/site/site.ts';
-import { createBigipTask } from '../../../../src/watch/policy.ts';
 import { read } from '../../doctor/observations.ts';
 import { buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';
+import { decideUnattended } from '../../watch/unattended.ts';
 import { applyDeviceChange, findDestination, findInvalidState } from './refusals.ts';
 import { UNCONFIGURED_DEVICE } from './states.ts';
 
@@ -165,8 +165,8 @@ function applied(world: World, only: string | null = null, cut?: number): World 
 
 /** `watch` looks at each unit by itself. */
 function watched(world: World): World {
-  return NAMES.reduce((current, name, i) => {
-    const { changes } = createBigipTask(planWorld(current, name), current.units[i]?.routes ?? []);
+  return NAMES.reduce((current, name) => {
+    const { changes } = decideUnattended(planWorld(current, name), observeWorld(current));
     return written(current, changes);
   }, world);
 }

@@ -2,8 +2,10 @@ import type { Lease } from '../../../../src/flannel/lease.ts';
 import { filterPodLeases } from '../../../../src/leases/bigip-lease.ts';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import type { Named, SelfIp } from '../../../../src/model/bigip/objects.ts';
+import { listRiskMessages } from '../../../../src/model/risk.ts';
 import { buildDesiredDevice } from '../../../../src/plan/bigip/desired.ts';
 import { assessRisks } from '../../../../src/plan/bigip/risks.ts';
+import { listRouteMoves } from '../../../../src/plan/bigip/route-moves.ts';
 import { planRoutes } from '../../../../src/plan/bigip/routes/routes.ts';
 import { simulateChange } from '../../../../src/plan/bigip/simulate.ts';
 import { type DeviceStep, stepToChange } from '../../../../src/plan/bigip/step.ts';
@@ -89,6 +91,8 @@ export function planFirstBigipRoutes(site: Site, device: DeviceState, leases: re
   const after = planned.steps.length === 0 ? device : stateAfter(device, planned.steps);
   const { findings } = planned;
   const nodes = filterPodLeases(leases, site);
-  const dangers = assessRisks({ bigip, site, nodes, findings, lost: [], before: device, after });
-  return { ...planned, after, dangers };
+  const moves = listRouteMoves(device, after);
+  const impact = { bigip, site, nodes, findings, lost: [], before: device, after, moves };
+  const risks = listRiskMessages(assessRisks(impact));
+  return { ...planned, after, risks };
 }

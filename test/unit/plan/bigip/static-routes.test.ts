@@ -6,6 +6,7 @@ import type { ObservedState } from '../../../../src/model/state.ts';
 import { parseAddress } from '../../../../src/net/address.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
 import { assessRisks } from '../../../../src/plan/bigip/risks.ts';
+import { listRouteMoves } from '../../../../src/plan/bigip/route-moves.ts';
 import { planRoutes } from '../../../../src/plan/bigip/routes/routes.ts';
 import { stepToChange } from '../../../../src/plan/bigip/step.ts';
 import { renderTmshCommands } from '../../../../src/plan/bigip/tmsh.ts';
@@ -93,7 +94,7 @@ describe('static routes', () => {
       'create net route flannel-north-hall-10.244.23.0-24 network 10.244.23.0/24 gw 10.1.10.151 description "flannel-bigip north-hall"',
       'create net route flannel-north-hall-10.244.24.0-24 network 10.244.24.0/24 gw 10.1.10.152 description "flannel-bigip north-hall"',
     ]);
-    expect(plan(CONFIGURED_DEVICE)).toMatchObject({ steps: [], findings: [], dangers: [] });
+    expect(plan(CONFIGURED_DEVICE)).toMatchObject({ steps: [], findings: [], risks: [] });
   });
 
   it('are created for a node with a reservation, but never for a BIG-IP', () => {
@@ -125,12 +126,12 @@ describe('static routes', () => {
   });
 
   it('are deleted for a removed node, and deleting more than half is a disruptive change', () => {
-    const { steps, dangers } = plan(CONFIGURED_DEVICE, { 23: '10.1.10.151' });
-    expect({ steps: steps.map(({ path }) => path), dangers }).toEqual({
+    const { steps, risks } = plan(CONFIGURED_DEVICE, { 23: '10.1.10.151' });
+    expect({ steps: steps.map(({ path }) => path), risks }).toEqual({
       steps: ['/Common/flannel-north-hall-10.244.24.0-24'],
-      dangers: [],
+      risks: [],
     });
-    expect(plan(CONFIGURED_DEVICE, { 25: '10.1.10.153' }).dangers).toHaveLength(1);
+    expect(plan(CONFIGURED_DEVICE, { 25: '10.1.10.153' }).risks).toHaveLength(1);
   });
 
   it('are deleted with a warning that only flanneld may have stopped', () => {
@@ -163,8 +164,8 @@ describe('static routes', () => {
       const member = { pool: '/Common/web', address: '10.244.24.7', monitored };
       const used = { ...CONFIGURED_DEVICE, members: [member] };
       const few = { 23: '10.1.10.151', 25: '10.1.10.153', 26: '10.1.10.154' };
-      expect(plan(used, few).dangers).toEqual([expect.stringContaining('10.244.24.0/24')]);
-      expect(plan(CONFIGURED_DEVICE, few).dangers).toEqual([]);
+      expect(plan(used, few).risks).toEqual([expect.stringContaining('10.244.24.0/24')]);
+      expect(plan(CONFIGURED_DEVICE, few).risks).toEqual([]);
 
       const value = { device: used, unsaved: null };
       const bigips = new Map([['bigip-1', { state: 'read', at: '', value } as const]]);
@@ -379,8 +380,10 @@ describe('routes that the site did not create', () => {
       routes: [route('all', pods, gateway)],
     });
     const riskInput = { bigip, site, nodes: filterPodLeases(leases, site), findings: [], lost: [] };
-    const listRisks = (gateway: string) =>
-      assessRisks({ ...riskInput, before: to(gateway), after: to('10.1.10.23') });
+    const listRisks = (gateway: string) => {
+      const [before, after] = [to(gateway), to('10.1.10.23')];
+      return assessRisks({ ...riskInput, before, after, moves: listRouteMoves(before, after) });
+    };
     expect(listRisks('10.1.10.123')).toEqual([]);
     expect(listRisks('10.1.10.99')).toHaveLength(1);
   });
@@ -390,11 +393,8 @@ describe('routes that the site did not create', () => {
       route(`flannel-old-${n}`, `10.244.${n}.0/24`, '10.1.10.99', 'old'),
     );
     const member = { pool: '/Common/web', address: '10.244.23.7', monitored: null };
-    const { dangers } = planned(
-      { ...UNCONFIGURED_DEVICE, routes: other, members: [member] },
-      'old',
-    );
-    expect(dangers).toEqual([
+    const { risks } = planned({ ...UNCONFIGURED_DEVICE, routes: other, members: [member] }, 'old');
+    expect(risks.map(({ message }) => message)).toEqual([
       expect.stringContaining('the routes of site old to 10.244.30.0/24'),
       expect.stringContaining('10.244.23.7 (from 10.1.10.99 to 10.1.10.23)'),
     ]);

@@ -6,14 +6,11 @@ import type { ObservedState } from '../../../../src/model/state.ts';
 import { buildDevicePlanInput, simulateSteps } from '../../../../src/plan/bigip/plan-device.ts';
 import { buildDeleteSteps } from '../../../../src/plan/bigip/step.ts';
 import { parseKubeNode } from '../../../../src/providers/kubernetes/client.ts';
-import {
-  createBigipTask,
-  dependsOnPoolMembers,
-  planSingleBigip,
-} from '../../../../src/watch/policy.ts';
+import { listSubnetsAwaitingPools, planBigips } from '../../../../src/watch/route-decision.ts';
 import { leaseNode } from '../../../support/kubernetes/nodes.ts';
 import { siteFileHeader } from '../../../support/sites.ts';
 import { NOT_READ, read } from '../../doctor/observations.ts';
+import { decideUnattended } from '../../watch/unattended.ts';
 import { buildEditedSite, planFirstBigipRoutes, UNCONFIGURED_DEVICE } from './states.ts';
 
 const SITE = buildEditedSite(
@@ -64,7 +61,7 @@ function observe(device: DeviceState): ObservedState {
   return { etcd: NOT_READ, nodes: read(NODES), host: NOT_READ, bigips };
 }
 
-const planFor = (device: DeviceState) => planSingleBigip('bigip-1', SITE, observe(device));
+const planFor = (device: DeviceState) => planBigips(['bigip-1'], SITE, observe(device));
 
 describe('a wider route', () => {
   it.each([
@@ -86,8 +83,10 @@ describe('a wider route', () => {
       const plan = planFor(device);
       expect(plan.reach).toMatchObject([{ nodes: 2, now: reachableNow, afterwards: 2 }]);
       expect(plan.findings.some(({ rule }) => rule === 'wider-route')).toBe(isNamed);
-      expect(plan.dangers).toHaveLength(isDisruptive ? 1 : 0);
-      expect(createBigipTask(plan, device.routes).changes.map(({ after }) => after)).toMatchObject([
+      expect(plan.risks).toHaveLength(isDisruptive ? 1 : 0);
+      expect(
+        decideUnattended(plan, observe(device)).changes.map(({ after }) => after),
+      ).toMatchObject([
         ...(isDisruptive ? [] : [{ network: '10.244.23.0/24' }]),
         { network: '10.244.24.0/24' },
       ]);
@@ -99,7 +98,7 @@ describe('a wider route', () => {
     [GATEWAY, 'changes from 10.1.6.34 to 10.1.10.245.'],
     [{ gateway: '10.1.10.1' }, 'stays 10.1.10.245.'],
   ])('is reported with the source address for %j', (route, text) => {
-    expect(planFor(buildDevice(route, { '10.244.23.5': 'up' })).dangers[0]).toContain(text);
+    expect(planFor(buildDevice(route, { '10.244.23.5': 'up' })).risks[0]?.message).toContain(text);
   });
 
   it.each([
@@ -125,21 +124,25 @@ describe('a wider route', () => {
 
   it('ignores members outside the pod subnets and in other route domains', () => {
     const plan = planFor(buildDevice(DEFAULT, { '192.0.2.5': 'up', '10.244.23.5%2': 'up' }));
-    expect(plan).toMatchObject({ dangers: [], reach: [{ now: 0 }] });
+    expect(plan).toMatchObject({ risks: [], reach: [{ now: 0 }] });
   });
 
   it('loses no traffic to a route with the same node as its gateway', () => {
     const plan = planFor(buildDevice({ gateway: '10.1.10.151' }, { '10.244.23.5': 'up' }));
-    expect(plan.dangers).toEqual([]);
+    expect(plan.risks).toEqual([]);
   });
 
   it('makes watch read the pools only while routes are missing', () => {
     const device = buildDevice(DEFAULT, {});
-    expect(dependsOnPoolMembers(planFor(device))).toBe(true);
-    expect(dependsOnPoolMembers(planFor(planFirstBigipRoutes(SITE, device, LEASES).after))).toBe(
-      false,
-    );
-    expect(dependsOnPoolMembers(planFor(UNCONFIGURED_DEVICE))).toBe(false);
+    const listAwaitingPools = (state: DeviceState) => {
+      const unread = { device: state, unsaved: null, poolsUnknownBecause: 'They were not needed.' };
+      const observed = { ...observe(state), bigips: new Map([['bigip-1', read(unread)]]) };
+      const plan = planBigips(['bigip-1'], SITE, observed);
+      return listSubnetsAwaitingPools(decideUnattended(plan, observed));
+    };
+    expect(listAwaitingPools(device)).toEqual(['10.244.23.0/24', '10.244.24.0/24']);
+    expect(listAwaitingPools(planFirstBigipRoutes(SITE, device, LEASES).after)).toEqual([]);
+    expect(listAwaitingPools(UNCONFIGURED_DEVICE)).toEqual([]);
   });
 
   it("is not assumed to work because members are up through the site's own routes", () => {

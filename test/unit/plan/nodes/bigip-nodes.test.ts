@@ -50,7 +50,7 @@ function plan(
     network,
     bigips: [{ ...UNIT, ...extraFields }],
   });
-  const { changes, findings, dangers } = planBigipNodes(
+  const { changes, findings, risks } = planBigipNodes(
     site,
     buildObservedState(nodes, clusterCidr),
     new Set(),
@@ -60,7 +60,7 @@ function plan(
     rules: findings.map(({ rule, severity }) => `${severity} ${rule}`),
     messages: findings.map(({ message }) => message).join(),
     fixes: findings.map(({ fix }) => fix),
-    dangers,
+    risks,
   };
 }
 
@@ -116,7 +116,7 @@ describe('the placeholder Node of a BIG-IP', () => {
   it('is adopted if it was created manually, and its MAC is updated in place', () => {
     expect(plan([machine(11), buildManualNode()])).toMatchObject({
       changes: ['update f5'],
-      dangers: [],
+      risks: [],
     });
   });
 
@@ -128,10 +128,10 @@ describe('the placeholder Node of a BIG-IP', () => {
 
   it('is recreated if it has no podCIDR, because flanneld misses one that is added later', () => {
     const none = { name: 'bigip-1', podCIDR: null, podCIDRs: [], annotations: {} };
-    const { changes, dangers } = plan([machine(11), buildManualNode(none)]);
-    expect({ changes, dangers }).toEqual({
+    const { changes, risks } = plan([machine(11), buildManualNode(none)]);
+    expect({ changes, risks }).toEqual({
       changes: ['delete bigip-1', 'create bigip-1'],
-      dangers: [],
+      risks: [],
     });
   });
 
@@ -220,10 +220,10 @@ describe('the placeholder Node of a BIG-IP', () => {
   );
 
   it('is recreated for a different subnet, which is a disruptive change', () => {
-    const { changes, dangers } = plan([machine(11), buildManualNode()], {
+    const { changes, risks } = plan([machine(11), buildManualNode()], {
       subnet: '10.244.100.0/24',
     });
     expect(changes).toEqual(['delete f5', 'create bigip-1']);
-    expect(dangers).toHaveLength(1);
+    expect(risks).toHaveLength(1);
   });
 });

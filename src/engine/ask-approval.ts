@@ -1,0 +1,68 @@
+import { CliError, EXIT } from '../model/errors.ts';
+import { listRiskMessages, type Risk } from '../model/risk.ts';
+import { formatRiskSentence } from '../output/plan/plan-text.ts';
+import type { Runtime } from '../output/runtime.ts';
+import { askConfirmation, askTypedConfirmation } from '../output/terminal/ask.ts';
+import type { Approval } from '../plan/gate/approval.ts';
+import { formatShellOption } from '../util/shell-quote.ts';
+
+export interface ApprovalFlags {
+  readonly yes?: boolean | undefined;
+  readonly confirm?: string | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface ApprovalRequest {
+  /** The risks because of which the gate would withhold the plan from `--yes`. */
+  readonly risks: readonly Risk[];
+  /** The first line of the plan, which the prompt repeats. */
+  readonly heading: string;
+  /** The value that `--confirm` requires. */
+  readonly confirmation: string;
+  /** True if the user sees the plan directly above an error, which then need not repeat the risks. */
+  readonly isPlanVisible: boolean;
+}
+
+/** Returns whether the flags answer the question, so that the user is not prompted. */
+export function skipsPrompt({ yes, confirm, dryRun }: ApprovalFlags): boolean {
+  return yes === true || confirm !== undefined || dryRun === true;
+}
+
+/**
+ * Obtains the user's approval through `--yes`, `--confirm NAME` or a prompt. For a plan with risks, `--yes` is not enough.
+ * A dry run needs no approval, but its flags are still checked.
+ *
+ * @returns null if the user declines
+ * @throws CliError (exit 64) if the flags are insufficient or wrong, or prompting is impossible
+ */
+export async function obtainApproval(
+  { risks, heading, confirmation, isPlanVisible }: ApprovalRequest,
+  { yes, confirm, dryRun }: ApprovalFlags,
+  runtime: Runtime,
+): Promise<Approval | null> {
+  if (confirm !== undefined && confirm !== confirmation) {
+    const message = `--confirm ${confirm} does not match this site. The expected value is ${confirmation}.`;
+    throw new CliError(message, { exit: EXIT.usage });
+  }
+  if (confirm !== undefined) return { level: 'confirm' };
+
+  if (risks.length === 0) {
+    const question = `${heading}\nApply these changes?`;
+    const isApproved =
+      yes || dryRun || (await askConfirmation(runtime, question, 'Pass --yes to confirm.'));
+    return isApproved ? { level: 'yes' } : null;
+  }
+
+  const confirmHint = `Pass ${formatShellOption('confirm', confirmation)} to proceed.`;
+  const impact = listRiskMessages(risks).map(formatRiskSentence).join(' ');
+  if (yes) {
+    const refusal = 'The plan contains a disruptive change, so --yes is not sufficient.';
+    const message = isPlanVisible ? refusal : `${refusal} ${impact}`;
+    throw new CliError(message, { exit: EXIT.usage, fix: confirmHint });
+  }
+
+  const warning = `${heading}\nThe plan contains a disruptive change. ${impact}\nType ${confirmation} to continue:`;
+  const isConfirmed =
+    dryRun || (await askTypedConfirmation(runtime, warning, confirmation, confirmHint));
+  return isConfirmed ? { level: 'confirm' } : null;
+}

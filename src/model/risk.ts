@@ -1,0 +1,66 @@
+/** Risks are the ways in which a plan could disrupt traffic. The safety gate (`plan/gate/`) decides which of them may be taken. */
+
+/** Identifies a kind of risk. The log of `watch` contains these ids, so they must not change. */
+export type RiskId =
+  // On a BIG-IP:
+  | 'pods-unreachable'
+  | 'members-redirected'
+  | 'most-routes-redirected'
+  | 'route-in-use'
+  | 'most-routes-deleted'
+  | 'most-fdb-records-deleted'
+  | 'former-site-routes-deleted'
+  | 'foreign-routes-adopted'
+  | 'other-cluster'
+  | 'wider-route-in-use'
+  | 'wider-route-unmonitored'
+  | 'dynamic-route-overridden'
+  // In etcd and on Nodes:
+  | 'node-subnets-change'
+  | 'tunnel-settings-change'
+  | 'other-prefix'
+  | 'reservation-pruned'
+  | 'invalid-key-deleted'
+  | 'node-lease-deleted'
+  | 'lease-reclaimed'
+  | 'bigip-node-recreated'
+  // The information that is needed to rule out another risk is missing:
+  | 'pools-unknown'
+  | 'leases-unknown'
+  | 'routes-unknown'
+  | 'peer-unknown'
+  // A saved plan stores only the text of its risks:
+  | 'saved-with-plan';
+
+export interface Risk {
+  readonly id: RiskId;
+  /** The provider's name: `etcd`, `nodes` or the name of a BIG-IP. */
+  readonly place: string;
+  /**
+   * The objects concerned, in the format of `Change.object`. On a BIG-IP, a pod subnet in plain CIDR notation stands for
+   * the routes, ARP entries and FDB records that lead to it. An empty list stands for every object of the provider.
+   */
+  readonly objects: readonly string[];
+  /** Describes the possible disruption in complete sentences. It is only displayed, and never compared. */
+  readonly message: string;
+}
+
+/** Lists the texts of risks without repetitions, for display and for the field `dangers` of stored formats. */
+export function listRiskMessages(risks: readonly Risk[]): string[] {
+  return [...new Set(risks.map(({ message }) => message))];
+}
+
+/** Converts the field `dangers` of a saved plan into risks. The plan does not record their providers or objects. */
+export function toSavedRisks(messages: readonly string[]): Risk[] {
+  return messages.map((message) => ({ id: 'saved-with-plan', place: '', objects: [], message }));
+}
+
+/** Returns whether a risk adds nothing to `knownRisks`, because one of them is of the same kind and concerns all of its objects. */
+export function isKnownRisk({ id, place, objects }: Risk, knownRisks: readonly Risk[]): boolean {
+  return knownRisks.some((known) => {
+    if (known.id !== id || known.place !== place) return false;
+    if (known.objects.length === 0) return true;
+    const knownObjects = new Set(known.objects);
+    return objects.length > 0 && objects.every((object) => knownObjects.has(object));
+  });
+}

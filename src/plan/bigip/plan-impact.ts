@@ -1,0 +1,27 @@
+import type { Lease } from '../../flannel/lease.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import type { Finding } from '../../model/finding.ts';
+import type { Risk } from '../../model/risk.ts';
+import type { BigIp, Site } from '../../site/site.ts';
+import type { Reachability } from './reachability.ts';
+import type { RouteMove } from './route-moves.ts';
+import type { CoveredSubnet } from './wider-routes.ts';
+
+/** The state of a BIG-IP before and after a plan, with the context that is needed to assess the difference. */
+export interface PlanImpact {
+  readonly bigip: BigIp;
+  readonly site: Site;
+  /** The leases of the hosts that run pods. The leases of BIG-IPs are excluded. */
+  readonly nodes: readonly Lease[];
+  readonly before: DeviceState;
+  readonly after: DeviceState;
+  readonly findings: readonly Finding[];
+  /** The pod subnets that the plan makes unreachable, in any address family. */
+  readonly lost: readonly Reachability[];
+  /** The pod subnets whose packets follow a wider route before the plan. `assessTakeovers` reports their risks. */
+  readonly coveredSubnets?: readonly CoveredSubnet[];
+  readonly moves: readonly RouteMove[];
+}
+
+/** A risk on the BIG-IP of a `PlanImpact`. */
+export type BigipRisk = Omit<Risk, 'place'>;

@@ -1,0 +1,145 @@
+// The risks of sending a subnet's traffic somewhere else. The leases may be wrong, for example after Kubernetes was restored
+// from a snapshot, so a plan that matches them can still take traffic away from the node that runs the pods.
+
+import type { Lease } from '../../flannel/lease.ts';
+import {
+  isDefaultRoute,
+  parseBigipSubnet,
+  toPlainAddress,
+  toPlainSubnet,
+} from '../../model/bigip/addresses.ts';
+import {
+  type DeviceState,
+  listRoutingProtocols,
+  scopeToRouteDomain,
+} from '../../model/bigip/device-state.ts';
+import type { StaticRoute } from '../../model/bigip/objects.ts';
+import { type Address, addressToString, parseAddress } from '../../net/address.ts';
+import { groupBy } from '../../util/group-by.ts';
+import { truncatedList } from '../../util/wording.ts';
+import { resolveDeviceNames } from './desired.ts';
+import { ForwardingTable } from './forwarding-table.ts';
+import type { BigipRisk, PlanImpact } from './plan-impact.ts';
+import { classifyNewRoutes } from './route-moves.ts';
+import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
+import { formatOwnerTag, listOwnedRoutes } from './routes/ownership.ts';
+import { resolveRouteNodeAddress } from './routes/route-findings.ts';
+import { findNetworksWithMembers } from './routes/route-steps.ts';
+
+/**
+ * Reports pool members whose traffic would go to a different node after the plan. If a member is
+ * up, its current route is known to work. A member without a monitor proves nothing, so it is
+ * reported only if its current route is not one of the site's own.
+ */
+export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
+  const { bigip, site, nodes, before, after, coveredSubnets = [] } = impact;
+  const membersBehindWiderRoutes = new Set(coveredSubnets.flatMap(({ members }) => members));
+  const isSameNode = createSameNodeTest(nodes);
+
+  const { routeDomain } = resolveDeviceNames(bigip);
+  const lookupBefore = createNodeLookup(before, routeDomain);
+  const lookupAfter = createNodeLookup(after, routeDomain);
+  const redirected = scopeToRouteDomain(before, routeDomain).members.flatMap((member) => {
+    if (membersBehindWiderRoutes.has(member)) return [];
+    const address =
+      member.monitored === 'down' ? null : parseAddress(toPlainAddress(member.address));
+    const oldTarget = address && lookupBefore(address);
+    const newTarget = address && lookupAfter(address);
+    if (!oldTarget || !newTarget || isSameNode(oldTarget.node, newTarget.node)) return [];
+    if (oldTarget.route.description === formatOwnerTag(site) && member.monitored === null)
+      return [];
+    return {
+      subnet: toPlainSubnet(chooseMoreSpecific(oldTarget.route, newTarget.route).network),
+      text: `${toPlainAddress(member.address)} (from ${oldTarget.node} to ${newTarget.node})`,
+    };
+  });
+  if (redirected.length === 0) return [];
+
+  const message = `${bigip.name} would redirect traffic for active pool members to a different node: ${truncatedList(redirected.map(({ text }) => text))}.`;
+  const objects = [...new Set(redirected.map(({ subnet }) => subnet))];
+  return [{ id: 'members-redirected', objects, message }];
+}
+
+/**
+ * Reports a plan that points most of the site's routes at other nodes, which is how another cluster with the same cluster CIDR
+ * looks. The risk includes the routes that the plan creates or deletes. They come from the same doubtful leases, and writing
+ * them would change the proportion that this check measures.
+ */
+export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
+  const { bigip, site, nodes, before, moves } = impact;
+  const isSameNode = createSameNodeTest(nodes);
+  const redirectedNetworks = new Set(
+    moves
+      .filter(({ from, to }) => from !== null && to !== null && !isSameNode(from, to))
+      .map(({ network }) => network),
+  );
+  if (redirectedNetworks.size < 2) return [];
+
+  // Each address family is assessed separately, so that one dual-stack node does not count twice.
+  const routesByFamily = groupBy(
+    listOwnedRoutes(before, site),
+    ({ network }) => parseBigipSubnet(network)?.family,
+  );
+  return [...routesByFamily.values()].flatMap((routes): BigipRisk[] => {
+    const networks = routes.map(({ network }) => network);
+    const redirected = networks.filter((network) => redirectedNetworks.has(network));
+    if (redirected.length < 2 || redirected.length * 2 <= routes.length) return [];
+
+    const message = `${bigip.name} would point ${redirected.length} of its ${routes.length} routes at different nodes: ${truncatedList(redirected)}. If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
+    const objects = moves.map(({ network }) => toPlainSubnet(network));
+    return [{ id: 'most-routes-redirected', objects, message }];
+  });
+}
+
+/** Reports new routes to pool members that are up without any static route, if a routing protocol can explain that. */
+export function assessOverriddenProtocol({ bigip, before, moves }: PlanImpact): BigipRisk[] {
+  const { routeDomain } = resolveDeviceNames(bigip);
+  const protocols = listRoutingProtocols(before, routeDomain);
+  if (protocols?.length === 0) return [];
+
+  const { uncovered } = classifyNewRoutes(moves, before, routeDomain);
+  const networksInUse = findNetworksWithMembers(
+    before.members.filter(({ monitored }) => monitored === 'up'),
+    new Set(uncovered),
+  );
+  const subnets = uncovered.filter((network) => networksInUse.has(network)).map(toPlainSubnet);
+  if (subnets.length === 0) return [];
+
+  const source = protocols ? protocols.join(' or ') : 'a routing protocol';
+  const message = `Pool members in ${truncatedList(subnets)} are up without a static route, so ${bigip.name} probably reaches them through ${source}. The new static routes would override that path.`;
+  return [{ id: 'dynamic-route-overridden', objects: subnets, message }];
+}
+
+/** Creates a function that tests whether two addresses belong to the same node. A node may have several addresses. */
+function createSameNodeTest(nodes: readonly Lease[]): (a: string, b: string) => boolean {
+  const nodeByAddress = new Map(
+    nodes.flatMap((lease) =>
+      ([4, 6] as const)
+        .flatMap((family) => listLeaseNodeAddresses(lease, family))
+        .map((address) => [addressToString(address), lease.object]),
+    ),
+  );
+  return (a, b) =>
+    a === b || (nodeByAddress.has(a) && nodeByAddress.get(a) === nodeByAddress.get(b));
+}
+
+/** Creates a function that returns the route that a pod's traffic follows, with the address of its node. The result is null without a route. */
+function createNodeLookup(device: DeviceState, routeDomain: number) {
+  const table = new ForwardingTable(device, routeDomain);
+  // Resolving a route searches the ARP entries, of which CIS has one per pod, so the result is cached.
+  const nodeByRoute = new Map<object, string>();
+  return (address: Address) => {
+    const entry = table.lookup(address);
+    if (entry?.kind !== 'route' || !entry.object.gateway) return null;
+    const route = entry.object;
+    if (isDefaultRoute(route.network)) return null;
+    const node = nodeByRoute.get(route) ?? resolveRouteNodeAddress(route, device);
+    nodeByRoute.set(route, node);
+    return { node, route };
+  };
+}
+
+function chooseMoreSpecific(first: StaticRoute, second: StaticRoute): StaticRoute {
+  const getPrefixLength = ({ network }: StaticRoute) => parseBigipSubnet(network)?.length ?? 0;
+  return getPrefixLength(second) > getPrefixLength(first) ? second : first;
+}

@@ -1,0 +1,94 @@
+// Compares the node to which each route leads before and after a plan. The comparison needs neither the leases nor the pools,
+// so it also shows which changes cannot be assessed while those are unknown.
+
+import {
+  isAddressInSubnet,
+  parseBigipSubnet,
+  toPlainAddress,
+} from '../../model/bigip/addresses.ts';
+import { type DeviceState, listTunnelSelfIps } from '../../model/bigip/device-state.ts';
+import type { StaticRoute } from '../../model/bigip/objects.ts';
+import { ForwardingTable } from './forwarding-table.ts';
+
+/** A network whose route is created, deleted, or pointed at another node. */
+export interface RouteMove {
+  /** The destination in BIG-IP notation. */
+  readonly network: string;
+  /** Where the network's own route leads before the plan. Null if there is no such route, or if it leads nowhere. */
+  readonly from: string | null;
+  readonly to: string | null;
+  /** True if the network has no route of its own before the plan. */
+  readonly isNew: boolean;
+}
+
+/** Lists the networks whose route leads somewhere else after a plan. */
+export function listRouteMoves(before: DeviceState, after: DeviceState): RouteMove[] {
+  const indexTargets = (device: DeviceState) => {
+    const findTarget = createRouteTargetLookup(device);
+    return new Map(device.routes.map((route) => [route.network, findTarget(route)]));
+  };
+  const oldTargets = indexTargets(before);
+  const newTargets = indexTargets(after);
+
+  return [...new Set([...oldTargets.keys(), ...newTargets.keys()])].flatMap((network) => {
+    const from = oldTargets.get(network) ?? null;
+    const to = newTargets.get(network) ?? null;
+    return from === to ? [] : { network, from, to, isNew: !oldTargets.has(network) };
+  });
+}
+
+/**
+ * Creates a function that returns where a route leads: the address of a node or router, or the path of an interface or pool.
+ * The result is null for a blackhole, and for a route through the tunnel whose ARP entry or FDB record is missing.
+ */
+export function createRouteTargetLookup(
+  device: DeviceState,
+): (route: StaticRoute) => string | null {
+  const macByAddress = new Map(device.arp.map((entry) => [entry.ipAddress, entry.macAddress]));
+  const endpointByMac = new Map(device.fdb.map(({ mac, endpoint }) => [mac, endpoint]));
+  const tunnelNetworks = listTunnelSelfIps(device).map(({ address }) => parseBigipSubnet(address));
+
+  return ({ gateway, interface: interfacePath, pool }) => {
+    if (gateway === null) return interfacePath ?? pool ?? null;
+    const isInTunnel = tunnelNetworks.some((network) => isAddressInSubnet(gateway, network));
+    if (!isInTunnel) return toPlainAddress(gateway);
+    const endpoint = endpointByMac.get(macByAddress.get(gateway) ?? '');
+    return endpoint === undefined ? null : toPlainAddress(endpoint);
+  };
+}
+
+/** The networks that get a route of their own, by what happened to their traffic until then. */
+interface NewRoutes {
+  /** A wider route has been sending some of the traffic elsewhere. */
+  readonly covered: readonly string[];
+  /** No static route or self IP has matched the traffic. */
+  readonly uncovered: readonly string[];
+}
+
+export function classifyNewRoutes(
+  moves: readonly RouteMove[],
+  before: DeviceState,
+  routeDomain: number,
+): NewRoutes {
+  const covered: string[] = [];
+  const uncovered: string[] = [];
+  const creations = moves.filter(({ isNew }) => isNew);
+  if (creations.length === 0) return { covered, uncovered };
+
+  const table = new ForwardingTable(before, routeDomain);
+  const findTarget = createRouteTargetLookup(before);
+  // A route into the site's own tunnel reaches the same nodes as the new route.
+  const harmlessTargets = [null, before.tunnel?.path];
+  for (const { network, to } of creations) {
+    const subnet = parseBigipSubnet(network);
+    const addresses = subnet ? table.sampleAddresses(subnet) : [];
+    const entries = addresses.map((address) => table.lookup(address));
+    const leadsElsewhere = entries.some(
+      (entry) =>
+        entry?.kind === 'route' && ![...harmlessTargets, to].includes(findTarget(entry.object)),
+    );
+    if (leadsElsewhere) covered.push(network);
+    else if (entries.includes(undefined)) uncovered.push(network);
+  }
+  return { covered, uncovered };
+}

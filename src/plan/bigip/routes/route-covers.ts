@@ -1,0 +1,87 @@
+// While a route is recreated, two temporary routes "cover" it, and afterwards the new route covers them. Each deletion is safe
+// only while its cover exists, but a BIG-IP that reloads its saved configuration loses the cover without notice.
+
+import { getParentFolder } from '../../../model/bigip/full-paths.ts';
+import { LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
+import { type Change, isDeviceChange } from '../../../model/change.ts';
+import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
+import { type DeviceRoute, findEnclosingNetwork, splitNetworkInHalf } from './route-steps.ts';
+
+/** The routes that must exist on one BIG-IP before a route is deleted. */
+export interface RouteCover {
+  readonly bigip: string;
+  readonly routes: readonly DeviceRoute[];
+}
+
+/** Tracks the routes that each BIG-IP should have while a plan is being written. */
+export class ExpectedRoutes {
+  readonly #routesByBigip = new Map<string, RouteIndex>();
+
+  constructor(readonly observed: ObservedState) {}
+
+  /** Accounts for a change that has been written. */
+  record(change: Change): void {
+    if (!isDeviceChange(change, 'route')) return;
+    const { place, object: path, after } = change;
+    const { byPath, byNetwork } = this.getIndex(place);
+    const previous = byPath.get(path);
+    if (previous) byNetwork.delete(previous.network);
+    byPath.delete(path);
+    if (after === null) return;
+
+    const route = { ...previous, ...after, path } as DeviceRoute;
+    byPath.set(path, route);
+    byNetwork.set(route.network, route);
+  }
+
+  /** Lists the routes that will carry the traffic of the route that a change deletes. Returns none for any other change. */
+  listCovers(change: Change): RouteCover[] {
+    if (!isDeviceChange(change, 'route') || change.action !== 'delete') return [];
+    const { place, object: path, before, needs = [] } = change;
+    const network = String(before?.['network']);
+    const halves = splitNetworkInHalf(network);
+
+    // ConfigSync may copy the deletion to the HA peer, which then needs its own temporary routes.
+    const peers =
+      getParentFolder(path) === LOCAL_FOLDER
+        ? []
+        : needs.filter((name) => this.observed.bigips.has(name));
+    return [
+      {
+        bigip: place,
+        routes: [...this.findRoutes(place, halves), ...this.findParent(place, network)],
+      },
+      ...peers.map((bigip) => ({ bigip, routes: this.findRoutes(bigip, halves) })),
+    ].filter(({ routes }) => routes.length > 0);
+  }
+
+  private findRoutes(bigipName: string, networks: readonly string[]): DeviceRoute[] {
+    return networks.flatMap((network) => this.getIndex(bigipName).byNetwork.get(network) ?? []);
+  }
+
+  /** Finds the route of whose network the given network is one half. */
+  private findParent(bigipName: string, network: string): DeviceRoute[] {
+    const parent = findEnclosingNetwork({ network }, this.getIndex(bigipName).byNetwork);
+    const isHalf = parent !== null && splitNetworkInHalf(parent).includes(network);
+    return isHalf ? this.findRoutes(bigipName, [parent]) : [];
+  }
+
+  private getIndex(bigipName: string): RouteIndex {
+    const index = this.#routesByBigip.get(bigipName) ?? indexRoutes(this.observed, bigipName);
+    this.#routesByBigip.set(bigipName, index);
+    return index;
+  }
+}
+
+interface RouteIndex {
+  readonly byPath: Map<string, DeviceRoute>;
+  readonly byNetwork: Map<string, DeviceRoute>;
+}
+
+function indexRoutes(observed: ObservedState, bigipName: string): RouteIndex {
+  const routes = getObservedDevice(observed, bigipName)?.routes ?? [];
+  return {
+    byPath: new Map(routes.map((route) => [route.path, route])),
+    byNetwork: new Map(routes.map((route) => [route.network, route])),
+  };
+}

@@ -1,0 +1,75 @@
+// The risks of a plan are assessed with the leases and the pool members. If either is unknown, a change that could divert
+// traffic is a risk in itself. A route that only adds a path needs neither.
+
+import { toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { listRoutingProtocols } from '../../model/bigip/device-state.ts';
+import type { Change } from '../../model/change.ts';
+import type { Risk } from '../../model/risk.ts';
+import { truncatedList } from '../../util/wording.ts';
+import type { DevicePlanInput } from '../options.ts';
+import { resolveDeviceNames } from './desired.ts';
+import { classifyNewRoutes, type RouteMove } from './route-moves.ts';
+
+/** Reports the changes on a BIG-IP whose risks cannot be assessed, because the leases or the pools are unknown. */
+export function assessUnknowns(
+  input: DevicePlanInput,
+  changes: readonly Change[],
+  moves: readonly RouteMove[],
+): Risk[] {
+  return [...assessUnknownLeases(input, changes, moves), ...assessUnknownPools(input, moves)];
+}
+
+function assessUnknownPools(input: DevicePlanInput, moves: readonly RouteMove[]): Risk[] {
+  const { bigip, poolsUnknownBecause } = input;
+  if (poolsUnknownBecause === undefined) return [];
+  const subnets = [...listDivertedSubnets(moves), ...listOverriddenSubnets(input, moves)];
+  if (subnets.length === 0) return [];
+
+  const message = `The pools of ${bigip.name} were not read, so it is unknown whether changing the routes to ${truncatedList(subnets)} would interrupt live traffic. ${poolsUnknownBecause}`;
+  return [{ id: 'pools-unknown', place: bigip.name, objects: subnets, message }];
+}
+
+function assessUnknownLeases(
+  input: DevicePlanInput,
+  changes: readonly Change[],
+  moves: readonly RouteMove[],
+): Risk[] {
+  const { bigip, leases, areLeasesUnknown } = input;
+  if (!areLeasesUnknown) return [];
+  const risk = { id: 'leases-unknown', place: bigip.name } as const;
+
+  // The last known leases are good enough to restore a missing route, but not to change an existing one.
+  if (leases !== null) {
+    const subnets = listDivertedSubnets(moves);
+    const message = `The known pod subnets may be outdated, so the current routes to ${truncatedList(subnets)} on ${bigip.name} may be correct.`;
+    return subnets.length > 0 ? [{ ...risk, objects: subnets, message }] : [];
+  }
+
+  const mayDisrupt =
+    changes.some(altersExistingPath) || listOverriddenSubnets(input, moves).length > 0;
+  const message = `The pod subnets could not be read, so it is unknown whether ${bigip.name} would still reach all pods after these changes.`;
+  return mayDisrupt ? [{ ...risk, objects: [], message }] : [];
+}
+
+/** Lists the subnets whose route currently leads somewhere, and would lead elsewhere or be deleted. */
+function listDivertedSubnets(moves: readonly RouteMove[]): string[] {
+  return moves.filter(({ from }) => from !== null).map(({ network }) => toPlainSubnet(network));
+}
+
+/** Lists the subnets whose new route could take traffic from a wider route or from a routing protocol. */
+function listOverriddenSubnets(
+  { bigip, device }: DevicePlanInput,
+  moves: readonly RouteMove[],
+): string[] {
+  const { routeDomain } = resolveDeviceNames(bigip);
+  const { covered, uncovered } = classifyNewRoutes(moves, device, routeDomain);
+  const mayRunProtocol = listRoutingProtocols(device, routeDomain)?.length !== 0;
+  return [...covered, ...(mayRunProtocol ? uncovered : [])].map(toPlainSubnet);
+}
+
+/** Returns whether a change deletes or alters an object that packets to pods may pass through. */
+function altersExistingPath(change: Change): boolean {
+  if (change.kind !== 'device' || change.action === 'create') return false;
+  if (change.target === 'self-ip') return change.after === null || 'address' in change.after;
+  return ['route', 'arp-entry', 'fdb-record', 'fdb', 'tunnel'].includes(change.target);
+}

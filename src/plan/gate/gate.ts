@@ -1,0 +1,142 @@
+// The safety gate. Every write of every command and reconciler passes through `decideWrites`, and the engine accepts no other
+// list of changes. docs/architecture.md states the rules.
+
+import type { Change, Plan } from '../../model/change.ts';
+import { isBlocking } from '../../model/finding.ts';
+import type { Risk } from '../../model/risk.ts';
+import { listFailedProviders, type ObservedState } from '../../model/state.ts';
+import { findKnownHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '../bigip/ha-pair.ts';
+import type { Approval, UnattendedApproval } from './approval.ts';
+import { mapChangesToSubnets, selectOverlappingSubnets } from './change-subnets.ts';
+import { createExceptionTest } from './exceptions.ts';
+import { selectUnattendedChanges } from './unattended-changes.ts';
+
+declare const passedTheGate: unique symbol;
+
+/** Changes that the gate has approved, in the order of the writes. Only this file can create the type. */
+export type ApprovedChanges = readonly Change[] & { readonly [passedTheGate]: true };
+
+const markApproved = (changes: readonly Change[]) => changes as ApprovedChanges;
+
+export const NO_CHANGES = markApproved([]);
+
+/** The changes that are not written because of one risk. */
+export interface Withholding {
+  readonly risk: Risk;
+  readonly changes: readonly Change[];
+  /** The pod subnets that those changes concern, or their objects if they concern no subnet. */
+  readonly objects: readonly string[];
+}
+
+export interface WriteDecision {
+  /** The plan with all of its changes in the order of the writes. The other fields refer to these changes. */
+  readonly plan: Plan;
+  readonly changes: ApprovedChanges;
+  readonly withheld: readonly Withholding[];
+}
+
+/**
+ * Decides which changes of a plan may be written, and in which order.
+ *
+ * @param readOnlyProviders the names of the providers that cannot write, such as a dump of etcd
+ */
+export function decideWrites(
+  proposedPlan: Plan,
+  observed: ObservedState,
+  approval: Approval,
+  readOnlyProviders: readonly string[] = [],
+): WriteDecision {
+  const blockedProviders = new Set([
+    ...proposedPlan.findings.filter(isBlocking).map(({ place = '' }) => place),
+    ...listFailedProviders(observed),
+    ...[...observed.bigips.keys()].filter((name) => mayHaveUnreadStandby(name, observed)),
+    ...readOnlyProviders,
+  ]);
+  const isBlocked = (providerName: string) => blockedProviders.has(providerName);
+  const plan = { ...proposedPlan, changes: orderWrites(proposedPlan.changes, observed, isBlocked) };
+
+  const requested =
+    approval.level === 'unattended'
+      ? selectUnattendedChanges(plan.changes, observed, approval)
+      : plan.changes;
+  const writable = requested.filter(({ place, needs = [] }) => ![place, ...needs].some(isBlocked));
+
+  const withheld = withholdRisks(writable, plan, observed, approval);
+  const withheldChanges = new Set(withheld.flatMap(({ changes }) => changes));
+  const changes = writable.filter((change) => !withheldChanges.has(change));
+  return { plan, changes: markApproved(changes), withheld };
+}
+
+/** Orders each uninterrupted sequence of BIG-IP changes. The writes to etcd and to Nodes keep their positions between them. */
+function orderWrites(
+  changes: readonly Change[],
+  observed: ObservedState,
+  isBlocked: (providerName: string) => boolean,
+): readonly Change[] {
+  const sequences: Change[][] = [];
+  for (const change of changes) {
+    const lastSequence = sequences.at(-1);
+    const continuesSequence = change.kind === 'device' && lastSequence?.[0]?.kind === 'device';
+    if (continuesSequence) lastSequence.push(change);
+    else sequences.push([change]);
+  }
+  return sequences.flatMap((sequence) =>
+    sequence[0]?.kind === 'device' ? orderStandbyFirst(sequence, observed, isBlocked) : sequence,
+  );
+}
+
+function withholdRisks(
+  changes: readonly Change[],
+  plan: Plan,
+  observed: ObservedState,
+  approval: Approval,
+): Withholding[] {
+  if (changes.length === 0 || plan.risks.length === 0) return [];
+  switch (approval.level) {
+    case 'confirm':
+      return [];
+    // A user reviews a plan as a whole, so no part of it is written without confirmation.
+    case 'yes':
+      return plan.risks.map((risk) => ({ risk, changes, objects: risk.objects }));
+    case 'unattended':
+      return withholdObjectsAtRisk(changes, plan, observed, approval);
+  }
+}
+
+/** Withholds only the changes that each risk concerns, unless an exception allows them. */
+function withholdObjectsAtRisk(
+  changes: readonly Change[],
+  plan: Plan,
+  observed: ObservedState,
+  { facts = [] }: UnattendedApproval,
+): Withholding[] {
+  const subnetsByChange = mapChangesToSubnets(plan.changes, observed);
+  const listSubnets = (change: Change) => subnetsByChange.get(change) ?? [];
+  const changedSubnets = new Set(changes.flatMap(listSubnets));
+  const isExcepted = createExceptionTest(facts);
+
+  return plan.risks.flatMap((risk) => {
+    const objects = new Set(risk.objects);
+    const subnetsAtRisk = selectOverlappingSubnets(changedSubnets, objects);
+    const isAtRisk = (change: Change) =>
+      objects.size === 0 ||
+      objects.has(change.object) ||
+      listSubnets(change).some((subnet) => subnetsAtRisk.has(subnet));
+
+    // What one unit's monitors prove also holds for its peer, and ConfigSync may copy a change. A peer that merely lacks
+    // an object loses nothing by getting it.
+    const peers = findKnownHaPeers(risk.place, observed);
+    const isOnProvider = ({ place, action }: Change) =>
+      place === risk.place || (peers.includes(place) && action !== 'create');
+
+    const withheld = changes.filter(
+      (change) =>
+        isOnProvider(change) && isAtRisk(change) && !isExcepted(risk, listSubnets(change)),
+    );
+    if (withheld.length === 0) return [];
+    const names = withheld.flatMap((change) =>
+      listSubnets(change).length > 0 ? listSubnets(change) : change.object,
+    );
+    return { risk, changes: withheld, objects: [...new Set(names)] };
+  });
+}

@@ -1,0 +1,229 @@
+import { advise, citeCommand } from '../model/advice.ts';
+import type { PoolMember } from '../model/bigip/objects.ts';
+import { EMPTY_PLAN } from '../model/change.ts';
+import { CliError } from '../model/errors.ts';
+import type { ObservedBigip, ReadResult } from '../model/state.ts';
+import { stepsToChanges } from '../plan/bigip/step.ts';
+import { decideWrites } from '../plan/gate/gate.ts';
+import { DeviceError } from '../providers/bigip/errors.ts';
+import type { BigipProvider } from '../providers/bigip/provider.ts';
+import type { Condition } from './log.ts';
+import { hasRecentPageVisitor } from './service.ts';
+import {
+  attemptRead,
+  RESYNC_INTERVAL_MS,
+  RETRY_INTERVAL_MS,
+  type Reconciler,
+  type RoundResult,
+  type WatchSession,
+} from './session.ts';
+
+const SAVE_INTERVAL_MS = 60_000;
+
+/** These checks of `doctor` need pool members, which are read only while a user views the status page or a change depends on them. */
+const CHECKS_NEEDING_POOLS = ['bigip-pools', 'bigip-self-ip'];
+
+const POOLS_NOT_REQUESTED = 'They are read before the change is made.';
+
+/**
+ * Holds the session's connection to one BIG-IP. It polls the BIG-IP every minute, because a reboot or a recreated tunnel
+ * produces no event, and saves its configuration after `watch` has changed it.
+ */
+export class BigipPoller implements Reconciler {
+  readonly name: string;
+  /** True while a change is withheld because of the pool members, so that each poll reads them too. */
+  isPoolPollNeeded = false;
+  /** The monotonic time at which the last read of the BIG-IP's configuration began. */
+  lastReadAt = Number.NEGATIVE_INFINITY;
+  #lastPollAt = Number.NEGATIVE_INFINITY;
+  #pollIntervalMs = RESYNC_INTERVAL_MS;
+  #didLastPollIncludePools = false;
+  /** The BIG-IP without its pools. It is null until the first read has finished. */
+  #configuration: ReadResult<ObservedBigip> | null = null;
+  /** The pool members as last read, or a sentence that explains why they are unknown. */
+  #members: readonly PoolMember[] | string = POOLS_NOT_REQUESTED;
+  #lastSaveAt = Number.NEGATIVE_INFINITY;
+  /** The errors from the last attempt to save the BIG-IP's configuration. They are reported until the next attempt. */
+  #saveConditions: readonly Condition[] = [];
+  #lastOperation: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    readonly session: WatchSession,
+    readonly provider: BigipProvider,
+  ) {
+    this.name = provider.name;
+    session.service.unsavedChanges.load(provider, session.watched.site);
+  }
+
+  round(): Promise<RoundResult> {
+    return this.runExclusively(async () => {
+      const wantsPoolsForPage =
+        hasRecentPageVisitor(this.session.service) && !this.#didLastPollIncludePools;
+      if (this.getTimeUntilPollMs() <= 0 || wantsPoolsForPage) await this.poll();
+      if (this.getTimeUntilSaveMs() <= 0) await this.saveConfig(false);
+      return { conditions: this.#saveConditions, isDone: true };
+    });
+  }
+
+  getMaxDelayMs(): number {
+    return Math.min(this.getTimeUntilPollMs(), this.getTimeUntilSaveMs());
+  }
+
+  /** Polls again after two seconds, and then at doubling intervals until the usual interval is reached. */
+  pollSoon(): void {
+    this.#lastPollAt = this.session.clock.monotonicMs();
+    this.#pollIntervalMs = RETRY_INTERVAL_MS;
+    this.session.updateObserved({});
+  }
+
+  /** Runs an operation after all earlier operations on this BIG-IP have finished. Every read and write must be one. */
+  runExclusively<T>(operation: () => Promise<T>): Promise<T> {
+    const result = this.#lastOperation.then(operation);
+    this.#lastOperation = result.catch(() => undefined);
+    return result;
+  }
+
+  /** Reads the BIG-IP's configuration again, unless the previous read failed. The known pool members are retained. */
+  async rereadConfiguration(): Promise<void> {
+    if (this.#configuration?.state !== 'read') return;
+    await this.readConfiguration();
+    this.publish();
+  }
+
+  /** Reads the members of all pools again, or only those of the named pools if the others are known. */
+  async rereadPools(pools?: readonly string[]): Promise<void> {
+    await this.readPools(pools);
+    this.publish();
+  }
+
+  /** Saves any unsaved changes on the BIG-IP when the session ends, and logs a warning if that fails. */
+  async shutDown(): Promise<void> {
+    const { unsavedChanges, conditions } = this.session.service;
+    await this.runExclusively(() => this.saveConfig(true));
+    if (unsavedChanges.getStartTime(this.name) === undefined) return;
+
+    conditions.update(this, this.#saveConditions);
+    conditions.log('warn', `The latest changes on ${this.name} are not saved`, {
+      fix: advise`Run ${citeCommand('apply', '--save')}.`,
+    });
+  }
+
+  private getTimeUntilPollMs(): number {
+    return this.#lastPollAt + this.#pollIntervalMs - this.session.clock.monotonicMs();
+  }
+
+  /** A save takes seconds and a busy cluster changes constantly, so the configuration is saved at most once a minute. */
+  private getTimeUntilSaveMs(): number {
+    const { service, clock } = this.session;
+    if (service.unsavedChanges.getStartTime(this.name) === undefined)
+      return Number.POSITIVE_INFINITY;
+    return this.#lastSaveAt + SAVE_INTERVAL_MS - clock.monotonicMs();
+  }
+
+  private async poll(): Promise<void> {
+    this.#didLastPollIncludePools =
+      this.isPoolPollNeeded || hasRecentPageVisitor(this.session.service);
+    await this.readConfiguration();
+    if (this.#didLastPollIncludePools) await this.readPools();
+    else this.#members = POOLS_NOT_REQUESTED;
+
+    this.#lastPollAt = this.session.clock.monotonicMs();
+    this.#pollIntervalMs = Math.min(this.#pollIntervalMs * 2, RESYNC_INTERVAL_MS);
+    this.publish();
+  }
+
+  private async readConfiguration(): Promise<void> {
+    const { session, provider, name } = this;
+    this.lastReadAt = session.clock.monotonicMs();
+    const result = await attemptRead({ at: provider.at, read: () => provider.read(false) });
+    const error = result.state === 'failed' ? result.why : null;
+    const errorKind = error instanceof DeviceError ? error.kind : null;
+    // After a TLS error, close the connection so that the next read reloads the CA file. After other
+    // errors, keep the connection and its auth token, because a BIG-IP issues only a few tokens.
+    if (errorKind === 'tls-untrusted') await provider.close();
+
+    this.#configuration = result;
+    session.metrics.credentialsRejected.set({ bigip: name }, errorKind === 'refused-login' ? 1 : 0);
+    if (error === null) return;
+    this.#members = POOLS_NOT_REQUESTED;
+    session.metrics.unreachableNodes.remove({ bigip: name });
+  }
+
+  /** A failure makes the members unknown. It does not mark the BIG-IP as disconnected, because most changes do not need them. */
+  private async readPools(pools?: readonly string[]): Promise<void> {
+    if (this.#configuration?.state !== 'read') return;
+    const knownMembers = this.#members;
+    try {
+      if (pools === undefined || typeof knownMembers === 'string') {
+        this.#members = await this.provider.readPoolMembers();
+        return;
+      }
+      const otherMembers = knownMembers.filter(({ pool }) => !pools.includes(pool));
+      this.#members = [...otherMembers, ...(await this.provider.readPoolMembers(pools))];
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      this.#members = error.message;
+    }
+  }
+
+  private publish(): void {
+    const { session, name } = this;
+    const configuration = this.#configuration;
+    if (configuration === null) return;
+
+    const members = this.#members;
+    session.recordConnectionStatus(
+      name,
+      configuration.state === 'failed' ? configuration.why : null,
+    );
+    session.updateObserved({
+      bigips: new Map(session.observed.bigips).set(name, withPoolMembers(configuration, members)),
+      unread: typeof members === 'string' ? CHECKS_NEEDING_POOLS : [],
+    });
+  }
+
+  /** Saves the BIG-IP's configuration, so that the changes of `watch` survive a reboot. */
+  private async saveConfig(isShuttingDown: boolean): Promise<void> {
+    const { session, name } = this;
+    const begun = session.service.unsavedChanges.getStartTime(name);
+    if (begun === undefined) return;
+
+    this.#lastSaveAt = session.clock.monotonicMs();
+    const plan = { ...EMPTY_PLAN, changes: stepsToChanges(name, [], { begun, records: [] }) };
+    // A save depends on nothing that was read, so it is attempted even if the last read failed.
+    const observed = { ...session.observed, bigips: new Map() };
+    const { changes } = decideWrites(plan, observed, { level: 'unattended' });
+    const about = `the saved configuration of ${name}`;
+    const task = { changes, objection: null };
+    this.#saveConditions = (
+      await session.writer.execute(about, task, { isShuttingDown })
+    ).conditions;
+  }
+}
+
+/** Returns the state of a BIG-IP as if its pools had not been read. */
+export function withoutPoolMembers(result: ReadResult<ObservedBigip>): ReadResult<ObservedBigip> {
+  return withPoolMembers(result, POOLS_NOT_REQUESTED);
+}
+
+function withPoolMembers(
+  result: ReadResult<ObservedBigip>,
+  members: readonly PoolMember[] | string,
+): ReadResult<ObservedBigip> {
+  if (result.state !== 'read') return result;
+  const { device } = result.value;
+  const pools =
+    typeof members === 'string'
+      ? { device: { ...device, members: [] }, poolsUnknownBecause: members }
+      : { device: { ...device, members } };
+  return { ...result, value: { ...result.value, ...pools } };
+}
+
+/** Runs an operation while no other operation uses any of the BIG-IPs. They must be in the order of the site file, which rules out a deadlock. */
+export function runExclusivelyOnAll<T>(
+  pollers: readonly BigipPoller[],
+  operation: () => Promise<T>,
+): Promise<T> {
+  const [first, ...others] = pollers;
+  return first ? first.runExclusively(() => runExclusivelyOnAll(others, operation)) : operation();
+}

@@ -1,0 +1,77 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
+import { formatSubnet } from '../net/address.ts';
+import type { NodeWatchEvent } from '../providers/kubernetes/watch-nodes.ts';
+import type { Clock } from '../util/clock.ts';
+import { listNodeAddresses } from './stale-routes.ts';
+
+/** Kubernetes marks a silent Node as not Ready within 50 seconds. Until then, a Node from an old snapshot still looks Ready. */
+const READY_CONFIRMATION_MS = 60_000;
+
+/**
+ * Remembers how `watch` learned the current state of each Node. A watch event continues the history that `watch` has seen. A
+ * list does not, because it may come from a restored snapshot or from another cluster.
+ */
+export class NodeHistory {
+  /** The addresses that watch events have taken from each Node, by its name. */
+  readonly #formerAddresses = new Map<string, ReadonlySet<string>>();
+  /** The monotonic time at which a list changed the Node or the address behind a pod subnet, by the subnet. */
+  readonly #listedAt = new Map<string, number>();
+
+  constructor(readonly clock: Clock) {}
+
+  /** @param knownNodes the Nodes by name, before the event is applied */
+  record(event: NodeWatchEvent, knownNodes: ReadonlyMap<string, KubeNode>): void {
+    if (event.kind === 'gone') this.#formerAddresses.delete(event.name);
+    if (event.kind === 'changed') this.recordChange(knownNodes.get(event.node.name), event.node);
+    if (event.kind !== 'all') return;
+    for (const node of event.nodes) this.recordListedNode(knownNodes.get(node.name), node);
+  }
+
+  /** Returns whether a Node had an address until a watch event changed it. */
+  hadAddress({ name }: KubeNode, address: string): boolean {
+    return this.#formerAddresses.get(name)?.has(address) ?? false;
+  }
+
+  /** Returns whether the Ready status of a subnet's Node can be trusted, because it has outlasted any snapshot. */
+  isReadyStatusCurrent(subnet: string): boolean {
+    const listedAt = this.#listedAt.get(subnet) ?? Number.NEGATIVE_INFINITY;
+    return this.clock.monotonicMs() - listedAt >= READY_CONFIRMATION_MS;
+  }
+
+  private recordChange(previous: KubeNode | undefined, node: KubeNode): void {
+    for (const subnet of listNewSubnets(previous, node)) this.#listedAt.delete(subnet);
+    if (previous === undefined || previous.uid !== node.uid) {
+      this.#formerAddresses.delete(node.name);
+      return;
+    }
+
+    const currentAddresses = listNodeAddresses(node);
+    const earlierAddresses = [
+      ...(this.#formerAddresses.get(node.name) ?? []),
+      ...listNodeAddresses(previous),
+    ];
+    const formerAddresses = earlierAddresses.filter(
+      (address) => !currentAddresses.includes(address),
+    );
+    this.#formerAddresses.set(node.name, new Set(formerAddresses));
+  }
+
+  private recordListedNode(previous: KubeNode | undefined, node: KubeNode): void {
+    const isSameMachine =
+      previous !== undefined &&
+      previous.uid === node.uid &&
+      isDeepStrictEqual(listNodeAddresses(previous), listNodeAddresses(node));
+    if (!isSameMachine) this.#formerAddresses.delete(node.name);
+
+    const now = this.clock.monotonicMs();
+    for (const subnet of listNewSubnets(isSameMachine ? previous : undefined, node)) {
+      this.#listedAt.set(subnet, now);
+    }
+  }
+}
+
+function listNewSubnets(previous: KubeNode | undefined, node: KubeNode): string[] {
+  const podCIDRs = node.podCIDRs.filter((podCIDR) => !previous?.podCIDRs.includes(podCIDR));
+  return parsePodSubnets({ podCIDRs }).map(formatSubnet);
+}

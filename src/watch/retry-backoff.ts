@@ -1,0 +1,37 @@
+import type { Clock } from '../util/clock.ts';
+
+const FIRST_DELAY_MS = 2_000;
+const MAX_DELAY_MS = 30_000;
+
+/**
+ * Spaces out attempts at the same work. Every read wakes the reconcilers, so a write that keeps failing, or that another
+ * client keeps reverting, would otherwise be repeated in a tight loop. Different work is never delayed.
+ */
+export class RetryBackoff {
+  #lastAttempt: { readonly work: string; readonly at: number; readonly delayMs: number } | null =
+    null;
+
+  constructor(readonly clock: Clock) {}
+
+  /** The time until the last attempt may be repeated. It is infinite if there is nothing to repeat. */
+  get remainingMs(): number {
+    if (this.#lastAttempt === null) return Number.POSITIVE_INFINITY;
+    return this.#lastAttempt.at + this.#lastAttempt.delayMs - this.clock.monotonicMs();
+  }
+
+  isDue(work: string): boolean {
+    return work !== this.#lastAttempt?.work || this.remainingMs <= 0;
+  }
+
+  /** Call this when an attempt has ended. */
+  recordAttempt(work: string): void {
+    const previous = this.#lastAttempt;
+    const delayMs =
+      previous?.work === work ? Math.min(previous.delayMs * 2, MAX_DELAY_MS) : FIRST_DELAY_MS;
+    this.#lastAttempt = { work, at: this.clock.monotonicMs(), delayMs };
+  }
+
+  reset(): void {
+    this.#lastAttempt = null;
+  }
+}

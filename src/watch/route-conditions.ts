@@ -1,0 +1,147 @@
+/** Describes why `watch` leaves drift on a BIG-IP, for the log, the status page and `/readyz`. */
+import { storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { type Advice, advise, citeCommand } from '../model/advice.ts';
+import { filterDeviceChanges, type Plan } from '../model/change.ts';
+import { isBlocking } from '../model/finding.ts';
+import type { RiskId } from '../model/risk.ts';
+import { getObservedDevice, type ObservedState } from '../model/state.ts';
+import { CONDITION_KEYS } from '../model/watch-status.ts';
+import type { Withholding } from '../plan/gate/gate.ts';
+import { needsNewTunnel } from '../plan/gate/unattended-changes.ts';
+import type { Site } from '../site/site.ts';
+import { formatShellOption } from '../util/shell-quote.ts';
+import { truncatedList } from '../util/wording.ts';
+import type { Condition } from './log.ts';
+import type { ReconcileTask } from './writer.ts';
+
+/** These risks suggest that `watch` reads the wrong cluster, and do not pass by themselves. They make `watch` report that it is not ready. */
+const WRONG_CLUSTER_RISKS: readonly RiskId[] = [
+  'other-cluster',
+  'most-routes-redirected',
+  'most-fdb-records-deleted',
+];
+
+/** Describes the errors in a plan that keep `watch` from writing some or all of a BIG-IP's entries. */
+export function describePlanErrors(
+  bigipName: string,
+  { changes, findings }: Plan,
+): Omit<ReconcileTask, 'changes'> {
+  const isTunnelMissing = needsNewTunnel(filterDeviceChanges(changes, bigipName));
+  const errors = findings.filter(
+    ({ severity, place }) => severity === 'error' && place === bigipName,
+  );
+  const reasons = new Set([
+    ...(isTunnelMissing ? ['The VXLAN tunnel or its self IP is missing.'] : []),
+    ...errors.map(({ message }) => message),
+  ]);
+  return {
+    objection: [...reasons].join(' ') || null,
+    fix: isTunnelMissing ? advise`Run ${citeCommand('apply')}.` : undefined,
+    isPartial: reasons.size > 0 && !isTunnelMissing && !errors.some(isBlocking),
+  };
+}
+
+/** Reports the changes that the gate withholds because of one risk. */
+export function describeWithholding(
+  { risk, objects }: Withholding,
+  { findings }: Plan,
+  site: Site,
+): Condition {
+  const { id, place } = risk;
+  const withheld = { risk: id, place, objects };
+  const logFields = { risk: id, place };
+  if (!WRONG_CLUSTER_RISKS.includes(id)) {
+    const isUnknown = id === 'pools-unknown' || id === 'leases-unknown';
+    return {
+      about: CONDITION_KEYS.withheld(place),
+      message: `Withholding routes that ${isUnknown ? 'may' : 'would'} move live traffic on ${place}`,
+      reason: risk.message,
+      fix: isUnknown
+        ? 'watch decides again as soon as the read succeeds.'
+        : advise`Run ${citeCommand('apply')} to review and confirm the change.`,
+      level: 'warn',
+      isHarmless: true,
+      withheld,
+      logFields,
+    };
+  }
+
+  // The finding of the same name has the evidence, which the text of the risk omits.
+  const finding = findings.find((candidate) => candidate.rule === id && candidate.place === place);
+  const about = CONDITION_KEYS.routes(place);
+  return {
+    about,
+    message: `Failed to reconcile ${about}`,
+    reason: finding?.message ?? risk.message,
+    fix:
+      finding?.fix ??
+      advise`Check that watch reads the right cluster. If it does, run ${citeConfirmedApply(site)}.`,
+    withheld,
+    logFields,
+  };
+}
+
+/** Lists the destinations of a BIG-IP's routes whose subnet has no node. */
+export function listStaleNetworks(
+  bigipName: string,
+  { findings }: Plan,
+  observed: ObservedState,
+): string[] {
+  const stalePaths = new Set(
+    findings
+      .filter(({ rule }) => rule === 'route-without-lease' || rule === 'route-in-use')
+      .filter(({ place }) => place === bigipName)
+      .map(({ object }) => object),
+  );
+  const routes = getObservedDevice(observed, bigipName)?.routes ?? [];
+  return routes.filter(({ path }) => stalePaths.has(path)).map(({ network }) => network);
+}
+
+/** Reports stale routes. Without `--prune-after`, `watch` never deletes them, because only the user knows whether a node was removed permanently. */
+export function describeStaleRoutes(
+  bigipName: string,
+  networks: readonly string[],
+  { site, plan, isPruningEnabled }: { site: Site; plan: Plan; isPruningEnabled: boolean },
+): Condition {
+  const noOwner = storesSubnetsInKubernetes(site)
+    ? 'No Node has a pod subnet for'
+    : 'No node has a lease for';
+  const usualFix = isPruningEnabled
+    ? advise`Wait for --prune-after to delete the routes, or run ${citeCommand('apply')} to delete them now.`
+    : advise`If the nodes were removed permanently, run ${citeCommand('apply')} to delete the routes.`;
+  return {
+    about: CONDITION_KEYS.oldRoutes(bigipName),
+    message: `${bigipName} has stale routes`,
+    reason: `${noOwner} ${truncatedList(networks)}.`,
+    fix: adviseOnMostlyStaleRoutes([bigipName], plan, site) ?? usualFix,
+    level: null,
+    isHarmless: true,
+  };
+}
+
+/** Returns the fix for BIG-IPs on which more than half of the routes are stale, or null if there is none. Waiting does not help there. */
+export function adviseOnMostlyStaleRoutes(
+  bigipNames: readonly string[],
+  { risks }: Plan,
+  site: Site,
+): Advice | null {
+  const areMostStale = risks.some(
+    ({ id, place }) => id === 'most-routes-deleted' && bigipNames.includes(place),
+  );
+  if (!areMostStale) return null;
+  return advise`watch does not delete more than half of the routes. If the nodes were removed permanently, run ${citeConfirmedApply(site)}.`;
+}
+
+function citeConfirmedApply({ name }: Site) {
+  return citeCommand('apply', formatShellOption('confirm', name));
+}
+
+/** Reports objects that another client repeatedly reverts. Each write succeeds, so no error reveals the conflict. */
+export function describeContestedObjects(bigipName: string, objects: readonly string[]): Condition {
+  return {
+    about: CONDITION_KEYS.undone(bigipName),
+    message: `Another client keeps reverting changes on ${bigipName}`,
+    reason: `watch restored ${truncatedList(objects)} three times in ten minutes.`,
+    fix: 'Find and stop the client that reverts the changes.',
+  };
+}

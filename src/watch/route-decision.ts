@@ -1,0 +1,100 @@
+/** Plans the routes, FDB records and ARP entries of an HA group for `watch`, and interprets the gate's decision. Nothing here does I/O. */
+import { toPlainSubnet } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import type { PoolMember } from '../model/bigip/objects.ts';
+import { filterDeviceChanges, isDeviceChange, type Plan } from '../model/change.ts';
+import type { RiskId } from '../model/risk.ts';
+import type { ObservedState } from '../model/state.ts';
+import { planApply } from '../plan/apply.ts';
+import { findNetworksWithMembers } from '../plan/bigip/routes/route-steps.ts';
+import type { WriteDecision } from '../plan/gate/gate.ts';
+import { DEFAULT_APPLY_OPTIONS } from '../plan/options.ts';
+import type { Site } from '../site/site.ts';
+import { groupBy } from '../util/group-by.ts';
+
+/** The risks that depend on the pool members, so that a new read of the pools may resolve them. */
+const POOL_RISKS: readonly RiskId[] = [
+  'members-redirected',
+  'route-in-use',
+  'wider-route-in-use',
+  'wider-route-unmonitored',
+  'dynamic-route-overridden',
+];
+
+/** Plans the changes for the named BIG-IPs. The plan moves no route between folders on an HA pair, and leaves out the save. */
+export function planBigips(names: readonly string[], site: Site, observed: ObservedState): Plan {
+  const options = { ...DEFAULT_APPLY_OPTIONS, writesPeersTogether: false };
+  const plan = planApply(site, observed, (name) => names.includes(name), options);
+  const changes = plan.changes.filter((change) => !isDeviceChange(change, 'saved-config'));
+  return { ...plan, changes };
+}
+
+/** Lists the subnets whose changes cannot be decided before the pools are read. */
+export function listSubnetsAwaitingPools(decision: WriteDecision): string[] {
+  return listWithheldSubnets(decision, ['pools-unknown']);
+}
+
+/** Lists the subnets whose changes are withheld because of their pool members. */
+export function listSubnetsHeldByMembers(decision: WriteDecision): string[] {
+  return listWithheldSubnets(decision, POOL_RISKS);
+}
+
+function listWithheldSubnets({ withheld }: WriteDecision, ids: readonly RiskId[]): string[] {
+  const relevant = withheld.filter(({ risk }) => ids.includes(risk.id));
+  return [...new Set(relevant.flatMap(({ objects }) => objects))];
+}
+
+/** Returns whether a decision only adds the same routes to every BIG-IP, with their entries, as it does for a new node. */
+export function onlyAddsRoutes(
+  { changes, withheld }: WriteDecision,
+  names: readonly string[],
+): boolean {
+  const awaitingPools = withheld.filter(({ risk }) => risk.id === 'pools-unknown');
+  const requested = [...changes, ...awaitingPools.flatMap((withholding) => withholding.changes)];
+  const routesByBigip = names.map((name) =>
+    filterDeviceChanges(requested, name)
+      .filter(({ target }) => target === 'route')
+      .map(({ after }) => toPlainSubnet(String(after?.['network'])))
+      .toSorted()
+      .join(),
+  );
+  const addsSameRoutes = new Set(routesByBigip).size === 1 && routesByBigip[0] !== '';
+  return addsSameRoutes && requested.every(({ action }) => action === 'create');
+}
+
+/** Lists the pools that have a member in one of the subnets. */
+export function listPoolsInSubnets(
+  device: DeviceState | null,
+  subnets: readonly string[],
+): string[] {
+  const members = [...groupMembersBySubnet(device, subnets).values()].flat();
+  return [...new Set(members.map(({ pool }) => pool))];
+}
+
+/** Chooses a pool for each of the subnets that has a member up. While that member stays up, the other pools need not be read. */
+export function chooseWitnessPools(
+  device: DeviceState | null,
+  subnets: readonly string[],
+): ReadonlyMap<string, string> {
+  const poolBySubnet = new Map<string, string>();
+  for (const [subnet, members] of groupMembersBySubnet(device, subnets)) {
+    const pools = members.filter(({ monitored }) => monitored === 'up').map(({ pool }) => pool);
+    const [firstPool] = pools.toSorted();
+    if (firstPool !== undefined) poolBySubnet.set(subnet, firstPool);
+  }
+  return poolBySubnet;
+}
+
+function groupMembersBySubnet(
+  device: DeviceState | null,
+  subnets: readonly string[],
+): ReadonlyMap<string, readonly PoolMember[]> {
+  const candidates = new Set(subnets);
+  const membersBySubnet = groupBy(device?.members ?? [], (member) => {
+    const address = toPlainSubnet(member.address);
+    const [subnet] = findNetworksWithMembers([{ ...member, address }], candidates);
+    return subnet ?? '';
+  });
+  membersBySubnet.delete('');
+  return membersBySubnet;
+}

@@ -1,0 +1,129 @@
+import type { Plan } from '../model/change.ts';
+import type { ObservedState, WriteResult } from '../model/state.ts';
+import { CONDITION_KEYS } from '../model/watch-status.ts';
+import { groupHaUnits } from '../plan/bigip/ha-pair.ts';
+import type { BigipPoller } from './bigip-poller.ts';
+import type { Condition } from './log.ts';
+import { RestoreHistory } from './restore-history.ts';
+import {
+  describeContestedObjects,
+  describePlanErrors,
+  describeStaleRoutes,
+  listStaleNetworks,
+} from './route-conditions.ts';
+import type { WatchSession } from './session.ts';
+import { listStaleRoutes } from './stale-routes.ts';
+import { SubnetFacts } from './subnet-facts.ts';
+import { findWriteError, listTaskConditions } from './writer.ts';
+
+/** One BIG-IP whose routes `watch` reconciles. It holds what must be remembered between rounds, and reports the BIG-IP's problems. */
+export class RoutedUnit {
+  readonly name: string;
+  readonly facts: SubnetFacts;
+  readonly #restores: RestoreHistory;
+  /** The results of the last attempt to write to this BIG-IP. */
+  #writeResults: readonly WriteResult[] = [];
+  /** The standby peers whose failure kept the last attempt from reaching this BIG-IP. */
+  #failedStandbys: readonly string[] = [];
+  /** Describes the entries that CIS has yet to write, or is null if there are none. */
+  #waitingForCisMessage: string | null = null;
+  /** The destinations of the stale routes that were already logged. */
+  #loggedStaleNetworks: ReadonlySet<string> = new Set();
+
+  constructor(
+    readonly session: WatchSession,
+    readonly poller: BigipPoller,
+  ) {
+    this.name = poller.name;
+    this.facts = new SubnetFacts(this.name, session.watched.site, session.nodeHistory);
+    this.#restores = new RestoreHistory(session.clock);
+  }
+
+  /** Records the outcome of an attempt to write to this BIG-IP's HA group. Call it with empty lists once nothing is left to write. */
+  recordWrites({ changes }: Pick<Plan, 'changes'>, results: readonly WriteResult[]): void {
+    this.#writeResults = results.filter(({ change }) => change.place === this.name);
+    for (const { change, status } of this.#writeResults) {
+      if (status === 'done') this.#restores.record(change.object, change.after);
+    }
+
+    const neededPeers = new Set(
+      changes.filter(({ place }) => place === this.name).flatMap(({ needs = [] }) => needs),
+    );
+    this.#failedStandbys = [...neededPeers].filter((peer) =>
+      findWriteError(results.filter(({ change }) => change.place === peer)),
+    );
+  }
+
+  /** Updates the BIG-IP's metrics and its polling from the latest plan, and lists its current problems. */
+  report(plan: Plan, observed: ObservedState): Condition[] {
+    const { name } = this;
+    this.updateMetrics(plan, observed);
+    this.pollWhileWaitingForCis(plan);
+
+    const planErrors = describePlanErrors(name, plan);
+    const standbyDelay =
+      this.#failedStandbys.length > 0 &&
+      `The standby unit ${this.#failedStandbys.join(', ')} must be updated first.`;
+    const objection = [planErrors.objection, standbyDelay].filter(Boolean).join(' ') || null;
+    const writeError = findWriteError(this.#writeResults);
+    const contestedObjects = this.#restores.listContested();
+    return [
+      ...this.reportStaleRoutes(plan, observed),
+      ...listTaskConditions(CONDITION_KEYS.routes(name), { ...planErrors, objection }, writeError),
+      ...(contestedObjects.length > 0 ? [describeContestedObjects(name, contestedObjects)] : []),
+    ];
+  }
+
+  private updateMetrics({ reach = [] }: Plan, observed: ObservedState): void {
+    const { metrics, watched } = this.session;
+    const labels = { bigip: this.name };
+    const count = reach.find(({ bigip }) => bigip === this.name);
+    if (count) metrics.unreachableNodes.set(labels, count.nodes - count.now);
+
+    const staleRoutes = listStaleRoutes(this.name, watched.site, observed);
+    if (staleRoutes === null) metrics.staleRoutes.remove(labels);
+    else metrics.staleRoutes.set(labels, staleRoutes.length);
+  }
+
+  /** CIS usually writes a node's new MAC within seconds, so the BIG-IP is polled quickly at first. */
+  private pollWhileWaitingForCis({ findings }: Plan): void {
+    const finding = findings.find(
+      ({ rule, place }) => rule === 'next-hop-waits' && place === this.name,
+    );
+    const message = finding?.message ?? null;
+    if (message !== null && message !== this.#waitingForCisMessage) this.poller.pollSoon();
+    this.#waitingForCisMessage = message;
+  }
+
+  /** The log names each stale route once. The status page and `/readyz` always show the whole list. */
+  private reportStaleRoutes(plan: Plan, observed: ObservedState): Condition[] {
+    const { watched, service } = this.session;
+    const context = {
+      site: watched.site,
+      plan,
+      isPruningEnabled: service.pruneAfterMs !== undefined,
+    };
+    const networks = listStaleNetworks(this.name, plan, observed);
+
+    const newNetworks = networks.filter((network) => !this.#loggedStaleNetworks.has(network));
+    if (newNetworks.length > 0) {
+      const { message, reason, fix } = describeStaleRoutes(this.name, newNetworks, context);
+      service.conditions.log('warn', message, { reason, fix });
+    }
+    if (observed.bigips.get(this.name)?.state === 'read')
+      this.#loggedStaleNetworks = new Set(networks);
+    return networks.length > 0 ? [describeStaleRoutes(this.name, networks, context)] : [];
+  }
+}
+
+/** Divides BIG-IPs into HA groups, according to what was last read. */
+export function groupRoutedUnits(
+  units: readonly RoutedUnit[],
+  observed: ObservedState,
+): RoutedUnit[][] {
+  const groups = groupHaUnits(
+    units.map(({ name }) => name),
+    observed,
+  );
+  return groups.map((names) => units.filter(({ name }) => names.includes(name)));
+}

@@ -1,0 +1,56 @@
+import type { ProviderAccess } from '../engine/providers.ts';
+import type { LeaseValue } from '../flannel/lease.ts';
+import type { RestoredObjects } from '../model/watch-status.ts';
+import type { Runtime } from '../output/runtime.ts';
+import type { ProviderFilter } from '../plan/options.ts';
+import type { LoginHistory } from '../providers/bigip/login-history.ts';
+import type { Site } from '../site/site.ts';
+import type { ConditionTracker } from './log.ts';
+import type { WatchMetrics } from './metrics.ts';
+import type { RestoreHistory } from './restore-history.ts';
+import type { UnsavedChanges } from './unsaved-changes.ts';
+
+/** The status page counts as being viewed for this long after its last request. */
+const PAGE_VISIT_TIMEOUT_MS = 600_000;
+
+/** A loaded site file, with the providers that `watch` uses to reconcile it. */
+export interface WatchedSite {
+  readonly site: Site;
+  readonly only: ProviderFilter;
+  readonly access: ProviderAccess;
+  isSiteFileUnchanged(): Promise<boolean>;
+  /** Returns whether a certificate, password file or kubeconfig has changed since the site was loaded. */
+  haveCredentialsChanged(): boolean;
+}
+
+/** The state of `watch` that persists when the site file is reloaded. */
+export interface WatchService {
+  readonly runtime: Runtime;
+  readonly conditions: ConditionTracker;
+  readonly metrics: WatchMetrics;
+  /** True if changes are only logged and counted, and never written. */
+  readonly dryRun: boolean | undefined;
+  /** Names a file whose existence pauses all writes. */
+  readonly pause: string | undefined;
+  readonly backupDir: string | undefined;
+  /** Sets how long a subnet must have had no node before its routes are deleted. Undefined disables pruning. */
+  readonly pruneAfterMs: number | undefined;
+  /** Holds the last observed lease of each BIG-IP, by BIG-IP name. */
+  readonly lastLeases: Map<string, LeaseValue>;
+  /** Counts the restores of each BIG-IP's lease or Node, by BIG-IP name. SIGHUP clears the history. */
+  readonly leaseRestores: RestoreHistory;
+  /** Remembers which credentials a BIG-IP has rejected. SIGHUP clears the rejections. */
+  readonly loginHistory: LoginHistory;
+  readonly unsavedChanges: UnsavedChanges;
+  /** Lists the latest writes for the status page, newest first. */
+  recentRestores: readonly RestoredObjects[];
+  /** Holds the monotonic time of the last request for the status page. */
+  lastPageVisitAt: number;
+  /** Runs when the status page is requested after a period without visitors. */
+  onFirstPageVisit: () => void;
+}
+
+/** Returns whether the status page was requested recently. BIG-IP pools are read only in that case, because there can be thousands. */
+export function hasRecentPageVisitor({ runtime, lastPageVisitAt }: WatchService): boolean {
+  return runtime.clock.monotonicMs() - lastPageVisitAt < PAGE_VISIT_TIMEOUT_MS;
+}

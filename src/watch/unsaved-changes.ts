@@ -1,0 +1,96 @@
+import {
+  clearUnsavedMarker,
+  readUnsavedMarker,
+  watchMarkerPath,
+  writeUnsavedMarker,
+} from '../files/unsaved-device.ts';
+import { type Change, isDeviceChange } from '../model/change.ts';
+import { CliError } from '../model/errors.ts';
+import type { WriteResult } from '../model/state.ts';
+import type { Runtime } from '../output/runtime.ts';
+import type { BigipProvider } from '../providers/bigip/provider.ts';
+import type { Site } from '../site/site.ts';
+import type { ConditionTracker } from './log.ts';
+
+interface Marker {
+  readonly file: string;
+  readonly url: string;
+}
+
+/**
+ * Tracks the BIG-IPs that `watch` has changed without saving their configuration. A marker file exists from before the first
+ * write until the save, so that the next `watch` saves if this one is killed.
+ */
+export class UnsavedChanges {
+  /** The time of the first unsaved change in ISO 8601 format, by BIG-IP name. */
+  readonly #startTimes = new Map<string, string>();
+  readonly #markers = new Map<string, Marker>();
+  #hasReportedFileError = false;
+
+  constructor(
+    readonly runtime: Runtime,
+    readonly conditions: ConditionTracker,
+  ) {}
+
+  /** Takes over the marker that an earlier `watch` may have left for a BIG-IP. */
+  load({ name, at: url }: BigipProvider, site: Site): void {
+    const file = watchMarkerPath(this.runtime.env, url, site.name);
+    this.#markers.set(name, { file, url });
+    try {
+      const unsaved = readUnsavedMarker(file);
+      if (unsaved !== null) this.#startTimes.set(name, unsaved.begun);
+    } catch (error) {
+      this.reportFileError(error);
+    }
+  }
+
+  /** Returns the time of a BIG-IP's first unsaved change, or undefined if all changes are saved. */
+  getStartTime(bigipName: string): string | undefined {
+    return this.#startTimes.get(bigipName);
+  }
+
+  /** Writes the markers of the BIG-IPs that the changes are about to alter. */
+  async beforeWriting(changes: readonly Change[]): Promise<void> {
+    const begun = this.runtime.clock.now().toISOString();
+    for (const name of listBigipNames(changes)) {
+      const marker = this.#markers.get(name);
+      if (marker === undefined || this.#startTimes.has(name)) continue;
+      await writeUnsavedMarker(marker.file, { url: marker.url, begun, records: [] }).catch(
+        (error) => this.reportFileError(error),
+      );
+    }
+  }
+
+  /** Records the results of the writes, and deletes the markers of the BIG-IPs that have nothing to save. */
+  afterWriting(changes: readonly Change[], results: readonly WriteResult[]): void {
+    const now = this.runtime.clock.now().toISOString();
+    for (const { change, status } of results) {
+      const { kind, place: name } = change;
+      if (isDeviceChange(change, 'saved-config')) {
+        if (status === 'done') this.#startTimes.delete(name);
+      } else if (kind === 'device' && ['done', 'unknown'].includes(status)) {
+        this.#startTimes.set(name, this.#startTimes.get(name) ?? now);
+      }
+    }
+
+    for (const name of listBigipNames(changes)) {
+      const marker = this.#markers.get(name);
+      if (marker && !this.#startTimes.has(name)) clearUnsavedMarker(marker.file);
+    }
+  }
+
+  /** A missing marker matters only if `watch` is killed, so it does not stop the writes. */
+  private reportFileError(error: unknown): void {
+    if (!(error instanceof CliError)) throw error;
+    if (this.#hasReportedFileError) return;
+    this.#hasReportedFileError = true;
+    this.conditions.log('warn', 'Cannot record unsaved changes on disk', {
+      reason: `${error.message} If watch is killed, its latest changes on a BIG-IP may stay unsaved.`,
+      fix: 'Set XDG_STATE_HOME to a writable folder.',
+    });
+  }
+}
+
+function listBigipNames(changes: readonly Change[]): ReadonlySet<string> {
+  return new Set(changes.filter(({ kind }) => kind === 'device').map(({ place }) => place));
+}

@@ -1,0 +1,221 @@
+import { existsSync } from 'node:fs';
+import type { ProviderSet } from '../engine/providers.ts';
+import type { Recheck } from '../engine/recheck.ts';
+import { type WriteOutcome, writeChanges } from '../engine/write.ts';
+import type { Advice } from '../model/advice.ts';
+import { type Change, identifyWrite, isDeviceChange } from '../model/change.ts';
+import type { CliError } from '../model/errors.ts';
+import type { ObservedState, WriteResult } from '../model/state.ts';
+import type { ApprovedChanges } from '../plan/gate/gate.ts';
+import { groupBy } from '../util/group-by.ts';
+import { capitalizeSentence } from '../util/wording.ts';
+import type { Condition } from './log.ts';
+import { countAppliedChange } from './metrics.ts';
+import type { WatchedSite, WatchService } from './service.ts';
+
+const MAX_RECENT_RESTORES = 6;
+
+/** The changes that `watch` may make in one round, and the reason why it cannot make the others. */
+export interface ReconcileTask {
+  readonly changes: ApprovedChanges;
+  /** Explains why some or all of the drift cannot be corrected automatically. It is null if nothing is blocked. */
+  readonly objection: string | null;
+  /** Tells the user how to unblock the task. If it is absent, the status page shows the fix from `doctor`. */
+  readonly fix?: Advice | undefined;
+  /** True if only some objects are blocked, while the others are still reconciled. */
+  readonly isPartial?: boolean | undefined;
+}
+
+interface TaskResult {
+  /** Lists the changes that succeeded. It is null if the task had changes, but writing is currently not allowed. */
+  readonly written: readonly WriteResult[] | null;
+  readonly conditions: readonly Condition[];
+}
+
+interface WatchWriteOptions {
+  /** The state from which the changes were planned. The default is the session's current state. */
+  readonly observed?: ObservedState;
+  readonly recheck?: Recheck;
+  /** True if the changes delete objects that cannot be derived from the leases again. */
+  readonly needsBackup?: boolean;
+  /** True to write even though the session has ended. */
+  readonly isShuttingDown?: boolean;
+}
+
+/** The parts of a session that its writer uses. */
+interface WriterContext {
+  readonly watched: WatchedSite;
+  readonly providers: ProviderSet;
+  readonly service: WatchService;
+  readonly abortController: AbortController;
+  readonly observed: ObservedState;
+}
+
+/** Performs the writes of a session's reconcilers, and records them in the log, in the metrics and on the status page. */
+export class WatchWriter {
+  writesInProgress = 0;
+  /** Holds the monotonic time at which the last write ended. */
+  lastWriteAt = Number.NEGATIVE_INFINITY;
+  /** Holds the changes that a dry run has already logged, so that each is logged once. The key names what is being reconciled. */
+  readonly #loggedDryRunChanges = new Map<string, ReadonlySet<string>>();
+
+  constructor(readonly session: WriterContext) {}
+
+  /** True during a dry run, and while the pause file exists. */
+  get areWritesDisabled(): boolean {
+    const { service } = this.session;
+    return checkPauseFile(service) || service.dryRun === true;
+  }
+
+  /**
+   * Writes the changes of a task. If the task is blocked or a write fails, the result describes the problem.
+   *
+   * @param about names the reconciled objects in conditions, such as `the lease of bigip-1`
+   */
+  async execute(
+    about: string,
+    task: ReconcileTask,
+    options: WatchWriteOptions = {},
+  ): Promise<TaskResult> {
+    const results = await this.write(about, task.changes, () => about, options);
+    return {
+      written: results?.filter(({ status }) => status === 'done') ?? null,
+      conditions: listTaskConditions(about, task, findWriteError(results ?? [])),
+    };
+  }
+
+  /**
+   * Writes changes with the same safeguards as `apply`.
+   *
+   * @param taskKey identifies the task across rounds
+   * @param describeObjects names the reconciled objects of a provider for the status page
+   * @returns the result of each attempted write, or null if there are changes and writing is currently not allowed
+   */
+  async write(
+    taskKey: string,
+    changes: ApprovedChanges,
+    describeObjects: (providerName: string) => string,
+    options: WatchWriteOptions,
+  ): Promise<readonly WriteResult[] | null> {
+    const { service } = this.session;
+    if (service.dryRun) this.logDryRunChanges(taskKey, changes);
+    if (changes.length === 0) return [];
+
+    this.writesInProgress++;
+    const outcome = (await this.mayWrite(options)) ? await this.writeNow(changes, options) : null;
+    this.writesInProgress--;
+    if (outcome === null) return null;
+
+    this.lastWriteAt = service.runtime.clock.monotonicMs();
+    const succeeded = outcome.written.filter(({ status }) => status === 'done');
+    for (const [name, results] of groupBy(succeeded, ({ change }) => change.place)) {
+      const backupFile = outcome.backups.find(({ place }) => place === name)?.file;
+      this.recordWrites(describeObjects(name), results, backupFile);
+    }
+    return outcome.written;
+  }
+
+  /** Returns false if writes are disabled, or if the site file has changed. The latter also ends the session. */
+  private async mayWrite({ isShuttingDown }: WatchWriteOptions): Promise<boolean> {
+    if (this.areWritesDisabled) return false;
+    if (isShuttingDown || (await this.session.watched.isSiteFileUnchanged())) return true;
+    this.session.abortController.abort();
+    return false;
+  }
+
+  private async writeNow(
+    changes: ApprovedChanges,
+    { observed = this.session.observed, recheck, needsBackup, isShuttingDown }: WatchWriteOptions,
+  ): Promise<WriteOutcome> {
+    const { service, abortController, watched, providers } = this.session;
+    // Only leases and pruned objects are backed up, because everything else that `watch` writes is derived from the leases.
+    const isBackedUp = needsBackup || changes.some(({ kind }) => kind === 'lease');
+    const backupDir = isBackedUp ? service.backupDir : null;
+    const origin = { site: watched.site.name, command: 'watch' };
+    const signal = isShuttingDown ? new AbortController().signal : abortController.signal;
+    const runtime = { ...service.runtime, signal };
+
+    await service.unsavedChanges.beforeWriting(changes);
+    const options = { backupDir, origin, recheck };
+    const outcome = await writeChanges(changes, observed, providers, options, runtime);
+    service.unsavedChanges.afterWriting(changes, outcome.written);
+    return outcome;
+  }
+
+  private recordWrites(
+    about: string,
+    succeeded: readonly WriteResult[],
+    backupFile: string | undefined,
+  ): void {
+    const { service } = this.session;
+    for (const { change } of succeeded) {
+      const { place, action, object, before } = change;
+      const fields = { place, before: formatLogValue(before), backup: backupFile };
+      const message = isDeviceChange(change, 'saved-config')
+        ? 'Saved the running configuration'
+        : `${capitalizeSentence(action)}d ${object}`;
+      service.conditions.log('info', message, fields);
+      countAppliedChange(service.metrics, change);
+    }
+
+    const objects = succeeded
+      .filter(({ change }) => !isDeviceChange(change, 'saved-config'))
+      .map(({ change }) => change.object);
+    if (objects.length === 0) return;
+    const restore = { about, objects, at: service.runtime.clock.now() };
+    service.recentRestores = [restore, ...service.recentRestores].slice(0, MAX_RECENT_RESTORES);
+  }
+
+  /** Logs and counts the changes that a dry run would make, except those that the previous round already logged. */
+  private logDryRunChanges(taskKey: string, changes: readonly Change[]): void {
+    const { conditions, metrics } = this.session.service;
+    const alreadyLogged = this.#loggedDryRunChanges.get(taskKey);
+    const changesByKey = new Map(changes.map((change) => [identifyWrite(change), change]));
+    for (const [key, { place, action, object, before, after }] of changesByKey) {
+      if (alreadyLogged?.has(key)) continue;
+      const fields = { place, before: formatLogValue(before), after: formatLogValue(after) };
+      conditions.log('info', `Would ${action} ${object}`, fields);
+      metrics.dryRunChanges.inc({ place });
+    }
+    this.#loggedDryRunChanges.set(taskKey, new Set(changesByKey.keys()));
+  }
+}
+
+function formatLogValue(value: unknown): string | undefined {
+  return value === null ? undefined : JSON.stringify(value);
+}
+
+/** Returns the error of the first failed write. A conflict with another client is not a failure, because the next round accounts for it. */
+export function findWriteError(results: readonly WriteResult[]): CliError | undefined {
+  return results.find(({ status }) => status === 'failed' || status === 'unknown')?.error;
+}
+
+/**
+ * Describes why a task of `watch` was blocked or failed to write. Returns an empty list if the task succeeded.
+ *
+ * @param about names the reconciled objects, such as `the lease of bigip-1`
+ */
+export function listTaskConditions(
+  about: string,
+  { objection, fix, isPartial }: Omit<ReconcileTask, 'changes'>,
+  writeError?: CliError,
+): Condition[] {
+  if (objection === null && writeError === undefined) return [];
+
+  const message = `Failed to reconcile ${isPartial ? 'some of ' : ''}${about}`;
+  const reason = [objection, writeError?.message].filter(Boolean).join(' ');
+  return [{ about, message, reason, fix: fix ?? writeError?.fix }];
+}
+
+/** Returns whether the file named by `watch --pause` exists. While it does, the log and status page report that `watch` is paused. */
+export function checkPauseFile({ pause: file, conditions }: WatchService): boolean {
+  const isPaused = file !== undefined && existsSync(file);
+  const paused: Condition = {
+    about: 'pause',
+    message: `Writes are paused while ${file} exists`,
+    fix: `Delete ${file} to resume.`,
+    level: 'warn',
+  };
+  conditions.update('pause', isPaused ? [paused] : []);
+  return isPaused;
+}
