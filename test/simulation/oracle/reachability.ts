@@ -207,24 +207,12 @@ function getSteadyMemberState({ write, pod }: Loss): Member['state'] | null {
   return member && member.since < write.actor.waitEndedAt ? member.state : null;
 }
 
-/** Returns whether every read of the BIG-IP and the leases since the actor's last wait would have met a condition. */
-function holdsSinceWait(
-  { world, write }: Loss,
-  condition: (entries: Entries, records: Records) => boolean,
-): boolean {
-  const { actor, unit } = write;
-  const start = Math.min(actor.waitEndedAt, getLeaseWindowStart(world, write));
-  const laterEntries = unit.revisions
-    .slice(0, -1)
-    .filter(({ since }) => since >= start)
-    .map(({ entries }) => entries);
-  return world.leaseSource
-    .listViewsSince(start)
-    .every(
-      ({ records }) =>
-        !records ||
-        [getEntriesAt(unit, start), ...laterEntries].every((entries) =>
-          condition(entries, records),
-        ),
-    );
+/** Returns whether every read of the BIG-IP since the actor's last wait would have met a condition, with each misleading view. */
+function holdsSinceWait(loss: Loss, condition: (entries: Entries, records: Records) => boolean): boolean {
+  const { actor, unit } = loss.write;
+  const laterRevisions = unit.revisions.slice(0, -1).filter(({ since }) => since >= actor.waitEndedAt);
+  const versions = [getEntriesAt(unit, actor.waitEndedAt), ...laterRevisions.map(({ entries }) => entries)];
+  return listDecisiveViews(loss)
+    .filter((view) => isMisleading(view, loss))
+    .every(({ records }) => versions.every((entries) => condition(entries, records ?? [])));
 }
