@@ -34,8 +34,8 @@ const describeStaleRoutes = (bigipName: string) => `the stale routes of ${bigipN
  */
 export class PruneReconciler implements Reconciler {
   #timers: PruneTimers = new Map();
-  /** Lists the subnets of the last attempt that still have a stale route. */
-  #attemptedSubnets: readonly string[] = [];
+  /** Lists the subnets that the last attempt did not prune, although their timers had expired. */
+  #postponedSubnets: readonly string[] = [];
   #conditions: readonly Condition[] = [];
 
   constructor(
@@ -50,15 +50,13 @@ export class PruneReconciler implements Reconciler {
 
   async round(): Promise<RoundResult> {
     const startedAt = this.session.clock.monotonicMs();
-    const dueSubnets = findDueSubnets(this.#timers, startedAt);
-    if (dueSubnets.size > 0) {
-      this.#conditions = await this.prune(dueSubnets, startedAt);
-      this.#attemptedSubnets = [...dueSubnets];
+    if (findDueSubnets(this.#timers, startedAt).size > 0) {
+      // Each attempt includes the postponed subnets, because its conditions replace those of the previous attempt.
+      this.setTimers(this.#postponedSubnets, startedAt);
+      this.#conditions = await this.prune(findDueSubnets(this.#timers, startedAt), startedAt);
       this.postponeTimers(findDueSubnets(this.#timers, startedAt));
     }
-
-    this.#attemptedSubnets = this.#attemptedSubnets.filter((subnet) => this.#timers.has(subnet));
-    return { conditions: this.#attemptedSubnets.length > 0 ? this.#conditions : [], isDone: true };
+    return { conditions: this.#postponedSubnets.length > 0 ? this.#conditions : [], isDone: true };
   }
 
   getMaxDelayMs(): number {
@@ -76,12 +74,14 @@ export class PruneReconciler implements Reconciler {
       this.session.clock.monotonicMs(),
       this.pruneAfterMs,
     );
+    this.#postponedSubnets = this.#postponedSubnets.filter((subnet) => this.#timers.has(subnet));
   }
 
   /** Schedules the next attempt for subnets that were not pruned. Each attempt reads all Nodes and pools, so attempts are spaced out. */
   private postponeTimers(subnets: ReadonlySet<string>): void {
     const delayMs = Math.min(Math.max(this.pruneAfterMs, RETRY_INTERVAL_MS), RESYNC_INTERVAL_MS);
-    this.setTimers([...subnets], this.session.clock.monotonicMs() + delayMs);
+    this.#postponedSubnets = [...subnets];
+    this.setTimers(this.#postponedSubnets, this.session.clock.monotonicMs() + delayMs);
   }
 
   private setTimers(subnets: readonly string[], dueAt: number): void {
