@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { BACKEND_DATA, parseVtepMacAsJson } from '../flannel/annotations.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { formatSubnet } from '../net/address.ts';
 import type { NodeWatchEvent } from '../providers/kubernetes/watch-nodes.ts';
@@ -13,7 +14,7 @@ const READY_CONFIRMATION_MS = 60_000;
  * list does not, because it may come from a restored snapshot or from another cluster.
  */
 export class NodeHistory {
-  /** The addresses that watch events have taken from each Node, by its name. */
+  /** The IP and MAC addresses that watch events have taken from each Node, by its name. */
   readonly #formerAddresses = new Map<string, ReadonlySet<string>>();
   /** The monotonic time at which a list changed the Node or the address behind a pod subnet, by the subnet. */
   readonly #listedAt = new Map<string, number>();
@@ -28,7 +29,7 @@ export class NodeHistory {
     for (const node of event.nodes) this.recordListedNode(knownNodes.get(node.name), node);
   }
 
-  /** Returns whether a Node had an address until a watch event changed it. */
+  /** Returns whether a Node had an IP or MAC address until a watch event changed it. */
   hadAddress({ name }: KubeNode, address: string): boolean {
     return this.#formerAddresses.get(name)?.has(address) ?? false;
   }
@@ -46,10 +47,10 @@ export class NodeHistory {
       return;
     }
 
-    const currentAddresses = listNodeAddresses(node);
+    const currentAddresses = listAddressesAndMac(node);
     const earlierAddresses = [
       ...(this.#formerAddresses.get(node.name) ?? []),
-      ...listNodeAddresses(previous),
+      ...listAddressesAndMac(previous),
     ];
     const formerAddresses = earlierAddresses.filter(
       (address) => !currentAddresses.includes(address),
@@ -61,7 +62,7 @@ export class NodeHistory {
     const isSameMachine =
       previous !== undefined &&
       previous.uid === node.uid &&
-      isDeepStrictEqual(listNodeAddresses(previous), listNodeAddresses(node));
+      isDeepStrictEqual(listAddressesAndMac(previous), listAddressesAndMac(node));
     if (!isSameMachine) this.#formerAddresses.delete(node.name);
 
     const now = this.clock.monotonicMs();
@@ -69,6 +70,12 @@ export class NodeHistory {
       this.#listedAt.set(subnet, now);
     }
   }
+}
+
+/** Lists a Node's IP addresses, and the MAC of its VXLAN device if it has one. */
+function listAddressesAndMac(node: KubeNode): string[] {
+  const mac = parseVtepMacAsJson(node.annotations[BACKEND_DATA] ?? '')?.toLowerCase();
+  return [...listNodeAddresses(node), ...(mac ? [mac] : [])];
 }
 
 function listNewSubnets(previous: KubeNode | undefined, node: KubeNode): string[] {

@@ -5,7 +5,7 @@ import type { DeviceState } from '../model/bigip/device-state.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { formatSubnet } from '../net/address.ts';
-import { createRouteTargetLookup } from '../plan/bigip/route-moves.ts';
+import { createRouteMacLookup, createRouteTargetLookup } from '../plan/bigip/route-moves.ts';
 import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import type { SubnetFact } from '../plan/gate/approval.ts';
 import type { Site } from '../site/site.ts';
@@ -56,6 +56,7 @@ export class SubnetFacts {
   private listMoveFacts(device: DeviceState, nodes: readonly KubeNode[]): SubnetFact[] {
     const { bigipName: place, nodeHistory } = this;
     const findTarget = createRouteTargetLookup(device);
+    const findMac = createRouteMacLookup(device);
     const readyAddresses = new Set(
       nodes.filter(({ isReady }) => isReady).flatMap(listNodeAddresses),
     );
@@ -67,10 +68,13 @@ export class SubnetFacts {
       const subnet = toPlainSubnet(route.network);
       const node = nodeBySubnet.get(subnet);
       const target = findTarget(route);
-      if (node === undefined || target === null || listNodeAddresses(node).includes(target))
-        return [];
-      if (nodeHistory.hadAddress(node, target))
+      if (node === undefined || target === null) return [];
+
+      const leadsToNode = listNodeAddresses(node).includes(target);
+      const outdatedAddress = leadsToNode ? findMac(route) : target;
+      if (outdatedAddress !== null && nodeHistory.hadAddress(node, outdatedAddress))
         return [{ kind: 'node-readdressed', place, subnet }];
+      if (leadsToNode) return [];
 
       const areBothReady =
         node.isReady && readyAddresses.has(target) && nodeHistory.isReadyStatusCurrent(subnet);

@@ -60,6 +60,22 @@ export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
   return [{ id: 'members-redirected', objects, message }];
 }
 
+/** Reports pool members that are up although the plan replaces their node's VTEP MAC. A node drops packets for any MAC but its current one. */
+export function assessReplacedMacs({ bigip, before, moves }: PlanImpact): BigipRisk[] {
+  const networks = moves.filter(({ from, to }) => from === to).map(({ network }) => network);
+  if (networks.length === 0) return [];
+
+  const networksInUse = findNetworksWithMembers(
+    before.members.filter(({ monitored }) => monitored === 'up'),
+    new Set(networks),
+  );
+  const subnets = networks.filter((network) => networksInUse.has(network)).map(toPlainSubnet);
+  if (subnets.length === 0) return [];
+
+  const message = `${bigip.name} would send the traffic for ${truncatedList(subnets)} to a different MAC address, although pool members there are up with the current one.`;
+  return [{ id: 'members-redirected', objects: subnets, message }];
+}
+
 /**
  * Reports a plan that points most of the site's routes at other nodes, which is how another cluster with the same cluster CIDR
  * looks. The risk includes the routes that the plan creates or deletes. They come from the same doubtful leases, and writing

@@ -14,6 +14,7 @@ import {
   assessOverriddenProtocol,
   assessRedirectedMembers,
   assessRedirectedRoutes,
+  assessReplacedMacs,
 } from './redirect-risks.ts';
 import {
   collectLeasedNetworks,
@@ -33,6 +34,7 @@ export function assessRisks(impact: PlanImpact): Risk[] {
     ...assessWrongCluster(impact),
     ...assessLostReachability(impact),
     ...assessRedirectedMembers(impact),
+    ...assessReplacedMacs(impact),
     ...assessRedirectedRoutes(impact),
     ...assessOverriddenProtocol(impact),
   ].map((risk) => ({ ...risk, place: impact.bigip.name }));

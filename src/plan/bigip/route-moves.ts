@@ -10,12 +10,13 @@ import { type DeviceState, listTunnelSelfIps } from '../../model/bigip/device-st
 import type { StaticRoute } from '../../model/bigip/objects.ts';
 import { ForwardingTable } from './forwarding-table.ts';
 
-/** A network whose route is created, deleted, or pointed at another node. */
+/** A network whose route is created, deleted, or pointed at another node or at another MAC of the same node. */
 export interface RouteMove {
   /** The destination in BIG-IP notation. */
   readonly network: string;
   /** Where the network's own route leads before the plan. Null if there is no such route, or if it leads nowhere. */
   readonly from: string | null;
+  /** Equals `from` if only the MAC changes. */
   readonly to: string | null;
   /** True if the network has no route of its own before the plan. */
   readonly isNew: boolean;
@@ -25,16 +26,33 @@ export interface RouteMove {
 export function listRouteMoves(before: DeviceState, after: DeviceState): RouteMove[] {
   const indexTargets = (device: DeviceState) => {
     const findTarget = createRouteTargetLookup(device);
-    return new Map(device.routes.map((route) => [route.network, findTarget(route)]));
+    const findMac = createRouteMacLookup(device);
+    return new Map(
+      device.routes.map((route) => [
+        route.network,
+        { node: findTarget(route), mac: findMac(route) },
+      ]),
+    );
   };
   const oldTargets = indexTargets(before);
   const newTargets = indexTargets(after);
 
   return [...new Set([...oldTargets.keys(), ...newTargets.keys()])].flatMap((network) => {
-    const from = oldTargets.get(network) ?? null;
-    const to = newTargets.get(network) ?? null;
-    return from === to ? [] : { network, from, to, isNew: !oldTargets.has(network) };
+    const { node: from = null, mac: oldMac = null } = oldTargets.get(network) ?? {};
+    const { node: to = null, mac: newMac = null } = newTargets.get(network) ?? {};
+    const changesMac = from !== null && oldMac !== null && newMac !== null && oldMac !== newMac;
+    return from === to && !changesMac ? [] : { network, from, to, isNew: !oldTargets.has(network) };
   });
+}
+
+/** Creates a function that returns the VTEP MAC to which a route leads. The result is null unless the route goes through the tunnel. */
+export function createRouteMacLookup(device: DeviceState): (route: StaticRoute) => string | null {
+  const macByAddress = new Map(device.arp.map((entry) => [entry.ipAddress, entry.macAddress]));
+  const tunnelMacs = new Set(device.fdb.map(({ mac }) => mac));
+  return ({ gateway }) => {
+    const mac = macByAddress.get(gateway ?? '');
+    return mac !== undefined && tunnelMacs.has(mac) ? mac : null;
+  };
 }
 
 /**

@@ -17,7 +17,7 @@ export interface UnattendedApproval {
 
 /** Something that `watch` knows about a pod subnet from its history, and that a single read cannot show. */
 export interface SubnetFact {
-  readonly kind: /** The route leads to an address that the subnet's Node had until a watch event changed it. */
+  readonly kind: /** The route leads to an IP or MAC address that the subnet's Node had until a watch event changed it. */
     | 'node-readdressed'
     /** The route leads to a Ready Node, and the subnet now belongs to another Ready Node. */
     | 'moved-between-ready-nodes'
