@@ -86,9 +86,11 @@ class Simulation implements Stage {
   async #awaitConvergence(watch: Actor): Promise<void> {
     const { world, oracle } = this;
     await this.#advanceBy(world.faultsEndAt - world.now);
-    const deadline = world.now + CONVERGENCE_LIMIT_MS;
-    do await this.#advanceBy(REST_CHECK_INTERVAL_MS);
-    while (world.now < deadline && oracle.violation === null && !oracle.isAtRest(watch));
+    for (let waitedMs = 0; waitedMs < CONVERGENCE_LIMIT_MS; ) {
+      await this.#advanceBy(REST_CHECK_INTERVAL_MS);
+      waitedMs += REST_CHECK_INTERVAL_MS;
+      if (oracle.violation !== null || oracle.isAtRest(watch, waitedMs)) break;
+    }
     oracle.checkConvergence(watch);
   }
 

@@ -119,6 +119,18 @@ export const EXAMPLES: Readonly<Record<string, History>> = {
     [1, { type: 'node-is-deleted', node: 0 }],
     [1, nodeLeaves(1)],
   ),
+  'watch reports all withheld subnets, although their timers expire at different times': history(
+    { nodeCount: 5, members: 'monitored' },
+    [1, pruningWatch],
+    [1, { type: 'node-is-deleted', node: 0 }],
+    [3, { type: 'node-is-deleted', node: 1 }],
+  ),
+  'watch does not follow a snapshot to an old MAC address while members are up': history(
+    { mode: 'vxlan', members: 'monitored' },
+    [1, watch],
+    [1, { type: 'node-reboots', node: 0 }],
+    [45, { type: 'store-serves-snapshot', changesAgo: 2 }],
+  ),
   'watch does not prune a unit whose HA peer is not in the site file': history(
     { units: 'undeclared-peer' },
     [1, pruningWatch],

@@ -15,6 +15,9 @@ export const CONVERGENCE_LIMIT_MS = 240_000;
 /** An undisturbed `watch` writes a route within this time after its node has appeared, or its members have gone down. */
 export const REACTION_LIMIT_MS = 10_000;
 
+/** A withheld change is observed for this long, which exceeds the time after which `watch` trusts a listed move. */
+const WITHHOLDING_OBSERVATION_MS = 90_000;
+
 /** `watch` stops restoring the lease of a BIG-IP that is deleted this often. */
 const MAX_LEASE_RESTORES = 3;
 
@@ -43,17 +46,10 @@ export class ConvergenceCheck {
     return problems.find((problem) => problem !== null) ?? null;
   }
 
-  isAtRest(): boolean {
-    const { units, leaseSource } = this.world;
-    const mayPrune =
-      this.watch.prunes &&
-      units.some(({ entries }) => listStaleRoutes(entries, leaseSource.records ?? []).length > 0);
-    return (
-      this.watch.firstReadAt !== null &&
-      this.#withheld.length === 0 &&
-      !mayPrune &&
-      this.findProblem() === null
-    );
+  /** @param waitedMs the time since the last event or fault */
+  isAtRest(waitedMs: number): boolean {
+    const mayWriteLater = this.#withheld.length > 0 && waitedMs < WITHHOLDING_OBSERVATION_MS;
+    return this.watch.firstReadAt !== null && !mayWriteLater && this.findProblem() === null;
   }
 
   /** Describes a leased subnet that a unit does not forward to its node although nothing stands in the way, or returns null. */

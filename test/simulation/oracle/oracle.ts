@@ -76,7 +76,7 @@ export class Oracle {
     for (const { before, after } of listChangedEntries(entriesBefore, unit.entries)) {
       const write = { actor, unit, at: world.now, before, after };
       world.log(describeWrite(write));
-      this.report('ownership', checkOwnership(write, this.#savedPlan));
+      this.report('ownership', checkOwnership(write, this.#savedPlan, this.#writes));
       if (!actor.isWatch && this.#planObjection !== null) {
         this.report('ownership', `apply --plan wrote, although ${this.#planObjection}.`);
       }
@@ -108,10 +108,10 @@ export class Oracle {
     this.report('convergence', checkDurability(watch, this.#writes, this.#stateLostAt));
   }
 
-  /** Returns whether `watch` has converged and saved, and has nothing left that it could write later. */
-  isAtRest(watch: Actor): boolean {
+  /** Returns whether `watch` has converged and saved, and is unlikely to write anything else. */
+  isAtRest(watch: Actor, waitedMs: number): boolean {
     return (
-      this.#createConvergenceCheck(watch).isAtRest() &&
+      this.#createConvergenceCheck(watch).isAtRest(waitedMs) &&
       checkDurability(watch, this.#writes, this.#stateLostAt) === null
     );
   }

@@ -1,12 +1,16 @@
 /** Invariant 3: another owner's object is never changed unasked. */
-import type { Entry } from '../world/forwarding.ts';
+import { type Entry, isSameEntry } from '../world/forwarding.ts';
 import type { Actor, EntryWrite } from './actor.ts';
 import { isOwned } from './drift.ts';
 import type { SavedPlan } from './saved-plan.ts';
 import { getEntriesAt } from './windows.ts';
 
 /** Describes a write to an entry that is not the site's, or returns null. */
-export function checkOwnership(write: EntryWrite, plan: SavedPlan | null): string | null {
+export function checkOwnership(
+  write: EntryWrite,
+  plan: SavedPlan | null,
+  earlierWrites: readonly EntryWrite[],
+): string | null {
   const { actor, unit, before, after } = write;
   if (after && belongsToOtherSite(after))
     return `${actor.name} wrote ${after.id} in the name of another site.`;
@@ -19,6 +23,12 @@ export function checkOwnership(write: EntryWrite, plan: SavedPlan | null): strin
   const isAdoptable =
     !belongsToOtherSite(before) && before.match.endsWith('/24') && before.target !== null;
   if (asksToAdopt && isAdoptable) return null;
+
+  // The rollback of an adoption recreates manual routes. The user may ask to roll that back too.
+  const wasRestored = earlierWrites.some(
+    (other) => other.unit === unit && isSameEntry(other.after, before),
+  );
+  if (actor.name === 'restore' && wasRestored) return null;
 
   // Allowance: the entry was still the site's at the last check that can precede a write.
   const checkedEntry = getEntriesAt(unit, actor.getLastCheckTime(unit)).find(

@@ -32,6 +32,7 @@ function buildNode(
     metadata: { name, uid, annotations, labels: { 'kubernetes.io/os': 'linux' } },
     spec,
     status: {
+      nodeInfo: { kubeletVersion: 'v1.31.0' },
       addresses: [{ type: 'InternalIP', address }],
       conditions: [{ type: 'Ready', status: isReady ? 'True' : 'Unknown' }],
     },

@@ -5,6 +5,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 const SLOW_FILES: readonly string[] = [
   'test/more/package/ci-files.test.ts',
   'test/more/package/release.test.ts',
+  'test/simulation/simulation.test.ts',
   'test/main/commands.test.ts',
   'test/unit/plan/bigip/no-node-lost.test.ts',
 
