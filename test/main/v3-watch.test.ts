@@ -1,6 +1,7 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { GuardedWrite } from '../../src/model/key-store.ts';
 import { V3Store } from '../../src/providers/etcd/v3/store.ts';
+import { systemClock } from '../../src/system-clock.ts';
 import { createEtcdTestConnection } from '../support/etcd/connection.ts';
 import { watchV3 } from '../support/etcd/events.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -71,13 +72,19 @@ describe('a flanneld that watches the v3 store', () => {
   });
 
   it('receives the config without a pause, before and after a lease', async () => {
-    const start = performance.now();
+    // On this clock, the writes take no time, so any pause would be recorded however slow etcd is.
+    const sleep = vi.fn(() => Promise.resolve());
+    store.close();
+    const clock = { ...systemClock, monotonicMs: () => 1_000_000, sleep };
+    store = new V3Store(
+      createEtcdTestConnection(etcd.endpoints, { prefix, settle: SETTLE, clock }),
+    );
     const config = { ...creation(''), key: `${prefix}/config` };
     const first = await store.write(config);
     const revision = first.outcome === 'done' ? first.revision : null;
     await store.write({ ...creation('10.244.100.0-24'), configRevision: revision });
     await store.write({ ...config, value: '{"a":1}', liveValue: '{}', revision });
-    expect(performance.now() - start).toBeLessThan(SETTLE);
+    expect(sleep).not.toHaveBeenCalled();
     await waitUntil('all events', () => responses().flat().length === 3);
     expect(responses().flat()).toEqual(['Put config', 'Put subnets/10.244.100.0-24', 'Put config']);
   });
