@@ -22,9 +22,9 @@ import { ForwardingTable } from './forwarding-table.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import { classifyNewRoutes } from './route-moves.ts';
 import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
-import { formatOwnerTag, listOwnedRoutes } from './routes/ownership.ts';
+import { collectLeasedNetworks, formatOwnerTag, listOwnedRoutes } from './routes/ownership.ts';
 import { resolveRouteNodeAddress } from './routes/route-findings.ts';
-import { findNetworksWithMembers } from './routes/route-steps.ts';
+import { findEnclosingNetwork, findNetworksWithMembers } from './routes/route-steps.ts';
 
 /**
  * Reports pool members whose traffic would go to a different node after the plan. If a member is
@@ -37,6 +37,7 @@ export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
   const isSameNode = createSameNodeTest(nodes);
 
   const { routeDomain } = resolveDeviceNames(bigip);
+  const podSubnets = collectLeasedNetworks(nodes, routeDomain);
   const lookupBefore = createNodeLookup(before, routeDomain);
   const lookupAfter = createNodeLookup(after, routeDomain);
   const redirected = scopeToRouteDomain(before, routeDomain).members.flatMap((member) => {
@@ -48,8 +49,10 @@ export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
     if (!oldTarget || !newTarget || isSameNode(oldTarget.node, newTarget.node)) return [];
     if (oldTarget.route.description === formatOwnerTag(site) && member.monitored === null)
       return [];
+    // A temporary route covers half of a pod subnet, but the member vouches for all of it.
+    const route = chooseMoreSpecific(oldTarget.route, newTarget.route);
     return {
-      subnet: toPlainSubnet(chooseMoreSpecific(oldTarget.route, newTarget.route).network),
+      subnet: toPlainSubnet(findEnclosingNetwork(route, podSubnets) ?? route.network),
       text: `${toPlainAddress(member.address)} (from ${oldTarget.node} to ${newTarget.node})`,
     };
   });

@@ -6,6 +6,7 @@ import { isBlocking } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import { listFailedProviders, type ObservedState } from '../../model/state.ts';
 import { findKnownHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '../bigip/ha-pair.ts';
+import { findEnclosingNetwork } from '../bigip/routes/route-steps.ts';
 import type { Approval, UnattendedApproval } from './approval.ts';
 import { mapChangesToSubnets, selectOverlappingSubnets } from './change-subnets.ts';
 import { createExceptionTest } from './exceptions.ts';
@@ -124,10 +125,13 @@ function withholdObjectsAtRisk(
       listSubnets(change).some((subnet) => subnetsAtRisk.has(subnet));
 
     // What one unit's monitors prove also holds for its peer, and ConfigSync may copy a change. A peer that merely lacks
-    // an object loses nothing by getting it.
+    // an object loses nothing by getting it, unless it is a more-specific route, which takes over traffic.
     const peers = findKnownHaPeers(risk.place, observed);
-    const isOnProvider = ({ place, action }: Change) =>
-      place === risk.place || (peers.includes(place) && action !== 'create');
+    const isMoreSpecific = (network: string) => findEnclosingNetwork({ network }, objects) !== null;
+    const mayDivert = (change: Change) =>
+      change.action !== 'create' || listSubnets(change).some(isMoreSpecific);
+    const isOnProvider = (change: Change) =>
+      change.place === risk.place || (peers.includes(change.place) && mayDivert(change));
 
     const withheld = changes.filter(
       (change) =>
