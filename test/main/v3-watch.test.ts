@@ -1,10 +1,10 @@
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { GuardedWrite } from '../../src/model/key-store.ts';
 import { V3Store } from '../../src/providers/etcd/v3/store.ts';
-import { systemClock } from '../../src/system-clock.ts';
 import { createEtcdTestConnection } from '../support/etcd/connection.ts';
 import { watchV3 } from '../support/etcd/events.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { SleepOnlyClock } from '../support/sleep-only-clock.ts';
 import { waitUntil } from '../support/wait.ts';
 
 const SETTLE = 300;
@@ -34,6 +34,16 @@ describe('a flanneld that watches the v3 store', () => {
     };
   });
 
+  /** Reopens the store with a clock that measures its pauses, and returns that clock. */
+  function reopenWithSleepOnlyClock(): SleepOnlyClock {
+    const clock = new SleepOnlyClock();
+    store.close();
+    store = new V3Store(
+      createEtcdTestConnection(etcd.endpoints, { prefix, settle: SETTLE, clock }),
+    );
+    return clock;
+  }
+
   function creation(name: string): GuardedWrite {
     return {
       key: `${prefix}/subnets/${name}`,
@@ -45,15 +55,13 @@ describe('a flanneld that watches the v3 store', () => {
   }
 
   it('receives subnet keys with a pause between them', async () => {
-    const times: number[] = [performance.now()];
+    const clock = reopenWithSleepOnlyClock();
+    const times: number[] = [];
     for (const name of NAMES) {
       await store.write(creation(name));
-      times.push(performance.now());
+      times.push(clock.monotonicMs());
     }
-    const [start = 0, first = 0, second = 0, third = 0] = times;
-    expect(first - start).toBeLessThan(SETTLE);
-    expect(second - start).toBeGreaterThanOrEqual(SETTLE);
-    expect(third - start).toBeGreaterThanOrEqual(2 * SETTLE);
+    expect(times).toEqual([0, SETTLE, 2 * SETTLE]);
   });
 
   it('receives a pause between a removal and the next lease', async () => {
@@ -72,19 +80,13 @@ describe('a flanneld that watches the v3 store', () => {
   });
 
   it('receives the config without a pause, before and after a lease', async () => {
-    // On this clock, the writes take no time, so any pause would be recorded however slow etcd is.
-    const sleep = vi.fn(() => Promise.resolve());
-    store.close();
-    const clock = { ...systemClock, monotonicMs: () => 1_000_000, sleep };
-    store = new V3Store(
-      createEtcdTestConnection(etcd.endpoints, { prefix, settle: SETTLE, clock }),
-    );
+    const clock = reopenWithSleepOnlyClock();
     const config = { ...creation(''), key: `${prefix}/config` };
     const first = await store.write(config);
     const revision = first.outcome === 'done' ? first.revision : null;
     await store.write({ ...creation('10.244.100.0-24'), configRevision: revision });
     await store.write({ ...config, value: '{"a":1}', liveValue: '{}', revision });
-    expect(sleep).not.toHaveBeenCalled();
+    expect(clock.sleptMs).toBe(0);
     await waitUntil('all events', () => responses().flat().length === 3);
     expect(responses().flat()).toEqual(['Put config', 'Put subnets/10.244.100.0-24', 'Put config']);
   });
@@ -92,11 +94,11 @@ describe('a flanneld that watches the v3 store', () => {
   it('receives no event for a write that is aborted during the pause', async () => {
     const controller = new AbortController();
     await store.write(creation('10.244.100.0-24'));
-    const start = performance.now();
+    // The pause is longer than the test's timeout, so the write returns only if the abort ends it.
+    store.settle = 3_600_000;
     const pausing = store.write(creation('10.244.101.0-24'), controller.signal);
     controller.abort();
     expect(await pausing).toEqual({ outcome: 'aborted' });
-    expect(performance.now() - start).toBeLessThan(SETTLE);
     expect((await store.read()).leases.map(({ key }) => key)).toEqual([
       `${prefix}/subnets/10.244.100.0-24`,
     ]);

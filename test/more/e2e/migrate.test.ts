@@ -7,6 +7,7 @@ import { type Etcd, startEtcd } from '../../support/etcd/server.ts';
 import { createEtcdTestClient, type EtcdTestClient } from '../../support/etcd/test-client.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { CONFIG_VALUE, ETCD_PREFIX, LEASE_VALUE, nodeLease } from '../../support/sites.ts';
+import { SleepOnlyClock } from '../../support/sleep-only-clock.ts';
 
 const CONFIG = `${ETCD_PREFIX}/config`;
 const subnet = (n: number) => `${ETCD_PREFIX}/subnets/10.244.${n}.0-24`;
@@ -220,33 +221,19 @@ describe('the pause between writes to v3', () => {
     const v3 = createEtcdTestClient(etcd, 'v3');
     await createEtcdTestClient(etcd, 'v2').fill({ ...RESERVED, ...NODE_LEASES });
     await createEtcdTestClient(etcd, 'v3').fill({});
-    const migrate = async () => {
-      const startedAt = performance.now();
-      expect(
-        await runBuiltCli([
-          'migrate',
-          '--from',
-          'v2',
-          '--to',
-          'v3',
-          '--yes',
-          '--settle',
-          '1s',
-          '--endpoints',
-          etcd.endpoints[0] ?? '',
-        ]),
-      ).toEndWith(0);
-      return performance.now() - startedAt;
+    const measurePauses = async () => {
+      const clock = new SleepOnlyClock();
+      const args = ['migrate', '--from', 'v2', '--to', 'v3', '--yes', '--settle', '1s'];
+      const connectionArgs = ['--endpoints', etcd.endpoints[0] ?? ''];
+      expect(await runBuiltCli([...args, ...connectionArgs], { clock })).toEndWith(0);
+      return clock.sleptMs;
     };
 
-    const baselineDuration = await migrate();
+    expect(await measurePauses()).toBe(0);
+
     for (const n of NODES) await v3.remove(subnet(n));
     await v3.put(subnet(60), nodeValue(60), 3600);
-    const watchedDuration = await migrate();
-
-    // Two pauses, whatever else the machine does.
-    expect(watchedDuration).toBeGreaterThan(2_000);
-    expect(watchedDuration - baselineDuration).toBeGreaterThan(1_000);
+    expect(await measurePauses()).toBeGreaterThanOrEqual(2_000);
   });
 });
 

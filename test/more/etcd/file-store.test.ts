@@ -8,6 +8,7 @@ import { systemClock } from '../../../src/system-clock.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
 import { captureStoreError } from '../../support/etcd/store-error.ts';
 import { buildWriterSpawner, type WriterProcess } from '../../support/etcd/writer-process.ts';
+import { SleepOnlyClock } from '../../support/sleep-only-clock.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 const PREFIX = '/coreos.com/network';
@@ -29,8 +30,8 @@ function newFile(): string {
   return path.join(temporaryFolder(), 'store.json');
 }
 
-function open(file: string, timeout = 5_000): FileStore {
-  return new FileStore(file, PREFIX, timeout, systemClock);
+function open(file: string, timeout = 5_000, clock = systemClock): FileStore {
+  return new FileStore(file, PREFIX, timeout, clock);
 }
 
 describe('a file store that many processes use at once', () => {
@@ -93,11 +94,12 @@ describe('the lock of a file store', () => {
     const file = newFile();
     const holder = startWriter(file, { kind: 'lock' });
     await waitUntil('the lock to be held', () => holder.stdout() === 'locked\n');
-    const start = performance.now();
-    expect(await captureStoreError(open(file, 200).write(NEW_CONFIG))).toBe(
+    const clock = new SleepOnlyClock();
+    expect(await captureStoreError(open(file, 200, clock).write(NEW_CONFIG))).toBe(
       `timeout: ${file} is locked by another flannel-bigip process. Wait for that process to finish, or increase --timeout.`,
     );
-    expect(performance.now() - start).toBeLessThan(500);
+    expect(clock.sleptMs).toBeGreaterThanOrEqual(200);
+    expect(clock.sleptMs).toBeLessThan(500);
     const { config } = await open(file).read();
     expect(config).toBeNull();
     await kill(holder);
