@@ -11,7 +11,7 @@ import {
   nodeLease,
 } from '../../support/sites.ts';
 
-interface Told {
+interface ReportedCheck {
   readonly id: string;
   readonly status: string;
   readonly message: string;
@@ -38,7 +38,7 @@ async function flannelBigip(...words: readonly string[]) {
 /** What `doctor` says of etcd, and the faults among it. */
 async function doctor(...words: readonly string[]) {
   const { code, stdout } = await flannelBigip('doctor', '--only', 'etcd', '-o', 'json', ...words);
-  const checks: readonly Told[] = JSON.parse(stdout).checks;
+  const checks: readonly ReportedCheck[] = JSON.parse(stdout).checks;
   return { code, checks, failed: checks.filter(({ status }) => status === 'fail') };
 }
 

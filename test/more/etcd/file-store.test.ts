@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { setImmediate as breathe } from 'node:timers/promises';
+import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { GuardedWrite } from '../../../src/model/key-store.ts';
 import { FileStore } from '../../../src/providers/etcd/file-store.ts';
@@ -53,7 +53,7 @@ describe('a file store that many processes use at once', () => {
         const { revision } = JSON.parse(readFileSync(file, 'utf8')) as { revision: number };
         if (revision !== revisions.at(-1)) revisions.push(revision);
       }
-      await breathe();
+      await nextEventLoopTurn();
     }
     expect(await ends).toEqual(writers.map(() => 0));
     expect(revisions).toEqual(revisions.toSorted((a, b) => a - b));
