@@ -86,7 +86,7 @@ export class UnsavedChanges {
     this.#hasReportedFileError = true;
     this.conditions.log('warn', 'Cannot record unsaved changes on disk', {
       reason: `${error.message} If watch is killed, its latest changes on a BIG-IP may stay unsaved.`,
-      fix: 'Set XDG_STATE_HOME to a writable folder.',
+      fix: 'Make that folder writable for the user who runs watch.',
     });
   }
 }
