@@ -2,6 +2,7 @@
 // With `--all` it also builds the release, and runs the tests in test/more.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { constants, setPriority } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { root } from './root.mjs';
 
@@ -21,6 +22,8 @@ async function runInOrder(...commandLines) {
 async function runCheck(name) {
   const stdio = ['ignore', 'pipe', 'pipe'];
   const child = spawn('npm', ['run', '--silent', name], { cwd: root, stdio });
+  // A check has no timeouts, so it mostly takes the CPU time that the tests leave while they wait.
+  setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
   const [stdout, stderr, [status]] = await Promise.all([
     text(child.stdout),
     text(child.stderr),

@@ -30,6 +30,17 @@ const SLOW_FILES: readonly string[] = [
   'test/more/faults/files.test.ts',
   'test/more/faults/kill-v3.test.ts',
   'test/more/e2e/transcripts.test.ts',
+
+  // These files are small but slow, so they would otherwise start last.
+  'test/unit/cli/released-lines.test.ts',
+  'test/more/e2e/scripts.test.ts',
+  'test/more/e2e/completion.test.ts',
+  'test/more/e2e/pipes.test.ts',
+  'test/more/e2e/etcd-password-file.test.ts',
+  'test/more/linux/iproute2.test.ts',
+  'test/more/linux/doctor-on-node.test.ts',
+  'test/more/lab/ping.test.ts',
+  'test/main/docs/commands.test.ts',
 ];
 
 /**
