@@ -103,7 +103,11 @@ class Simulation implements Stage {
     this.world.log(`the pods in ${subnet} stop`);
     this.world.cluster.crash(host);
     await this.#advanceBy(MONITOR_DOWN_DELAY_MS + REACTION_LIMIT_MS);
-    this.oracle.checkReaction(watch, subnet, 'its members went down');
+    this.oracle.checkReaction(watch, {
+      subnet,
+      cause: 'its members went down',
+      mayBeWithheld: true,
+    });
   }
 
   #carryOut(event: SimulationEvent): void {

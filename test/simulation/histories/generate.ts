@@ -17,7 +17,7 @@ const anySite: fc.Arbitrary<SiteOptions> = fc.record({
   ),
   nodeCount: fc.integer({ min: 2, max: 5 }),
   members: fc.constantFrom('none', 'monitored', 'monitored', 'unmonitored'),
-  widerRoute: fc.constantFrom('none', 'none', 'default', 'working'),
+  widerRoute: fc.constantFrom('none', 'none', 'none', 'default', 'default', 'working', 'bgp'),
   start: fc.constantFrom('applied', 'applied', 'applied', 'empty', 'manual'),
   hasNeighbour: fc.constantFrom(false, false, false, false, false, true),
 });
@@ -27,7 +27,9 @@ const anyStep: fc.Arbitrary<Step> = fc.record({ after: anyTrigger, event: anyEve
 /** Replaces the options that cannot be combined. Only flannel has a tunnel, whose self IP covers the cluster CIDR. */
 function makeConsistent(site: SiteOptions): SiteOptions {
   const needsStaticRoutes =
-    site.leases === 'calico' || site.start === 'manual' || site.widerRoute === 'working';
+    site.leases === 'calico' ||
+    site.start === 'manual' ||
+    ['working', 'bgp'].includes(site.widerRoute);
   return needsStaticRoutes ? { ...site, mode: 'static-routes' } : site;
 }
 

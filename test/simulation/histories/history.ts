@@ -9,8 +9,8 @@ export interface SiteOptions {
   readonly nodeCount: number;
   /** Whether the pods are pool members, and whether those have monitors. */
   readonly members: 'none' | 'monitored' | 'unmonitored';
-  /** A `default` route reaches no pods. A `working` route covers the cluster CIDR, and reaches them all. */
-  readonly widerRoute: 'none' | 'default' | 'working';
+  /** A `default` route reaches no pods. A `working` route covers the cluster CIDR, and reaches them all. So do the routes of `bgp`. */
+  readonly widerRoute: 'none' | 'default' | 'working' | 'bgp';
   /** What the BIG-IPs have at first: the result of `apply`, nothing, or manually created routes. */
   readonly start: 'applied' | 'empty' | 'manual';
   /** Whether a second site has routes on the same BIG-IPs. */
@@ -58,7 +58,9 @@ export type RequestFailure = 'rejected' | 'busy' | 'reset' | 'reply-lost' | 'han
 export type RouteEdit =
   | 'deleted'
   | 'redirected'
+  | 'corrected'
   | 'blackholed'
+  | 'untagged'
   | 'made-manual'
   | 'made-manual-and-wrong';
 

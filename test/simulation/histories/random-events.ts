@@ -98,7 +98,15 @@ export const anyRouteEdit: RandomEvent = fc.record({
   type: oneOf('route-is-edited'),
   unit: anyUnit,
   subnet: anyNode,
-  edit: oneOf('deleted', 'redirected', 'blackholed', 'made-manual', 'made-manual-and-wrong'),
+  edit: oneOf(
+    'deleted',
+    'redirected',
+    'corrected',
+    'blackholed',
+    'untagged',
+    'made-manual',
+    'made-manual-and-wrong',
+  ),
 });
 
 export const anyRestart: RandomEvent = fc.record({

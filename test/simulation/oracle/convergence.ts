@@ -63,6 +63,13 @@ export class ConvergenceCheck {
     return `watch neither wrote the route to ${subnet} on ${unit.name} nor reported it as withheld.`;
   }
 
+  /** Like `checkSubnet`, for a subnet that must not be withheld. */
+  checkForwarding(unit: Unit, subnet: string): string | null {
+    return this.#isForwarded(unit, subnet)
+      ? null
+      : `watch did not write the route to ${subnet} on ${unit.name}.`;
+  }
+
   /** Returns a subnet that is withheld only because its members are up. */
   findSubnetAwaitingMonitors(): string | undefined {
     const hasOtherRisks = this.#withheld.some(({ risk }) => risk !== 'members-redirected');

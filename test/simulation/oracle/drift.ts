@@ -26,7 +26,7 @@ export function listStaleRoutes(entries: Entries, records: Records): Entry[] {
 }
 
 /** Lists the site's routes that lead to an address other than that of their lease. */
-export function listRedirectedRoutes(entries: Entries, records: Records): Entry[] {
+function listRedirectedRoutes(entries: Entries, records: Records): Entry[] {
   return listSiteRoutes(entries).filter((route) => {
     const lease = findLease(records, route.match);
     const hop = resolveRoute(entries, route);

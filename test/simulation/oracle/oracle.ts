@@ -12,12 +12,10 @@ import { ConvergenceCheck, REACTION_LIMIT_MS } from './convergence.ts';
 import { checkDurability } from './durability.ts';
 import { checkLeaseOwnership, checkOwnership } from './ownership.ts';
 import { checkReachability } from './reachability.ts';
+import { type ExpectedReaction, listExpectedReactions } from './reaction.ts';
 import { describeSavedPlan, findPlanObjection, type SavedPlan } from './saved-plan.ts';
 import { checkStandbyFirst, checkUndeclaredPeer } from './standby-first.ts';
 import type { Invariant, Violation } from './violation.ts';
-
-/** After a fault has ended, `watch` may take this long to reconnect and to poll every BIG-IP. */
-const RECOVERY_MS = 70_000;
 
 export class Oracle {
   violation: Violation | null = null;
@@ -49,12 +47,13 @@ export class Oracle {
           : null;
   }
 
-  recordEvent({ type }: SimulationEvent): void {
+  recordEvent(event: SimulationEvent): void {
+    const { type } = event;
     this.#eventCount++;
     this.#lastEventAt = this.world.now;
     if (type === 'state-folder-is-lost') this.#stateLostAt = this.world.now;
     if (type === 'backup-folder-is-unwritable') this.#canWatchBackUp = false;
-    if (type === 'node-joins' || type === 'node-returns') this.#expectRoutesForNewLeases();
+    this.#awaitReactions(listExpectedReactions(this.world, event));
     // Allowance: any other event may make the plan valid again before the command has read everything.
     if (!['apply --plan', 'command-is-repeated'].includes(type)) this.#planObjection = null;
   }
@@ -120,11 +119,13 @@ export class Oracle {
     return this.#createConvergenceCheck(watch).findSubnetAwaitingMonitors();
   }
 
-  /** Checks that a subnet has its routes, now that the reaction limit has passed since `cause`. */
-  checkReaction(watch: Actor, subnet: string, cause: string): void {
+  /** Checks that a subnet has its routes, now that the reaction limit has passed since its cause. */
+  checkReaction(watch: Actor, { subnet, cause, mayBeWithheld }: ExpectedReaction): void {
     const check = this.#createConvergenceCheck(watch);
     for (const unit of this.world.units) {
-      const problem = check.checkSubnet(unit, subnet);
+      const problem = mayBeWithheld
+        ? check.checkSubnet(unit, subnet)
+        : check.checkForwarding(unit, subnet);
       this.report(
         'convergence',
         problem && `${REACTION_LIMIT_MS / 1000} s after ${cause}, ${problem}`,
@@ -136,35 +137,26 @@ export class Oracle {
     return new ConvergenceCheck(this.world, watch, this.#canWatchBackUp);
   }
 
-  /** Expects routes for the subnets that have just appeared, provided that nothing else disturbs `watch` in the meantime. */
-  #expectRoutesForNewLeases(): void {
+  /** Checks the reactions when they are due, provided that nothing else has disturbed `watch` in the meantime. */
+  #awaitReactions(reactions: readonly ExpectedReaction[]): void {
     const { world } = this;
     const watch = this.#watch;
-    const { views } = world.leaseSource;
-    const isRecovered = world.faultsEndAt === 0 || world.now > world.faultsEndAt + RECOVERY_MS;
-    const wasRelisted = views.some(
-      ({ since, breaksWatches }) => breaksWatches && since > world.now - RECOVERY_MS,
-    );
-    if (!watch?.isRunning || !isRecovered || wasRelisted || views.at(-1)?.since !== world.now)
+    // `watch` must have been running before the change, to see it as a watch event.
+    if (
+      reactions.length === 0 ||
+      !watch?.isRunning ||
+      (watch.firstReadAt ?? world.now) >= world.now
+    )
       return;
 
-    const [oldSubnets = [], subnets = []] = views
-      .slice(-2)
-      .map(({ records }) => records?.flatMap((record) => record.subnets));
-    const [eventCount, appearedAt] = [this.#eventCount, world.now];
+    const [eventCount, changedAt] = [this.#eventCount, world.now];
     world.clock.startTimer(REACTION_LIMIT_MS, () => {
       const hasCommandWritten = this.#writes.some(
-        ({ actor, at }) => !actor.isWatch && at >= appearedAt,
+        ({ actor, at }) => !actor.isWatch && at >= changedAt,
       );
-      if (
-        eventCount !== this.#eventCount ||
-        hasCommandWritten ||
-        views.at(-1)?.since !== appearedAt
-      )
-        return;
-      for (const subnet of subnets.filter((other) => !oldSubnets.includes(other))) {
-        this.checkReaction(watch, subnet, 'its node appeared');
-      }
+      const haveLeasesChanged = world.leaseSource.views.at(-1)?.since !== changedAt;
+      if (eventCount !== this.#eventCount || hasCommandWritten || haveLeasesChanged) return;
+      for (const reaction of reactions) this.checkReaction(watch, reaction);
     });
   }
 }

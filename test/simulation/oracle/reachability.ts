@@ -21,6 +21,7 @@ import type { EntryWrite } from './actor.ts';
 import {
   areMostRoutesRedirected,
   areMostRoutesStale,
+  doesNoRouteMatch,
   findLease,
   listSiteRoutes,
   type Records,
@@ -50,7 +51,7 @@ export function checkReachability(
   if (actor.confirmation === 'any risk') return null;
 
   for (const loss of listLosses(world, write, entriesBefore)) {
-    if (isUnavoidable(loss) || isConfirmed(loss)) continue;
+    if (isUnavoidable(loss) || isConfirmed(loss) || isRequested(loss)) continue;
     const evidence =
       loss.hopBefore.address === POD_ROUTER ? findWiderRouteEvidence(loss) : findEvidence(loss);
     if (evidence !== null)
@@ -99,6 +100,16 @@ function isConfirmed(loss: Loss): boolean {
   );
 }
 
+/** Allowance: the purpose of `remove` is to disconnect the BIG-IP that it names. It must only spare pods that are pool members. */
+function isRequested(loss: Loss): boolean {
+  const { actor, unit } = loss.write;
+  return (
+    actor.name === 'remove' &&
+    actor.words.includes(unit.name) &&
+    ['down', null].includes(getSteadyMemberState(loss))
+  );
+}
+
 /** Names what would have revealed a loss. Allowance: it is null if neither the leases, the monitors nor the scale of the change would. */
 function findEvidence(loss: Loss): string | null {
   const views = listDecisiveViews(loss);
@@ -118,7 +129,19 @@ function findEvidence(loss: Loss): string | null {
     return `its member was up, and its lease was ${isStale ? 'gone' : 'wrong'}`;
   if (memberState === 'unchecked' && isStale) return 'its member was not down';
 
+  return findEvidenceInScale(loss, misleadingRecords, isStale);
+}
+
+/** Names the way in which the misleading leases contradict so many routes that they cannot be trusted, or returns null. */
+function findEvidenceInScale(
+  loss: Loss,
+  misleadingRecords: readonly Records[],
+  isStale: boolean,
+): string | null {
+  const readsNodes = loss.world.options.leases !== 'etcd';
+  if (readsNodes && holdsSinceWait(loss, doesNoRouteMatch)) return 'no route matched a Node';
   if (isStale) return holdsSinceWait(loss, areMostRoutesStale) ? 'most routes were stale' : null;
+
   const isRedirected = misleadingRecords.every((records) => {
     const lease = findLease(records, loss.subnet);
     return lease !== undefined && lease.address !== loss.hopBefore.address;
@@ -132,6 +155,8 @@ function findWiderRouteEvidence(loss: Loss): string | null {
   const { world, write, subnet } = loss;
   const memberState = getSteadyMemberState(loss);
   if (memberState === 'up') return 'its member was up behind a wider route';
+  // Allowance: only a monitor shows whether a routing protocol has a route to a pod.
+  if (world.options.widerRoute === 'bgp') return null;
   if (
     memberState !== 'unchecked' ||
     wasChangedByOthers(write.unit, write.actor, write.actor.waitEndedAt)
@@ -143,7 +168,7 @@ function findWiderRouteEvidence(loss: Loss): string | null {
 }
 
 /** Exception for `watch`: a subnet that appeared after its first read, or that had the site's route earlier, gets a route. */
-export function isNewOrFormerSubnet(
+function isNewOrFormerSubnet(
   world: World,
   { actor, unit }: Pick<EntryWrite, 'actor' | 'unit'>,
   subnet: string,
@@ -181,13 +206,22 @@ function isMoveBetweenReadyNodes(
   )
     return false;
 
+  const trustedSince = write.at - READY_PERIOD_MS;
   const decidedAt = getLeaseWindowStart(world, write);
   const views = world.leaseSource
-    .listViewsSince(write.at - READY_PERIOD_MS)
+    .listViewsSince(trustedSince)
     .filter(({ since }) => since <= decidedAt);
-  const isReady = (view: View, address: string) =>
-    view.records?.some((node) => node.address === address && node.isReady) ?? true;
-  return views.every((view) => isReady(view, hopBefore.address) && isReady(view, target.address));
+  const showsMove = (nodes: Records) => {
+    const lease = findLease(nodes, subnet);
+    const isSourceReady = nodes.some(
+      ({ address, isReady }) => address === hopBefore.address && isReady,
+    );
+    return isSourceReady && lease?.address === target.address && lease.isReady;
+  };
+  return (
+    write.actor.startedAt <= trustedSince &&
+    views.every((view) => view.records === null || showsMove(view.records))
+  );
 }
 
 /** Lists the views on which the actor may have based a write. */
@@ -208,10 +242,18 @@ function getSteadyMemberState({ write, pod }: Loss): Member['state'] | null {
 }
 
 /** Returns whether every read of the BIG-IP since the actor's last wait would have met a condition, with each misleading view. */
-function holdsSinceWait(loss: Loss, condition: (entries: Entries, records: Records) => boolean): boolean {
+function holdsSinceWait(
+  loss: Loss,
+  condition: (entries: Entries, records: Records) => boolean,
+): boolean {
   const { actor, unit } = loss.write;
-  const laterRevisions = unit.revisions.slice(0, -1).filter(({ since }) => since >= actor.waitEndedAt);
-  const versions = [getEntriesAt(unit, actor.waitEndedAt), ...laterRevisions.map(({ entries }) => entries)];
+  const laterRevisions = unit.revisions
+    .slice(0, -1)
+    .filter(({ since }) => since >= actor.waitEndedAt);
+  const versions = [
+    getEntriesAt(unit, actor.waitEndedAt),
+    ...laterRevisions.map(({ entries }) => entries),
+  ];
   return listDecisiveViews(loss)
     .filter((view) => isMisleading(view, loss))
     .every(({ records }) => versions.every((entries) => condition(entries, records ?? [])));

@@ -11,7 +11,6 @@ import {
   areMostRoutesStale,
   doesNoRouteMatch,
   findLease,
-  listRedirectedRoutes,
   listStaleRoutes,
   type Records,
 } from './drift.ts';
@@ -25,14 +24,15 @@ interface RiskSubject {
 }
 
 /**
- * When each risk is real once all faults have ended. The others never are: every read then succeeds, no route domain runs a
- * routing protocol, and every node is on the BIG-IP's network.
+ * When each risk is real once all faults have ended. The others never are: every read then succeeds, and every node is on the
+ * BIG-IP's network.
  */
 const RISK_CONDITIONS: Readonly<Record<string, (subject: RiskSubject) => boolean>> = {
   'members-redirected': (subject) => hasMember(subject, 'up') && leadsElsewhere(subject),
-  'most-routes-redirected': ({ unit, records, subnet }) =>
-    areMostRoutesRedirected(unit.entries, records) &&
-    listRedirectedRoutes(unit.entries, records).some(({ match }) => match === subnet),
+  // New and stale routes count too, because writing them would change the proportion and so end the risk for the others.
+  'most-routes-redirected': (subject) =>
+    areMostRoutesRedirected(subject.unit.entries, subject.records) &&
+    (leadsElsewhere(subject) || isStale(subject)),
   'route-in-use': (subject) =>
     isStale(subject) && (hasMember(subject, 'up') || hasMember(subject, 'unchecked')),
   'most-routes-deleted': (subject) =>
@@ -43,6 +43,10 @@ const RISK_CONDITIONS: Readonly<Record<string, (subject: RiskSubject) => boolean
   'wider-route-in-use': (subject) => followsWiderRoute(subject) && hasMember(subject, 'up'),
   'wider-route-unmonitored': (subject) =>
     followsWiderRoute(subject) && hasMember(subject, 'unchecked') && !hasJoinedDuringWatch(subject),
+  'dynamic-route-overridden': (subject) =>
+    subject.world.options.widerRoute === 'bgp' &&
+    followsWiderRoute(subject) &&
+    hasMember(subject, 'up'),
   'peer-unknown': (subject) =>
     isStale(subject) && subject.world.options.units === 'undeclared-peer',
 };

@@ -110,19 +110,29 @@ function applyUnitEvent(
   }
 }
 
-function editRoute({ cluster }: World, unit: Unit, subnet: string, edit: RouteEdit): void {
+function editRoute({ cluster, options }: World, unit: Unit, subnet: string, edit: RouteEdit): void {
   const route = findEntry(unit.entries, 'route', subnet);
   const [, partition, name] = route?.path.split('/') ?? [];
+  if (edit === 'corrected' && route?.target === null) return;
   const identity = { partition, name, description: route?.description ?? '' };
   const manualName = formatManualRouteName(subnet);
+  const hostAddress = cluster.findHost(subnet)?.record.address ?? UNUSED_ADDRESS;
+  // The site's route to a node address would be a leftover of static-routes mode, and only `apply` changes the mode.
+  const hasTunnel = options.mode === 'vxlan';
   const editedRoutes = {
     deleted: null,
-    redirected: route && { ...identity, gw: UNUSED_ADDRESS },
-    blackholed: route && { ...identity, blackhole: true },
-    'made-manual': {
-      name: manualName,
-      gw: cluster.findHost(subnet)?.record.address ?? UNUSED_ADDRESS,
+    redirected: route && {
+      ...identity,
+      gw: hasTunnel ? `10.244.${100 + unit.index}.250` : UNUSED_ADDRESS,
     },
+    corrected: route && { ...identity, gw: hasTunnel ? route.target : hostAddress },
+    blackholed: route && { ...identity, blackhole: true },
+    untagged: route && {
+      ...identity,
+      description: 'maintained by the network team',
+      gw: hostAddress,
+    },
+    'made-manual': { name: manualName, gw: hostAddress },
     'made-manual-and-wrong': { name: manualName, gw: UNUSED_ADDRESS },
   };
   unit.setRoute(subnet, editedRoutes[edit] ?? null);

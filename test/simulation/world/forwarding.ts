@@ -42,7 +42,22 @@ const ENTRY_SOURCES = [
   ['self-ip', 'net/self', 'address', 'vlan'],
 ] as const;
 
+/** Stands for the routes that a routing protocol has learned. A static route to a pod subnet overrides them. */
+const LEARNED_ROUTES: Entry = {
+  kind: 'route',
+  id: 'learned routes',
+  path: '',
+  description: null,
+  match: '10.244.0.0/16',
+  target: POD_ROUTER,
+};
+
 export function readEntries(configuration: SimulatorConfiguration): Entries {
+  const runsProtocol = configuration.get('net/route-domain', '/Common/0')?.['routingProtocol'];
+  return [...readConfiguredEntries(configuration), ...(runsProtocol ? [LEARNED_ROUTES] : [])];
+}
+
+function readConfiguredEntries(configuration: SimulatorConfiguration): Entries {
   return ENTRY_SOURCES.flatMap(([kind, collection, matchField, targetField]) =>
     configuration.all(collection).map((object) => ({
       kind,

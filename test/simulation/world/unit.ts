@@ -88,6 +88,8 @@ export class Unit {
     this.monitors = new Monitors(clock, options.members === 'monitored', () => {
       this.#isPoolOutdated = true;
     });
+    if (options.widerRoute === 'bgp')
+      this.#backend.objects.put('net/route-domain', { name: '0', id: 0, routingProtocol: ['BGP'] });
     this.#recordRevision(null);
     this.save();
   }
