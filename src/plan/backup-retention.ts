@@ -31,20 +31,14 @@ export function selectOutdatedBackups(
       .slice(0, Math.max(0, runs.length - keep))
       .filter(isOld);
 
-  const outdated = new Set(
-    [listWatchRuns(backups), listOtherRuns(backups)].flatMap(selectOutdatedRuns).flat(),
-  );
+  const runsOfWatch = groupIntoRuns(backups.filter(isFromWatch));
+  const otherRuns = groupIntoRuns(backups.filter((backup) => !isFromWatch(backup)));
+  const outdated = new Set([runsOfWatch, otherRuns].flatMap(selectOutdatedRuns).flat());
   return stored.filter(({ backup }) => backup !== null && outdated.has(backup));
 }
 
-/** `watch` writes to each unit of an HA pair under another run ID, so its runs are inferred too. */
-function listWatchRuns(backups: readonly Backup[]): Run[] {
-  const bySite = groupBy(backups.filter(isFromWatch), ({ origin }) => origin?.site ?? '');
-  return [...bySite.values()].flatMap(inferRuns);
-}
-
-function listOtherRuns(backups: readonly Backup[]): Run[] {
-  const withRunId = backups.filter((backup) => backup.origin && !isFromWatch(backup));
+function groupIntoRuns(backups: readonly Backup[]): Run[] {
+  const withRunId = backups.filter(({ origin }) => origin !== undefined);
   return [
     ...inferRuns(backups.filter(({ origin }) => origin === undefined)),
     ...groupBy(withRunId, ({ origin }) => origin?.run ?? '').values(),

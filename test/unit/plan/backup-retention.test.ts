@@ -42,11 +42,11 @@ describe('backups that record their run', () => {
     const files = [
       '1 a apply r1',
       '10 a watch r2',
-      '11 b watch r3',
-      '20 a watch r4',
-      '21 b watch r5',
+      '30 b watch r2',
+      '35 a watch r3',
+      '55 b watch r3',
     ];
-    expect(listDeleted(files, 1)).toEqual(['10 a watch r2', '11 b watch r3']);
+    expect(listDeleted(files, 1)).toEqual(['10 a watch r2', '30 b watch r2']);
   });
 
   it('are as old as the last backup of their run', () => {
