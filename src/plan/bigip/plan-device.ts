@@ -217,8 +217,9 @@ function assessPlan(
   const coveredSubnets = before === after ? [] : findCoveredSubnets(nodes, before, bigip, site);
   const takeovers = assessTakeovers(bigip, coveredSubnets, before, after);
   const moves = before === after ? [] : listRouteMoves(before, after);
+  const context = { bigip, site, nodes, wereLeasesRead: leases !== null, findings };
   const risks = [
-    ...assessRisks({ bigip, site, nodes, findings, lost, coveredSubnets, before, after, moves }),
+    ...assessRisks({ ...context, lost, coveredSubnets, before, after, moves }),
     ...takeovers.risks,
     ...assessUnknowns(input, changes, moves),
   ];

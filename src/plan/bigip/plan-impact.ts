@@ -13,6 +13,8 @@ export interface PlanImpact {
   readonly site: Site;
   /** The leases of the hosts that run pods. The leases of BIG-IPs are excluded. */
   readonly nodes: readonly Lease[];
+  /** False if `nodes` is empty because the read of the leases failed or was skipped. */
+  readonly wereLeasesRead: boolean;
   readonly before: DeviceState;
   readonly after: DeviceState;
   readonly findings: readonly Finding[];

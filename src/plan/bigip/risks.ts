@@ -77,7 +77,8 @@ function assessWrongCluster({ bigip: { name }, site, findings }: PlanImpact): Bi
  * Reports the risks of deleting routes to subnets that no node has. Pods may still run in such a
  * subnet, and are reachable as long as the route exists.
  */
-function assessDeletedRoutes({ bigip, site, nodes, before, after }: PlanImpact): BigipRisk[] {
+function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
+  const { bigip, site, nodes, wereLeasesRead, before, after } = impact;
   const { name } = bigip;
   const { routeDomain } = resolveDeviceNames(bigip);
   const remainingPaths = new Set(after.routes.map(({ path }) => path));
@@ -101,6 +102,9 @@ function assessDeletedRoutes({ bigip, site, nodes, before, after }: PlanImpact):
 
   const activeMembers = before.members.filter(({ monitored }) => monitored !== 'down');
   const { ownerOfSubnets, ifInUse } = getStaleRouteWording(site);
+  // Without the leases, it is unknown whether the subnets still have a node.
+  const cause = wereLeasesRead ? `, because no ${ownerOfSubnets}` : '';
+  const adviceIfInUse = wereLeasesRead ? ` ${ifInUse}` : '';
   const listNetworks = (routes: readonly StaticRoute[]) =>
     truncatedList(routes.map(({ network }) => network));
   // Each address family is assessed separately, because a list of Nodes may lack the subnets of one family.
@@ -123,7 +127,7 @@ function assessDeletedRoutes({ bigip, site, nodes, before, after }: PlanImpact):
       addRisk(
         'former-site-routes-deleted',
         formerRoutes,
-        `${name} would lose the routes of site ${site.formerName} to ${listNetworks(formerRoutes)}, because no ${ownerOfSubnets}. Another site with that name may still use these routes.`,
+        `${name} would lose the routes of site ${site.formerName} to ${listNetworks(formerRoutes)}${cause}. Another site with that name may still use these routes.`,
       );
     }
 
@@ -136,7 +140,7 @@ function assessDeletedRoutes({ bigip, site, nodes, before, after }: PlanImpact):
       addRisk(
         'route-in-use',
         routesInUse,
-        `${name} would lose its route to ${listNetworks(routesInUse)}, which still has active pool members. ${ifInUse}`,
+        `${name} would lose its route to ${listNetworks(routesInUse)}, which still has active pool members.${adviceIfInUse}`,
       );
     }
 
@@ -145,7 +149,7 @@ function assessDeletedRoutes({ bigip, site, nodes, before, after }: PlanImpact):
       addRisk(
         'most-routes-deleted',
         lostRoutes,
-        `${name} would lose ${lostRoutes.length} of its ${routes.length} routes, because no ${ownerOfSubnets}. Any pods that still run there would become unreachable.`,
+        `${name} would lose ${lostRoutes.length} of its ${routes.length} routes${cause}. Any pods that still run there would become unreachable.`,
       );
     }
     return risks;

@@ -93,6 +93,6 @@ export function planFirstBigipRoutes(site: Site, device: DeviceState, leases: re
   const nodes = filterPodLeases(leases, site);
   const moves = listRouteMoves(device, after);
   const impact = { bigip, site, nodes, findings, lost: [], before: device, after, moves };
-  const risks = listRiskMessages(assessRisks(impact));
+  const risks = listRiskMessages(assessRisks({ ...impact, wereLeasesRead: true }));
   return { ...planned, after, risks };
 }

@@ -379,7 +379,8 @@ describe('routes that the site did not create', () => {
       ...{ ...UNCONFIGURED_DEVICE, members: [member] },
       routes: [route('all', pods, gateway)],
     });
-    const riskInput = { bigip, site, nodes: filterPodLeases(leases, site), findings: [], lost: [] };
+    const nodes = filterPodLeases(leases, site);
+    const riskInput = { bigip, site, nodes, wereLeasesRead: true, findings: [], lost: [] };
     const listRisks = (gateway: string) => {
       const [before, after] = [to(gateway), to('10.1.10.23')];
       return assessRisks({ ...riskInput, before, after, moves: listRouteMoves(before, after) });
