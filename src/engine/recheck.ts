@@ -10,8 +10,18 @@ import type { ProviderSet } from './providers.ts';
 /** A command reads the leases again before a write if its last read ended longer ago than this. */
 const MAX_LEASE_AGE_MS = 5_000;
 
-/** Resolves if a change may still be written according to the latest known state. Otherwise it throws a `CliError`. */
+/** Resolves if a change may still be written according to the latest known state. Otherwise it throws an `OutdatedChangeError`. */
 export type Recheck = (change: Change) => Promise<void>;
+
+/** A change was not written, because the state from which it was planned is no longer current. */
+export class OutdatedChangeError extends CliError {
+  constructor({ object, place }: Change) {
+    super(
+      `${object} on ${place} was left unchanged, because the nodes have changed or could not be read since the plan was made.`,
+      { fix: 'Run the same command again to make a new plan.' },
+    );
+  }
+}
 
 /** Returns whether a change alters or deletes an object on a BIG-IP that was derived from the leases. */
 export function needsRecheck(change: Change): boolean {
@@ -37,11 +47,7 @@ export function createRecheck<State>(
     if (state !== decidedState) approvedWrites = new Set(decide(state).map(identifyWrite));
     decidedState = state;
     if (approvedWrites === null || approvedWrites.has(identifyWrite(change))) return;
-
-    throw new CliError(
-      `${change.object} on ${change.place} was left unchanged, because the nodes have changed or could not be read since the plan was made.`,
-      { fix: 'Run the same command again to make a new plan.' },
-    );
+    throw new OutdatedChangeError(change);
   };
 }
 

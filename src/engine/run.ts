@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type Change, EMPTY_PLAN, identifyWrite, isInSync, type Plan } from '../model/change.ts';
-import { type CliError, EXIT, type ExitCode } from '../model/errors.ts';
+import { CliError, EXIT, type ExitCode } from '../model/errors.ts';
 import { isKnownRisk } from '../model/risk.ts';
 import { listActiveReadResults, type ObservedState, type WriteResult } from '../model/state.ts';
 import { writeDocument } from '../output/formats/json-yaml.ts';
@@ -248,14 +248,18 @@ class JobRun {
   /** Creates the check that repeats the decision during a slow batch. A risk that was not part of the approved plan stops the batch. */
   private createRecheck(approval: Approval): Recheck {
     const { plan: approvedPlan, observed: plannedState } = this.report;
-    return createRecheck(
-      plannedState,
-      createLeaseRefresher(this.providers, plannedState),
-      (observed) => {
+    const decideAgain = (observed: ObservedState) => {
+      try {
         const { plan, changes } = this.decide(this.job.plan(observed), observed, approval);
         return plan.risks.every((risk) => isKnownRisk(risk, approvedPlan.risks)) ? changes : [];
-      },
-    );
+      } catch (error) {
+        // A job that rejects the state says that nothing was written, which is no longer true.
+        if (error instanceof CliError) return [];
+        throw error;
+      }
+    };
+    const refreshLeases = createLeaseRefresher(this.providers, plannedState);
+    return createRecheck(plannedState, refreshLeases, decideAgain);
   }
 
   private async write(approval: Approval): Promise<ExitCode> {

@@ -11,7 +11,7 @@ import { resolveAwaitedAddresses } from '../plan/bigip/vxlan/awaited-subnet.ts';
 import { completeChangeWithMac } from '../plan/etcd/macs.ts';
 import type { ApprovedChanges } from '../plan/gate/gate.ts';
 import { describeProvider, type ProviderSet } from './providers.ts';
-import { needsRecheck, type Recheck } from './recheck.ts';
+import { needsRecheck, OutdatedChangeError, type Recheck } from './recheck.ts';
 import { type BackupOptions, RunBackups } from './run-backups.ts';
 
 /** The result of writing a list of changes. */
@@ -121,7 +121,8 @@ class ChangeWriter {
       const change = pendingChanges.find(
         (pending) => !this.written.some((result) => result.change === pending),
       );
-      if (change) this.written.push({ change, status: 'failed', error });
+      const status = error instanceof OutdatedChangeError ? 'moved' : 'failed';
+      if (change) this.written.push({ change, status, error });
     }
   }
 

@@ -253,8 +253,8 @@ export interface Provider<T = unknown> {
 export interface WriteResult {
   readonly change: Change;
   /**
-   * The outcome of the write. `moved` means that another client changed the object first, so nothing was written.
-   * `unknown` means that the response was lost.
+   * The outcome of the write. `moved` means that another client changed the object or the leases first, so nothing was
+   * written. `unknown` means that the response was lost.
    */
   readonly status: 'done' | 'moved' | 'failed' | 'unknown';
   readonly error?: CliError;

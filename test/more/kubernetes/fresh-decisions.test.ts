@@ -61,19 +61,27 @@ describe('a node that returns after apply has planned to delete its route', () =
     expect(listNetworks()).not.toContain('10.244.24.0/24');
   });
 
-  it('keeps the route if an earlier deletion is slow', async () => {
-    const clock = new SkippingClock();
-    bigip.before(({ method, path }) => {
-      if (method !== 'DELETE' || !path.includes('10.244.24.0')) return;
-      createNode(25);
-      clock.advance(6_000);
-    });
+  it.each([[['--yes']], [['--plan', 'plan.json']]])(
+    'keeps the route if an earlier deletion of apply %j is slow',
+    async (flags) => {
+      expect(await site.run(['diff', '--save', 'plan.json'])).toEndWith(2);
+      const clock = new SkippingClock();
+      bigip.before(({ method, path }) => {
+        if (method !== 'DELETE' || !path.includes('10.244.24.0')) return;
+        createNode(25);
+        clock.advance(6_000);
+      });
 
-    expect(await site.run(['apply', '--yes'], { clock })).toEndWith(1, {
-      stderr: ['the nodes have changed'],
-    });
-    expect(listNetworks()).toContain('10.244.25.0/24');
-  });
+      const result = await site.run(['apply', ...flags, '-o', 'json'], { clock });
+      expect(result).toEndWith(1, { stderr: ['the nodes have changed', '1 of 3 changes'] });
+      expect(JSON.parse(result.stdout).changes).toMatchObject([
+        { status: 'done' },
+        { status: 'moved' },
+        { status: 'pending' },
+      ]);
+      expect(listNetworks()).toContain('10.244.25.0/24');
+    },
+  );
 });
 
 it('needs --confirm for a rollback that deletes routes while the API server is down', async () => {
@@ -82,7 +90,8 @@ it('needs --confirm for a rollback that deletes routes while the API server is d
   await api.goOffline();
   const writeCount = listWriteRequests(bigip).length;
 
-  expect(await site.run(['restore', file, '--yes'])).toEndWith(64, { stderr: ['--confirm'] });
+  const rejected = await site.run(['restore', file, '--yes']);
+  expect(rejected).toEndWith(64, { stderr: ['--confirm', 'would lose 5 of its 5 routes.'] });
   expect(listWriteRequests(bigip)).toHaveLength(writeCount);
   // The exit code reports the failed read, as it does for any command.
   expect(await site.run(['restore', file, '--confirm', 'site-b'])).toEndWith(1, {
