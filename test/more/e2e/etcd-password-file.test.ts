@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { runCli, startCli, temporaryFolder } from '../../support/cli/process.ts';
+import { beforeAll, expect, it } from 'vitest';
+import { runCli, temporaryFolder } from '../../support/cli/process.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { ETCD_FLANNEL_USER, enableV3Auth, FAST_BCRYPT_FLAG } from '../../support/etcd/auth.ts';
 import { type Etcd, startEtcd } from '../../support/etcd/server.ts';
 import { siteFileHeader } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 const { user, password } = ETCD_FLANNEL_USER;
 const CONFIG = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}';
@@ -19,6 +19,7 @@ beforeAll(async () => {
   enableV3Auth(etcd);
   return () => etcd.stop();
 });
+const startWatch = useWatch();
 
 function createSite({ name = 'site-a', passwordFile = 'etcd-login' } = {}): string {
   const settings = { endpoints: etcd.endpoints, api: 'v3', prefix: '/site', user, passwordFile };
@@ -57,11 +58,12 @@ it('watch reconnects when etcd.passwordFile gets the new password', async () => 
   const passwordFile = path.join(cwd, 'etcd-login');
   writeFileSync(passwordFile, 'outdated\n');
 
-  const watch = startCli(['watch'], { cwd });
-  onTestFinished(() => void watch.child.kill('SIGKILL'));
-  await waitUntil('the rejected login', () => watch.stderr().includes('rejected'));
+  const watch = startWatch(['watch'], { cwd });
+  await watch.clock.advanceUntil('the rejected login', () => watch.stderr().includes('rejected'));
   expect(watch.stderr()).not.toContain('Connected to etcd');
 
   writeFileSync(passwordFile, `${password}\n`);
-  await waitUntil('the new login', () => watch.stderr().includes('Connected to etcd'));
+  await watch.clock.advanceUntil('the new login', () =>
+    watch.stderr().includes('Connected to etcd'),
+  );
 });

@@ -6,11 +6,11 @@ import { parse, stringify } from 'yaml';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { startApiServer } from '../../support/kubernetes/api-server.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { siteFileHeader } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 interface AlertRule {
   readonly alert: string;
@@ -118,6 +118,7 @@ const SCENARIOS: readonly Scenario[] = [
 ];
 
 const startDevice = useBigipSimulators();
+const startWatch = useWatch();
 
 function runPromtool(...args: string[]) {
   const { status, stdout, stderr } = spawnSync('promtool', args, { encoding: 'utf8' });
@@ -156,9 +157,13 @@ bigips:
   });
 
   const [port] = await freePorts(1);
-  const watch = site.start(['watch', '--listen', `127.0.0.1:${port}`]);
-  onTestFinished(() => void watch.child.kill('SIGKILL'));
-  await waitUntil('the site to be in sync', () => watch.stderr().includes('In sync with'));
+  const watch = startWatch(['watch', '--listen', `127.0.0.1:${port}`], {
+    cwd: site.folder,
+    env: site.env,
+  });
+  await watch.clock.advanceUntil('the site to be in sync', () =>
+    watch.stderr().includes('In sync with'),
+  );
   return (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
 }
 

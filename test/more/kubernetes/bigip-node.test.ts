@@ -4,11 +4,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { allocatePodCidrs } from '../../support/kubernetes/controller-manager.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
 import { siteFileHeader } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 const device = useBigipSimulators();
 let api: ApiServer;
@@ -37,11 +37,14 @@ const selfIps = () =>
 
 /** Its site file is changed while `watch` cannot log in. */
 async function watchWithoutLogin(site: BigIpSite) {
-  const watching = site.start(['watch'], { env: { BIGIP_PASSWORD: 'wrong' } });
+  const watching = startWatch(['watch'], {
+    cwd: site.folder,
+    env: { ...site.env, BIGIP_PASSWORD: 'wrong' },
+  });
   const refusals = () => watching.stderr().split('rejected the user name or password').length - 1;
-  await waitUntil('the refusal', () => refusals() > 0);
+  await watching.clock.advanceUntil('the refusal', () => refusals() > 0);
   appendFileSync(path.join(site.folder, 'flannel-bigip.yaml'), '# changed\n');
-  await waitUntil('the same for the new file', () => refusals() > 1);
+  await watching.clock.advanceUntil('the same for the new file', () => refusals() > 1);
   return watching;
 }
 
@@ -51,6 +54,7 @@ beforeEach(async () => {
   bigip = await device();
 });
 afterEach(() => api.stop());
+const startWatch = useWatch();
 
 describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   it('gets a Node with a subnet from Kubernetes, and a matching self IP and routes', async () => {
@@ -170,46 +174,51 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   it('does not get its Node back from watch if another node has taken its subnet', async () => {
     const site = createSite('    cis: false\n');
     await site.run(['apply', '--yes']);
-    const watching = site.start(['watch']);
-    await waitUntil('watch to see all', () =>
+    const watching = startWatch(['watch'], { cwd: site.folder, env: site.env });
+    await watching.clock.advanceUntil('watch to see all', () =>
       watching.stderr().includes('In sync with the site file'),
     );
     api.store.create(leaseNode(153, 99));
     api.store.remove('bigip-1');
-    await waitUntil('watch to say so', () => watching.stderr().includes('`flannel-bigip apply`'));
+    await watching.clock.advanceUntil('watch to say so', () =>
+      watching.stderr().includes('`flannel-bigip apply`'),
+    );
     expect(nodeOfBigip()).toBeUndefined();
-    watching.child.kill('SIGTERM');
+    watching.sendSignal('SIGTERM');
     await watching.result;
   });
 
   it('gets its Node back from watch after the Node is deleted', async () => {
     const site = createSite('    cis: false\n');
     await site.run(['apply', '--yes']);
-    const watching = site.start(['watch']);
-    await waitUntil('watch to see all', () =>
+    const watching = startWatch(['watch'], { cwd: site.folder, env: site.env });
+    await watching.clock.advanceUntil('watch to see all', () =>
       watching.stderr().includes('In sync with the site file'),
     );
     const before = nodeOfBigip();
     api.store.remove('bigip-1');
-    await waitUntil('the Node to be back', () => nodeOfBigip() !== undefined);
+    await watching.clock.advanceUntil('the Node to be back', () => nodeOfBigip() !== undefined);
     expect(nodeOfBigip()).toMatchObject({ spec: before?.['spec'] });
     expect(nodeOfBigip()?.metadata.annotations).toEqual(before?.metadata.annotations);
-    watching.child.kill('SIGTERM');
+    watching.sendSignal('SIGTERM');
     await watching.result;
   });
 
   it('gets only routes from watch --only bigip-1, and no Node', async () => {
     const site = createSite('    cis: false\n');
     await site.run(['apply', '--yes']);
-    const watching = site.start(['watch', '--only', 'bigip-1']);
-    await waitUntil('watch to see all', () =>
+    const watching = startWatch(['watch', '--only', 'bigip-1'], {
+      cwd: site.folder,
+      env: site.env,
+    });
+    await watching.clock.advanceUntil('watch to see all', () =>
       watching.stderr().includes('In sync with the site file'),
     );
     api.store.remove('bigip-1');
     api.store.create(leaseNode(153, 77));
-    await waitUntil('the new route', () => bigip.list('net/route').length === 3);
+    await watching.clock.advanceUntil('the new route', () => bigip.list('net/route').length === 3);
     expect(nodeOfBigip()).toBeUndefined();
-    watching.child.kill('SIGTERM');
+    watching.sendSignal('SIGTERM');
     expect(await watching.result).toEndWith(0);
   });
 
@@ -219,8 +228,8 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     await site.run(['apply', '--yes']);
     const watching = await watchWithoutLogin(site);
     api.store.remove('bigip-1');
-    await waitUntil('the Node to be back', () => nodeOfBigip() !== undefined);
-    watching.child.kill('SIGTERM');
+    await watching.clock.advanceUntil('the Node to be back', () => nodeOfBigip() !== undefined);
+    watching.sendSignal('SIGTERM');
     await watching.result;
   });
 });

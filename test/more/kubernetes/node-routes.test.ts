@@ -5,12 +5,12 @@ import { ENDPOINT_SLICES_PATH } from '../../../src/providers/kubernetes/endpoint
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { BigIpSite, listWriteRequests } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode, nodeObject } from '../../support/kubernetes/nodes.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { siteFileHeader } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 const device = useBigipSimulators();
 let api: ApiServer;
@@ -46,6 +46,7 @@ beforeEach(async () => {
   });
 });
 afterEach(() => api.stop());
+const startWatch = useWatch();
 
 describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
   it('gets one route for each Node, with an account that may only read Nodes', async () => {
@@ -150,21 +151,26 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
 
   it('has its routes reconciled by watch as Nodes join and leave', async () => {
     const [port] = await freePorts(1);
-    const running = site.start(['watch', '--listen', `127.0.0.1:${port}`]);
-    await waitUntil('the first routes', () => routes().length === 2);
+    const running = startWatch(['watch', '--listen', `127.0.0.1:${port}`], {
+      cwd: site.folder,
+      env: site.env,
+    });
+    await running.clock.advanceUntil('the first routes', () => routes().length === 2);
     api.store.create(leaseNode(153, 77));
-    await waitUntil('the route of the new Node', () => routes().length === 3);
+    await running.clock.advanceUntil('the route of the new Node', () => routes().length === 3);
     api.store.remove('node-151');
     api.store.create(leaseNode(161, 23));
-    await waitUntil('the subnet at its new Node', () =>
+    await running.clock.advanceUntil('the subnet at its new Node', () =>
       routes().includes('10.244.23.0/24 10.1.10.161'),
     );
     api.store.remove('node-152');
     const reason = 'No Node has a pod subnet for 10.244.61.0/24.';
-    await waitUntil('the log to say what stays', () => running.stderr().includes(reason));
+    await running.clock.advanceUntil('the log to say what stays', () =>
+      running.stderr().includes(reason),
+    );
     const ready = await fetch(`http://127.0.0.1:${port}/readyz`);
     expect([ready.status, await ready.text()]).toEqual([200, expect.stringContaining(reason)]);
-    running.child.kill('SIGTERM');
+    running.sendSignal('SIGTERM');
     expect(await running.result).toEndWith(0);
     expect(running.stderr().split(reason)).toHaveLength(2);
   });

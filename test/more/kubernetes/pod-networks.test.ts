@@ -7,6 +7,7 @@ import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { runBuiltCli } from '../../support/cli/built-cli.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
@@ -113,6 +114,7 @@ function block(node: string, cidr: string) {
 }
 
 const device = useBigipSimulators();
+const startWatch = useWatch();
 
 /** A Node as the kubelet and its pod network describe it. Its podCIDR is nobody's. */
 function createNode(
@@ -367,15 +369,18 @@ bigips:
     const [first, second] = ['10.48.0.0/26 10.1.10.151', '10.48.0.128/26 10.1.10.152'];
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stderr: '' });
     expect(routes()).toEqual([first, second, '10.48.0.64/26 10.1.10.151']);
-    const watching = site.start(['watch']);
-    await waitUntil('watch to look at the cluster', () =>
+    const watching = startWatch(['watch'], { cwd: site.folder, env: site.env });
+    await watching.clock.advanceUntil('watch to look at the cluster', () =>
       watching.stderr().includes('In sync with the site file'),
     );
     const { metadata } = block('node-151', '10.48.0.64/26');
     await cluster.must('admin', 'DELETE', `${BLOCKS}/${metadata.name}`);
     await cluster.must('admin', 'POST', BLOCKS, block('node-152', '10.48.0.64/26'));
-    await waitUntil('the new gateway', () => routes()[2] === '10.48.0.64/26 10.1.10.152');
-    watching.child.kill('SIGTERM');
+    await watching.clock.advanceUntil(
+      'the new gateway',
+      () => routes()[2] === '10.48.0.64/26 10.1.10.152',
+    );
+    watching.sendSignal('SIGTERM');
     expect(await watching.result).toEndWith(0);
   });
 

@@ -1,12 +1,12 @@
-import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, expect, it } from 'vitest';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { runWithPromptsInProcess } from '../../support/cli/built-cli.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { siteFileHeader } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 const startDevice = useBigipSimulators();
 let api: ApiServer;
@@ -36,6 +36,7 @@ ${bigips.join('\n')}
 });
 
 afterEach(() => api.stop());
+const startWatch = useWatch();
 
 it.each([['diff'], ['apply', '--yes'], ['list', 'bigip']])(
   '%s prints a password that both BIG-IPs reject only once',
@@ -74,14 +75,18 @@ it('watch logs each stale route once, and lists all of them in /readyz', async (
   expect(await site.run(['apply', '--yes'])).toEndWith(0);
   const [port] = await freePorts(1);
   const listen = `127.0.0.1:${port}`;
-  const watch = site.start(['watch', '--only', 'bigip-1', '--listen', listen]);
-  onTestFinished(() => void watch.child.kill('SIGKILL'));
-  await waitUntil('the first round', () => watch.stderr().includes('In sync with the site file'));
+  const watch = startWatch(['watch', '--only', 'bigip-1', '--listen', listen], {
+    cwd: site.folder,
+    env: site.env,
+  });
+  await watch.clock.advanceUntil('the first round', () =>
+    watch.stderr().includes('In sync with the site file'),
+  );
 
   const listWarnings = () => watch.stderr().match(/bigip-1 has stale routes .*/g) ?? [];
   for (const [index, name] of ['node-153', 'node-154'].entries()) {
     api.store.remove(name);
-    await waitUntil('the warning', () => listWarnings().length > index);
+    await watch.clock.advanceUntil('the warning', () => listWarnings().length > index);
   }
 
   expect(listWarnings().map((line) => line.match(/10\.244\.\d+\.0\/24/g))).toEqual([

@@ -2,17 +2,15 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
-import type { CliProcess } from '../../support/cli/process.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
 import { siteFileHeader } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 const startBigip = useBigipSimulators();
 let api: ApiServer;
 let bigip: BigIpSimulator;
 let site: BigIpSite;
-let watch: CliProcess | undefined;
 
 const listGatewayRoutes = () =>
   bigip.list('net/route').flatMap(({ network, gw }) => (gw ? network : []));
@@ -38,10 +36,8 @@ bigips:
 `,
   });
 });
-afterEach(async () => {
-  watch?.child.kill('SIGKILL');
-  await api.stop();
-});
+afterEach(() => api.stop());
+const startWatch = useWatch();
 
 describe('a wider route that carries traffic to pods', () => {
   it('is named by diff, doctor and list, and apply needs confirmation to bypass it', async () => {
@@ -65,9 +61,10 @@ describe('a wider route that carries traffic to pods', () => {
   });
 
   it('keeps its live traffic under watch, which still serves the other nodes', async () => {
-    const running = site.start(['watch']);
-    watch = running;
-    await waitUntil('the report', () => running.stderr().includes('Withholding routes'));
+    const running = startWatch(['watch'], { cwd: site.folder, env: site.env });
+    await running.clock.advanceUntil('the report', () =>
+      running.stderr().includes('Withholding routes'),
+    );
     expect(running.stderr()).toContain('changes from 10.1.6.34 to 10.1.10.245');
     expect(listGatewayRoutes()).toEqual(['10.244.61.0/24']);
   });

@@ -12,11 +12,12 @@ import {
   TUNNEL_MACS,
 } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { startApiServer } from '../../support/kubernetes/api-server.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 const device = useBigipSimulators();
+const startWatch = useWatch();
 const [TUNNEL_MAC = ''] = TUNNEL_MACS;
 const [FIRST, SECOND] = DEFAULT_TEST_NODES;
 const RECORDS = 'net/fdb/tunnel/~Common~fl-tunnel/records';
@@ -139,13 +140,15 @@ it.each(['apply --scope etcd --yes', 'apply --scope all --yes'])(
 it('watch --keep leases,fdb writes the lease and the FDB records', async () => {
   const { bigip, site, readStore } = await startSite({}, false);
 
-  const running = site.start(['watch', '--keep', 'leases,fdb', '--settle', '10ms']);
-  onTestFinished(async () => {
-    running.child.kill();
-    await running.result;
+  const running = startWatch(['watch', '--keep', 'leases,fdb', '--settle', '10ms'], {
+    cwd: site.folder,
+    env: site.env,
   });
-  await waitUntil('the lease', () => readStore().includes(BIGIP_LEASE));
-  await waitUntil('the routes', () => listRoutes(bigip).length === ALL_ROUTES.length);
+  await running.clock.advanceUntil('the lease', () => readStore().includes(BIGIP_LEASE));
+  await running.clock.advanceUntil(
+    'the routes',
+    () => listRoutes(bigip).length === ALL_ROUTES.length,
+  );
 
   expect(listRecords(bigip)).toEqual(ALL_RECORDS);
 });
