@@ -1,6 +1,7 @@
 /**
- * The source of time and timers. `start.ts` supplies the system's clock, and tests supply a fake one. No other file may
- * read the time or start a timer directly, which `npm run check` enforces.
+ * The source of time and timers. `start.ts` supplies the system's clock, and tests supply a fake one. `npm run check`
+ * rejects code that reads the time or starts a timer directly. Only socket timeouts, the gRPC deadline and the progress
+ * line use real time regardless of this clock.
  */
 export interface Clock {
   /** Returns the calendar time, which jumps if the system's time is corrected. */
