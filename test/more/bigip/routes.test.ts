@@ -11,11 +11,12 @@ import {
   listWriteRequests,
 } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
+import { useWatch } from '../../support/cli/watch.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { siteFileHeader, storeWith } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 const device = useBigipSimulators();
+const startWatch = useWatch();
 const [NODE_1, NODE_2] = DEFAULT_TEST_NODES;
 const JOINED = { number: 153, subnet: '10.244.77.0', mac: '5a:7d:2e:91:0c:53' };
 /** In another network than the others. */
@@ -143,19 +144,25 @@ describe('a BIG-IP with static routes', () => {
     const bigip = await device();
     const site = createSite([bigip]);
     await site.run(['apply', '--yes']);
-    const watching = site.start(['watch']);
+    const watching = startWatch(['watch'], { cwd: site.folder, env: site.env });
     put(site, [{ ...NODE_1, number: 161 }, JOINED]);
     const remainingRoutes = [
       '/Common/flannel-site-a-10.244.23.0-24 10.1.10.161',
       BOTH_ROUTES[1],
       '/Common/flannel-site-a-10.244.77.0-24 10.1.10.153',
     ];
-    await waitUntil('the routes', () => listRoutes(bigip).join() === remainingRoutes.join());
-    await waitUntil('the save', () => bigip.saves === 2);
+    await watching.clock.advanceUntil(
+      'the routes',
+      () => listRoutes(bigip).join() === remainingRoutes.join(),
+    );
+    await watching.clock.advanceUntil('the save', () => bigip.saves === 2);
     put(site, [NODE_1, JOINED]);
     remainingRoutes[0] = BOTH_ROUTES[0] ?? '';
-    await waitUntil('the next route', () => listRoutes(bigip).join() === remainingRoutes.join());
-    watching.child.kill('SIGTERM');
+    await watching.clock.advanceUntil(
+      'the next route',
+      () => listRoutes(bigip).join() === remainingRoutes.join(),
+    );
+    watching.sendSignal('SIGTERM');
     expect(await watching.result).toEndWith(0);
     expect(listWriteRequests(bigip)).not.toContainEqual(expect.stringMatching(/^DELETE/));
     bigip.reboot();
@@ -168,11 +175,17 @@ describe('a BIG-IP with static routes', () => {
   it('is reconciled by watch as soon as it is added to the site file', async () => {
     const [first, second] = [await device(), await device({ underlay: '10.1.10.246/24' })];
     const site = createSite([first]);
-    const watching = site.start(['watch']);
-    await waitUntil('the first routes', () => listRoutes(first).join() === BOTH_ROUTES.join());
+    const watching = startWatch(['watch'], { cwd: site.folder, env: site.env });
+    await watching.clock.advanceUntil(
+      'the first routes',
+      () => listRoutes(first).join() === BOTH_ROUTES.join(),
+    );
     writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), siteText([first, second]));
-    await waitUntil('the routes', () => listRoutes(second).join() === BOTH_ROUTES.join());
-    watching.child.kill('SIGTERM');
+    await watching.clock.advanceUntil(
+      'the routes',
+      () => listRoutes(second).join() === BOTH_ROUTES.join(),
+    );
+    watching.sendSignal('SIGTERM');
     expect(await watching.result).toMatchObject({ code: 0 });
   });
 
@@ -181,15 +194,24 @@ describe('a BIG-IP with static routes', () => {
     const site = createSite([bigip]);
     await site.run(['apply', '--yes']);
     const [port] = await freePorts(1);
-    const watching = site.start(['watch', '--dry-run', '--listen', `127.0.0.1:${port}`]);
-    await waitUntil('the start', () => watching.stderr().includes('In sync with the site file'));
+    const watching = startWatch(['watch', '--dry-run', '--listen', `127.0.0.1:${port}`], {
+      cwd: site.folder,
+      env: site.env,
+    });
+    await watching.clock.advanceUntil('the start', () =>
+      watching.stderr().includes('In sync with the site file'),
+    );
     put(site, [NODE_1, NODE_2, JOINED]);
     const route = 'Would create /Common/flannel-site-a-10.244.77.0-24 place=bigip-1';
-    await waitUntil('the route', () => watching.stderr().includes(route));
-    const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    await watching.clock.advanceUntil('the route', () => watching.stderr().includes(route));
+    // The gauge is set at the end of the round, which reads the BIG-IP again after logging the route.
+    const metrics = await watching.clock.advanceUntil('the gauge to change', async () => {
+      const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+      return !text.includes('flannel_bigip_nodes_not_reached{bigip="bigip-1"} 0\n') && text;
+    });
     expect(metrics).toContain('flannel_bigip_dry_run_changes_total{place="bigip-1"} 1\n');
     expect(metrics).toContain('flannel_bigip_nodes_not_reached{bigip="bigip-1"} 1\n');
-    watching.child.kill('SIGTERM');
+    watching.sendSignal('SIGTERM');
     expect(await watching.result).toEndWith(0);
     expect({ routesOf: listRoutes(bigip), saves: bigip.saves }).toEqual({
       routesOf: BOTH_ROUTES,
@@ -205,12 +227,17 @@ describe('a BIG-IP with static routes', () => {
       bigip.requests.filter(({ path: requestPath }) => requestPath.endsWith('/ltm/pool')).length;
     const before = poolsRead();
     const [port] = await freePorts(1);
-    const watching = site.start(['watch', '--listen', `127.0.0.1:${port}`]);
-    await waitUntil('the start', () => watching.stderr().includes('In sync with the site file'));
+    const watching = startWatch(['watch', '--listen', `127.0.0.1:${port}`], {
+      cwd: site.folder,
+      env: site.env,
+    });
+    await watching.clock.advanceUntil('the start', () =>
+      watching.stderr().includes('In sync with the site file'),
+    );
     expect(poolsRead()).toBe(before);
     await fetch(`http://127.0.0.1:${port}/`);
-    await waitUntil('the pools', () => poolsRead() === before + 1);
-    watching.child.kill('SIGTERM');
+    await watching.clock.advanceUntil('the pools', () => poolsRead() === before + 1);
+    watching.sendSignal('SIGTERM');
     await watching.result;
   });
 
@@ -241,21 +268,25 @@ describe('a BIG-IP with static routes', () => {
       expect.objectContaining({ fullPath: '/LOCAL_ONLY', deviceGroup: 'none' }),
     );
 
-    const watching = site.start(['watch']);
-    await waitUntil('the start', () => watching.stderr().includes('In sync with the site file'));
+    const watching = startWatch(['watch'], { cwd: site.folder, env: site.env });
+    await watching.clock.advanceUntil('the start', () =>
+      watching.stderr().includes('In sync with the site file'),
+    );
     standby.fail({ method: 'POST', path: 'net/route', answer: 'role' });
     put(site, [NODE_1, NODE_2, JOINED]);
-    await waitUntil('the refusal', () =>
+    await watching.clock.advanceUntil('the refusal', () =>
       watching.stderr().includes('Failed to reconcile the routes of bigip-2'),
     );
     expect(listRoutes(active)).toHaveLength(2);
-    await waitUntil('the route', () => listRoutes(active).length === 3);
+    await watching.clock.advanceUntil('the route', () => listRoutes(active).length === 3);
     // It keeps the others.
     put(site, [NODE_1, NODE_2, JOINED, UNREACHABLE_NODE]);
     const unreachableLog =
       'Failed to reconcile some of the routes of bigip-1 reason="bigip-1 has no self IP in the network of';
-    await waitUntil('the one that is far', () => watching.stderr().includes(unreachableLog));
-    watching.child.kill('SIGTERM');
+    await watching.clock.advanceUntil('the one that is far', () =>
+      watching.stderr().includes(unreachableLog),
+    );
+    watching.sendSignal('SIGTERM');
     await watching.result;
     expect(tooEarly).toEqual([]);
   });
