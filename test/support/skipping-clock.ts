@@ -14,6 +14,7 @@ const MAX_SKIPPED_MS = 15_000;
  */
 export class SkippingClock implements Clock {
   #skippedMs = 0;
+  #areSleepsSuspended = false;
   /** Holds a function for each pending sleep, which adjusts that sleep to the current time. */
   readonly #sleepSchedulers = new Set<() => void>();
 
@@ -38,6 +39,7 @@ export class SkippingClock implements Clock {
       };
       const schedule = () => {
         clearTimeout(timer);
+        if (this.#areSleepsSuspended) return;
         timer = setTimeout(wakeUp, Math.max(Math.ceil(dueAt - this.monotonicMs()), 0));
       };
       this.#sleepSchedulers.add(schedule);
@@ -57,6 +59,13 @@ export class SkippingClock implements Clock {
   /** Skips ahead. Sleeps that become due end in the next turn of the event loop, and the others end sooner. */
   advance(durationMs: number): void {
     this.#skippedMs += durationMs;
+    this.#areSleepsSuspended = false;
+    for (const schedule of this.#sleepSchedulers) schedule();
+  }
+
+  /** Until the next `advance`, a sleep ends only if its signal is aborted. */
+  suspendSleeps(): void {
+    this.#areSleepsSuspended = true;
     for (const schedule of this.#sleepSchedulers) schedule();
   }
 

@@ -31,6 +31,9 @@ const buildExpectedAnnotations = (n: number, mac = nodeMac(n)) => ({
   ...buildFlannelAnnotations(`10.1.10.${n}`, mac),
 });
 
+/** A test would time out if `watch` waited for this request timeout. */
+const LONG_TIMEOUT = ['--timeout', '10m'];
+
 let api: ApiServer;
 let etcdClient: EtcdTestClient;
 let folder: string;
@@ -118,7 +121,7 @@ describe.each(['v2', 'v3'] as const)('watch on etcd %s', (store) => {
   let running: CliProcess;
   beforeAll(async () => {
     await setUp(store);
-    running = spawnWatch(store);
+    running = spawnWatch(store, LONG_TIMEOUT);
     await untilBothAnnotated();
   });
   afterAll(tearDown);
@@ -177,13 +180,25 @@ describe.each(['v2', 'v3'] as const)('watch on etcd %s', (store) => {
     );
   });
 
-  it('ends within a second after SIGTERM', async () => {
-    const signalledAt = performance.now();
+  it('exits after SIGTERM without waiting for a request to time out', async () => {
     running.child.kill('SIGTERM');
     expect(await running.result).toEndWith(0);
+    expect(parseLog(running).at(-1)?.msg).toBe('Stopped');
+  });
+});
 
-    // The limit is doubled to allow for a busy machine.
-    expect(performance.now() - signalledAt).toBeLessThan(2_000);
+describe.each(['v2', 'v3'] as const)('the shutdown of watch on etcd %s', (store) => {
+  beforeEach(() => setUp(store));
+  afterEach(tearDown);
+
+  it('does not wait for any interval to pass', async () => {
+    const running = watch(store, LONG_TIMEOUT);
+    await running.clock.advanceUntil('both Nodes to be annotated', areBothAnnotated);
+
+    running.clock.suspendSleeps();
+    running.sendSignal('SIGTERM');
+
+    expect(await running.result).toEndWith(0);
     expect(parseLog(running).at(-1)?.msg).toBe('Stopped');
   });
 });
