@@ -11,7 +11,11 @@ const DAY = 86_400;
 
 let count = 0;
 
-describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
+for (const { name, start, testOptions = {} } of STORE_FIXTURES) {
+  describe(`the store ${name}`, testOptions, () => defineContractTests(start));
+}
+
+function defineContractTests(start: () => Promise<StoreFixture>): void {
   let bench: StoreFixture;
   let otherClient: ExternalStoreClient;
   let prefix: string;
@@ -255,7 +259,7 @@ describe.each(STORE_FIXTURES)('the store $name', ({ start }) => {
     expect(await store.write(change, AbortSignal.abort())).toEqual({ outcome: 'aborted' });
     expect(await otherClient.keys()).toEqual(before);
   });
-});
+}
 
 function pickKeys(keys: KeyspaceWithRevisions, names: readonly string[]): KeyspaceWithRevisions {
   return Object.fromEntries(Object.entries(keys).filter(([key]) => names.includes(key)));

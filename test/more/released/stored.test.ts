@@ -13,11 +13,12 @@ import { BigIpSite, bigipSiteYaml } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { runCliFast } from '../../support/cli/built-cli.ts';
 import { CLI_COMMAND, EXECUTABLE, temporaryFolder } from '../../support/cli/process.ts';
-import { cleanEnvironment, supportsV2Store } from '../../support/etcd/server.ts';
+import { cleanEnvironment } from '../../support/etcd/server.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { startHost } from '../../support/network/host.ts';
 import { copyReleasedFiles, RELEASES } from '../../support/released.ts';
 import { ETCD_PREFIX } from '../../support/sites.ts';
+import { skipWithoutV2Store } from '../../support/vitest/required-programs.ts';
 import { kubeNode, read as seen } from '../../unit/doctor/observations.ts';
 import { IN_SYNC_DEVICE } from '../../unit/plan/bigip/states.ts';
 import { buildEtcdOnlyState, buildSite, buildSnapshot } from '../../unit/snapshots.ts';
@@ -278,7 +279,7 @@ echo "\${COMPREPLY[@]}"`;
   expect({ stdout: stdout.trim(), stderr }).toEqual({ stdout: 'validate', stderr: '' });
 });
 
-describe.runIf(supportsV2Store())('the record of a migration', () => {
+describe('the record of a migration', skipWithoutV2Store(), () => {
   const etcd = useEtcd({ v2: true });
   let cluster: string;
   beforeAll(async () => {

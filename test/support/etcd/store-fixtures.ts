@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import type { TestOptions } from 'vitest';
 import type { StoreApi } from '../../../src/flannel/snapshot.ts';
 import type { KeyStore } from '../../../src/model/key-store.ts';
 import { FileStore } from '../../../src/providers/etcd/file-store.ts';
@@ -8,9 +9,10 @@ import { V3Store } from '../../../src/providers/etcd/v3/store.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 import { temporaryFolder } from '../cli/process.ts';
 import { getTestCertificates } from '../network/certificates.ts';
+import { skipWithoutV2Store } from '../vitest/required-programs.ts';
 import { ETCD_FLANNEL_USER, ETCD_ROOT_USER, enableV3Auth, FAST_BCRYPT_FLAG } from './auth.ts';
 import { createEtcdTestConnection, trustedTls } from './connection.ts';
-import { startEtcd, supportsV2Store } from './server.ts';
+import { startEtcd } from './server.ts';
 import { createEtcdTestClient, type ExternalStoreClient } from './test-client.ts';
 
 /** A running store for the contract tests of `KeyStore`. */
@@ -27,10 +29,11 @@ export interface StoreFixture {
 export const STORE_FIXTURES: readonly {
   readonly name: string;
   readonly start: () => Promise<StoreFixture>;
+  readonly testOptions?: TestOptions;
 }[] = [
   { name: 'v3, with TLS and users', start: startV3 },
   // Authentication is off in v2: etcd hashes the password on every request, which takes 50 ms.
-  ...(supportsV2Store() ? [{ name: 'v2, with TLS', start: startV2 }] : []),
+  { name: 'v2, with TLS', start: startV2, testOptions: skipWithoutV2Store() },
   { name: 'file', start: startFile },
 ];
 

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { TestOptions } from 'vitest';
+import { supportsV2Store } from '../etcd/server.ts';
 
 declare module 'vitest' {
   interface TaskMeta {
@@ -14,13 +15,20 @@ const isOnPath = (program: string) =>
     .split(path.delimiter)
     .some((folder) => existsSync(path.join(folder, program)));
 
+const skipIfAnyMissing = (missingPrograms: string[]): TestOptions =>
+  missingPrograms.length === 0 ? {} : { skip: true, meta: { missingPrograms } };
+
 /**
  * Returns the options for a test or suite that needs programs which `npm run test:setup` does not
  * install. If one is missing, the tests are skipped, and the summary counts them.
  */
 export function skipWithout(...programs: readonly string[]): TestOptions {
-  const missingPrograms = programs.filter((program) => !isOnPath(program));
-  return missingPrograms.length === 0 ? {} : { skip: true, meta: { missingPrograms } };
+  return skipIfAnyMissing(programs.filter((program) => !isOnPath(program)));
+}
+
+/** Like `skipWithout`, for tests that need the v2 store, which etcd 3.6 has removed. */
+export function skipWithoutV2Store(): TestOptions {
+  return skipIfAnyMissing(supportsV2Store() ? [] : ['etcd with a v2 store']);
 }
 
 /**
