@@ -1,13 +1,17 @@
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { aroundAll, describe, expect, it } from 'vitest';
 import type { GuardedWrite } from '../../../src/model/key-store.ts';
 import { FileStore } from '../../../src/providers/etcd/file-store.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
 import { captureStoreError } from '../../support/etcd/store-error.ts';
-import { buildWriterSpawner, type WriterProcess } from '../../support/etcd/writer-process.ts';
+import {
+  type WriterProcess,
+  type WriterSpawner,
+  withWriterSpawner,
+} from '../../support/etcd/writer-process.ts';
 import { SleepOnlyClock } from '../../support/sleep-only-clock.ts';
 import { waitUntil } from '../../support/wait.ts';
 
@@ -20,11 +24,14 @@ const NEW_CONFIG: GuardedWrite = {
   configRevision: null,
 };
 
-let startWriter: Awaited<ReturnType<typeof buildWriterSpawner>>;
+let startWriter: WriterSpawner;
 
-beforeAll(async () => {
-  startWriter = await buildWriterSpawner();
-});
+aroundAll((runTests) =>
+  withWriterSpawner((spawner) => {
+    startWriter = spawner;
+    return runTests();
+  }),
+);
 
 function newFile(): string {
   return path.join(temporaryFolder(), 'store.json');

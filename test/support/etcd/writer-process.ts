@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
-import { build } from 'esbuild';
-import { temporaryFolder } from '../cli/process.ts';
+import { withBundle } from '../../../scripts/bundle-typescript.mjs';
 import type { WriterJob } from './writer-script.ts';
 
 /** A process that writes to a file store. */
@@ -13,32 +12,30 @@ export interface WriterProcess {
   readonly exitCode: Promise<number | null>;
 }
 
-/** Bundles the writer script and returns a function that spawns it for a store file. */
-export async function buildWriterSpawner(): Promise<
-  (file: string, job: WriterJob) => WriterProcess
-> {
-  const outfile = path.join(temporaryFolder(), 'writer.cjs');
-  await build({
-    entryPoints: ['test/support/etcd/writer-script.ts'],
-    outfile,
-    bundle: true,
-    platform: 'node',
-    format: 'cjs',
-    mainFields: ['module', 'main'],
-    logLevel: 'error',
+/** Starts a process that carries out a job on a store file. */
+export type WriterSpawner = (file: string, job: WriterJob) => WriterProcess;
+
+/** Bundles the writer script. The spawner works until `useSpawner` has finished. */
+export function withWriterSpawner(
+  useSpawner: (spawner: WriterSpawner) => Promise<void>,
+): Promise<void> {
+  return withBundle({ entryPoints: ['test/support/etcd/writer-script.ts'] }, (folder) => {
+    const script = path.join(folder, 'writer-script.js');
+    return useSpawner((file, job) => spawnWriter(script, file, job));
   });
-  return (file, job) => {
-    const child = spawn(process.execPath, [outfile, file, JSON.stringify(job)], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
-    let stdout = '';
-    child.stdout.on('data', (chunk) => {
-      stdout += String(chunk);
-    });
-    return {
-      child,
-      stdout: () => stdout,
-      exitCode: new Promise((resolve) => child.once('close', (code) => resolve(code))),
-    };
+}
+
+function spawnWriter(script: string, file: string, job: WriterJob): WriterProcess {
+  const child = spawn(process.execPath, [script, file, JSON.stringify(job)], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  let stdout = '';
+  child.stdout.on('data', (chunk) => {
+    stdout += String(chunk);
+  });
+  return {
+    child,
+    stdout: () => stdout,
+    exitCode: new Promise((resolve) => child.once('close', (code) => resolve(code))),
   };
 }
