@@ -38,6 +38,8 @@ export class RouteReconciler implements Reconciler {
   readonly #backoff: RetryBackoff;
   /** The pod subnets as of the previous round. Null until the leases are read. */
   #knownSubnets: ReadonlySet<string> | null = null;
+  /** The session's `lastRelistAt` as of the previous round. */
+  #knownRelistAt = Number.NEGATIVE_INFINITY;
   /** The subnets whose changes the previous round withheld because of their pool members. */
   #heldSubnets: readonly string[] = [];
   #lastMemberPollAt = Number.NEGATIVE_INFINITY;
@@ -76,12 +78,12 @@ export class RouteReconciler implements Reconciler {
     const { session } = this;
     if (this.getTimeUntilMemberPollMs() <= 0) await this.pollHeldMembers(units);
     for (const { facts } of units) facts.update(session.observed);
-    const hasNewSubnets = this.takeNewSubnets();
+    const mayHaveNewSubnets = this.takeNewSubnets();
 
     const knownDecision = this.decide(units, session.getStateForPlanning());
     const { decision, didWrite } = await this.act(units, knownDecision);
     // The routes of a node that returns may have been deleted since the last read.
-    if (didWrite || hasNewSubnets) await rereadConfigurations(units);
+    if (didWrite || mayHaveNewSubnets) await rereadConfigurations(units);
 
     this.#heldSubnets = listSubnetsHeldByMembers(decision);
     for (const { poller } of units) poller.isPoolPollNeeded = this.#heldSubnets.length > 0;
@@ -104,12 +106,15 @@ export class RouteReconciler implements Reconciler {
     return { ...decision, observed, leaseVersion: this.session.leaseVersion };
   }
 
-  /** Returns whether a pod subnet has appeared since the previous call. */
+  /** Returns whether a pod subnet may have appeared since the previous call. While a watch is interrupted, a node can leave and return unnoticed. */
   private takeNewSubnets(): boolean {
     const previous = this.#knownSubnets;
     const current = listPodSubnets(this.session.watched.site, this.session.observed);
     this.#knownSubnets = current;
-    return previous !== null && [...(current ?? [])].some((subnet) => !previous.has(subnet));
+    const wasInterrupted = this.session.lastRelistAt !== this.#knownRelistAt;
+    this.#knownRelistAt = this.session.lastRelistAt;
+    if (previous === null) return false;
+    return wasInterrupted || [...(current ?? [])].some((subnet) => !previous.has(subnet));
   }
 
   /**

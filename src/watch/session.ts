@@ -41,7 +41,7 @@ export class WatchSession {
   observed: ObservedState;
   /** Holds the monotonic time at which a lease or the network config last changed. */
   lastLeaseChangeAt = 0;
-  /** Holds the monotonic time at which the Nodes were last listed, or the connection to etcd was established. */
+  /** Holds the monotonic time at which the Nodes were last listed, or the connection to etcd or Kubernetes was established. */
   lastRelistAt = Number.NEGATIVE_INFINITY;
   /** Increases whenever etcd or the Nodes change, or their connection is lost or restored. */
   leaseVersion = 0;
@@ -149,14 +149,15 @@ export class WatchSession {
     const reporter = formatConnectionReporter(source);
     const hasRecovered = error === null && conditions.hasConditions(reporter);
     conditions.update(reporter, error === null ? [] : [describeConnectionFailure(source, error)]);
-    if (hasRecovered && source === 'etcd') this.lastRelistAt = this.clock.monotonicMs();
+    const isLeaseSource = !this.observed.bigips.has(source);
+    if (hasRecovered && isLeaseSource) this.lastRelistAt = this.clock.monotonicMs();
     if (hasRecovered) conditions.log('info', `Connected to ${source}`, { source });
 
     const isUnchanged = (error !== null) === this.#connectionErrors.has(source);
     if (isUnchanged) return;
     if (error === null) this.#connectionErrors.delete(source);
     else this.#connectionErrors.set(source, error);
-    if (!this.observed.bigips.has(source)) this.leaseVersion++;
+    if (isLeaseSource) this.leaseVersion++;
     this.updateObserved({});
   }
 
