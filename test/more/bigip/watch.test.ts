@@ -277,6 +277,20 @@ describe('watch of leases with vtepMAC: device', () => {
     expect(running.stderr()).not.toContain(' error ');
   });
 
+  it("reclaims the BIG-IP's lease from a node", async () => {
+    const device = await startDevice();
+    configureVxlanManually(device);
+    const site = new BigIpSite([device]);
+    const running = watch(site, 'etcd,bigip');
+    await running.clock.advanceUntil('the lease', () => readLease(site)?.includes(MAC));
+
+    const intruder = { number: 153, subnet: '10.244.100.0', mac: '02:00:00:00:00:53' };
+    replaceStore(site, [NODE_1, NODE_2, intruder]);
+    expect(readLease(site)).toContain(intruder.mac);
+
+    await running.clock.advanceUntil('the reclaimed lease', () => readLease(site)?.includes(MAC));
+  });
+
   it('restores a deleted lease with its last MAC while the BIG-IP is unreachable', async () => {
     const device = await startDevice();
     configureVxlanManually(device);

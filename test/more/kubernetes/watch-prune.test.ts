@@ -1,5 +1,5 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { afterEach, expect, it } from 'vitest';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
 import {
@@ -9,67 +9,19 @@ import {
   DEFAULT_TEST_NODES,
 } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
-import { useWatch } from '../../support/cli/watch.ts';
-import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
-import { freePorts } from '../../support/network/ports.ts';
-import { siteFileHeader } from '../../support/sites.ts';
+import {
+  findGateway,
+  setMemberState,
+  useWatchedSites,
+} from '../../support/kubernetes/watched-site.ts';
 
 const startDevice = useBigipSimulators();
 const STALE_NETWORK = '10.244.77.0/24';
-let api: ApiServer | undefined;
-afterEach(async () => {
-  await api?.stop();
-  api = undefined;
-});
-
-const startInProcess = useWatch();
+const { createRoutedSite, startWatch } = useWatchedSites();
 
 const hasStaleRoute = (device: BigIpSimulator) =>
   device.list('net/route').some(({ network }) => network === STALE_NETWORK);
-
-async function startWatch(site: BigIpSite, ...flags: string[]) {
-  const [port] = await freePorts(1);
-  const address = `127.0.0.1:${port}`;
-  const watch = startInProcess(['watch', '--listen', address, '--log-format', 'json', ...flags], {
-    cwd: site.folder,
-    env: site.env,
-  });
-  const { clock } = watch;
-  const untilLogged = (text: string) =>
-    clock.advanceUntil(text, () => watch.stderr().includes(text));
-  const untilMetric = (line: string) =>
-    clock.advanceUntil(line, async () =>
-      (await (await fetch(`http://${address}/metrics`)).text()).includes(`flannel_bigip_${line}\n`),
-    );
-  const listDeletions = () =>
-    watch
-      .stderr()
-      .split('\n')
-      .filter((line) => line.includes('"msg":"Deleted '))
-      .map((line) => JSON.parse(line) as { place: string; backup: string });
-  return { clock, untilLogged, untilMetric, listDeletions };
-}
-
-/** Creates a site in which the BIG-IPs have routes to three Nodes. `node-153` has the subnet `STALE_NETWORK`. */
-async function createRoutedSite(devices: readonly BigIpSimulator[]) {
-  const server = await startApiServer([leaseNode(151, 23), leaseNode(152, 61), leaseNode(153, 77)]);
-  api = server;
-  const bigips = devices.map(
-    ({ url, ca }, i) =>
-      `  - { name: bigip-${i + 1}, mode: static-routes, publicIP: 10.1.10.${245 + i}, management: { url: "${url}", ca: "${ca}" } }`,
-  );
-  const site = new BigIpSite(devices, {
-    'flannel-bigip.yaml': `${siteFileHeader('site-b')}subnetManager: kubernetes
-kubernetes: { kubeconfig: "${server.kubeconfig('admin')}" }
-network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
-bigips:
-${bigips.join('\n')}
-`,
-  });
-  expect(await site.run(['apply', '--yes'])).toEndWith(0);
-  return { site, server };
-}
 
 it('prunes an HA pair, standby first, once the pool members are down and without any event', async () => {
   const active = await startDevice({ hostname: 'a', peer: 'b', failoverState: 'active' });
@@ -80,12 +32,7 @@ it('prunes an HA pair, standby first, once the pool members are down and without
     underlay: '10.1.10.246/24',
   });
   const { site, server } = await createRoutedSite([active, standby]);
-  const setMemberState = (state: string) =>
-    active.put('ltm/pool', {
-      name: 'web',
-      members: [{ name: '10.244.77.5:80', address: '10.244.77.5', state }],
-    });
-  setMemberState('up');
+  setMemberState(active, 77, 'up');
   server.store.remove('node-153');
 
   const watch = await startWatch(site, '--prune-after', '300ms');
@@ -94,12 +41,13 @@ it('prunes an HA pair, standby first, once the pool members are down and without
   await watch.untilMetric('ready 1');
   expect([active, standby].map(hasStaleRoute)).toEqual([true, true]);
 
-  setMemberState('down');
+  setMemberState(active, 77, 'down');
   await watch.untilMetric('stale_routes{bigip="bigip-1"} 0');
   expect([active, standby].map(hasStaleRoute)).toEqual([false, false]);
-  const deletions = watch.listDeletions();
+  const deletions = watch.listRecords('"msg":"Deleted ');
   expect(deletions.map(({ place }) => place)).toEqual(['bigip-2', 'bigip-1']);
-  for (const { backup } of deletions) expect(readFileSync(backup, 'utf8')).toContain(STALE_NETWORK);
+  for (const { backup = '' } of deletions)
+    expect(readFileSync(backup, 'utf8')).toContain(STALE_NETWORK);
   await watch.clock.advanceUntil('the configuration to be saved', () => active.saves > 1);
 });
 
@@ -157,10 +105,76 @@ it('prunes the tunnel entries of a lease that was deleted from etcd', async () =
   writeFileSync(`${site.folder}/store.json`, bigipStoreJson({}, DEFAULT_TEST_NODES.slice(0, 1)));
 
   const watch = await startWatch(site, '--only', 'bigip', '--prune-after', '50ms');
-  await watch.clock.advanceUntil('three deletions', () => watch.listDeletions().length === 3);
+  await watch.clock.advanceUntil(
+    'three deletions',
+    () => watch.listRecords('"msg":"Deleted ').length === 3,
+  );
 
   const collections = ['net/route', 'net/arp', 'net/fdb/tunnel/~Common~fl-tunnel/records'];
   expect(collections.map((collection) => device.list(collection).length)).toEqual([1, 1, 1]);
+});
+
+it('prunes the other stale routes while one stale subnet has a member up', async () => {
+  const device = await startDevice();
+  const nodes = [23, 61, 77, 88].map((subnet, i) => leaseNode(151 + i, subnet));
+  const { site, server } = await createRoutedSite([device], nodes);
+  setMemberState(device, 77, 'up');
+  server.store.remove('node-153');
+  server.store.remove('node-154');
+
+  const watch = await startWatch(site, '--prune-after', '50ms');
+
+  const { reason } = await watch.untilLogged('Postponed pruning');
+  expect(reason).toBe('Pool members in 10.244.77.0/24 are not marked down by a monitor.');
+  expect([77, 88].map((subnet) => findGateway(device, subnet))).toEqual(['10.1.10.153', undefined]);
+});
+
+it('does not prune a unit whose HA peer is not in the site file', async () => {
+  const device = await startDevice({ hostname: 'a', peer: 'b', failoverState: 'active' });
+  const { site, server } = await createRoutedSite([device]);
+  server.store.remove('node-153');
+
+  const watch = await startWatch(site, '--prune-after', '50ms');
+
+  await watch.untilLogged('An HA peer of bigip-1 is not in the site file');
+  expect(hasStaleRoute(device)).toBe(true);
+  server.store.create(leaseNode(154, 88));
+  await watch.until('the route of a new node', () => findGateway(device, 88));
+});
+
+it('stays ready and logs one warning while the backup folder is unwritable', async () => {
+  const device = await startDevice();
+  const { site, server } = await createRoutedSite([device]);
+  const obstacle = `${site.folder}/not-a-folder`;
+  writeFileSync(obstacle, '');
+  server.store.remove('node-153');
+  const countAttempts = () => device.requests.filter(({ path }) => path.endsWith('/pool')).length;
+
+  const watch = await startWatch(site, '--prune-after', '50ms', '--backup-dir', `${obstacle}/b`);
+  await watch.untilLogged('Cannot write a backup');
+  const earlierAttempts = countAttempts();
+  await watch.until('further attempts', () => countAttempts() >= earlierAttempts + 2);
+
+  expect((await watch.fetchReadiness()).status).toBe(200);
+  expect(watch.listRecords('Cannot write a backup')).toMatchObject([{ level: 'warn' }]);
+  expect(hasStaleRoute(device)).toBe(true);
+
+  rmSync(obstacle);
+  await watch.until('the deletion', () => !hasStaleRoute(device));
+});
+
+it('advises apply with --confirm if more than half of the routes are stale', async () => {
+  const device = await startDevice();
+  const { site, server } = await createRoutedSite([device]);
+  server.store.remove('node-152');
+  server.store.remove('node-153');
+
+  const watch = await startWatch(site, '--prune-after', '50ms');
+
+  for (const message of ['has stale routes', 'Postponed pruning']) {
+    expect((await watch.untilLogged(message))['fix']).toMatch(/apply.* --confirm[ =]site-b/);
+  }
+  expect(device.list('net/route')).toHaveLength(3);
 });
 
 it.each(['0', 'soon'])('rejects --prune-after %s', async (duration) => {
