@@ -39,6 +39,17 @@ export function listSubnetsHeldByMembers(decision: WriteDecision): string[] {
   return listWithheldSubnets(decision, POOL_RISKS);
 }
 
+/**
+ * Lists the subnets that would be redirected as soon as their pool members go down. Their pods have probably moved already.
+ * Other holds can last for ever, such as that of a wider route that works.
+ */
+export function listSubnetsAwaitingRedirect(decision: WriteDecision): string[] {
+  const otherHolds = decision.withheld.filter(({ risk }) => risk.id !== 'members-redirected');
+  const heldOtherwise = new Set(otherHolds.flatMap(({ objects }) => objects));
+  const subnets = listWithheldSubnets(decision, ['members-redirected']);
+  return subnets.filter((subnet) => !heldOtherwise.has(subnet));
+}
+
 function listWithheldSubnets({ withheld }: WriteDecision, ids: readonly RiskId[]): string[] {
   const relevant = withheld.filter(({ risk }) => ids.includes(risk.id));
   return [...new Set(relevant.flatMap(({ objects }) => objects))];

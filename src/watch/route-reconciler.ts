@@ -11,6 +11,7 @@ import {
   chooseWitnessPools,
   listPoolsInSubnets,
   listSubnetsAwaitingPools,
+  listSubnetsAwaitingRedirect,
   listSubnetsHeldByMembers,
   onlyAddsRoutes,
   planBigips,
@@ -19,8 +20,10 @@ import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
 import type { Reconciler, RoundResult, WatchSession } from './session.ts';
 import { listPodSubnets } from './subnet-facts.ts';
 
-/** While a change is withheld because pool members are up, their pools are read at this interval. */
+/** While a redirection is withheld because pool members are up, their pools are read at this interval. */
 const MEMBER_POLL_INTERVAL_MS = 4_000;
+/** Many pools lengthen the interval, which limits the load on the BIG-IP. */
+const MEMBER_POLL_MS_PER_POOL = 500;
 
 /** A decision of the gate, with the state that it is based on. */
 interface RouteDecision extends WriteDecision {
@@ -42,6 +45,9 @@ export class RouteReconciler implements Reconciler {
   #knownRelistAt = Number.NEGATIVE_INFINITY;
   /** The subnets whose changes the previous round withheld because of their pool members. */
   #heldSubnets: readonly string[] = [];
+  /** Those of the held subnets whose pools are polled quickly. The others rely on the regular reads of the BIG-IP. */
+  #polledSubnets: readonly string[] = [];
+  #memberPollIntervalMs = MEMBER_POLL_INTERVAL_MS;
   #lastMemberPollAt = Number.NEGATIVE_INFINITY;
 
   /** @param allUnits every BIG-IP whose routes `watch` reconciles, in the order of the site file */
@@ -59,6 +65,7 @@ export class RouteReconciler implements Reconciler {
     if (units[0] !== this.unit) {
       this.#backoff.reset();
       this.#heldSubnets = [];
+      this.#polledSubnets = [];
       return { conditions: [], isDone: true };
     }
     const pollers = units.map(({ poller }) => poller);
@@ -86,6 +93,7 @@ export class RouteReconciler implements Reconciler {
     if (didWrite || mayHaveNewSubnets) await rereadConfigurations(units);
 
     this.#heldSubnets = listSubnetsHeldByMembers(decision);
+    this.scheduleMemberPolls(units, listSubnetsAwaitingRedirect(decision));
     for (const { poller } of units) poller.isPoolPollNeeded = this.#heldSubnets.length > 0;
     const { plan, observed, withheld, changes } = decision;
     return {
@@ -137,7 +145,10 @@ export class RouteReconciler implements Reconciler {
     // The monitor reports the reason for a rejection, once for all BIG-IPs.
     const hasChanges = isWorkDue || known.changes.length > 0;
     const isAllowed = !hasChanges || (await this.clusterSupport?.allowsRoutes()) !== false;
-    const decision = isAllowed && isWorkDue ? await this.decideOnFreshState(units, known) : known;
+    // The pause may have ended during the wait.
+    const needsFreshState = isWorkDue || !this.session.writer.areWritesDisabled;
+    const decision =
+      isAllowed && needsFreshState ? await this.decideOnFreshState(units, known) : known;
     const didWrite = isAllowed && (await this.write(units, decision));
     if (isWorkDue) this.#backoff.recordAttempt(work);
     return { decision, didWrite };
@@ -192,15 +203,26 @@ export class RouteReconciler implements Reconciler {
     return results.length > 0;
   }
 
+  private scheduleMemberPolls(units: readonly RoutedUnit[], subnets: readonly string[]): void {
+    this.#polledSubnets = subnets;
+    if (subnets.length === 0) return;
+    const poolCounts = units.map(({ name }) => {
+      const device = getObservedDevice(this.session.observed, name);
+      return new Set(chooseWitnessPools(device, subnets).values()).size;
+    });
+    const intervalForPoolsMs = Math.max(...poolCounts) * MEMBER_POLL_MS_PER_POOL;
+    this.#memberPollIntervalMs = Math.max(MEMBER_POLL_INTERVAL_MS, intervalForPoolsMs);
+  }
+
   private getTimeUntilMemberPollMs(): number {
-    if (this.#heldSubnets.length === 0) return Number.POSITIVE_INFINITY;
-    return this.#lastMemberPollAt + MEMBER_POLL_INTERVAL_MS - this.session.clock.monotonicMs();
+    if (this.#polledSubnets.length === 0) return Number.POSITIVE_INFINITY;
+    return this.#lastMemberPollAt + this.#memberPollIntervalMs - this.session.clock.monotonicMs();
   }
 
   /** Reads one pool for each subnet that is held by a member, and the subnet's other pools once that one has no member up. */
   private async pollHeldMembers(units: readonly RoutedUnit[]): Promise<void> {
     const { session } = this;
-    const subnets = this.#heldSubnets;
+    const subnets = this.#polledSubnets;
     const pollUnit = async ({ name, poller }: RoutedUnit) => {
       const getDevice = () => getObservedDevice(session.observed, name);
       const witnessPools = chooseWitnessPools(getDevice(), subnets);
