@@ -1,5 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
 import { createRecheck } from '../engine/recheck.ts';
-import { EMPTY_PLAN, identifyWrite } from '../model/change.ts';
+import { EMPTY_PLAN, identifyWrite, type Plan } from '../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { decideWrites, type WriteDecision } from '../plan/gate/gate.ts';
@@ -49,6 +50,7 @@ export class RouteReconciler implements Reconciler {
   #polledSubnets: readonly string[] = [];
   #memberPollIntervalMs = MEMBER_POLL_INTERVAL_MS;
   #lastMemberPollAt = Number.NEGATIVE_INFINITY;
+  #lastPlan: { readonly inputs: unknown; readonly plan: Plan } | null = null;
 
   /** @param allUnits every BIG-IP whose routes `watch` reconciles, in the order of the site file */
   constructor(
@@ -108,10 +110,19 @@ export class RouteReconciler implements Reconciler {
 
   private decide(units: readonly RoutedUnit[], observed: ObservedState): RouteDecision {
     const names = units.map(({ name }) => name);
-    const plan = planBigips(names, this.session.watched.site, observed);
+    const plan = this.plan(names, observed);
     const facts = plan.risks.length > 0 ? units.flatMap((unit) => unit.facts.list(observed)) : [];
     const decision = decideWrites(plan, observed, { level: 'unattended', facts });
     return { ...decision, observed, leaseVersion: this.session.leaseVersion };
+  }
+
+  /** Most polls find nothing new, and comparing two states is much faster than planning again. */
+  private plan(names: readonly string[], observed: ObservedState): Plan {
+    const inputs = [names, observed];
+    if (this.#lastPlan === null || !isDeepStrictEqual(this.#lastPlan.inputs, inputs)) {
+      this.#lastPlan = { inputs, plan: planBigips(names, this.session.watched.site, observed) };
+    }
+    return this.#lastPlan.plan;
   }
 
   /** Returns whether a pod subnet may have appeared since the previous call. While a watch is interrupted, a node can leave and return unnoticed. */
