@@ -161,7 +161,7 @@ function planLeftoverRoutes({ bigip, site, device, leftovers }: DevicePlanTask<T
 
   const tunnelRoutes = listTunnelRoutes(site, device);
   const leftoverRoutes = listOwnedRoutes(device, site).filter(
-    (route) => !managesRoutes || !tunnelRoutes.includes(route),
+    (route) => !managesRoutes || !(tunnelRoutes.includes(route) || route.blackhole),
   );
   if (prune) {
     const arpEntries = device.arp.filter((entry) => isOwnedArpEntry(entry, site));

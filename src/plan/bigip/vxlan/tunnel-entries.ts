@@ -218,10 +218,12 @@ function compareTunnelRoutes(
   const clusterCidr = site.network.config.ipv4?.network ?? null;
 
   // Routes that bypass the tunnel stay until they are pruned, because they are the only path to pods before the tunnel works.
-  const bypassRoutes =
-    task.leftovers === 'goes'
-      ? []
-      : device.routes.filter(({ gateway }) => !isAddressInSubnet(gateway ?? '', clusterCidr));
+  // The site's own blackhole route is no such path.
+  const ownedRouteSet = new Set(ownedRoutes);
+  const isBypass = (route: DeviceState['routes'][number]) =>
+    !isAddressInSubnet(route.gateway ?? '', clusterCidr) &&
+    !(route.blackhole && ownedRouteSet.has(route));
+  const bypassRoutes = task.leftovers === 'goes' ? [] : device.routes.filter(isBypass);
   const bypassedNetworks = new Set(bypassRoutes.map(({ network }) => network));
   const isNotBypassed = ({ network }: { network: string }) => !bypassedNetworks.has(network);
 
@@ -239,7 +241,6 @@ function compareTunnelRoutes(
     { folder, receivesRoutesBySync: false },
   );
 
-  const ownedRouteSet = new Set(ownedRoutes);
   const conflicts = bypassRoutes
     .filter((route) => !ownedRouteSet.has(route))
     .flatMap((route) => {
