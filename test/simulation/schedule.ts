@@ -4,7 +4,7 @@ import type { SimulationEvent, Step } from './histories/history.ts';
 type Occurrence = 'requests' | 'writes' | 'prompt' | 'exit';
 
 /** A step happens after this time even if the request, write or prompt that it waits for has not occurred. */
-const MAX_WAIT_MS = 50_000;
+const MAX_WAIT_MS = 65_000;
 
 /** Carries out the steps of a history in order, each when its trigger occurs. */
 export class Schedule {

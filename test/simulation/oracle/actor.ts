@@ -100,6 +100,9 @@ export class Actor {
   recordUnitRequest(unit: Unit, request: ServerRequest, sentAt: number, isAnswered: boolean): void {
     if (!isAnswered) {
       if (!isConfigurationWrite(request)) this.unreadableUnits.add(unit);
+    } else if (isConfigurationWrite(request)) {
+      // The next change is decided after this one has ended.
+      this.#requestTimes.set(unit, [this.clock.monotonicMs()]);
     } else if (request.path.startsWith('/mgmt/tm/net/')) {
       const times = [...(this.#requestTimes.get(unit) ?? []), sentAt];
       this.#requestTimes.set(unit, times.slice(-CHECKS_BEFORE_WRITE));

@@ -87,17 +87,26 @@ function isUnavoidable({ world, write, host }: Loss): boolean {
   );
 }
 
-/** A typed confirmation covers the plan that was shown. It does not cover a pod whose lease appeared while the prompt was open. */
+/** A typed confirmation covers the plan that was shown. It does not cover a pod whose lease appeared, or whose member came up, during the prompt. */
 function isConfirmed(loss: Loss): boolean {
-  const { confirmation, startedAt } = loss.write.actor;
+  const { world, write, pod } = loss;
+  const { confirmation, startedAt } = write.actor;
   if (confirmation === null || confirmation === 'any risk') return false;
-  const views = loss.world.leaseSource.listViewsSince(startedAt);
-  const viewsBeforePrompt = views.filter(({ since }) => since <= confirmation.askedAt);
-  const wasShownAsGone = viewsBeforePrompt.every((view) => isMisleading(view, loss));
-  return (
-    !wasShownAsGone ||
-    listDecisiveViews(loss).some((view) => !view.records || isMisleading(view, loss))
+
+  const viewsBeforePrompt = world.leaseSource
+    .listViewsSince(startedAt)
+    .filter(({ since }) => since <= confirmation.askedAt);
+  if (!viewsBeforePrompt.every((view) => isMisleading(view, loss))) return true;
+
+  const hasLeaseAppeared = listDecisiveViews(loss).every(
+    (view) => view.records && !isMisleading(view, loss),
   );
+  const member = write.unit.monitors.members.get(pod);
+  const hasComeUp =
+    member?.state === 'up' &&
+    member.since > confirmation.askedAt &&
+    member.previousSince < startedAt;
+  return !hasLeaseAppeared && !hasComeUp;
 }
 
 /** Allowance: the purpose of `remove` is to disconnect the BIG-IP that it names. It must only spare pods that are pool members. */

@@ -96,5 +96,7 @@ function isPlanRejected(
 ): boolean {
   if (actor.isWatch && options.mode === 'vxlan' && !hasTunnel(standby.entries)) return true;
   const route = findEntry(standby.entries, 'route', (after ?? before)?.match ?? null);
-  return route !== undefined && !isOwned(route) && after !== undefined;
+  if (route === undefined || isOwned(route)) return false;
+  // An adoption deletes the manual routes of both units, but never a blackhole route.
+  return after !== undefined || route.target === null;
 }

@@ -11,6 +11,8 @@ export interface Member {
   readonly state: 'up' | 'down' | 'unchecked';
   /** The time since which the member has had this state. */
   readonly since: number;
+  /** The time at which the previous state began. */
+  readonly previousSince: number;
 }
 
 export class Monitors {
@@ -44,7 +46,8 @@ export class Monitors {
   }
 
   #setState(address: string, state: Member['state']): void {
-    const member = { address, state, since: this.clock.monotonicMs() };
+    const previousSince = this.members.get(address)?.since ?? 0;
+    const member = { address, state, since: this.clock.monotonicMs(), previousSince };
     this.#pendingChanges.delete(address);
     this.members.set(address, member);
     this.onChange(member);
