@@ -13,6 +13,8 @@ const MAX_PAUSE_MS = 5_000;
  */
 const CHECKS_BEFORE_WRITE = 3;
 
+const LAST_PATH_OF_A_READ = '/mgmt/shared/declarative-onboarding/info';
+
 /** A problem that `watch` reports on its status page. */
 export interface ReportedCondition {
   readonly message: string;
@@ -49,8 +51,8 @@ export class Actor {
   waitEndedAt: number;
   /** The failover state that each unit had when this actor last read it. */
   readonly rolesRead = new Map<Unit, string>();
-  /** The units on which a read has failed since this actor last began to read them. */
-  readonly unreadableUnits = new Set<Unit>();
+  /** The time until which each unit counted as unreadable. It is infinite from a failed read until a later read is complete. */
+  readonly unreadableUntil = new Map<Unit, number>();
   /** The times at which the latest successful requests to each unit were sent. */
   readonly #requestTimes = new Map<Unit, number[]>();
   #pendingRequestCount = 0;
@@ -99,7 +101,11 @@ export class Actor {
 
   recordUnitRequest(unit: Unit, request: ServerRequest, sentAt: number, isAnswered: boolean): void {
     if (!isAnswered) {
-      if (!isConfigurationWrite(request)) this.unreadableUnits.add(unit);
+      if (!isConfigurationWrite(request)) this.unreadableUntil.set(unit, Number.POSITIVE_INFINITY);
+    } else if (request.path === LAST_PATH_OF_A_READ) {
+      const previous = this.unreadableUntil.get(unit);
+      if (previous === Number.POSITIVE_INFINITY)
+        this.unreadableUntil.set(unit, this.clock.monotonicMs());
     } else if (isConfigurationWrite(request)) {
       // The next change is decided after this one has ended.
       this.#requestTimes.set(unit, [this.clock.monotonicMs()]);

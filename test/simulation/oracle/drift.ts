@@ -1,6 +1,12 @@
 /** Compares the site's entries on a BIG-IP with the leases that a store serves. */
 import type { NodeRecord } from '../world/cluster.ts';
-import { type Entries, type Entry, leadsToNode, resolveRoute } from '../world/forwarding.ts';
+import {
+  type Entries,
+  type Entry,
+  getPodSubnet,
+  leadsToNode,
+  resolveRoute,
+} from '../world/forwarding.ts';
 import { OWNER_TAG } from '../world/world.ts';
 
 export type Records = readonly NodeRecord[];
@@ -60,4 +66,14 @@ export function doesNoRouteMatch(entries: Entries, records: Records): boolean {
     return lease !== undefined && leadsToNode(hop && { ...hop, mac: null }, lease);
   };
   return routes.length > 0 && !routes.some(matchesLease);
+}
+
+/** Returns whether one of the site's temporary routes leads to a node that does not have its subnet. */
+export function hasDisputedTemporaryRoutes(entries: Entries, records: Records): boolean {
+  return entries
+    .filter((entry) => isOwned(entry) && entry.match.endsWith('/25'))
+    .some(
+      ({ match, target }) =>
+        findLease(records, getPodSubnet(match.replace('/25', '')))?.address !== target,
+    );
 }

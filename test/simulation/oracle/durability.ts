@@ -31,8 +31,11 @@ export function checkDurability(
 /** Returns whether a write is still in effect, and is missing from the saved configuration. */
 function isUnsaved({ unit, at, before, after }: EntryWrite): boolean {
   const isWrittenEntry = ({ id }: { id: string }) => id === (after ?? before)?.id;
-  const isInEffect = unit.revisions.every(
-    ({ since, entries }) => since <= at || isSameEntry(entries.find(isWrittenEntry), after),
+  const laterVersions = unit.revisions
+    .filter(({ since }) => since > at)
+    .map(({ entries }) => entries);
+  const isInEffect = [...laterVersions, unit.entries].every((entries) =>
+    isSameEntry(entries.find(isWrittenEntry), after),
   );
   return isInEffect && !isSameEntry(unit.savedEntries.find(isWrittenEntry), after);
 }

@@ -65,10 +65,7 @@ export class Oracle {
     { path }: ServerRequest,
     entriesBefore: Entries,
   ): void {
-    if (path === '/mgmt/tm/cm/device') {
-      actor.rolesRead.set(unit, unit.role);
-      actor.unreadableUnits.delete(unit);
-    }
+    if (path === '/mgmt/tm/cm/device') actor.rolesRead.set(unit, unit.role);
     if (unit.entries === entriesBefore || actor.site !== SITE_NAME) return;
 
     const { world } = this;

@@ -11,6 +11,7 @@ import {
   areMostRoutesStale,
   doesNoRouteMatch,
   findLease,
+  hasDisputedTemporaryRoutes,
   listStaleRoutes,
   type Records,
 } from './drift.ts';
@@ -51,19 +52,28 @@ const RISK_CONDITIONS: Readonly<Record<string, (subject: RiskSubject) => boolean
     isStale(subject) && subject.world.options.units === 'undeclared-peer',
 };
 
+/** These risks count routes. After an interrupted adoption, temporary routes count too, and the conditions above ignore those. */
+const WRONG_CLUSTER_RISKS = [
+  'foreign-routes-adopted',
+  'other-cluster',
+  'most-routes-redirected',
+  'most-routes-deleted',
+];
+
 /** Returns whether a risk is real for a subnet on either unit, because a risk on one unit also withholds the subnet on its peer. */
 export function isRiskReal(world: World, watch: Actor, risk: string, subnet: string): boolean {
   const records = world.leaseSource.records ?? [];
-  return world.units.some((unit) =>
-    RISK_CONDITIONS[risk]?.({ world, watch, unit, subnet, records }),
-  );
+  const isRealOn = (unit: Unit) =>
+    RISK_CONDITIONS[risk]?.({ world, watch, unit, subnet, records }) ||
+    (WRONG_CLUSTER_RISKS.includes(risk) && hasDisputedTemporaryRoutes(unit.entries, records));
+  return world.units.some(isRealOn);
 }
 
-/** Lists the pod subnets that a report names, directly or in the path of a route. */
+/** Lists the pod subnets that a report names, directly or through a route. A temporary route stands for its whole subnet. */
 export function listWithheldSubnets({ objects }: Withheld): string[] {
   return objects.flatMap((object) => {
-    const base = /10\.244\.\d+\.0(?=[/-]24$)/.exec(object)?.[0];
-    return base ? `${base}/24` : [];
+    const prefix = /10\.244\.\d+(?=\.\d+[/-]2[45]$)/.exec(object)?.[0];
+    return prefix ? `${prefix}.0/24` : [];
   });
 }
 

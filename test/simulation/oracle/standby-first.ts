@@ -1,15 +1,18 @@
 /** Invariant 2: a change reaches the active unit only after the standby unit has it. The roles are those that the actor last read. */
+import { listPodAddresses } from '../world/cluster.ts';
 import {
+  DEFAULT_GATEWAY,
   type Entries,
   type Entry,
   findEntry,
+  findNextHop,
   hasTunnel,
   isSameEntry,
 } from '../world/forwarding.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { EntryWrite } from './actor.ts';
-import { isOwned } from './drift.ts';
+import { areMostRoutesRedirected, doesNoRouteMatch, isOwned } from './drift.ts';
 import { wasChangedByOthers } from './windows.ts';
 
 /** Describes a write that reached the active unit too early, or returns null. */
@@ -58,12 +61,14 @@ function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): bo
   if (!isActive || hasChange(standby.entries, write)) return false;
 
   // docs/ha-pairs.md: the active unit is updated anyway if the standby unit is unreachable, or if its plan is rejected.
-  if (actor.unreadableUnits.has(standby) || isPlanRejected(world, standby, write)) return false;
+  const wasUnreadable = (actor.unreadableUntil.get(standby) ?? -1) >= actor.waitEndedAt;
+  if (wasUnreadable || isPlanRejected(world, standby, write)) return false;
+  if (isWithheldOnStandby(world, standby, write)) return false;
   // Allowance: the standby unit had the change when the actor read it, and someone else has undone it since.
   return !wasChangedByOthers(standby, actor, actor.waitEndedAt);
 }
 
-/** The backups of two units may hold different changes, so `restore` is judged only by the order of those that it makes on both. */
+/** The backups of two units may hold different changes, so `restore` is checked only for the order of those that it makes on both. */
 function followsActiveUnit(write: EntryWrite, earlierWrites: readonly EntryWrite[]): boolean {
   const { actor, unit } = write;
   const isSameChange = (other: EntryWrite) =>
@@ -99,4 +104,32 @@ function isPlanRejected(
   if (route === undefined || isOwned(route)) return false;
   // An adoption deletes the manual routes of both units, but never a blackhole route.
   return after !== undefined || route.target === null;
+}
+
+/** Exception for `watch`: a missing entry is created on the active unit although a risk withholds the standby unit's change. Nothing can be lost. */
+function isWithheldOnStandby(
+  world: World,
+  standby: Unit,
+  { actor, before, after }: EntryWrite,
+): boolean {
+  if (!actor.isWatch || before !== undefined || after === undefined) return false;
+  const records = world.leaseSource
+    .listViewsSince(actor.waitEndedAt)
+    .flatMap((view) => view.records ?? []);
+  const subnets =
+    after.kind === 'route'
+      ? [after.match]
+      : records.filter(({ mac }) => mac === after.match).flatMap((record) => record.subnets);
+
+  const mayBeInUse = (pod: string) => {
+    const member = standby.monitors.members.get(pod);
+    const hop = findNextHop(standby.entries, pod);
+    const wasDown =
+      member === undefined || (member.state === 'down' && member.since < actor.waitEndedAt);
+    return hop !== null && hop.address !== DEFAULT_GATEWAY && !wasDown;
+  };
+  const looksLikeOtherCluster = [areMostRoutesRedirected, doesNoRouteMatch].some((test) =>
+    test(standby.entries, world.leaseSource.records ?? records),
+  );
+  return looksLikeOtherCluster || subnets.flatMap(listPodAddresses).some(mayBeInUse);
 }
