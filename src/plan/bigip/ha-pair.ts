@@ -59,7 +59,7 @@ export function findHaPeers(
  * Returns the names of the standby peers of an active BIG-IP. They are written first, so that a mistake shows where it affects no
  * traffic. Peers that were not read are omitted.
  */
-export function findStandbyPeers(
+function findStandbyPeers(
   name: string,
   observed: Pick<ObservedState, 'bigips'>,
 ): readonly string[] {

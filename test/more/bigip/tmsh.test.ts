@@ -61,7 +61,8 @@ net self overlay {
 }
 `),
     ).toEndWith(2, {
-      stdout: `# bigip-1, as tmsh list shows it
+      stdout: `# Disruptive change: The pod subnets could not be read, so it is unknown whether bigip-1 would still reach all pods after these changes.
+# bigip-1, as tmsh list shows it
 modify net self overlay address 10.244.100.10/16
 save sys config
 # To roll back, run:

@@ -133,7 +133,7 @@ describe('watch in the cluster', () => {
     expect(container?.image).toMatch(new RegExp(`/flannel-bigip:${version}$`));
   });
 
-  it('reconciles the routes of the BIG-IP, and writes no file', async () => {
+  it('reconciles the routes of the BIG-IP, and writes only to its state volume', async () => {
     const bigip = await device();
     const { data = {}, metadata: site } = findSingle(built, 'ConfigMap');
     const text = (data['flannel-bigip.yaml'] ?? '')
@@ -147,6 +147,7 @@ describe('watch in the cluster', () => {
         [`${findMount({ secret: { secretName: 'bigip-login', defaultMode: 0o444 } })}/password`]:
           login['password'] ?? '',
       },
+      emptyDirs: [findMount({ emptyDir: {} })],
       // As OpenShift chooses one.
       user: 1_000_680_000,
       args: args.map((arg) => arg.replace('=:9100', `=127.0.0.1:${port}`)),
