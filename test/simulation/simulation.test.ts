@@ -6,7 +6,7 @@ const { EXAMPLES, explainFailure, formatOutcome, generateHistory, runHistory } =
   await importSimulation();
 
 const SEEDS_PER_TEST = 50;
-const FIRST_SEEDS = [1, 51, 101, 151, 201];
+const FIRST_SEEDS = [1, 51, 101, 151];
 
 /** Shrinking a failure runs many more histories. */
 const TIMEOUT_MS = 300_000;

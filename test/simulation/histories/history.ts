@@ -109,7 +109,7 @@ export type CommandEvent =
     }
   | { readonly type: 'command-is-repeated' };
 
-export type ProcessEvent =
+type ProcessEvent =
   | { readonly type: 'watch'; readonly prunes: boolean }
   | {
       readonly type:

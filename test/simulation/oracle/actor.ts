@@ -16,7 +16,7 @@ const CHECKS_BEFORE_WRITE = 3;
 const LAST_PATH_OF_A_READ = '/mgmt/shared/declarative-onboarding/info';
 
 /** A problem that `watch` reports on its status page. */
-export interface ReportedCondition {
+interface ReportedCondition {
   readonly message: string;
   readonly isHarmless?: boolean | undefined;
   readonly withheld?: Withheld | undefined;

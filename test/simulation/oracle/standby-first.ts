@@ -8,11 +8,12 @@ import {
   findNextHop,
   hasTunnel,
   isSameEntry,
+  resolveRoute,
 } from '../world/forwarding.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { EntryWrite } from './actor.ts';
-import { areMostRoutesRedirected, doesNoRouteMatch, isOwned } from './drift.ts';
+import { areMostRoutesRedirected, doesNoRouteMatch, isOwned, listSiteRoutes } from './drift.ts';
 import { wasChangedByOthers } from './windows.ts';
 
 /** Describes a write that reached the active unit too early, or returns null. */
@@ -63,7 +64,8 @@ function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): bo
   // docs/ha-pairs.md: the active unit is updated anyway if the standby unit is unreachable, or if its plan is rejected.
   const wasUnreadable = (actor.unreadableUntil.get(standby) ?? -1) >= actor.waitEndedAt;
   if (wasUnreadable || isPlanRejected(world, standby, write)) return false;
-  if (isWithheldOnStandby(world, standby, write)) return false;
+  if (isWithheldOnStandby(world, standby, write) || isStillUsedOnStandby(standby, write))
+    return false;
   // Allowance: the standby unit had the change when the actor read it, and someone else has undone it since.
   return !wasChangedByOthers(standby, actor, actor.waitEndedAt);
 }
@@ -132,4 +134,12 @@ function isWithheldOnStandby(
     test(standby.entries, world.leaseSource.records ?? records),
   );
   return looksLikeOtherCluster || subnets.flatMap(listPodAddresses).some(mayBeInUse);
+}
+
+/** Allowance: someone removed the route that used an FDB record on the active unit only, so the standby unit has no such deletion to make. */
+function isStillUsedOnStandby({ entries }: Unit, { before, after }: EntryWrite): boolean {
+  if (before?.kind !== 'fdb' || after !== undefined) return false;
+  return listSiteRoutes(entries).some(
+    (route) => resolveRoute(entries, route)?.mac === before.match,
+  );
 }
