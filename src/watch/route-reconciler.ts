@@ -86,7 +86,6 @@ export class RouteReconciler implements Reconciler {
   private async reconcile(units: readonly RoutedUnit[]): Promise<RoundResult> {
     const { session } = this;
     if (this.getTimeUntilMemberPollMs() <= 0) await this.pollHeldMembers(units);
-    for (const { facts } of units) facts.update(session.observed);
     const mayHaveNewSubnets = this.takeNewSubnets();
 
     const knownDecision = this.decide(units, session.getStateForPlanning());

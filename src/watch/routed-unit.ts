@@ -37,6 +37,8 @@ export class RoutedUnit {
     this.name = poller.name;
     this.facts = new SubnetFacts(this.name, session.watched.site, session.nodeHistory);
     this.#restores = new RestoreHistory(session.clock);
+    // A round waits for its BIG-IP, so on a slow one it would take a node that has just joined for an old one.
+    session.onObservedChange(() => this.facts.update(session.observed));
   }
 
   /** Records the outcome of an attempt to write to this BIG-IP's HA group. Call it with empty lists once nothing is left to write. */

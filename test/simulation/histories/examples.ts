@@ -304,6 +304,13 @@ export const EXAMPLES: Readonly<Record<string, History>> = {
     [1, watch],
     [12, nodeJoins],
   ),
+  'watch gives a slow unit the route of a node that joins after the site file has changed': history(
+    { units: 'pair', widerRoute: 'working', members: 'unmonitored' },
+    [1, watch],
+    [3, { ...slowUnit, unit: 1, latencyMs: 1000, seconds: 40 }],
+    [1, { type: 'site-file-changes' }],
+    [9, nodeJoins],
+  ),
   'watch does not override the routes of a routing protocol': history(
     { start: 'empty', widerRoute: 'bgp', members: 'monitored' },
     [1, watch],
