@@ -15,6 +15,7 @@ import { findHaPeers, orderStandbyFirst } from './bigip/ha-pair.ts';
 import { buildDevicePlanInput, simulateSteps } from './bigip/plan-device.ts';
 import type { DeviceBackup } from './bigip/rollback/rollback.ts';
 import { compareWithBackup, planDeviceRollback } from './bigip/rollback/rollback.ts';
+import { checkRollbackCluster } from './bigip/rollback/wrong-cluster.ts';
 import { simulateChanges } from './bigip/simulate.ts';
 import { buildNodeChange } from './nodes/annotations.ts';
 
@@ -68,6 +69,7 @@ function planBigipRollback(
   const safeSteps = steps.filter((step) => !skippedSteps.includes(step));
   return simulateSteps(input, safeSteps, [
     ...findings,
+    ...checkRollbackCluster(input, safeSteps, observed),
     ...skippedSteps.map(createConfigsyncWarning),
   ]);
 }
