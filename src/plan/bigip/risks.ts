@@ -16,6 +16,7 @@ import {
   assessRedirectedRoutes,
   assessReplacedMacs,
 } from './redirect-risks.ts';
+import { createRouteMacLookup } from './route-moves.ts';
 import {
   collectLeasedNetworks,
   hasFormerOwnerTag,
@@ -169,6 +170,15 @@ function assessDeletedFdbRecords({ site, before, after }: PlanImpact): BigipRisk
   if (lostRecords.length * 2 <= ownedRecords.length || tunnel === null) return [];
 
   const message = `${tunnel.path} would lose more than half of its FDB records (${lostRecords.length} of ${ownedRecords.length}).`;
-  const objects = lostRecords.map(({ mac }) => `${tunnel.path} ${mac}`);
+  // Pointing a route's ARP entry at another MAC would abandon the record just as its deletion does.
+  const lostMacs = new Set(lostRecords.map(({ mac }) => mac));
+  const findMac = createRouteMacLookup(before);
+  const routes = listOwnedRoutes(before, site).filter((route) =>
+    lostMacs.has(findMac(route) ?? ''),
+  );
+  const objects = [
+    ...lostRecords.map(({ mac }) => `${tunnel.path} ${mac}`),
+    ...routes.map(({ network }) => toPlainSubnet(network)),
+  ];
   return [{ id: 'most-fdb-records-deleted', objects, message }];
 }

@@ -186,6 +186,16 @@ export const EXAMPLES: Readonly<Record<string, History>> = {
     [1, { type: 'apply', approval: 'bold' }],
     ['prompt', nodeReturns(0)],
   ),
+  'restore --yes does not delete routes while the Nodes are those of another cluster': history(
+    {},
+    [1, { type: 'store-serves-other-cluster' }],
+    [1, { type: 'restore', run: 'first', approval: '--yes' }],
+  ),
+  'watch does not follow another cluster when the tunnel has a single record': history(
+    { nodeCount: 1, mode: 'vxlan' },
+    [1, watch],
+    [12, { type: 'store-serves-other-cluster' }],
+  ),
   'restore --yes does not cut off a node': history({}, [
     1,
     { type: 'restore', run: 'first', approval: '--yes' },
