@@ -14,7 +14,7 @@ import {
   scopeToRouteDomain,
 } from '../../model/bigip/device-state.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
-import { type Address, addressToString, parseAddress } from '../../net/address.ts';
+import { type Address, addressToString, formatSubnet, parseAddress } from '../../net/address.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { resolveDeviceNames } from './desired.ts';
@@ -61,6 +61,44 @@ export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
   const message = `${bigip.name} would redirect traffic for active pool members to a different node: ${truncatedList(redirected.map(({ text }) => text))}.`;
   const objects = [...new Set(redirected.map(({ subnet }) => subnet))];
   return [{ id: 'members-redirected', objects, message }];
+}
+
+/**
+ * Reports pool members that are up and lose their route, although the leases say that the route leads to the wrong node. The
+ * other checks miss them, because their subnet has a lease and does not count as reachable before the plan.
+ */
+export function assessAbandonedMembers(impact: PlanImpact): BigipRisk[] {
+  const { bigip, nodes, lost, before, after, moves } = impact;
+  if (!moves.some(({ from, to }) => from !== null && to === null)) return [];
+
+  const { routeDomain } = resolveDeviceNames(bigip);
+  const lookupBefore = createNodeLookup(before, routeDomain);
+  const hasPathAfter = createPathTest(after, routeDomain);
+  const abandoned = scopeToRouteDomain(before, routeDomain).members.filter((member) => {
+    const address = member.monitored === 'up' ? parseAddress(toPlainAddress(member.address)) : null;
+    return address !== null && lookupBefore(address) !== null && !hasPathAfter(address);
+  });
+
+  const reportedSubnets = new Set(lost.map(({ subnet }) => formatSubnet(subnet)));
+  const subnets = [...findNetworksWithMembers(abandoned, collectLeasedNetworks(nodes, routeDomain))]
+    .flatMap((network) => (network === null ? [] : toPlainSubnet(network)))
+    .filter((subnet) => !reportedSubnets.has(subnet));
+  if (subnets.length === 0) return [];
+
+  const message = `${bigip.name} would lose its route to ${truncatedList(subnets)}, which has pool members that are up.`;
+  return [{ id: 'route-in-use', objects: subnets, message }];
+}
+
+/** Creates a function that tests whether a pod has a route other than the default route, or an ARP entry such as CIS writes. */
+function createPathTest(device: DeviceState, routeDomain: number): (address: Address) => boolean {
+  const table = new ForwardingTable(device, routeDomain);
+  const arpAddresses = new Set(device.arp.map(({ ipAddress }) => toPlainAddress(ipAddress)));
+  return (address) => {
+    const entry = table.lookup(address);
+    if (!entry) return false;
+    if (entry.kind !== 'route') return arpAddresses.has(addressToString(address));
+    return !entry.object.blackhole && !isDefaultRoute(entry.object.network);
+  };
 }
 
 /** Reports pool members that are up although the plan replaces their node's VTEP MAC. A node drops packets for any MAC but its current one. */

@@ -11,6 +11,7 @@ import { ForwardingTable } from './forwarding-table.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import type { Reachability } from './reachability.ts';
 import {
+  assessAbandonedMembers,
   assessOverriddenProtocol,
   assessRedirectedMembers,
   assessRedirectedRoutes,
@@ -35,6 +36,7 @@ export function assessRisks(impact: PlanImpact): Risk[] {
     ...assessWrongCluster(impact),
     ...assessLostReachability(impact),
     ...assessRedirectedMembers(impact),
+    ...assessAbandonedMembers(impact),
     ...assessReplacedMacs(impact),
     ...assessRedirectedRoutes(impact),
     ...assessOverriddenProtocol(impact),

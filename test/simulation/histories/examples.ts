@@ -191,6 +191,11 @@ export const EXAMPLES: Readonly<Record<string, History>> = {
     [1, { type: 'store-serves-other-cluster' }],
     [1, { type: 'restore', run: 'first', approval: '--yes' }],
   ),
+  'restore --yes keeps the routes of members that are up, although their leases are wrong': history(
+    { mode: 'vxlan', nodeCount: 2, members: 'monitored' },
+    ['exit', { type: 'restore', run: 'latest', approval: '--yes' }],
+    [0, { type: 'store-serves-other-cluster', sharedNode: 0 }],
+  ),
   'watch does not follow another cluster when the tunnel has a single record': history(
     { nodeCount: 1, mode: 'vxlan' },
     [1, watch],
