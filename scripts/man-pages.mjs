@@ -21,6 +21,7 @@ const STANDALONE_VARIABLES = [
   [['SHELL'], 'Shell for which completion suggestions are formatted'],
   [['NODE_NAME'], 'Node name for node annotate (default: the host name)'],
   [['XDG_STATE_HOME'], 'Base directory for backups and state files (default ~/.local/state)'],
+  [['STATE_DIRECTORY'], 'Set by systemd. watch keeps its markers of unsaved changes there'],
   [['NO_COLOR'], 'Disables colours if set'],
   [
     ['FORCE_COLOR'],

@@ -10,6 +10,7 @@ import { parseSavedPlan } from '../../../src/engine/saved-plans/plan-file.ts';
 import { createEtcdBackup, parseEtcdBackup } from '../../../src/files/backup-document.ts';
 import { decodeSnapshot } from '../../../src/flannel/snapshot.ts';
 import { CliError, EXIT } from '../../../src/model/errors.ts';
+import { toSavedRisks } from '../../../src/model/risk.ts';
 import { formatBackupList, formatBackupResult } from '../../../src/output/backup/backups.ts';
 import { planEtcdRestore } from '../../../src/plan/etcd/restore.ts';
 import { decodeEtcdBackup } from '../../../src/plan/restore.ts';
@@ -295,7 +296,8 @@ describe('a malformed saved plan', () => {
       const outside = saved.changes.filter(({ object }) => !object.startsWith(`${saved.prefix}/`));
       expect(outside).toEqual([]);
       expect(saved.changes.filter(({ object }) => object.split('/').includes('..'))).toEqual([]);
-      printPlan({ ...saved, findings: saved.problems } as never, LIVE);
+      const risks = toSavedRisks(saved.dangers);
+      printPlan({ ...saved, findings: saved.problems, risks } as never, LIVE);
       try {
         planRemainingChanges(saved, snapshot);
       } catch (error) {

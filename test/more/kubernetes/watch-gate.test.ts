@@ -266,7 +266,9 @@ it('does not override a routing protocol through which a member is up', async ()
   await watch.until('the route without members', () => findGateway(device, 99));
   expect(findGateway(device, 88)).toBeUndefined();
 
+  // Such a hold may last for ever, so only the regular read of the pools ends it.
   setMemberState(device, 88, 'down');
+  watch.clock.advance(60_000);
   await watch.until('the withheld route', () => findGateway(device, 88));
 });
 
