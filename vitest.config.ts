@@ -8,7 +8,8 @@ export default defineConfig({
     setupFiles: ['test/support/vitest/to-end-with.ts'],
     reporters: ['default', './test/support/vitest/summary-reporter.ts'],
     sequence: { sequencer: SlowFirstSequencer },
-    testTimeout: 30_000,
+    // This only ends a test that hangs. With four workers on two cores, some tests need nearly 30 seconds.
+    testTimeout: 60_000,
     hookTimeout: 60_000,
     // As many as there are cores. `npm test -- --all` takes more, because many of its tests wait for servers.
     maxWorkers: 2,
