@@ -26,7 +26,7 @@ import {
 } from './stale-routes.ts';
 import { findWriteError, listTaskConditions } from './writer.ts';
 
-const describeStaleRoutes = (bigipName: string) => `the stale routes of ${bigipName}`;
+const nameStaleRoutes = (bigipName: string) => `the stale routes of ${bigipName}`;
 
 /**
  * Deletes the routes and tunnel entries of subnets that have had no node for the duration of `--prune-after`. The watched state
@@ -125,10 +125,9 @@ export class PruneReconciler implements Reconciler {
       () => session.leaseVersion,
       () => decide().changes,
     );
-    const taskKey = describeStaleRoutes(names.join());
+    const taskKey = nameStaleRoutes(names.join());
     const options = { observed, recheck, needsBackup: true };
-    const results =
-      (await session.writer.write(taskKey, changes, describeStaleRoutes, options)) ?? [];
+    const results = (await session.writer.write(taskKey, changes, nameStaleRoutes, options)) ?? [];
     if (results.length > 0)
       await Promise.all(units.map(({ poller }) => poller.rereadConfiguration()));
 
@@ -199,5 +198,5 @@ function describeFailedPruning(bigip: string, results: readonly WriteResult[]): 
   if (error instanceof BackupFolderError) {
     return [describePostponedPruning({ bigip, reason: error.message }, error.fix)];
   }
-  return listTaskConditions(describeStaleRoutes(bigip), { objection: null }, error);
+  return listTaskConditions(nameStaleRoutes(bigip), { objection: null }, error);
 }

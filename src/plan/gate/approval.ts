@@ -15,14 +15,17 @@ export interface UnattendedApproval {
   readonly subnetsToPrune?: ReadonlySet<string>;
 }
 
+type SubnetFactKind =
+  /** The route leads to an IP or MAC address that the subnet's Node had until a watch event changed it. */
+  | 'node-readdressed'
+  /** The route leads to a Ready Node, and the subnet now belongs to another Ready Node. */
+  | 'moved-between-ready-nodes'
+  /** The subnet appeared after the first complete read, or had the site's route earlier. */
+  | 'new-or-routed-earlier';
+
 /** Something that `watch` knows about a pod subnet from its history, and that a single read cannot show. */
 export interface SubnetFact {
-  readonly kind: /** The route leads to an IP or MAC address that the subnet's Node had until a watch event changed it. */
-    | 'node-readdressed'
-    /** The route leads to a Ready Node, and the subnet now belongs to another Ready Node. */
-    | 'moved-between-ready-nodes'
-    /** The subnet appeared after the first complete read, or had the site's route earlier. */
-    | 'new-or-routed-earlier';
+  readonly kind: SubnetFactKind;
   /** The name of the BIG-IP. */
   readonly place: string;
   /** The subnet in plain CIDR notation. */
