@@ -8,7 +8,8 @@ import { InvalidListingError } from './tmsh/object.ts';
 const LIMITS = [
   { unit: 'blocks in braces', pattern: /\{/g, limit: 500_000 },
   { unit: 'lines', pattern: /\r\n?|\n/g, limit: 2_000_000 },
-  { unit: 'words', pattern: /\S+/g, limit: 4_000_000 },
+  // Only the first character of a word is matched, because `\S+` can overflow V8's stack on a huge word.
+  { unit: 'words', pattern: /(?<!\S)\S/g, limit: 4_000_000 },
   { unit: 'special characters', pattern: /[^ -~\r\n]/g, limit: 4_000_000 },
 ];
 
