@@ -82,6 +82,17 @@ export type CheckStatus = 'pass' | 'warn' | 'fail' | 'skip';
 /** Sorts the results of a check with the most severe status first. */
 const STATUS_ORDER: Record<CheckStatus, number> = { fail: 0, warn: 1, skip: 2, pass: 3 };
 
+/** What the result of a check shows about the traffic between a BIG-IP and pods. */
+export interface TrafficEvidence {
+  /**
+   * `verified`: monitors, pings or clients prove a path. `unverified`: nothing could be tested. `lost`: packets are lost now.
+   * `at-risk`: no packet is lost until something happens, such as a failover or a reboot.
+   */
+  readonly state: 'verified' | 'unverified' | 'lost' | 'at-risk';
+  /** Names the nodes concerned, by the names of their leases. Absent if the result concerns every node. */
+  readonly nodes?: readonly string[];
+}
+
 /** One result of a `doctor` check. A check can have several results, such as one for each BIG-IP. */
 export interface Check<Command = string> {
   readonly id: CheckId;
@@ -103,6 +114,8 @@ export interface Check<Command = string> {
    * static routes.
    */
   readonly isNotApplicable?: true;
+  /** Limits which losses a failure can explain, and is the basis of the verdict. */
+  readonly traffic?: TrafficEvidence | undefined;
 }
 
 /**
@@ -166,7 +179,8 @@ export class CheckResults {
    * @param cause an earlier failed check that explains the failure; if set, the check is recorded as skipped
    */
   fail(id: CheckId, details: CheckDetails, cause?: CheckId): void {
-    if (cause) this.skip(id, details.message, cause, ...(details.subjects ?? []));
+    const { message, subjects = [], traffic } = details;
+    if (cause) this.add(id, 'skip', { message, subjects, traffic, because: cause });
     else this.add(id, 'fail', details);
   }
 
@@ -277,11 +291,22 @@ export class CheckResults {
     );
   }
 
-  /** Returns the first failed check that explains packet loss between pods and the named BIG-IP. */
-  findPacketLossCause(bigipName: string): CheckId | undefined {
-    return (
-      this.findFailure(PACKET_LOSS_CAUSES, bigipName) ?? this.findFailure(NODE_PACKET_LOSS_CAUSES)
+  /**
+   * Returns the first failed check that explains packet loss between pods and the named BIG-IP.
+   *
+   * @param nodes the nodes whose pods are unreachable; there is a cause only if the failures explain all of them
+   */
+  findPacketLossCause(bigipName: string, nodes: readonly string[] = []): CheckId | undefined {
+    const failures = PACKET_LOSS_CAUSES.flatMap((id) =>
+      this.#results.filter((result) => result.id === id && canLosePackets(result, bigipName)),
     );
+    if (nodes.length === 0) return failures[0]?.id;
+
+    const causes = nodes.map((node) =>
+      failures.find(({ traffic }) => traffic?.nodes?.includes(node) ?? true),
+    );
+    if (causes.includes(undefined)) return undefined;
+    return failures.find((failure) => causes.includes(failure))?.id;
   }
 
   /** Lists all results in report order. A check without a result is listed as skipped. */
@@ -295,6 +320,16 @@ export class CheckResults {
       return results.toSorted((a, b) => STATUS_ORDER[a.status] - STATUS_ORDER[b.status]);
     });
   }
+}
+
+/** Returns whether a result is a failure that can lose the named BIG-IP's packets now. */
+function canLosePackets(
+  { id, status, subjects, traffic }: Check<FixCommand>,
+  bigipName: string,
+): boolean {
+  const affectsBigip =
+    subjects.length === 0 || subjects.includes(bigipName) || NODE_PACKET_LOSS_CAUSES.includes(id);
+  return status === 'fail' && affectsBigip && traffic?.state !== 'at-risk';
 }
 
 /**
@@ -355,6 +390,8 @@ export function hasNoPacketLoss({
 /** The input of `doctor`: a site, and everything that was read from its systems at one time. */
 export interface Observations extends KnownCis {
   readonly site: Site;
+  /** True if there is no site file, and the site was derived from the live systems. It then has no desired state, and no drift. */
+  readonly isSiteDerived?: boolean | undefined;
   /** Lists the errors and warnings from validating the site file. */
   readonly findings: readonly FileFinding[];
   readonly observed: ObservedState;

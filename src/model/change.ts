@@ -121,6 +121,8 @@ export interface ReachabilityCount {
   readonly awaitsCis?: boolean;
   /** The paths of the wider routes through which nodes are currently reachable. Absent if there are none. */
   readonly widerRoutes?: readonly string[];
+  /** The routing protocols that carry traffic to pods now, according to the monitors. Absent if there are none. */
+  readonly routingProtocols?: readonly string[];
 }
 
 export const EMPTY_PLAN: Plan = { changes: [], findings: [], risks: [], nodeCount: 0 };

@@ -160,6 +160,7 @@ function formatReachability(
     failoverState,
     awaitsCis,
     widerRoutes,
+    routingProtocols,
   }: ReachabilityCount,
   hasReturnPath: boolean,
   { commandName = 'apply' }: PlanTextOptions,
@@ -175,7 +176,11 @@ function formatReachability(
   const widerRouteNote = widerRoutes
     ? ` Traffic currently uses the existing ${widerRoutes.length === 1 ? 'route' : 'routes'} ${widerRoutes.join(', ')}.`
     : '';
-  return escapeUnprintable(`${bigip}${state}: ${summary}${cisNote}${widerRouteNote}`);
+  const protocolNote = routingProtocols
+    ? ` Traffic currently uses routes from ${routingProtocols.join(' or ')}.`
+    : '';
+  const notes = `${cisNote}${widerRouteNote}${protocolNote}`;
+  return escapeUnprintable(`${bigip}${state}: ${summary}${notes}`);
 }
 
 /**

@@ -11,6 +11,7 @@ import { type BigIp, hasAddressFamily, type Site } from '../../site/site.ts';
 import { findMisroutedNodes } from '../nodes/pods.ts';
 import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from '../options.ts';
 import { sequenceManualSteps } from './manual-steps.ts';
+import { findProvenPaths } from './proven-paths.ts';
 import {
   findLostReachability,
   isReached,
@@ -27,7 +28,7 @@ import { type DeviceStep, stepsToChanges } from './step.ts';
 import { assessTakeovers } from './takeovers.ts';
 import { assessUnknowns } from './unknown-risks.ts';
 import { planTunnelBigip } from './vxlan/tunnel-bigip.ts';
-import { findCoveredSubnets, selectWorkingRoutes } from './wider-routes.ts';
+import { findCoveredSubnets } from './wider-routes.ts';
 
 /**
  * The plan for one BIG-IP, in two variants.
@@ -172,8 +173,8 @@ function traceAllSubnets(device: DeviceState, input: DevicePlanInput): readonly 
   const nodes = filterPodLeases(input.leases ?? [], input.site);
   const subnets = nodes.flatMap((lease) => lease.subnets.map((subnet) => ({ lease, subnet })));
   const { bigip, site, device: observedDevice } = input;
-  const workingRoutes = selectWorkingRoutes(findCoveredSubnets(nodes, observedDevice, bigip, site));
-  return traceReachability(nodes, device, bigip, site, subnets, workingRoutes);
+  const provenPaths = findProvenPaths(nodes, observedDevice, bigip, site);
+  return traceReachability(nodes, device, bigip, site, subnets, provenPaths);
 }
 
 function filterEnabledFamilies({ bigip }: DevicePlanInput, traces: readonly Reachability[]) {
@@ -203,6 +204,9 @@ function assessPlan(
   const widerRoutes = [
     ...new Set(reachabilityNow.flatMap(({ widerRoute }) => widerRoute?.path ?? [])),
   ];
+  const routingProtocols = reachabilityNow.find(
+    (trace) => trace.routingProtocols,
+  )?.routingProtocols;
   const reach = {
     bigip: bigip.name,
     nodes: nodes.filter((lease) => isNodeLease(lease) && hasPods(lease)).length,
@@ -211,6 +215,7 @@ function assessPlan(
     failoverState: before.failoverState,
     ...(isAwaitingCis(bigip, after, reachabilityAfter) ? { awaitsCis: true } : {}),
     ...(widerRoutes.length > 0 ? { widerRoutes } : {}),
+    ...(routingProtocols ? { routingProtocols } : {}),
   };
 
   const lost = findLostReachability(reachabilityNow, reachabilityAfter);

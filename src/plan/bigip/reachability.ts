@@ -35,9 +35,9 @@ import { ownValue } from '../../util/json-object.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { resolveDeviceNames } from './desired.ts';
 import { type ForwardingEntry, ForwardingTable } from './forwarding-table.ts';
+import { findProvenPaths, isOverriddenByLearnedRoute, type ProvenPaths } from './proven-paths.ts';
 import { listLeaseNodeAddresses, NodeAddressIndex } from './routes/connected-networks.ts';
 import { formatOwnerTag } from './routes/ownership.ts';
-import { findCoveredSubnets, selectWorkingRoutes, type WorkingRoutes } from './wider-routes.ts';
 
 /** The result of tracing packets from a BIG-IP to one pod subnet of a node. */
 export interface Reachability {
@@ -56,6 +56,8 @@ export interface Reachability {
   readonly podsWithArpEntry?: number;
   /** The wider route that carries the subnet's traffic, according to the monitors. Absent if there is none. */
   readonly widerRoute?: Named<StaticRoute>;
+  /** The routing protocols that carry the subnet's traffic, according to the monitors. Absent if the path is static. */
+  readonly routingProtocols?: readonly string[];
 }
 
 interface MissingObject {
@@ -72,7 +74,7 @@ type Trace = Omit<Reachability, 'lease' | 'subnet'>;
  * Traces packets from a BIG-IP to the pod subnets of the leases. The return path is not checked: in VXLAN mode, it also requires
  * the BIG-IP's own lease or Node.
  *
- * @param workingRoutes the wider routes that work on the observed BIG-IP. Required if `device` is a simulated state.
+ * @param provenPaths the paths that the monitors of the observed BIG-IP prove. Required if `device` is a simulated state.
  */
 export function traceReachability(
   leases: readonly Lease[],
@@ -80,10 +82,10 @@ export function traceReachability(
   bigip: BigIp,
   site: Site,
   subnets = listServedSubnets(leases, bigip),
-  workingRoutes = selectWorkingRoutes(findCoveredSubnets(leases, device, bigip, site)),
+  provenPaths = findProvenPaths(leases, device, bigip, site),
 ): readonly Reachability[] {
   const table = new ForwardingTable(device, resolveDeviceNames(bigip).routeDomain);
-  const tracer = new PacketTracer(leases, device, table, bigip, site, workingRoutes);
+  const tracer = new PacketTracer(leases, device, table, bigip, site, provenPaths);
   return subnets.map((destination) => ({
     ...destination,
     ...tracer.traceSubnet(destination.lease, clearHostBits(destination.subnet)),
@@ -137,7 +139,7 @@ class PacketTracer {
     readonly table: ForwardingTable,
     readonly bigip: BigIp,
     readonly site: Site,
-    readonly workingRoutes: WorkingRoutes,
+    readonly provenPaths: ProvenPaths,
   ) {
     const { routeDomain } = resolveDeviceNames(bigip);
     const scoped = scopeToRouteDomain(device, routeDomain);
@@ -184,6 +186,10 @@ class PacketTracer {
 
   private traceAddress(lease: Lease, subnet: Subnet, address: Address): Trace {
     const entry = this.table.lookup(address);
+    const routingProtocols = this.provenPaths.protocolsBySubnet.get(formatSubnet(subnet));
+    if (routingProtocols && isOverriddenByLearnedRoute(entry)) {
+      return { reaches: 'all', viaObjects: [], missing: null, routingProtocols };
+    }
     if (entry === undefined) return unreachable('route', `a route to ${formatSubnet(subnet)}`);
     const viaObjects = [entry.object.path];
     if (entry.kind === 'self-ip')
@@ -195,7 +201,7 @@ class PacketTracer {
         ? this.traceOnLink(route.interface, lease, subnet, viaObjects)
         : this.traceViaGateway(route, route.gateway, lease, subnet);
     // The simulation cannot follow a packet beyond a router or into another tunnel, but the monitors can.
-    if (this.workingRoutes.get(formatSubnet(subnet))?.path === route.path) {
+    if (this.provenPaths.widerRoutes.get(formatSubnet(subnet))?.path === route.path) {
       const provenTrace: Trace = { reaches: 'all', viaObjects, missing: null };
       return { ...(trace.reaches === 'none' ? provenTrace : trace), widerRoute: route };
     }

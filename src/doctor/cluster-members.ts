@@ -1,0 +1,92 @@
+/** Selects the pool members of a BIG-IP that belong to this cluster. A BIG-IP often serves other clusters and plain servers too. */
+import type { Lease } from '../flannel/lease.ts';
+import { filterPodLeases } from '../leases/bigip-lease.ts';
+import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
+import { isAddressInSubnet, parseBigipSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import type { PoolMember } from '../model/bigip/objects.ts';
+import { getObservedDevice, type ObservedState } from '../model/state.ts';
+import { addressToString } from '../net/address.ts';
+import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
+import { hasSiteOwnerTag } from '../plan/bigip/routes/ownership.ts';
+import { scopeToSite } from '../site/route-domain.ts';
+import type { Site } from '../site/site.ts';
+
+/** A pool member whose address belongs to a pod or a node of this cluster. */
+export interface ClusterMember extends PoolMember {
+  /** `node` stands for a node's own address, as with a NodePort Service or a pod with hostNetwork. */
+  readonly kind: 'pod' | 'node';
+  /** The name of the node's lease, or of a Node without a lease. Null for a pod address outside every node's subnet. */
+  readonly node: string | null;
+}
+
+/** Lists the members of a BIG-IP's pools that are in this cluster. The list is empty if the BIG-IP was not read. */
+export function listClusterMembers(
+  bigipName: string,
+  site: Site,
+  observed: ObservedState,
+  leases: readonly Lease[],
+): readonly ClusterMember[] {
+  const unscopedDevice = getObservedDevice(observed, bigipName);
+  if (unscopedDevice === null) return [];
+
+  const device = scopeToSite(unscopedDevice, site, bigipName);
+  const podLeases = filterPodLeases(leases, site);
+  const findLease = createLeaseLookupByAddress(podLeases);
+  const nodeByAddress = indexNodesByAddress(podLeases, observed);
+  const isFormerPodAddress = createFormerPodTest(device, site);
+
+  return device.members.flatMap((member): ClusterMember[] => {
+    const node = nodeByAddress.get(toPlainAddress(member.address));
+    if (node !== undefined) return [{ ...member, kind: 'node', node }];
+
+    const lease = findLease(member.address);
+    const isPod = lease !== undefined || isFormerPodAddress(member.address);
+    return isPod ? [{ ...member, kind: 'pod', node: lease?.name ?? null }] : [];
+  });
+}
+
+/** Returns whether a BIG-IP has pools of this cluster, and all of them send traffic to node addresses. It then needs no path to pods. */
+export function hasOnlyNodeMembers(members: readonly ClusterMember[]): boolean {
+  return members.length > 0 && members.every(({ kind }) => kind === 'node');
+}
+
+function indexNodesByAddress(
+  leases: readonly Lease[],
+  { nodes }: ObservedState,
+): ReadonlyMap<string, string> {
+  const kubeNodes = nodes.state === 'read' ? nodes.value : [];
+  const kubeNodeEntries = kubeNodes.flatMap(({ name, internalIPs, externalIPs }) =>
+    [...internalIPs, ...externalIPs].map((address) => [address, name] as const),
+  );
+  const leaseEntries = leases.flatMap((lease) =>
+    ([4, 6] as const)
+      .flatMap((family) => listLeaseNodeAddresses(lease, family))
+      .map((address) => [addressToString(address), lease.name] as const),
+  );
+  return new Map([...kubeNodeEntries, ...leaseEntries]);
+}
+
+/**
+ * Creates a test for an address outside all node subnets, which may have belonged to a pod on a removed node. The address counts
+ * unless the BIG-IP has its own path to that part of the cluster CIDR, as it would for another cluster.
+ */
+function createFormerPodTest(
+  { routes, selfIps }: DeviceState,
+  site: Site,
+): (address: string) => boolean {
+  const foreignRoutes = routes.filter(({ description }) => !hasSiteOwnerTag(description, site));
+  const foreignNetworks = [
+    ...foreignRoutes.map(({ network }) => network),
+    ...selfIps.map(({ address }) => address),
+  ].flatMap((network) => parseBigipSubnet(network) ?? []);
+  const findForeignNetwork = createLeaseLookupByAddress(
+    foreignNetworks.map((subnet) => ({ subnets: [subnet], length: subnet.length })),
+  );
+
+  return (address) => {
+    const clusterCidr = site.network.pods.find((cidr) => isAddressInSubnet(address, cidr));
+    if (clusterCidr === undefined) return false;
+    return (findForeignNetwork(address)?.length ?? 0) <= clusterCidr.length;
+  };
+}
