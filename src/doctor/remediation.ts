@@ -52,7 +52,7 @@ export function suggestApply(
   return { remediation: { commands: [results.formatCommand(args)], interrupts } };
 }
 
-/** Describes the impact of a fix in complete sentences, for display after the label "Impact:". */
+/** Describes the impact of a fix in complete sentences, for display after the label "Impact of the fix:". */
 export function describeImpact({ interrupts }: Pick<Remediation, 'interrupts'>): string {
   return interrupts === 'nothing' ? 'No traffic is interrupted.' : interrupts;
 }

@@ -48,7 +48,7 @@ function listDetails({ message, expected, found: actual, remediation, advice }: 
   if (remediation !== undefined) {
     if (remediation.purpose !== undefined) lines.push(remediation.purpose);
     for (const command of remediation.commands) lines.push(`fix: ${command}`);
-    lines.push(`impact: ${describeImpact(remediation)}`);
+    lines.push(`impact of the fix: ${describeImpact(remediation)}`);
   }
   if (advice !== undefined) lines.push(...advice.split('\n'));
   return lines;

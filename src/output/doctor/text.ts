@@ -103,7 +103,9 @@ function formatCheckDetails(check: Check, style: Style): string {
     );
     const introduction = escapeUnprintable(introduceCommands(remediation));
     lines.push('', wrapLine(`  ${introduction}`, style, 2), ...commands);
-    lines.push(wrapLine(`  Impact: ${escapeUnprintable(describeImpact(remediation))}`, style, 2));
+    lines.push(
+      wrapLine(`  Impact of the fix: ${escapeUnprintable(describeImpact(remediation))}`, style, 2),
+    );
   }
   if (advice !== undefined) {
     for (const line of advice.split('\n').map(escapeUnprintable)) {

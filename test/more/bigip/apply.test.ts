@@ -188,7 +188,7 @@ Plan: 0 to add, 3 to change, 0 to remove.
     });
     expect(await applyBigipsOnly(site)).toEndWith(1, {
       stderr:
-        'error: Cannot apply the plan to bigip-1, so nothing was changed there. The tunnel /Common/fl-tunnel must be recreated, because its key is 2 instead of 1, and its flooding type is multipoint instead of none. Run `flannel-bigip apply --replace`. Impact: all traffic through the tunnel is interrupted, and its MAC may change.\n',
+        'error: Cannot apply the plan to bigip-1, so nothing was changed there. The tunnel /Common/fl-tunnel must be recreated, because its key is 2 instead of 1, and its flooding type is multipoint instead of none. Run `flannel-bigip apply --replace`. Impact of the fix: all traffic through the tunnel is interrupted, and its MAC may change.\n',
     });
     expect(listWriteRequests(bigip)).toEqual([]);
     expect([...bigip.tokens]).toEqual([]);

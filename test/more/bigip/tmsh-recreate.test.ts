@@ -6,7 +6,7 @@ import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 
 const device = useBigipSimulators();
 const EXPECTED = [
-  'Run the commands below, which delete and recreate the tunnel. Impact: all traffic',
+  'Run the commands below, which delete and recreate the tunnel. Impact of the fix: all traffic',
   '\ndelete net tunnels tunnel fl-tunnel\n',
 ];
 

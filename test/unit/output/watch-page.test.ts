@@ -67,7 +67,7 @@ it('shows the fix and a documentation link below each problem', () => {
       /^\|nothing is restored: the site file is invalid\|Since .*\|Run validate\|continuous-reconciliation.md#what-watch-only-reports /,
     ),
     expect.stringMatching(
-      /^\|cannot keep .* missing\|Since .*\|flannel-bigip apply\|Impact: [^|]*\|rules.md#bigip-lease-missing /,
+      /^\|cannot keep .* missing\|Since .*\|flannel-bigip apply\|Impact of the fix: [^|]*\|rules.md#bigip-lease-missing /,
     ),
   ]);
 });

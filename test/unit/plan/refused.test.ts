@@ -48,7 +48,12 @@ const SKIPPED = { state: 'skipped', why: 'not requested' } as const;
 const LOST = { state: 'failed', at: 'etcd', why: new CliError('cannot reach etcd') } as const;
 
 it.each<[string, ObservedState['etcd'], boolean, string]>([
-  ['is recreated with --replace', LEASED.etcd, true, 'apply --replace`. Impact: all traffic'],
+  [
+    'is recreated with --replace',
+    LEASED.etcd,
+    true,
+    'apply --replace`. Impact of the fix: all traffic',
+  ],
   ['is recreated with --replace if etcd is not selected', SKIPPED, true, 'apply --replace'],
   ['is kept while etcd is unreachable', LOST, false, "Restore access to flannel's leases first"],
 ])('a tunnel with the wrong key %s', (_, etcd, isReplaced, advice) => {

@@ -133,7 +133,7 @@ function renderDefinition(term: string, value: string | undefined): Markup[] {
 
 /** Renders the commands that fix a failed check, and the traffic that they interrupt. */
 export function renderRemediationHtml(remediation: Remediation<string>): Markup {
-  const impact = renderNote(`Impact: ${describeImpact(remediation)}`);
+  const impact = renderNote(`Impact of the fix: ${describeImpact(remediation)}`);
   return plainElement(
     'div',
     plainElement('p', introduceCommands(remediation)),

@@ -124,7 +124,7 @@ function createRecreateError(
   const message = `The tunnel ${tunnel.path} must be recreated, because ${reason}.`;
   const replaceAdvice = isLeaseStoreUnreachable
     ? "Restore access to flannel's leases first, because cluster nodes learn the new tunnel's MAC from the BIG-IP's lease. Then pass --replace to recreate the tunnel."
-    : advise`Run ${citeCommand('apply', '--replace')}. Impact: all traffic through the tunnel is interrupted, and its MAC may change.`;
+    : advise`Run ${citeCommand('apply', '--replace')}. Impact of the fix: all traffic through the tunnel is interrupted, and its MAC may change.`;
 
   const currentAddress = device.tunnel?.localAddress ?? '';
   const differsOnlyInRouteDomain =

@@ -108,7 +108,7 @@ it('does not overwrite a policy that may be newer than the node list file', () =
   const [finding] = planFindings({}, 'no-way-back', listed);
   expect(finding?.fix).toContain('as follows. Make the BIG-IP');
   expect(finding?.fix).toMatch(
-    /^Export a new node list first.*kubectl create -f -\nImpact: all egress traffic/s,
+    /^Export a new node list first.*kubectl create -f -\nImpact of the fix: all egress traffic/s,
   );
 });
 
