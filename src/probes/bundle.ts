@@ -30,7 +30,7 @@ export async function writeSupportBundle(
   runtime: Runtime,
 ): Promise<void> {
   const { archive } = options;
-  const { checks, site } = diagnosis;
+  const { checks, site, nextStep } = diagnosis;
   const secrets = collectSecrets(options, runtime);
   const record = createBundleRecord(siteText, diagnosis, secrets);
   const versions = {
@@ -41,10 +41,10 @@ export async function writeSupportBundle(
   await writeBundleArchive(path.resolve(runtime.cwd, archive), record, {
     'site.yaml': record.site,
     'doctor.txt': redactText(
-      `${formatDoctorReport(checks, detectStyle({}, {}), site.bigips)}\n`,
+      `${formatDoctorReport(checks, detectStyle({}, {}), site.bigips, nextStep)}\n`,
       secrets,
     ),
-    'doctor.json': `${formatJson(redactSecrets(doctorReportToJson(checks), secrets), 2)}\n`,
+    'doctor.json': `${formatJson(redactSecrets(doctorReportToJson(checks, nextStep), secrets), 2)}\n`,
     'versions.json': `${formatJson(redactSecrets(versions, secrets), 2)}\n`,
   });
 

@@ -1,8 +1,11 @@
 import { type Check, isHealthy } from '../../doctor/check.ts';
 
 /** Builds the output of `doctor -o json`. */
-export function doctorReportToJson(checks: readonly Check[]): Record<string, unknown> {
-  return { ok: isHealthy(checks), checks: checks.map(checkToJson) };
+export function doctorReportToJson(
+  checks: readonly Check[],
+  nextStep?: string,
+): Record<string, unknown> {
+  return { ok: isHealthy(checks), nextStep, checks: checks.map(checkToJson) };
 }
 
 /** Converts the result of a `doctor` check to its released JSON form. */

@@ -30,6 +30,7 @@ export function formatDoctorReport(
   allChecks: readonly Check[],
   style: Style,
   bigips: readonly BigIp[] = [],
+  nextStep?: string,
 ): string {
   const displaySections = groupChecksForDisplay(allChecks, bigips);
   const checks = displaySections.flatMap((section) => section.checks);
@@ -45,7 +46,14 @@ export function formatDoctorReport(
       );
   const details = checksToExplain.map((check) => formatCheckDetails(check, style));
 
+  if (nextStep !== undefined) details.push(formatNextStep(nextStep, style));
+
   return [...sections, ...details, formatSummary(checks, style)].join('\n\n');
+}
+
+function formatNextStep(nextStep: string, style: Style): string {
+  const lines = `Next step: ${nextStep}`.split('\n').map(escapeUnprintable);
+  return lines.map((line) => (isVerbatimLine(line) ? line : wrapLine(line, style, 2))).join('\n');
 }
 
 /** Formats a line for each check. Consecutive checks that were skipped for the same reason share a line. */

@@ -9,11 +9,11 @@ export async function writeDiagnosis(
   format: 'text' | 'json' | 'junit' | 'html',
   { stdout, env }: Runtime,
 ): Promise<void> {
-  const { checks } = diagnosis;
+  const { checks, nextStep } = diagnosis;
   switch (format) {
     case 'json': {
       const { doctorReportToJson } = await import('./json.ts');
-      return writeDocument(stdout, 'json', doctorReportToJson(checks));
+      return writeDocument(stdout, 'json', doctorReportToJson(checks, nextStep));
     }
     case 'junit': {
       const { formatDoctorJunit } = await import('./junit.ts');
@@ -29,7 +29,7 @@ export async function writeDiagnosis(
       const { formatDoctorReport } = await import('./text.ts');
       writeLine(
         stdout,
-        formatDoctorReport(checks, detectStyle(stdout, env), diagnosis.site.bigips),
+        formatDoctorReport(checks, detectStyle(stdout, env), diagnosis.site.bigips, nextStep),
       );
     }
   }

@@ -29,7 +29,7 @@ interface DocumentOptions {
 /** Renders the results of `doctor` as a complete HTML document. */
 export function renderDoctorPage(fullDiagnosis: Diagnosis): string {
   const diagnosis = omitInapplicableChecks(fullDiagnosis);
-  const { site, takenAt } = diagnosis;
+  const { site, takenAt, nextStep } = diagnosis;
   const checks = listDisplaySections(diagnosis).flatMap((section) => section.checks);
   const title = `flannel-bigip doctor: ${site.name}`;
   const firstFailure = findFirstFailure(checks);
@@ -40,6 +40,7 @@ export function renderDoctorPage(fullDiagnosis: Diagnosis): string {
     renderNote(`Checked at ${takenAt}${describeHost(diagnosis)}`),
     renderSummary(checks),
     firstFailure ? renderFirstFailure(firstFailure) : null,
+    nextStep === undefined ? null : renderNextStep(nextStep),
     renderSiteSection(diagnosis),
     ...renderDetailSections(diagnosis),
   );
@@ -124,6 +125,10 @@ function renderFirstFailure(check: Check): Markup {
     advice === undefined ? null : renderAdviceHtml(advice),
   );
   return plainElement('section', plainElement('h2', 'First failure'), panel);
+}
+
+function renderNextStep(nextStep: string): Markup {
+  return plainElement('section', plainElement('h2', 'Next step'), renderAdviceHtml(nextStep));
 }
 
 function renderDefinition(term: string, value: string | undefined): Markup[] {
