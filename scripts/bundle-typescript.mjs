@@ -14,6 +14,8 @@ import { root } from './root.mjs';
 export async function withBundle(inputOptions, useBundle) {
   // From inside node_modules the bundle can import libraries, so they do not have to be bundled.
   const outdir = mkdtempSync(path.join(root, 'node_modules/.bundle-'));
+  const deleteFolder = () => rmSync(outdir, { recursive: true, force: true });
+  process.once('exit', deleteFolder);
   try {
     writeFileSync(path.join(outdir, 'package.json'), '{ "type": "module" }');
     await build({
@@ -28,7 +30,8 @@ export async function withBundle(inputOptions, useBundle) {
     });
     return await useBundle(outdir);
   } finally {
-    rmSync(outdir, { recursive: true, force: true });
+    process.off('exit', deleteFolder);
+    deleteFolder();
   }
 }
 

@@ -1,4 +1,5 @@
 // Runs random histories through the simulation in test/simulation, and prints the first failure as a short history.
+import { constants } from 'node:os';
 import { importSimulation } from './import-simulation.mjs';
 
 const PROGRESS_INTERVAL = 1_000;
@@ -12,6 +13,11 @@ if (
 ) {
   console.error('Usage: npm run simulate -- [RUNS [SEED]]');
   process.exit(64);
+}
+
+// Without a handler, a signal would end the process before its `exit` listeners have deleted the temporary folders.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+  process.on(signal, () => process.exit(128 + constants.signals[signal]));
 }
 
 const { explainFailure, generateHistory, runHistory } = await importSimulation();

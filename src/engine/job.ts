@@ -10,6 +10,8 @@ export interface Job {
   readonly siteName: string | null;
   /** Plans the changes. It is called again after writing, and must then no longer return them. */
   plan(observed: ObservedState): Plan;
+  /** Replaces `plan` when a decision is repeated between two writes. */
+  planWhileWriting?(observed: ObservedState): Plan;
   /** Replaces `plan` for the verification, if `plan` makes checks that apply only before the writes. */
   planAfterWriting?(observed: ObservedState): Pick<Plan, 'changes'>;
   /** True if the user has already reviewed the plan, so that only risks need confirmation. */

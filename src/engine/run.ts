@@ -15,7 +15,7 @@ import { detectStyle } from '../output/terminal/style.ts';
 import { writeWrapped } from '../output/terminal/write-wrapped.ts';
 import { describeRequiredRestarts } from '../plan/etcd/restart.ts';
 import type { Approval } from '../plan/gate/approval.ts';
-import { decideWrites, type WriteDecision } from '../plan/gate/gate.ts';
+import { decideWrites, previewWriteOrder, type WriteDecision } from '../plan/gate/gate.ts';
 import { pluralize } from '../util/wording.ts';
 import {
   type ApprovalFlags,
@@ -58,7 +58,7 @@ export async function showPlan(
 ): Promise<{ readonly code: ExitCode; readonly plan: Plan; readonly observed: ObservedState }> {
   const { runtime } = providers;
   const observed = await providers.read();
-  const plan = job.plan(observed);
+  const plan = previewWriteOrder(job.plan(observed), observed);
   const readError = summarizeReadFailures(observed, providers.access, plan.changes);
 
   if (output !== 'table') {
@@ -250,7 +250,8 @@ class JobRun {
     const { plan: approvedPlan, observed: plannedState } = this.report;
     const decideAgain = (observed: ObservedState) => {
       try {
-        const { plan, changes } = this.decide(this.job.plan(observed), observed, approval);
+        const newPlan = this.job.planWhileWriting?.(observed) ?? this.job.plan(observed);
+        const { plan, changes } = this.decide(newPlan, observed, approval);
         return plan.risks.every((risk) => isKnownRisk(risk, approvedPlan.risks)) ? changes : [];
       } catch (error) {
         // A job that rejects the state says that nothing was written, which is no longer true.

@@ -25,7 +25,8 @@ export interface ActiveCondition {
   readonly isHarmless?: boolean;
   /** Set if the safety gate withholds changes. `objects` are the pod subnets concerned, or else the objects themselves. */
   readonly withheld?: {
-    readonly risk: RiskId;
+    /** `other-mode-left` stands for routes that the planner leaves to `apply --prune`. */
+    readonly risk: RiskId | 'other-mode-left';
     readonly place: string;
     readonly objects: readonly string[];
   };

@@ -11,7 +11,7 @@ import { MAC_FROM_DEVICE, type Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import { truncatedList } from '../util/wording.ts';
 import { planApply } from './apply.ts';
-import { findHaPeers, orderStandbyFirst } from './bigip/ha-pair.ts';
+import { dependOnBlockedStandbys, findHaPeers } from './bigip/ha-pair.ts';
 import { buildDevicePlanInput, simulateSteps } from './bigip/plan-device.ts';
 import type { DeviceBackup } from './bigip/rollback/rollback.ts';
 import { compareWithBackup, planDeviceRollback } from './bigip/rollback/rollback.ts';
@@ -43,10 +43,10 @@ export function planObjectRollback(
   const devicesPlan = mergePlans(
     [...backups.values()].map((backup) => planBigipRollback(backup, backups, observed)),
   );
-  const changes = orderStandbyFirst(devicesPlan.changes, observed, () => false);
   const plan = mergePlans([
     planNodesRollback(listEntries('nodes'), observed),
-    { ...devicesPlan, changes },
+    // The rollback of each unit assumes that of its peer, for example when it turns ConfigSync for tunnels on again.
+    dependOnBlockedStandbys(devicesPlan, observed),
   ]);
 
   if (!wouldApplyRevert(plan, declaredSite, observed)) return plan;

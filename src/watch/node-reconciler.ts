@@ -74,9 +74,8 @@ export class NodeReconciler implements Reconciler {
     const observed = { ...session.observed, nodes: this.toReadResult(nodes) };
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.logFindings(plan);
-    // An error about one Node is logged, and must not leave the other Nodes without their annotations.
     const decide = (changes: readonly Change[]) =>
-      decideWrites({ ...plan, changes, findings: [] }, observed, { level: 'unattended' }).changes;
+      decideWrites({ ...plan, changes }, observed, { level: 'unattended' }).changes;
 
     if (storesSubnetsInKubernetes(site)) {
       return this.restoreBigipNodes(isSelected(provider.name) ? plan.changes : [], decide);

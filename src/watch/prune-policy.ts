@@ -4,7 +4,7 @@ import { getObservedLeases } from '../leases/leases.ts';
 import { toPlainSubnet } from '../model/bigip/addresses.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
 import { filterDeviceChanges, type Plan } from '../model/change.ts';
-import type { Risk } from '../model/risk.ts';
+import { isKnownRisk, type Risk } from '../model/risk.ts';
 import { getObservedDevice, isStateUnknown, type ObservedState } from '../model/state.ts';
 import { findKnownHaPeers } from '../plan/bigip/ha-pair.ts';
 import { findNetworksWithMembers } from '../plan/bigip/routes/route-steps.ts';
@@ -52,13 +52,12 @@ export function decidePruning(names: readonly string[], input: PruneInput): Prun
     return { plan: applyPlan, changes: NO_CHANGES, objections };
   }
 
-  const risks = [
-    ...applyPlan.risks.filter(({ id }) => id !== 'route-in-use'),
-    ...names.flatMap((name) => [
-      ...assessRoutesInUse(name, input),
-      ...assessUnknownPeers(name, names, observed),
-    ]),
-  ];
+  // Pruning is stricter than `apply`, so it adds risks of its own.
+  const pruningRisks = names.flatMap((name) => [
+    ...assessRoutesInUse(name, input),
+    ...assessUnknownPeers(name, names, observed),
+  ]);
+  const risks = [...pruningRisks, ...applyPlan.risks];
   const subnetsToPrune = new Set(names.flatMap((name) => listDueRoutes(name, input)).map(toSubnet));
   const decision = decideWrites({ ...applyPlan, risks }, observed, {
     level: 'unattended',
@@ -163,10 +162,20 @@ function listObjections(
     // The plan contains no deletion for some of these routes, so the gate has nothing to withhold.
     ...decision.plan.risks.filter(({ id, place }) => id === 'route-in-use' && place === bigip),
   ]);
-  const explained = [...risks].map(({ id, objects, message }) => {
+  const reportedRisks: Risk[] = [];
+  for (const risk of risks) {
+    const { objects } = risk;
     const subnets = retained.filter((subnet) => objects.length === 0 || objects.includes(subnet));
-    return { bigip, reason: message, withheld: { risk: id, objects: subnets } };
-  });
+    const dueRisk = { ...risk, objects: subnets };
+    // `apply` also reports routes in use, including those that are not due yet.
+    const addsNothing = subnets.length === 0 || isKnownRisk(dueRisk, reportedRisks);
+    if (risk.id !== 'route-in-use' || !addsNothing) reportedRisks.push(dueRisk);
+  }
+  const explained = reportedRisks.map(({ id, objects, message }) => ({
+    bigip,
+    reason: message,
+    withheld: { risk: id, objects },
+  }));
 
   const unexplained = retained.filter(
     (subnet) => !explained.some(({ withheld }) => withheld.objects.includes(subnet)),

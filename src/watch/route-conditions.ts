@@ -1,14 +1,18 @@
 /** Describes why `watch` leaves drift on a BIG-IP, for the log, the status page and `/readyz`. */
+
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { type Advice, advise, citeCommand } from '../model/advice.ts';
+import { toPlainSubnet } from '../model/bigip/addresses.ts';
+import type { StaticRoute } from '../model/bigip/objects.ts';
 import { filterDeviceChanges, type Plan } from '../model/change.ts';
 import { isBlocking } from '../model/finding.ts';
 import type { RiskId } from '../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
+import { listBypassRoutes } from '../plan/bigip/routes/ownership.ts';
 import type { Withholding } from '../plan/gate/gate.ts';
 import { needsNewTunnel } from '../plan/gate/unattended-changes.ts';
-import type { Site } from '../site/site.ts';
+import { type Site, vxlanBigips } from '../site/site.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 import { truncatedList } from '../util/wording.ts';
 import type { Condition } from './log.ts';
@@ -19,6 +23,18 @@ const WRONG_CLUSTER_RISKS: readonly RiskId[] = [
   'other-cluster',
   'most-routes-redirected',
   'most-fdb-records-deleted',
+];
+
+/** These risks pass as soon as a failed read succeeds. */
+const UNREAD_STATE_RISKS: readonly RiskId[] = ['pools-unknown', 'leases-unknown'];
+
+/** These risks show that traffic follows the current routes. */
+const LIVE_TRAFFIC_RISKS: readonly RiskId[] = [
+  'members-redirected',
+  'route-in-use',
+  'wider-route-in-use',
+  'wider-route-unmonitored',
+  'dynamic-route-overridden',
 ];
 
 /** Describes the errors in a plan that keep `watch` from writing some or all of a BIG-IP's entries. */
@@ -51,12 +67,11 @@ export function describeWithholding(
   const withheld = { risk: id, place, objects };
   const logFields = { risk: id, place };
   if (!WRONG_CLUSTER_RISKS.includes(id)) {
-    const isUnknown = id === 'pools-unknown' || id === 'leases-unknown';
     return {
       about: CONDITION_KEYS.withheld(place),
-      message: `Withholding routes that ${isUnknown ? 'may' : 'would'} move live traffic on ${place}`,
+      message: `Withholding ${describeWithheldChanges(id)} on ${place}`,
       reason: risk.message,
-      fix: isUnknown
+      fix: UNREAD_STATE_RISKS.includes(id)
         ? 'watch decides again as soon as the read succeeds.'
         : advise`Run ${citeCommand('apply')} to review and confirm the change.`,
       level: 'warn',
@@ -79,6 +94,51 @@ export function describeWithholding(
     withheld,
     logFields,
   };
+}
+
+function describeWithheldChanges(id: RiskId): string {
+  if (LIVE_TRAFFIC_RISKS.includes(id)) return 'routes that would move live traffic';
+  if (UNREAD_STATE_RISKS.includes(id)) return 'routes that may move live traffic';
+  return 'changes that need a confirmation';
+}
+
+/**
+ * Reports the site's routes that bypass the tunnel of a BIG-IP in VXLAN mode, or returns null. Another user may have edited such
+ * a route, but it looks the same as one that carries the traffic during a change of mode, which only `apply --prune` completes.
+ */
+export function describeTunnelBypass(
+  bigipName: string,
+  { findings, reach = [] }: Plan,
+  site: Site,
+  observed: ObservedState,
+): Condition | null {
+  const device = getObservedDevice(observed, bigipName);
+  const hasTunnel = vxlanBigips(site).some(({ name }) => name === bigipName);
+  const hasLeftovers = findings.some(
+    ({ rule, place }) => rule === 'other-mode-left' && place === bigipName,
+  );
+  const routes = device && hasTunnel && hasLeftovers ? listBypassRoutes(site, device) : [];
+  if (routes.length === 0) return null;
+
+  const descriptions = routes.map((route) => `${route.network} via ${formatNextHop(route)}`);
+  const count = reach.find(({ bigip }) => bigip === bigipName);
+  const reachesAllNodes = count === undefined || count.afterwards === count.nodes;
+  const consequence = reachesAllNodes ? '' : ` ${bigipName} does not reach all nodes.`;
+  const logFields = { risk: 'other-mode-left', place: bigipName } as const;
+  return {
+    about: `the routes of ${bigipName} that bypass the tunnel`,
+    message: `Not updating routes that bypass the tunnel on ${bigipName}`,
+    reason: `These routes were edited, or remain from static-routes mode: ${truncatedList(descriptions)}.${consequence}`,
+    fix: advise`Run ${citeCommand('apply', '--prune')} to point the routes at the tunnel.`,
+    level: 'warn',
+    isHarmless: reachesAllNodes,
+    withheld: { ...logFields, objects: routes.map(({ network }) => toPlainSubnet(network)) },
+    logFields,
+  };
+}
+
+function formatNextHop({ gateway, interface: interfacePath, pool }: StaticRoute): string {
+  return gateway ?? interfacePath ?? pool ?? 'no next hop';
 }
 
 /** Lists the destinations of a BIG-IP's routes whose subnet has no node. */

@@ -1,36 +1,30 @@
 import { isDeepStrictEqual } from 'node:util';
 import { createRecheck } from '../engine/recheck.ts';
 import { EMPTY_PLAN, identifyWrite, type Plan } from '../model/change.ts';
-import { getObservedDevice, type ObservedState } from '../model/state.ts';
+import type { ObservedState } from '../model/state.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { decideWrites, type WriteDecision } from '../plan/gate/gate.ts';
 import { runExclusivelyOnAll, withoutPoolMembers } from './bigip-poller.ts';
 import type { ClusterSupportMonitor } from './cluster-support.ts';
+import { MemberPoller } from './member-poller.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import { describeWithholding } from './route-conditions.ts';
-import {
-  chooseWitnessPools,
-  listPoolsInSubnets,
-  listSubnetsAwaitingPools,
-  listSubnetsAwaitingRedirect,
-  listSubnetsHeldByMembers,
-  onlyAddsRoutes,
-  planBigips,
-} from './route-decision.ts';
+import { listSubnetsAwaitingPools, onlyAddsRoutes, planBigips } from './route-decision.ts';
 import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
 import type { Reconciler, RoundResult, WatchSession } from './session.ts';
 import { listPodSubnets } from './subnet-facts.ts';
-
-/** While a redirection is withheld because pool members are up, their pools are read at this interval. */
-const MEMBER_POLL_INTERVAL_MS = 4_000;
-/** Many pools lengthen the interval, which limits the load on the BIG-IP. */
-const MEMBER_POLL_MS_PER_POOL = 500;
 
 /** A decision of the gate, with the state that it is based on. */
 interface RouteDecision extends WriteDecision {
   readonly observed: ObservedState;
   /** The session's `leaseVersion` at the time of the decision. */
   readonly leaseVersion: number;
+}
+
+interface Attempt {
+  /** The latest decision. */
+  readonly decision: RouteDecision;
+  readonly didWrite: boolean;
 }
 
 /**
@@ -40,16 +34,11 @@ interface RouteDecision extends WriteDecision {
  */
 export class RouteReconciler implements Reconciler {
   readonly #backoff: RetryBackoff;
+  readonly #memberPoller: MemberPoller;
   /** The pod subnets as of the previous round. Null until the leases are read. */
   #knownSubnets: ReadonlySet<string> | null = null;
   /** The session's `lastRelistAt` as of the previous round. */
   #knownRelistAt = Number.NEGATIVE_INFINITY;
-  /** The subnets whose changes the previous round withheld because of their pool members. */
-  #heldSubnets: readonly string[] = [];
-  /** Those of the held subnets whose pools are polled quickly. The others rely on the regular reads of the BIG-IP. */
-  #polledSubnets: readonly string[] = [];
-  #memberPollIntervalMs = MEMBER_POLL_INTERVAL_MS;
-  #lastMemberPollAt = Number.NEGATIVE_INFINITY;
   #lastPlan: { readonly inputs: unknown; readonly plan: Plan } | null = null;
 
   /** @param allUnits every BIG-IP whose routes `watch` reconciles, in the order of the site file */
@@ -60,14 +49,14 @@ export class RouteReconciler implements Reconciler {
     readonly clusterSupport: ClusterSupportMonitor | null,
   ) {
     this.#backoff = new RetryBackoff(session.clock);
+    this.#memberPoller = new MemberPoller(session);
   }
 
   async round(): Promise<RoundResult> {
     const units = this.findGroup();
     if (units[0] !== this.unit) {
       this.#backoff.reset();
-      this.#heldSubnets = [];
-      this.#polledSubnets = [];
+      this.#memberPoller.stop();
       return { conditions: [], isDone: true };
     }
     const pollers = units.map(({ poller }) => poller);
@@ -75,7 +64,7 @@ export class RouteReconciler implements Reconciler {
   }
 
   getMaxDelayMs(): number {
-    return Math.min(this.#backoff.remainingMs, this.getTimeUntilMemberPollMs());
+    return Math.min(this.#backoff.remainingMs, this.#memberPoller.remainingMs);
   }
 
   private findGroup(): readonly RoutedUnit[] {
@@ -85,7 +74,7 @@ export class RouteReconciler implements Reconciler {
 
   private async reconcile(units: readonly RoutedUnit[]): Promise<RoundResult> {
     const { session } = this;
-    if (this.getTimeUntilMemberPollMs() <= 0) await this.pollHeldMembers(units);
+    if (this.#memberPoller.remainingMs <= 0) await this.#memberPoller.poll(units);
     const mayHaveNewSubnets = this.takeNewSubnets();
 
     const knownDecision = this.decide(units, session.getStateForPlanning());
@@ -93,9 +82,7 @@ export class RouteReconciler implements Reconciler {
     // The routes of a node that returns may have been deleted since the last read.
     if (didWrite || mayHaveNewSubnets) await rereadConfigurations(units);
 
-    this.#heldSubnets = listSubnetsHeldByMembers(decision);
-    this.scheduleMemberPolls(units, listSubnetsAwaitingRedirect(decision));
-    for (const { poller } of units) poller.isPoolPollNeeded = this.#heldSubnets.length > 0;
+    this.#memberPoller.schedule(units, decision);
     const { plan, observed, withheld, changes } = decision;
     return {
       conditions: [
@@ -135,33 +122,49 @@ export class RouteReconciler implements Reconciler {
     return wasInterrupted || [...(current ?? [])].some((subnet) => !previous.has(subnet));
   }
 
-  /**
-   * Does the work that the known state suggests, unless the same work was attempted a moment ago.
-   *
-   * @returns the latest decision
-   */
-  private async act(units: readonly RoutedUnit[], known: RouteDecision) {
-    const { areWritesDisabled } = this.session.writer;
-    const writes = areWritesDisabled ? [] : known.changes.map(identifyWrite);
-    const work = [...writes, ...listSubnetsAwaitingPools(known)].join();
-    const isWorkDue = work !== '' && this.#backoff.isDue(work);
+  /** Does the work that the known state suggests, unless the same work was attempted a moment ago. */
+  private async act(units: readonly RoutedUnit[], known: RouteDecision): Promise<Attempt> {
+    const work = this.identifyWork(known);
     if (work === '') {
       this.#backoff.reset();
       for (const unit of units) unit.recordWrites(EMPTY_PLAN, []);
     }
-    // Without work, the writer only logs the changes of a dry run.
-    if (!isWorkDue && !areWritesDisabled) return { decision: known, didWrite: false };
 
-    // The monitor reports the reason for a rejection, once for all BIG-IPs.
-    const hasChanges = isWorkDue || known.changes.length > 0;
-    const isAllowed = !hasChanges || (await this.clusterSupport?.allowsRoutes()) !== false;
+    if (work !== '' && this.#backoff.isDue(work)) {
+      const attempt = (await this.allowsRoutes())
+        ? await this.decideAndWrite(units, known)
+        : skipWrites(known);
+      this.#backoff.recordAttempt(work);
+      return attempt;
+    }
+    return this.session.writer.areWritesDisabled ? this.logDryRun(units, known) : skipWrites(known);
+  }
+
+  /** Identifies the writes and the reads of pools that a decision calls for. The result is empty if there are none. */
+  private identifyWork(decision: RouteDecision): string {
+    const writes = this.session.writer.areWritesDisabled ? [] : decision.changes.map(identifyWrite);
+    return [...writes, ...listSubnetsAwaitingPools(decision)].join();
+  }
+
+  /** The monitor reports the reason for a rejection, once for all BIG-IPs. */
+  private async allowsRoutes(): Promise<boolean> {
+    return (await this.clusterSupport?.allowsRoutes()) !== false;
+  }
+
+  /** Passes the known changes to the writer, which only logs them during a dry run or a pause. */
+  private async logDryRun(units: readonly RoutedUnit[], known: RouteDecision): Promise<Attempt> {
+    if (known.changes.length > 0 && !(await this.allowsRoutes())) return skipWrites(known);
     // The pause may have ended during the wait.
-    const needsFreshState = isWorkDue || !this.session.writer.areWritesDisabled;
-    const decision =
-      isAllowed && needsFreshState ? await this.decideOnFreshState(units, known) : known;
-    const didWrite = isAllowed && (await this.write(units, decision));
-    if (isWorkDue) this.#backoff.recordAttempt(work);
-    return { decision, didWrite };
+    if (!this.session.writer.areWritesDisabled) return this.decideAndWrite(units, known);
+    return { decision: known, didWrite: await this.write(units, known) };
+  }
+
+  private async decideAndWrite(
+    units: readonly RoutedUnit[],
+    known: RouteDecision,
+  ): Promise<Attempt> {
+    const decision = await this.decideOnFreshState(units, known);
+    return { decision, didWrite: await this.write(units, decision) };
   }
 
   /** Reads what the known state may have missed, and decides again. No write is based on pool members from an earlier round. */
@@ -180,15 +183,7 @@ export class RouteReconciler implements Reconciler {
     const subnets = listSubnetsAwaitingPools(withoutPools);
     if (subnets.length === 0) return withoutPools;
 
-    const heldSubnets = new Set(this.#heldSubnets);
-    const arePoolsKnown = subnets.every((subnet) => heldSubnets.has(subnet));
-    await Promise.all(
-      units.map(({ name, poller }) => {
-        const device = getObservedDevice(observed, name);
-        return poller.rereadPools(arePoolsKnown ? listPoolsInSubnets(device, subnets) : undefined);
-      }),
-    );
-    this.#lastMemberPollAt = session.clock.monotonicMs();
+    await this.#memberPoller.readPools(units, subnets);
     return this.decide(units, session.getStateForPlanning());
   }
 
@@ -212,43 +207,10 @@ export class RouteReconciler implements Reconciler {
     for (const unit of units) unit.recordWrites(decision, results);
     return results.length > 0;
   }
+}
 
-  private scheduleMemberPolls(units: readonly RoutedUnit[], subnets: readonly string[]): void {
-    this.#polledSubnets = subnets;
-    if (subnets.length === 0) return;
-    const poolCounts = units.map(({ name }) => {
-      const device = getObservedDevice(this.session.observed, name);
-      return new Set(chooseWitnessPools(device, subnets).values()).size;
-    });
-    const intervalForPoolsMs = Math.max(...poolCounts) * MEMBER_POLL_MS_PER_POOL;
-    this.#memberPollIntervalMs = Math.max(MEMBER_POLL_INTERVAL_MS, intervalForPoolsMs);
-  }
-
-  private getTimeUntilMemberPollMs(): number {
-    if (this.#polledSubnets.length === 0) return Number.POSITIVE_INFINITY;
-    return this.#lastMemberPollAt + this.#memberPollIntervalMs - this.session.clock.monotonicMs();
-  }
-
-  /** Reads one pool for each subnet that is held by a member, and the subnet's other pools once that one has no member up. */
-  private async pollHeldMembers(units: readonly RoutedUnit[]): Promise<void> {
-    const { session } = this;
-    const subnets = this.#polledSubnets;
-    const pollUnit = async ({ name, poller }: RoutedUnit) => {
-      const getDevice = () => getObservedDevice(session.observed, name);
-      const witnessPools = chooseWitnessPools(getDevice(), subnets);
-      if (witnessPools.size === 0) return;
-      await poller.rereadPools([...new Set(witnessPools.values())]);
-
-      const remainingWitnesses = chooseWitnessPools(getDevice(), subnets);
-      const changedSubnets = [...witnessPools]
-        .filter(([subnet, pool]) => remainingWitnesses.get(subnet) !== pool)
-        .map(([subnet]) => subnet);
-      if (changedSubnets.length === 0) return;
-      await poller.rereadPools(listPoolsInSubnets(getDevice(), changedSubnets));
-    };
-    await Promise.all(units.map(pollUnit));
-    this.#lastMemberPollAt = session.clock.monotonicMs();
-  }
+function skipWrites(decision: RouteDecision): Attempt {
+  return { decision, didWrite: false };
 }
 
 async function rereadConfigurations(units: readonly RoutedUnit[]): Promise<void> {

@@ -9,6 +9,7 @@ import {
   describeContestedObjects,
   describePlanErrors,
   describeStaleRoutes,
+  describeTunnelBypass,
   listStaleNetworks,
 } from './route-conditions.ts';
 import type { WatchSession } from './session.ts';
@@ -69,8 +70,10 @@ export class RoutedUnit {
     const objection = [planErrors.objection, standbyDelay].filter(Boolean).join(' ') || null;
     const writeError = findWriteError(this.#writeResults);
     const contestedObjects = this.#restores.listContested();
+    const tunnelBypass = describeTunnelBypass(name, plan, this.session.watched.site, observed);
     return [
       ...this.reportStaleRoutes(plan, observed),
+      ...(tunnelBypass ? [tunnelBypass] : []),
       ...listTaskConditions(CONDITION_KEYS.routes(name), { ...planErrors, objection }, writeError),
       ...(contestedObjects.length > 0 ? [describeContestedObjects(name, contestedObjects)] : []),
     ];

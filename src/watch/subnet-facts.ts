@@ -5,7 +5,7 @@ import type { DeviceState } from '../model/bigip/device-state.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { formatSubnet } from '../net/address.ts';
-import { createRouteMacLookup, createRouteTargetLookup } from '../plan/bigip/route-moves.ts';
+import { createRouteLookup } from '../plan/bigip/route-moves.ts';
 import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import type { SubnetFact } from '../plan/gate/approval.ts';
 import type { Site } from '../site/site.ts';
@@ -55,8 +55,7 @@ export class SubnetFacts {
   /** Explains the routes that do not lead to the current address of their subnet's Node, where the Nodes' history can. */
   private listMoveFacts(device: DeviceState, nodes: readonly KubeNode[]): SubnetFact[] {
     const { bigipName: place, nodeHistory } = this;
-    const findTarget = createRouteTargetLookup(device);
-    const findMac = createRouteMacLookup(device);
+    const { findTarget, findMac } = createRouteLookup(device);
     const readyAddresses = new Set(
       nodes.filter(({ isReady }) => isReady).flatMap(listNodeAddresses),
     );

@@ -6,7 +6,7 @@ import type { History } from './histories/history.ts';
 import type { Invariant } from './oracle/violation.ts';
 import { type Outcome, runHistory } from './run-history.ts';
 
-export { EXAMPLES } from './histories/examples.ts';
+export { EXAMPLES } from './histories/examples/index.ts';
 export { runHistory };
 
 /** Each history has its own seed, so that a failure can be repeated without the histories before it. */

@@ -31,11 +31,14 @@ export interface Outcome {
 
 export async function runHistory(history: History): Promise<Outcome> {
   const simulation = new Simulation(history);
+  const deleteFolder = () => simulation.folder.delete();
+  process.once('exit', deleteFolder);
   try {
     await simulation.run();
     return { violation: simulation.oracle.violation, trace: simulation.world.trace };
   } finally {
-    simulation.folder.delete();
+    process.off('exit', deleteFolder);
+    deleteFolder();
   }
 }
 

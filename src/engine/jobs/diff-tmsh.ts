@@ -13,6 +13,7 @@ import {
 import type { Runtime } from '../../output/runtime.ts';
 import { planApply } from '../../plan/apply.ts';
 import { adaptAdviceToTmsh } from '../../plan/bigip/tmsh-advice.ts';
+import { previewWriteOrder } from '../../plan/gate/gate.ts';
 import type { ApplyOptions, ProviderFilter } from '../../plan/options.ts';
 import {
   type ListedBigip,
@@ -98,7 +99,8 @@ export async function showTmshDiff(
   const isPlanned: ProviderFilter = (name) =>
     only(name) || (name === 'nodes' && storesSubnetsInKubernetes(site));
   // The user pastes all commands for one BIG-IP before the next, so HA peers cannot be interleaved.
-  const plan = planApply(site, observed, isPlanned, { ...planOptions, writesPeersTogether: false });
+  const options = { ...planOptions, writesPeersTogether: false };
+  const plan = previewWriteOrder(planApply(site, observed, isPlanned, options), observed);
   if (planOptions.adopt !== null) warnAboutHaPairs(observed, runtime);
 
   // Without a listing, the self IPs of an offline BIG-IP are unknown rather than missing.

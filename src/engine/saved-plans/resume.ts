@@ -47,6 +47,7 @@ export function requireSameSite(saved: SitePlanDocument, site: Site): void {
  * Returns the remaining changes of a saved plan, with the findings and risks of the current state.
  *
  * @param currentPlan the result of planning the site again with the saved flags
+ * @param isBeingWritten true for a recheck between two writes, for which `observed` still shows the BIG-IPs as they were before the run
  * @throws CliError (exit 1) if a value that the plan depends on has changed
  */
 export function resumeSitePlan(
@@ -54,6 +55,7 @@ export function resumeSitePlan(
   currentPlan: Plan,
   site: Site,
   observed: ObservedState,
+  isBeingWritten = false,
 ): Plan {
   requireSameTargets(saved, observed);
   const savedChanges = getSavedChanges(saved);
@@ -85,13 +87,13 @@ export function resumeSitePlan(
     if (plan === null) throw modifiedValuesError(modifiedInputs.map(describeValue));
     return plan;
   }
-  if (!isStarted) throw differentChangesError(differences);
+  if (!isStarted && !isBeingWritten) throw differentChangesError(differences);
   requireNoConflictingEntries(remaining, currentPlan.changes, observed);
 
   const { risks: currentRisks, reach = [] } = simulate();
-  const risks = remaining.some(changesObject)
-    ? [...toSavedRisks(saved.dangers), ...currentRisks]
-    : [];
+  // The saved texts stand in for the risks of the remaining changes, which a run that is writing has already had approved.
+  const savedRisks = isBeingWritten ? [] : toSavedRisks(saved.dangers);
+  const risks = remaining.some(changesObject) ? [...savedRisks, ...currentRisks] : [];
   return { ...currentPlan, changes: remaining, risks, reach };
 }
 

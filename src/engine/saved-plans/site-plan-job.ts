@@ -23,6 +23,10 @@ export function prepareSitePlan(saved: SitePlanDocument, site: Site): (applyJob:
       requireSuccessfulReads(observed);
       return resumeSitePlan(saved, applyJob.plan(observed), site, observed);
     },
+    planWhileWriting(observed) {
+      requireSuccessfulReads(observed);
+      return resumeSitePlan(saved, applyJob.plan(observed), site, observed, true);
+    },
     planAfterWriting(observed) {
       // The job of `apply` bases its final warnings on the state that it planned last.
       applyJob.plan(observed);

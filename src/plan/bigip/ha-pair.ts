@@ -4,8 +4,8 @@
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../model/bigip/full-paths.ts';
 import { LOCAL_FOLDER } from '../../model/bigip/objects.ts';
-import { type Change, isDeviceChange } from '../../model/change.ts';
-import { type Finding, liveWarning } from '../../model/finding.ts';
+import { type Change, isDeviceChange, type Plan } from '../../model/change.ts';
+import { type Finding, isBlocking, liveWarning } from '../../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { formatUrlHost } from '../../net/address.ts';
 import type { BigIp, Site } from '../../site/site.ts';
@@ -184,6 +184,16 @@ export function orderStandbyFirst(
     return isDeviceChange(change, 'db') ? -1 : 0;
   };
   return stageByStage.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** Makes the changes of an active unit depend on a standby peer whose plan has a blocking error, so that neither unit is written. */
+export function dependOnBlockedStandbys(plan: Plan, observed: Pick<ObservedState, 'bigips'>): Plan {
+  const blockedNames = new Set(plan.findings.filter(isBlocking).map(({ place }) => place));
+  if (blockedNames.size === 0) return plan;
+  const listBlockedStandbys = ({ place }: Change) =>
+    findStandbyPeers(place, observed).filter((peer) => blockedNames.has(peer));
+  const changes = plan.changes.map((change) => addNeeds(change, listBlockedStandbys(change)));
+  return { ...plan, changes };
 }
 
 /** Makes a change depend on further providers. Returns the same change if it already depends on all of them. */

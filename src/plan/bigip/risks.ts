@@ -17,7 +17,7 @@ import {
   assessRedirectedRoutes,
   assessReplacedMacs,
 } from './redirect-risks.ts';
-import { createRouteMacLookup } from './route-moves.ts';
+import { createRouteLookup } from './route-moves.ts';
 import {
   collectLeasedNetworks,
   hasFormerOwnerTag,
@@ -174,7 +174,7 @@ function assessDeletedFdbRecords({ site, before, after }: PlanImpact): BigipRisk
   const message = `${tunnel.path} would lose more than half of its FDB records (${lostRecords.length} of ${ownedRecords.length}).`;
   // Pointing a route's ARP entry at another MAC would abandon the record just as its deletion does.
   const lostMacs = new Set(lostRecords.map(({ mac }) => mac));
-  const findMac = createRouteMacLookup(before);
+  const { findMac } = createRouteLookup(before);
   const routes = listOwnedRoutes(before, site).filter((route) =>
     lostMacs.has(findMac(route) ?? ''),
   );

@@ -25,8 +25,7 @@ export interface RouteMove {
 /** Lists the networks whose route leads somewhere else after a plan. */
 export function listRouteMoves(before: DeviceState, after: DeviceState): RouteMove[] {
   const indexTargets = (device: DeviceState) => {
-    const findTarget = createRouteTargetLookup(device);
-    const findMac = createRouteMacLookup(device);
+    const { findTarget, findMac } = createRouteLookup(device);
     return new Map(
       device.routes.map((route) => [
         route.network,
@@ -45,33 +44,34 @@ export function listRouteMoves(before: DeviceState, after: DeviceState): RouteMo
   });
 }
 
-/** Creates a function that returns the VTEP MAC to which a route leads. The result is null unless the route goes through the tunnel. */
-export function createRouteMacLookup(device: DeviceState): (route: StaticRoute) => string | null {
-  const macByAddress = new Map(device.arp.map((entry) => [entry.ipAddress, entry.macAddress]));
-  const tunnelMacs = new Set(device.fdb.map(({ mac }) => mac));
-  return ({ gateway }) => {
-    const mac = macByAddress.get(gateway ?? '');
-    return mac !== undefined && tunnelMacs.has(mac) ? mac : null;
-  };
+/** Follows the routes of one BIG-IP through its ARP entries and FDB records. */
+interface RouteLookup {
+  /**
+   * Returns where a route leads: the address of a node or router, or the path of an interface or pool. The result is null for a
+   * blackhole, and for a route through the tunnel whose ARP entry or FDB record is missing.
+   */
+  readonly findTarget: (route: StaticRoute) => string | null;
+  /** Returns the VTEP MAC to which a route leads. The result is null unless the route goes through the tunnel. */
+  readonly findMac: (route: StaticRoute) => string | null;
 }
 
-/**
- * Creates a function that returns where a route leads: the address of a node or router, or the path of an interface or pool.
- * The result is null for a blackhole, and for a route through the tunnel whose ARP entry or FDB record is missing.
- */
-export function createRouteTargetLookup(
-  device: DeviceState,
-): (route: StaticRoute) => string | null {
+export function createRouteLookup(device: DeviceState): RouteLookup {
   const macByAddress = new Map(device.arp.map((entry) => [entry.ipAddress, entry.macAddress]));
   const endpointByMac = new Map(device.fdb.map(({ mac, endpoint }) => [mac, endpoint]));
   const tunnelNetworks = listTunnelSelfIps(device).map(({ address }) => parseBigipSubnet(address));
 
-  return ({ gateway, interface: interfacePath, pool }) => {
-    if (gateway === null) return interfacePath ?? pool ?? null;
-    const isInTunnel = tunnelNetworks.some((network) => isAddressInSubnet(gateway, network));
-    if (!isInTunnel) return toPlainAddress(gateway);
-    const endpoint = endpointByMac.get(macByAddress.get(gateway) ?? '');
-    return endpoint === undefined ? null : toPlainAddress(endpoint);
+  return {
+    findTarget: ({ gateway, interface: interfacePath, pool }) => {
+      if (gateway === null) return interfacePath ?? pool ?? null;
+      const isInTunnel = tunnelNetworks.some((network) => isAddressInSubnet(gateway, network));
+      if (!isInTunnel) return toPlainAddress(gateway);
+      const endpoint = endpointByMac.get(macByAddress.get(gateway) ?? '');
+      return endpoint === undefined ? null : toPlainAddress(endpoint);
+    },
+    findMac: ({ gateway }) => {
+      const mac = macByAddress.get(gateway ?? '');
+      return mac !== undefined && endpointByMac.has(mac) ? mac : null;
+    },
   };
 }
 
@@ -94,7 +94,7 @@ export function classifyNewRoutes(
   if (creations.length === 0) return { covered, uncovered };
 
   const table = new ForwardingTable(before, routeDomain);
-  const findTarget = createRouteTargetLookup(before);
+  const { findTarget } = createRouteLookup(before);
   // A route into the site's own tunnel reaches the same nodes as the new route.
   const harmlessTargets = [null, before.tunnel?.path];
   for (const { network, to } of creations) {

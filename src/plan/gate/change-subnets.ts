@@ -2,15 +2,11 @@
 // ARP entry resolves the next hop of a route, and an FDB record resolves the MAC of an ARP entry.
 
 import { toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { applyAttributes } from '../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { ResourceKind } from '../../model/bigip/kinds.ts';
 import type { Named } from '../../model/bigip/objects.ts';
-import {
-  type Change,
-  type DeviceChange,
-  filterDeviceChanges,
-  isDeviceChange,
-} from '../../model/change.ts';
+import { type Change, type DeviceChange, filterDeviceChanges } from '../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { findEnclosingNetwork } from '../bigip/routes/route-steps.ts';
@@ -60,9 +56,10 @@ function listVersions<T extends Named<object>>(
   changes: readonly DeviceChange[],
 ): readonly T[] {
   const objectByPath = new Map(objects.map((object) => [object.path, object]));
-  const written = changes
-    .filter((change) => isDeviceChange(change, kind) && change.after !== null)
-    .map(({ object: path, after }) => ({ ...objectByPath.get(path), ...after, path }) as T);
+  const written = changes.flatMap(({ target, object: path, after }) => {
+    if (target !== kind || after === null) return [];
+    return [{ ...applyAttributes(objectByPath.get(path) ?? {}, after), path } as T];
+  });
   return [...objects, ...written];
 }
 

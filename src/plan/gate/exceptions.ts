@@ -1,6 +1,7 @@
 // The risks that `watch` may take although `apply --yes` would not. Every other risk is withheld, including any new kind.
 // docs/continuous-reconciliation.md lists these exceptions for users.
 
+import type { Finding } from '../../model/finding.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';
 import type { SubnetFact } from './approval.ts';
 
@@ -40,4 +41,12 @@ export function createExceptionTest(facts: readonly SubnetFact[]) {
     );
     return isAlwaysAllowed || (subnets.length > 0 && subnets.every(hasFact));
   };
+}
+
+/**
+ * Returns whether `watch` writes to a provider despite an error that blocks `apply`. Each Node is written on its own, and an
+ * error about one Node must not leave the others without their annotations.
+ */
+export function isToleratedUnattended({ place }: Finding): boolean {
+  return place === 'nodes';
 }

@@ -9,7 +9,7 @@ import { findKnownHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '../bi
 import { findEnclosingNetwork } from '../bigip/routes/route-steps.ts';
 import type { Approval, UnattendedApproval } from './approval.ts';
 import { mapChangesToSubnets, selectOverlappingSubnets } from './change-subnets.ts';
-import { createExceptionTest } from './exceptions.ts';
+import { createExceptionTest, isToleratedUnattended } from './exceptions.ts';
 import { selectUnattendedChanges } from './unattended-changes.ts';
 
 declare const passedTheGate: unique symbol;
@@ -47,8 +47,11 @@ export function decideWrites(
   approval: Approval,
   readOnlyProviders: readonly string[] = [],
 ): WriteDecision {
+  const blockingErrors = proposedPlan.findings
+    .filter(isBlocking)
+    .filter((error) => approval.level !== 'unattended' || !isToleratedUnattended(error));
   const blockedProviders = new Set([
-    ...proposedPlan.findings.filter(isBlocking).map(({ place = '' }) => place),
+    ...blockingErrors.map(({ place = '' }) => place),
     ...listFailedProviders(observed),
     ...[...observed.bigips.keys()].filter((name) => mayHaveUnreadStandby(name, observed)),
     ...readOnlyProviders,
@@ -66,6 +69,11 @@ export function decideWrites(
   const withheldChanges = new Set(withheld.flatMap(({ changes }) => changes));
   const changes = writable.filter((change) => !withheldChanges.has(change));
   return { plan, changes: markApproved(changes), withheld };
+}
+
+/** Returns a plan with its changes in the order in which `apply` would write them, for commands that only show or save the plan. */
+export function previewWriteOrder(plan: Plan, observed: ObservedState): Plan {
+  return decideWrites(plan, observed, { level: 'confirm' }).plan;
 }
 
 /** Orders each uninterrupted sequence of BIG-IP changes. The writes to etcd and to Nodes keep their positions between them. */

@@ -6,7 +6,7 @@ export function formatEvent({ type, ...fields }: SimulationEvent): string {
   return [type, ...Object.entries(fields).map(([name, value]) => `${name}=${value}`)].join(' ');
 }
 
-/** Formats a history as source code, so that it can be pasted into examples.ts. */
+/** Formats a history as source code, so that it can be pasted into a file of examples/. */
 export function formatHistory({ site, steps }: History): string {
   const format = (value: object) =>
     inspect(JSON.parse(JSON.stringify(value)), { breakLength: Number.POSITIVE_INFINITY });

@@ -51,7 +51,11 @@ export type StoreEvent =
       readonly sharedNode?: number;
       readonly seconds?: number;
     }
-  | { readonly type: 'bigip-leases-are-deleted' };
+  | { readonly type: 'bigip-leases-are-deleted' }
+  /** etcd only: flannel allocates the subnets of the BIG-IPs to nodes. Only named examples use this event, because those nodes have no pods. */
+  | { readonly type: 'bigip-leases-are-taken' }
+  /** Kubernetes only: watches lag behind lists. Only named examples use this event, because the oracle judges by what a list would show. */
+  | { readonly type: 'watch-events-are-delayed'; readonly seconds: number };
 
 export type RequestFailure = 'rejected' | 'busy' | 'reset' | 'reply-lost' | 'hang';
 
@@ -60,6 +64,8 @@ export type RouteEdit =
   | 'redirected'
   | 'corrected'
   | 'blackholed'
+  | 'pointed-at-node'
+  | 'pointed-at-unused-node-address'
   | 'untagged'
   | 'made-manual'
   | 'made-manual-and-wrong';

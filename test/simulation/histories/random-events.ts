@@ -103,6 +103,8 @@ export const anyRouteEdit: RandomEvent = fc.record({
     'redirected',
     'corrected',
     'blackholed',
+    'pointed-at-node',
+    'pointed-at-unused-node-address',
     'untagged',
     'made-manual',
     'made-manual-and-wrong',

@@ -1,6 +1,6 @@
 /** Confirms the risks that `watch` reports as withheld, so that withholding everything does not pass. */
 import { listPodAddresses } from '../world/cluster.ts';
-import { findNextHop, leadsToNode, POD_ROUTER } from '../world/forwarding.ts';
+import { findNextHop, leadsToNode, POD_ROUTER, resolveRoute } from '../world/forwarding.ts';
 import type { Member } from '../world/monitors.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
@@ -12,6 +12,7 @@ import {
   doesNoRouteMatch,
   findLease,
   hasDisputedTemporaryRoutes,
+  listSiteRoutes,
   listStaleRoutes,
   type Records,
 } from './drift.ts';
@@ -48,6 +49,11 @@ const RISK_CONDITIONS: Readonly<Record<string, (subject: RiskSubject) => boolean
     subject.world.options.widerRoute === 'bgp' &&
     followsWiderRoute(subject) &&
     hasMember(subject, 'up'),
+  'other-mode-left': ({ world, unit, subnet }) =>
+    world.options.mode === 'vxlan' &&
+    listSiteRoutes(unit.entries).some(
+      (route) => route.match === subnet && resolveRoute(unit.entries, route)?.mac === null,
+    ),
   'peer-unknown': (subject) =>
     isStale(subject) && subject.world.options.units === 'undeclared-peer',
 };

@@ -32,6 +32,12 @@ export class EtcdKeys {
     for (const key of this.listBigipLeases()) this.write(key, null);
   }
 
+  giveBigipLeasesToNodes(): void {
+    for (const [index, key] of this.listBigipLeases().entries()) {
+      this.write(key, nodeLease(`10.1.10.${200 + index}`, `5a:7d:2e:91:fe:0${index}`), true);
+    }
+  }
+
   show({ records }: View): void {
     this.isDown = records === null;
     if (records === null) return;

@@ -1,4 +1,5 @@
 /** Carries out the events of a history that affect the world, as opposed to the actors. */
+
 import {
   type NodeEvent,
   pickItem,
@@ -6,7 +7,9 @@ import {
   type StoreEvent,
   type UnitEvent,
 } from '../histories/history.ts';
+import { EtcdKeys } from './etcd-keys.ts';
 import { findEntry } from './forwarding.ts';
+import { KubernetesApi } from './kubernetes-api.ts';
 import { UNIT_REBOOT_DURATION_MS, type Unit } from './unit.ts';
 import { formatManualRouteName, type World } from './world.ts';
 
@@ -22,6 +25,8 @@ export function applyWorldEvent(world: World, event: NodeEvent | StoreEvent | Un
     case 'store-serves-snapshot':
     case 'store-serves-other-cluster':
     case 'bigip-leases-are-deleted':
+    case 'bigip-leases-are-taken':
+    case 'watch-events-are-delayed':
       applyStoreEvent(world, event);
       break;
     case 'pair-fails-over':
@@ -79,6 +84,13 @@ function applyStoreEvent(world: World, event: StoreEvent): void {
     case 'bigip-leases-are-deleted':
       world.bigipLeaseDeletionCount++;
       world.store.deleteBigipLeases();
+      break;
+    case 'bigip-leases-are-taken':
+      if (world.store instanceof EtcdKeys) world.store.giveBigipLeasesToNodes();
+      break;
+    case 'watch-events-are-delayed':
+      if (world.store instanceof KubernetesApi)
+        world.store.delayEvents(world.beginFault(event.seconds));
   }
 }
 
@@ -117,7 +129,6 @@ function editRoute({ cluster, options }: World, unit: Unit, subnet: string, edit
   const identity = { partition, name, description: route?.description ?? '' };
   const manualName = formatManualRouteName(subnet);
   const hostAddress = cluster.findHost(subnet)?.record.address ?? UNUSED_ADDRESS;
-  // The site's route to a node address would be a leftover of static-routes mode, and only `apply` changes the mode.
   const hasTunnel = options.mode === 'vxlan';
   const editedRoutes = {
     deleted: null,
@@ -127,6 +138,9 @@ function editRoute({ cluster, options }: World, unit: Unit, subnet: string, edit
     },
     corrected: route && { ...identity, gw: hasTunnel ? route.target : hostAddress },
     blackholed: route && { ...identity, blackhole: true },
+    // In VXLAN mode, these two routes bypass the tunnel.
+    'pointed-at-node': route && { ...identity, gw: hostAddress },
+    'pointed-at-unused-node-address': route && { ...identity, gw: UNUSED_ADDRESS },
     untagged: route && {
       ...identity,
       description: 'maintained by the network team',

@@ -18,6 +18,8 @@ export class KubernetesApi {
   /** The JSON of each object that stands for a record, by name. Other objects were created by clients. */
   readonly #publishedObjects = new Map<string, string>();
   #isDown = false;
+  /** Sends the watch events that are being delayed. Null while events are sent at once. */
+  #delayedEvents: (() => void)[] | null = null;
 
   constructor(
     private readonly clock: FakeClock,
@@ -32,6 +34,14 @@ export class KubernetesApi {
 
   deleteBigipLeases(): void {
     for (const name of this.listBigipLeases()) this.#nodes.remove(name);
+  }
+
+  delayEvents(durationMs: number): void {
+    this.#delayedEvents ??= [];
+    this.clock.startTimer(durationMs, () => {
+      for (const sendEvent of this.#delayedEvents ?? []) sendEvent();
+      this.#delayedEvents = null;
+    });
   }
 
   show({ records, breaksWatches }: View): void {
@@ -101,7 +111,11 @@ export class KubernetesApi {
 
       try {
         const revision = Number(query.get('resourceVersion'));
-        stopEvents = store.watch(revision, ({ type, object }) => send({ type, object }));
+        stopEvents = store.watch(revision, ({ type, object }) => {
+          const sendEvent = () => send({ type, object });
+          if (this.#delayedEvents) this.#delayedEvents.push(sendEvent);
+          else sendEvent();
+        });
       } catch (error) {
         if (!(error instanceof ApiStatusError)) throw error;
         send({ type: 'ERROR', object: error.status });

@@ -3,7 +3,7 @@ import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { createRouteTargetLookup } from '../route-moves.ts';
+import { createRouteLookup } from '../route-moves.ts';
 import { collectKnownNodeAddresses } from '../routes/name-collisions.ts';
 import { listOwnedRoutes } from '../routes/ownership.ts';
 import type { DeviceStep } from '../step.ts';
@@ -26,7 +26,7 @@ export function checkRollbackCluster(
   if (!hasNodes || !deletesRoutes) return [];
 
   const nodeAddresses = collectKnownNodeAddresses(input, observed);
-  const findTarget = createRouteTargetLookup(device);
+  const { findTarget } = createRouteLookup(device);
   const targets = listOwnedRoutes(device, site).flatMap((route) => findTarget(route) ?? []);
   if (targets.length === 0 || targets.some((target) => nodeAddresses.has(target))) return [];
 

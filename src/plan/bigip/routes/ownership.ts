@@ -98,6 +98,17 @@ export function listTunnelRoutes(
   );
 }
 
+/** Lists the site's routes that forward traffic, but not through the tunnel. */
+export function listBypassRoutes(
+  site: SiteIdentity & Pick<Site, 'network'>,
+  device: Pick<DeviceState, 'routes'>,
+): readonly Named<StaticRoute>[] {
+  const tunnelRoutes = new Set(listTunnelRoutes(site, device));
+  return listOwnedRoutes(device, site).filter(
+    (route) => !tunnelRoutes.has(route) && !route.blackhole,
+  );
+}
+
 /** Lists the FDB records that belong to a site, except for those that another site's ARP entries depend on. */
 export function listOwnedFdbRecords(
   { fdb, arp }: Pick<DeviceState, 'fdb' | 'arp'>,

@@ -1,6 +1,7 @@
 // While a route is recreated, two temporary routes "cover" it, and afterwards the new route covers them. Each deletion is safe
 // only while its cover exists, but a BIG-IP that reloads its saved configuration loses the cover without notice.
 
+import { applyAttributes } from '../../../model/bigip/attributes.ts';
 import { getParentFolder } from '../../../model/bigip/full-paths.ts';
 import { LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
 import { type Change, isDeviceChange } from '../../../model/change.ts';
@@ -29,7 +30,7 @@ export class ExpectedRoutes {
     byPath.delete(path);
     if (after === null) return;
 
-    const route = { ...previous, ...after, path } as DeviceRoute;
+    const route = { ...applyAttributes(previous ?? {}, after), path } as DeviceRoute;
     byPath.set(path, route);
     byNetwork.set(route.network, route);
   }

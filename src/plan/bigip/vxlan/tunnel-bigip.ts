@@ -12,6 +12,7 @@ import { buildDesiredDevice, type DesiredDevice } from '../desired.ts';
 import {
   formatRouteNetwork,
   isOwnedArpEntry,
+  listBypassRoutes,
   listOwnedRoutes,
   listTunnelRoutes,
 } from '../routes/ownership.ts';
@@ -160,9 +161,9 @@ function planLeftoverRoutes({ bigip, site, device, leftovers }: DevicePlanTask<T
   if (prune && managesRoutes) return { steps: [], findings: [] };
 
   const tunnelRoutes = listTunnelRoutes(site, device);
-  const leftoverRoutes = listOwnedRoutes(device, site).filter(
-    (route) => !managesRoutes || !(tunnelRoutes.includes(route) || route.blackhole),
-  );
+  const leftoverRoutes = managesRoutes
+    ? listBypassRoutes(site, device)
+    : listOwnedRoutes(device, site);
   if (prune) {
     const arpEntries = device.arp.filter((entry) => isOwnedArpEntry(entry, site));
     const steps = [

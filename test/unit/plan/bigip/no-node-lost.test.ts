@@ -14,6 +14,7 @@ import { planApply } from '../../../../src/plan/apply.ts';
 import { isReached, traceReachability } from '../../../../src/plan/bigip/reachability.ts';
 import { stepToChange } from '../../../../src/plan/bigip/step.ts';
 import { renderTmshCommands } from '../../../../src/plan/bigip/tmsh.ts';
+import { previewWriteOrder } from '../../../../src/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import { diagnoseSite, read } from '../../doctor/observations.ts';
 import { applyDeviceChange, findDestination } from './refusals.ts';
@@ -84,11 +85,10 @@ interface ApplyRequest {
 function planWorld(world: World, { prune = false, adopt, only }: ApplyRequest): Plan {
   const isSelected = (place: string) => only === undefined || place === only;
   const options = { ...DEFAULT_APPLY_OPTIONS, prune, adopt: adopt ?? null };
-  const { changes, ...plan } = planApply(
-    buildWorldSite(world),
-    observeWorld(world),
-    isSelected,
-    options,
+  const observed = observeWorld(world);
+  const { changes, ...plan } = previewWriteOrder(
+    planApply(buildWorldSite(world), observed, isSelected, options),
+    observed,
   );
   const blockedTargets = plan.findings.filter(isBlocking).map(({ place }) => place);
   const isUnblocked = ({ place, needs = [] }: Change) =>

@@ -6,6 +6,7 @@ import type { Named, StaticRoute } from '../../../../src/model/bigip/objects.ts'
 import type { Change, DeviceChange, Plan } from '../../../../src/model/change.ts';
 import type { ObservedState } from '../../../../src/model/state.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
+import { previewWriteOrder } from '../../../../src/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import type { Site } from '../../../../src/site/site.ts';
 import { read } from '../../doctor/observations.ts';
@@ -122,11 +123,9 @@ function listReachableNodes(world: World): readonly string[] {
 }
 
 function planWorld(world: World, only: string | null): Plan {
-  return planApply(
-    buildWorldSite(world),
-    observeWorld(world),
-    (place) => only === null || place === only,
-  );
+  const observed = observeWorld(world);
+  const isSelected = (place: string) => only === null || place === only;
+  return previewWriteOrder(planApply(buildWorldSite(world), observed, isSelected), observed);
 }
 
 function afterWrite(world: World, change: DeviceChange): World {
@@ -333,7 +332,9 @@ it.each([
   expect(planWorld(before, null).changes).toEqual([]);
   expect(listReachableNodes(before)).toHaveLength(4);
   const options = { ...DEFAULT_APPLY_OPTIONS, adopt };
-  const { changes } = planApply(buildWorldSite(before), observeWorld(before), () => true, options);
+  const observed = observeWorld(before);
+  const plan = planApply(buildWorldSite(before), observed, () => true, options);
+  const { changes } = previewWriteOrder(plan, observed);
   // What a run has made that was interrupted follows the nodes.
   const cut = changes.findIndex(({ action }) => action === 'delete');
   const interrupted = written(before, changes.slice(0, cut));

@@ -8,6 +8,7 @@ import type { Change, DeviceChange, Plan } from '../../../../src/model/change.ts
 import type { ObservedState } from '../../../../src/model/state.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
 import { getObjectAttributes } from '../../../../src/plan/bigip/step.ts';
+import { previewWriteOrder } from '../../../../src/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import { planObjectRollback } from '../../../../src/plan/rollback.ts';
 import type { Site } from '../../../../src/site/site.ts';
@@ -76,11 +77,12 @@ export class RouteLab {
   }
 
   planApply(adopt: string | null): Plan {
-    return planApply(this.site, this.live(), () => true, { ...DEFAULT_APPLY_OPTIONS, adopt });
+    const plan = planApply(this.site, this.live(), () => true, { ...DEFAULT_APPLY_OPTIONS, adopt });
+    return previewWriteOrder(plan, this.live());
   }
 
   planRollback(backups = this.backups): Plan {
-    return planObjectRollback(backups, this.site, this.live());
+    return previewWriteOrder(planObjectRollback(backups, this.site, this.live()), this.live());
   }
 
   /** Runs `apply`, which backs up each device before its first write. */

@@ -1,57 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
-import { isDeviceChange } from '../../../../src/model/change.ts';
+import { EMPTY_PLAN, isDeviceChange, type Plan } from '../../../../src/model/change.ts';
+import { liveError } from '../../../../src/model/finding.ts';
 import type { Risk } from '../../../../src/model/risk.ts';
-import type { ObservedState } from '../../../../src/model/state.ts';
+import { dependOnBlockedStandbys } from '../../../../src/plan/bigip/ha-pair.ts';
 import type { Approval, SubnetFact } from '../../../../src/plan/gate/approval.ts';
 import { decideWrites } from '../../../../src/plan/gate/gate.ts';
-import { planBigips } from '../../../../src/watch/route-decision.ts';
-import { NOT_READ, read } from '../../doctor/observations.ts';
-import { buildSite, buildSnapshot, node } from '../../snapshots.ts';
-import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';
+import { node } from '../../snapshots.ts';
+import { ANNOTATION, buildDevice, LEASES, planSituation, type Situation } from './situation.ts';
 
-const UNITS = [
-  { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' },
-  { name: 'bigip-2', mode: 'static-routes', publicIP: '10.1.10.246' },
-];
 const UNATTENDED: Approval = { level: 'unattended' };
 const MOVED = 'update 10.244.21.0-24';
 const ADDED = 'create 10.244.24.0-24';
-/** Node 21 has a new address, and node 24 is new. */
-const LEASES = [node(21, { PublicIP: '10.1.10.121' }), node(22), node(23), node(24)];
-
-function buildDevice(monitored: 'up' | 'down', overrides: Partial<DeviceState> = {}): DeviceState {
-  const routes = [21, 22, 23].map((n) => ({
-    path: `/Common/flannel-site-a-10.244.${n}.0-24`,
-    network: `10.244.${n}.0/24`,
-    gateway: `10.1.10.${n}`,
-    description: 'flannel-bigip site-a',
-  }));
-  const members = [{ pool: '/Common/web', address: '10.244.21.7', monitored }];
-  return { ...UNCONFIGURED_DEVICE, routes, members, ...overrides };
-}
-
-interface Situation {
-  readonly leases?: typeof LEASES;
-  readonly extraRisks?: readonly Risk[];
-  readonly poolsUnknownBecause?: string;
-}
-
 function decide(devices: readonly DeviceState[], approval: Approval, situation: Situation = {}) {
-  const { leases = LEASES, extraRisks = [], ...unknown } = situation;
-  const keys = buildSnapshot({ leases });
-  const observed: ObservedState = {
-    etcd: read({ keys, other: null, ttls: new Map(), otherTtls: new Map(), networks: [] }),
-    nodes: NOT_READ,
-    host: NOT_READ,
-    bigips: new Map(
-      devices.map((device, i) => [`bigip-${i + 1}`, read({ device, unsaved: null, ...unknown })]),
-    ),
-  };
-  const site = buildSite({ bigips: UNITS.slice(0, devices.length) });
-  const plan = planBigips([...observed.bigips.keys()], site, observed);
-  const risks = [...plan.risks, ...extraRisks];
-  const { changes, withheld } = decideWrites({ ...plan, risks }, observed, approval);
+  const { plan, observed } = planSituation(devices, situation);
+  const { changes, withheld } = decideWrites(plan, observed, approval);
   return {
     writes: changes
       .filter((change) => isDeviceChange(change, 'route'))
@@ -61,6 +24,8 @@ function decide(devices: readonly DeviceState[], approval: Approval, situation: 
     withheld: withheld.map(({ risk, objects }) => `${risk.id} ${objects.join()}`),
   };
 }
+
+const createError = (place: string) => ({ ...liveError('object-differs', undefined, ''), place });
 
 const knowing = (kind: SubnetFact['kind'], subnet = '10.244.21.0/24'): Approval => ({
   level: 'unattended',
@@ -138,7 +103,24 @@ describe('an HA pair', () => {
     expect(decide(buildPair('down'), { level }).places).toEqual(['bigip-2', 'bigip-1']);
   });
 
+  it('has its active unit written despite a blocked standby unit, except in a rollback', () => {
+    const { plan, observed } = planSituation(buildPair('down'));
+    const blockedPlan = { ...plan, findings: [createError('bigip-2')] };
+    const listPlaces = (candidate: Plan) =>
+      decideWrites(candidate, observed, { level: 'confirm' }).changes.map(({ place }) => place);
+
+    expect(new Set(listPlaces(blockedPlan))).toEqual(new Set(['bigip-1']));
+    expect(listPlaces(dependOnBlockedStandbys(blockedPlan, observed))).toEqual([]);
+  });
+
   it("keeps a route on both units if one unit's monitor proves that it works", () => {
     expect(decide(buildPair('up'), UNATTENDED).writes).toEqual([ADDED, ADDED]);
   });
+});
+
+it('lets only watch annotate a Node despite an error about another Node', () => {
+  const { observed } = planSituation([]);
+  const plan = { ...EMPTY_PLAN, changes: [ANNOTATION], findings: [createError('nodes')] };
+  expect(decideWrites(plan, observed, UNATTENDED).changes).toEqual([ANNOTATION]);
+  expect(decideWrites(plan, observed, { level: 'confirm' }).changes).toEqual([]);
 });

@@ -1,0 +1,5 @@
+/** Short histories in which flannel-bigip once violated an invariant, or would without one of its guards. Each title states what must happen. */
+import { COMMAND_EXAMPLES } from './commands.ts';
+import { WATCH_EXAMPLES } from './watch.ts';
+
+export const EXAMPLES = { ...COMMAND_EXAMPLES, ...WATCH_EXAMPLES };
