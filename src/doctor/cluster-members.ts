@@ -1,26 +1,35 @@
 /** Selects the pool members of a BIG-IP that belong to this cluster. A BIG-IP often serves other clusters and plain servers too. */
 import type { Lease } from '../flannel/lease.ts';
 import { filterPodLeases } from '../leases/bigip-lease.ts';
+import { filterManagedNodes } from '../leases/from-nodes.ts';
+import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
-import { isAddressInSubnet, parseBigipSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
+import { isAddressInSubnet, parseBigipSubnet } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
+import { getKnownPods } from '../model/pod.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { addressToString } from '../net/address.ts';
 import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
 import { hasSiteOwnerTag } from '../plan/bigip/routes/ownership.ts';
 import { scopeToSite } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
+import { toCanonicalIP } from './service-index.ts';
 
 /** A pool member whose address belongs to a pod or a node of this cluster. */
 export interface ClusterMember extends PoolMember {
   /** `node` stands for a node's own address, as with a NodePort Service or a pod with hostNetwork. */
   readonly kind: 'pod' | 'node';
-  /** The name of the node's lease, or of a Node without a lease. Null for a pod address outside every node's subnet. */
+  /** The name of the node's lease, or of a Node without a lease. Null for any other pod address outside every node's subnet. */
   readonly node: string | null;
 }
 
-/** Lists the members of a BIG-IP's pools that are in this cluster. The list is empty if the BIG-IP was not read. */
+/**
+ * Lists the members of a BIG-IP's pools that are in this cluster, except those of pools that the site file ignores. The list is
+ * empty if the BIG-IP was not read.
+ *
+ * @param leases may be empty, in which case members are recognized by the cluster CIDR, EndpointSlices and Node addresses
+ */
 export function listClusterMembers(
   bigipName: string,
   site: Site,
@@ -35,14 +44,20 @@ export function listClusterMembers(
   const findLease = createLeaseLookupByAddress(podLeases);
   const nodeByAddress = indexNodesByAddress(podLeases, observed);
   const isFormerPodAddress = createFormerPodTest(device, site);
+  const servicePodIPs = collectServicePodIPs(observed);
+  const leaselessNodeByPodIP = indexPodsOfLeaselessNodes(podLeases, site, observed);
+  const ignoredPools = new Set(site.ignorePools);
 
   return device.members.flatMap((member): ClusterMember[] => {
-    const node = nodeByAddress.get(toPlainAddress(member.address));
+    if (ignoredPools.has(member.pool)) return [];
+
+    const ip = toCanonicalIP(member.address);
+    const node = nodeByAddress.get(ip);
     if (node !== undefined) return [{ ...member, kind: 'node', node }];
 
-    const lease = findLease(member.address);
-    const isPod = lease !== undefined || isFormerPodAddress(member.address);
-    return isPod ? [{ ...member, kind: 'pod', node: lease?.name ?? null }] : [];
+    const podNode = findLease(ip)?.name ?? leaselessNodeByPodIP.get(ip) ?? null;
+    const isPod = podNode !== null || servicePodIPs.has(ip) || isFormerPodAddress(member.address);
+    return isPod ? [{ ...member, kind: 'pod', node: podNode }] : [];
   });
 }
 
@@ -51,13 +66,40 @@ export function hasOnlyNodeMembers(members: readonly ClusterMember[]): boolean {
   return members.length > 0 && members.every(({ kind }) => kind === 'node');
 }
 
-function indexNodesByAddress(
+function collectServicePodIPs({ serviceSlices, pods }: ObservedState): ReadonlySet<string> {
+  const slices = typeof serviceSlices === 'object' ? serviceSlices : [];
+  return new Set([
+    ...slices.flatMap(({ ready, notReady }) => [...ready, ...notReady]),
+    ...getKnownPods(pods).map(({ ip }) => ip),
+  ]);
+}
+
+/** Maps pod IPs to Node names, for the Nodes that have no pod subnet and that the site file does not ignore. */
+function indexPodsOfLeaselessNodes(
+  leases: readonly Lease[],
+  site: Site,
+  { nodes, pods }: ObservedState,
+): ReadonlyMap<string, string> {
+  // A lease in etcd does not name its Node.
+  if (nodes.state !== 'read' || (leases.length > 0 && !storesSubnetsInKubernetes(site)))
+    return new Map();
+
+  const leaselessNodes = new Set(filterManagedNodes(nodes.value, site).map(({ name }) => name));
+  for (const { object, subnets } of leases) {
+    if (subnets.length > 0) leaselessNodes.delete(object);
+  }
+  const leaselessPods = getKnownPods(pods).filter(({ node }) => leaselessNodes.has(node));
+  return new Map(leaselessPods.map(({ ip, node }) => [ip, node]));
+}
+
+/** Maps the addresses of the cluster's nodes, in canonical form, to the names of their leases or Nodes. */
+export function indexNodesByAddress(
   leases: readonly Lease[],
   { nodes }: ObservedState,
 ): ReadonlyMap<string, string> {
   const kubeNodes = nodes.state === 'read' ? nodes.value : [];
   const kubeNodeEntries = kubeNodes.flatMap(({ name, internalIPs, externalIPs }) =>
-    [...internalIPs, ...externalIPs].map((address) => [address, name] as const),
+    [...internalIPs, ...externalIPs].map((address) => [toCanonicalIP(address), name] as const),
   );
   const leaseEntries = leases.flatMap((lease) =>
     ([4, 6] as const)

@@ -2,21 +2,16 @@
 import type { Lease } from '../flannel/lease.ts';
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
-import {
-  isAddressInSubnet,
-  parseBigipSubnet,
-  parseRouteDomain,
-  toPlainAddress,
-} from '../model/bigip/addresses.ts';
+import { isAddressInSubnet, parseRouteDomain } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { addressToString, parseAddress } from '../net/address.ts';
 import { hasSiteOwnerTag, parseOwnerTag } from '../plan/bigip/routes/ownership.ts';
-import { getRouteDomain, scopeToSite } from '../site/route-domain.ts';
+import { getRouteDomain } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
-import { ServiceIndex } from './service-index.ts';
+import { indexNodesByAddress, listClusterMembers } from './cluster-members.ts';
+import { indexServices, type ServiceIndex, toCanonicalIP } from './service-index.ts';
 
 export interface PoolDifference {
   /** The full path of the pool. */
@@ -27,12 +22,24 @@ export interface PoolDifference {
   readonly stale: readonly string[];
   /** The ready pods of the Service that are not members. */
   readonly missing: readonly string[];
+  readonly wrongPort: WrongPort | null;
+}
+
+/** The members of a pool whose port is not a target port of any Service that selects their pod. */
+interface WrongPort {
+  readonly addresses: readonly string[];
+  readonly memberPorts: readonly number[];
+  readonly targetPorts: readonly number[];
 }
 
 /** The result of the comparison for one BIG-IP. */
 export interface PoolComparison {
-  /** The number of pools with members in the site's pod network and route domain. */
+  /** The number of pools with pods of this cluster as members. */
   readonly poolCount: number;
+  /** The number of pools whose members in this cluster are all node addresses. They are not compared with Services. */
+  readonly nodePoolCount: number;
+  /** True if the BIG-IP has a pool that the site file ignores. */
+  readonly hasIgnoredPools: boolean;
   readonly differences: readonly PoolDifference[];
   /** The members that are pods of this cluster, but are in a route domain that no site uses. */
   readonly wrongDomainMembers: readonly PoolMember[];
@@ -40,7 +47,8 @@ export interface PoolComparison {
 
 interface Cluster {
   readonly services: ServiceIndex;
-  readonly isInNodeSubnet: (address: string) => boolean;
+  /** Returns whether a pod's address is in a node's subnet. If no subnet is known, it excludes only host-network pods. */
+  readonly isPodNetworkAddress: (address: string) => boolean;
 }
 
 /** Returns the comparison for each BIG-IP that was read, by name. The result is empty unless all EndpointSlices were read. */
@@ -50,22 +58,30 @@ export function comparePoolsWithServices(
   leases: readonly Lease[],
 ): ReadonlyMap<string, PoolComparison> {
   const comparisons = new Map<string, PoolComparison>();
-  const { nodes, serviceSlices } = observed;
-  if (nodes.state !== 'read' || typeof serviceSlices !== 'object') return comparisons;
+  const services = indexServices(observed);
+  if (services === null) return comparisons;
 
-  const findLease = createLeaseLookupByAddress(filterPodLeases(leases, site));
+  const podLeases = filterPodLeases(leases, site);
+  const findLease = createLeaseLookupByAddress(podLeases);
+  const nodeByAddress = indexNodesByAddress(podLeases, observed);
+  const hasPodSubnets = podLeases.some(({ subnets }) => subnets.length > 0);
   const cluster: Cluster = {
-    services: new ServiceIndex(serviceSlices),
-    isInNodeSubnet: (address) => findLease(address) !== undefined,
+    services,
+    isPodNetworkAddress: (address) =>
+      hasPodSubnets ? findLease(address) !== undefined : !nodeByAddress.has(toCanonicalIP(address)),
   };
   for (const { name } of site.bigips) {
     const device = getObservedDevice(observed, name);
     if (device === null) continue;
 
-    const siteMembers = selectSiteMembers(scopeToSite(device, site, name), site, cluster);
-    const membersByPool = groupBy(siteMembers, ({ pool }) => pool);
+    const members = listClusterMembers(name, site, observed, leases);
+    const podMembers = members.filter(({ kind }) => kind === 'pod');
+    const membersByPool = groupBy(podMembers, ({ pool }) => pool);
+    const allPools = new Set(members.map(({ pool }) => pool));
     comparisons.set(name, {
       poolCount: membersByPool.size,
+      nodePoolCount: allPools.size - membersByPool.size,
+      hasIgnoredPools: device.members.some(({ pool }) => site.ignorePools?.includes(pool)),
       differences: [...membersByPool].flatMap(([pool, members]) =>
         comparePool(pool, members, cluster),
       ),
@@ -75,65 +91,60 @@ export function comparePoolsWithServices(
   return comparisons;
 }
 
-/**
- * Selects the members in the site's pod network. A member outside all node subnets may have run on a node that was
- * removed. It counts unless the BIG-IP has its own path to that part of the cluster CIDR, as it would for another cluster.
- */
-function selectSiteMembers(
-  { members, routes, selfIps }: DeviceState,
-  site: Site,
-  { isInNodeSubnet }: Cluster,
-): readonly PoolMember[] {
-  const foreignRoutes = routes.filter(({ description }) => !hasSiteOwnerTag(description, site));
-  const foreignNetworks = [
-    ...foreignRoutes.map(({ network }) => network),
-    ...selfIps.map(({ address }) => address),
-  ].flatMap((network) => parseBigipSubnet(network) ?? []);
-  const findForeignNetwork = createLeaseLookupByAddress(
-    foreignNetworks.map((subnet) => ({ subnets: [subnet], length: subnet.length })),
-  );
-
-  return members.filter(({ address }) => {
-    if (isInNodeSubnet(address)) return true;
-    const clusterCidr = site.network.pods.find((cidr) => isAddressInSubnet(address, cidr));
-    if (clusterCidr === undefined) return false;
-    return (findForeignNetwork(address)?.length ?? 0) <= clusterCidr.length;
-  });
-}
-
 /** Compares each address family of a pool with its Service. An IPv4 pool of a dual-stack Service does not need the IPv6 addresses. */
 function comparePool(
   pool: string,
   members: readonly PoolMember[],
-  { services, isInNodeSubnet }: Cluster,
+  { services, isPodNetworkAddress }: Cluster,
 ): PoolDifference[] {
-  const addresses = [...new Set(members.map(({ address }) => address))].sort();
-  const addressesByFamily = groupBy(addresses, (address) =>
+  const sortedMembers = members.toSorted((a, b) => (a.address < b.address ? -1 : 1));
+  const membersByFamily = groupBy(sortedMembers, ({ address }) =>
     address.includes(':') ? 'ipv6' : 'ipv4',
   );
 
-  return [...addressesByFamily.values()].flatMap((familyAddresses) => {
-    const podIPs = new Set(familyAddresses.map(toPodIP));
+  return [...membersByFamily.values()].flatMap((familyMembers) => {
+    const addresses = [...new Set(familyMembers.map(({ address }) => address))];
+    const podIPs = new Set(addresses.map(toCanonicalIP));
     const match = services.findBestMatch(podIPs);
-    const stale = familyAddresses.filter((address) => !services.hasPod(toPodIP(address)));
-    const missing = [...(match?.ready ?? [])].filter((ip) => !podIPs.has(ip) && isInNodeSubnet(ip));
-    if (stale.length === 0 && missing.length === 0) return [];
-    return [{ pool, service: match?.service ?? null, stale, missing }];
+    const stale = addresses.filter((address) => !services.hasPod(toCanonicalIP(address)));
+    const missing = [...(match?.ready ?? [])].filter(
+      (ip) => !podIPs.has(ip) && isPodNetworkAddress(ip),
+    );
+    const wrongPort = findWrongPort(familyMembers, services);
+    if (stale.length === 0 && missing.length === 0 && wrongPort === null) return [];
+    return [{ pool, service: match?.service ?? null, stale, missing, wrongPort }];
   });
+}
+
+function findWrongPort(members: readonly PoolMember[], services: ServiceIndex): WrongPort | null {
+  const affected = members.filter(({ address, port }) =>
+    services.isWrongPort(toCanonicalIP(address), port),
+  );
+  if (affected.length === 0) return null;
+
+  const addresses = [...new Set(affected.map(({ address }) => address))];
+  return {
+    addresses,
+    memberPorts: [...new Set(affected.flatMap(({ port }) => port ?? []))],
+    targetPorts: [
+      ...new Set(addresses.flatMap((address) => services.listTargetPorts(toCanonicalIP(address)))),
+    ],
+  };
 }
 
 function findWrongDomainMembers(
   device: DeviceState,
   siteDomain: number,
   site: Site,
-  { services, isInNodeSubnet }: Cluster,
+  { services, isPodNetworkAddress }: Cluster,
 ): readonly PoolMember[] {
   const usedDomains = new Set([siteDomain, ...listDomainsOfOtherSites(device, site)]);
   return device.members.filter(
-    ({ address }) =>
+    ({ pool, address }) =>
+      !site.ignorePools?.includes(pool) &&
       !usedDomains.has(parseRouteDomain(address)) &&
-      services.hasPod(toPodIP(address)) &&
-      isInNodeSubnet(address),
+      services.hasPod(toCanonicalIP(address)) &&
+      isPodNetworkAddress(address),
   );
 }
 
@@ -154,10 +165,4 @@ function listDomainsOfOtherSites(
     ...otherSiteRoutes.map(({ network }) => parseRouteDomain(network)),
     ...overlaySelfIps.map(({ address }) => parseRouteDomain(address)),
   ];
-}
-
-/** Converts a member's address to the canonical form that EndpointSlices use. */
-function toPodIP(memberAddress: string): string {
-  const address = parseAddress(toPlainAddress(memberAddress));
-  return address === null ? memberAddress : addressToString(address);
 }

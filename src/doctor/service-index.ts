@@ -1,5 +1,8 @@
 /** Finds the Service that a pool belongs to from the addresses of its members. Pool names differ between CIS modes and releases. */
+import { toPlainAddress } from '../model/bigip/addresses.ts';
 import type { ServiceSlice } from '../model/pod.ts';
+import type { ObservedState } from '../model/state.ts';
+import { addressToString, parseAddress } from '../net/address.ts';
 
 /**
  * The pods that one pool would contain: those that serve one port of a Service in one address family. The ports of a
@@ -10,13 +13,36 @@ interface Backend {
   readonly ready: Set<string>;
 }
 
+/** The entry of one pod in one EndpointSlice. */
+interface Endpoint {
+  readonly isReady: boolean;
+  /** Empty if the ports are unknown. */
+  readonly targetPorts: readonly number[];
+}
+
+/** Indexes the cluster's EndpointSlices. Returns null unless all of them were read. */
+export function indexServices({ nodes, serviceSlices }: ObservedState): ServiceIndex | null {
+  const areSlicesRead = nodes.state === 'read' && typeof serviceSlices === 'object';
+  return areSlicesRead ? new ServiceIndex(serviceSlices) : null;
+}
+
+/** Converts an address in BIG-IP notation to the canonical form that EndpointSlices use. */
+export function toCanonicalIP(bigipAddress: string): string {
+  const address = parseAddress(toPlainAddress(bigipAddress));
+  return address === null ? bigipAddress : addressToString(address);
+}
+
 /** An index of EndpointSlices by pod IP. All addresses are in canonical form, without a route domain. */
 export class ServiceIndex {
   readonly #backendsByAddress = new Map<string, Set<Backend>>();
+  readonly #endpointsByAddress = new Map<string, Endpoint[]>();
 
   constructor(slices: readonly ServiceSlice[]) {
     const backendsByKey = new Map<string, Backend>();
-    for (const { service, ports, ready, notReady } of slices) {
+    for (const { service, ports, targetPorts = [], ready, notReady } of slices) {
+      this.addEndpoint({ isReady: true, targetPorts }, ready);
+      this.addEndpoint({ isReady: false, targetPorts }, notReady);
+
       const addresses = [...ready, ...notReady];
       // All addresses in a slice have the same family.
       const family = addresses[0]?.includes(':') ? 'ipv6' : 'ipv4';
@@ -30,6 +56,14 @@ export class ServiceIndex {
     }
   }
 
+  private addEndpoint(endpoint: Endpoint, addresses: readonly string[]): void {
+    for (const address of addresses) {
+      const endpoints = this.#endpointsByAddress.get(address) ?? [];
+      endpoints.push(endpoint);
+      this.#endpointsByAddress.set(address, endpoints);
+    }
+  }
+
   private addBackend(backend: Backend, addresses: readonly string[]): void {
     for (const address of addresses) {
       const backends = this.#backendsByAddress.get(address) ?? new Set();
@@ -40,6 +74,32 @@ export class ServiceIndex {
   /** Returns whether a pod of any Service has the address, whether or not the pod is ready. */
   hasPod(address: string): boolean {
     return this.#backendsByAddress.has(address);
+  }
+
+  /**
+   * Returns whether the pod with an address is ready, or null if no Service has such a pod. If a terminating pod and a ready
+   * pod share the address, the ready pod counts.
+   *
+   * @param port selects among the host-network pods of a node, which all have the node's address
+   */
+  isPodReady(address: string, port?: number): boolean | null {
+    const endpoints = (this.#endpointsByAddress.get(address) ?? []).filter(
+      ({ targetPorts }) => port === undefined || targetPorts.includes(port),
+    );
+    return endpoints.length === 0 ? null : endpoints.some(({ isReady }) => isReady);
+  }
+
+  /** Lists the ports on which Services send traffic to a pod. The list is empty if they are unknown. */
+  listTargetPorts(address: string): readonly number[] {
+    const endpoints = this.#endpointsByAddress.get(address) ?? [];
+    const ports = new Set(endpoints.flatMap(({ targetPorts }) => targetPorts));
+    return [...ports].sort((a, b) => a - b);
+  }
+
+  /** Returns whether the target ports of a pod are known, and `port` is not among them. */
+  isWrongPort(address: string, port: number | undefined): boolean {
+    const targetPorts = this.listTargetPorts(address);
+    return port !== undefined && targetPorts.length > 0 && !targetPorts.includes(port);
   }
 
   /**

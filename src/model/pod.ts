@@ -15,6 +15,8 @@ export interface ServiceSlice {
   readonly service: string;
   /** The names of the Service ports that these pods serve. An unnamed port is an empty string. */
   readonly ports: readonly string[];
+  /** The numbers of the target ports, on which the pods listen. Absent in support bundles of release 0.5 and earlier. */
+  readonly targetPorts?: readonly number[];
   readonly ready: readonly string[];
   /** The IPs of pods that are starting, failing their readiness probe, or terminating. */
   readonly notReady: readonly string[];

@@ -77,6 +77,12 @@ export function suggestSiteEdit(values: object, section: string): string {
   );
 }
 
+/** Returns a complete sentence that adds pools to those that the site file ignores. */
+export function suggestIgnorePoolsEdit(pools: readonly string[], site: Site): string {
+  const ignorePools = [...(site.ignorePools ?? []), ...pools];
+  return formatEditInstruction(`set ${formatInlinePairs({ ignorePools })}`);
+}
+
 function suggestBigipSectionEdit(
   values: object,
   section: 'gateways' | 'management',

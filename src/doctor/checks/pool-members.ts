@@ -11,9 +11,12 @@ const CHECK_ID = 'bigip-pool-members';
 const MAX_DESCRIBED_DIFFERENCES = 5;
 const MAX_LISTED_ADDRESSES = 10;
 
+export const WRONG_PORT_ADVICE =
+  "A member needs the port on which its pod listens. That is the Service's `targetPort`, not its `port`.";
+
 /** A result that does not name its BIG-IP yet, so that the units of an HA pair can share it. */
 interface Outcome {
-  readonly status: 'pass' | 'warn';
+  readonly status: 'pass' | 'warn' | 'skip';
   readonly message: string;
   readonly advice?: string;
 }
@@ -32,10 +35,6 @@ export function checkPoolMembers(
   context: CheckContext,
 ): void {
   if (bigipNames.length === 0) return;
-  if (context.leases === null) {
-    context.results.skipWithoutLeases(CHECK_ID, ...bigipNames);
-    return;
-  }
   if (comparisons.size === 0) {
     reportUnreadSlices(bigipNames, context);
     return;
@@ -72,10 +71,11 @@ function reportUnreadSlices(
 }
 
 function listOutcomes(
-  { poolCount, differences, wrongDomainMembers }: PoolComparison,
+  comparison: PoolComparison,
   siteDomain: number,
   cisDeployments: KnownCis['cisCalls'],
 ): Outcome[] {
+  const { differences, wrongDomainMembers } = comparison;
   const membersByDomain = groupBy(wrongDomainMembers, ({ address }) => parseRouteDomain(address));
   const warnings = [...membersByDomain].map(([domain, members]): Outcome => {
     const addresses = [...new Set(members.map(({ address }) => address))].sort();
@@ -90,18 +90,41 @@ function listOutcomes(
     warnings.push({
       status: 'warn',
       message: describeDifferences(differences),
-      advice: `${suggestCisTroubleshooting(cisDeployments)}\nDifferences are normal during a rollout, and for pods without a Service.`,
+      advice: suggestFixForDifferences(differences, cisDeployments),
     });
   }
+  return warnings.length > 0 ? warnings : [summarizeMatchingPools(comparison)];
+}
 
-  if (warnings.length > 0) return warnings;
-  if (poolCount === 0) return [NO_POOLS];
-  return [
-    {
-      status: 'pass',
-      message: `the members of ${pluralize(poolCount, 'pool')} match the pods of a Service`,
-    },
+function summarizeMatchingPools({
+  poolCount,
+  nodePoolCount,
+  hasIgnoredPools,
+}: PoolComparison): Outcome {
+  const nodePools = `the members of ${pluralize(nodePoolCount, 'pool')} are nodes of this cluster`;
+  const podPools = `the members of ${pluralize(poolCount, 'pool')} match the pods of a Service`;
+  const summaries = [
+    ...(poolCount > 0 ? [podPools] : []),
+    ...(nodePoolCount > 0 ? [nodePools] : []),
   ];
+  if (summaries.length > 0) return { status: 'pass', message: summaries.join(', and ') };
+  if (!hasIgnoredPools) return NO_POOLS;
+  return { status: 'skip', message: 'no pools of this cluster, apart from those in ignorePools' };
+}
+
+function suggestFixForDifferences(
+  differences: readonly PoolDifference[],
+  cisDeployments: KnownCis['cisCalls'],
+): string {
+  const lines: string[] = [];
+  if (differences.some(({ stale, missing }) => stale.length > 0 || missing.length > 0)) {
+    lines.push(
+      suggestCisTroubleshooting(cisDeployments),
+      'Differences are normal during a rollout, and for pods without a Service.',
+    );
+  }
+  if (differences.some(({ wrongPort }) => wrongPort !== null)) lines.push(WRONG_PORT_ADVICE);
+  return lines.join('\n');
 }
 
 /** Describes the first few differences. A Service has a pool for each port, so pools with the same difference share a description. */
@@ -124,7 +147,7 @@ function describeDifferences(differences: readonly PoolDifference[]): string {
 }
 
 function describeDifference(
-  { service, stale, missing }: PoolDifference,
+  { service, stale, missing, wrongPort }: PoolDifference,
   pools: readonly string[],
 ): string[] {
   const sentences: string[] = [];
@@ -139,6 +162,13 @@ function describeDifference(
     const [noun, verb] = missing.length === 1 ? ['pod', 'is'] : ['pods', 'are'];
     sentences.push(
       `Ready ${noun} ${formatAddresses(missing)} of Service ${service} ${verb} missing from ${formatPools(pools)}.`,
+    );
+  }
+  if (wrongPort !== null) {
+    const { addresses, memberPorts, targetPorts } = wrongPort;
+    const [noun, verb] = addresses.length === 1 ? ['Member', 'uses'] : ['Members', 'use'];
+    sentences.push(
+      `${noun} ${formatAddresses(addresses)} of ${formatPools(pools)} ${verb} port ${memberPorts.join(' or ')}, but Services reach those pods on port ${targetPorts.join(' or ')}.`,
     );
   }
   return sentences;
@@ -156,7 +186,8 @@ export function suggestCisTroubleshooting(cisDeployments: KnownCis['cisCalls']):
   return [`${cause} Look for errors in its log:`, ...commands].join('\n');
 }
 
-function formatPools(pools: readonly string[]): string {
+/** Names the first few pools, e.g. `pools /k8s/a, /k8s/b`. */
+export function formatPools(pools: readonly string[]): string {
   return `${pools.length === 1 ? 'pool' : 'pools'} ${truncatedList(pools)}`;
 }
 

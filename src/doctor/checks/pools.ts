@@ -1,3 +1,4 @@
+/** Reports what a BIG-IP's health monitors say about this cluster. `pool-health.ts` makes the decisions. */
 import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
@@ -8,100 +9,241 @@ import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { ForwardingTable } from '../../plan/bigip/forwarding-table.ts';
 import { findPublicIpVlan } from '../../plan/bigip/routes/connected-networks.ts';
 import { listOwnedRoutes } from '../../plan/bigip/routes/ownership.ts';
-import { formatFlannelDeviceName } from '../../plan/host/pinned-device.ts';
-import { getRouteDomain, scopeToSite } from '../../site/route-domain.ts';
-import { type RoutedBigIp, routedBigips, type Site } from '../../site/site.ts';
+import { getRouteDomain } from '../../site/route-domain.ts';
+import type { RoutedBigIp, Site } from '../../site/site.ts';
 import { groupBy } from '../../util/group-by.ts';
-import { truncatedList } from '../../util/wording.ts';
-import type { CheckContextWithLeases } from '../check.ts';
-import type { PoolComparison } from '../pool-comparison.ts';
-import { suggestCisTroubleshooting } from './pool-members.ts';
+import { pluralize, truncatedList } from '../../util/wording.ts';
+import type { CheckContext, CheckId } from '../check.ts';
+import {
+  type ClusterHealth,
+  type JudgedMember,
+  judgePoolHealth,
+  type MemberState,
+  type NodeHealth,
+  type PoolHealth,
+  type PoolState,
+} from '../pool-health.ts';
+import { suggestFixForDownMembers, suggestIgnoringPools } from './pool-advice.ts';
+import { formatPools } from './pool-members.ts';
 
-/**
- * Reports nodes on which the BIG-IP's monitors mark every pool member as down. With OVN-Kubernetes
- * it reports pools instead of nodes, because each namespace needs its own return path.
- *
- * @param comparison the BIG-IP's pools compared with Services, if the EndpointSlices were read
- */
+const CHECK_ID = 'bigip-pools';
+
+/** Only these failures can cut off some pods of a node while other pods on it are up. */
+const PER_POD_CAUSES: readonly CheckId[] = ['linux-packet-filter', 'bigip-arp', 'bigip-way-back'];
+
+const OTHER_STATE_LABELS: readonly (readonly [MemberState, string])[] = [
+  ['down', 'down'],
+  ['forced-offline', 'forced offline'],
+  ['checking', 'being checked'],
+  ['unmonitored', 'without a monitor'],
+];
+
+/** Reports the pools, and the nodes, whose members the BIG-IP's monitors all mark as down. */
 export function checkPoolMonitors(
   bigipName: string,
   device: DeviceState,
-  { site, leases, cisCalls, results }: CheckContextWithLeases,
-  comparison?: PoolComparison,
+  context: CheckContext,
 ): void {
-  const findLease = createLeaseLookupByAddress(filterPodLeases(leases, site));
-  const groupsByPool = CNI_DRIVERS[site.cni].needsReturnPath;
-  const monitoredMembers = scopeToSite(device, site, bigipName).members.filter(
-    ({ monitored }) => monitored !== null,
-  );
-  const membersByGroup = groupBy(monitoredMembers, ({ address, pool }) => {
-    const nodeName = findLease(address)?.name ?? '';
-    return groupsByPool && nodeName !== '' ? pool : nodeName;
-  });
-  // The group without a name holds the members that are not pods.
-  const groups = [...membersByGroup]
-    .map(([name, members]) => ({ name, members }))
-    .filter(({ name }) => name !== '');
-
-  if (groups.length === 0) {
-    const routeDomain = getRouteDomain(site, bigipName);
-    const hasPodIPsInOtherDomain = device.members.some(
-      ({ address }) =>
-        parseRouteDomain(address) !== routeDomain && findLease(address) !== undefined,
-    );
-    const scopeNote = hasPodIPsInOtherDomain
-      ? ` in route domain ${routeDomain}. Pool members in other route domains are ignored`
-      : '';
-    const message = `${bigipName}: no health monitors for pods${scopeNote}`;
-    results.skip('bigip-pools', message, undefined, bigipName);
+  const { site, observed, leases } = context;
+  const health = judgePoolHealth(bigipName, site, observed, leases ?? []);
+  if (health.pools.length === 0) {
+    reportNoPools(bigipName, device, health, context);
     return;
   }
 
-  const downGroups = groups.filter(({ members }) =>
-    members.every(({ monitored }) => monitored === 'down'),
-  );
-  if (downGroups.length === 0) {
-    const summary = groupsByPool
-      ? 'every monitored pool has a member that is not down'
-      : 'every monitored cluster node has a pool member that is not down';
-    results.pass('bigip-pools', `${bigipName}: ${summary}`, bigipName);
-    return;
-  }
-
-  const downMembers = downGroups.flatMap(({ members }) => members);
-  const staleAddresses = new Set(comparison?.differences.flatMap(({ stale }) => stale));
-  const downAddresses = [...new Set(downMembers.map(({ address }) => address))];
-  const staleDownAddresses = downAddresses.filter((address) => staleAddresses.has(address));
-  const adviceLines: string[] = [];
-  if (staleDownAddresses.length > 0) {
-    adviceLines.push(
-      `No pod of a Service has the address of these members: ${truncatedList(staleDownAddresses)}. ${suggestCisTroubleshooting(cisCalls)}`,
-    );
-  }
-  if (staleDownAddresses.length < downAddresses.length) {
-    adviceLines.push(suggestMonitorTroubleshooting(bigipName, site));
-  }
-
-  const details = {
-    message: `${bigipName} marks every pool member ${groupsByPool ? 'in' : 'on'} ${truncatedList(downGroups.map(({ name }) => name))} as down.`,
-    subjects: [bigipName],
-    advice: adviceLines.join('\n'),
-  };
-  const cause = results.findPacketLossCause(bigipName);
-  // A single member that is down is only a warning, because the pod itself may be broken.
-  const isSingleMember = downMembers.length === 1;
-  if (isSingleMember && !cause) results.warn('bigip-pools', details);
-  else results.fail('bigip-pools', details, cause);
+  // With OVN-Kubernetes each namespace needs its own return path, so members that are down say nothing about their node.
+  const downNodes = CNI_DRIVERS[site.cni].needsReturnPath
+    ? []
+    : health.nodes.filter(({ state }) => state === 'down');
+  reportDownNodes(bigipName, downNodes, health, context);
+  reportDownPools(bigipName, downNodes, health, context);
+  reportIdlePools(bigipName, health, context);
+  reportUnjudgedPools(bigipName, health, context);
+  reportUpMembers(bigipName, health, context);
 }
 
-/** Suggests what to investigate when monitors fail although no other check does. */
-function suggestMonitorTroubleshooting(bigipName: string, site: Site): string {
-  const podAdvice = 'On the affected nodes, check that the pods respond on the monitored port.';
-  if (routedBigips(site).some(({ name }) => name === bigipName)) return podAdvice;
+function reportNoPools(
+  bigipName: string,
+  device: DeviceState,
+  health: ClusterHealth,
+  { site, leases, results }: CheckContext,
+): void {
+  const findLease = createLeaseLookupByAddress(filterPodLeases(leases ?? [], site));
+  const routeDomain = getRouteDomain(site, bigipName);
+  const hasPodIPsInOtherDomain = device.members.some(
+    ({ address }) => parseRouteDomain(address) !== routeDomain && findLease(address) !== undefined,
+  );
+  const scopeNote = hasPodIPsInOtherDomain
+    ? ` in route domain ${routeDomain}. Pool members in other route domains are ignored`
+    : '';
+  const message = `${bigipName}: no health monitors for pods${scopeNote}${describeIgnoredPools(health)}`;
+  if (leases === null) results.skipWithoutLeases(CHECK_ID, bigipName);
+  else results.skip(CHECK_ID, message, undefined, bigipName);
+}
 
-  // Some kernels and drivers compute wrong TCP checksums in a tunnel. Pings are unaffected, because their checksum is not offloaded.
-  const deviceName = formatFlannelDeviceName('ipv4', site.network.config.vxlan.vni);
-  return `${podAdvice} If they do, and the BIG-IP can ping them, disable checksum offload on those nodes:\n  ethtool -K ${deviceName} tx-checksum-ip-generic off`;
+/** Reports the nodes whose pods are all down. If their pools are down as a whole, `reportDownPools` names the nodes instead. */
+function reportDownNodes(
+  bigipName: string,
+  downNodes: readonly NodeHealth[],
+  health: ClusterHealth,
+  context: CheckContext,
+): void {
+  const downPools = new Set(listPoolNames(health, 'down'));
+  const reportedNodes = downNodes.filter(({ members }) =>
+    members.some(({ pool }) => !downPools.has(pool)),
+  );
+
+  const { results } = context;
+  const findCause = ({ node }: NodeHealth) => results.findPacketLossCause(bigipName, [node]);
+  for (const [cause, nodes] of groupBy(reportedNodes, findCause)) {
+    const members = nodes.flatMap((node) => node.members);
+    const nodeNames = nodes.map(({ node }) => node);
+    const details = {
+      message: `${bigipName} marks every pool member on ${truncatedList(nodeNames)} as down.`,
+      subjects: [bigipName],
+      advice: suggestFixForDownMembers(bigipName, members, health, context).join('\n'),
+    };
+    // A single member that is down is only a warning, because the pod itself may be broken.
+    if (members.length === 1 && !cause) results.warn(CHECK_ID, details);
+    else
+      results.fail(CHECK_ID, { ...details, traffic: { state: 'lost', nodes: nodeNames } }, cause);
+  }
+}
+
+function reportDownPools(
+  bigipName: string,
+  downNodes: readonly NodeHealth[],
+  health: ClusterHealth,
+  context: CheckContext,
+): void {
+  const downPools = health.pools.filter(({ state }) => state === 'down');
+  const upNodes = new Set(
+    health.nodes.filter(({ state }) => state === 'up').map(({ node }) => node),
+  );
+  const findCause = (pool: PoolHealth) => findCauseOfDownPool(bigipName, pool, upNodes, context);
+
+  for (const [cause, pools] of groupBy(downPools, findCause)) {
+    const poolNames = pools.map(({ pool }) => pool);
+    const members = pools.flatMap(listDownMembers);
+    const nodes = listNodeNames(members);
+    const silentNodes = downNodes.map(({ node }) => node).filter((node) => nodes.includes(node));
+    const nodeNote =
+      silentNodes.length > 0 ? ` No pod on ${truncatedList(silentNodes)} is up in any pool.` : '';
+    const advice = [
+      ...suggestFixForDownMembers(bigipName, members, health, context),
+      suggestIgnoringPools(poolNames, context),
+    ];
+    const details = {
+      message: `${bigipName} marks every member of ${formatPools(poolNames)} as down.${nodeNote}`,
+      subjects: [bigipName],
+      advice: advice.join('\n'),
+    };
+    context.results.fail(CHECK_ID, { ...details, traffic: { state: 'lost', nodes } }, cause);
+  }
+}
+
+/** Finds the earlier failure that explains every member of a pool. Those failures concern the path to pods, not to node addresses. */
+function findCauseOfDownPool(
+  bigipName: string,
+  pool: PoolHealth,
+  upNodes: ReadonlySet<string>,
+  { results }: CheckContext,
+): CheckId | undefined {
+  const members = listDownMembers(pool);
+  if (members.some(({ kind, node }) => kind === 'node' || node === null)) return undefined;
+
+  const nodes = listNodeNames(members);
+  const cause = results.findPacketLossCause(bigipName, nodes);
+  const isPathProven = nodes.some((node) => upNodes.has(node));
+  return cause && isPathProven && !PER_POD_CAUSES.includes(cause) ? undefined : cause;
+}
+
+/** Warns about pools that send no traffic to this cluster for a reason other than the network, or without an outage for clients. */
+function reportIdlePools(bigipName: string, health: ClusterHealth, context: CheckContext): void {
+  const warn = (state: PoolState, describe: (pools: string) => string, advice: string) => {
+    const pools = listPoolNames(health, state);
+    if (pools.length === 0) return;
+    context.results.warn(CHECK_ID, {
+      message: describe(formatPools(pools)),
+      subjects: [bigipName],
+      advice: `${advice}\n${suggestIgnoringPools(pools, context)}`,
+    });
+  };
+
+  warn(
+    'not-ready',
+    (pools) =>
+      `${bigipName} marks every member of ${pools} as down, and Kubernetes reports that those pods are not ready.`,
+    'Check the application: the events, logs and readiness probes of its pods.',
+  );
+  warn(
+    'forced-offline',
+    (pools) => `${bigipName}: every member of ${pools} in this cluster is forced offline.`,
+    'These members get no new connections. Enable them on the BIG-IP, or in the declaration that manages the pool.',
+  );
+  warn(
+    'served-elsewhere',
+    (pools) =>
+      `${bigipName} marks every member of ${pools} in this cluster as down. Only members outside the cluster serve clients.`,
+    'Check that the members in this cluster respond on the monitored port.',
+  );
+}
+
+function reportUnjudgedPools(
+  bigipName: string,
+  health: ClusterHealth,
+  { results }: CheckContext,
+): void {
+  const checkingPools = listPoolNames(health, 'checking');
+  if (checkingPools.length > 0) {
+    const message = `${bigipName}: the health monitors of ${formatPools(checkingPools)} have no result yet`;
+    results.skip(CHECK_ID, message, undefined, bigipName);
+  }
+
+  const unmonitoredPools = listPoolNames(health, 'unmonitored');
+  if (unmonitoredPools.length > 0) {
+    const message = `${bigipName}: no health monitors for members of ${formatPools(unmonitoredPools)}`;
+    results.skip(CHECK_ID, message, undefined, bigipName);
+  }
+}
+
+/** Records the members that are up as evidence, and accounts for all other members. */
+function reportUpMembers(
+  bigipName: string,
+  health: ClusterHealth,
+  { results }: CheckContext,
+): void {
+  const members = health.pools.flatMap((pool) => pool.members);
+  const membersByState = groupBy(members, ({ state }) => state);
+  const upMembers = membersByState.get('up');
+  if (upMembers === undefined) return;
+
+  const otherCounts = OTHER_STATE_LABELS.flatMap(([state, label]) => {
+    const count = membersByState.get(state)?.length;
+    return count === undefined ? [] : [`, ${count} ${label}`];
+  });
+  const total = `${pluralize(members.length, 'member')} in ${pluralize(health.pools.length, 'pool')}`;
+  results.add(CHECK_ID, 'pass', {
+    message: `${bigipName} has ${total}: ${upMembers.length} up${otherCounts.join('')}${describeIgnoredPools(health)}`,
+    subjects: [bigipName],
+    traffic: { state: 'verified', nodes: listNodeNames(upMembers) },
+  });
+}
+
+function describeIgnoredPools({ ignoredPools }: ClusterHealth): string {
+  return ignoredPools.length === 0 ? '' : `. The site file ignores ${formatPools(ignoredPools)}`;
+}
+
+function listPoolNames({ pools }: ClusterHealth, state: PoolState): string[] {
+  return pools.filter((pool) => pool.state === state).map(({ pool }) => pool);
+}
+
+function listDownMembers({ members }: PoolHealth): JudgedMember[] {
+  return members.filter(({ state }) => state === 'down');
+}
+
+function listNodeNames(members: readonly JudgedMember[]): string[] {
+  return [...new Set(members.flatMap(({ node }) => node ?? []))];
 }
 
 /** Lists the VLANs through which a BIG-IP in static-routes mode reaches nodes. The VLAN of the self IP in the site file comes first. */

@@ -89,8 +89,14 @@ export interface PoolMember {
   /** The full path of the pool. */
   readonly pool: string;
   readonly address: string;
-  /** The status that the member's health monitor reports. Null if the member has no monitor. */
+  /** The result of the member's health monitor. Null if the member has no monitor, has no result yet, or is forced offline. */
   readonly monitored: 'up' | 'down' | null;
+  /** Absent if the member accepts any port. Support bundles of release 0.5 and earlier lack this and the following fields. */
+  readonly port?: number;
+  /** Present if the member has a monitor whose first result is still pending. */
+  readonly isChecking?: true;
+  /** Present if an administrator has forced the member offline, so that it gets no new connections. */
+  readonly isForcedOffline?: true;
 }
 
 /** A virtual server (`ltm virtual`). */

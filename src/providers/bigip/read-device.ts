@@ -382,9 +382,23 @@ export async function readMembersOfPools(
 
 function parsePoolMember(member: RestObject, pool: string, defaultDomain: number): PoolMember {
   const state = getStringField(member, 'state');
+  const port = parseMemberPort(getStringField(member, 'name'));
   return {
     pool,
     address: parseRestAddress(member, defaultDomain),
     monitored: state === 'up' || state === 'down' ? state : null,
+    ...(port === null ? {} : { port }),
+    ...(state === 'checking' ? { isChecking: true } : {}),
+    ...(state === 'user-down' ? { isForcedOffline: true } : {}),
   };
+}
+
+/**
+ * Extracts the port from a member's name, such as `10.244.1.5%2:8080`, `web1:8080` or `fd00::5.8080`. Returns null for port 0,
+ * which stands for any port.
+ */
+function parseMemberPort(name: string): number | null {
+  const isIpv6 = name.indexOf(':') !== name.lastIndexOf(':');
+  const [, digits] = (isIpv6 ? /\.(\d{1,5})$/ : /:(\d{1,5})$/).exec(name) ?? [];
+  return Number(digits) || null;
 }

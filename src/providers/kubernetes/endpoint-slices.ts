@@ -10,7 +10,7 @@ export interface EndpointSlice {
     readonly namespace?: string;
     readonly labels?: Readonly<Record<string, string>>;
   };
-  readonly ports?: readonly { readonly name?: string }[] | null;
+  readonly ports?: readonly { readonly name?: string; readonly port?: number | null }[] | null;
   readonly endpoints?:
     | readonly {
         readonly addresses: readonly string[];
@@ -58,7 +58,8 @@ export function extractServiceSlice(slice: EndpointSlice): ServiceSlice | null {
   if (ready.length === 0 && notReady.length === 0) return null;
 
   const ports = (slice.ports ?? []).map(({ name }) => name ?? '');
-  return { service, ports, ready, notReady };
+  const targetPorts = (slice.ports ?? []).flatMap(({ port }) => port ?? []);
+  return { service, ports, targetPorts, ready, notReady };
 }
 
 /** Returns a slice's Service as `NAMESPACE/NAME`, or null if the built-in controller does not manage the slice. */

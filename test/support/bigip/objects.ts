@@ -5,6 +5,7 @@ import {
 } from './configuration.ts';
 import { findCollectionSchema, NEXT_HOP_FIELDS } from './kinds.ts';
 import { isTmosAtLeast } from './parsing.ts';
+import { describePoolMembers, toMemberCollection } from './pool-members.ts';
 import {
   BACKEND_TIMEOUT,
   okResponse,
@@ -84,8 +85,8 @@ export class ObjectHandler {
   }
 
   #listMembers(pool: string, query: URLSearchParams): SimulatorResponse {
-    const members = (this.#getOrThrow('ltm/pool', pool)['members'] ?? []) as JsonFields[];
-    return okResponse({ items: selectPage(members, query) });
+    const members = describePoolMembers(this.#getOrThrow('ltm/pool', pool));
+    return okResponse(toMemberCollection(selectPage(members, query)));
   }
 
   #list(collection: string, query: URLSearchParams): SimulatorResponse {
@@ -96,7 +97,11 @@ export class ObjectHandler {
     const shown = items.map(({ members, ...item }) => {
       if (selected) return Object.fromEntries(selected.map((name) => [name, item[name]]));
       if (collection !== 'ltm/pool') return { ...item, members };
-      return isExpanded ? { ...item, membersReference: { items: members } } : item;
+      if (!isExpanded) return item;
+      return {
+        ...item,
+        membersReference: toMemberCollection(describePoolMembers({ ...item, members })),
+      };
     });
     return okResponse({ items: shown });
   }

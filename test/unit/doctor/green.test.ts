@@ -49,8 +49,8 @@ const NEEDS: Readonly<Record<CheckId, readonly ('etcd' | 'host' | 'nodes' | 'big
   'bigip-arp': ['etcd', 'bigip'],
   'bigip-routes': ['etcd', 'bigip'],
   'bigip-way-back': ['nodes', 'bigip'],
-  'bigip-pools': ['etcd', 'bigip'],
-  'bigip-pool-members': ['etcd', 'nodes', 'bigip'],
+  'bigip-pools': ['bigip'],
+  'bigip-pool-members': ['nodes', 'bigip'],
   packets: ['host'],
   'bigip-to-pods': ['etcd', 'bigip'],
 };

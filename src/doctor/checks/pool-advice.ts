@@ -1,0 +1,88 @@
+/** Builds the advice for pool members that are down although no other check has found a cause. */
+import { formatFlannelDeviceName } from '../../plan/host/pinned-device.ts';
+import { type Site, vxlanBigips } from '../../site/site.ts';
+import { suggestIgnorePoolsEdit } from '../../site/snippets.ts';
+import { truncatedList } from '../../util/wording.ts';
+import type { CheckContext } from '../check.ts';
+import type { ClusterHealth, JudgedMember } from '../pool-health.ts';
+import { suggestCisTroubleshooting, WRONG_PORT_ADVICE } from './pool-members.ts';
+
+/** With more pools than this, the advice names the setting without listing them. */
+const MAX_SUGGESTED_POOLS = 3;
+
+const NODE_MEMBER_ADVICE =
+  "For members with node addresses, check that the Service has ready pods, that the members use its current node port or host port, and that the nodes' firewall allows the BIG-IP.";
+
+/** Returns one paragraph for each likely reason why the members are down. */
+export function suggestFixForDownMembers(
+  bigipName: string,
+  members: readonly JudgedMember[],
+  health: ClusterHealth,
+  { site, cisCalls }: CheckContext,
+): string[] {
+  const podMembers = members.filter(({ kind }) => kind === 'pod');
+  const selectMembers = (...states: readonly JudgedMember['endpoint'][]) =>
+    podMembers.filter(({ endpoint }) => states.includes(endpoint));
+  const stale = selectMembers('stale');
+  const notReady = selectMembers('not-ready');
+  const wrongPort = selectMembers('wrong-port');
+  const unexplained = selectMembers('ready', 'unknown');
+
+  const paragraphs: string[] = [];
+  if (stale.length > 0) {
+    paragraphs.push(
+      `No pod of a Service has the address of these members: ${formatAddresses(stale)}.`,
+    );
+  }
+  if (notReady.length > 0) {
+    paragraphs.push(`The pods of these members are not ready: ${formatAddresses(notReady)}.`);
+  }
+  // If unready pods alone make a pool fail, the pool lacks the Service's ready pods.
+  if (stale.length > 0 || notReady.length === members.length) {
+    paragraphs.push(suggestCisTroubleshooting(cisCalls));
+  }
+  if (wrongPort.length > 0) {
+    paragraphs.push(
+      `No Service uses the port of these members: ${formatAddresses(wrongPort)}. ${WRONG_PORT_ADVICE}`,
+    );
+  }
+  if (unexplained.length > 0) {
+    paragraphs.push(suggestMonitorTroubleshooting(bigipName, unexplained, health, site));
+  }
+  if (podMembers.length < members.length) paragraphs.push(NODE_MEMBER_ADVICE);
+  return paragraphs;
+}
+
+function suggestMonitorTroubleshooting(
+  bigipName: string,
+  members: readonly JudgedMember[],
+  { nodes }: ClusterHealth,
+  site: Site,
+): string {
+  const upNodes = new Set(nodes.filter(({ state }) => state === 'up').map(({ node }) => node));
+  if (members.every(({ node }) => node !== null && upNodes.has(node))) {
+    return "Other pods on the same nodes are up. Check that these pods respond on the monitored port, that the pool's monitor expects their response, and that no NetworkPolicy blocks the BIG-IP.";
+  }
+
+  const podAdvice = 'On the affected nodes, check that the pods respond on the monitored port.';
+  if (!vxlanBigips(site).some(({ name }) => name === bigipName)) return podAdvice;
+
+  // Some kernels and drivers compute wrong TCP checksums in a tunnel. Pings are unaffected, because their checksum is not offloaded.
+  const deviceName = formatFlannelDeviceName('ipv4', site.network.config.vxlan.vni);
+  return `${podAdvice} If they do, and the BIG-IP can ping them, disable checksum offload on those nodes:\n  ethtool -K ${deviceName} tx-checksum-ip-generic off`;
+}
+
+/** Offers the site file's `ignorePools` setting for pools that are out of service on purpose. */
+export function suggestIgnoringPools(
+  pools: readonly string[],
+  { site, isSiteDerived }: CheckContext,
+): string {
+  if (isSiteDerived || pools.length > MAX_SUGGESTED_POOLS) {
+    return 'To ignore a pool that is not in use, list it under ignorePools in a site file.';
+  }
+  return `A pool that is not in use can be ignored. ${suggestIgnorePoolsEdit(pools, site)}`;
+}
+
+function formatAddresses(members: readonly JudgedMember[]): string {
+  return truncatedList([...new Set(members.map(({ address }) => address))]);
+}
