@@ -14,6 +14,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import {
   isFloating,
   type Named,
+  type PoolMember,
   type SelfIp,
   SNAT_RULE,
   type VirtualServer,
@@ -43,13 +44,22 @@ function listPodVirtualServers(
   { automap, members }: DeviceState,
   site: Site,
 ): Named<VirtualServer>[] {
-  const podPools = members
-    .filter(({ address }) => site.network.pods.some((cidr) => isAddressInSubnet(address, cidr)))
-    .map(({ pool }) => pool);
-  const partitions = new Set(podPools.map((path) => path.split('/')[1]));
+  const podMembers = members.filter(({ address }) =>
+    site.network.pods.some((cidr) => isAddressInSubnet(address, cidr)),
+  );
+  return selectVirtualServersOfMembers(automap, podMembers);
+}
+
+/** Selects the virtual servers that appear to send traffic to some of the members. */
+export function selectVirtualServersOfMembers<V extends Named<Pick<VirtualServer, 'pool'>>>(
+  virtuals: readonly V[],
+  members: readonly PoolMember[],
+): V[] {
+  const pools = new Set(members.map(({ pool }) => pool));
+  const partitions = new Set([...pools].map((path) => path.split('/')[1]));
   // A virtual server without a default pool is matched by partition, because CIS and AS3 create it next to its pools.
-  return automap.filter(({ path, pool }) =>
-    pool === null ? partitions.has(path.split('/')[1]) : podPools.includes(pool),
+  return virtuals.filter(({ path, pool }) =>
+    pool === null ? partitions.has(path.split('/')[1]) : pools.has(pool),
   );
 }
 
@@ -86,7 +96,7 @@ export function checkRoutedSnat(
 
   const { line, advice } = suggestFloatingSelfIp(device, nodeVlan, unusable.selfIp.trafficGroup);
   results.fail('bigip-self-ip', {
-    ...describeSnatFailure(bigipName, unusable, nodeVlan),
+    ...describeSnatFailure(bigipName, unusable, nodeVlan, 'lost'),
     remediation: createNonDisruptiveFix(line),
     advice,
   });
@@ -117,8 +127,10 @@ export function checkTunnelSnat(
   const unusable = findUnusableSnatAddress(virtualsUsingAutomap, scopedDevice, isUsable);
   if (unusable === null) return;
 
+  const isLostNow =
+    unusable.selfIp.vlan !== tunnel.path || isRoutedToStandby(unusable.selfIp, bigip, device);
   results.fail('bigip-self-ip', {
-    ...describeSnatFailure(bigip.name, unusable, tunnel.path),
+    ...describeSnatFailure(bigip.name, unusable, tunnel.path, isLostNow ? 'lost' : 'at-risk'),
     remediation: createNonDisruptiveFix(
       ...buildSnatPoolCommands(bigip, site, observed),
       ...buildIruleCommands(device, unusable.virtuals),
@@ -127,19 +139,34 @@ export function checkTunnelSnat(
   });
 }
 
+/** Returns whether replies to a floating self IP on the tunnel already miss the active unit. Nodes route them by the units' subnets. */
+function isRoutedToStandby(
+  { address }: SelfIp,
+  bigip: TunnelBigIp,
+  { failoverState }: DeviceState,
+): boolean {
+  const isInOwnSubnet = areInBigipSubnet([toPlainAddress(address)], bigip);
+  return failoverState === (isInOwnSubnet ? 'standby' : 'active');
+}
+
 function describeSnatFailure(
   bigipName: string,
   { selfIp: { address, vlan }, virtuals }: UnusableSnatAddress,
   egressVlan: string,
+  state: 'lost' | 'at-risk',
 ): CheckDetails {
+  const haConsequence =
+    state === 'lost'
+      ? 'Replies from pods do not reach the active device.'
+      : 'After a failover, replies from pods go to the wrong device.';
   const consequence =
-    vlan === egressVlan
-      ? 'After a failover, replies from pods go to the wrong device.'
-      : `Replies from pods do not return through ${egressVlan}.`;
+    vlan === egressVlan ? haConsequence : `Replies from pods do not return through ${egressVlan}.`;
   return {
     message: `${bigipName} uses ${toPlainAddress(address)}, a floating self IP on ${vlan}, as the SNAT address for client traffic to pods. ${consequence} Health monitors do not detect this problem.`,
     found: `SNAT automap on ${truncatedList(virtuals.map(({ path }) => path))}`,
     subjects: [bigipName],
+    // Monitors and pings do not use the SNAT address, so this failure explains no node's lost probes.
+    traffic: { state, nodes: [] },
   };
 }
 

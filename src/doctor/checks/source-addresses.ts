@@ -1,13 +1,17 @@
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { parseAddress } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { createSourceAddressLookup } from '../../plan/bigip/takeovers.ts';
 import { findCoveredSubnets, selectWorkingRoutes } from '../../plan/bigip/wider-routes.ts';
 import type { RoutedBigIp } from '../../site/site.ts';
+import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';
+import { listClusterMembers } from '../cluster-members.ts';
+import { selectVirtualServersOfMembers } from './snat.ts';
 
 /**
- * Describes the self IPs that pods see as the source of monitor and SNAT automap traffic, with a NetworkPolicy rule that allows them.
+ * Describes the self IPs and SNAT pool addresses that pods see as the source of the BIG-IP's traffic, with a NetworkPolicy rule that allows them.
  *
  * @param vlans the VLANs through which the BIG-IP reaches the nodes
  */
@@ -24,7 +28,9 @@ export function describeSourceAddresses(
     (address) => !directSources.includes(address),
   );
 
-  const ipBlocks = [...otherSources, ...directSources]
+  const { snatAddresses, virtualsWithoutSnat } = findClientSources(bigip, device, context);
+
+  const ipBlocks = [...new Set([...otherSources, ...directSources, ...snatAddresses])]
     .map((address) => `{ ipBlock: { cidr: "${address}/${address.includes(':') ? 128 : 32}" } }`)
     .join(', ');
   const directText = directSources.join(' and ');
@@ -32,7 +38,38 @@ export function describeSourceAddresses(
     otherSources.length === 0
       ? directText
       : `${otherSources.join(' and ')} while an existing wider route carries it. With per-node routes, the source is ${directText}`;
-  return `pods see traffic from ${sources}. To allow it in a NetworkPolicy, use \`from: [${ipBlocks}]\``;
+  const snatNote =
+    snatAddresses.length > 0
+      ? ` Virtual servers with a SNAT pool use ${truncatedList(snatAddresses)}.`
+      : '';
+  const clientNote =
+    virtualsWithoutSnat.length > 0
+      ? `. Also allow the clients of these virtual servers, which have no SNAT: ${truncatedList(virtualsWithoutSnat)}`
+      : '';
+  return `pods see traffic from ${sources}.${snatNote} To allow it in a NetworkPolicy, use \`from: [${ipBlocks}]\`${clientNote}`;
+}
+
+/** Finds the sources of client traffic for this cluster's virtual servers that do not use SNAT automap. */
+function findClientSources(
+  { name }: RoutedBigIp,
+  { otherVirtuals, snatPools }: DeviceState,
+  { site, observed, leases }: CheckContext,
+): { readonly snatAddresses: readonly string[]; readonly virtualsWithoutSnat: readonly string[] } {
+  const members = listClusterMembers(name, site, observed, leases ?? []);
+  const virtuals = selectVirtualServersOfMembers(otherVirtuals ?? [], members);
+  const usedPaths = new Set(virtuals.map(({ snatPool }) => snatPool));
+
+  // An old support bundle does not say which virtual server uses a SNAT pool, so every SNAT pool counts.
+  const usedPools = snatPools.filter(
+    ({ path }) => otherVirtuals === undefined || usedPaths.has(path),
+  );
+  const addresses = usedPools.flatMap((pool) => pool.addresses.map(toPlainAddress));
+  return {
+    snatAddresses: [...new Set(addresses)].filter((address) => parseAddress(address) !== null),
+    virtualsWithoutSnat: virtuals
+      .filter(({ snatPool }) => snatPool === null)
+      .map(({ path }) => path),
+  };
 }
 
 /** Lists the source addresses of the traffic that working wider routes carry to pods. */

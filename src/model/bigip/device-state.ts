@@ -26,8 +26,14 @@ interface PeerDevice {
 
 /** A SNAT pool (`ltm snatpool`). */
 interface SnatPool {
-  /** The names of the pool's members, which are usually their addresses. */
+  /** The addresses of the pool's members. A member whose address is unknown is listed by name. */
   readonly addresses: readonly string[];
+}
+
+/** A virtual server that uses a SNAT pool or no SNAT. */
+interface VirtualServerWithoutAutomap extends Pick<VirtualServer, 'pool'> {
+  /** The full path of the SNAT pool. Null if the virtual server has none. */
+  readonly snatPool: string | null;
 }
 
 /** The observed objects of one BIG-IP that are relevant to a site. */
@@ -62,6 +68,8 @@ export interface DeviceState {
   readonly members: readonly PoolMember[];
   /** The virtual servers with SNAT automap. */
   readonly automap: readonly Named<VirtualServer>[];
+  /** The other virtual servers, except for forwarding ones. Absent if there are none, and in support bundles of release 0.5 and earlier. */
+  readonly otherVirtuals?: readonly Named<VirtualServerWithoutAutomap>[];
   readonly snatPools: readonly Named<SnatPool>[];
   /** The tunnel's MAC. Null if there is no tunnel or the MAC was not read. */
   readonly mac: string | null;

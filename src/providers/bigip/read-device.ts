@@ -83,6 +83,7 @@ export async function readDevice(
   const folders = units.length > 1 ? await readFolders(client, names.partition) : [];
   const folderPaths = folders.map(({ path }) => path);
   const virtualAddresses = await client.list(VIRTUAL_ADDRESSES_URL);
+  const snatAddresses = await client.list(SNAT_ADDRESSES_URL);
   const selfIps = await readCollection(client, collectionUrl('self-ip'), parseRestSelfIp);
   const routeDomains = await readDefaultRouteDomains(client, [partitionPrefix, ...folderPaths]);
 
@@ -112,7 +113,7 @@ export async function readDevice(
     arp: arpEntries.filter(({ path }) => path.startsWith(partitionPrefix)),
     addressesInUse: [
       ...(await parseObjects(client, virtualAddresses, parseRestAddress)),
-      ...(await readCollection(client, SNAT_ADDRESSES_URL, parseRestAddress)),
+      ...(await parseObjects(client, snatAddresses, parseRestAddress)),
       ...foreignArpEntries.map(({ ipAddress }) => ipAddress),
     ],
     routes: await readCollection(client, collectionUrl('route'), parseRestRoute),
@@ -121,7 +122,7 @@ export async function readDevice(
     ...(usesRouteDomains ? { routeDomainVlans: allRouteDomains ?? [] } : {}),
     ...indexRoutingProtocols(allRouteDomains),
     members: withPools ? await readPoolMembers(client) : [],
-    ...(await readSnatSettings(client, virtualAddresses)),
+    ...(await readSnatSettings(client, virtualAddresses, snatAddresses)),
     mac: tunnel === null ? null : await readMacIfPermitted(client, tunnel.path, needsMac),
     ...(tunnel === null && needsMac ? await checkMacIsReadable(client, tunnelPath) : {}),
   };
@@ -303,30 +304,48 @@ export function hasInlineFdbRecordsOnly(version: string): boolean {
 async function readSnatSettings(
   client: DeviceReader,
   virtualAddresses: readonly RestObject[],
-): Promise<Pick<DeviceState, 'automap' | 'snatPools'>> {
+  snatAddresses: readonly RestObject[],
+): Promise<Pick<DeviceState, 'automap' | 'otherVirtuals' | 'snatPools'>> {
   const virtualServers = await client.list(VIRTUAL_SERVERS_URL);
 
   // Forwarding virtual servers are skipped because they have no pool.
-  const automapServers = virtualServers.filter(
-    (server) => getSnatSetting(server)['type'] === 'automap' && !isForwarding(server),
-  );
-  const automap = automapServers.map((server) => parseVirtualServer(server, virtualAddresses));
+  const servers = virtualServers.filter((server) => !isForwarding(server));
+  const usesAutomap = (server: RestObject) => getSnatSetting(server)['type'] === 'automap';
+  const automap = servers
+    .filter(usesAutomap)
+    .map((server) => parseVirtualServer(server, virtualAddresses));
+  const otherVirtuals = servers
+    .filter((server) => !usesAutomap(server))
+    .map((server) => ({
+      path: getStringField(server, 'fullPath'),
+      pool: getStringField(server, 'pool') || null,
+      snatPool: getStringField(getSnatSetting(server), 'pool') || null,
+    }));
 
   const poolSettings = virtualServers.map(getSnatSetting).filter(({ type }) => type === 'snat');
   const usedPools = new Set(poolSettings.map(({ pool }) => pool));
   // The SNAT iRule selects each unit's pool at run time, so its pools are recognized by name.
   const usesSnatRule = automap.some(({ rules }) => rules.includes(SNAT_RULE));
   const pools = usedPools.size === 0 && !usesSnatRule ? [] : await client.list(SNAT_POOLS_URL);
+  // A member of a SNAT pool is a SNAT translation, which is usually but not always named after its address.
+  const addressByPath = new Map(
+    snatAddresses.map((body) => [
+      getStringField(body, 'fullPath'),
+      getStringField(body, 'address'),
+    ]),
+  );
   const snatPools = pools
     .map((pool) => ({
       path: getStringField(pool, 'fullPath'),
-      addresses: getStringListField(pool, 'members').map(getObjectName),
+      addresses: getStringListField(pool, 'members').map(
+        (path) => addressByPath.get(path) || getObjectName(path),
+      ),
     }))
     .filter(
       ({ path }) => usedPools.has(path) || (usesSnatRule && path.startsWith(`${SNAT_RULE}-`)),
     );
 
-  return { automap, snatPools };
+  return { automap, ...(otherVirtuals.length > 0 ? { otherVirtuals } : {}), snatPools };
 }
 
 function getSnatSetting(virtualServer: RestObject): RestObject {

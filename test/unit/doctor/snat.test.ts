@@ -5,7 +5,7 @@ import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../src/model/bigip/objects.ts';
 import { vxlanBigips } from '../../../src/site/site.ts';
 import { BIGIP, buildEtcdOnlyState, buildSite, buildSnapshot } from '../snapshots.ts';
-import { device, read } from './observations.ts';
+import { device, diagnoseSite, read } from './observations.ts';
 
 const OTHER_GROUP = '/Common/traffic-group-2';
 
@@ -153,3 +153,31 @@ it.each([
     ]);
   },
 );
+
+it.each([
+  ['the active unit', '10.244.100.5/16', 'at-risk'],
+  ['the standby unit', '10.244.101.5/16', 'lost'],
+])(
+  'a floating self IP on the tunnel in the subnet of %s (%s) means traffic is %s',
+  (_, address, state) => {
+    const selfIps = [...device().selfIps, { ...floating('/Common/fl-tunnel'), address }];
+    const units = pair({ selfIps, automap: [virtual()] }).map((unit, index) => ({
+      ...unit,
+      failoverState: index === 0 ? 'active' : 'standby',
+    }));
+    const failure = { traffic: { state, nodes: [] } };
+    expect(listFailures(units)).toMatchObject([failure, failure]);
+  },
+);
+
+it('does not blame a SNAT address for pool members that are down', () => {
+  const members = device().members.map((member) => ({ ...member, monitored: 'down' as const }));
+  const selfIps = [...device().selfIps, OUTSIDE];
+  const { checks } = diagnoseSite({
+    bigip: read(device({ members, selfIps, automap: [virtual()] })),
+  });
+  expect(checks.filter(({ status }) => status === 'fail')).toMatchObject([
+    { id: 'bigip-self-ip', traffic: { state: 'lost', nodes: [] } },
+    { id: 'bigip-pools' },
+  ]);
+});
