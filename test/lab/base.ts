@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
-import { waitUntil } from '../support/wait.ts';
 import type { LabInfrastructure } from './infrastructure.ts';
 import type { LabMachine } from './machine.ts';
 import { type PingRequest, pingOnce } from './ping.ts';
 import { pipeSockets } from './pipe.ts';
 import { runInNamespace, type ShellResult } from './shell.ts';
 import type { LabMode } from './site.ts';
+import { REQUEST_TIMEOUT_FLAG, waitForStep } from './time-limits.ts';
 import { BIGIP_NAMESPACE } from './vtep.ts';
 
 /** The results of the lab's connectivity tests. A flow is true if its ping got a reply. */
@@ -128,7 +128,7 @@ export abstract class LabBase {
       ? ' --yes --confirm lab'
       : ' --yes';
     const isWriteCommand = /^flannel-bigip (apply|remove|node repair)/.test(withoutComment);
-    const command = `${withoutComment}${isWriteCommand ? confirmFlags : ''}`;
+    const command = `${withoutComment}${isWriteCommand ? `${confirmFlags} ${REQUEST_TIMEOUT_FLAG}` : ''}`;
 
     let result: ShellResult | undefined;
     for (const node of nodes.length > 0 ? nodes : [this.node])
@@ -139,14 +139,14 @@ export abstract class LabBase {
 
   /** Runs `flannel-bigip doctor` with the given arguments on the first node. */
   runDoctor(args: string): Promise<ShellResult> {
-    return this.runOnNode(this.node, `flannel-bigip doctor ${args}`.trim());
+    return this.runOnNode(this.node, `flannel-bigip doctor ${REQUEST_TIMEOUT_FLAG} ${args}`.trim());
   }
 
   /**
    * Starts `watch` with the site file, like a service, and returns its process once it is ready.
    */
   async startWatch(): Promise<ChildProcess> {
-    const args = ['watch', '--listen', '127.0.0.1:9100'];
+    const args = ['watch', '--listen', '127.0.0.1:9100', REQUEST_TIMEOUT_FLAG];
     const { user, password } = this.device;
     const child = spawn(process.execPath, [`${this.root}/bin/flannel-bigip.js`, ...args], {
       cwd: this.folder,
@@ -159,7 +159,7 @@ export abstract class LabBase {
         ({ ok }) => ok,
         () => false,
       );
-    await waitUntil('watch to get ready', isReady, 60_000);
+    await waitForStep('watch to get ready', isReady);
     return child;
   }
 

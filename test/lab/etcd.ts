@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync } from 'node:fs';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
-import { waitUntil } from '../support/wait.ts';
+import { waitForStep } from './time-limits.ts';
 
 const PREFIX = '/coreos.com/network';
 export const LAB_ETCD_URL = 'http://10.1.10.150:2379';
@@ -52,7 +52,7 @@ export class LabEtcd {
   }
 
   async waitUntilReady(): Promise<void> {
-    await waitUntil('etcd to start', () => this.#v3Store.keys());
+    await waitForStep('etcd to start', () => this.#v3Store.keys());
   }
 
   /** @param lifetime 'a-day' gives the key the TTL of a node's lease */

@@ -3,6 +3,7 @@ import type { Flows, LabBase } from './base.ts';
 import type { EtcdLab } from './lab.ts';
 import { type PacketCounts, startPinging } from './ping.ts';
 import { runInNamespaceOrThrow } from './shell.ts';
+import { REQUEST_TIMEOUT_FLAG } from './time-limits.ts';
 import { BIGIP_NAMESPACE } from './vtep.ts';
 
 /**
@@ -127,7 +128,8 @@ async function waitForRecovery(lab: LabBase, { breaks }: LabEvent): Promise<Flow
     Object.entries(flows).every(([name, works]) => works !== breaks.includes(name as never));
   // Traffic can recover before the last write of `watch`. A node that is gone leaves drift behind.
   const hasFinishedWriting = async () =>
-    breaks.length > 0 || (await lab.runOnNode(lab.node, 'flannel-bigip diff')).code === 0;
+    breaks.length > 0 ||
+    (await lab.runOnNode(lab.node, `flannel-bigip diff ${REQUEST_TIMEOUT_FLAG}`)).code === 0;
 
   const deadline = Date.now() + RECOVERY_TIMEOUT_MS;
   while (true) {

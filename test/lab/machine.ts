@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { waitUntil } from '../support/wait.ts';
 import { runInNamespaceOrThrow } from './shell.ts';
 import { LAB_IPV6_POD_NETWORK } from './site.ts';
+import { waitForStep } from './time-limits.ts';
 
 /** The fixed properties of a lab node. */
 export interface LabNodeSpec {
@@ -177,7 +177,7 @@ export abstract class LabMachine {
     const checkLinks = `grep -qx up /sys/class/net/${link}/operstate
       grep -qx up /sys/class/net/${this.bridge}/operstate
       nsenter --net=/run/netns/${pod} ip link show eth0 | grep 'state UP'`;
-    await waitUntil(`the link of ${pod} to come up`, () =>
+    await waitForStep(`the link of ${pod} to come up`, () =>
       runInNamespaceOrThrow(this.spec.name, checkLinks),
     );
   }

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { openSync, rmSync } from 'node:fs';
-import { waitUntil } from '../support/wait.ts';
 import { LAB_ETCD_URL, type LabEtcd } from './etcd.ts';
 import { LabMachine, type LabNodeSpec } from './machine.ts';
 import { runInNamespace } from './shell.ts';
 import { type LeaseDocument, SimulatedFlanneld, type VxlanBackend } from './simulated-flanneld.ts';
+import { waitForStep } from './time-limits.ts';
 
 /**
  * A node whose flanneld stores its lease in etcd. It runs either the real flanneld or a simulation
@@ -41,7 +41,7 @@ export class EtcdLabNode extends LabMachine {
       { stdio: ['pipe', log, log] },
     );
     if (this.hasRealFlanneld) {
-      this.mac = await waitUntil(`flanneld of ${name} to write its lease`, () =>
+      this.mac = await waitForStep(`flanneld of ${name} to write its lease`, () =>
         this.publishedMac(),
       );
       await this.settle();
@@ -82,7 +82,7 @@ export class EtcdLabNode extends LabMachine {
   async settle(): Promise<void> {
     if (this.flanneld === null) return;
     if (this.hasRealFlanneld) {
-      await waitUntil(`flanneld of ${this.spec.name} to hear of every lease`, () =>
+      await waitForStep(`flanneld of ${this.spec.name} to hear of every lease`, () =>
         this.hasRoutesForAllLeases(),
       );
       return;

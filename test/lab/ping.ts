@@ -8,8 +8,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { waitUntil } from '../support/wait.ts';
 import { runInNamespaceOrThrow } from './shell.ts';
+import { waitForStep } from './time-limits.ts';
 
 /** Linux holds a packet for up to 3 seconds while it resolves the next hop, and then drops it. */
 const MAX_DELAY_SECONDS = 4;
@@ -126,7 +126,7 @@ export async function startPinging(request: PingRequest): Promise<() => Promise<
   const ping = new PingProcess(request, ['-O', '-i', `${1 / REQUESTS_PER_SECOND}`]);
   const path = `from ${request.from} to ${request.to}`;
   // ping exits immediately if there is no route. That counts as one lost packet.
-  await waitUntil(`the first ping ${path}`, () => ping.lastReportedRequest > 0 || ping.isClosed);
+  await waitForStep(`the first ping ${path}`, () => ping.lastReportedRequest > 0 || ping.isClosed);
 
   return async () => {
     // The request after the last reported one may already have been sent.
@@ -140,7 +140,7 @@ export async function startPinging(request: PingRequest): Promise<() => Promise<
     const isLost = (number: number) =>
       ping.isClosed || ping.lastReportedRequest > number + MAX_DELAY_SECONDS * REQUESTS_PER_SECOND;
 
-    await waitUntil(`the last replies ${path}`, () => listUnreplied().every(isLost), 60_000);
+    await waitForStep(`the last replies ${path}`, () => listUnreplied().every(isLost));
     await ping.stop();
     return { sent, received: sent - listUnreplied().length };
   };

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { STEP_TIMEOUT_MS } from './time-limits.ts';
 
 /** The exit code and output of a shell command. */
 export interface ShellResult {
@@ -16,10 +17,17 @@ export function runInNamespace(
   const namespacePrefix = namespace === null ? [] : ['ip', 'netns', 'exec', namespace];
   const [program = 'sh', ...args] = [...namespacePrefix, 'sh', '-c', command];
   return new Promise((resolve) => {
-    const options = { env: { ...process.env, ...env }, timeout: 60_000, cwd: env['LAB'] ?? '/' };
+    const options = {
+      env: { ...process.env, ...env },
+      timeout: STEP_TIMEOUT_MS,
+      cwd: env['LAB'] ?? '/',
+    };
     execFile(program, args, options, (error, stdout, stderr) => {
       const code = error === null ? 0 : typeof error.code === 'number' ? error.code : 1;
-      resolve({ code, stdout, stderr });
+      const timeoutNote = error?.killed
+        ? `The command was killed after ${STEP_TIMEOUT_MS} ms.\n`
+        : '';
+      resolve({ code, stdout, stderr: `${stderr}${timeoutNote}` });
     });
   });
 }

@@ -1,24 +1,32 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
+export type PolledCondition<T> = () =>
+  | Promise<T | false | null | undefined>
+  | T
+  | false
+  | null
+  | undefined;
+
 /**
  * Polls a condition until it returns a truthy value, and returns that value. Errors are retried. On
  * timeout, it throws an error that contains the description.
  */
 export async function waitUntil<T>(
   description: string,
-  condition: () => Promise<T | false | null | undefined> | T | false | null | undefined,
+  condition: PolledCondition<T>,
   timeoutMs = 20_000,
+  choosePauseMs: (elapsedMs: number) => number = () => 20,
 ): Promise<T> {
-  const deadline = Date.now() + timeoutMs;
+  const startedAt = Date.now();
   let lastError: unknown;
-  while (Date.now() < deadline) {
+  while (Date.now() - startedAt < timeoutMs) {
     try {
       const result = await condition();
       if (result) return result;
     } catch (error) {
       lastError = error;
     }
-    await pause(20);
+    await pause(choosePauseMs(Date.now() - startedAt));
   }
   throw new Error(`waited ${timeoutMs} ms in vain for: ${description}`, { cause: lastError });
 }

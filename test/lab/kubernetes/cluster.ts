@@ -8,9 +8,9 @@ import type { NodeObject } from '../../support/kubernetes/node-store.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
 import { type KubeApiResponse, sendApiRequest } from '../../support/kubernetes/send-request.ts';
 import { getTestCertificates } from '../../support/network/certificates.ts';
-import { waitUntil } from '../../support/wait.ts';
 import { LAB_ETCD_URL } from '../etcd.ts';
 import type { LabNodeSpec } from '../machine.ts';
+import { waitForStep } from '../time-limits.ts';
 
 /**
  * The RBAC rules of each user. flannel has those of its manifest, and flannel-bigip has what it
@@ -21,8 +21,6 @@ const ROLES = {
   'flannel-bigip': [rbacRule('nodes', 'get', 'list', 'watch')],
   'flannel-bigip-tunnel': [rbacRule('nodes', 'get', 'list', 'watch', 'create', 'patch', 'delete')],
 };
-
-const STARTUP_TIMEOUT_MS = 60_000;
 
 function rbacRule(resource: string, ...verbs: readonly string[]) {
   return { apiGroups: [''], resources: [resource], verbs };
@@ -71,7 +69,7 @@ export class LabCluster {
     const hasExited = () => apiServer.exitCode !== null;
     const isReadyOrExited = async () =>
       hasExited() || (await this.request('admin', 'GET', '/api/v1/nodes')).status === 200;
-    await waitUntil('kube-apiserver to start', isReadyOrExited, STARTUP_TIMEOUT_MS);
+    await waitForStep('kube-apiserver to start', isReadyOrExited);
     if (hasExited()) throw new Error(readFileSync(`${this.folder}/kube-apiserver.log`, 'utf8'));
   }
 
@@ -149,7 +147,7 @@ export class LabCluster {
 
     await create({});
     // The first Node also waits for kube-controller-manager to start.
-    await waitUntil(`${name} to get a subnet`, allocatedCidr, STARTUP_TIMEOUT_MS);
+    await waitForStep(`${name} to get a subnet`, allocatedCidr);
     if ((await allocatedCidr()) === podCIDR) return;
     await this.deleteNode(name);
     await create({ podCIDR });

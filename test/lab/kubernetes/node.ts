@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { openSync } from 'node:fs';
-import { waitUntil } from '../../support/wait.ts';
 import { LabMachine, type LabNodeSpec } from '../machine.ts';
 import { runInNamespace } from '../shell.ts';
 import { SimulatedFlanneld } from '../simulated-flanneld.ts';
+import { waitForStep } from '../time-limits.ts';
 import type { LabCluster } from './cluster.ts';
 import { BACKEND_DATA, readNodeLease, renderLeaseAnnotations } from './node-lease.ts';
 
@@ -41,7 +41,7 @@ export class KubernetesNode extends LabMachine {
       env: { ...process.env, NODE_NAME: name },
     });
     if (this.hasRealFlanneld) {
-      this.mac = await waitUntil(`flanneld of ${name} to annotate its Node`, () =>
+      this.mac = await waitForStep(`flanneld of ${name} to annotate its Node`, () =>
         this.publishedMac(),
       );
       return;
@@ -70,7 +70,7 @@ export class KubernetesNode extends LabMachine {
   async settle(): Promise<void> {
     if (this.flanneld === null) return;
     if (this.hasRealFlanneld) {
-      await waitUntil(`flanneld of ${this.spec.name} to know every Node`, () =>
+      await waitForStep(`flanneld of ${this.spec.name} to know every Node`, () =>
         this.hasRoutesToAllNodes(),
       );
       return;

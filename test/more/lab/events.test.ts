@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { ETCD_EVENTS } from '../../lab/events.ts';
+import { LAB_TIMEOUT_MS } from '../../lab/time-limits.ts';
 import {
   countLostPackets,
   type EventResult,
@@ -18,7 +19,7 @@ describe.concurrent.each(MODES)('a BIG-IP with --mode %s', (mode) => {
   let results: readonly EventResult[];
   beforeAll(async () => {
     results = await runEvents(mode);
-  }, 200_000);
+  }, LAB_TIMEOUT_MS);
 
   const getResult = (name: string) => findResult(results, name);
 
@@ -41,10 +42,17 @@ describe.concurrent.each(MODES)('a BIG-IP with --mode %s', (mode) => {
   });
 });
 
-it.concurrent('a BIG-IP with static routes and pods reach each other over IPv4 and IPv6 after a node joins', async () => {
-  const result = findResult(await runEvents('dual-stack', '--fault', 'node-joined'), 'node-joined');
-  expect(result.flows).toMatchObject({ bigIpToPodIpv6: true, podToBigIpIpv6: true });
-  expect(listBrokenFlows(result)).toEqual([]);
-  expect(result.routes).toEqual([...NODE_SUBNETS, 'fd00:10:244:1::/64', 'fd00:10:244:2::/64']);
-  expect(result.doctor.code).toBe(0);
-}, 200_000);
+it.concurrent(
+  'a BIG-IP with static routes and pods reach each other over IPv4 and IPv6 after a node joins',
+  async () => {
+    const result = findResult(
+      await runEvents('dual-stack', '--fault', 'node-joined'),
+      'node-joined',
+    );
+    expect(result.flows).toMatchObject({ bigIpToPodIpv6: true, podToBigIpIpv6: true });
+    expect(listBrokenFlows(result)).toEqual([]);
+    expect(result.routes).toEqual([...NODE_SUBNETS, 'fd00:10:244:1::/64', 'fd00:10:244:2::/64']);
+    expect(result.doctor.code).toBe(0);
+  },
+  LAB_TIMEOUT_MS,
+);

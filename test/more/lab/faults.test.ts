@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { FAULTS } from '../../lab/faults/index.ts';
+import { LAB_TIMEOUT_MS } from '../../lab/time-limits.ts';
 
 /** A line that `scripts/lab.mjs --all` prints. */
 interface FaultResult {
@@ -33,7 +34,7 @@ beforeAll(async () => {
       return runLab(lab === LAB_COUNT - 1 ? ['none', ...names] : names);
     }),
   );
-}, 900_000);
+}, LAB_TIMEOUT_MS);
 
 async function runLab(faults: readonly string[]): Promise<void> {
   const args = ['scripts/lab.mjs', '--all', '--fault', faults.join(',')];

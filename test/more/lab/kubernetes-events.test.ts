@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { KUBERNETES_EVENTS, TUNNEL_EVENTS } from '../../lab/kubernetes/events.ts';
+import { LAB_TIMEOUT_MS, REQUEST_TIMEOUT_FLAG } from '../../lab/time-limits.ts';
 import { requirePrograms } from '../../support/vitest/required-programs.ts';
 import {
   countLostPackets,
@@ -16,12 +17,12 @@ describe('a BIG-IP where leases are in a real Kubernetes', needsKubernetes, () =
   let results: readonly EventResult[];
   let tunnelResults: readonly EventResult[];
   beforeAll(async () => {
-    const command = 'flannel-bigip list -o json | jq -r .[].node; flannel-bigip diff > /dev/null';
+    const command = `flannel-bigip list ${REQUEST_TIMEOUT_FLAG} -o json | jq -r .[].node; flannel-bigip diff ${REQUEST_TIMEOUT_FLAG} > /dev/null`;
     [results, tunnelResults] = await Promise.all([
       runEvents('kubernetes', '--shell', command),
       runEvents('kubernetes-tunnel'),
     ]);
-  }, 300_000);
+  }, LAB_TIMEOUT_MS);
 
   /** The nodes besides node-151 after an event. The default is node-152. */
   const OTHER_NODES: Readonly<Record<string, string[]>> = {
