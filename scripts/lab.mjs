@@ -43,7 +43,12 @@ function runLab(bundleFolder, tempFolder) {
 addCondaProgramsToPath();
 const tempFolder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-lab-'));
 try {
-  const inputs = { entryPoints: ['test/lab/main.ts', 'test/lab/agent.ts'], splitting: true };
+  const inputs = {
+    entryPoints: ['test/lab/main.ts', 'test/lab/agent.ts'],
+    splitting: true,
+    // The agents run the bundle in dist/, so the sources of the CLI do not have to be bundled again.
+    external: ['*/src/cli/main.ts'],
+  };
   process.exitCode = await withBundle(inputs, (bundleFolder) => runLab(bundleFolder, tempFolder));
 } finally {
   rmSync(tempFolder, { recursive: true, force: true });

@@ -4,6 +4,8 @@
  * - It runs flannel-bigip commands in-process, because startup takes longer than most commands.
  * - It acts as the node's management network, by forwarding ports to the simulated servers that
  *   listen on the lab's loopback interface.
+ *
+ * One more agent runs `watch` in the lab's own namespace, and forwards no ports.
  */
 
 import net from 'node:net';
@@ -30,8 +32,13 @@ for (const port of ports) {
   server.listen(Number(port), '127.0.0.1');
 }
 
+// SIGTERM ends the current command instead of the agent.
+let termination = new AbortController();
+process.on('SIGTERM', () => termination.abort());
+
 process.on('message', async ({ words, env }: AgentRequest) => {
-  const context = { cwd: folder, env, clock: systemClock };
+  termination = new AbortController();
+  const context = { cwd: folder, env, clock: systemClock, termination: termination.signal };
   process.send?.(await runInProcess(words, context, bundle.main));
 });
 process.send?.('ready');

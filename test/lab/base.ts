@@ -143,16 +143,17 @@ export abstract class LabBase {
   }
 
   /**
-   * Starts `watch` with the site file, like a service, and returns its process once it is ready.
+   * Starts `watch` with the site file, and waits until it is ready. The returned function stops it.
    */
-  async startWatch(): Promise<ChildProcess> {
-    const args = ['watch', '--listen', '127.0.0.1:9100', REQUEST_TIMEOUT_FLAG];
+  async startWatch(): Promise<() => Promise<void>> {
+    this.#watchAgent ??= await this.startAgent([], [], {});
+    const agent = this.#watchAgent;
     const { user, password } = this.device;
-    const child = spawn(process.execPath, [`${this.root}/bin/flannel-bigip.js`, ...args], {
-      cwd: this.folder,
+    agent.send({
+      words: ['watch', '--listen', '127.0.0.1:9100', REQUEST_TIMEOUT_FLAG],
       env: { ...process.env, BIGIP_USERNAME: user, BIGIP_PASSWORD: password },
-      stdio: 'ignore',
     });
+    const watchResult = once(agent, 'message');
 
     const isReady = () =>
       fetch('http://127.0.0.1:9100/readyz').then(
@@ -160,7 +161,10 @@ export abstract class LabBase {
         () => false,
       );
     await waitForStep('watch to get ready', isReady);
-    return child;
+    return async () => {
+      agent.kill('SIGTERM');
+      await watchResult;
+    };
   }
 
   /** Pings between the pods and the BIG-IP, and updates the BIG-IP's pool with the results. */
@@ -204,6 +208,7 @@ export abstract class LabBase {
   }
 
   readonly #agents = new Map<LabMachine, Promise<ChildProcess>>();
+  #watchAgent: ChildProcess | undefined;
   #forwardedPorts: readonly string[] = [];
 
   /** Makes servers on the lab's loopback interface reachable on the loopback of each node. */
@@ -219,17 +224,27 @@ export abstract class LabBase {
 
   /** Returns the agent of a node (see agent.ts), and starts it on first use. */
   protected ensureAgent(node: LabMachine): Promise<ChildProcess> {
-    const agent = this.#agents.get(node) ?? this.startAgent(node);
+    const agent = this.#agents.get(node) ?? this.startNodeAgent(node);
     this.#agents.set(node, agent);
     return agent;
   }
 
-  private async startAgent(node: LabMachine): Promise<ChildProcess> {
+  private startNodeAgent(node: LabMachine): Promise<ChildProcess> {
+    const namespacePrefix = ['ip', 'netns', 'exec', node.spec.name];
+    return this.startAgent(namespacePrefix, this.#forwardedPorts, this.shellEnvironment(node));
+  }
+
+  private async startAgent(
+    namespacePrefix: readonly string[],
+    forwardedPorts: readonly string[],
+    env: Readonly<Record<string, string>>,
+  ): Promise<ChildProcess> {
     const agentFile = path.join(import.meta.dirname, 'agent.js');
-    const command = [process.execPath, agentFile, this.root, this.folder, ...this.#forwardedPorts];
-    const child = spawn('ip', ['netns', 'exec', node.spec.name, ...command], {
+    const command = [process.execPath, agentFile, this.root, this.folder, ...forwardedPorts];
+    const [program = '', ...args] = [...namespacePrefix, ...command];
+    const child = spawn(program, args, {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-      env: { ...process.env, ...this.shellEnvironment(node) },
+      env: { ...process.env, ...env },
     });
     await once(child, 'message');
     return child;

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import type { Flows, LabBase } from './base.ts';
 import type { EtcdLab } from './lab.ts';
 import { type PacketCounts, startPinging } from './ping.ts';
@@ -96,8 +95,7 @@ export interface EventOutcome {
  */
 export async function observeEvent(lab: LabBase, event: LabEvent): Promise<EventOutcome> {
   await event.before?.(lab);
-  const watch = await lab.startWatch();
-  const watchExited = once(watch, 'exit');
+  const stopWatch = await lab.startWatch();
   const [first, second] = lab.nodes;
   const runningPings = await Promise.all([
     startPings(`BIG-IP to the pod of ${first.spec.name}`, BIGIP_NAMESPACE, first.podIP),
@@ -114,8 +112,7 @@ export async function observeEvent(lab: LabBase, event: LabEvent): Promise<Event
 
   const flows = await waitForRecovery(lab, event);
   const traffic = await Promise.all(runningPings.map((stopPings) => stopPings()));
-  watch.kill('SIGTERM');
-  await watchExited;
+  await stopWatch();
   // `watch` may have written to the BIG-IP or the leases after the flows were tested.
   await lab.settle();
   const routes = lab.device.list('net/route').map(({ network }) => String(network));

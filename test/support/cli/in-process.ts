@@ -11,6 +11,8 @@ interface RuntimeOptions {
   readonly input?: string;
   readonly env?: Runtime['env'];
   readonly clock?: Runtime['clock'];
+  /** Ends `watch`, as SIGTERM does. */
+  readonly termination?: AbortSignal;
 }
 
 /**
@@ -20,7 +22,13 @@ interface RuntimeOptions {
  */
 export async function runInProcess(
   args: readonly string[],
-  { cwd = '/nonexistent', input = '', env = {}, clock = CLOCK_AT_1970 }: RuntimeOptions = {},
+  {
+    cwd = '/nonexistent',
+    input = '',
+    env = {},
+    clock = CLOCK_AT_1970,
+    termination,
+  }: RuntimeOptions = {},
   program?: typeof main,
 ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
   const output = { stdout: '', stderr: '' };
@@ -37,19 +45,22 @@ export async function runInProcess(
     stderr: captureStream('stderr'),
   };
   const runMain = program ?? (await import('../../../src/cli/main.ts')).main;
-  const code = await runMain(args, createTestRuntime({ ...streams, cwd, env, clock }));
+  const code = await runMain(args, createTestRuntime({ ...streams, cwd, env, clock }, termination));
   return { code, ...output };
 }
 
 type RequiredRuntimeField = 'cwd' | 'env' | 'clock' | 'stdin' | 'stdout' | 'stderr';
 
-/** Creates a runtime that never delivers a signal to the CLI. */
-export function createTestRuntime(fields: Pick<Runtime, RequiredRuntimeField>): Runtime {
+/** Creates a runtime that delivers no signal to the CLI, except `termination`. */
+export function createTestRuntime(
+  fields: Pick<Runtime, RequiredRuntimeField>,
+  termination: AbortSignal = new AbortController().signal,
+): Runtime {
   return {
     ...fields,
-    signal: new AbortController().signal,
+    signal: termination,
     whileWriting: (work) => work(),
-    serve: (work) => work(new AbortController().signal),
+    serve: (work) => work(termination),
     beforeExit: () => () => undefined,
     onHangUp: () => undefined,
   };

@@ -44,9 +44,10 @@ export function startWatch(args: readonly string[], { cwd, env }: WatchOptions):
   let hasReturned = false;
   const result = builtCli
     .main(args, {
-      ...createTestRuntime({ ...streams, cwd, env: buildEnvironment(cwd, env), clock }),
-      signal: termination.signal,
-      serve: (work) => work(termination.signal),
+      ...createTestRuntime(
+        { ...streams, cwd, env: buildEnvironment(cwd, env), clock },
+        termination.signal,
+      ),
       onHangUp: (listener) => void hangUpListeners.push(listener),
     })
     .then((code) => {
