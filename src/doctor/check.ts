@@ -4,6 +4,7 @@ import type { PingResult } from '../model/host.ts';
 import type { BigipPingResults, ObservedState, ReadResult } from '../model/state.ts';
 import type { KnownCis } from '../plan/nodes/cis.ts';
 import type { Site } from '../site/site.ts';
+import type { BigipPaths } from './pod-paths.ts';
 
 /** The groups of checks, in report order. These names are the released JUnit suite names. `sections.ts` has the headings for people. */
 export const CHECK_SECTIONS = ['site', 'etcd', 'host', 'bigip', 'back', 'packets'] as const;
@@ -65,7 +66,7 @@ const NEVER_CAUSE_PACKET_LOSS: readonly CheckId[] = [
 ];
 
 /** A failure of these checks explains packet loss between pods and a BIG-IP. */
-const PACKET_LOSS_CAUSES = CHECKS.map(({ id }) => id).filter(
+const PACKET_LOSS_CAUSES: readonly CheckId[] = CHECKS.map(({ id }) => id).filter(
   (id) => !NEVER_CAUSE_PACKET_LOSS.includes(id),
 );
 
@@ -150,6 +151,9 @@ export interface Remediation<Command = FixCommand> {
 export type CheckDetails = Omit<Check<FixCommand>, 'id' | 'status' | 'subjects' | 'because'> &
   Partial<Pick<Check, 'subjects'>>;
 
+/** Adjusts a result before it is recorded, so that later checks see its final status. */
+export type CheckReviser = (check: Check<FixCommand>) => Check<FixCommand>;
+
 /**
  * Collects the results of all checks in one `doctor` run.
  *
@@ -163,14 +167,17 @@ export class CheckResults {
    * @param formatCommand expands arguments such as `apply --rewrite` to a flannel-bigip command
    *   line for the same site and etcd
    */
-  constructor(readonly formatCommand: (args: string) => string) {}
+  constructor(
+    readonly formatCommand: (args: string) => string,
+    private readonly revise: CheckReviser = (check) => check,
+  ) {}
 
   add(
     id: CheckId,
     status: CheckStatus,
     details: CheckDetails & Pick<Partial<Check>, 'because'>,
   ): void {
-    this.#results.push({ subjects: [], ...details, id, status });
+    this.#results.push(this.revise({ subjects: [], ...details, id, status }));
   }
 
   /**
@@ -295,9 +302,14 @@ export class CheckResults {
    * Returns the first failed check that explains packet loss between pods and the named BIG-IP.
    *
    * @param nodes the nodes whose pods are unreachable; there is a cause only if the failures explain all of them
+   * @param ids the checks to consider
    */
-  findPacketLossCause(bigipName: string, nodes: readonly string[] = []): CheckId | undefined {
-    const failures = PACKET_LOSS_CAUSES.flatMap((id) =>
+  findPacketLossCause(
+    bigipName: string,
+    nodes: readonly string[] = [],
+    ids = PACKET_LOSS_CAUSES,
+  ): CheckId | undefined {
+    const failures = ids.flatMap((id) =>
       this.#results.filter((result) => result.id === id && canLosePackets(result, bigipName)),
     );
     if (nodes.length === 0) return failures[0]?.id;
@@ -329,7 +341,8 @@ function canLosePackets(
 ): boolean {
   const affectsBigip =
     subjects.length === 0 || subjects.includes(bigipName) || NODE_PACKET_LOSS_CAUSES.includes(id);
-  return status === 'fail' && affectsBigip && traffic?.state !== 'at-risk';
+  const affectsNodes = traffic?.state !== 'at-risk' && traffic?.nodes?.length !== 0;
+  return status === 'fail' && affectsBigip && affectsNodes;
 }
 
 /**
@@ -406,6 +419,8 @@ export interface CheckContext extends Observations {
   readonly results: CheckResults;
   /** Null if the leases could not be read. */
   readonly leases: readonly Lease[] | null;
+  /** Holds the paths to pods of each BIG-IP that was read, by its name. */
+  readonly pathsByBigip: ReadonlyMap<string, BigipPaths>;
 }
 
 export interface CheckContextWithLeases extends CheckContext {

@@ -3,7 +3,7 @@ import { isVxlan } from '../flannel/network-config.ts';
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases, listServedSubnets } from '../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
-import { parseBigipSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
+import { isAddressInSubnet, parseBigipSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getKnownPods, type Pod } from '../model/pod.ts';
 import type { ObservedState } from '../model/state.ts';
@@ -14,17 +14,21 @@ import {
   parseAddress,
   type Subnet,
 } from '../net/address.ts';
+import { type Reachability, traceReachability } from '../plan/bigip/reachability.ts';
 import { listIsolatedPods } from '../plan/nodes/isolated-namespaces.ts';
 import { scopeToSite } from '../site/route-domain.ts';
 import { hasPodRoutes, type Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
+import { createPathDoubtFinder, type PathDoubt } from './path-doubts.ts';
 
 /** The addresses that a BIG-IP can ping on one node, and the state of its pool members there. */
 export interface ProbeTarget {
   /** Identifies the node by the name of its lease. */
   readonly node: string;
-  /** True if a monitor marks a pool member on the node as up, which makes a ping unnecessary. */
+  /** True if a monitor marks a pool member on the node as up. */
   readonly hasHealthyMember: boolean;
+  /** A member that is up although the configuration does not explain its path, so that a ping must confirm it. Null if there is none. */
+  readonly doubtedMember: DoubtedMember | null;
   /** Lists the node's pool members that are not marked down. Their `service` field holds the pool. */
   readonly members: readonly Pod[];
   readonly pods: readonly Pod[];
@@ -36,6 +40,10 @@ export interface ProbeTarget {
   readonly nextHop: string | null;
 }
 
+interface DoubtedMember extends Pod {
+  readonly doubt: PathDoubt;
+}
+
 const MAX_PODS_PER_NODE = 3;
 
 /** Limits how many pools are queried for statistics, because each pool takes one request. */
@@ -44,12 +52,15 @@ const MAX_POOLS_FOR_STATISTICS = 20;
 /**
  * Selects the addresses that a BIG-IP should ping on each node. A BIG-IP without routes to the pod
  * subnets can ping only addresses for which it has an ARP entry.
+ *
+ * @param knownTraces the traces to all pod subnets, if the caller has them already
  */
 export function selectProbeTargets(
   bigipName: string,
   unscopedDevice: DeviceState,
   observed: ObservedState,
   site: Site,
+  knownTraces?: readonly Reachability[],
 ): ProbeTarget[] {
   const bigip = site.bigips.find(({ name }) => name === bigipName);
   if (bigip === undefined) return [];
@@ -102,6 +113,10 @@ export function selectProbeTargets(
     return pods.slice(0, MAX_PODS_PER_NODE);
   };
 
+  const traces = knownTraces ?? traceReachability(leases, unscopedDevice, bigip, site);
+  const tracesByNode = groupBy(traces, ({ lease }) => lease.name);
+  const findDoubt = createPathDoubtFinder(bigip, unscopedDevice, site);
+
   // In VXLAN mode, the gateway of a route is a placeholder address that does not reply to pings.
   const findGateway = createGatewayLookup(bigip.mode === 'static-routes' ? device.routes : []);
   const subnetsByLease = groupBy(servedSubnets, ({ lease }) => lease);
@@ -109,9 +124,15 @@ export function selectProbeTargets(
     const subnet = subnets.find((served) => served.subnet.family === family)?.subnet ?? null;
     const nodeMembers = membersByNode.get(lease.name) ?? [];
     const { deviceIP, bridgeTargets } = findFlannelInterfaces(lease, subnet, site);
+    const healthyMembers = nodeMembers.filter(({ monitored }) => monitored === 'up');
     return {
       node: lease.name,
-      hasHealthyMember: nodeMembers.some(({ monitored }) => monitored === 'up'),
+      hasHealthyMember: healthyMembers.length > 0,
+      doubtedMember: findDoubtedMember(
+        healthyMembers,
+        tracesByNode.get(lease.name) ?? [],
+        findDoubt,
+      ),
       pods: [...selectPods(lease, deviceIP), ...bridgeTargets],
       arePodsConfirmed: confirmedPodsByNode.has(lease.object),
       members: nodeMembers.filter(({ monitored }) => monitored !== 'down'),
@@ -119,6 +140,21 @@ export function selectProbeTargets(
       nextHop: findGateway(subnet) ?? findNodeAddress(lease, family),
     };
   });
+}
+
+/** Picks a member to ping, unless the configuration explains the path to some healthy member on the node. */
+function findDoubtedMember(
+  healthyMembers: readonly Pod[],
+  traces: readonly Reachability[],
+  findDoubt: (trace: Reachability) => PathDoubt | null,
+): DoubtedMember | null {
+  const doubtedMembers = traces.flatMap((trace) => {
+    const member = healthyMembers.find(({ ip }) => isAddressInSubnet(ip, trace.subnet));
+    // In a subnet that the model reaches only in part, the member may be in that part.
+    const doubt = trace.reaches === 'some' ? null : findDoubt(trace);
+    return member ? [doubt && { ...member, doubt }] : [];
+  });
+  return doubtedMembers.includes(null) ? null : (doubtedMembers[0] ?? null);
 }
 
 /**
@@ -187,13 +223,15 @@ export function selectPoolsForStatistics(targets: readonly ProbeTarget[]): reado
 
 /**
  * Selects the addresses for a BIG-IP's first round of pings. Nodes with a healthy pool member need
- * no ping. For any other node, it picks one pod known from Kubernetes, or several possible pod IPs,
+ * no ping, unless that member is in doubt. For any other node, it picks one pod known from Kubernetes, or several possible pod IPs,
  * or the node's flannel interface.
  */
 export function selectInitialPings(targets: readonly ProbeTarget[]): readonly string[] {
   const unverifiedTargets = targets.filter(({ hasHealthyMember }) => !hasHealthyMember);
-  return unverifiedTargets.flatMap(({ pods, arePodsConfirmed, flannelDeviceIP }) => {
+  const doubtedIPs = targets.flatMap(({ doubtedMember }) => doubtedMember?.ip ?? []);
+  const unverifiedIPs = unverifiedTargets.flatMap(({ pods, arePodsConfirmed, flannelDeviceIP }) => {
     const podIPs = pods.slice(0, arePodsConfirmed ? 1 : MAX_PODS_PER_NODE).map(({ ip }) => ip);
     return podIPs.length > 0 ? podIPs : (flannelDeviceIP ?? []);
   });
+  return [...doubtedIPs, ...unverifiedIPs];
 }

@@ -3,18 +3,12 @@
 import { isNodeLease, type Lease } from '../flannel/lease.ts';
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases } from '../leases/leases.ts';
-import { type BigipPingResults, getObservedDevice } from '../model/state.ts';
-import { isReached, type Reachability, traceReachability } from '../plan/bigip/reachability.ts';
 import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { Check, CheckId, CheckStatus } from './check.ts';
-import {
-  createProbeClassifier,
-  isReachableVerdict,
-  type ProbeVerdict,
-} from './checks/probe-results.ts';
 import type { Diagnosis } from './diagnose.ts';
-import { selectProbeTargets } from './probe-targets.ts';
+import type { PodPath } from './pod-paths.ts';
+import { isReachableVerdict, type ProbeVerdict } from './probe-verdicts.ts';
 
 export interface Topology {
   readonly nodes: readonly TopologyNode[];
@@ -31,8 +25,6 @@ export interface TopologyNode {
 
 export const STATUSES_WORST_FIRST: readonly CheckStatus[] = ['fail', 'warn', 'skip', 'pass'];
 
-const NO_PINGS: BigipPingResults = { answers: {}, drops: null, failure: null };
-
 /** If one of these checks fails for a BIG-IP, pods cannot reply to it even though its routes are correct. */
 const RETURN_PATH_CHECKS: readonly CheckId[] = ['etcd-bigip-lease', 'bigip-way-back'];
 
@@ -43,7 +35,7 @@ const PER_NODE_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-to-pods'];
 export function buildTopology(diagnosis: Diagnosis): Topology {
   const { site, observed, checks } = diagnosis;
   const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
-  const assessors = site.bigips.map((bigip) => createLinkAssessor(bigip, leases, diagnosis));
+  const assessors = site.bigips.map((bigip) => createLinkAssessor(bigip, diagnosis));
 
   const nodes = leases.filter(isNodeLease).map((lease) => {
     const links = assessors.map((assessLink) => assessLink(lease));
@@ -72,20 +64,17 @@ export function findWorstKnownStatus(statuses: readonly CheckStatus[]): CheckSta
 /** Returns a function that says whether one BIG-IP reaches the pods of a node. */
 function createLinkAssessor(
   bigip: BigIp,
-  leases: readonly Lease[],
-  { site, observed, pings, checks, localNode }: Diagnosis,
+  { pathsByBigip, checks, localNode }: Diagnosis,
 ): (lease: Lease) => CheckStatus {
-  const device = getObservedDevice(observed, bigip.name);
+  const bigipPaths = pathsByBigip.get(bigip.name);
   const bigipChecks = checks.filter(({ subjects }) => subjects.includes(bigip.name));
   const hostStatuses = bigipChecks.filter(isHostCheck).map(({ status }) => status);
   const listHostStatuses = (lease: Lease) =>
     lease.object === localNode?.lease?.object ? hostStatuses : [];
-  if (device === null) return (lease) => findWorstKnownStatus(listHostStatuses(lease));
+  if (bigipPaths === undefined) return (lease) => findWorstKnownStatus(listHostStatuses(lease));
 
-  const traces = groupBy(traceReachability(leases, device, bigip, site), ({ lease }) => lease);
-  const targets = selectProbeTargets(bigip.name, device, observed, site);
-  const classify = createProbeClassifier(targets, pings.get(bigip.name) ?? NO_PINGS);
-  const verdicts = new Map(targets.map((target) => [target.node, classify(target)]));
+  const { verdicts } = bigipPaths;
+  const pathsByNode = groupBy(bigipPaths.paths, ({ lease }) => lease.object);
   const doesAnyPodReply = [...verdicts.values()].some(isReachableVerdict);
   const isReturnPathBroken = bigipChecks.some(
     ({ id, status }) => status === 'fail' && RETURN_PATH_CHECKS.includes(id),
@@ -94,7 +83,7 @@ function createLinkAssessor(
   return (lease) => {
     const verdict = verdicts.get(lease.name) ?? 'untried';
     return findWorstKnownStatus([
-      assessConfiguration(traces.get(lease) ?? []),
+      assessConfiguration(pathsByNode.get(lease.object) ?? []),
       assessTraffic(verdict, doesAnyPodReply, isReturnPathBroken),
       ...listHostStatuses(lease),
     ]);
@@ -102,9 +91,9 @@ function createLinkAssessor(
 }
 
 /** Rates the BIG-IP's routes and tunnel entries for the pod subnets of one node. */
-function assessConfiguration(traces: readonly Reachability[]): CheckStatus {
-  if (traces.length === 0) return 'skip';
-  const failures = traces.filter((trace) => !isReached(trace));
+function assessConfiguration(paths: readonly PodPath[]): CheckStatus {
+  if (paths.length === 0) return 'skip';
+  const failures = paths.filter(({ state }) => state === 'missing');
   if (failures.length === 0) return 'pass';
   // CIS needs a moment to write the ARP entry of a new pod.
   return failures.every(({ missing }) => missing?.isNew) ? 'warn' : 'fail';

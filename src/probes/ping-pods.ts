@@ -1,14 +1,14 @@
 import {
-  createProbeClassifier,
-  isReachableVerdict,
-  selectFollowUpPings,
-} from '../doctor/checks/probe-results.ts';
-import {
   type ProbeTarget,
   selectInitialPings,
   selectPoolsForStatistics,
   selectProbeTargets,
 } from '../doctor/probe-targets.ts';
+import {
+  createProbeClassifier,
+  isReachableVerdict,
+  selectFollowUpPings,
+} from '../doctor/probe-verdicts.ts';
 import type { ProviderSet } from '../engine/providers.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';

@@ -24,7 +24,12 @@ export function checkBigipNodes(plan: Plan, { site, cisVersion, results }: Check
     const message = isMissing
       ? `${name} has no Node object in Kubernetes, so the nodes have no route to its tunnel.`
       : `The Node object for ${name} does not match the site file, so the nodes send its traffic to the wrong destination.`;
-    results.fail('nodes-annotations', { message, subjects: [name], ...fix });
+    results.fail('nodes-annotations', {
+      message,
+      subjects: [name],
+      traffic: { state: 'lost' },
+      ...fix,
+    });
   }
   results.pass('nodes-annotations', "Each BIG-IP's Node object matches its tunnel");
 

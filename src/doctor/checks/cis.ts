@@ -1,24 +1,31 @@
 import type { CisDeployment } from '../../model/cis.ts';
-import { getCisBehavior } from '../../plan/nodes/cis.ts';
-import type { CheckResults } from '../check.ts';
+import { getCisBehavior, listTunnelDeployments } from '../../plan/nodes/cis.ts';
+import type { TunnelBigIp } from '../../site/site.ts';
+import type { CheckContext, CheckResults } from '../check.ts';
+import type { PathAnalysis } from '../path-analysis.ts';
+import { findPathOwner } from '../path-owner.ts';
 
 /**
  * Checks the arguments of Container Ingress Services (CIS) in a site that uses only static routes.
  *
- * @param deployments the CIS Deployments, or the reason why they were not read
  * @param hasPendingBigipChanges true if `apply` must run before CIS stops maintaining its own routes or ARP entries
  */
-export function checkCisArguments(
-  deployments: readonly CisDeployment[] | string,
-  hasPendingBigipChanges: boolean,
-  results: CheckResults,
-): void {
+export function checkCisArguments(hasPendingBigipChanges: boolean, context: CheckContext): void {
+  const { site, cisCalls: deployments, pathsByBigip, results } = context;
   if (typeof deployments === 'string') {
     results.skip('nodes-cis', `Cannot read the CIS arguments: ${deployments}`);
     return;
   }
 
-  for (const deployment of deployments) {
+  const isMaintainedByCis = site.bigips.some((bigip) => {
+    const bigipPaths = pathsByBigip.get(bigip.name);
+    return bigipPaths !== undefined && findPathOwner(bigip, bigipPaths, context) === 'cis';
+  });
+  for (const observedDeployment of deployments) {
+    // Routes of CIS compete only with those of another owner.
+    const deployment = isMaintainedByCis
+      ? { ...observedDeployment, makesRoutes: false }
+      : observedDeployment;
     const { name, tunnel, makesRoutes } = deployment;
     const label = `The CIS Deployment ${formatDeploymentName(deployment)}`;
     const advice = suggestRestart(deployment, hasPendingBigipChanges, results);
@@ -31,6 +38,7 @@ export function checkCisArguments(
     } else if (requiresTunnel(deployment)) {
       results.fail('nodes-cis', {
         message: `${label} runs with --agent=cccl. With that agent and no tunnel, CIS 2.13.1 and later stop updating pools.`,
+        traffic: { state: 'at-risk' },
         ...details,
       });
     }
@@ -42,11 +50,30 @@ export function checkCisArguments(
     }
   }
 
-  checkPoolMemberTypes(deployments, results);
+  checkPoolMemberTypes(deployments, context);
+}
+
+/** Warns if a tunnel's entries work, but no CIS in the cluster would update them. CIS may also run elsewhere. */
+export function checkCisTunnelFlag(
+  { name, cis }: TunnelBigIp,
+  { device: { tunnel }, missingPaths }: PathAnalysis,
+  { cisCalls, results }: CheckContext,
+): void {
+  if (!cis || tunnel === null || missingPaths.length > 0 || typeof cisCalls === 'string') return;
+  if (cisCalls.length === 0 || listTunnelDeployments(tunnel.path, cisCalls).length > 0) return;
+
+  results.warn('nodes-cis', {
+    message: `No CIS Deployment runs with --flannel-name=${tunnel.path}, so nothing in the cluster updates the FDB records and ARP entries on ${name}.`,
+    subjects: [name],
+    advice: `Run CIS with --flannel-name=${tunnel.path}, unless a CIS outside the cluster already does.`,
+  });
 }
 
 /** Warns if no CIS puts pod IPs into pools. A cluster can run a second CIS for NodePort Services on purpose. */
-function checkPoolMemberTypes(deployments: readonly CisDeployment[], results: CheckResults): void {
+function checkPoolMemberTypes(
+  deployments: readonly CisDeployment[],
+  { results, isSiteDerived }: CheckContext,
+): void {
   const nodePortDeployments = deployments.filter(usesNodesAsMembers);
   if (nodePortDeployments.length < deployments.length) {
     const exceptions = nodePortDeployments.map(
@@ -60,6 +87,11 @@ function checkPoolMemberTypes(deployments: readonly CisDeployment[], results: Ch
     return;
   }
 
+  // Without a site file, nobody has asked for routes to pods.
+  if (isSiteDerived && deployments.length > 0) {
+    results.pass('nodes-cis', 'CIS sends traffic to nodes instead of pods, so it needs no routes');
+    return;
+  }
   for (const deployment of nodePortDeployments) {
     results.warn('nodes-cis', {
       message: `The CIS Deployment ${formatDeploymentName(deployment)} runs ${describePoolMemberType(deployment)}. Its pools send traffic to nodes instead of pods. Routes to pods matter only with --pool-member-type=cluster.`,

@@ -1,3 +1,4 @@
+import { overlapsAllocationRange } from '../../flannel/allocation.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
 import { type DecodedSnapshot, hasFlannelKeys, type StoredLease } from '../../flannel/snapshot.ts';
 import {
@@ -20,6 +21,7 @@ import { suggestBackendEdit } from '../../site/snippets.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckDetails, CheckResults, Remediation } from '../check.ts';
+import { reachesEveryNode } from '../pod-paths.ts';
 import {
   createFlanneldRestartFix,
   createNonDisruptiveFix,
@@ -207,8 +209,9 @@ function reportConfigDrift(
   { fields, liveValue }: EtcdChange,
   keys: DecodedSnapshot,
   plan: Plan,
-  { site, observed, results }: CheckContext,
+  context: CheckContext,
 ): void {
+  const { site, observed, results } = context;
   const currentBackend = fields.find(({ field }) => field === 'Backend.Type')?.before;
   const runsOtherBackend = currentBackend !== undefined && currentBackend !== 'vxlan';
   if (keys.config !== null && plan.risks.length > 0 && runsOtherBackend) {
@@ -231,7 +234,9 @@ function reportConfigDrift(
     return;
   }
 
-  results.fail('etcd-config', {
+  results.add('etcd-config', isConfigDriftHarmless(fields, keys, context) ? 'warn' : 'fail', {
+    // A running flanneld does not read the config again.
+    traffic: hasStartedWithWrongVni(keys, observed, site) ? undefined : { state: 'at-risk' },
     message:
       keys.config === null
         ? 'The network config in etcd is invalid, so flanneld cannot start.'
@@ -241,6 +246,31 @@ function reportConfigDrift(
       'If the config in etcd is correct, update the site file instead. Restart any flanneld that started with the wrong config.',
     ...fix,
   });
+}
+
+/**
+ * Returns whether the config in etcd serves every BIG-IP as well as the one in the site file. Static routes work with any backend in
+ * the same network. A tunnel tolerates only another allocation range that excludes the BIG-IP's subnet.
+ */
+function isConfigDriftHarmless(
+  fields: EtcdChange['fields'],
+  { config }: DecodedSnapshot,
+  { site, pathsByBigip }: CheckContext,
+): boolean {
+  const doesEveryPathWork = site.bigips.every(({ name }) => {
+    const bigipPaths = pathsByBigip.get(name);
+    return bigipPaths !== undefined && reachesEveryNode(bigipPaths);
+  });
+  if (config === null || site.bigips.length === 0 || !doesEveryPathWork) return false;
+
+  const tunnelBigips = vxlanBigips(site);
+  const isHarmless = ({ field }: EtcdChange['fields'][number]) =>
+    ['SubnetMin', 'SubnetMax'].includes(field) ||
+    (tunnelBigips.length === 0 && field.startsWith('Backend'));
+  const isInRange = ({ ipv4, ipv6 }: TunnelBigIp) =>
+    (config.ipv4 && overlapsAllocationRange(ipv4.subnet, config.ipv4)) ||
+    (config.ipv6 && ipv6 && overlapsAllocationRange(ipv6.subnet, config.ipv6));
+  return fields.every(isHarmless) && !tunnelBigips.some(isInRange);
 }
 
 function reportLeaseDrift(change: EtcdChange, plan: Plan, results: CheckResults): void {
@@ -277,14 +307,14 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, results: CheckResults)
 function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string): CheckDetails {
   if (action === 'create') {
     const message = `${name} has no flannel lease, so nodes cannot send traffic to it.`;
-    return { message, rule: 'bigip-lease-missing' };
+    return { message, rule: 'bigip-lease-missing', traffic: { state: 'lost' } };
   }
   if (typeof before === 'string') {
     return { message: `flannel cannot parse the lease of ${name}.`, rule: 'value-unreadable' };
   }
   if (fields.every(({ field }) => field === 'expires')) {
     const message = `The lease of ${name} has a TTL and will expire, because no flanneld renews it.`;
-    return { message, rule: 'lease-expires' };
+    return { message, rule: 'lease-expires', traffic: { state: 'at-risk' } };
   }
   return { message: `The lease of ${name} does not match the site file.` };
 }

@@ -188,7 +188,7 @@ function reportPacketLoss(
     isLostRemotely && assumedPortNote
       ? `${assumedPortNote}\nIf the port is correct, continue as follows. ${generalAdvice}`
       : generalAdvice;
-  results.fail('packets', { message, subjects: [name], advice }, cause);
+  results.fail('packets', { message, subjects: [name], advice, traffic: { state: 'lost' } }, cause);
 }
 
 /** Reports each route, packet filter or underlay problem that explains a lost ping. */

@@ -1,8 +1,6 @@
-/** Interprets the pings, monitors and connection statistics of a BIG-IP to decide whether it reaches the pods on each node. */
+/** Reports the results of a BIG-IP's pings, monitors and connection statistics. */
 import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
-import type { Pod } from '../../model/pod.ts';
 import type { BigipPingResults, ObservedState } from '../../model/state.ts';
 import { describeAssumedPort } from '../../plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
@@ -11,104 +9,25 @@ import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckResults } from '../check.ts';
 import { explainForwardDrop } from '../packet-drops.ts';
+import type { BigipPaths } from '../pod-paths.ts';
 import type { ProbeTarget } from '../probe-targets.ts';
+import {
+  EVIDENCE_KINDS,
+  isDoubtUnresolved,
+  isReachableVerdict,
+  type ProbeVerdict,
+} from '../probe-verdicts.ts';
 import { listNodeFacingVlans } from './pools.ts';
-
-/** Lists the kinds of evidence that a BIG-IP reaches a node's pods, from strongest to weakest. */
-const EVIDENCE_KINDS = ['clients', 'monitors', 'pings'] as const;
-
-/**
- * The result of probing one node. `lost` means that its pods are proven unreachable. `silent` means
- * that they did not reply, which a network policy could also cause.
- */
-export type ProbeVerdict = (typeof EVIDENCE_KINDS)[number] | 'lost' | 'silent' | 'untried';
-
-/** Returns whether a verdict proves that the BIG-IP reaches the node's pods. */
-export function isReachableVerdict(verdict: ProbeVerdict): boolean {
-  return EVIDENCE_KINDS.some((kind) => kind === verdict);
-}
-
-/**
- * A placeholder Service name for the flannel interfaces of all nodes. It lets their ping results be
- * compared with each other, like those of the pods of one Service.
- */
-const FLANNEL_DEVICE_SERVICE = "flannel's devices";
-
-/**
- * Returns a function that decides whether a BIG-IP reaches the pods on a node. A network policy may
- * block pings, so an unanswered ping alone proves nothing. It counts as packet loss only if another
- * pod of the same Service replies.
- */
-export function createProbeClassifier(
-  targets: readonly ProbeTarget[],
-  { answers: replies, activeMembers = [] }: BigipPingResults,
-): (target: ProbeTarget) => ProbeVerdict {
-  const listEndpoints = ({ node, pods, flannelDeviceIP: ip }: ProbeTarget): readonly Pod[] =>
-    ip === null ? pods : [...pods, { node, ip, service: FLANNEL_DEVICE_SERVICE }];
-  const hasReplied = ({ ip }: Pod) => replies[ip] === true;
-
-  const repliedEndpoints = targets.flatMap(listEndpoints).filter(hasReplied);
-  const pingableServices = new Set(repliedEndpoints.map(({ service }) => service));
-  if (pingableServices.size > 0 || targets.some(({ hasHealthyMember }) => hasHealthyMember)) {
-    pingableServices.add(FLANNEL_DEVICE_SERVICE);
-  }
-  const membersWithTraffic = new Set(activeMembers);
-
-  return (target) => {
-    if (target.members.some(({ ip }) => membersWithTraffic.has(ip))) return 'clients';
-    if (target.hasHealthyMember) return 'monitors';
-    if (target.pods.some(hasReplied)) return 'pings';
-
-    const unresponsive = listEndpoints(target).filter(({ ip }) => replies[ip] === false);
-    if (unresponsive.some(({ service }) => pingableServices.has(service))) return 'lost';
-    return unresponsive.length > 0 ? 'silent' : 'untried';
-  };
-}
-
-/** Limits how many nodes, and how many Services, the second round of pings covers. */
-const MAX_FOLLOW_UPS = 5;
-
-/**
- * Selects the addresses for a second round of pings, which narrows down why pods did not reply: the
- * affected nodes, their other pods, and pods of the same Services on healthy nodes for comparison.
- */
-export function selectFollowUpPings(
-  targets: readonly ProbeTarget[],
-  pings: BigipPingResults,
-): readonly string[] {
-  const classify = createProbeClassifier(targets, pings);
-  const unresponsive = targets.filter((target) => ['lost', 'silent'].includes(classify(target)));
-  const affectedNodeIPs = unresponsive
-    .slice(0, MAX_FOLLOW_UPS)
-    .flatMap(({ flannelDeviceIP, nextHop, pods }) => [
-      flannelDeviceIP,
-      nextHop,
-      ...pods.map(({ ip }) => ip),
-    ])
-    .filter((ip) => ip !== null);
-
-  const services = new Set(unresponsive.flatMap(({ pods }) => pods).map(({ service }) => service));
-  const comparisonPods = targets
-    .filter(({ hasHealthyMember }) => hasHealthyMember)
-    .flatMap(({ pods }) => pods.filter(({ service }) => services.has(service)));
-  const comparisonIPByService = new Map(comparisonPods.map(({ service, ip }) => [service, ip]));
-  const comparisonIPs = [...comparisonIPByService.values()].slice(0, MAX_FOLLOW_UPS);
-
-  const addresses = new Set([...affectedNodeIPs, ...comparisonIPs]);
-  return [...addresses].filter((ip) => pings.answers[ip] === undefined);
-}
 
 /** Checks that the packet filter of the local node accepts new connections from a BIG-IP to pods. */
 export function checkInboundPacketFilter(
   bigipName: string,
-  device: DeviceState,
-  targets: readonly ProbeTarget[],
-  pings: BigipPingResults,
+  { device, verdicts, pings }: BigipPaths,
   node: HostNode,
   { site, results }: CheckContext,
 ): void {
-  const localTarget = targets.find((target) => target.node === node.lease?.name);
-  if (localTarget && isReachableVerdict(createProbeClassifier(targets, pings)(localTarget))) {
+  const localNodes = node.lease ? [node.lease.name] : [];
+  if (localNodes.some((name) => isReachableVerdict(verdicts.get(name) ?? 'untried'))) {
     results.pass(
       'linux-packet-filter',
       'The firewall allows traffic between pods and BIG-IPs',
@@ -118,7 +37,8 @@ export function checkInboundPacketFilter(
 
   const { drops } = pings;
   // If no rule counted a drop, the filter is suspected only when no other check explains the loss.
-  if (!drops || (!drops.droppedBy?.length && results.findPacketLossCause(bigipName))) return;
+  if (!drops || (!drops.droppedBy?.length && results.findPacketLossCause(bigipName, localNodes)))
+    return;
   if (results.findFailure(['linux-packet-filter'])) return;
 
   const bigip = routedBigips(site).find(({ name }) => name === bigipName);
@@ -133,35 +53,43 @@ export function checkInboundPacketFilter(
 /** Reports whether a BIG-IP reaches the pods on each node, based on its client traffic, monitors and pings. */
 export function checkBigipToPods(
   bigipName: string,
-  targets: readonly ProbeTarget[],
-  pings: BigipPingResults,
+  { targets, verdicts, pings }: BigipPaths,
   { site, observed, results }: CheckContext,
 ): void {
-  const targetsByVerdict = groupBy(targets, createProbeClassifier(targets, pings));
+  const targetsByVerdict = groupBy(targets, ({ node }) => verdicts.get(node) ?? 'untried');
   const lost = targetsByVerdict.get('lost') ?? [];
   const silent = targetsByVerdict.get('silent') ?? [];
   const untested = targetsByVerdict.get('untried') ?? [];
-  const reachableCount = targets.length - lost.length - silent.length - untested.length;
+  const reachable = EVIDENCE_KINDS.flatMap((kind) => targetsByVerdict.get(kind) ?? []);
 
   const subjects = [bigipName];
-  const cause = results.findPacketLossCause(bigipName);
+  const reportLoss = (unreachable: readonly ProbeTarget[], message: string, advice: string) => {
+    const traffic = { state: 'lost', nodes: listNodeNames(unreachable) } as const;
+    const cause = results.findPacketLossCause(bigipName, traffic.nodes);
+    results.fail('bigip-to-pods', { message, subjects, advice, traffic }, cause);
+  };
   if (lost.length > 0) {
     const message = `${bigipName} gets no reply from any pod on ${formatNodeNames(lost)}.`;
-    const advice = suggestPartialLossFix(lost, pings);
-    results.fail('bigip-to-pods', { message, subjects, advice }, cause);
-  } else if (reachableCount > 0) {
-    const message = `${bigipName}: pods reachable on ${reachableCount}/${pluralize(targets.length, 'node')} ${summarizeEvidence(targetsByVerdict)}`;
-    results.pass('bigip-to-pods', message, bigipName);
+    reportLoss(lost, message, suggestPartialLossFix(lost, pings));
+  } else if (reachable.length > 0) {
+    const message = `${bigipName}: pods reachable on ${reachable.length}/${pluralize(targets.length, 'node')} ${summarizeEvidence(targetsByVerdict)}`;
+    const traffic = { state: 'verified', nodes: listNodeNames(reachable) } as const;
+    results.add('bigip-to-pods', 'pass', { message, subjects, traffic });
   } else if (silent.length > 0) {
     const { message, advice } = describeTotalLoss(bigipName, silent, pings, site);
-    const fullAdvice = prependAssumedPort(advice, bigipName, site, observed);
-    results.fail('bigip-to-pods', { subjects, message, advice: fullAdvice }, cause);
+    reportLoss(silent, message, prependAssumedPort(advice, bigipName, site, observed));
   }
 
-  if (silent.length > 0 && reachableCount + lost.length > 0) {
+  if (silent.length > 0 && reachable.length + lost.length > 0) {
     reportInconclusivePings(bigipName, silent, results);
   }
   if (untested.length > 0) reportUntestedNodes(bigipName, untested, pings, results);
+
+  const unconfirmed = reachable.filter((target) => isDoubtUnresolved(target, pings.answers));
+  if (unconfirmed.length > 0) {
+    const message = `Pool members on ${formatNodeNames(unconfirmed)} are up, but do not reply to pings from ${bigipName}. Either pings are blocked, or the path broke in the last 16 seconds and the monitors have not noticed yet`;
+    results.skip('bigip-to-pods', message, undefined, bigipName);
+  }
 }
 
 /** Puts a note about an assumed VXLAN port before the advice, because a wrong port is the first thing to rule out. */
@@ -190,7 +118,13 @@ function reportInconclusivePings(
   const returnPathFailure = results.findFailure(['bigip-way-back'], bigipName);
   const policyNote = '. The result is inconclusive, because a network policy may block pings';
   const message = `Pods on ${formatNodeNames(silent)} do not reply to pings from ${bigipName}${returnPathFailure ? '' : policyNote}`;
-  results.skip('bigip-to-pods', message, returnPathFailure, bigipName);
+  const traffic = { state: 'unverified', nodes: listNodeNames(silent) } as const;
+  results.add('bigip-to-pods', 'skip', {
+    message,
+    subjects: [bigipName],
+    traffic,
+    because: returnPathFailure,
+  });
 }
 
 function reportUntestedNodes(
@@ -209,7 +143,8 @@ function reportUntestedNodes(
   const summary = `Cannot verify that ${bigipName} reaches pods on ${formatNodeNames(untested)}`;
   const message =
     failure === null ? `${summary}. ${explanation}. ${hint}` : `${summary}: ${failure}`;
-  results.skip('bigip-to-pods', message, undefined, bigipName);
+  const traffic = { state: 'unverified', nodes: listNodeNames(untested) } as const;
+  results.add('bigip-to-pods', 'skip', { message, subjects: [bigipName], traffic });
 }
 
 /**
@@ -292,5 +227,9 @@ function describeTotalLoss(
 }
 
 function formatNodeNames(targets: readonly ProbeTarget[]): string {
-  return truncatedList(targets.map(({ node }) => node));
+  return truncatedList(listNodeNames(targets));
+}
+
+function listNodeNames(targets: readonly ProbeTarget[]): string[] {
+  return targets.map(({ node }) => node);
 }

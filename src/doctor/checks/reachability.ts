@@ -1,18 +1,29 @@
-import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
+/** Reports the nodes that a BIG-IP does not reach, and sends the fix to whoever maintains the path. */
+import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
-import type { ResourceKind } from '../../model/bigip/kinds.ts';
-import type { Plan } from '../../model/change.ts';
 import { findByFamily } from '../../net/address.ts';
-import { isReached, type Reachability, traceReachability } from '../../plan/bigip/reachability.ts';
-import { formatRouteWithNextHop } from '../../plan/bigip/wider-routes.ts';
+import { isReached } from '../../plan/bigip/reachability.ts';
 import { recommendCisRestart } from '../../plan/nodes/cis.ts';
 import type { BigIp } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContextWithLeases, CheckDetails, CheckId } from '../check.ts';
+import type { CheckContext, CheckContextWithLeases, CheckDetails, CheckId } from '../check.ts';
+import { suggestOwnerFix } from '../owner-fixes.ts';
+import type { PathAnalysis } from '../path-analysis.ts';
+import {
+  formatPathDestinations,
+  leadsToRunningNode,
+  listPathNodes,
+  type PodPath,
+} from '../pod-paths.ts';
+import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
+import { CHECK_ID_BY_RESOURCE_KIND, listDrift } from './drift.ts';
+
+const RUN_WATCH_ADVICE =
+  'Run `flannel-bigip watch` as a service to update the ARP entries automatically. A node gets a new VTEP MAC at each reboot.';
 
 /**
  * A failure of these checks explains missing entries on a BIG-IP. CIS derives FDB records and ARP
@@ -26,96 +37,124 @@ const MISSING_ENTRY_CAUSES = [
   'nodes-cis',
 ] as const;
 
-/** Maps each kind of BIG-IP object to the check that reports its drift. Null selects the default check of the BIG-IP's mode. */
-export const CHECK_ID_BY_RESOURCE_KIND: Readonly<Record<ResourceKind, CheckId | null>> = {
-  db: null,
-  profile: null,
-  tunnel: null,
-  'route-domain-vlan': 'bigip-self-ip',
-  'self-ip': 'bigip-self-ip',
-  fdb: 'bigip-fdb',
-  'fdb-record': 'bigip-fdb',
-  'arp-entry': 'bigip-arp',
-  route: 'bigip-routes',
-  folder: 'bigip-routes',
-  'saved-config': null,
-};
-
 /**
- * Simulates a packet from the BIG-IP to each node, and reports the nodes that it would not reach. A
- * check that has already failed for this BIG-IP is not reported again.
+ * Reports the paths that lose packets, with one result for each kind of object that is missing.
+ *
+ * @param explainedPaths the missing paths that another failure has already reported
  */
 export function checkNodeReachability(
-  bigip: BigIp,
-  device: DeviceState,
-  plan: Plan,
+  analysis: PathAnalysis,
+  explainedPaths: ReadonlySet<PodPath>,
   context: CheckContextWithLeases,
 ): void {
+  const { bigip, paths, missingPaths, restoredByApply } = analysis;
   const { site, leases, results } = context;
   const { name } = bigip;
-  const cause =
-    results.findFailure(MISSING_ENTRY_CAUSES) ??
-    results.findFailure(['bigip-tunnel', 'bigip-self-ip'], name);
 
-  // A node without a readable lease is excluded, because flanneld has not started on it.
-  const nodes = filterPodLeases(leases, site).filter(
-    (lease) => isNodeLease(lease) && isReadableLease(lease),
+  const tracedLeases = new Set(paths.map(({ lease }) => lease));
+  const nodesInOtherFamily = filterPodLeases(leases, site).filter(
+    (lease) =>
+      leadsToRunningNode({ lease }) && lease.subnets.length > 0 && !tracedLeases.has(lease),
   );
-  const traces = traceReachability(nodes, device, bigip, site);
-  const tracedNodes = new Set(traces.map(({ lease }) => lease));
-  const nodesInOtherFamily = nodes.filter((lease) => !tracedNodes.has(lease));
   if (nodesInOtherFamily.length > 0) {
-    results.fail('bigip-routes', describeMissingFamily(name, nodesInOtherFamily), cause);
+    results.fail('bigip-routes', describeMissingFamily(name, nodesInOtherFamily));
   }
 
-  reportWiderRoutes(name, traces, plan, context);
-
-  const leftoverWarning = plan.findings.find(({ rule }) => rule === 'other-mode-left');
-  const failedTraces = traces.filter((trace) => !isReached(trace));
-  for (const [kind, failures] of groupBy(
-    failedTraces,
-    ({ missing }) => missing?.target ?? 'route',
-  )) {
-    const id = CHECK_ID_BY_RESOURCE_KIND[kind as ResourceKind] ?? 'bigip-routes';
-    if (results.findFailure([id], name)) continue;
-
-    const nodeNames = truncatedList([...new Set(failures.map(({ lease }) => lease.name))]);
-    const scope = failures.every(({ reaches }) => reaches === 'some')
-      ? 'some pods on'
-      : 'the pods on';
-    const fix = leftoverWarning
-      ? { advice: leftoverWarning.fix?.toString() }
-      : suggestCisFix(id, bigip, device, context);
-    const [example, ...otherObjects] = new Set(failures.map(({ missing }) => missing?.text));
-    const missingObjects =
-      otherObjects.length > 0 ? `several objects, for example ${example}` : example;
-    const details = {
-      message: `${name} cannot reach ${scope} ${nodeNames}, because it is missing ${missingObjects}.`,
-      subjects: [name],
-      ...fix,
-    };
-    if (failures.every(({ missing }) => missing?.isNew)) results.warn(id, details);
-    else results.fail(id, details, cause);
+  const unreportedPaths = missingPaths.filter((path) => !explainedPaths.has(path));
+  for (const [id, checkPaths] of groupBy(unreportedPaths, selectCheckForPath)) {
+    for (const [isRestored, lostPaths] of groupBy(checkPaths, (path) =>
+      restoredByApply.has(path),
+    )) {
+      const details = {
+        ...describeLoss(name, lostPaths),
+        ...suggestFix(id, lostPaths, isRestored, analysis, context),
+      };
+      if (!isRestored && lostPaths.every(({ missing }) => missing?.isNew)) {
+        results.warn(id, { ...details, traffic: undefined });
+      } else {
+        results.fail(id, details, isRestored ? undefined : findCause(bigip, context));
+      }
+    }
   }
+  reportUnexplainedTunnelPaths(analysis, context);
 }
 
-/** Names the wider routes that carry traffic to pods, except those about which the plan already warns. */
-function reportWiderRoutes(
-  bigipName: string,
-  traces: readonly Reachability[],
-  { findings }: Plan,
-  { results }: CheckContextWithLeases,
-): void {
-  const reportedPaths = new Set(
-    findings.filter(({ rule }) => rule === 'wider-route').map(({ object }) => object),
+function selectCheckForPath({ missing }: PodPath): CheckId {
+  return CHECK_ID_BY_RESOURCE_KIND[missing?.target ?? 'route'] ?? 'bigip-routes';
+}
+
+/** Finds the failure because of which the entries of a tunnel were not written. Static routes depend on none of these. */
+function findCause({ name, mode }: BigIp, { results }: CheckContext): CheckId | undefined {
+  if (mode !== 'vxlan') return undefined;
+  const tunnelFailure = results.findPacketLossCause(name, [], ['bigip-tunnel', 'bigip-self-ip']);
+  return results.findFailure(MISSING_ENTRY_CAUSES) ?? tunnelFailure;
+}
+
+function describeLoss(bigipName: string, lostPaths: readonly PodPath[]): CheckDetails {
+  const scope = lostPaths.every(({ reaches }) => reaches === 'some')
+    ? 'some pods on'
+    : 'the pods on';
+  return {
+    message: `${bigipName} cannot reach ${scope} ${formatPathDestinations(lostPaths)}, because it is missing ${describeMissingObjects(lostPaths)}.`,
+    subjects: [bigipName],
+    traffic: { state: 'lost', nodes: listPathNodes(lostPaths) },
+  };
+}
+
+function describeMissingObjects(paths: readonly PodPath[]): string {
+  const [example = '', ...otherObjects] = new Set(paths.map(({ missing }) => missing?.text));
+  if (otherObjects.length === 0) return example;
+  const haveNoRoute = paths.every(
+    ({ missing, viaObjects }) => missing?.target === 'route' && viaObjects.length === 0,
   );
-  for (const [route, routeTraces] of groupBy(traces, ({ widerRoute }) => widerRoute)) {
-    if (route === undefined || reportedPaths.has(route.path)) continue;
-    const nodeNames = truncatedList([...new Set(routeTraces.map(({ lease }) => lease.name))]);
-    results.warn('bigip-routes', {
-      rule: 'wider-route',
-      message: `${bigipName} reaches the pods on ${nodeNames} through the existing route ${formatRouteWithNextHop(route)}, which flannel-bigip does not manage.`,
-      subjects: [bigipName],
+  return haveNoRoute ? 'routes to these subnets' : `several objects, for example ${example}`;
+}
+
+function suggestFix(
+  id: CheckId,
+  lostPaths: readonly PodPath[],
+  isRestoredByApply: boolean,
+  analysis: PathAnalysis,
+  context: CheckContextWithLeases,
+): Partial<CheckDetails> {
+  const { bigip, device, plan, owner } = analysis;
+  if (bigip.mode === 'static-routes' && owner !== 'flannel-bigip') {
+    return suggestOwnerFix(owner, bigip, lostPaths, analysis, context);
+  }
+
+  if (isRestoredByApply) {
+    const usedObjects = new Set(lostPaths.flatMap(({ viaObjects }) => viaObjects));
+    const update = listDrift(plan).find(
+      ({ action, target, object }) =>
+        action === 'update' &&
+        CHECK_ID_BY_RESOURCE_KIND[target] === id &&
+        (usedObjects.has(object) || target === 'fdb-record'),
+    );
+    return {
+      ...(update && formatExpectedAndFound(update.fields)),
+      advice: id === 'bigip-arp' && update ? RUN_WATCH_ADVICE : undefined,
+      ...suggestApply(plan, context.results),
+    };
+  }
+
+  const leftoverWarning = plan.findings.find(({ rule }) => rule === 'other-mode-left');
+  return leftoverWarning
+    ? { advice: leftoverWarning.fix?.toString() }
+    : suggestCisFix(id, bigip, device, context);
+}
+
+/** Warns about pods that are shown to be reachable through the tunnel, although an FDB record or ARP entry seems to be missing. */
+function reportUnexplainedTunnelPaths(
+  { bigip: { name }, paths }: PathAnalysis,
+  { results }: CheckContext,
+): void {
+  const unexplainedPaths = paths.filter(
+    (path) => path.state === 'verified' && path.usesTunnel && !isReached(path),
+  );
+  for (const [id, checkPaths] of groupBy(unexplainedPaths, selectCheckForPath)) {
+    results.warn(id, {
+      message: `${name} reaches the pods on ${formatPathDestinations(checkPaths)}, although it is missing ${describeMissingObjects(checkPaths)}. It may have learned that entry from traffic.`,
+      subjects: [name],
     });
   }
 }
@@ -127,6 +166,7 @@ function describeMissingFamily(bigipName: string, nodes: readonly Lease[]): Chec
   return {
     message: `${bigipName} cannot reach the pods on ${nodeNames}. The pods use ${family}, but the site file has no ${family} address for ${bigipName}.`,
     subjects: [bigipName],
+    traffic: { state: 'lost', nodes: nodes.map(({ name }) => name) },
     advice: `Add the BIG-IP's ${family} self IP in the node network to the site file.`,
   };
 }

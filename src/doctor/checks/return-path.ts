@@ -10,6 +10,7 @@ import { assessReturnPath, type ReturnPathFailure } from '../../plan/nodes/ovn-r
 import type { CheckContext } from '../check.ts';
 
 const CHECK_ID = 'bigip-way-back';
+const LOST = { state: 'lost' } as const;
 
 /** Checks that replies from pods return to each BIG-IP in an OVN-Kubernetes cluster. */
 export function checkReturnPath(context: CheckContext): void {
@@ -57,11 +58,11 @@ function reportFailure(failure: ReturnPathFailure, context: CheckContext): void 
   if (severity === 'error') {
     const otherCause =
       isUnverified && bigipNames.map((name) => results.findPacketLossCause(name)).find(Boolean);
-    results.fail(CHECK_ID, details, otherCause);
+    results.fail(CHECK_ID, { ...details, traffic: isUnverified ? undefined : LOST }, otherCause);
   } else if (isUnverified) {
     results.skip(CHECK_ID, message, undefined, ...bigipNames);
   } else if (bigipNames.some((name) => isConfirmedByPings(failure, name, context))) {
-    results.fail(CHECK_ID, details);
+    results.fail(CHECK_ID, { ...details, traffic: LOST });
   } else {
     results.warn(CHECK_ID, details);
   }

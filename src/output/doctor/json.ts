@@ -1,11 +1,17 @@
 import { type Check, isHealthy } from '../../doctor/check.ts';
+import { reachVerdict } from '../../doctor/verdict.ts';
 
 /** Builds the output of `doctor -o json`. */
 export function doctorReportToJson(
   checks: readonly Check[],
   nextStep?: string,
 ): Record<string, unknown> {
-  return { ok: isHealthy(checks), nextStep, checks: checks.map(checkToJson) };
+  return {
+    ok: isHealthy(checks),
+    verdict: reachVerdict(checks),
+    nextStep,
+    checks: checks.map(checkToJson),
+  };
 }
 
 /** Converts the result of a `doctor` check to its released JSON form. */

@@ -3,7 +3,7 @@ import type { PacketCounters, PingResult } from '../../model/host.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapLine } from '../terminal/width.ts';
 import { checkToJson } from './json.ts';
-import { formatDoctorReport } from './text.ts';
+import { formatChecks } from './text.ts';
 
 /** The results of all pings to one destination. */
 export interface PingedAddress {
@@ -40,7 +40,7 @@ export function formatPingReport(
   });
 
   const causes = findCausesOfLoss(destinations, checks);
-  if (causes.length > 0) sections.push(formatDoctorReport(causes, style));
+  if (causes.length > 0) sections.push(formatChecks(causes, style));
   return sections.join('\n\n');
 }
 

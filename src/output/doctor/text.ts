@@ -7,6 +7,7 @@ import {
 } from '../../doctor/check.ts';
 import { describeImpact, introduceCommands } from '../../doctor/remediation.ts';
 import { groupChecksForDisplay } from '../../doctor/sections.ts';
+import { reachVerdict } from '../../doctor/verdict.ts';
 import { isVerbatimLine } from '../../model/advice.ts';
 import type { BigIp } from '../../site/site.ts';
 import { pluralize, withoutFullStop } from '../../util/wording.ts';
@@ -22,11 +23,27 @@ const STATUS_MARKERS: Record<CheckStatus, readonly [unicode: string, ascii: stri
   skip: ['–', '-   '],
 };
 
-/**
- * Formats the text output of `doctor`: a line for each check, details of the first failure, and a
- * summary. If no check failed, the details cover the warnings that have a fix.
- */
+/** Formats the text output of `doctor`: the checks, and the verdict on the last line. */
 export function formatDoctorReport(
+  checks: readonly Check[],
+  style: Style,
+  bigips: readonly BigIp[] = [],
+  nextStep?: string,
+): string {
+  const { colour } = style;
+  const { traffic, message } = reachVerdict(checks);
+  const paint = { verified: colour.green, lost: colour.red, 'not-verified': colour.yellow }[
+    traffic
+  ];
+  const verdictLine = paint(wrapLine(escapeUnprintable(message), style, 2));
+  return `${formatChecks(checks, style, bigips, nextStep)}\n${verdictLine}`;
+}
+
+/**
+ * Formats a line for each check, details of the first failure, and a summary. If no check failed, the
+ * details cover the warnings that have a fix.
+ */
+export function formatChecks(
   allChecks: readonly Check[],
   style: Style,
   bigips: readonly BigIp[] = [],

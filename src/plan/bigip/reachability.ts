@@ -56,6 +56,8 @@ export interface Reachability {
   readonly podsWithArpEntry?: number;
   /** The wider route that carries the subnet's traffic, according to the monitors. Absent if there is none. */
   readonly widerRoute?: Named<StaticRoute>;
+  /** True if the packets enter the site's VXLAN tunnel. */
+  readonly usesTunnel?: true;
   /** The routing protocols that carry the subnet's traffic, according to the monitors. Absent if the path is static. */
   readonly routingProtocols?: readonly string[];
 }
@@ -221,6 +223,10 @@ class PacketTracer {
     if (tunnel === null || interfacePath !== tunnel.path) {
       return unreachable('route', `a route to ${formatSubnet(subnet)}`, viaObjects);
     }
+    return { ...this.tracePodEntries(lease, subnet, viaObjects), usesTunnel: true };
+  }
+
+  private tracePodEntries(lease: Lease, subnet: Subnet, viaObjects: readonly string[]): Trace {
     const mac = typeof lease.value === 'string' ? null : lease.value.vtepMAC;
     if (mac === null) return unreachable('arp-entry', `the VTEP MAC of ${lease.name}`, viaObjects);
     const tunnelTrace = this.traceThroughTunnel(mac, lease, viaObjects);
@@ -271,10 +277,11 @@ class PacketTracer {
     const vlan = link.kind === 'self-ip' ? link.object.vlan : link.object.interface;
     if (this.device.tunnel !== null && vlan === this.device.tunnel.path) {
       const entry = this.#arpEntryByAddress.get(nextHop);
-      if (entry)
-        return this.traceThroughTunnel(entry.macAddress, lease, [...viaObjects, entry.path]);
       const text = `an ARP entry for ${nextHop}, the next hop of ${route.path}`;
-      return unreachable('arp-entry', text, viaObjects);
+      const trace = entry
+        ? this.traceThroughTunnel(entry.macAddress, lease, [...viaObjects, entry.path])
+        : unreachable('arp-entry', text, viaObjects);
+      return { ...trace, usesTunnel: true };
     }
 
     // For a pod with hostNetwork, CIS writes an ARP entry that maps the node's own address to its VTEP MAC.

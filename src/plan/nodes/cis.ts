@@ -58,6 +58,14 @@ export interface KnownCis {
   readonly cisCalls: readonly CisDeployment[] | string;
 }
 
+/** Lists the CIS Deployments whose `--flannel-name` is the tunnel with this full path. */
+export function listTunnelDeployments(
+  tunnel: string,
+  deployments: readonly CisDeployment[],
+): readonly CisDeployment[] {
+  return deployments.filter((cis) => cis.tunnel?.replace(/^(?!\/)/, '/Common/') === tunnel);
+}
+
 /**
  * Recommends restarting the CIS that manages a tunnel, so that it recomputes its FDB records and ARP entries. A
  * running CIS recomputes them only when pods start or stop, not when an annotation changes, and it restores entries
@@ -67,9 +75,7 @@ export interface KnownCis {
  */
 export function recommendCisRestart(tunnel: string, { cisVersion, cisCalls }: KnownCis) {
   const deployments = typeof cisCalls === 'string' ? [] : cisCalls;
-  const tunnelDeployments = deployments.filter(
-    (cis) => cis.tunnel?.replace(/^(?!\/)/, '/Common/') === tunnel,
-  );
+  const tunnelDeployments = listTunnelDeployments(tunnel, deployments);
   const [first] = tunnelDeployments;
   if (first === undefined) {
     const notFoundAdvice = `Run CIS with --flannel-name=${tunnel}. This BIG-IP needs that flag, but no CIS Deployment has it. To list the CIS Deployments, run:\n  ${FIND_CIS_COMMAND}`;

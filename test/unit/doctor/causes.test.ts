@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { CheckResults, findFirstFailure } from '../../../src/doctor/check.ts';
 import { checkPoolMonitors } from '../../../src/doctor/checks/pools.ts';
 import { checkBigipToPods } from '../../../src/doctor/checks/probe-results.ts';
-import { selectProbeTargets } from '../../../src/doctor/probe-targets.ts';
+import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
+import { assessPodPaths, type BigipPaths } from '../../../src/doctor/pod-paths.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { BigipPingResults } from '../../../src/model/state.ts';
 import { BIGIP, buildSite } from '../snapshots.ts';
@@ -15,7 +16,9 @@ const STALE_FDB = [
 
 it('names stale annotations instead of a CIS restart when the site has no kubeconfig', () => {
   const bigip = read(device({ fdb: STALE_FDB }));
-  const failure = findFirstFailure(diagnoseSite({ bigip, nodes: NOT_READ, host: NOT_READ }).checks);
+  const failure = findFirstFailure(
+    diagnoseSite({ bigip, nodes: NOT_READ, host: NOT_READ, silent: ['10.244.12.2'] }).checks,
+  );
   expect(failure?.id).toBe('bigip-fdb');
   expect(failure?.advice).toMatch(/annotations.*kubernetes\.kubeconfig/);
   expect(JSON.stringify(failure)).not.toMatch(/restart/i);
@@ -23,10 +26,18 @@ it('names stale annotations instead of a CIS restart when the site has no kubeco
 
 it('advises a CIS restart when the annotations are known to be correct', () => {
   const bigip = read(device({ fdb: STALE_FDB }));
-  expect(findFirstFailure(diagnoseSite({ bigip, host: NOT_READ }).checks)?.advice).toContain(
-    'Restart CIS',
-  );
+  expect(
+    findFirstFailure(diagnoseSite({ bigip, host: NOT_READ, silent: ['10.244.12.2'] }).checks)
+      ?.advice,
+  ).toContain('Restart CIS');
 });
+
+function assessPaths({ site, observed }: Diagnosis, pings: BigipPingResults) {
+  const input = { site, observed, pings: new Map([['bigip-1', pings]]) };
+  return assessPodPaths(input, getObservedLeases(observed, site) ?? []).get(
+    'bigip-1',
+  ) as BigipPaths;
+}
 
 /** Runs the ping and pool checks after a failed return path check. Each node has its own pool, and all pool members are down. */
 function checkTraffic(pings: Partial<BigipPingResults>) {
@@ -41,12 +52,7 @@ function checkTraffic(pings: Partial<BigipPingResults>) {
   list.fail('bigip-way-back', { message: 'missing', subjects: ['bigip-1'] });
 
   const results = { answers: {}, drops: null, failure: null, ...pings };
-  checkBigipToPods(
-    'bigip-1',
-    selectProbeTargets('bigip-1', state, observed, site),
-    results,
-    shared,
-  );
+  checkBigipToPods('bigip-1', assessPaths(diagnosis, results), shared);
   checkPoolMonitors('bigip-1', state, shared);
   return list.checks.filter(
     ({ id, status }) => ['bigip-pools', 'bigip-to-pods'].includes(id) && status !== 'pass',
@@ -84,8 +90,11 @@ it.each([
   const list = new CheckResults((words) => words);
   const pings = { answers: { '10.244.11.2': false }, drops: null, failure: null };
 
-  const targets = selectProbeTargets('bigip-1', state, diagnosis.observed, site);
-  checkBigipToPods('bigip-1', targets, pings, { ...diagnosis, results: list, leases: null });
+  checkBigipToPods('bigip-1', assessPaths(diagnosis, pings), {
+    ...diagnosis,
+    results: list,
+    leases: null,
+  });
 
   expect(findFirstFailure(list.checks)?.advice?.includes('assumed')).toBe(isAssumed);
 });

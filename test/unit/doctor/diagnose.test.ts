@@ -14,6 +14,7 @@ import {
   reservation,
 } from '../snapshots.ts';
 import {
+  ALL_ADDRESSES,
   BIGIP_MAC,
   device,
   diagnoseSite,
@@ -708,7 +709,9 @@ describe("the BIG-IP's tunnel and FDB", () => {
       ['bigip-tunnel'],
     ],
   ])('%s', (_what, parts, failedIds) => {
-    expect(listProblemIds({ bigip: read(device(parts)) }).failed).toEqual(failedIds);
+    expect(listProblemIds({ bigip: read(device(parts)), silent: ALL_ADDRESSES }).failed).toEqual(
+      failedIds,
+    );
   });
 
   it('suggests apply for missing FDB records without CIS', () => {
@@ -717,6 +720,7 @@ describe("the BIG-IP's tunnel and FDB", () => {
       bigip: read(device({ fdb: [], arp: [] })),
       nodes: NOT_READ,
       site,
+      silent: ALL_ADDRESSES,
     });
     expect(findFirstFailure(checks)).toMatchObject({
       id: 'bigip-fdb',

@@ -149,6 +149,9 @@ export function healthySlices(): ObservedState['serviceSlices'] {
   return [{ service: 'shop/web', ports: ['http'], ready, notReady: [] }];
 }
 
+/** The addresses that no longer reply once the BIG-IP has lost its path to both nodes. Its monitors notice that only later. */
+export const ALL_ADDRESSES = [11, 12].flatMap((n) => [`10.244.${n}.0`, `10.244.${n}.2`]);
+
 /** The parts of the healthy site that a test can override. The BIG-IP is always named bigip-1. */
 export interface Parts {
   readonly keys?: DecodedSnapshot;
@@ -184,9 +187,7 @@ export function diagnoseSite(parts: Parts = {}) {
   const observedBigip: ReadResult<ObservedBigip> =
     bigip.state === 'read' ? read({ device: bigip.value, unsaved: null }) : bigip;
   const answers = Object.fromEntries(
-    [11, 12]
-      .flatMap((n) => [`10.244.${n}.0`, `10.244.${n}.2`])
-      .map((address) => [address, !parts.silent?.includes(address)]),
+    ALL_ADDRESSES.map((address) => [address, !parts.silent?.includes(address)]),
   );
   const observations: Observations = {
     site,

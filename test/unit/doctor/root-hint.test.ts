@@ -27,7 +27,7 @@ it.each([
   (_, skipped, ending) => {
     const summary = formatDoctorReport([ON_NODE, ...skipped], PLAIN)
       .split('\n')
-      .at(-1);
+      .at(-2);
     expect(summary).toBe(`0 failures, 0 warnings, 1 passed, ${ending}`);
   },
 );

@@ -1,13 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../src/doctor/check.ts';
 import { listNodeFacingVlans } from '../../../src/doctor/checks/pools.ts';
-import { selectFollowUpPings } from '../../../src/doctor/checks/probe-results.ts';
 import { selectInitialPings, selectProbeTargets } from '../../../src/doctor/probe-targets.ts';
+import { selectFollowUpPings } from '../../../src/doctor/probe-verdicts.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { routedBigips } from '../../../src/site/site.ts';
 import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { BIGIP, buildSite, buildSnapshot, NETWORK, node } from '../snapshots.ts';
 import {
+  ALL_ADDRESSES,
   diagnoseSite,
   host,
   idsOf,
@@ -145,6 +146,7 @@ describe('a BIG-IP with static routes', () => {
       ...parts,
       keys: buildSnapshot({ leases: LEASES.slice(0, 1) }),
       bigip,
+      silent: ALL_ADDRESSES,
     });
     expect(findFirstFailure(checks)?.remediation?.interrupts).toContain(
       'would lose its route to 10.244.12.0/24',
@@ -161,6 +163,7 @@ describe('a BIG-IP with static routes', () => {
     const { checks } = diagnoseSite({
       ...parts,
       bigip: read({ ...UNCONFIGURED_DEVICE, peers, folders: [folder] }),
+      silent: ALL_ADDRESSES,
     });
     expect(findFirstFailure(checks)).toMatchObject({ rule: 'folder-synchronised' });
     expect(checks.filter(({ remediation }) => remediation !== undefined)).toEqual([]);
@@ -293,7 +296,9 @@ describe('a BIG-IP with routes through its tunnel', () => {
   it("recommends watch if a next hop's ARP entry has an old MAC", () => {
     const site = buildSite({ bigips: [{ ...BIGIP, podRoutes: true }] });
     const bigip = read(unit([macOf(11), macOf(99)], null));
-    expect(findFirstFailure(diagnoseSite({ ...alone, site, bigip }).checks)).toMatchObject({
+    expect(
+      findFirstFailure(diagnoseSite({ ...alone, site, bigip, silent: ALL_ADDRESSES }).checks),
+    ).toMatchObject({
       id: 'bigip-arp',
       remediation: { commands: ['flannel-bigip apply'] },
       advice: expect.stringContaining('Run `flannel-bigip watch` as a service'),
@@ -302,7 +307,12 @@ describe('a BIG-IP with routes through its tunnel', () => {
 
   it('reports the missing FDB records of CIS as the cause of missing routes', () => {
     const site = buildSite({ bigips: [{ ...BIGIP, podRoutes: true }] });
-    const { checks } = diagnoseSite({ ...alone, site, bigip: read({ ...unit([]), fdb: [] }) });
+    const { checks } = diagnoseSite({
+      ...alone,
+      site,
+      silent: ALL_ADDRESSES,
+      bigip: read({ ...unit([]), fdb: [] }),
+    });
     expect(idsOf(checks, 'fail')).toEqual(['bigip-fdb']);
     expect(idsOf(checks, 'warn')).toEqual(['bigip-routes']);
   });

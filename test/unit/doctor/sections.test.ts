@@ -125,5 +125,5 @@ it('counts a check that was skipped after a failure as not checked, without the 
     { id: 'linux-node', status: 'fail', message: 'No lease.', subjects: [] },
     { id: 'packets', status: 'skip', message: 'Not checked', subjects: [], because: 'linux-node' },
   ];
-  expect(formatDoctorReport(checks, PLAIN)).toMatch(/ 0 passed, 1 not checked$/);
+  expect(formatDoctorReport(checks, PLAIN)).toMatch(/ 0 passed, 1 not checked$/m);
 });

@@ -10,6 +10,7 @@ import {
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
 import { describeImpact, introduceCommands } from '../../../doctor/remediation.ts';
 import { listDisplaySections } from '../../../doctor/sections.ts';
+import { reachVerdict, type Verdict } from '../../../doctor/verdict.ts';
 import { isVerbatimLine } from '../../../model/advice.ts';
 import { pluralize } from '../../../util/wording.ts';
 import { htmlElement, Markup, plainElement } from './element.ts';
@@ -38,7 +39,7 @@ export function renderDoctorPage(fullDiagnosis: Diagnosis): string {
     { title },
     plainElement('h1', title),
     renderNote(`Checked at ${takenAt}${describeHost(diagnosis)}`),
-    renderSummary(checks),
+    renderSummary(checks, reachVerdict(diagnosis.checks)),
     firstFailure ? renderFirstFailure(firstFailure) : null,
     nextStep === undefined ? null : renderNextStep(nextStep),
     renderSiteSection(diagnosis),
@@ -91,7 +92,7 @@ function describeHost({ observed: { host }, localNode }: Diagnosis): string {
   return ` on ${host.value.hostname}${address}`;
 }
 
-function renderSummary(checks: readonly Check[]): Markup {
+function renderSummary(checks: readonly Check[], { traffic, message }: Verdict): Markup {
   const count = (status: CheckStatus) => checks.filter((check) => check.status === status).length;
   const failureCount = count('fail');
   const summary = [
@@ -100,7 +101,11 @@ function renderSummary(checks: readonly Check[]): Markup {
     `${count('pass')} passed`,
     `${count('skip')} not checked`,
   ].join(', ');
-  return renderStatusBanner(failureCount > 0 ? 'fail' : 'pass', summary);
+  const statusWithoutFailure = traffic === 'verified' ? 'pass' : 'warn';
+  return renderStatusBanner(
+    failureCount > 0 ? 'fail' : statusWithoutFailure,
+    `${message} ${summary}`,
+  );
 }
 
 /** Renders the coloured bar that shows the overall result at the top of a page. */

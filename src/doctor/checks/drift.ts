@@ -1,0 +1,189 @@
+/**
+ * Reports how a BIG-IP differs from its site file. A difference is a failure only if it may lose packets, and otherwise a warning.
+ * A site that was derived from the live systems has no desired state, so it gets no such warnings.
+ */
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import type { ResourceKind } from '../../model/bigip/kinds.ts';
+import { splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
+import { type Change, type DeviceChange, isDeviceChange, type Plan } from '../../model/change.ts';
+import type { Finding } from '../../model/finding.ts';
+import { resolveRouteNodeAddress } from '../../plan/bigip/routes/route-findings.ts';
+import { findDeletionsNeededByRoutes } from '../../plan/bigip/vxlan/entries-only.ts';
+import { groupBy } from '../../util/group-by.ts';
+import { truncatedList } from '../../util/wording.ts';
+import type { CheckContext, CheckDetails, CheckId } from '../check.ts';
+import type { PathAnalysis } from '../path-analysis.ts';
+import { changesOnlyPortLockdown } from '../path-doubts.ts';
+import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
+
+/** Maps each kind of BIG-IP object to the check that reports its drift. Null selects the default check of the BIG-IP's mode. */
+export const CHECK_ID_BY_RESOURCE_KIND: Readonly<Record<ResourceKind, CheckId | null>> = {
+  db: null,
+  profile: null,
+  tunnel: null,
+  'route-domain-vlan': 'bigip-self-ip',
+  'self-ip': 'bigip-self-ip',
+  fdb: 'bigip-fdb',
+  'fdb-record': 'bigip-fdb',
+  'arp-entry': 'bigip-arp',
+  route: 'bigip-routes',
+  folder: 'bigip-routes',
+  'saved-config': null,
+};
+
+/** The packet model traces these objects, so it decides whether their drift loses packets. The others make up the tunnel. */
+const TRACED_KINDS: readonly ResourceKind[] = ['fdb', 'fdb-record', 'arp-entry', 'route', 'folder'];
+
+/** Reports differences in the tunnel, its profile and its self IP. Call it before the checks of the paths through the tunnel. */
+export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext): void {
+  const { bigip, device, plan, isTunnelVerified } = analysis;
+  const { results, isSiteDerived } = context;
+  const drift = listDrift(plan).filter(({ target }) => !TRACED_KINDS.includes(target));
+  const classify = (change: DeviceChange) => {
+    if (
+      device.peers.length > 0 &&
+      'trafficGroup' in (change.after ?? {}) &&
+      change.action === 'update'
+    )
+      return 'at-risk';
+    return isTunnelVerified || changesOnlyPortLockdown(change) ? 'harmless' : 'lost';
+  };
+
+  for (const [id, checkChanges] of groupByCheck(drift, 'bigip-tunnel')) {
+    for (const [effect, changes] of groupBy(checkChanges, classify)) {
+      const details = { ...describeDrift(bigip.name, changes), ...suggestApply(plan, results) };
+      if (effect !== 'harmless') {
+        results.fail(id, { ...details, traffic: { state: effect } });
+      } else if (!isSiteDerived) {
+        results.warn(id, {
+          ...details,
+          message: `${details.message} This does not affect traffic.`,
+        });
+      }
+    }
+  }
+}
+
+/** Warns about routes, ARP entries and FDB records that differ although their paths work. Call it after the checks of the paths. */
+export function reportEntryDrift(analysis: PathAnalysis, context: CheckContext): void {
+  const { bigip, plan, owner, paths, missingPaths } = analysis;
+  const { results, isSiteDerived } = context;
+  const { name } = bigip;
+  const isMaintainedByOther = bigip.mode === 'static-routes' && owner !== 'flannel-bigip';
+  if (isMaintainedByOther || missingPaths.length > 0) return;
+
+  // Without CIS, nothing writes the ARP entry of a rescheduled pod.
+  const reliesOnAbsentCis =
+    bigip.mode === 'vxlan' && !bigip.cis && paths.some(({ reaches }) => reaches === 'listed');
+  const drift = listDrift(plan).filter(({ target }) => TRACED_KINDS.includes(target));
+  for (const [id, changes] of groupByCheck(drift, 'bigip-routes')) {
+    const details = { ...describeDrift(name, changes), ...suggestApply(plan, results) };
+    if (reliesOnAbsentCis) {
+      const message = `${details.message} New pods will be unreachable.`;
+      results.fail(id, { ...details, message, traffic: { state: 'at-risk' } });
+    } else if (!isSiteDerived && !results.findFailure([id], name)) {
+      results.warn(id, {
+        ...details,
+        message: `${details.message} Traffic does not depend on this difference.`,
+      });
+    }
+  }
+}
+
+/** Warns if an interrupted run left the configuration unsaved, and nothing else differs. */
+export function reportUnsavedConfig(
+  { bigip, plan }: PathAnalysis,
+  id: CheckId,
+  { results }: CheckContext,
+): void {
+  const isOnlyUnsaved =
+    plan.changes.length > 0 &&
+    plan.changes.every((change) => isDeviceChange(change, 'saved-config'));
+  if (!isOnlyUnsaved) return;
+  const message = `${bigip.name} has unsaved configuration changes, which will be lost at the next reboot.`;
+  results.warn(id, { message, subjects: [bigip.name], ...suggestApply(plan, results) });
+}
+
+/** Lists the changes of a plan, except for saving the configuration and for removing stale routes with their entries. */
+export function listDrift(plan: Plan): DeviceChange[] {
+  const changes = plan.changes as readonly DeviceChange[];
+  const staleDeletions = findStaleRouteDeletions(plan);
+  const cleanupChanges = new Set<Change>([
+    ...staleDeletions,
+    ...findDeletionsNeededByRoutes(staleDeletions, changes),
+  ]);
+  return changes.filter(
+    (change) => change.target !== 'saved-config' && !cleanupChanges.has(change),
+  );
+}
+
+function groupByCheck(changes: readonly DeviceChange[], defaultId: CheckId) {
+  return groupBy(changes, ({ target }) => CHECK_ID_BY_RESOURCE_KIND[target] ?? defaultId);
+}
+
+function describeDrift(name: string, changes: readonly DeviceChange[]): CheckDetails {
+  // A folder is created only for the routes in it.
+  const routeChanges = changes.filter(({ target }) => target === 'route');
+  const shownChanges = routeChanges.length > 0 ? routeChanges : changes;
+  const objects = [...new Set(shownChanges.map(describeObject))];
+  const areAllMissing = shownChanges.every(({ action }) => action === 'create');
+  const state = areAllMissing ? 'missing' : 'out of sync with the site file';
+  const { expected, found } = formatExpectedAndFound(shownChanges[0]?.fields ?? []);
+
+  const routes = objects.length === 1 ? 'the route to' : 'the routes to';
+  const subject =
+    routeChanges.length > 0 ? `${routes} ${truncatedList(objects)}` : truncatedList(objects);
+  return {
+    message: `${name}: ${subject} ${objects.length === 1 ? 'is' : 'are'} ${state}.`,
+    subjects: [name],
+    expected,
+    found: areAllMissing ? undefined : found,
+  };
+}
+
+function describeObject({ target, object, before, after }: DeviceChange): string {
+  if (target === 'route') return String(after?.['network'] ?? before?.['network'] ?? object);
+  if (target !== 'route-domain-vlan') return object;
+  const { routeDomain, tunnel } = splitVlanEntryPath(object);
+  return `the entry for ${tunnel} in the VLAN list of route domain ${routeDomain}`;
+}
+
+/** Returns the changes that delete routes to nodes without a lease. Deletions that are part of a replacement are excluded. */
+function findStaleRouteDeletions({ changes, findings }: Plan): DeviceChange[] {
+  const stalePaths = new Set(
+    findings.filter(({ rule }) => rule === 'route-without-lease').map(({ object }) => object),
+  );
+  return (changes as readonly DeviceChange[]).filter(({ object }) => stalePaths.has(object));
+}
+
+/**
+ * Warns about routes to nodes without a lease, but offers no command to delete them. Such a route
+ * does not disrupt traffic, and may be the only path to pods on a node whose flanneld has stopped.
+ */
+export function reportStaleRoutes(
+  { bigip: { name }, device, plan }: PathAnalysis,
+  { site, results }: CheckContext,
+): void {
+  const staleRoutes: readonly Pick<Finding, 'object'>[] = [
+    ...findStaleRouteDeletions(plan),
+    ...plan.findings.filter(({ rule }) => rule === 'route-in-use'),
+  ];
+  if (staleRoutes.length === 0) return;
+
+  const areSubnetsInKubernetes = storesSubnetsInKubernetes(site);
+  const paths = new Set(staleRoutes.map(({ object }) => object));
+  const routes = device.routes.filter(({ path }) => paths.has(path));
+  const nodes = truncatedList(routes.map((route) => resolveRouteNodeAddress(route, device)));
+  const message = `${name} has stale routes to nodes that ${areSubnetsInKubernetes ? 'no longer exist in Kubernetes' : 'have no flannel lease'}: ${nodes}.`;
+  const cause = results.findFailure(['nodes-lease']);
+  if (cause) {
+    results.skip('bigip-routes', message, cause, name);
+    return;
+  }
+
+  results.warn('bigip-routes', {
+    message,
+    subjects: [name],
+    advice: `Check whether ${areSubnetsInKubernetes ? 'a kubelet' : 'flanneld'} is still running on those nodes. If they were permanently removed, run \`${results.formatCommand('apply')}\` to delete the routes.`,
+  });
+}

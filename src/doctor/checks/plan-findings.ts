@@ -1,0 +1,146 @@
+/** Reports the planner's findings about a BIG-IP. An error stops `apply`, but it is a failure of `doctor` only if it may lose packets. */
+
+import { type Finding, isBlocking, type RuleId } from '../../model/finding.ts';
+import { isReached } from '../../plan/bigip/reachability.ts';
+import { parseOwnerTag } from '../../plan/bigip/routes/ownership.ts';
+import type { CheckContext, CheckId, TrafficEvidence } from '../check.ts';
+import { createExplainedPathLookup, type PathAnalysis } from '../path-analysis.ts';
+import { listPathNodes, type PodPath } from '../pod-paths.ts';
+
+/** `reportStaleRoutes` reports stale routes, and routes outside the cluster CIDR do not affect pods. */
+const UNMATCHED_ROUTE_RULES: readonly RuleId[] = [
+  'route-without-lease',
+  'route-in-use',
+  'route-outside-network',
+];
+
+/** These rules explain why flannel-bigip cannot write a route. They matter only if no other path exists. */
+const ROUTE_RULES: readonly RuleId[] = [
+  'gateway-unreachable',
+  'gateway-shared',
+  'network-taken',
+  'cis-routes',
+  'wider-route',
+  'routes-by-sync',
+  'folder-synchronised',
+  'node-arp-entry',
+  'next-hops-exhausted',
+];
+
+/** These rules compare the tunnel with the site file. They matter only if the tunnel is not shown to work. */
+const TUNNEL_RULES: readonly RuleId[] = [
+  'object-differs',
+  'profile-shared',
+  'self-ip-elsewhere',
+  'self-ip-undeclared',
+  'route-domain-vlans',
+];
+
+/** A finding with the severity that `doctor` gives it. */
+interface JudgedFinding extends Finding {
+  readonly traffic?: TrafficEvidence;
+}
+
+/**
+ * Reports each finding as a check result.
+ *
+ * @param defaultId the check that reports whatever has no more specific check
+ * @returns the missing paths that a failure has explained
+ */
+export function reportPlanFindings(
+  analysis: PathAnalysis,
+  defaultId: CheckId,
+  context: CheckContext,
+): ReadonlySet<PodPath> {
+  const { bigip, plan, paths, owner } = analysis;
+  const isMaintainedByOther = bigip.mode === 'static-routes' && owner !== 'flannel-bigip';
+  const listExplainedPaths = createExplainedPathLookup(analysis);
+  const isLeftToOwner = createOtherOwnerFilter(analysis);
+  const explainedPaths = new Set<PodPath>();
+
+  const judgeRouteFinding = (finding: Finding): JudgedFinding | null => {
+    if (isMaintainedByOther && isLeftToOwner(finding)) return null;
+    const lostPaths = finding.severity === 'error' ? listExplainedPaths(finding) : [];
+    if (lostPaths.length === 0)
+      return isMaintainedByOther ? null : { ...finding, severity: 'warning' };
+
+    for (const path of lostPaths) explainedPaths.add(path);
+    return { ...finding, traffic: { state: 'lost', nodes: listPathNodes(lostPaths) } };
+  };
+
+  for (const finding of plan.findings) {
+    const { rule } = finding;
+    const isWrongPublicIP = rule === 'local-address-no-self-ip' && bigip.mode === 'static-routes';
+    const isAboutRoutes = (ROUTE_RULES.includes(rule) || isWrongPublicIP) && paths.length > 0;
+    const judged = isAboutRoutes
+      ? judgeRouteFinding(finding)
+      : judgeOtherFinding(finding, analysis, context);
+    if (judged === null) continue;
+
+    const overrides = { subjects: [bigip.name], traffic: judged.traffic };
+    context.results.reportFinding(selectCheckForRule(rule, defaultId), judged, overrides);
+  }
+  return explainedPaths;
+}
+
+/** Returns null if the finding is not reported. */
+function judgeOtherFinding(
+  finding: Finding,
+  analysis: PathAnalysis,
+  { isSiteDerived }: CheckContext,
+): JudgedFinding | null {
+  const { rule } = finding;
+  if (UNMATCHED_ROUTE_RULES.includes(rule)) return null;
+
+  const isHarmlessDrift =
+    rule === 'other-mode-left' || (TUNNEL_RULES.includes(rule) && analysis.isTunnelVerified);
+  if (isHarmlessDrift) return isSiteDerived ? null : { ...finding, severity: 'warning' };
+
+  // Traffic must also flow after a failover. Without a site file, the user has only left out the peer's address.
+  if (rule === 'peer-missing') {
+    return isSiteDerived
+      ? { ...finding, ...describeUncheckedPeer(analysis), severity: 'warning' }
+      : { ...finding, severity: 'error', traffic: { state: 'at-risk' } };
+  }
+
+  // Monitors do not use the SNAT address, so it explains no member that is down.
+  return rule === 'snat-from-pods'
+    ? { ...finding, traffic: { state: 'lost', nodes: [] } }
+    : finding;
+}
+
+/** Creates a test for the findings that do not matter while another owner maintains the routes. That owner gets the fix instead. */
+function createOtherOwnerFilter({
+  device,
+  owner,
+  paths,
+}: PathAnalysis): (finding: Finding) => boolean {
+  const untaggedRoutes = device.routes.filter(
+    ({ description, gateway }) => gateway !== null && parseOwnerTag(description) === null,
+  );
+  const untaggedPaths = new Set(untaggedRoutes.map(({ path }) => path));
+  const usesRouter =
+    owner === 'dynamic-routing' ||
+    paths.some((path) => path.state === 'verified' && (path.widerRoute || !isReached(path)));
+
+  return (finding) => {
+    if (finding.rule === 'network-taken') return untaggedPaths.has(finding.object ?? '');
+    // Nodes behind a router need no self IP in their network.
+    return finding.rule === 'gateway-unreachable' ? usesRouter : isBlocking(finding);
+  };
+}
+
+function describeUncheckedPeer({ bigip, device }: PathAnalysis): Pick<Finding, 'message' | 'fix'> {
+  const peers = device.peers.map(({ hostname }) => hostname).join(', ');
+  return {
+    message: `${bigip.name} has the HA peer ${peers}, which was not checked. Traffic after a failover is not verified.`,
+    fix: 'Pass --bigip once for each unit.',
+  };
+}
+
+function selectCheckForRule(rule: RuleId, defaultId: CheckId): CheckId {
+  if (rule.startsWith('fdb-')) return 'bigip-fdb';
+  if (rule.startsWith('arp-')) return 'bigip-arp';
+  if (rule.startsWith('next-hop') || rule === 'network-taken') return 'bigip-routes';
+  return rule.includes('self-ip') ? 'bigip-self-ip' : defaultId;
+}

@@ -1,0 +1,66 @@
+/** Reports the static routes of a BIG-IP that loses no packets, and names who maintains them. */
+import { formatRouteWithNextHop } from '../../plan/bigip/wider-routes.ts';
+import { groupBy } from '../../util/group-by.ts';
+import type { CheckContext } from '../check.ts';
+import { describeTakeover } from '../owner-fixes.ts';
+import type { PathAnalysis } from '../path-analysis.ts';
+import { describePathOwner } from '../path-owner.ts';
+import { formatPathDestinations } from '../pod-paths.ts';
+
+export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext): void {
+  const { bigip, owner, paths, missingPaths } = analysis;
+  const { results, cisCalls } = context;
+  const { name } = bigip;
+  if (missingPaths.length > 0) return;
+
+  const subjects = [name];
+  const summary = `${name}: every pod subnet has a route. ${describePathOwner(owner, bigip, analysis)}`;
+  const hasCisStoppedWriting =
+    typeof cisCalls !== 'string' &&
+    cisCalls.length > 0 &&
+    !cisCalls.some(({ makesRoutes }) => makesRoutes);
+
+  if (owner === 'cis' && paths.some(({ usesTunnel }) => usesTunnel)) {
+    results.pass(
+      'bigip-routes',
+      `${name}: pods are reached through a tunnel, whose entries CIS maintains`,
+      name,
+    );
+  } else if (owner === 'cis' && hasCisStoppedWriting) {
+    results.warn('bigip-routes', {
+      message: `CIS created the routes on ${name}, but no CIS Deployment runs with --static-routing-mode. A new node would get no route.`,
+      subjects,
+      advice: `Restart CIS with --static-routing-mode.\nAlternatively, ${describeTakeover(owner, context)}`,
+    });
+  } else if (owner === 'manual' && !paths.every(({ widerRoute }) => widerRoute)) {
+    results.warn('bigip-routes', {
+      rule: 'network-taken',
+      message: `${summary}, so a new node or a node with a new IP needs a manual change.`,
+      subjects,
+      advice: `Update the routes whenever a node changes.\nAlternatively, ${describeTakeover(owner, context)}`,
+    });
+  } else if (owner === 'unknown') {
+    const message = `${name} reaches the pods although it has no static route to them, and runs no known routing protocol.`;
+    const advice = `Find out what provides the path, and whether it covers new nodes.\nAlternatively, ${describeTakeover(owner, context)}`;
+    results.warn('bigip-routes', { message, subjects, advice });
+  } else if (owner !== 'manual') {
+    results.pass('bigip-routes', summary, name);
+  }
+}
+
+/** Names the wider routes that carry traffic to pods. They are drift unless they are the BIG-IP's only way to pods. */
+export function reportWiderRoutes(
+  { bigip: { name }, owner, paths, plan }: PathAnalysis,
+  { results }: CheckContext,
+): void {
+  const warnedRoutes =
+    owner === 'flannel-bigip' ? plan.findings.filter(({ rule }) => rule === 'wider-route') : [];
+  for (const [route, routePaths] of groupBy(paths, ({ widerRoute }) => widerRoute)) {
+    if (route === undefined || warnedRoutes.some(({ object }) => object === route.path)) continue;
+    results.add('bigip-routes', owner === 'flannel-bigip' ? 'warn' : 'pass', {
+      rule: 'wider-route',
+      message: `${name} reaches the pods on ${formatPathDestinations(routePaths)} through the route ${formatRouteWithNextHop(route)}, which is maintained manually.`,
+      subjects: [name],
+    });
+  }
+}

@@ -1,0 +1,127 @@
+/** Tells the owner of a path how to restore missing routes. Taking them over with flannel-bigip is only the alternative. */
+import { appendRouteDomain } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import { getParentFolder } from '../model/bigip/full-paths.ts';
+import { addressToString } from '../net/address.ts';
+import { resolveDeviceNames } from '../plan/bigip/desired.ts';
+import { GatewayFinder, isGatewayAddress } from '../plan/bigip/routes/gateways.ts';
+import { formatRouteNetwork, isAdoptableRoute } from '../plan/bigip/routes/ownership.ts';
+import {
+  buildDeviceStep,
+  type DeviceStep,
+  getObjectAttributes,
+  toManualSteps,
+} from '../plan/bigip/step.ts';
+import { renderTmshCommands } from '../plan/bigip/tmsh.ts';
+import type { RoutedBigIp, Site } from '../site/site.ts';
+import type { CheckContext, CheckDetails } from './check.ts';
+import type { PathOwner } from './path-owner.ts';
+import type { BigipPaths, PodPath } from './pod-paths.ts';
+import { createNonDisruptiveFix } from './remediation.ts';
+
+type OtherOwner = Exclude<PathOwner, 'flannel-bigip'>;
+type Fix = Pick<CheckDetails, 'remediation' | 'advice'>;
+
+/** Suggests how the owner of a BIG-IP's routes can restore the missing paths. */
+export function suggestOwnerFix(
+  owner: OtherOwner,
+  bigip: RoutedBigIp,
+  missingPaths: readonly PodPath[],
+  bigipPaths: BigipPaths,
+  context: CheckContext,
+): Fix {
+  const fixByOwner: Record<OtherOwner, () => Fix> = {
+    cis: () => ({ advice: adviseOnCisRoutes(context) }),
+    'dynamic-routing': () => ({ advice: adviseOnDynamicRouting(bigip) }),
+    manual: () => suggestManualRoutes(bigip, missingPaths, bigipPaths, context.site),
+    unknown: () => ({
+      advice:
+        'Find out how the BIG-IP reaches the other nodes, and extend that path to these subnets.',
+    }),
+  };
+  const { remediation, advice } = fixByOwner[owner]();
+  const takeover = `Alternatively, ${describeTakeover(owner, context)}`;
+  return { remediation, advice: advice ? `${advice}\n${takeover}` : takeover };
+}
+
+/** Explains how flannel-bigip takes over the routes, and the consequence. The text starts in lower case. */
+export function describeTakeover(owner: OtherOwner, { results }: CheckContext): string {
+  const command = results.formatCommand(owner === 'manual' ? 'apply --adopt' : 'apply');
+  return `run \`${command}\` to let flannel-bigip take over the routes. \`flannel-bigip watch\` must then run, or the routes will not follow changes of the nodes.`;
+}
+
+function adviseOnCisRoutes({ cisCalls }: CheckContext): string {
+  const deployments = typeof cisCalls === 'string' ? [] : cisCalls;
+  const routeWriters = deployments.filter(({ makesRoutes }) => makesRoutes);
+  if (deployments.length > 0 && routeWriters.length === 0) {
+    return 'CIS created the routes, but no longer updates them. Restart CIS with --static-routing-mode.';
+  }
+
+  const checklist =
+    'CIS maintains the routes. Check that it is running, that --orchestration-cni names the CNI plugin, and that --node-label-selector includes these nodes.';
+  const commands = routeWriters.map(
+    ({ namespace = 'kube-system', name }) => `  kubectl -n ${namespace} logs deployment/${name}`,
+  );
+  return commands.length === 0
+    ? checklist
+    : [`${checklist} Then look for errors in its log:`, ...commands].join('\n');
+}
+
+function adviseOnDynamicRouting(bigip: RoutedBigIp): string {
+  const { routeDomain } = resolveDeviceNames(bigip);
+  return `The BIG-IP learns its routes from a routing protocol. Check that these nodes advertise their subnets, and that the sessions with them are established. To list the learned routes, run this command on the BIG-IP:\n  imish -r ${routeDomain} -e 'show ip route'`;
+}
+
+/** Builds the tmsh commands that point a manual route at each subnet's node. New routes go into the folder of the existing ones. */
+function suggestManualRoutes(
+  bigip: RoutedBigIp,
+  missingPaths: readonly PodPath[],
+  { device, paths }: BigipPaths,
+  site: Site,
+): Fix {
+  const { routeDomain } = resolveDeviceNames(bigip);
+  const finder = new GatewayFinder(
+    [...new Set(paths.map(({ lease }) => lease))],
+    bigip,
+    site,
+    device,
+  );
+  const usedPaths = new Set(paths.flatMap(({ viaObjects }) => viaObjects));
+  const example = device.routes.find(({ path }) => usedPaths.has(path));
+  const folder = example ? getParentFolder(example.path) : '/Common';
+
+  const steps = missingPaths.flatMap(({ lease, subnet }) => {
+    const address = finder.findGateway(lease, subnet, null);
+    if (address === null || !isGatewayAddress(address)) return [];
+    const gateway = appendRouteDomain(addressToString(address), routeDomain);
+    return planManualRoute(formatRouteNetwork(subnet, routeDomain), gateway, folder, device) ?? [];
+  });
+  if (steps.length < missingPaths.length) {
+    return {
+      advice:
+        'The routes are maintained manually. Give each of these subnets a route that leads to its node.',
+    };
+  }
+
+  const commands = renderTmshCommands(toManualSteps(steps)).make.map(
+    (command) => `tmsh ${command}`,
+  );
+  const purpose = `The routes are maintained manually, so correct them on ${bigip.name}.`;
+  return { remediation: { ...createNonDisruptiveFix(...commands), purpose } };
+}
+
+/** Returns null if the route to the network is not a manual one with another gateway, because changing it would not help. */
+function planManualRoute(
+  network: string,
+  gateway: string,
+  folder: string,
+  { routes }: DeviceState,
+): DeviceStep | null {
+  const existing = routes.find((route) => route.network === network);
+  if (existing === undefined) {
+    const name = `to-${network.replace(/[%/:]/g, '-')}`;
+    return buildDeviceStep('route', `${folder}/${name}`, null, { network, gateway });
+  }
+  if (!isAdoptableRoute(existing) || existing.gateway === gateway) return null;
+  return buildDeviceStep('route', existing.path, getObjectAttributes(existing), { gateway });
+}

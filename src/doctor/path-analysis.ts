@@ -1,0 +1,102 @@
+/** Relates the plan for a BIG-IP to its paths, so that a difference from the site file is a failure only if it loses packets. */
+
+import type { DeviceChange, Plan } from '../model/change.ts';
+import { type Finding, isBlocking } from '../model/finding.ts';
+import { formatSubnet } from '../net/address.ts';
+import { resolveDeviceNames } from '../plan/bigip/desired.ts';
+import type { ProvenPaths } from '../plan/bigip/proven-paths.ts';
+import { isReached, traceReachability } from '../plan/bigip/reachability.ts';
+import { formatRouteNetwork } from '../plan/bigip/routes/ownership.ts';
+import { simulateChanges } from '../plan/bigip/simulate.ts';
+import type { BigIp } from '../site/site.ts';
+import { groupBy } from '../util/group-by.ts';
+import type { CheckContext } from './check.ts';
+import { findPathOwner, type PathOwner } from './path-owner.ts';
+import { type BigipPaths, leadsToRunningNode, type PodPath } from './pod-paths.ts';
+
+export interface PathAnalysis extends BigipPaths {
+  readonly bigip: BigIp;
+  /** The changes and findings of `apply` for this BIG-IP. */
+  readonly plan: Plan;
+  readonly owner: PathOwner;
+  /** The paths that lose packets. */
+  readonly missingPaths: readonly PodPath[];
+  /** The missing paths that `apply` would restore. */
+  readonly restoredByApply: ReadonlySet<PodPath>;
+  /** True if a monitor, a ping or client traffic has passed through the tunnel. */
+  readonly isTunnelVerified: boolean;
+}
+
+/** A missing path counts as restored only if the configuration itself leads to the node. */
+const NO_PROVEN_PATHS: ProvenPaths = { widerRoutes: new Map(), protocolsBySubnet: new Map() };
+
+export function analyzePaths(
+  bigip: BigIp,
+  bigipPaths: BigipPaths,
+  plan: Plan,
+  context: CheckContext,
+): PathAnalysis {
+  const { device, paths } = bigipPaths;
+  const candidates = paths.filter(({ state }) => state === 'missing');
+  const changes = plan.changes as readonly DeviceChange[];
+  const leases = [...new Set(paths.map(({ lease }) => lease))];
+  const subnets = candidates.map(({ lease, subnet }) => ({ lease, subnet }));
+  const tracesAfter =
+    candidates.length > 0 && changes.length > 0
+      ? traceReachability(
+          leases,
+          simulateChanges(device, changes),
+          bigip,
+          context.site,
+          subnets,
+          NO_PROVEN_PATHS,
+        )
+      : [];
+  const restoredByApply = new Set(
+    candidates.filter((_, index) => tracesAfter[index] && isReached(tracesAfter[index])),
+  );
+
+  return {
+    ...bigipPaths,
+    bigip,
+    plan,
+    owner: findPathOwner(bigip, bigipPaths, context),
+    missingPaths: candidates.filter(
+      (path) => leadsToRunningNode(path) || restoredByApply.has(path),
+    ),
+    restoredByApply,
+    isTunnelVerified: paths.some(({ state, usesTunnel }) => state === 'verified' && usesTunnel),
+  };
+}
+
+/**
+ * Creates a function that lists the missing paths that an error of the planner explains. An error that names no node, subnet or
+ * object on a path stands for all paths that `apply` would not restore.
+ */
+export function createExplainedPathLookup({
+  bigip,
+  paths,
+  missingPaths,
+  restoredByApply,
+}: PathAnalysis): (finding: Finding) => readonly PodPath[] {
+  const { routeDomain } = resolveDeviceNames(bigip);
+  const listNames = ({ lease, subnet, viaObjects }: PodPath) => [
+    lease.object,
+    lease.name,
+    formatSubnet(subnet),
+    formatRouteNetwork(subnet, routeDomain),
+    ...viaObjects,
+  ];
+  const knownNames = new Set(paths.flatMap(listNames));
+  const missingByName = groupBy(
+    missingPaths.flatMap((path) => [...new Set(listNames(path))].map((name) => ({ name, path }))),
+    ({ name }) => name,
+  );
+  const blockedPaths = missingPaths.filter((path) => !restoredByApply.has(path));
+
+  return (finding) => {
+    const { object = '' } = finding;
+    if (knownNames.has(object)) return (missingByName.get(object) ?? []).map(({ path }) => path);
+    return isBlocking(finding) ? missingPaths : blockedPaths;
+  };
+}

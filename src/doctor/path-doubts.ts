@@ -1,0 +1,52 @@
+/**
+ * A monitor needs about 16 seconds to mark a member as down. A member that is up although the configuration shows no path to it
+ * therefore means one of two things: there is another path, or the path broke moments ago. A ping tells them apart.
+ */
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import type { DeviceChange } from '../model/change.ts';
+import { buildDesiredDevice } from '../plan/bigip/desired.ts';
+import { isReached, type Reachability } from '../plan/bigip/reachability.ts';
+import { planVtep } from '../plan/bigip/vxlan/vtep.ts';
+import { isUnallocatedSubnet } from '../site/allocated-subnet.ts';
+import type { BigIp, Site } from '../site/site.ts';
+
+/**
+ * `broken`: according to the configuration, packets are dropped. `hidden`: packets go where the model cannot follow them, such as
+ * to a router.
+ */
+export type PathDoubt = 'broken' | 'hidden';
+
+/** Creates a function that says why a member that is up may be unreachable. It returns null if the configuration explains the path. */
+export function createPathDoubtFinder(
+  bigip: BigIp,
+  device: DeviceState,
+  site: Site,
+): (trace: Reachability) => PathDoubt | null {
+  const blackholes = new Set(
+    device.routes.filter((route) => route.blackhole).map(({ path }) => path),
+  );
+  const isTunnelBroken = hasWrongTunnelSettings(bigip, device, site);
+
+  return (trace) => {
+    const { widerRoute, routingProtocols, missing, viaObjects } = trace;
+    if (widerRoute || routingProtocols) return 'hidden';
+    if (isReached(trace)) return isTunnelBroken && trace.usesTunnel ? 'broken' : null;
+
+    const hasNextHop = viaObjects.some((path) => !blackholes.has(path));
+    return missing?.target === 'route' && hasNextHop ? 'hidden' : 'broken';
+  };
+}
+
+function hasWrongTunnelSettings(bigip: BigIp, device: DeviceState, site: Site): boolean {
+  if (bigip.mode !== 'vxlan' || isUnallocatedSubnet(bigip.ipv4.subnet)) return false;
+  const { steps } = planVtep(buildDesiredDevice(bigip, site.network.config), device);
+  return !steps.every(changesOnlyPortLockdown);
+}
+
+/** The port lockdown of a self IP limits connections to the BIG-IP itself. It affects neither monitors nor traffic to pods. */
+export function changesOnlyPortLockdown({
+  action,
+  after,
+}: Pick<DeviceChange, 'action' | 'after'>): boolean {
+  return action === 'update' && Object.keys(after ?? {}).every((field) => field === 'allowService');
+}

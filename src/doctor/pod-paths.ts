@@ -1,0 +1,148 @@
+/** Judges the path from a BIG-IP to each pod subnet. Monitors and pings outweigh the packet model. */
+import { isNodeLease, isReadableLease, type Lease } from '../flannel/lease.ts';
+import { filterPodLeases } from '../leases/bigip-lease.ts';
+import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
+import { isDefaultRoute, toPlainAddress } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import { type BigipPingResults, getObservedDevice, type ObservedState } from '../model/state.ts';
+import { addressToString, formatSubnet } from '../net/address.ts';
+import { isReached, type Reachability, traceReachability } from '../plan/bigip/reachability.ts';
+import { scopeToSite } from '../site/route-domain.ts';
+import type { BigIp, Site } from '../site/site.ts';
+import { groupBy } from '../util/group-by.ts';
+import { truncatedList } from '../util/wording.ts';
+import { type ProbeTarget, selectProbeTargets } from './probe-targets.ts';
+import { createProbeClassifier, type ProbeVerdict } from './probe-verdicts.ts';
+
+/** The path from a BIG-IP to one pod subnet. */
+export interface PodPath extends Reachability {
+  /**
+   * `verified`: a monitor, a ping or client traffic proves the path. `routed`: only the packet model shows a path. `missing`:
+   * neither does.
+   */
+  readonly state: 'verified' | 'routed' | 'missing';
+}
+
+/** The paths of one BIG-IP, with the probes on which they are based. */
+export interface BigipPaths {
+  readonly device: DeviceState;
+  readonly paths: readonly PodPath[];
+  readonly targets: readonly ProbeTarget[];
+  readonly pings: BigipPingResults;
+  /** The result of the probes for each node, by the name of its lease. */
+  readonly verdicts: ReadonlyMap<string, ProbeVerdict>;
+}
+
+interface PathInput {
+  readonly site: Site;
+  readonly observed: ObservedState;
+  /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */
+  readonly pings: ReadonlyMap<string, BigipPingResults>;
+}
+
+/** Replaces the ping results on the status page of `watch`, which never sends pings. */
+const NO_PINGS: BigipPingResults = {
+  answers: {},
+  drops: null,
+  failure: 'watch does not send pings',
+};
+
+/** Judges the paths of each BIG-IP that was read, and returns them by its name. */
+export function assessPodPaths(
+  observations: PathInput,
+  leases: readonly Lease[],
+): ReadonlyMap<string, BigipPaths> {
+  return new Map(
+    observations.site.bigips.flatMap((bigip) => {
+      const device = getObservedDevice(observations.observed, bigip.name);
+      return device ? [[bigip.name, assessBigip(bigip, device, leases, observations)]] : [];
+    }),
+  );
+}
+
+function assessBigip(
+  bigip: BigIp,
+  device: DeviceState,
+  leases: readonly Lease[],
+  { site, observed, pings: pingsByBigip }: PathInput,
+): BigipPaths {
+  const pings = pingsByBigip.get(bigip.name) ?? NO_PINGS;
+  const traces = traceReachability(filterPodLeases(leases, site), device, bigip, site);
+  const targets = selectProbeTargets(bigip.name, device, observed, site, traces);
+  const classify = createProbeClassifier(targets, pings);
+  const verdicts = new Map(targets.map((target) => [target.node, classify(target)]));
+
+  const { members } = scopeToSite(device, site, bigip.name);
+  const provenAddresses = new Set([
+    ...members
+      .filter(({ monitored }) => monitored === 'up')
+      .map(({ address }) => toPlainAddress(address)),
+    ...Object.keys(pings.answers).filter((address) => pings.answers[address]),
+    ...(pings.activeMembers ?? []),
+  ]);
+  const findEntry = createLeaseLookupByAddress(
+    traces.map((trace) => ({ trace, subnets: [trace.subnet] })),
+  );
+  const provenTraces = new Set([...provenAddresses].map((address) => findEntry(address)?.trace));
+  const membersByTrace = groupBy(members, ({ address }) => findEntry(address)?.trace);
+
+  const isVerified = (trace: Reachability) => {
+    if (!provenTraces.has(trace) || verdicts.get(trace.lease.name) === 'lost') return false;
+    if (trace.reaches !== 'some') return true;
+    // The model reaches only a part of the subnet, so one address proves nothing about the others.
+    const subnetMembers = membersByTrace.get(trace) ?? [];
+    return (
+      trace.missing?.target === 'arp-entry' &&
+      subnetMembers.length > 0 &&
+      subnetMembers.every(({ address }) => provenAddresses.has(toPlainAddress(address)))
+    );
+  };
+  const paths = traces.map((trace): PodPath => {
+    if (isVerified(trace)) return { ...trace, state: 'verified' };
+    return verdicts.get(trace.lease.name) === 'lost' ? refuteMonitors(trace) : trustModel(trace);
+  });
+  return { device, paths, targets, pings, verdicts };
+}
+
+function trustModel(trace: Reachability): PodPath {
+  return { ...trace, state: isReached(trace) ? 'routed' : 'missing' };
+}
+
+/** Judges a subnet whose pods do not reply to pings. A wider route or routing protocol that monitors seemed to prove does not count. */
+function refuteMonitors(trace: Reachability): PodPath {
+  const { lease, subnet, widerRoute, routingProtocols } = trace;
+  const reliesOnMonitors = routingProtocols || (widerRoute && isDefaultRoute(widerRoute.network));
+  if (!reliesOnMonitors) return trustModel(trace);
+
+  const missing = { target: 'route', text: `a route to ${formatSubnet(subnet)}` } as const;
+  return { lease, subnet, reaches: 'none', viaObjects: [], missing, state: 'missing' };
+}
+
+/** Returns whether a path leads to a running node. Other paths lead to a reservation, or to a node on which flanneld has not started. */
+export function leadsToRunningNode({ lease }: Pick<PodPath, 'lease'>): boolean {
+  return isNodeLease(lease) && isReadableLease(lease);
+}
+
+/** Returns whether a BIG-IP has a path to every running node. */
+export function reachesEveryNode({ paths }: Pick<BigipPaths, 'paths'>): boolean {
+  const nodePaths = paths.filter(leadsToRunningNode);
+  return nodePaths.length > 0 && nodePaths.every(({ state }) => state !== 'missing');
+}
+
+/** Lists the names of the nodes to which the paths lead, without duplicates. */
+export function listPathNodes(paths: readonly Pick<PodPath, 'lease'>[]): string[] {
+  return [...new Set(paths.map(({ lease }) => lease.name))];
+}
+
+/** Names nodes with their subnets, such as `n1 (10.244.1.0/24)`. A lease in etcd is named after its subnet, so its node's IP is used. */
+export function formatPathDestinations(
+  paths: readonly Pick<PodPath, 'lease' | 'subnet'>[],
+): string {
+  const destinations = [...groupBy(paths, ({ lease }) => lease)].map(([lease, leasePaths]) => {
+    const [address] = lease.addresses;
+    const isNamedAfterSubnet = lease.name !== lease.object;
+    const node = isNamedAfterSubnet && address ? addressToString(address) : lease.name;
+    return `${node} (${truncatedList(leasePaths.map(({ subnet }) => formatSubnet(subnet)))})`;
+  });
+  return truncatedList(destinations);
+}

@@ -1,0 +1,73 @@
+/** Sums up what the checks of `doctor` show about the traffic from the BIG-IPs to the cluster. */
+import { pluralize, truncatedList } from '../util/wording.ts';
+import { type Check, findFirstFailure, type TrafficEvidence } from './check.ts';
+
+export interface Verdict {
+  readonly traffic: 'verified' | 'lost' | 'not-verified';
+  /** One or two complete sentences. */
+  readonly message: string;
+}
+
+export function reachVerdict(checks: readonly Check[]): Verdict {
+  const firstFailure = findFirstFailure(checks);
+  const losses = selectEvidence(checks, 'lost').filter(
+    ({ status, because }) => status === 'fail' || because,
+  );
+  if (firstFailure && losses.length > 0) {
+    return {
+      traffic: 'lost',
+      message: `Traffic is lost. Start with the failed check ${firstFailure.id}.`,
+    };
+  }
+
+  const reason = explainMissingEvidence(checks);
+  if (reason !== null) {
+    return { traffic: 'not-verified', message: `Traffic is not verified: ${reason}.` };
+  }
+
+  const verifiedNodes = listNodes(selectEvidence(checks, 'verified'));
+  const unverifiedNodes = listNodes(
+    selectEvidence(checks, 'unverified').filter(({ status }) => status === 'skip'),
+  );
+  const scope =
+    unverifiedNodes.length > 0
+      ? `, except on ${truncatedList(unverifiedNodes)}`
+      : ` on ${pluralize(verifiedNodes.length, 'node')}`;
+  const riskNote = firstFailure ? ` It may be lost later, because ${firstFailure.id} failed.` : '';
+  return { traffic: 'verified', message: `Traffic is verified${scope}.${riskNote}` };
+}
+
+/** Explains in a clause why some BIG-IP has no evidence of working traffic. Returns null if each of them has. */
+function explainMissingEvidence(checks: readonly Check[]): string | null {
+  const connections = checks.filter(
+    ({ id, subjects }) => id === 'bigip-reachable' && subjects.length > 0,
+  );
+  const unreadBigips = connections
+    .filter(({ status }) => status !== 'pass')
+    .flatMap(({ subjects }) => subjects);
+  const verifiedBigips = new Set(
+    selectEvidence(checks, 'verified').flatMap(({ subjects }) => subjects),
+  );
+  if (unreadBigips.length > 0) {
+    return `nothing was verified on ${truncatedList(unreadBigips)}, which doctor did not read`;
+  }
+
+  const untestedBigips = connections
+    .flatMap(({ subjects }) => subjects)
+    .filter((name) => !verifiedBigips.has(name));
+  if (untestedBigips.length > 0) {
+    return `no pool member is up on ${truncatedList(untestedBigips)}, and no pod replied to a ping`;
+  }
+  return verifiedBigips.size > 0 ? null : 'nothing was verified, because no BIG-IP was checked';
+}
+
+function selectEvidence(
+  checks: readonly Check[],
+  state: TrafficEvidence['state'],
+): readonly Check[] {
+  return checks.filter(({ traffic }) => traffic?.state === state);
+}
+
+function listNodes(checks: readonly Check[]): readonly string[] {
+  return [...new Set(checks.flatMap(({ traffic }) => traffic?.nodes ?? []))];
+}

@@ -1,0 +1,99 @@
+/** `doctor` asks only for what the pools need. This module withdraws failures of paths that no traffic uses. */
+
+import type { Lease } from '../flannel/lease.ts';
+import { vxlanBigips } from '../site/site.ts';
+import { withFullStop } from '../util/wording.ts';
+import type { CheckId, CheckReviser, Observations } from './check.ts';
+import { hasOnlyNodeMembers, listClusterMembers } from './cluster-members.ts';
+import { type BigipPaths, reachesEveryNode } from './pod-paths.ts';
+
+/** These checks examine what only traffic through a VXLAN tunnel needs. */
+const TUNNEL_CHECKS: readonly CheckId[] = [
+  'etcd-bigip-lease',
+  'bigip-tunnel',
+  'nodes-annotations',
+  'bigip-fdb',
+  'bigip-arp',
+  'packets',
+];
+
+/** These checks examine what only traffic to pod addresses needs. */
+const POD_PATH_CHECKS: readonly CheckId[] = [
+  ...TUNNEL_CHECKS,
+  'bigip-self-ip',
+  'nodes-lease',
+  'bigip-routes',
+  'bigip-way-back',
+  'bigip-to-pods',
+];
+
+interface Waiver {
+  readonly ids: readonly CheckId[];
+  /** A clause that follows "because". */
+  readonly reason: string;
+}
+
+/**
+ * Creates a function that turns a failure into a warning if no BIG-IP that it concerns needs that path. Without a site file, nobody
+ * has asked for the path, so the result is hidden instead.
+ */
+export function createWaiverReviser(
+  observations: Observations,
+  leases: readonly Lease[] | null,
+  pathsByBigip: ReadonlyMap<string, BigipPaths>,
+): CheckReviser {
+  const { site, isSiteDerived } = observations;
+  const waiverByBigip = new Map(
+    site.bigips.map(({ name }) => [
+      name,
+      findWaiver(name, pathsByBigip.get(name), leases, observations),
+    ]),
+  );
+
+  return (check) => {
+    const { id, status, subjects, message } = check;
+    const namedBigips = subjects.filter((name) => waiverByBigip.has(name));
+    const bigipNames = namedBigips.length > 0 ? namedBigips : [...waiverByBigip.keys()];
+    const waivers = bigipNames.map((name) => waiverByBigip.get(name));
+    const [waiver] = waivers;
+    if (!waiver || !waivers.every((candidate) => candidate?.ids.includes(id))) return check;
+
+    if (isSiteDerived) {
+      return {
+        id,
+        status: 'skip',
+        subjects,
+        message: `Not needed, because ${waiver.reason}`,
+        isNotApplicable: true,
+      };
+    }
+    if (status !== 'fail') return { ...check, traffic: undefined };
+    const note = `No traffic is lost, because ${waiver.reason}.`;
+    return {
+      ...check,
+      status: 'warn',
+      message: `${withFullStop(message)} ${note}`,
+      traffic: undefined,
+    };
+  };
+}
+
+function findWaiver(
+  bigipName: string,
+  bigipPaths: BigipPaths | undefined,
+  leases: readonly Lease[] | null,
+  { site, observed }: Observations,
+): Waiver | null {
+  if (hasOnlyNodeMembers(listClusterMembers(bigipName, site, observed, leases ?? []))) {
+    return { ids: POD_PATH_CHECKS, reason: 'the pools hold only node addresses' };
+  }
+
+  const isInVxlanMode = vxlanBigips(site).some(({ name }) => name === bigipName);
+  const bypassesTunnel =
+    bigipPaths !== undefined &&
+    reachesEveryNode(bigipPaths) &&
+    !bigipPaths.paths.some(({ usesTunnel }) => usesTunnel);
+  return isInVxlanMode && bypassesTunnel
+    ? { ids: TUNNEL_CHECKS, reason: 'the pods are reached without the tunnel' }
+    : null;
+}
