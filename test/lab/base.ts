@@ -128,7 +128,9 @@ export abstract class LabBase {
       ? ' --yes --confirm lab'
       : ' --yes';
     const isWriteCommand = /^flannel-bigip (apply|remove|node repair)/.test(withoutComment);
-    const command = `${withoutComment}${isWriteCommand ? `${confirmFlags} ${REQUEST_TIMEOUT_FLAG}` : ''}`;
+    // The commands that `doctor` suggests already have its `--timeout`.
+    const timeoutFlag = withoutComment.includes('--timeout') ? '' : ` ${REQUEST_TIMEOUT_FLAG}`;
+    const command = `${withoutComment}${isWriteCommand ? `${confirmFlags}${timeoutFlag}` : ''}`;
 
     let result: ShellResult | undefined;
     for (const node of nodes.length > 0 ? nodes : [this.node])
