@@ -22,7 +22,12 @@ import { ForwardingTable } from './forwarding-table.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import { classifyNewRoutes } from './route-moves.ts';
 import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
-import { collectLeasedNetworks, formatOwnerTag, listOwnedRoutes } from './routes/ownership.ts';
+import {
+  collectLeasedNetworks,
+  formatOwnerTag,
+  listBypassRoutes,
+  listOwnedRoutes,
+} from './routes/ownership.ts';
 import { resolveRouteNodeAddress } from './routes/route-findings.ts';
 import { findEnclosingNetwork, findNetworksWithMembers } from './routes/route-steps.ts';
 
@@ -130,7 +135,8 @@ export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
       .filter(({ from, to }) => from !== null && to !== null && !isSameNode(from, to))
       .map(({ network }) => network),
   );
-  if (redirectedNetworks.size < 2) return [];
+  if (redirectedNetworks.size === 0) return [];
+  const contradictedNetworks = findContradictedBypasses(impact);
 
   // Each address family is assessed separately, so that one dual-stack node does not count twice.
   const routesByFamily = groupBy(
@@ -140,12 +146,43 @@ export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
   return [...routesByFamily.values()].flatMap((routes): BigipRisk[] => {
     const networks = routes.map(({ network }) => network);
     const redirected = networks.filter((network) => redirectedNetworks.has(network));
-    if (redirected.length < 2 || redirected.length * 2 <= routes.length) return [];
+    const contradicted = networks.filter((network) => contradictedNetworks.has(network));
+    const count = new Set([...redirected, ...contradicted]).size;
+    if (redirected.length === 0 || count < 2 || count * 2 <= routes.length) return [];
 
-    const message = `${bigip.name} would point ${redirected.length} of its ${routes.length} routes at different nodes: ${truncatedList(redirected)}. If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
+    const bypassNote =
+      contradicted.length > 0
+        ? ` The routes to ${truncatedList(contradicted)} bypass the tunnel, and do not lead to their nodes either.`
+        : '';
+    const message = `${bigip.name} would point ${redirected.length} of its ${routes.length} routes at different nodes: ${truncatedList(redirected)}.${bypassNote} If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
     const objects = moves.map(({ network }) => toPlainSubnet(network));
     return [{ id: 'most-routes-redirected', objects, message }];
   });
+}
+
+/**
+ * Finds the networks whose route bypasses the tunnel and leads to a node other than that of the lease. The plan leaves such a route
+ * alone, but it casts the same doubt on the leases as a route that is redirected.
+ */
+function findContradictedBypasses({ bigip, site, nodes, after }: PlanImpact): ReadonlySet<string> {
+  const routes = bigip.mode === 'vxlan' ? listBypassRoutes(site, after) : [];
+  if (routes.length === 0) return new Set();
+
+  const addressesBySubnet = new Map(
+    nodes.flatMap((lease) =>
+      lease.subnets.map((subnet) => [
+        formatSubnet(subnet),
+        listLeaseNodeAddresses(lease, subnet.family).map(addressToString),
+      ]),
+    ),
+  );
+  const contradictsLease = ({ network, gateway }: StaticRoute) => {
+    const addresses = addressesBySubnet.get(toPlainSubnet(network));
+    return (
+      gateway !== null && addresses !== undefined && !addresses.includes(toPlainAddress(gateway))
+    );
+  };
+  return new Set(routes.filter(contradictsLease).map(({ network }) => network));
 }
 
 /** Reports new routes to pool members that are up without any static route, if a routing protocol can explain that. */

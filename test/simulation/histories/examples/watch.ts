@@ -96,6 +96,12 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [1, editRoute(0, 'pointed-at-unused-node-address')],
     [1, watch],
   ),
+  'watch does not follow another cluster while a route bypasses the tunnel': history(
+    { mode: 'vxlan' },
+    [1, watch],
+    [1, editRoute(0, 'pointed-at-node')],
+    [1, { type: 'store-serves-other-cluster', sharedNode: 1 }],
+  ),
   'watch waits for the first read of a slow standby unit': history(
     { units: 'pair' },
     [1, nodeJoins],
