@@ -66,6 +66,7 @@ function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): bo
   if (wasUnreadable || isPlanRejected(world, standby, write)) return false;
   if (isWithheldOnStandby(world, standby, write) || isStillUsedOnStandby(standby, write))
     return false;
+  if (isLeftoverOnStandby(world, standby, write)) return false;
   // Allowance: the standby unit had the change when the actor read it, and someone else has undone it since.
   return !wasChangedByOthers(standby, actor, actor.waitEndedAt);
 }
@@ -134,6 +135,21 @@ function isWithheldOnStandby(
     test(standby.entries, world.leaseSource.records ?? records),
   );
   return looksLikeOtherCluster || subnets.flatMap(listPodAddresses).some(mayBeInUse);
+}
+
+/**
+ * Allowance (docs/ha-pairs.md): only `apply --prune` changes a route that bypasses the tunnel. If the standby unit has such a route
+ * where the active unit has a stale route through the tunnel, the standby unit has no such deletion to make.
+ */
+function isLeftoverOnStandby(
+  { options }: World,
+  { entries }: Unit,
+  { before, after }: EntryWrite,
+): boolean {
+  if (options.mode !== 'vxlan' || before?.kind !== 'route' || after !== undefined) return false;
+  const bypassesTunnel = (route: Entry) => resolveRoute(entries, route)?.mac === null;
+  const route = listSiteRoutes(entries).find(({ match }) => match === before.match);
+  return route !== undefined && bypassesTunnel(route) && !bypassesTunnel(before);
 }
 
 /** Allowance: someone removed the route that used an FDB record on the active unit only, so the standby unit has no such deletion to make. */
