@@ -8,6 +8,7 @@ import type { ProvenPaths } from '../plan/bigip/proven-paths.ts';
 import { isReached, traceReachability } from '../plan/bigip/reachability.ts';
 import { formatRouteNetwork } from '../plan/bigip/routes/ownership.ts';
 import { simulateChanges } from '../plan/bigip/simulate.ts';
+import { listTunnelDeployments } from '../plan/nodes/cis.ts';
 import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { CheckContext } from './check.ts';
@@ -25,6 +26,8 @@ export interface PathAnalysis extends BigipPaths {
   readonly restoredByApply: ReadonlySet<PodPath>;
   /** True if a monitor, a ping or client traffic has passed through the tunnel. */
   readonly isTunnelVerified: boolean;
+  /** True if the site file or a CIS Deployment says that CIS writes the FDB records and ARP entries of the tunnel. */
+  readonly doesCisWriteEntries: boolean;
 }
 
 /** A missing path counts as restored only if the configuration itself leads to the node. */
@@ -55,6 +58,10 @@ export function analyzePaths(
   const restoredByApply = new Set(
     candidates.filter((_, index) => tracesAfter[index] && isReached(tracesAfter[index])),
   );
+  const deployments = typeof context.cisCalls === 'string' ? [] : context.cisCalls;
+  const tunnelDeployments = device.tunnel
+    ? listTunnelDeployments(device.tunnel.path, deployments)
+    : [];
 
   return {
     ...bigipPaths,
@@ -65,6 +72,7 @@ export function analyzePaths(
       (path) => leadsToRunningNode(path) || restoredByApply.has(path),
     ),
     restoredByApply,
+    doesCisWriteEntries: bigip.mode === 'vxlan' && (bigip.cis || tunnelDeployments.length > 0),
     isTunnelVerified: paths.some(({ state, usesTunnel }) => state === 'verified' && usesTunnel),
   };
 }

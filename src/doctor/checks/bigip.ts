@@ -113,7 +113,7 @@ function passRemainingTunnelChecks(
 
   if (fdb.length === 0) results.skipEmpty('bigip-fdb', `${name} has no FDB records`, name);
   const fdbSummary = `${name}: every node has an FDB record (${fdb.length} in total)`;
-  results.pass('bigip-fdb', `${fdbSummary}. ${describeEntryOwner(bigip, analysis)}`, name);
+  results.pass('bigip-fdb', `${fdbSummary}. ${describeEntryOwner(analysis)}`, name);
 
   if (arp.length === 0) {
     results.skipEmpty('bigip-arp', `${name} has no ARP entries for pods or nodes`, name);
@@ -127,8 +127,8 @@ function passRemainingTunnelChecks(
   results.pass('bigip-routes', `${name}: every pod subnet has a route through the tunnel`, name);
 }
 
-function describeEntryOwner({ cis }: TunnelBigIp, { owner }: PathAnalysis): string {
-  if (!cis)
+function describeEntryOwner({ owner, doesCisWriteEntries }: PathAnalysis): string {
+  if (!doesCisWriteEntries)
     return owner === 'flannel-bigip'
       ? 'flannel-bigip maintains them'
       : 'They are maintained manually';

@@ -74,7 +74,9 @@ export function reportEntryDrift(analysis: PathAnalysis, context: CheckContext):
 
   // Without CIS, nothing writes the ARP entry of a rescheduled pod.
   const reliesOnAbsentCis =
-    bigip.mode === 'vxlan' && !bigip.cis && paths.some(({ reaches }) => reaches === 'listed');
+    bigip.mode === 'vxlan' &&
+    !analysis.doesCisWriteEntries &&
+    paths.some(({ reaches }) => reaches === 'listed');
   const drift = listDrift(plan).filter(({ target }) => TRACED_KINDS.includes(target));
   for (const [id, changes] of groupByCheck(drift, 'bigip-routes')) {
     const details = { ...describeDrift(name, changes), ...suggestApply(plan, results) };

@@ -93,7 +93,9 @@ function judgeOtherFinding(
   if (UNMATCHED_ROUTE_RULES.includes(rule)) return null;
 
   const isHarmlessDrift =
-    rule === 'other-mode-left' || (TUNNEL_RULES.includes(rule) && analysis.isTunnelVerified);
+    rule === 'other-mode-left' ||
+    (rule === 'fdb-not-ours' && analysis.doesCisWriteEntries) ||
+    (TUNNEL_RULES.includes(rule) && analysis.isTunnelVerified);
   if (isHarmlessDrift) return isSiteDerived ? null : { ...finding, severity: 'warning' };
 
   // Traffic must also flow after a failover. Without a site file, the user has only left out the peer's address.

@@ -184,16 +184,16 @@ export function checkConflictingRoute(
   const hasCorrectGateway = existing.gateway === gateway;
   const isFromCis = isCisRoute(existing);
   const otherSite = parseOwnerTag(existing.description);
-  const creator = isFromCis ? 'CIS' : 'another user';
-  const origin = otherSite ? `belongs to a site named ${otherSite}` : `was created by ${creator}`;
+  const origin = otherSite ? `belongs to a site named ${otherSite}` : 'was created by another user';
   const mismatch = hasCorrectGateway
     ? ''
     : ` It points to ${existing.gateway ?? describeTarget(existing)} instead of ${gateway}.`;
   const message = `The existing route to ${network} (${existing.path}) ${origin}.${mismatch}`;
 
   if (isFromCis) {
-    const fix = DISABLE_CIS_ROUTES_FIX;
-    const finding = liveWarning('network-taken', existing.path, message, fix);
+    const takeover = `CIS maintains the route to ${network} (${existing.path}).${mismatch} flannel-bigip takes over its traffic with more-specific routes.`;
+    const fix = `Keep \`flannel-bigip watch\` running after the takeover, because CIS can no longer redirect that traffic. ${DISABLE_CIS_ROUTES_FIX}`;
+    const finding = liveWarning('network-taken', existing.path, takeover, fix);
     return [{ ...finding, byHand: toManualSteps(buildDeleteSteps('route', [existing])) }];
   }
 
