@@ -14,6 +14,7 @@ import type {
 } from '../model/state.ts';
 import { redactSecrets } from '../util/redact.ts';
 import type { CheckId, Observations } from './check.ts';
+import type { Derivation } from './derived/derivation.ts';
 
 export const BUNDLE_KIND = 'Readings';
 export const BUNDLE_VERSION = 'flannel-bigip/v1';
@@ -24,6 +25,8 @@ export interface SupportBundleRecord {
   readonly kind: typeof BUNDLE_KIND;
   /** Holds the text of the site file. */
   readonly site: string;
+  /** Set if `doctor --bigip` derived the site from the live systems. Bundles from flannel-bigip 0.5 and earlier omit this field. */
+  readonly derivation?: Derivation;
   /** The time of the observations, in ISO 8601 format. */
   readonly takenAt: string;
   readonly cisVersion: string | null;
@@ -78,11 +81,13 @@ export function createBundleRecord(
   siteText: string,
   { observed, pings, takenAt, cisVersion, cisCalls }: Observations,
   secrets: readonly string[],
+  derivation?: Derivation,
 ): SupportBundleRecord {
   const record: SupportBundleRecord = {
     apiVersion: BUNDLE_VERSION,
     kind: BUNDLE_KIND,
     site: siteText,
+    ...(derivation ? { derivation } : {}),
     takenAt,
     cisVersion,
     etcd: encodeResult(observed.etcd, ({ keys, other, networks }) => ({

@@ -3,6 +3,7 @@ import type { ProviderFilter } from '../plan/options.ts';
 import { decodeObservedState, type SupportBundleRecord } from './bundle.ts';
 import type { Observations } from './check.ts';
 import { filterSelectedChecks } from './check-selection.ts';
+import { diagnoseDerivedSite } from './derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose } from './diagnose.ts';
 
 /**
@@ -18,12 +19,14 @@ export function diagnoseSupportBundle(
   isSelected: ProviderFilter,
   formatCommand: (args: string) => string,
 ): Diagnosis {
-  const { takenAt, cisVersion, cisCalls } = record;
+  const { takenAt, cisVersion, cisCalls, derivation } = record;
   try {
     const pings = new Map(record.pings);
     const observed = decodeObservedState(record);
     const observations = { site, findings, observed, pings, takenAt, cisVersion, cisCalls };
-    const diagnosis = diagnose(observations, formatCommand);
+    const diagnosis = derivation
+      ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
+      : diagnose(observations, formatCommand);
     return { ...diagnosis, checks: filterSelectedChecks(diagnosis.checks, isSelected) };
   } catch (cause) {
     throw new CliError(`${archivePath} is not a valid support bundle: the content is corrupt.`, {

@@ -8,11 +8,16 @@ import type { DiscoveredCluster, InitFacts } from './answers.ts';
 import { validateDraft } from './site-draft.ts';
 
 /** Reading the Nodes requires a site, but does not depend on its cluster CIDR, which may still be unknown. */
-const PLACEHOLDER_CIDR = '198.18.0.0/16';
+export const PLACEHOLDER_CIDR = '198.18.0.0/16';
 
 /** Lists the leases of the running nodes, from Kubernetes or from etcd. */
-export function listNodeLeases({ cluster, etcdState }: InitFacts): readonly Lease[] {
-  return filterNodeLeases(cluster ? buildClusterLeases(cluster) : (etcdState?.leases ?? []), []);
+export function listNodeLeases(facts: InitFacts): readonly Lease[] {
+  return filterNodeLeases(listAllLeases(facts), []);
+}
+
+/** Lists the leases of the running nodes, and the reservations. */
+export function listAllLeases({ cluster, etcdState }: InitFacts): readonly Lease[] {
+  return cluster ? buildClusterLeases(cluster) : (etcdState?.leases ?? []);
 }
 
 /**

@@ -60,6 +60,15 @@ export function validateAnswer(
   return validateBigipField(Number(index), field as BigipField, answers, facts, draft);
 }
 
+/** Returns the error message for a value that is not one of a question's choices, or null if it is one. */
+export function validateChoice(
+  choices: NonNullable<Question['choices']>,
+  input: string,
+): string | null {
+  const values = choices.map(({ value }) => value);
+  return values.includes(input) ? null : `The value must be one of ${values.join(', ')}.`;
+}
+
 function validateBigipField(
   index: number,
   field: BigipField,

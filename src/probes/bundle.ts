@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { createBundleRecord } from '../doctor/bundle.ts';
+import type { Derivation } from '../doctor/derived/derivation.ts';
 import type { Diagnosis } from '../doctor/diagnose.ts';
 import { JS_RUNTIME_VERSION } from '../files/runtime.ts';
 import { writeBundleArchive } from '../files/support-bundle.ts';
@@ -18,6 +19,7 @@ import { formatShellOption } from '../util/shell-quote.ts';
 
 interface BundleOptions {
   readonly archive: string;
+  readonly derivation?: Derivation | undefined;
   readonly passwordFile?: string | undefined;
   readonly bigipPasswordFile?: string | undefined;
 }
@@ -32,7 +34,7 @@ export async function writeSupportBundle(
   const { archive } = options;
   const { checks, site, nextStep } = diagnosis;
   const secrets = collectSecrets(options, runtime);
-  const record = createBundleRecord(siteText, diagnosis, secrets);
+  const record = createBundleRecord(siteText, diagnosis, secrets, options.derivation);
   const versions = {
     'flannel-bigip': VERSION,
     runtime: JS_RUNTIME_VERSION,

@@ -5,6 +5,7 @@ import {
   isProviderNeededForChecks,
   selectsHostChecks,
 } from '../doctor/check-selection.ts';
+import { diagnoseDerivedSite } from '../doctor/derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose, diagnoseWithoutSiteFile } from '../doctor/diagnose.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../doctor/scope.ts';
 import {
@@ -16,6 +17,7 @@ import {
   withProviders,
 } from '../engine/providers.ts';
 import { effectiveVxlanPort } from '../flannel/compare-config.ts';
+import { assignPodAddressesToNodes } from '../leases/pod-addresses.ts';
 import { CliError, usageError } from '../model/errors.ts';
 import type { ObservedState } from '../model/state.ts';
 import { addressToString } from '../net/address.ts';
@@ -54,7 +56,7 @@ export async function diagnoseLive(
   context: ProbeContext,
   { limit: timeLimitMs = 0, ...pingOptions }: ProbeOptions = {},
 ): Promise<Diagnosis> {
-  const { site, findings, runtime, loadCommandFormatter } = context;
+  const { site, findings, derivation, runtime, loadCommandFormatter } = context;
   const isSelected = context.selectChecks(flags.only);
   const isDeclaredNode = flags.onNode ?? selectsHostChecks(flags.only?.split(',') ?? [], site);
   if (isDeclaredNode && site.cni !== 'flannel') {
@@ -71,13 +73,16 @@ export async function diagnoseLive(
     const deadline = runtime.clock.monotonicMs() + timeLimitMs;
     for (;;) {
       const state = await addServiceSlices(providers, await providers.read());
-      const observed = skipHostUnlessNode(state, site, isDeclaredNode);
+      const placedState = derivation?.unroutable ? assignPodAddressesToNodes(state) : state;
+      const observed = skipHostUnlessNode(placedState, site, isDeclaredNode);
       const pings = await pingPodsFromBigips(providers, observed, site, pingOptions.targets);
       const cisCalls = await readCisDeployments(providers, observed);
       const takenAt = runtime.clock.now().toISOString();
       const observations = { site, findings, observed, pings, cisCalls, takenAt, cisVersion };
 
-      const diagnosis = runChecks(observations, formatCommand);
+      const diagnosis = derivation
+        ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
+        : runChecks(observations, formatCommand);
       const checks = filterSelectedChecks(diagnosis.checks, isSelected);
       if (isHealthy(checks) || runtime.clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline) {
         return { ...diagnosis, checks };

@@ -1,3 +1,4 @@
+import type { Derivation } from '../doctor/derived/derivation.ts';
 import type { ProviderAccess } from '../engine/providers.ts';
 import type { FileFinding } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
@@ -12,6 +13,8 @@ export interface ProbeContext {
   readonly site: Site;
   /** If false, `site` is a placeholder, and only this host can be checked. */
   readonly hasSiteFile: boolean;
+  /** Set if the site was derived from the live systems. */
+  readonly derivation?: Derivation;
   readonly findings: readonly FileFinding[];
   /** Loads the function that formats a suggested command line, repeating this run's connection options. */
   loadCommandFormatter(): Promise<(args: string) => string>;

@@ -63,6 +63,11 @@ export class EtcdQuestions {
     return null;
   }
 
+  /** Returns the error of the connection attempt, or null if etcd was read. */
+  async findConnectionError(answers: Answers): Promise<CliError | null> {
+    return (await this.getAttempt(answers)).error;
+  }
+
   /** Validates the input for a connection question. Returns the error message, or null if it is valid. */
   async validate({ id }: Question, input: string): Promise<string | null> {
     try {

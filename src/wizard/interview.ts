@@ -1,6 +1,7 @@
 import type { Answers } from '../init/answers.ts';
 import { describePlaceholder } from '../init/placeholders.ts';
 import type { Question } from '../init/question.ts';
+import { validateChoice } from '../init/validate-answer.ts';
 import { CliError, EXIT } from '../model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { askChoice, askText } from '../output/terminal/ask.ts';
@@ -125,8 +126,7 @@ export class Interview {
   private async validate(question: Question, input: string): Promise<string | null> {
     const { choices } = question;
     if (choices === undefined) return this.script.validate(question, input, this.#answers);
-    const values = choices.map(({ value }) => value);
-    return values.includes(input) ? null : `The value must be one of ${values.join(', ')}.`;
+    return validateChoice(choices, input);
   }
 
   /** Returns a warning about suspicious input, but only in interactive runs and not twice in a row. */

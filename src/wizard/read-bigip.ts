@@ -1,17 +1,13 @@
 import path from 'node:path';
 import { readBigipPasswordVariable, readPasswordFile } from '../files/password-file.ts';
-import type { Answers, DiscoveredBigip, DiscoveredTunnel } from '../init/answers.ts';
+import type { Answers, DiscoveredBigip } from '../init/answers.ts';
+import { type DeviceDetails, extractDeviceDetails } from '../init/discovered-bigip.ts';
 import type { InitOptions } from '../init/options.ts';
-import { toPlainAddress } from '../model/bigip/addresses.ts';
-import type { DeviceState } from '../model/bigip/device-state.ts';
-import { isFloating, type Named, type SelfIp, type Tunnel } from '../model/bigip/objects.ts';
 import { CliError, EXIT, formatErrorWithFix } from '../model/errors.ts';
 import { canPrompt, type Runtime } from '../output/runtime.ts';
 import { askChoice, promptForPassword } from '../output/terminal/ask.ts';
 import { escapeUnprintable } from '../output/terminal/style.ts';
 import { writeWrapped } from '../output/terminal/write-wrapped.ts';
-import { deriveNamesFromTunnel } from '../plan/bigip/desired.ts';
-import { listRoutedSites } from '../plan/bigip/routes/name-collisions.ts';
 import type { DeviceAccess } from '../providers/bigip/connection.ts';
 import { DeviceError, type DeviceErrorKind } from '../providers/bigip/errors.ts';
 import { BigipProvider } from '../providers/bigip/provider.ts';
@@ -25,9 +21,6 @@ import { GO_BACK } from './interview.ts';
  * fingerprint.
  */
 type TlsTrust = Pick<DeviceAccess, 'ca' | 'fingerprint'>;
-
-/** The part of `DiscoveredBigip` that can only be read with credentials. */
-type DeviceDetails = Omit<DiscoveredBigip, 'fingerprint'>;
 
 const NO_DETAILS: DeviceDetails = {
   selfIps: null,
@@ -216,7 +209,7 @@ export class BigipDiscovery {
       if (device.hasOnboarding) {
         writeWrapped(this.runtime.stderr, ONBOARDING_WARNING, this.runtime.env);
       }
-      return extractDetails(device);
+      return extractDeviceDetails(device);
     } finally {
       await provider.close();
     }
@@ -226,39 +219,4 @@ export class BigipDiscovery {
     const text = `warning: Cannot detect the addresses of this BIG-IP. ${cause}`;
     writeWrapped(this.runtime.stderr, text, this.runtime.env);
   }
-}
-
-function extractDetails(device: DeviceState): DeviceDetails {
-  const { otherTunnels, hostname, peers } = device;
-  const tunnels = device.tunnel ? [device.tunnel, ...otherTunnels] : otherTunnels;
-  const tunnelPaths = tunnels.map((tunnel) => tunnel.path);
-  // Floating self IPs are sorted last, because both devices of an HA pair share them.
-  const selfIps = device.selfIps.toSorted((a, b) => Number(isFloating(a)) - Number(isFloating(b)));
-  const underlaySelfIps = selfIps.filter(({ vlan }) => !tunnelPaths.includes(vlan));
-  return {
-    device,
-    selfIps: underlaySelfIps.map(({ address }) => address),
-    tunnels: tunnels.flatMap((tunnel) => describeTunnel(tunnel, selfIps) ?? []),
-    hostname,
-    peers,
-    sites: listRoutedSites(device),
-  };
-}
-
-function describeTunnel(
-  tunnel: Named<Tunnel>,
-  selfIps: readonly SelfIp[],
-): DiscoveredTunnel | null {
-  const names = deriveNamesFromTunnel(tunnel);
-  if (names === null) return null;
-
-  const [, routeDomain] = /%(\d+)/.exec(tunnel.localAddress) ?? [];
-  const ipv4SelfIps = selfIps.filter(
-    ({ vlan, address }) => vlan === tunnel.path && !address.includes(':'),
-  );
-  return {
-    names: routeDomain === undefined ? names : { ...names, routeDomain: Number(routeDomain) },
-    publicIP: toPlainAddress(tunnel.localAddress),
-    selfIPs: ipv4SelfIps.map(({ address }) => toPlainAddress(address)),
-  };
 }

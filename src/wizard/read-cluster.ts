@@ -29,17 +29,25 @@ import { parseJsonText } from '../syntax/json.ts';
 import { pluralize, withFullStop } from '../util/wording.ts';
 import type { WizardProviders } from './context.ts';
 
+/** A cluster that needs no routes, is unsupported, or has a CNI plugin that was not identified. */
+interface RejectedCluster extends Pick<DiscoveredCluster, 'kubernetes'> {
+  readonly evidence: CniEvidence;
+  readonly reason: CliError;
+}
+
 /** Detects the CNI plugin and reads the Nodes of a cluster that stores its pod subnets in Kubernetes. */
 export class ClusterReader {
   /** Caches the detected cluster, because the wizard recomputes all prompts after each input. */
   #cluster: Promise<DiscoveredCluster | null> | null = null;
   #hasWarned = false;
-  /** Sentences that explain why no usable cluster was detected. Null if there is nothing to explain. */
+  /** Set just before `find` throws because no site file can describe the cluster. */
+  rejectedCluster: RejectedCluster | null = null;
   #failureReason: string | null = null;
 
   /**
    * @param etcdSelectedBy whether a flag or this host's environment points to an etcd, if either does
    * @param readEtcd reads the etcd that `init` would use by default, and returns null on failure
+   * @param isQuiet suppresses the notes and warnings that concern writing a site file
    */
   constructor(
     readonly flags: InitOptions,
@@ -48,6 +56,7 @@ export class ClusterReader {
     readonly readEtcd: () => Promise<DecodedSnapshot | null>,
     readonly runtime: Runtime,
     readonly providers: WizardProviders,
+    readonly isQuiet = false,
   ) {}
 
   /** A flag that selects a cluster takes precedence over etcd settings in the environment. */
@@ -61,6 +70,11 @@ export class ClusterReader {
     if (this.isEtcdSelected) return null;
     this.#cluster ??= this.discover();
     return this.#cluster;
+  }
+
+  /** Sentences that explain why no usable cluster was detected. Null if there is nothing to explain. */
+  get failureReason(): string | null {
+    return this.#failureReason;
   }
 
   /** Explains why `init` assumes etcd, and how to select a cluster instead. Null if no hint is needed. */
@@ -152,10 +166,15 @@ export class ClusterReader {
     evidence: CniEvidence,
   ): Promise<DiscoveredCluster | null> {
     const api = await provider.client();
+    const kubernetes = this.buildKubernetesSection(provider, api);
+    const reject = (reason: CliError) =>
+      this.addWrongClusterHint(this.recordRejection({ kubernetes, evidence, reason }));
     const { addHostSubnetEvidence } = await import('../providers/kubernetes/cluster-support.ts');
     const detected = detectClusterCni(await addHostSubnetEvidence(evidence, api));
     if (detected === null) {
-      await this.requireEtcdIndication(evidence, `at ${api.kubeconfig.server}`);
+      if (!(await this.hasEtcdIndication(evidence))) {
+        throw reject(explainUnidentifiedCni(evidence, `at ${api.kubeconfig.server}`));
+      }
       this.#failureReason = `The Nodes at ${api.kubeconfig.server} show no pod subnets, which is typical of flannel with etcd.`;
       return null;
     }
@@ -172,27 +191,30 @@ export class ClusterReader {
     // The default kubeconfig may belong to another cluster, so an etcd with node leases takes precedence.
     const isConfirmed = hasClusterFlag(this.flags) && isConclusive;
     if (!this.isEtcdSelected && !isConfirmed && hasNodeLeases(await this.readEtcd())) return null;
-    if (detected instanceof CliError) throw this.addWrongClusterHint(detected);
+    if (detected instanceof CliError) throw reject(detected);
 
     if (!this.isEtcdSelected) this.announceCluster(api, detected, evidence.pods);
     return {
       cni: detected.cni,
-      kubernetes: this.buildKubernetesSection(provider, api),
+      kubernetes,
       nodes: detected.nodes,
       network: parseConfigMapNetwork(configText),
       observed: evidence,
     };
   }
 
-  /** @throws CliError unless a flag, the environment, the Nodes' annotations or the keys in etcd point to flannel with etcd */
-  private async requireEtcdIndication(evidence: CniEvidence, location: string): Promise<void> {
-    const { nodes } = evidence;
-    if (this.etcdSelectedBy !== null || nodes.length === 0) return;
-    if (nodes.some(({ annotations }) => detectAnnotationWriter(annotations) !== null)) return;
+  /** Returns whether a flag, the environment, the Nodes' annotations or the keys in etcd point to flannel with etcd. */
+  private async hasEtcdIndication({ nodes }: CniEvidence): Promise<boolean> {
+    if (this.etcdSelectedBy !== null || nodes.length === 0) return true;
+    if (nodes.some(({ annotations }) => detectAnnotationWriter(annotations) !== null)) return true;
 
     const etcdState = await this.readEtcd();
-    if (etcdState !== null && hasFlannelKeys(etcdState.snapshot)) return;
-    throw this.addWrongClusterHint(explainUnidentifiedCni(evidence, location));
+    return etcdState !== null && hasFlannelKeys(etcdState.snapshot);
+  }
+
+  private recordRejection(cluster: RejectedCluster): CliError {
+    this.rejectedCluster = cluster;
+    return cluster.reason;
   }
 
   /** Extends an error about kubectl's default cluster, which may not be the one that the user meant. */
@@ -245,11 +267,15 @@ export class ClusterReader {
   private async inspectNodeList(nodeList: string): Promise<DiscoveredCluster | null> {
     const provider = new NodeListProvider(nodeList, this.runtime, null);
     const evidence = await provider.readCniEvidence();
+    const absolutePath = path.resolve(this.runtime.cwd, nodeList);
+    const kubernetes = { nodeList: toSiteFilePath(absolutePath, nodeList, this.siteFolder) };
+    const reject = (reason: CliError) => this.recordRejection({ kubernetes, evidence, reason });
     const detected = detectClusterCni(evidence);
-    if (detected instanceof CliError) throw detected;
+    if (detected instanceof CliError) throw reject(detected);
     if (detected === null && this.isEtcdSelected) return null;
     if (detected === null) {
-      if (evidence.nodes.length > 0) throw explainUnidentifiedCni(evidence, `in ${nodeList}`);
+      if (evidence.nodes.length > 0)
+        throw reject(explainUnidentifiedCni(evidence, `in ${nodeList}`));
       throw new CliError(`${nodeList} contains no Nodes.`, {
         fix: 'Check that the list is from the right cluster. If flannel uses etcd in that cluster, pass --endpoints instead.',
       });
@@ -268,10 +294,9 @@ export class ClusterReader {
     }
 
     this.announceCni(detected, evidence.pods, `in ${provider.at}`);
-    const absolutePath = path.resolve(this.runtime.cwd, nodeList);
     return {
       cni: detected.cni,
-      kubernetes: { nodeList: toSiteFilePath(absolutePath, nodeList, this.siteFolder) },
+      kubernetes,
       nodes: detected.nodes,
       network:
         detected.cni === 'flannel' ? parseConfigMapNetwork(evidence.flannelConfig ?? null) : null,
@@ -310,7 +335,7 @@ export class ClusterReader {
   }
 
   private print(text: string): void {
-    writeWrapped(this.runtime.stderr, text, this.runtime.env);
+    if (!this.isQuiet) writeWrapped(this.runtime.stderr, text, this.runtime.env);
   }
 }
 

@@ -2,7 +2,6 @@
 // and the BIG-IPs.
 
 import path from 'node:path';
-import { type FlanneldFile, findFlanneldFile } from '../files/flanneld-environment.ts';
 import {
   answerFromLiveState,
   restrictToBigipsFromFlags,
@@ -21,15 +20,15 @@ import {
 import type { Question } from '../init/question.ts';
 import { findNextSiteQuestion } from '../init/questions.ts';
 import { validateAnswer, warnAboutUnlikelyPublicIP } from '../init/validate-answer.ts';
-import { CliError, EXIT } from '../model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
 import type { WizardContext, WizardProviders } from './context.ts';
-import { ETCD_CONNECTION_QUESTIONS, EtcdQuestions } from './etcd-questions.ts';
+import { ETCD_CONNECTION_QUESTIONS, type EtcdQuestions } from './etcd-questions.ts';
 import { Interview, type InterviewScript } from './interview.ts';
+import { createLeaseStoreReaders } from './lease-store-readers.ts';
 import type { OpenedSite } from './open-site.ts';
 import { BigipDiscovery } from './read-bigip.ts';
-import { ClusterReader } from './read-cluster.ts';
+import type { ClusterReader } from './read-cluster.ts';
 
 /** Builds the last question from the completed site. Returns null if no confirmation is needed. */
 type ConfirmationBuilder = (site: NewSite) => Question | null;
@@ -107,16 +106,9 @@ class InitScript implements InterviewScript {
     }
     this.flagAnswers = flagAnswers;
 
-    const flanneld = loadFlanneldFile(flags, runtime, providers);
-    this.#etcd = new EtcdQuestions(flags, flanneld, siteFolder, runtime, providers);
-    this.#clusterReader = new ClusterReader(
-      flags,
-      siteFolder,
-      detectEtcdSelection(flags, flanneld, runtime, providers),
-      async () => (await this.#etcd.discover(new Map())).etcdState,
-      runtime,
-      providers,
-    );
+    const readers = createLeaseStoreReaders(flags, siteFolder, runtime, providers);
+    this.#etcd = readers.etcd;
+    this.#clusterReader = readers.clusterReader;
     this.#bigips = new BigipDiscovery(
       flags,
       flagAnswers,
@@ -214,37 +206,6 @@ class InitScript implements InterviewScript {
 /** Makes a path that is relative to the working directory relative to the site file instead. */
 function rebasePath(file: string, cwd: string, siteFolder: string): string {
   return path.isAbsolute(file) ? file : path.relative(siteFolder, path.resolve(cwd, file));
-}
-
-/** Determines whether a flag or this host's environment points to an etcd. Returns null if neither does. */
-function detectEtcdSelection(
-  flags: InitOptions,
-  flanneld: FlanneldFile | null,
-  runtime: Runtime,
-  providers: WizardProviders,
-): ClusterReader['etcdSelectedBy'] {
-  const { endpoints, cacert, cert, key, user, prefix, etcdApi, flanneldEnv } = flags;
-  const etcdFlags = [endpoints, cacert, cert, key, user, prefix, etcdApi, flanneldEnv];
-  if (etcdFlags.some((value) => value !== undefined)) return 'option';
-
-  const isHostConfigured =
-    flanneld !== null || providers.hasEtcdSetting('endpoints', flags, runtime);
-  return isHostConfigured ? 'host' : null;
-}
-
-/** Loads flanneld's environment file if `--flanneld-env` names it, or if no etcd endpoints are set. */
-function loadFlanneldFile(flags: InitOptions, runtime: Runtime, providers: WizardProviders) {
-  const { flanneldEnv } = flags;
-  if (flanneldEnv === undefined && providers.hasEtcdSetting('endpoints', flags, runtime)) {
-    return null;
-  }
-
-  const flanneld = findFlanneldFile(flanneldEnv, runtime.cwd);
-  if (flanneldEnv === undefined || flanneld?.settings.endpoints !== undefined) return flanneld;
-  throw new CliError(`${flanneldEnv} does not set the etcd endpoints.`, {
-    exit: EXIT.invalid,
-    fix: 'Pass --endpoints.',
-  });
 }
 
 /** Derives the default site name from the path. `sites/berlin.yaml` and `berlin/site.yaml` give `berlin`. */

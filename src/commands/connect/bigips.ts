@@ -94,18 +94,20 @@ type ManagedBigip = Pick<BigipAccess, 'name' | 'names' | 'needsMac'> & {
  * the user is prompted only once.
  *
  * @param folder the site file's folder, against which relative CA paths are resolved
+ * @param options.hasWarned true if the caller has already warned about `--insecure`
  */
 export function createBigipProviderFactory(
   flags: BigipFlags,
   folder: string,
   runtime: Runtime,
+  { hasWarned = false } = {},
 ): (bigip: ManagedBigip) => BigipProvider {
   const { insecure = false } = flags;
   const timeout = parseDuration(flags.timeout ?? '10s', 'timeout');
   const sharedCredentials = createSharedCredentials(flags.bigipPasswordFile, runtime);
 
   return ({ name, names, needsMac, management: { url, ca, fingerprint } }) => {
-    if (insecure) warnAboutInsecureTls(name, url, runtime);
+    if (insecure && !hasWarned) warnAboutInsecureTls(name, url, runtime);
     const server = {
       url,
       ca: ca === null ? null : path.resolve(folder, ca),

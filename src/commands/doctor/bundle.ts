@@ -28,6 +28,13 @@ export const doctorBundleCommand = defineCommand({
   ],
   async run(flags, context) {
     const { runtime } = context;
+    if (flags.bigip !== undefined) {
+      const { diagnoseExistingSetup } = await import('./existing-setup.ts');
+      const { diagnosis, siteText, derivation } = await diagnoseExistingSetup(flags, context);
+      await writeSupportBundle({ ...flags, derivation }, siteText, diagnosis, runtime);
+      return EXIT.done;
+    }
+
     const loaded = await loadSiteDraft(flags, runtime);
     const diagnosis = await diagnoseLive(flags, createProbeContext(flags, loaded, context));
     const passwordFile = flags.passwordFile ?? findDeclaredPasswordFile(loaded);

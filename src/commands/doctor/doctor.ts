@@ -26,7 +26,7 @@ export const doctorCommand = defineCommand({
     from: {
       type: 'string',
       describe: 'Check a support bundle from doctor bundle instead of the live state',
-      conflicts: 'wait',
+      conflicts: ['wait', 'bigip'],
     },
     ...defineOutputOption('text', 'json', 'junit', 'html'),
     // This flag names a check whose warnings count as failures, for `bigip check` of release 0.1.
@@ -34,6 +34,10 @@ export const doctorCommand = defineCommand({
   },
   examples: [
     ['flannel-bigip doctor', 'Run all checks (the host checks require root on a node)'],
+    [
+      'flannel-bigip doctor --bigip https://10.1.1.245',
+      'Check an existing setup without a site file, and change nothing',
+    ],
     [
       'flannel-bigip doctor --only host --wait 2m',
       'Wait up to 2 minutes for this node to become healthy (needs no site file)',
@@ -47,10 +51,14 @@ export const doctorCommand = defineCommand({
   subcommands: [doctorPingCommand, doctorBundleCommand],
   async run(flags, context) {
     const limit = flags.wait === undefined ? 0 : parseDuration(flags.wait, 'wait');
-    const diagnosis =
-      flags.from === undefined
-        ? await diagnoseLive(flags, await loadProbeContext(flags, context), { limit })
-        : await diagnoseArchive(flags.from, flags.only, context);
+    const runChecks = async () => {
+      if (flags.from !== undefined) return diagnoseArchive(flags.from, flags.only, context);
+      if (flags.bigip === undefined)
+        return diagnoseLive(flags, await loadProbeContext(flags, context), { limit });
+      const { diagnoseExistingSetup } = await import('./existing-setup.ts');
+      return (await diagnoseExistingSetup(flags, context, limit)).diagnosis;
+    };
+    const diagnosis = await runChecks();
     await writeDiagnosis(diagnosis, flags.output, context.runtime);
 
     const { checks } = diagnosis;

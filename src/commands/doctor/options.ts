@@ -3,6 +3,14 @@ import { ADVANCED, CONNECTION_OPTIONS, joinCommaList, SITE_FILE_OPTION } from '.
 /** The options that `doctor` and `doctor bundle` share. */
 export const DIAGNOSIS_OPTIONS = {
   ...SITE_FILE_OPTION,
+  bigip: {
+    type: 'string',
+    array: true,
+    requiresArg: true,
+    conflicts: 'file',
+    describe:
+      'Check this BIG-IP without a site file: its management URL, plus KEY=VALUE settings as in init (repeat for an HA pair)',
+  },
   only: {
     type: 'string',
     coerce: joinCommaList,

@@ -1,0 +1,150 @@
+import { openForReading, type ProviderSlot } from '../../engine/providers.ts';
+import { type InitOptions, parseBigipOption } from '../../init/options.ts';
+import { describeUntrustedCertificate } from '../../init/untrusted-certificate.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { CliError, EXIT, usageError } from '../../model/errors.ts';
+import type { Runtime } from '../../output/runtime.ts';
+import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
+import { fetchServerCertificate } from '../../providers/bigip/connection.ts';
+import { DeviceError } from '../../providers/bigip/errors.ts';
+import { BigipProvider } from '../../providers/bigip/provider.ts';
+import { readManagementSection } from '../../site/read-management.ts';
+import {
+  type BigIp,
+  DEFAULT_DEVICE_NAMES,
+  type DeviceNames,
+  type ManagementEndpoint,
+} from '../../site/site.ts';
+import { formatShellOption } from '../../util/shell-quote.ts';
+import {
+  type BigipFlags,
+  canGetBigipCredentials,
+  createBigipProviderFactory,
+  NO_CREDENTIALS_REASON,
+  warnAboutInsecureTls,
+} from './bigips.ts';
+import { parseDuration } from './duration.ts';
+
+/** The BIG-IPs in the `--bigip` flags of `doctor`. They are read once to derive the site, and again for the checks. */
+export class ExistingBigips {
+  readonly #endpoints: readonly (ManagementEndpoint & { readonly flagValue: string })[];
+  readonly #createProvider: ReturnType<typeof createBigipProviderFactory>;
+  /** The errors of the last `read`, by management URL. */
+  readonly #errors = new Map<string, CliError>();
+
+  /** @throws CliError (exit 64) if a flag has no valid management URL */
+  constructor(
+    readonly flags: BigipFlags & Pick<InitOptions, 'bigip'>,
+    readonly runtime: Runtime,
+  ) {
+    this.#endpoints = (flags.bigip ?? []).map((flagValue) => ({
+      ...parseEndpoint(flagValue),
+      flagValue,
+    }));
+    this.#createProvider = createBigipProviderFactory(flags, runtime.cwd, runtime, {
+      hasWarned: true,
+    });
+  }
+
+  /** True if a BIG-IP has rejected the credentials. Trying them again could lock the account. */
+  get isLoginRefused(): boolean {
+    return [...this.#errors.values()].some(isLoginRefusal);
+  }
+
+  /**
+   * Stops before any credentials are sent if a certificate cannot be verified. As with `init --yes`, the user has to pass its fingerprint.
+   *
+   * @throws CliError (exit 64)
+   */
+  async requireTrustedCertificates(): Promise<void> {
+    const { flags, runtime } = this;
+    if (flags.insecure) {
+      for (const { url } of this.#endpoints) warnAboutInsecureTls('this BIG-IP', url, runtime);
+      return;
+    }
+
+    const timeout = parseDuration(flags.timeout ?? '10s', 'timeout');
+    const problems = await Promise.all(
+      this.#endpoints.map(async ({ url, ca, fingerprint, flagValue }) => {
+        const certificate =
+          ca === null && fingerprint === null ? await fetchServerCertificate(url, timeout) : null;
+        if (certificate === null || certificate.isTrusted) return [];
+        const flag = formatShellOption(
+          'bigip',
+          `${flagValue},fingerprint=${certificate.fingerprint}`,
+        );
+        return [
+          `${describeUntrustedCertificate(url, certificate.fingerprint)}\nIf they match, pass:\n  ${flag}`,
+        ];
+      }),
+    );
+    if (problems.flat().length === 0) return;
+    throw usageError(
+      "Cannot verify the BIG-IP's certificate, so no credentials were sent.",
+      problems.flat().join('\n'),
+    );
+  }
+
+  /** Reads the BIG-IPs in parallel, and returns those that could be read, by management URL. */
+  async read(): Promise<ReadonlyMap<string, DeviceState>> {
+    const devicesByUrl = new Map<string, DeviceState>();
+    this.#errors.clear();
+    if (!canGetBigipCredentials(this.flags, this.runtime)) return devicesByUrl;
+
+    const readDevice = async (management: ManagementEndpoint) => {
+      const { url } = management;
+      const provider = this.createProvider(url, DEFAULT_DEVICE_NAMES, management);
+      const removeExitHandler = this.runtime.beforeExit(() => provider.close());
+      try {
+        devicesByUrl.set(url, (await provider.read()).device);
+      } catch (error) {
+        if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
+        this.#errors.set(url, error);
+      } finally {
+        removeExitHandler();
+        await provider.close();
+      }
+    };
+    await Promise.all(this.#endpoints.map(readDevice));
+    return devicesByUrl;
+  }
+
+  /** Opens a BIG-IP of the derived site. If `read` failed for it, the provider repeats that error without connecting. */
+  open(bigip: BigIp): ProviderSlot<BigipProvider> {
+    const { name, management } = bigip;
+    if (management === null || !canGetBigipCredentials(this.flags, this.runtime)) {
+      return { skipped: NO_CREDENTIALS_REASON };
+    }
+
+    const provider = this.createProvider(name, resolveDeviceNames(bigip), management);
+    const error = this.#errors.get(management.url);
+    if (error === undefined) return openForReading(provider);
+    const failingAccess = { ...provider.access, getCredentials: () => Promise.reject(error) };
+    return openForReading(new BigipProvider(failingAccess, management.url));
+  }
+
+  /** The tunnel's MAC is optional, because only the Administrator role can read it. */
+  private createProvider(
+    name: string,
+    names: DeviceNames,
+    management: ManagementEndpoint,
+  ): BigipProvider {
+    return this.#createProvider({ name, names, management, needsMac: false });
+  }
+}
+
+function isLoginRefusal(error: CliError): boolean {
+  return error instanceof DeviceError && error.kind === 'refused-login';
+}
+
+function parseEndpoint(flagValue: string): ManagementEndpoint {
+  const { management: url, ca, fingerprint } = Object.fromEntries(parseBigipOption(flagValue));
+  const { management, findings } = readManagementSection({ url, ca, fingerprint }, '');
+  const [finding] = findings;
+  if (finding) throw usageError(`Invalid --bigip. ${finding.message}`, finding.fix?.toString());
+  if (management !== null) return management;
+  throw usageError(
+    `--bigip ${flagValue} has no management URL.`,
+    'Start the value with the URL, as in --bigip https://10.1.1.245.',
+  );
+}

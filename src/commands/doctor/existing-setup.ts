@@ -1,0 +1,124 @@
+// Implements `doctor --bigip`, which derives the site in memory instead of loading a site file.
+
+import { isHealthy } from '../../doctor/check.ts';
+import type { Derivation } from '../../doctor/derived/derivation.ts';
+import type { Diagnosis } from '../../doctor/diagnose.ts';
+import { EXCLUDED_PROVIDER } from '../../engine/providers.ts';
+import { describeExistingSetup, type ExistingSetup } from '../../init/describe-setup.ts';
+import { renderSiteFile } from '../../init/render-site.ts';
+import { CliError, EXIT } from '../../model/errors.ts';
+import { diagnoseLive } from '../../probes/collect.ts';
+import type { ProbeContext } from '../../probes/context.ts';
+import { formatShellOption } from '../../util/shell-quote.ts';
+import { checkDocument } from '../../validate/document.ts';
+import { discoverCluster } from '../../wizard/discover-cluster.ts';
+import type { CommandContext, ParsedFlags } from '../command.ts';
+import { createProbeContext } from '../connect/doctor.ts';
+import { ExistingBigips } from '../connect/existing-bigips.ts';
+import type { LoadedSiteDraft } from '../connect/site-file.ts';
+import { WIZARD_PROVIDERS } from '../connect/wizard.ts';
+import type { DIAGNOSIS_OPTIONS } from './options.ts';
+
+/** With `--wait`, the site is derived again after this time, because a tunnel may have been created or a BIG-IP may have started. */
+const DERIVATION_INTERVAL_MS = 15_000;
+
+const SITE_LABEL = 'the derived site';
+
+type DiagnosisFlags = ParsedFlags<typeof DIAGNOSIS_OPTIONS>;
+
+interface DerivedDiagnosis {
+  readonly diagnosis: Diagnosis;
+  readonly derivation: Derivation;
+  /** The derived site in the format of a site file, for a support bundle. */
+  readonly siteText: string;
+}
+
+/**
+ * Derives the site from the cluster and the BIG-IPs in `--bigip`, and runs the checks on it.
+ *
+ * @param timeLimitMs how long to repeat the checks while any of them fails
+ */
+export async function diagnoseExistingSetup(
+  flags: DiagnosisFlags,
+  context: CommandContext,
+  timeLimitMs = 0,
+): Promise<DerivedDiagnosis> {
+  const { runtime } = context;
+  const { clock } = runtime;
+  const bigips = new ExistingBigips(flags, runtime);
+  await bigips.requireTrustedCertificates();
+
+  const deadline = clock.monotonicMs() + timeLimitMs;
+  for (;;) {
+    const { facts, unroutable } = await discoverCluster(flags, runtime, WIZARD_PROVIDERS);
+    const setup = describeExistingSetup(facts, await bigips.read(), flags);
+    const loaded = loadDerivedSite(setup, runtime.cwd);
+    const derivation = buildDerivation(flags, setup, unroutable);
+
+    const remainingMs = bigips.isLoginRefused ? 0 : deadline - clock.monotonicMs();
+    const probeContext = createDerivedContext(flags, loaded, derivation, bigips, context);
+    const limit = Math.min(remainingMs, DERIVATION_INTERVAL_MS);
+    const diagnosis = await diagnoseLive(flags, probeContext, { limit });
+    if (isHealthy(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS) {
+      return { diagnosis, derivation, siteText: loaded.text };
+    }
+  }
+}
+
+function loadDerivedSite({ draft }: ExistingSetup, folder: string): LoadedSiteDraft {
+  const text = renderSiteFile(draft, { network: [], bigips: [] });
+  const { draft: site, findings } = checkDocument(text, 'site.yaml');
+  if (site?.bigips.length === draft.bigips.length)
+    return { site, findings, text, folder, file: SITE_LABEL };
+
+  const error = findings.find(({ severity }) => severity === 'error');
+  throw new CliError(`Cannot describe this setup as a site. ${error?.message ?? ''}`, {
+    exit: EXIT.invalid,
+    fix: 'Correct the value with a KEY=VALUE setting in --bigip, or create a site file with `flannel-bigip init`.',
+  });
+}
+
+function buildDerivation(
+  { bigip = [] }: DiagnosisFlags,
+  { initFlags: { name, withoutCis } }: ExistingSetup,
+  unroutable: CliError | null,
+): Derivation {
+  const bigipFlags = bigip.map((value) => formatShellOption('bigip', value)).join(' ');
+  const initFlags = [
+    bigipFlags,
+    ...(name === undefined ? [] : [formatShellOption('name', name)]),
+    ...(withoutCis ? ['--without-cis'] : []),
+  ].join(' ');
+  return {
+    bigipFlags,
+    initFlags,
+    ...(unroutable && { unroutable: { message: unroutable.message, fix: unroutable.fix } }),
+  };
+}
+
+/** Unlike the context for a site file, this one reuses the BIG-IP credentials of the derivation, and rejects no cluster. */
+function createDerivedContext(
+  flags: DiagnosisFlags,
+  loaded: LoadedSiteDraft,
+  derivation: Derivation,
+  bigips: ExistingBigips,
+  context: CommandContext,
+): ProbeContext {
+  const { site } = loaded;
+  const probeContext = createProbeContext(flags, loaded, context);
+  return {
+    ...probeContext,
+    derivation,
+    async openProviders(only, filter, reads) {
+      const isOtherProvider = (name: string) =>
+        filter(name) && !site.bigips.some((bigip) => bigip.name === name);
+      const access = await probeContext.openProviders(only, isOtherProvider, reads);
+      const slots = site.bigips.map(
+        (bigip) =>
+          [bigip.name, filter(bigip.name) ? bigips.open(bigip) : EXCLUDED_PROVIDER] as const,
+      );
+      const declaredCni = derivation.unroutable ? undefined : access.declaredCni;
+      return { ...access, bigips: new Map(slots), declaredCni };
+    },
+  };
+}

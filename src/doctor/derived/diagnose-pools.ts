@@ -1,0 +1,36 @@
+import { getObservedLeases } from '../../leases/leases.ts';
+import { resolveSite } from '../../leases/resolve-site.ts';
+import { pluralize } from '../../util/wording.ts';
+import { type CheckId, CheckResults, type Observations } from '../check.ts';
+import { type Diagnosis, runBigipToPodChecks } from '../diagnose.ts';
+import { renderRemediation, renderSystemdAction } from '../remediation.ts';
+import type { Derivation } from './derivation.ts';
+
+const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members', 'bigip-to-pods'];
+
+/** Checks the pools and pings of a cluster whose path to pods is not made of routes to nodes, so that no route can be checked. */
+export function diagnosePoolsOnly(
+  input: Observations,
+  { message }: NonNullable<Derivation['unroutable']>,
+  formatCommand: CheckResults['formatCommand'],
+): Diagnosis {
+  const observations = { ...input, site: resolveSite(input.site, input.observed) };
+  const { site, observed } = observations;
+  const results = new CheckResults(formatCommand);
+
+  if (results.requireRead('nodes-reachable', observed.nodes, [])) {
+    results.pass('nodes-reachable', `Read ${pluralize(observed.nodes.value.length, 'Node')}`);
+  }
+  for (const [name, result] of observed.bigips) {
+    if (!results.requireRead('bigip-reachable', result, POOL_CHECKS, name)) continue;
+    results.pass('bigip-reachable', `${name}: BIG-IP ${result.value.device.version}`, name);
+  }
+  results.skip('bigip-routes', message);
+
+  const leases = getObservedLeases(observed, site);
+  const context = { ...observations, results, leases };
+  runBigipToPodChecks(null, leases && { ...context, leases }, context);
+
+  const checks = results.checks.map((check) => renderRemediation(check, renderSystemdAction));
+  return { ...observations, checks, localNode: null };
+}

@@ -1,0 +1,164 @@
+// `doctor --bigip` needs a site, but has no site file. It answers the questions of `init` with their defaults, as `init --yes` does,
+// except where the BIG-IPs show what exists. Defaults are not validated, because an invalid setup is for `doctor` to report.
+
+import type { NetworkConfig } from '../flannel/network-config.ts';
+import { type DeviceState, listCisArpEntries } from '../model/bigip/device-state.ts';
+import { CliError, EXIT } from '../model/errors.ts';
+import { parseOwnerTag } from '../plan/bigip/routes/ownership.ts';
+import {
+  type Answers,
+  buildSiteDraft,
+  type DiscoveredBigip,
+  getAnsweredManagementUrl,
+  type InitFacts,
+} from './answers.ts';
+import { extractDeviceDetails } from './discovered-bigip.ts';
+import {
+  type BigipValues,
+  describeBigipValues,
+  describeUnreadBigip,
+  splitTunnelPaths,
+} from './existing-bigip.ts';
+import { type ExistingPath, findExistingPath } from './existing-path.ts';
+import { listAllLeases } from './node-addresses.ts';
+import { formatFlagForQuestion, type InitOptions } from './options.ts';
+import { findNextSiteQuestion } from './questions.ts';
+import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
+import { validateAnswer, validateChoice } from './validate-answer.ts';
+
+interface InspectedBigip extends Pick<ExistingPath, 'routes'> {
+  readonly url: string;
+  /** Absent if the BIG-IP was not read. */
+  readonly discovered?: DiscoveredBigip;
+  /** The answers that describe the BIG-IP, with their question ids. */
+  readonly values: readonly (readonly [id: string, value: string])[];
+  readonly hasTunnelRoutes?: boolean;
+  readonly hasCisEntries?: boolean;
+}
+
+export interface ExistingSetup {
+  readonly draft: SiteDraft;
+  /** The flags that `init` needs, in addition to `--bigip`, to keep the setup's owner tag and its independence from CIS. */
+  readonly initFlags: { readonly name: string | undefined; readonly withoutCis: boolean };
+}
+
+/**
+ * Builds the site that describes the live systems.
+ *
+ * @param devicesByUrl the BIG-IPs that could be read
+ * @throws CliError if the cluster CIDR is unknown, or if a `--bigip` flag has an invalid value
+ */
+export function describeExistingSetup(
+  facts: InitFacts,
+  devicesByUrl: ReadonlyMap<string, DeviceState>,
+  flags: InitOptions,
+): ExistingSetup {
+  // A draft with BIG-IPs has an allocation range that excludes them, which the live config may not have.
+  const networkAnswers = answerQuestions(
+    new Map(facts.flagAnswers).set('bigips.0', 'none'),
+    facts,
+    flags,
+  );
+  const networkDraft = buildSiteDraft(networkAnswers, facts);
+  const config = parseDraftNetworkConfig(networkDraft);
+  if (config === null) {
+    throw new CliError('Cannot determine the cluster CIDR, because no node has a pod subnet.', {
+      fix: 'Run `flannel-bigip init --network CIDR` to create a site file, and then run `doctor` without --bigip.',
+    });
+  }
+
+  const bigips = (flags.bigip ?? []).map((_, index) =>
+    inspectBigip(index, devicesByUrl, config, facts),
+  );
+  const presets = new Map(bigips.flatMap(({ values }) => values));
+  const bigipsByUrl = new Map(
+    bigips.flatMap(({ url, discovered }) => (discovered ? [[url, discovered]] : [])),
+  );
+
+  const [name] = bigips.flatMap(({ routes }) =>
+    routes.flatMap(({ description }) => parseOwnerTag(description) ?? []),
+  );
+  if (name !== undefined) presets.set('name', name);
+  const withoutCis =
+    bigips.some(({ hasTunnelRoutes }) => hasTunnelRoutes) &&
+    !bigips.some(({ hasCisEntries }) => hasCisEntries);
+  if (withoutCis) presets.set('cis', 'no');
+  presets.set(`bigips.${bigips.length}`, 'none');
+
+  const flagAnswers = new Map([...presets, ...facts.flagAnswers]);
+  const setupFacts = { ...facts, bigipsByUrl, flagAnswers };
+  const answers = answerQuestions(flagAnswers, setupFacts, flags, facts.flagAnswers);
+  const draft = buildSiteDraft(answers, setupFacts);
+  const entries = draft.bigips.map((entry, index) => {
+    const hasPodRoutes = entry.mode === undefined && !withoutCis && bigips[index]?.hasTunnelRoutes;
+    return hasPodRoutes ? { ...entry, podRoutes: true } : entry;
+  });
+  return {
+    draft: { ...draft, network: networkDraft.network, bigips: entries },
+    initFlags: { name, withoutCis },
+  };
+}
+
+function inspectBigip(
+  index: number,
+  devicesByUrl: ReadonlyMap<string, DeviceState>,
+  config: NetworkConfig,
+  facts: InitFacts,
+): InspectedBigip {
+  const url = getAnsweredManagementUrl(index, facts.flagAnswers);
+  const toAnswers = (values: BigipValues) =>
+    Object.entries(values).flatMap(([key, value]) =>
+      value === undefined ? [] : [[`bigips.${index}.${key}`, value] as const],
+    );
+  const defaults = describeUnreadBigip(index, config);
+  const device = devicesByUrl.get(url);
+  if (device === undefined) return { url, values: toAnswers(defaults), routes: [] };
+
+  const tunnelName = facts.flagAnswers.get(`bigips.${index}.tunnel`);
+  const path = findExistingPath(device, listAllLeases(facts), config, tunnelName);
+  // Only the cluster's tunnel is offered, because a tunnel in another partition can have the same name.
+  const details = extractDeviceDetails(device, (tunnel) =>
+    tunnel === path.tunnel ? splitTunnelPaths(tunnel) : null,
+  );
+  return {
+    url,
+    discovered: { fingerprint: null, ...details },
+    values: toAnswers({
+      ...defaults,
+      ...describeBigipValues(path, details.selfIps ?? [], config, facts),
+    }),
+    routes: path.routes,
+    hasTunnelRoutes: path.mode === 'vxlan' && path.routes.length > 0,
+    hasCisEntries: listCisArpEntries(device).length > 0,
+  };
+}
+
+/**
+ * Answers every question of `init` with a preset value, or else with its default.
+ *
+ * @param userAnswers the presets that come from flags, and are therefore validated
+ */
+function answerQuestions(
+  presets: Answers,
+  facts: InitFacts,
+  flags: InitOptions,
+  userAnswers: Answers = new Map(),
+): Answers {
+  const answers = new Map<string, string>();
+  for (;;) {
+    const question = findNextSiteQuestion(answers, facts);
+    if (question === null) return answers;
+
+    const value = presets.get(question.id) ?? question.initial ?? '';
+    const error = userAnswers.has(question.id)
+      ? question.choices
+        ? validateChoice(question.choices, value)
+        : validateAnswer(question, value, answers, facts)
+      : null;
+    if (error !== null) {
+      const flag = formatFlagForQuestion(question, flags, value);
+      throw new CliError(`Cannot use ${flag}. ${error}`, { exit: EXIT.usage });
+    }
+    answers.set(question.id, value);
+  }
+}

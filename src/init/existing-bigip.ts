@@ -1,0 +1,104 @@
+// Converts the path of a BIG-IP into the values that a user would pass in its `--bigip` flag. `init` suggests the other values.
+
+import { leasePublicIPs } from '../flannel/lease.ts';
+import type { NetworkConfig } from '../flannel/network-config.ts';
+import {
+  isAddressInSubnet,
+  parseBigipSubnet,
+  parseRouteDomain,
+  toPlainAddress,
+} from '../model/bigip/addresses.ts';
+import { getObjectName } from '../model/bigip/full-paths.ts';
+import { LOCAL_FOLDER, type Named, type Tunnel } from '../model/bigip/objects.ts';
+import { addressToString, type Family, findByFamily } from '../net/address.ts';
+import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
+import { parseOwnerTag } from '../plan/bigip/routes/ownership.ts';
+import type { InitFacts } from './answers.ts';
+import type { ExistingPath } from './existing-path.ts';
+import { listNodeLeases } from './node-addresses.ts';
+import { findSelfIpInNodeNetwork } from './suggest-self-ip.ts';
+
+/** The values for one BIG-IP, by their keys in `--bigip`. */
+export type BigipValues = Readonly<Record<string, string | undefined>>;
+
+/** Describes a BIG-IP of which nothing is known. Its address is one that is reserved for documentation (RFC 5737, 3849). */
+export function describeUnreadBigip(index: number, { ipv4 }: NetworkConfig): BigipValues {
+  return { mode: 'static-routes', publicIP: `${ipv4 ? '192.0.2.' : '2001:db8::'}${index + 1}` };
+}
+
+/** @param selfIps the BIG-IP's self IPs that are not on a tunnel, with floating ones last */
+export function describeBigipValues(
+  path: ExistingPath,
+  selfIps: readonly string[],
+  config: NetworkConfig,
+  facts: InitFacts,
+): BigipValues {
+  const { mode, routeDomain } = path;
+  const selfIpsInDomain = selfIps.filter(
+    (address) => routeDomain === undefined || parseRouteDomain(address) === routeDomain,
+  );
+  const modeValues =
+    mode === 'vxlan'
+      ? describeTunnelValues(path, facts)
+      : describeRoutedValues(path, selfIpsInDomain, config, facts);
+  return { mode, routeDomain: routeDomain?.toString(), ...modeValues };
+}
+
+/** Splits a tunnel's paths into names. Unlike `deriveNamesFromTunnel`, it accepts a tunnel that can be read but not managed. */
+export function splitTunnelPaths({ path, profile }: Named<Tunnel>) {
+  const [, partition = ''] = path.split('/');
+  return { partition, tunnel: getObjectName(path), profile: getObjectName(profile) };
+}
+
+function describeTunnelValues(
+  { tunnel, reservation }: ExistingPath,
+  { cluster }: InitFacts,
+): BigipValues {
+  const formatReservedIP = (family: Family) => {
+    const address = findByFamily(family, reservation ? leasePublicIPs(reservation) : []);
+    return address ? addressToString(address) : undefined;
+  };
+  const values = tunnel
+    ? { ...splitTunnelPaths(tunnel), publicIP: toPlainAddress(tunnel.localAddress) }
+    : { publicIP: formatReservedIP(4) };
+  // Kubernetes holds the subnet in the BIG-IP's Node, which is looked up by its name first.
+  if (cluster) return { ...values, name: reservation?.object };
+
+  const leaseValue = typeof reservation?.value === 'object' ? reservation.value : null;
+  return {
+    ...values,
+    publicIPv6: formatReservedIP(6),
+    vtepMACv6: leaseValue?.vtepMACv6 ?? undefined,
+  };
+}
+
+function describeRoutedValues(
+  { routes }: ExistingPath,
+  selfIps: readonly string[],
+  { ipv4 }: NetworkConfig,
+  facts: InitFacts,
+): BigipValues {
+  const ipv6SelfIp = findIpv6SelfIpNearNodes(selfIps, facts);
+  const selfIpNearNodes = ipv4 ? findSelfIpInNodeNetwork(selfIps, facts)?.address : ipv6SelfIp;
+  // A BIG-IP that reaches the nodes through a router has no self IP in their network.
+  const publicIP = selfIpNearNodes ?? selfIps.find((address) => address.includes(':') === !ipv4);
+
+  const ownedRoute = routes.find(
+    ({ path, description }) =>
+      parseOwnerTag(description) !== null && !path.startsWith(`${LOCAL_FOLDER}/`),
+  );
+  return {
+    ...(publicIP && { publicIP: toPlainAddress(publicIP) }),
+    publicIPv6: ipv6SelfIp && toPlainAddress(ipv6SelfIp),
+    partition: ownedRoute?.path.split('/')[1],
+  };
+}
+
+function findIpv6SelfIpNearNodes(selfIps: readonly string[], facts: InitFacts): string | undefined {
+  const nodeAddresses = listNodeLeases(facts)
+    .flatMap((lease) => listLeaseNodeAddresses(lease, 6))
+    .map(addressToString);
+  return selfIps.find((selfIp) =>
+    nodeAddresses.some((address) => isAddressInSubnet(address, parseBigipSubnet(selfIp))),
+  );
+}

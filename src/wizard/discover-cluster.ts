@@ -1,0 +1,107 @@
+// Reads the cluster for `doctor --bigip`. It selects etcd or Kubernetes as `init --yes` does, but also accepts a cluster for which
+// `init` would write no site file.
+
+import { FALLBACK_CNI } from '../cni/registry.ts';
+import { formatEtcdPrefix } from '../flannel/snapshot.ts';
+import type { InitFacts } from '../init/answers.ts';
+import { PLACEHOLDER_CIDR } from '../init/node-addresses.ts';
+import { answersFromFlags, type InitOptions } from '../init/options.ts';
+import { usePodIpsAsSubnets } from '../leases/pod-addresses.ts';
+import { CliError, usageError } from '../model/errors.ts';
+import { getKnownPods } from '../model/pod.ts';
+import type { Runtime } from '../output/runtime.ts';
+import { AnnotatedClusterResolver } from './annotated-cluster.ts';
+import type { WizardProviders } from './context.ts';
+import { ETCD_CONNECTION_QUESTIONS, type EtcdQuestions } from './etcd-questions.ts';
+import { createLeaseStoreReaders } from './lease-store-readers.ts';
+
+/** The name of a derived site whose routes have no owner tag. */
+const DERIVED_SITE_NAME = 'cluster';
+
+const SELECT_CLUSTER_FIX =
+  "Pass --kubeconfig, or --node-list if you have no cluster access. If flannel stores its leases in etcd, pass flanneld's settings as --endpoints, --prefix and --etcd-api.";
+
+interface ClusterDiscovery {
+  /** The facts about the cluster. They include no BIG-IP. */
+  readonly facts: InitFacts;
+  /** Explains why routes to the nodes are not needed or cannot work. Null for a supported cluster. */
+  readonly unroutable: CliError | null;
+}
+
+/** @throws CliError if neither Kubernetes nor etcd provides the cluster's nodes */
+export async function discoverCluster(
+  flags: InitOptions,
+  runtime: Runtime,
+  providers: WizardProviders,
+): Promise<ClusterDiscovery> {
+  const { cwd } = runtime;
+  const { etcd, clusterReader } = createLeaseStoreReaders(flags, cwd, runtime, providers, {
+    isQuiet: true,
+  });
+  const flagAnswers = answersFromFlags(flags);
+  const baseFacts = {
+    name: DERIVED_SITE_NAME,
+    flagAnswers,
+    bigipsByUrl: new Map(),
+    etcd: {},
+    etcdState: null,
+  };
+
+  try {
+    const cluster = await clusterReader.find();
+    if (cluster) return { facts: { ...baseFacts, cluster }, unroutable: null };
+  } catch (error) {
+    if (clusterReader.rejectedCluster === null) throw error;
+    const { kubernetes, evidence, reason } = clusterReader.rejectedCluster;
+    const nodes = usePodIpsAsSubnets(evidence.nodes, getKnownPods(evidence.pods));
+    const hasAddresses = nodes.some(({ podCIDRs }) => podCIDRs.length > 0);
+    if (!hasAddresses) flagAnswers.set('network', PLACEHOLDER_CIDR);
+    const cluster = { cni: FALLBACK_CNI, kubernetes, nodes, network: null };
+    return { facts: { ...baseFacts, cluster }, unroutable: reason };
+  }
+
+  const etcdFacts = await readEtcd(etcd, clusterReader.failureReason);
+  const annotatedCluster = await new AnnotatedClusterResolver(
+    flags,
+    cwd,
+    runtime,
+    providers,
+  ).getSection(new Map());
+  return {
+    facts: { ...baseFacts, ...etcdFacts, cluster: null, annotatedCluster },
+    unroutable: null,
+  };
+}
+
+/** @param clusterFailure explains why Kubernetes was not used, or is null if the user selected etcd */
+async function readEtcd(etcd: EtcdQuestions, clusterFailure: string | null) {
+  const answers = new Map([
+    ['flanneld', 'yes'],
+    ...ETCD_CONNECTION_QUESTIONS.map((id) => [id, ''] as const),
+  ]);
+  const createError = (cause: string) =>
+    new CliError(
+      `Cannot find the cluster's pod subnets. ${clusterFailure ? `${clusterFailure} ` : ''}${cause}`,
+      {
+        fix: SELECT_CLUSTER_FIX,
+      },
+    );
+
+  const connectionError = await etcd.findConnectionError(answers);
+  if (connectionError)
+    throw clusterFailure ? createError(connectionError.message) : connectionError;
+
+  const isApiAmbiguous = (await etcd.findNextQuestion(answers))?.id === 'etcd-api';
+  const discovered = await etcd.discover(answers);
+  const { etcdState } = discovered;
+  if (isApiAmbiguous && etcdState?.snapshot.config) {
+    throw usageError(
+      'etcd holds flannel keys under both its v2 and its v3 API.',
+      'Pass --etcd-api v2 for flannel v0.17 and earlier, or --etcd-api v3 for later releases.',
+    );
+  }
+  if (etcdState?.config) return discovered;
+  throw createError(
+    `etcd has no valid flannel network config under ${formatEtcdPrefix(etcdState?.snapshot.prefix ?? '')}.`,
+  );
+}
