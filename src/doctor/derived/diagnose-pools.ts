@@ -25,7 +25,7 @@ export function diagnosePoolsOnly(
     if (!results.requireRead('bigip-reachable', result, POOL_CHECKS, name)) continue;
     results.pass('bigip-reachable', `${name}: BIG-IP ${result.value.device.version}`, name);
   }
-  results.skip('bigip-routes', message);
+  results.skip('bigip-routes', message, undefined, ...observed.bigips.keys());
 
   const leases = getObservedLeases(observed, site);
   const context = { ...observations, results, leases };

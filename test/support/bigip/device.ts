@@ -65,6 +65,7 @@ type RecordedRequest = { -readonly [Key in keyof BigIpRequest]: BigIpRequest[Key
 
 class Simulator implements BigIpSimulator {
   readonly requests: RecordedRequest[] = [];
+  readonly shellCommands: string[] = [];
   readonly ca: string;
   readonly fingerprint: string;
   readonly otherCa: string;
@@ -206,6 +207,7 @@ class Simulator implements BigIpSimulator {
     this.requests.push(record);
     const text = await readBody(request);
     if (text === null) return;
+    if (path.endsWith('/util/bash')) this.shellCommands.push(JSON.parse(text || '{}').utilCmdArgs);
     await this.#hook?.({ method, path });
     const fault = this.#faults.take(method, path);
     const execute = () =>

@@ -124,6 +124,8 @@ export interface BigIpSimulator {
   readonly password: string;
   /** All requests so far, in order of arrival. */
   readonly requests: readonly BigIpRequest[];
+  /** The arguments of all bash commands that were requested so far. */
+  readonly shellCommands: readonly string[];
   /** The tokens that are currently valid. */
   readonly tokens: ReadonlySet<string>;
   /** All tokens that were ever issued. */

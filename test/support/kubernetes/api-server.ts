@@ -64,6 +64,8 @@ export interface ApiServer {
   readonly url: string;
   readonly store: NodeStore;
   readonly requests: readonly ApiRequest[];
+  /** The HTTP methods of all requests so far, for any resource. */
+  readonly methods: ReadonlySet<string>;
   /**
    * Writes a kubeconfig and returns its path. `admin` and kubelets (`system:node:NAME`) get a
    * client certificate. The other test users get a bearer token.
@@ -93,6 +95,7 @@ class FakeApiServer implements ApiServer {
   readonly configMaps = new Map<string, Readonly<Record<string, string>>>();
   readonly lists = new Map<string, readonly object[]>();
   readonly requests: ApiRequest[] = [];
+  readonly methods = new Set<string>();
   readonly #certificates = getTestCertificates();
   readonly #tokens = new Map<string, User>();
   readonly #failures: { failure: InjectedFailure; remaining: number }[] = [];
@@ -168,6 +171,7 @@ class FakeApiServer implements ApiServer {
   }
 
   async #handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    this.methods.add(request.method ?? '');
     try {
       const user = resolveImpersonation(authenticate(request, this.#tokens), request);
       const url = new URL(request.url ?? '', this.url);
