@@ -3,6 +3,7 @@ import { resolveSite } from '../../leases/resolve-site.ts';
 import { pluralize } from '../../util/wording.ts';
 import { type CheckId, CheckResults, type Observations } from '../check.ts';
 import { type Diagnosis, runBigipToPodChecks } from '../diagnose.ts';
+import { assessPodPaths } from '../pod-paths.ts';
 import { renderRemediation, renderSystemdAction } from '../remediation.ts';
 import type { Derivation } from './derivation.ts';
 
@@ -28,9 +29,10 @@ export function diagnosePoolsOnly(
   results.skip('bigip-routes', message, undefined, ...observed.bigips.keys());
 
   const leases = getObservedLeases(observed, site);
-  const context = { ...observations, results, leases };
+  const pathsByBigip = assessPodPaths(observations, leases ?? []);
+  const context = { ...observations, results, leases, pathsByBigip };
   runBigipToPodChecks(null, leases && { ...context, leases }, context);
 
   const checks = results.checks.map((check) => renderRemediation(check, renderSystemdAction));
-  return { ...observations, checks, localNode: null };
+  return { ...observations, checks, localNode: null, pathsByBigip };
 }
