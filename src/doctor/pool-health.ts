@@ -1,5 +1,5 @@
 /**
- * Judges this cluster's pools and nodes by a BIG-IP's health monitors and by what Kubernetes says about the same pods. The result is
+ * Evaluates this cluster's pools and nodes by a BIG-IP's health monitors and by what Kubernetes says about the same pods. The result is
  * data without wording, so that reports, logs and metrics can share one judgement.
  */
 import type { Lease } from '../flannel/lease.ts';
@@ -56,7 +56,7 @@ export interface ClusterHealth {
   readonly ignoredPools: readonly string[];
 }
 
-/** Judges the pools of one BIG-IP. The result is empty if the BIG-IP was not read. */
+/** Evaluates the pools of one BIG-IP. The result is empty if the BIG-IP was not read. */
 export function judgePoolHealth(
   bigipName: string,
   site: Site,
