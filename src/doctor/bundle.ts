@@ -1,5 +1,6 @@
 import { MANAGED_ANNOTATIONS } from '../flannel/annotations.ts';
 import { decodeSnapshot, type Snapshot } from '../flannel/snapshot.ts';
+import { isVirtualKubeletNode } from '../leases/from-nodes.ts';
 import { CliError } from '../model/errors.ts';
 import type { Finding } from '../model/finding.ts';
 import type { HostState } from '../model/host.ts';
@@ -12,8 +13,10 @@ import type {
   ObservedState,
   ReadResult,
 } from '../model/state.ts';
+import { listSelectorKeys } from '../site/label-selector.ts';
 import { redactSecrets } from '../util/redact.ts';
 import type { CheckId, Observations } from './check.ts';
+import { HOSTNAME_LABEL, listCisNodeSelectors } from './cis-node-selector.ts';
 import type { Derivation } from './derived/derivation.ts';
 
 export const BUNDLE_KIND = 'Readings';
@@ -79,10 +82,11 @@ export type RecordedResult<T> =
  */
 export function createBundleRecord(
   siteText: string,
-  { observed, pings, takenAt, cisVersion, cisCalls }: Observations,
+  { site, observed, pings, takenAt, cisVersion, cisCalls }: Observations,
   secrets: readonly string[],
   derivation?: Derivation,
 ): SupportBundleRecord {
+  const labelKeys = listUsedLabelKeys(site, cisCalls);
   const record: SupportBundleRecord = {
     apiVersion: BUNDLE_VERSION,
     kind: BUNDLE_KIND,
@@ -101,7 +105,9 @@ export function createBundleRecord(
     ]),
     pings: [...pings],
     cisCalls,
-    nodes: encodeResult(observed.nodes, (nodes) => nodes.map(stripUnrelatedMetadata)),
+    nodes: encodeResult(observed.nodes, (nodes) =>
+      nodes.map((node) => stripUnrelatedMetadata(node, labelKeys)),
+    ),
     ...(observed.pods ? { pods: observed.pods } : {}),
     ...(observed.serviceSlices ? { serviceSlices: observed.serviceSlices } : {}),
     ...(observed.waysOut === undefined ? {} : { waysOut: observed.waysOut }),
@@ -129,13 +135,32 @@ function encodeResult<T, Encoded>(
   return { state: 'failed', at: result.at, why: message, ...(fix === undefined ? {} : { fix }) };
 }
 
-/** Removes a Node's labels, and every annotation except those of flannel. */
-function stripUnrelatedMetadata(node: KubeNode): KubeNode {
+/** Lists the Node labels that the selectors of the site file and of CIS test. The checks give other results without them. */
+function listUsedLabelKeys(
+  { kubernetes: { ignoreNodes } }: Observations['site'],
+  cisDeployments: Observations['cisCalls'],
+): readonly string[] {
+  const cisSelectors = listCisNodeSelectors(cisDeployments);
+  return [
+    ...[...cisSelectors, ignoreNodes ?? ''].flatMap(listSelectorKeys),
+    ...(cisSelectors.length > 0 ? [HOSTNAME_LABEL] : []),
+  ];
+}
+
+/** Removes the labels of a Node that no check uses, and every annotation except those of flannel. */
+function stripUnrelatedMetadata(node: KubeNode, labelKeys: readonly string[]): KubeNode {
+  const labels = Object.entries(node.labels).filter(
+    ([key, value]) => labelKeys.includes(key) || isVirtualKubeletNode({ labels: { [key]: value } }),
+  );
   const flannelAnnotations = MANAGED_ANNOTATIONS.flatMap((name) => {
     const value = node.annotations[name];
     return value === undefined ? [] : [[name, value]];
   });
-  return { ...node, labels: {}, annotations: Object.fromEntries(flannelAnnotations) };
+  return {
+    ...node,
+    labels: Object.fromEntries(labels),
+    annotations: Object.fromEntries(flannelAnnotations),
+  };
 }
 
 function keepFlannelVariables(file: HostState['subnetEnv']): HostState['subnetEnv'] {

@@ -9,6 +9,7 @@ import { suggestSiteEdit } from '../site/snippets.ts';
 import { ownValue } from '../util/json-object.ts';
 import { truncatedList } from '../util/wording.ts';
 import type { CheckResults } from './check.ts';
+import type { NodeEvidence } from './node-evidence.ts';
 import { createFlanneldRestartFix } from './remediation.ts';
 
 /** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. */
@@ -22,7 +23,11 @@ export interface UnmatchedNodes {
   /** Lists the remaining unmatched leases, whose hosts were removed or are not Kubernetes Nodes. */
   readonly orphanedLeases: readonly Lease[];
   /** Lists Nodes that have a new IP in the same network, with the old IP that their lease still holds. */
-  readonly changedAddresses: readonly { readonly node: KubeNode; readonly publicIP: string }[];
+  readonly changedAddresses: readonly {
+    readonly node: KubeNode;
+    readonly lease: Lease;
+    readonly publicIP: string;
+  }[];
 }
 
 /** Matches Kubernetes Nodes with flannel's leases in etcd, and returns the mismatches. The result is empty if either was not read. */
@@ -64,7 +69,8 @@ export function findUnmatchedNodes(
     orphanedLeases: unmatchedLeases.filter((lease) => !isInOtherNetwork(lease)),
     changedAddresses: matches.flatMap(({ node, nodeLeases: [lease] }) => {
       const publicIP = lease ? formatLeasePublicIP(lease) : null;
-      return publicIP !== null && isFormerAddress(publicIP, node, site) ? [{ node, publicIP }] : [];
+      const hasChanged = lease && publicIP !== null && isFormerAddress(publicIP, node, site);
+      return hasChanged ? [{ node, lease, publicIP }] : [];
     }),
   };
 }
@@ -99,6 +105,7 @@ function guessNetwork(ip: string): string {
 export function reportAddressMismatch(
   { nodesWithoutLease, leasesInOtherNetwork }: UnmatchedNodes,
   needsAnnotations: boolean,
+  evidence: NodeEvidence,
   results: CheckResults,
 ): ReadonlySet<string> {
   if (leasesInOtherNetwork.length === 0) return new Set();
@@ -112,12 +119,17 @@ export function reportAddressMismatch(
   const advice = isLeaseShared
     ? "Start flanneld with --iface set to the interface that has the Node's IP. On Vagrant, the first interface has the same IP on every machine."
     : `${suggestSiteEdit(guessNodeAddresses(nodesWithoutLease, addresses), 'kubernetes.nodes')} Verify the addresses with \`ip addr\` on each node.`;
-  results.add('nodes-lease', needsAnnotations || isLeaseShared ? 'fail' : 'warn', {
-    rule: 'node-without-lease',
-    message,
-    subjects: names,
-    advice,
-  });
+  const details = { rule: 'node-without-lease', message, subjects: names, advice } as const;
+  if (needsAnnotations || isLeaseShared) {
+    const leaseNames = leasesInOtherNetwork.map(({ name }) => name);
+    // A shared lease leads to one node at a time, so a member that is up proves nothing about the others.
+    const traffic = isLeaseShared
+      ? ({ state: 'lost', nodes: [...leaseNames, ...names] } as const)
+      : evidence.describeTraffic(leaseNames);
+    results.fail('nodes-lease', { ...details, traffic });
+  } else {
+    results.warn('nodes-lease', details);
+  }
   return new Set([...names, ...leasesInOtherNetwork.map(({ object }) => object)]);
 }
 
@@ -139,18 +151,31 @@ function guessNodeAddresses(nodes: readonly KubeNode[], leaseIPs: readonly strin
 /** Reports nodes whose IP has changed, for example through DHCP. flanneld publishes the old IP until it restarts. */
 export function reportChangedNodeAddresses(
   { changedAddresses }: UnmatchedNodes,
+  evidence: NodeEvidence,
   results: CheckResults,
 ): void {
-  for (const { node, publicIP } of changedAddresses) {
+  for (const { node, lease, publicIP } of changedAddresses) {
     const { name, internalIPs } = node;
+    const difference = `${name} has the IP ${internalIPs.join(' and ')}, but its flannel lease still has ${publicIP}.`;
+    const siteEdit = suggestSiteEdit({ [name]: publicIP }, 'kubernetes.nodes');
+    if (evidence.isWorking(lease.name)) {
+      results.warn('nodes-lease', {
+        message: `${difference} Pool members on the node are up, so it probably has both IPs.`,
+        subjects: [name],
+        advice: `If the node has both IPs, declare the one that flannel uses. ${siteEdit} Otherwise, restart flanneld on ${name}.`,
+      });
+      continue;
+    }
+
     results.fail('nodes-lease', {
-      message: `${name} has the IP ${internalIPs.join(' and ')}, but its flannel lease still has ${publicIP}. Traffic to its pods goes to the old IP.`,
+      message: `${difference} Traffic to its pods goes to the old IP.`,
       subjects: [name],
+      traffic: { state: 'lost', nodes: [lease.name] },
       remediation: {
         ...createFlanneldRestartFix([], { on: name }),
         interrupts: `With flannel v0.18 and later, ${name} may get a new subnet. Its pods must then be recreated.`,
       },
-      advice: `If the node has both IPs, update the site file instead of restarting flanneld. ${suggestSiteEdit({ [name]: publicIP }, 'kubernetes.nodes')}`,
+      advice: `If the node has both IPs, update the site file instead of restarting flanneld. ${siteEdit}`,
     });
   }
 }

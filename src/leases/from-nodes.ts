@@ -41,9 +41,11 @@ export function buildLeasesFromNodes(nodes: readonly KubeNode[], site: Site): re
   const isKnownPlaceholder = (node: KubeNode) => !isStatusStripped && isPlaceholderNode(node);
   const driver = CNI_DRIVERS[site.cni];
 
-  const routableNodes = filterManagedNodes(nodes, site).filter(
-    (node) => !isVirtualKubeletNode(node) && !driver.isOnHybridOverlay?.(node),
-  );
+  const managedNodes = new Set(filterManagedNodes(nodes, site));
+  // A selector such as `edge!=yes` also matches the Node of a BIG-IP, whose lease is still needed.
+  const routableNodes = nodes
+    .filter((node) => managedNodes.has(node) || (bigipsByNode.has(node) && !isMachineNode(node)))
+    .filter((node) => !isVirtualKubeletNode(node) && !driver.isOnHybridOverlay?.(node));
 
   return routableNodes.flatMap((node): Lease[] => {
     const subnets = parsePodSubnets(node);
@@ -92,18 +94,21 @@ export function filterManagedNodes(
   return isIgnored === null ? nodes : nodes.filter(({ labels }) => !isIgnored(labels));
 }
 
+/** Returns whether a Node is known to run a kubelet. A node list may omit the kubelet's version, but only a kubelet reports Ready. */
+export function isMachineNode({ kubelet, isReady }: KubeNode): boolean {
+  return kubelet !== undefined || isReady === true;
+}
+
 /**
  * Returns whether a Node is a placeholder for a device such as a BIG-IP, as in F5's setup guide. Unlike a real machine,
  * it runs neither a kubelet nor flanneld.
  */
-function isPlaceholderNode({ kubelet, isReady, annotations }: KubeNode): boolean {
-  return (
-    kubelet === undefined && isReady !== true && detectAnnotationWriter(annotations) !== 'flanneld'
-  );
+function isPlaceholderNode(node: KubeNode): boolean {
+  return !isMachineNode(node) && detectAnnotationWriter(node.annotations) !== 'flanneld';
 }
 
 /** Returns whether a Node is a virtual kubelet. Its pods run in another system, and routes cannot reach them. */
-export function isVirtualKubeletNode({ labels }: KubeNode): boolean {
+export function isVirtualKubeletNode({ labels }: Pick<KubeNode, 'labels'>): boolean {
   return labels['type'] === 'virtual-kubelet';
 }
 

@@ -123,6 +123,8 @@ export interface ReachabilityCount {
   readonly widerRoutes?: readonly string[];
   /** The routing protocols that carry traffic to pods now, according to the monitors. Absent if there are none. */
   readonly routingProtocols?: readonly string[];
+  /** The Nodes that are ignored or need no route, and are therefore not included in `nodes`. Absent if there are none. */
+  readonly uncountedNodes?: readonly string[];
 }
 
 export const EMPTY_PLAN: Plan = { changes: [], findings: [], risks: [], nodeCount: 0 };

@@ -17,4 +17,6 @@ export interface CisDeployment {
   readonly makesRoutes: boolean;
   /** The value of `--pool-member-type`, or null if CIS runs without it. Absent in support bundles of release 0.4 and earlier. */
   readonly poolMemberType?: string | null;
+  /** The value of `--node-label-selector`. Absent if CIS uses every Node, and in support bundles of release 0.5 and earlier. */
+  readonly nodeSelector?: string;
 }

@@ -36,6 +36,8 @@ export interface Finding {
   readonly about?: string;
   /** The affected object, in the format of `Change.object`. Absent if the finding concerns the whole provider. */
   readonly object?: string;
+  /** The nodes whose pods the finding concerns, by the names of their leases. Absent if it is not about particular nodes. */
+  readonly nodes?: readonly string[];
 }
 
 /** A change to a BIG-IP object that the user has to make manually. The fields match those of `DeviceChange`. */

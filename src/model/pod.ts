@@ -2,6 +2,8 @@ import type { KubeNode } from './kube-node.ts';
 
 /** A running pod that backs a Service and does not use the host's network. */
 export interface Pod {
+  /** The pod, as `NAMESPACE/NAME`. Absent in support bundles of release 0.5 and earlier. */
+  readonly name?: string;
   /** The name of the Node that the pod runs on. */
   readonly node: string;
   readonly ip: string;

@@ -267,3 +267,8 @@ export interface WriteResult {
   /** The podCIDR that Kubernetes allocated to a new Node. */
   readonly podCIDR?: string | null;
 }
+
+/** Returns the Nodes in `ObservedState.nodes`, or an empty list if they were not read. */
+export function getKnownNodes(nodes: ObservedState['nodes']): readonly KubeNode[] {
+  return nodes.state === 'read' ? nodes.value : [];
+}

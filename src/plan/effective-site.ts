@@ -8,8 +8,9 @@ import { type DeviceState, listTunnelSelfIps } from '../model/bigip/device-state
 import type { Finding } from '../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { clearHostBits, parseAddress } from '../net/address.ts';
-import type { Site, TunnelBigIp } from '../site/site.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
 import { planBigipNodes } from './nodes/bigip-nodes.ts';
+import { checkNodesRunVxlan } from './nodes/node-backend.ts';
 
 /** The site file, adjusted to what can be applied to the observed state. */
 export interface EffectiveSite {
@@ -56,9 +57,12 @@ function findLeaseRejections(site: Site, observed: ObservedState): readonly Find
     const { findings } = planBigipNodes(site, observed, new Set());
     return findings.filter(({ severity, leavesOut }) => severity === 'error' && leavesOut);
   }
-  return observed.etcd.state === 'read'
-    ? checkNodeConflictsWithBigips(site, observed.etcd.value.keys)
-    : [];
+  if (observed.etcd.state !== 'read') return [];
+
+  const backendErrors = vxlanBigips(site)
+    .filter(({ name }) => getObservedDevice(observed, name)?.tunnel === null)
+    .flatMap((bigip) => checkNodesRunVxlan(bigip, site, observed) ?? []);
+  return [...backendErrors, ...checkNodeConflictsWithBigips(site, observed.etcd.value.keys)];
 }
 
 /**

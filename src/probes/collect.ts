@@ -104,11 +104,11 @@ async function addServiceSlices(
 
   const hasPoolsToCompare = [...observed.bigips.values()].some(({ state }) => state === 'read');
   if (!hasPoolsToCompare) return observed;
-  const serviceSlices = await providers.waitWithProgress(
+  const servicePods = await providers.waitWithProgress(
     kubernetes,
-    kubernetes.readServiceSlices(),
+    kubernetes.readServiceSlices(observed.nodes.value),
   );
-  return { ...observed, serviceSlices };
+  return { ...observed, ...servicePods };
 }
 
 /** Reads the CIS Deployments from the cluster. If that is not possible, it returns the reason as a phrase that follows a colon. */

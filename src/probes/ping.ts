@@ -1,10 +1,11 @@
-import type { Check } from '../doctor/check.ts';
+import { type Check, hasNoPacketLoss } from '../doctor/check.ts';
 import type { Diagnosis } from '../doctor/diagnose.ts';
 import {
   createNoPingSentError,
   type PingDestination,
   resolvePingDestinations,
 } from '../doctor/ping.ts';
+import { findCausesOfLoss } from '../doctor/ping-causes.ts';
 import type { PingedAddress, SentPing } from '../output/doctor/ping.ts';
 import { DEFAULT_PING_BYTES } from '../providers/host/trace.ts';
 import { diagnoseLive, resolveBigipSubnets } from './collect.ts';
@@ -12,7 +13,7 @@ import type { ProbeContext } from './context.ts';
 
 /**
  * Implements `doctor ping`. It pings BIG-IPs or pods from this host, and pings pods from the BIG-IPs
- * too. The returned checks explain any packet loss.
+ * too. The returned `causes` are the failed checks that explain any packet loss.
  *
  * @param args BIG-IP names or pod IPs; an empty list selects every BIG-IP in VXLAN mode
  * @param count the number of packets of each size that this host sends
@@ -21,7 +22,7 @@ export async function pingDestinations(
   args: readonly string[],
   count: number,
   context: ProbeContext,
-): Promise<{ pinged: readonly PingedAddress[]; checks: readonly Check[] }> {
+): Promise<{ pinged: readonly PingedAddress[]; causes: readonly Check[] }> {
   const targets = resolvePingDestinations(args, await resolveBigipSubnets(context));
 
   // The host checks support only flannel nodes.
@@ -30,12 +31,21 @@ export async function pingDestinations(
   if (includesPod) selectors.push('bigip');
   const only = selectors.join(',') || 'host';
 
-  const diagnosis = await diagnoseLive({ only }, context, { targets, count });
+  // A BIG-IP can ping a pod for a user on any host, so this host is checked only if it is a node.
+  const diagnosis = await diagnoseLive(
+    { only, ...(includesPod ? { onNode: false } : {}) },
+    context,
+    { targets, count },
+  );
   const pinged = targets.map((target) => collectPingResults(target, diagnosis));
   if (pinged.every(({ pings }) => pings.length === 0)) {
     throw createNoPingSentError(diagnosis, targets);
   }
-  return { pinged, checks: diagnosis.checks };
+  const lossyDestinations = pinged.filter(({ pings }) => !pings.every(hasNoPacketLoss));
+  const endpoints = new Set(
+    lossyDestinations.flatMap(({ name, pings }) => [name, ...pings.map(({ from }) => from)]),
+  );
+  return { pinged, causes: findCausesOfLoss(targets, endpoints, diagnosis) };
 }
 
 function collectPingResults(

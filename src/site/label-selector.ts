@@ -16,11 +16,37 @@ const SINGLE_VALUE = new RegExp(`^${VALUE}$`);
  * @returns null if the selector is invalid
  */
 export function parseLabelSelector(text: string): LabelSelector | null {
-  // Commas inside parentheses separate values. All other commas separate requirements.
-  const parts = text.split(/,(?![^(]*\))/).map((part) => part.trim());
+  const parts = splitRequirements(text);
   const requirements = parts.map(parseRequirement).filter((requirement) => requirement !== null);
   if (requirements.length < parts.length) return null;
   return (labels) => requirements.every((matches) => matches(labels));
+}
+
+/** Commas inside parentheses separate values. All other commas separate requirements. */
+function splitRequirements(text: string): string[] {
+  return text.split(/,(?![^(]*\))/).map((part) => part.trim());
+}
+
+/** Lists the label keys that a selector tests. */
+export function listSelectorKeys(text: string): string[] {
+  return splitRequirements(text).flatMap((part) => new RegExp(KEY).exec(part)?.[0] ?? []);
+}
+
+/** Returns the opposite of each valid requirement of a selector, such as `edge!=yes` for `edge=yes`. */
+export function listNegatedRequirements(text: string): string[] {
+  return splitRequirements(text).flatMap((part) => {
+    const existence = EXISTENCE_REQUIREMENT.exec(part);
+    if (existence) {
+      const [, negation, key] = existence;
+      return `${negation ? '' : '!'}${key}`;
+    }
+
+    const [, key, operator, values] =
+      EQUALITY_REQUIREMENT.exec(part) ?? SET_REQUIREMENT.exec(part) ?? [];
+    if (operator === undefined) return [];
+    if (operator.endsWith('=')) return `${key}${operator === '!=' ? '=' : '!='}${values}`;
+    return `${key} ${operator === 'in' ? 'notin' : 'in'} (${values})`;
+  });
 }
 
 function parseRequirement(text: string): LabelSelector | null {

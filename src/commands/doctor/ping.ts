@@ -43,13 +43,13 @@ export const doctorPingCommand = defineCommand({
     const count = parsePacketCount(flags.count);
     const loaded = await loadSiteDraft(flags, runtime);
     const probeContext = createProbeContext(flags, loaded, context);
-    const { pinged, checks } = await pingDestinations(flags.to, count, probeContext);
+    const { pinged, causes } = await pingDestinations(flags.to, count, probeContext);
 
     if (flags.output === 'json') {
-      await writeDocument(runtime.stdout, 'json', pingReportToJson(pinged, checks));
+      await writeDocument(runtime.stdout, 'json', pingReportToJson(pinged, causes));
     } else {
       const style = detectStyle(runtime.stdout, runtime.env);
-      writeLine(runtime.stdout, formatPingReport(pinged, checks, style));
+      writeLine(runtime.stdout, formatPingReport(pinged, causes, style));
     }
 
     const hasPacketLoss = pinged.some(({ pings }) => !pings.every(hasNoPacketLoss));

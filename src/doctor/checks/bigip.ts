@@ -6,6 +6,7 @@ import type { Finding } from '../../model/finding.ts';
 import type { ObservedBigip, ReadResult } from '../../model/state.ts';
 import { listObjectsOnboardingDeletes } from '../../plan/bigip/routes/onboarding.ts';
 import { listTunnelRoutes } from '../../plan/bigip/routes/ownership.ts';
+import { checkNodesRunVxlan } from '../../plan/nodes/node-backend.ts';
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import { type BigIp, hasPodRoutes, type RoutedBigIp, type TunnelBigIp } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
@@ -66,9 +67,14 @@ export function checkTunnelBigip(
   const needsReplacement =
     !isTunnelVerified && plan.findings.find(({ rule }) => rule === 'object-differs');
   if (tunnel === null || needsReplacement) {
+    const backendError = checkNodesRunVxlan(bigip, context.site, context.observed);
     if (needsReplacement) reportTunnelReplacement(name, needsReplacement, results);
+    else if (backendError)
+      results.reportFinding('bigip-tunnel', backendError, { subjects: [name] });
     else reportMissingTunnel(input, results);
-    const cause = results.findFailure(['bigip-tunnel'], name);
+    const cause =
+      results.findFailure(['bigip-tunnel'], name) ??
+      (backendError ? results.findPacketLossCause(name) : undefined);
     results.skip(checkIds.slice(1), `Requires a working tunnel on ${name}`, cause, name);
     return;
   }

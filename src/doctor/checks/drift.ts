@@ -166,8 +166,18 @@ export function reportStaleRoutes(
   { bigip: { name }, device, plan }: PathAnalysis,
   { site, results }: CheckContext,
 ): void {
+  // A stale route that names a node leads to a node that has returned with another subnet.
+  const formerSubnets = plan.findings.filter(
+    ({ rule, nodes }) => rule === 'route-without-lease' && nodes,
+  );
+  for (const { rule, message } of formerSubnets) {
+    const advice = `Recreate any pods that still have addresses in the former subnet. Then run \`${results.formatCommand('apply')}\` to delete the route.`;
+    results.warn('bigip-routes', { rule, message, subjects: [name], advice });
+  }
+
+  const formerPaths = new Set(formerSubnets.map(({ object }) => object));
   const staleRoutes: readonly Pick<Finding, 'object'>[] = [
-    ...findStaleRouteDeletions(plan),
+    ...findStaleRouteDeletions(plan).filter(({ object }) => !formerPaths.has(object)),
     ...plan.findings.filter(({ rule }) => rule === 'route-in-use'),
   ];
   if (staleRoutes.length === 0) return;

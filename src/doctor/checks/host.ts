@@ -235,14 +235,15 @@ function checkBridge({ host: { links }, lease, config }: HostNode, results: Chec
     const current = `${staleAddress.address}/${staleAddress.length}`;
     const desired = `${formatAddress(4, subnet.base + 1n)}/${subnet.length}`;
     results.fail('linux-bridge', {
-      message: `The bridge ${name} uses another node's subnet, so replies to local pods are routed to the wrong node.`,
+      message: `This node's subnet is now ${subnetText}, but the bridge ${name} still has an address from another subnet. Replies to local pods are not routed to this node.`,
       expected: desired,
       found: current,
       remediation: {
         commands: [`ip addr add ${desired} dev ${name}`, `ip addr del ${current} dev ${name}`],
         interrupts: 'Pods with IPs in the old subnet lose connectivity and must be recreated.',
       },
-      advice: 'If Docker reads subnet.env, restart Docker instead of running these commands.',
+      advice:
+        'If Docker reads subnet.env, restart Docker instead of running these commands. Then recreate the pods. Restarting flanneld does not change their addresses.',
     });
   } else {
     results.skip(

@@ -4,21 +4,18 @@ import {
   parseVtepMacAsJson,
   parseVtepMacByQuotes,
 } from '../../flannel/annotations.ts';
-import { isReadableLease, type Lease } from '../../flannel/lease.ts';
 import type { StoreApi } from '../../flannel/snapshot.ts';
+import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import type { NodeChange, Plan } from '../../model/change.ts';
-import { type Finding, liveError, type RuleId } from '../../model/finding.ts';
+import { type Finding, liveError } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
 import { getCisBehavior } from '../../plan/nodes/cis.ts';
-import { type Site, vxlanBigips } from '../../site/site.ts';
-import { pluralize, truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckDetails, CheckResults } from '../check.ts';
-import {
-  createFlanneldRestartFix,
-  LIST_FLANNEL_PODS_COMMAND,
-  suggestApply,
-} from '../remediation.ts';
+import { vxlanBigips } from '../../site/site.ts';
+import { truncatedList } from '../../util/wording.ts';
+import type { CheckContext, CheckDetails, CheckResults, TrafficEvidence } from '../check.ts';
+import type { NodeEvidence } from '../node-evidence.ts';
+import { createFlanneldRestartFix, suggestApply } from '../remediation.ts';
 import {
   reportAddressMismatch,
   reportChangedNodeAddresses,
@@ -33,27 +30,31 @@ export function checkNodesAgainstEtcd(
   plan: Plan,
   localNode: HostNode | null,
   { site, cisVersion, results }: CheckContext,
+  evidence: NodeEvidence,
 ): void {
   const needsAnnotations = vxlanBigips(site).length > 0;
   const localIP = localNode?.publicIP ?? '';
   const localNodeName = nodes.find(({ internalIPs }) => internalIPs.includes(localIP))?.name;
 
-  reportChangedNodeAddresses(unmatched, results);
-  const alreadyReported = reportAddressMismatch(unmatched, needsAnnotations, results);
+  reportChangedNodeAddresses(unmatched, evidence, results);
+  const alreadyReported = reportAddressMismatch(unmatched, needsAnnotations, evidence, results);
   const missingLeases = needsAnnotations
     ? []
     : unmatched.nodesWithoutLease.map(createMissingLeaseError);
   for (const finding of [...plan.findings, ...missingLeases]) {
     // The stale-arp-entry rule describes an effect of `apply`, and not the observed state.
     if (finding.rule === 'stale-arp-entry' || alreadyReported.has(finding.object ?? '')) continue;
-    reportNodeFinding(finding, finding.object === localNodeName, api, results);
+    const traffic = evidence.describeTraffic(finding.nodes ?? [finding.object ?? '']);
+    reportNodeFinding(finding, traffic, finding.object === localNodeName, api, results);
   }
 
   if (nodes.length === 0) {
     results.skip(['nodes-lease', 'nodes-annotations', 'nodes-cis'], 'The cluster has no Nodes');
     return;
   }
-  results.pass('nodes-lease', `Every Node has a flannel lease (${nodes.length} in total)`);
+  const managedCount = filterManagedNodes(nodes, site).length;
+  const scope = managedCount < nodes.length ? 'Every Node that is not ignored' : 'Every Node';
+  results.pass('nodes-lease', `${scope} has a flannel lease (${managedCount} in total)`);
   if (!needsAnnotations) return;
 
   checkAnnotations(plan, cisVersion, results);
@@ -62,6 +63,7 @@ export function checkNodesAgainstEtcd(
 
 function reportNodeFinding(
   finding: Finding,
+  traffic: TrafficEvidence,
   isLocalNode: boolean,
   api: StoreApi,
   results: CheckResults,
@@ -77,7 +79,11 @@ function reportNodeFinding(
   }
 
   const fix = isLeaseMissing ? suggestLeaseRecovery(nodeName, api, results) : {};
-  results.reportFinding('nodes-lease', finding, { subjects: [nodeName], ...fix });
+  results.reportFinding('nodes-lease', finding, {
+    subjects: [nodeName],
+    ...(finding.severity === 'error' ? { traffic } : {}),
+    ...fix,
+  });
 }
 
 /**
@@ -100,63 +106,6 @@ function createMissingLeaseError({ name }: KubeNode): Finding {
   const fix =
     'If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes in the site file.';
   return liveError('node-without-lease', name, message, fix);
-}
-
-/**
- * `doctor` reports most warnings about Nodes as failures. Warnings of these rules stay warnings,
- * because pods may still be reachable.
- */
-const RULES_WITH_UNCHANGED_SEVERITY: readonly RuleId[] = [
-  'network-differs',
-  'gateway-shared',
-  'node-address-in-network',
-];
-
-/** Checks that the Nodes have usable pod subnets, in a cluster whose CNI plugin stores them in Kubernetes. */
-export function checkNodePodSubnets(
-  leases: readonly Lease[],
-  findings: readonly Finding[],
-  { cni }: Site,
-  results: CheckResults,
-): void {
-  const skippedNodeFindings = findings.filter(({ rule }) => rule === 'node-on-hybrid-overlay');
-  for (const finding of findings.filter((other) => !skippedNodeFindings.includes(other))) {
-    // A plan only warns about a node that it omits, but `doctor` fails because the node's pods are unreachable.
-    const severity = RULES_WITH_UNCHANGED_SEVERITY.includes(finding.rule)
-      ? finding.severity
-      : 'error';
-    const subjects = finding.object ? [finding.object] : [];
-    results.reportFinding('nodes-lease', { ...finding, severity }, { subjects });
-  }
-
-  const usableCount = leases.filter(isReadableLease).length;
-  if (usableCount > 0) {
-    const source =
-      cni === 'flannel' ? "a podCIDR and flannel's annotations" : `pod subnets from ${cni}`;
-    results.pass('nodes-lease', `${pluralize(usableCount, 'Node')} with ${source}`);
-  } else if (cni !== 'flannel') {
-    results.fail('nodes-lease', {
-      message: `No Node has a pod subnet from ${cni}, so there are no pods to route to.`,
-      advice: 'Check that the kubeconfig points to the correct cluster.',
-    });
-  } else if (leases.length > 0) {
-    results.fail('nodes-lease', {
-      message:
-        'No Node has flannel annotations. Either flannel is not running, or the cluster uses a different CNI plugin.',
-      advice: `Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}`,
-    });
-  } else {
-    results.fail('nodes-lease', {
-      message: 'No Node has a podCIDR, so there are no pods to route to.',
-      advice:
-        'Check that the kubeconfig points to the correct cluster, and that kube-controller-manager runs with --allocate-node-cidrs.',
-    });
-  }
-
-  // These come last, because any earlier result would suppress the pass for the other Nodes.
-  for (const { rule, message, object } of skippedNodeFindings) {
-    results.add('nodes-lease', 'skip', { rule, message, subjects: object ? [object] : [] });
-  }
 }
 
 function checkAnnotations(plan: Plan, cisVersion: string | null, results: CheckResults): void {

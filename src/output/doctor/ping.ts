@@ -1,4 +1,4 @@
-import { type Check, type CheckId, hasNoPacketLoss } from '../../doctor/check.ts';
+import { type Check, hasNoPacketLoss } from '../../doctor/check.ts';
 import type { PacketCounters, PingResult } from '../../model/host.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapLine } from '../terminal/width.ts';
@@ -24,13 +24,10 @@ export interface SentPing extends PingResult {
 /** `out` and `in` mean that packets were lost on this host, while sending or receiving. */
 type LossLocation = 'none' | 'out' | 'far-or-back' | 'in' | 'unknown';
 
-/** These checks test end to end whether packets arrive. */
-const CONNECTIVITY_CHECKS: readonly CheckId[] = ['packets', 'bigip-to-pods'];
-
 /** Formats the output of `doctor ping`: a line for each sender and packet size, then the checks that explain any loss. */
 export function formatPingReport(
   destinations: readonly PingedAddress[],
-  checks: readonly Check[],
+  causes: readonly Check[],
   style: Style,
 ): string {
   const sections = destinations.map(({ name, address, pings }) => {
@@ -39,7 +36,6 @@ export function formatPingReport(
     return [style.colour.bold(escapeUnprintable(title)), ...lines].join('\n');
   });
 
-  const causes = findCausesOfLoss(destinations, checks);
   if (causes.length > 0) sections.push(formatChecks(causes, style));
   return sections.join('\n\n');
 }
@@ -58,7 +54,7 @@ function formatPingLine(ping: SentPing, style: Style): string {
 /** Builds the output of `doctor ping -o json`. For compatibility with release 0.1, pods are also listed under `bigips`. */
 export function pingReportToJson(
   destinations: readonly PingedAddress[],
-  checks: readonly Check[],
+  causes: readonly Check[],
 ): unknown {
   const bigips = destinations.map(({ name, address, pings }) => ({
     name,
@@ -73,28 +69,8 @@ export function pingReportToJson(
   return {
     ok: destinations.every(({ pings }) => pings.every(hasNoPacketLoss)),
     bigips,
-    checks: findCausesOfLoss(destinations, checks).map(checkToJson),
+    checks: causes.map(checkToJson),
   };
-}
-
-/** Returns the failed checks that explain why packets were lost. */
-function findCausesOfLoss(
-  destinations: readonly PingedAddress[],
-  checks: readonly Check[],
-): readonly Check[] {
-  const lossyDestinations = destinations.filter(({ pings }) => !pings.every(hasNoPacketLoss));
-  const endpoints = new Set(
-    lossyDestinations.flatMap(({ name, pings }) => [name, ...pings.map(({ from }) => from)]),
-  );
-  const concernsEndpoint = ({ subjects }: Check) => subjects.some((name) => endpoints.has(name));
-
-  const connectivityChecks = checks.filter(
-    (check) => CONNECTIVITY_CHECKS.includes(check.id) && concernsEndpoint(check),
-  );
-  const causeIds = new Set(connectivityChecks.map(({ id, because }) => because ?? id));
-  return checks
-    .filter(({ id, status }) => status === 'fail' && causeIds.has(id))
-    .filter((check) => check.subjects.length === 0 || concernsEndpoint(check));
 }
 
 /** Infers from this host's packet counters where the packets of a ping were lost. */

@@ -161,6 +161,7 @@ function formatReachability(
     awaitsCis,
     widerRoutes,
     routingProtocols,
+    uncountedNodes,
   }: ReachabilityCount,
   hasReturnPath: boolean,
   { commandName = 'apply' }: PlanTextOptions,
@@ -179,7 +180,10 @@ function formatReachability(
   const protocolNote = routingProtocols
     ? ` Traffic currently uses routes from ${routingProtocols.join(' or ')}.`
     : '';
-  const notes = `${cisNote}${widerRouteNote}${protocolNote}`;
+  const uncountedNote = uncountedNodes
+    ? ` Not counted: ${truncatedList(uncountedNodes)} (ignored, or without a pod subnet to route to).`
+    : '';
+  const notes = `${cisNote}${widerRouteNote}${protocolNote}${uncountedNote}`;
   return escapeUnprintable(`${bigip}${state}: ${summary}${notes}`);
 }
 

@@ -40,6 +40,7 @@ import {
   warnNodeNeverReady,
 } from './bigip-node-findings.ts';
 import { checkTunnelMatchesCluster } from './cluster-checks.ts';
+import { checkNodesRunVxlan } from './node-backend.ts';
 
 /**
  * Plans the placeholder Node of each BIG-IP in VXLAN mode.
@@ -94,6 +95,7 @@ function planBigipNode(
 ): Plan {
   const node = findBigipNode(bigip, nodes);
   const error =
+    checkNodesRunVxlan(bigip, site, observed) ??
     checkTunnelMatchesCluster(bigip, nodes, site, observed) ??
     checkBigipNodeAllowed(bigip, nodes, node, options.isAutoAllocated, observed) ??
     checkDirectRoutingBypass(bigip, nodes, site, observed);

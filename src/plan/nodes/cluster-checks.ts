@@ -1,28 +1,30 @@
 /** Checks a site file against the cluster, for sites whose pod subnets are stored in Kubernetes. */
 import { CNI_DRIVERS, findCniDriver } from '../../cni/registry.ts';
-import { BACKEND_DATA, BACKEND_TYPE, KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts';
+import { BACKEND_DATA, KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import { isNodeLease, type Lease, leasePublicIPs, parseBackendData } from '../../flannel/lease.ts';
-import { evaluateNetworkConfig, type NetworkConfig } from '../../flannel/network-config.ts';
 import {
-  buildLeasesFromNodes,
-  filterManagedNodes,
-  isVirtualKubeletNode,
-} from '../../leases/from-nodes.ts';
+  evaluateNetworkConfig,
+  isVxlan,
+  type NetworkConfig,
+} from '../../flannel/network-config.ts';
+import { buildLeasesFromNodes, isMachineNode } from '../../leases/from-nodes.ts';
 import { isRoutableSubnet, usesPodCidr } from '../../leases/leases.ts';
+import { findOmittedNodes } from '../../leases/node-coverage.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveError, liveWarning, type RuleId } from '../../model/finding.ts';
-import { type CniName, type KubeNode, parsePodSubnets } from '../../model/kube-node.ts';
+import type { CniName, KubeNode } from '../../model/kube-node.ts';
 import { getKnownPods, type Pod } from '../../model/pod.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { formatSubnet, type Subnet, sameSubnet } from '../../net/address.ts';
 import { checkNodeAddresses } from '../../site/rules/node-address.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
-import { suggestCniEdit, suggestSiteEdit, suggestStaticRoutesEdit } from '../../site/snippets.ts';
+import { suggestCniEdit, suggestSiteEdit } from '../../site/snippets.ts';
 import { parseJsonText } from '../../syntax/json.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { checkHybridOverlayNodes } from './hybrid-overlay.ts';
+import { checkNodesRunVxlan } from './node-backend.ts';
 import { checkPodPlacement } from './pods.ts';
 import { checkStaleSubnetClaims } from './shared-subnet.ts';
 
@@ -57,38 +59,33 @@ export function checkSiteAgainstCluster(
     ...(cniMismatch ? [cniMismatch] : []),
     ...checkStaleSubnetClaims(leases, site, pods),
     ...checkConfigMapNetwork(site, observed.flannelConfig ?? null),
+    ...checkConfigMapBackend(site, observed),
     ...checkSubnetsInPodNetwork(leases, site),
     ...checkNodeBackends(leases, site),
     // Other CNI plugins may overlap the nodes' network on purpose: Cilium defaults to 10.0.0.0/8.
     ...(site.cni === 'flannel' ? checkNodeAddresses(leases, site.network.config) : []),
-    ...checkNodesHaveSubnets(filterManagedNodes(nodes, site), site),
+    ...checkNodesHaveSubnets(nodes, site),
     ...checkHybridOverlayNodes(site, observed),
     ...checkDuplicateVteps(activeLeases, site),
   ];
   return findings.map((finding) => ({ ...finding, place: 'nodes' }));
 }
 
-/** Checks that the nodes use the same backend, VNI and port as a BIG-IP's tunnel. Returns the first mismatch, or null. */
+/** Checks that the nodes use the same VNI and port as a BIG-IP's tunnel. Returns the first mismatch, or null. */
 export function checkTunnelMatchesCluster(
-  { name, entry }: TunnelBigIp,
+  { name }: TunnelBigIp,
   nodes: readonly KubeNode[],
   { network }: Site,
   { flannelConfig }: ObservedState,
 ): Finding | null {
   const flannelNodes = nodes.filter(
-    ({ annotations, kubelet }) => annotations[KUBE_SUBNET_MANAGER] === 'true' && kubelet,
+    (node) => node.annotations[KUBE_SUBNET_MANAGER] === 'true' && isMachineNode(node),
   );
   const toError = (message: string, fix: string): Finding => ({
     ...liveError('network-differs', name, message, fix),
     about: name,
     leavesOut: true,
   });
-
-  const backends = new Set(flannelNodes.map(({ annotations }) => annotations[BACKEND_TYPE]));
-  if (backends.size > 0 && !backends.has('vxlan')) {
-    const message = `The nodes do not send traffic to the VXLAN tunnel of ${name}, because their flannel backend is ${[...backends].join(' and ')}.`;
-    return toError(message, suggestStaticRoutesEdit([entry]));
-  }
 
   const siteVni = network.config.vxlan.vni;
   const vnis = new Set(
@@ -131,13 +128,26 @@ function checkConfigMapNetwork({ network }: Site, configText: string | null): Fi
   });
 }
 
+/** Warns if a tunnel works only until flanneld restarts, because flannel's ConfigMap has been changed to another backend. */
+function checkConfigMapBackend(site: Site, observed: ObservedState): Finding[] {
+  const [bigip] = vxlanBigips(site);
+  const config = parseFlannelConfig(observed.flannelConfig ?? null);
+  if (bigip === undefined || config === null || isVxlan(config)) return [];
+  if (checkNodesRunVxlan(bigip, site, observed) !== null) return [];
+
+  const message = `flannel's ConfigMap specifies the backend ${config.backendType}. Each node stops using the VXLAN tunnel of ${bigip.name} when its flanneld restarts.`;
+  const fix =
+    'Set the backend in the ConfigMap to vxlan, or use mode: static-routes, which works with every backend.';
+  return [liveWarning('network-differs', undefined, message, fix)];
+}
+
 /** Warns about nodes that a tunnel cannot reach because they use a backend other than vxlan. */
 function checkNodeBackends(leases: readonly Lease[], site: Site): Finding[] {
   const annotatedNodes = leases.flatMap(({ object, value }) =>
     typeof value === 'string' ? [] : [{ name: object, backend: value.backendType ?? 'none' }],
   );
   const otherNodes = annotatedNodes.filter(({ backend }) => backend !== 'vxlan');
-  // If no node uses vxlan, `checkTunnelMatchesCluster` rejects the tunnel as a whole.
+  // If no node uses vxlan, `checkNodesRunVxlan` rejects the tunnel as a whole.
   if (vxlanBigips(site).length === 0 || otherNodes.length === annotatedNodes.length) return [];
 
   return [...groupBy(otherNodes, ({ backend }) => backend)].map(([backend, nodes]) => {
@@ -145,7 +155,7 @@ function checkNodeBackends(leases: readonly Lease[], site: Site): Finding[] {
     const message = `The VXLAN tunnel does not reach the pods on ${truncatedList(names)}. flannel uses the backend ${backend} there instead of vxlan.`;
     const fix =
       'Configure the vxlan backend on every node and restart flanneld, or use mode: static-routes, which works with every backend.';
-    return liveWarning('lease-other-backend', names[0], message, fix);
+    return { ...liveWarning('lease-other-backend', names[0], message, fix), nodes: names };
   });
 }
 
@@ -174,7 +184,11 @@ function checkSubnetsInPodNetwork(leases: readonly Lease[], site: Site): Finding
         ? `Set network.${configKey} in the site file to the cluster CIDR. Check flannel's own config (net-conf.json) too, because flanneld cannot start with the same mistake.`
         : "List all of the cluster's pod networks in the site file, for example network: [10.48.0.0/16, 10.99.0.0/16].";
     return [
-      { ...liveError('node-outside-network', firstLease.object, message, fix), leavesOut: true },
+      {
+        ...liveError('node-outside-network', firstLease.object, message, fix),
+        leavesOut: true,
+        nodes: outsideLeases.map(({ name }) => name),
+      },
     ];
   });
 }
@@ -182,20 +196,14 @@ function checkSubnetsInPodNetwork(leases: readonly Lease[], site: Site): Finding
 /** Warns about Nodes on which no pod can start because they have no subnet. Nodes without a real kubelet are exempt. */
 function checkNodesHaveSubnets(nodes: readonly KubeNode[], site: Site): Finding[] {
   const { cni } = site;
-  if (CNI_DRIVERS[cni].allocatesOnFirstPod) return [];
-
   const isPodCidr = usesPodCidr(site);
-  const needsSubnet = (node: KubeNode) =>
-    node.kubelet && !isVirtualKubeletNode(node) && !CNI_DRIVERS[cni].isOnHybridOverlay?.(node);
-  const nodesWithoutSubnet = nodes.filter(
-    (node) => needsSubnet(node) && parsePodSubnets(node).length === 0,
-  );
+  const nodesWithoutSubnet = findOmittedNodes(nodes, site).get('no-subnet') ?? [];
   return nodesWithoutSubnet.map(({ name }) => {
     const message = `Node ${name} has no ${isPodCidr ? 'podCIDR' : `pod subnet from ${cni}`}. Pods cannot start on it, and no route is created for it.`;
     const fix = isPodCidr
       ? `Run \`kubectl describe node ${name}\`. A CIDRNotAvailable event means that the cluster CIDR is exhausted. Otherwise, check that kube-controller-manager runs with --allocate-node-cidrs.`
       : `Check the ${cni} pod on ${name}.`;
-    return liveWarning('node-without-subnet', name, message, fix);
+    return { ...liveWarning('node-without-subnet', name, message, fix), nodes: [name] };
   });
 }
 
@@ -211,7 +219,10 @@ function checkDuplicateVteps(leases: readonly Lease[], { network }: Site): Findi
       if (key === '' || group.length === 1) return [];
       const names = group.map(({ object }) => object);
       const message = `Nodes ${truncatedList(names)} have the same ${label}. Other nodes can reach the pods on only one of them.`;
-      return liveWarning(rule, names[0], message, buildFix(names.at(-1) ?? ''));
+      return {
+        ...liveWarning(rule, names[0], message, buildFix(names.at(-1) ?? '')),
+        nodes: names,
+      };
     });
 
   const getPublicIPs = (lease: Lease) =>

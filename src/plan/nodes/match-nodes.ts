@@ -101,7 +101,9 @@ function checkExactlyOneLease({ name: node }: KubeNode, leases: readonly UsableL
   const names = leases.map((lease) => lease.name).join(' and ');
   const message = `The IP addresses of Node ${node} match ${leases.length} leases: ${names}. Its flanneld uses only one of them.`;
   const fix = 'Delete the unused lease, or wait until it expires.';
-  return [liveError('node-ambiguous', node, message, fix)];
+  return [
+    { ...liveError('node-ambiguous', node, message, fix), nodes: leases.map(({ name }) => name) },
+  ];
 }
 
 function findDuplicates(
@@ -137,7 +139,7 @@ function reportSharedLease(group: DuplicateGroup): Finding {
   const fix =
     suggestDeletingStaleNode(group) ??
     `Run \`ip -br address\` on each node to see which one has ${lease.publicIP}. On the other node, start the kubelet with --node-ip set to that node's own address.`;
-  return liveError('public-ip-shared', node.name, message, fix);
+  return { ...liveError('public-ip-shared', node.name, message, fix), nodes: [lease.name] };
 }
 
 function reportSharedMac(group: DuplicateGroup): Finding {
@@ -147,7 +149,8 @@ function reportSharedMac(group: DuplicateGroup): Finding {
   const fix =
     suggestDeletingStaleNode(group) ??
     `Run \`flannel-bigip node pin-mac --force --mac ${deriveUniqueMac(last.lease)}\` on ${last.node.name}. Then restart its flanneld immediately, so that the other nodes learn the new MAC.`;
-  return liveError('vtep-mac-shared', node.name, message, fix);
+  const nodes = group.map((match) => match.lease.name);
+  return { ...liveError('vtep-mac-shared', node.name, message, fix), nodes };
 }
 
 /** Warns about node leases that match no Node. Reservations are exempt, because they can belong to other devices. */

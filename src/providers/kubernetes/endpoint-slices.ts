@@ -15,7 +15,11 @@ export interface EndpointSlice {
     | readonly {
         readonly addresses: readonly string[];
         readonly nodeName?: string;
-        readonly targetRef?: { readonly kind?: string; readonly uid?: string };
+        readonly targetRef?: {
+          readonly kind?: string;
+          readonly uid?: string;
+          readonly name?: string;
+        };
         readonly conditions?: { readonly ready?: boolean; readonly terminating?: boolean };
       }[]
     | null;
@@ -37,7 +41,8 @@ export function extractSlicePods({ metadata, endpoints }: EndpointSlice): readon
 
   return (endpoints ?? []).flatMap(({ addresses: [ip], nodeName: node, targetRef, conditions }) => {
     if (!ip || !node || targetRef?.kind !== 'Pod' || conditions?.terminating) return [];
-    return [[`${targetRef.uid} ${ip}`, { node, ip, service }] as const];
+    const name = targetRef.name ? { name: `${metadata?.namespace}/${targetRef.name}` } : {};
+    return [[`${targetRef.uid} ${ip}`, { ...name, node, ip, service }] as const];
   });
 }
 

@@ -61,8 +61,8 @@ export function extractCisDeployments({ metadata, spec }: V1Deployment): CisDepl
   const containers = spec?.template.spec?.containers ?? [];
   return containers
     .filter(({ image }) => CIS_IMAGES.some((name) => image?.includes(name)))
-    .map((container) => ({ image: container.image, args: listCommandWords(container) }))
-    .map(({ image, args }) => ({
+    .map((container) => ({ container, image: container.image, args: listCommandWords(container) }))
+    .map(({ container, image, args }) => ({
       namespace: metadata?.namespace ?? 'default',
       name: metadata?.name ?? '',
       version: /:v?(\d+\.\d+\.\d+)/.exec(image ?? '')?.[1] ?? null,
@@ -70,7 +70,22 @@ export function extractCisDeployments({ metadata, spec }: V1Deployment): CisDepl
       agent: findFlagValue(args, 'agent'),
       makesRoutes: findFlagValue(args, 'static-routing-mode') === 'true',
       poolMemberType: findFlagValue(args, 'pool-member-type'),
+      ...readNodeSelector(container),
     }));
+}
+
+/** Reads `--node-label-selector`. The command line is not split into words for this flag, because a selector can contain spaces. */
+function readNodeSelector({
+  command = [],
+  args = [],
+}: V1Container): Pick<CisDeployment, 'nodeSelector'> {
+  // Each item is on its own line. An item can also be a shell script, in which the value is quoted or ends at a space.
+  const items = [...command, ...args].join('\n');
+  const match =
+    /^--node-label-selector[=\n](?!.* (?:--|\\))(.+)$/m.exec(items) ??
+    /--node-label-selector[= ]("[^"]*"|'[^']*'|[^\s"']+)/.exec(items);
+  const nodeSelector = match?.[1]?.replace(/["']/g, '').trim();
+  return nodeSelector ? { nodeSelector } : {};
 }
 
 /** Splits a container's command line into unquoted words. Flags can be in `command`, in `args`, or in a shell script in either. */

@@ -5,6 +5,7 @@ import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode, nodeObject } from '../../support/kubernetes/nodes.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
+import { deleteRoute } from '../../support/kubernetes/watched-site.ts';
 import { siteFileHeader } from '../../support/sites.ts';
 
 const startDevice = useBigipSimulators();
@@ -76,4 +77,19 @@ it('pings pods over IPv6 on an IPv6-only site', async () => {
   replies = false;
   expect(await checkPods()).toBe('fail');
   expect(await site.run(['doctor', 'ping', pod])).toEndWith(2);
+});
+
+it("doctor ping names the BIG-IP's missing route on a host that is not a node", async () => {
+  const pod = '10.244.23.5';
+  const network =
+    'subnetManager: kubernetes\nnetwork: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }';
+  api = await startApiServer([leaseNode(151, 23), leaseNode(152, 61)]);
+  const { bigip, site } = await applySite(pod, network, 'publicIP: 10.1.10.245', () => false);
+  deleteRoute(bigip, 23);
+
+  const result = await site.run(['doctor', 'ping', pod]);
+  expect(result).toEndWith(2, {
+    stdout: [`cannot reach ${pod} on node-151, because it is missing a route to 10.244.23.0/24`],
+  });
+  expect(result.stdout).not.toMatch(/not a (flannel )?node/);
 });

@@ -1,7 +1,7 @@
 import { CNI_DRIVERS } from '../../../cni/registry.ts';
 import type { Lease } from '../../../flannel/lease.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
-import { getObservedLeases } from '../../../leases/leases.ts';
+import { getObservedLeases, storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import {
   appendRouteDomain,
   isAddressInSubnet,
@@ -28,11 +28,8 @@ import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { resolveDeviceNames } from '../desired.ts';
-import {
-  findCoveredSubnets,
-  formatRouteWithNextHop,
-  selectWorkingRoutes,
-} from '../wider-routes.ts';
+import { findProvenPaths } from '../proven-paths.ts';
+import { formatRouteWithNextHop } from '../wider-routes.ts';
 import { listLeaseNodeAddresses, NODE_NETWORK_PREFIX_LENGTHS } from './connected-networks.ts';
 import { suggestSecondaryInterfaces } from './secondary-interfaces.ts';
 
@@ -50,27 +47,43 @@ type OffLinkInput = Pick<DevicePlanInput<RoutedBigIp>, 'bigip' | 'device' | 'sit
 /**
  * Reports nodes that are outside all of a BIG-IP's connected networks, and the self IPs that it
  * needs for them. Unreachable nodes share one error. Nodes that may still be reachable share one
- * warning, and so do the nodes behind each wider route that works.
+ * warning, and so do the nodes behind each wider route or routing protocol that works.
  */
 export function reportOffLinkNodes(input: OffLinkInput, nodes: readonly OffLinkNode[]): Finding[] {
   if (nodes.length === 0) return [];
   const { bigip, device, site, leases } = input;
-  const workingRoutes = selectWorkingRoutes(findCoveredSubnets(leases ?? [], device, bigip, site));
-  const findWorkingRoute = ({ lease, address }: OffLinkNode) => {
+  const { widerRoutes, protocolsBySubnet } = findProvenPaths(leases ?? [], device, bigip, site);
+  const describeWorkingPath = ({ lease, address }: OffLinkNode) => {
     const subnet = findByFamily(address.family, lease.subnets);
-    return subnet ? workingRoutes.get(formatSubnet(clearHostBits(subnet))) : undefined;
+    const cidr = subnet ? formatSubnet(clearHostBits(subnet)) : '';
+    const route = widerRoutes.get(cidr);
+    if (route) return `The existing route ${formatRouteWithNextHop(route)}`;
+    const protocols = protocolsBySubnet.get(cidr);
+    return protocols && `A route from ${protocols.join(' or ')}`;
   };
 
-  return [...groupBy(nodes, findWorkingRoute)].flatMap(([route, group]) => {
-    if (route === undefined) return describeOffLinkNodes(input, group);
+  return [...groupBy(nodes, describeWorkingPath)].flatMap(([path, group]) => {
+    if (path === undefined)
+      return describeOffLinkNodes(input, group).map((finding) =>
+        appendIgnoreNodesHint(finding, input),
+      );
 
     const reachableNodes = group.map((node) => ({ ...node, isCutOff: false }));
     return describeOffLinkNodes(input, reachableNodes).map((finding) => ({
       ...finding,
-      message: `${finding.message} The existing route ${formatRouteWithNextHop(route)} already carries the traffic to these pods.`,
+      message: `${finding.message} ${path} already carries the traffic to these pods.`,
       fix: `No action is needed while that route works. The following steps apply only if you want a route for each node. ${finding.fix}`,
     }));
   });
+}
+
+/** Offers to ignore the nodes of a finding, unless that would leave no node, or the leases are in etcd, where it has no effect. */
+function appendIgnoreNodesHint(finding: Finding, { site, leases }: OffLinkInput): Finding {
+  const hasOtherNodes = filterPodLeases(leases ?? [], site).length > (finding.nodes?.length ?? 0);
+  if (!storesSubnetsInKubernetes(site) || !hasOtherNodes) return finding;
+  const hint =
+    'If no pool needs the pods on these nodes, exclude the nodes with a label selector in kubernetes.ignoreNodes.';
+  return { ...finding, fix: `${finding.fix} ${hint}` };
 }
 
 function describeOffLinkNodes(
@@ -86,8 +99,8 @@ function describeOffLinkNodes(
 
   return [...groupBy(nodes, ({ isCutOff }) => isCutOff)].map(([isCutOff, group]) => {
     const examples = pickAddressPerNetwork(group.map(({ address }) => address));
-    const nodeNames = truncatedList([...new Set(group.map(({ lease }) => lease.name))]);
-    const message = `${bigip.name} has no self IP in the network of ${truncatedList(examples.map(addressToString))}. Routes to the pods on ${nodeNames} cannot be ${isCutOff ? 'created' : 'created or updated'}.`;
+    const nodeNames = [...new Set(group.map(({ lease }) => lease.name))];
+    const message = `${bigip.name} has no self IP in the network of ${truncatedList(examples.map(addressToString))}. Routes to the pods on ${truncatedList(nodeNames)} cannot be ${isCutOff ? 'created' : 'created or updated'}.`;
 
     const isInNodeNetwork = ({ address }: SelfIp) =>
       examples.some((example) =>
@@ -105,7 +118,8 @@ function describeOffLinkNodes(
           usableSelfIps,
           site,
         );
-    return (isCutOff ? liveError : liveWarning)('gateway-unreachable', undefined, message, fix);
+    const createFinding = isCutOff ? liveError : liveWarning;
+    return { ...createFinding('gateway-unreachable', undefined, message, fix), nodes: nodeNames };
   });
 }
 

@@ -1,8 +1,14 @@
 import { FALLBACK_CNI } from '../../../cni/registry.ts';
 import type { Lease } from '../../../flannel/lease.ts';
+import { filterPodLeases } from '../../../leases/bigip-lease.ts';
+import { createReturnedNodeLookup, formatLeaseSubnets } from '../../../leases/former-subnets.ts';
 import { storesSubnetsInKubernetes, usesPodCidr } from '../../../leases/leases.ts';
 import { advise, citeCommand } from '../../../model/advice.ts';
-import { isAddressInSubnet, toPlainAddress } from '../../../model/bigip/addresses.ts';
+import {
+  isAddressInSubnet,
+  parseBigipSubnet,
+  toPlainAddress,
+} from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import {
   type ArpEntry,
@@ -110,16 +116,32 @@ export function resolveRouteNodeAddress(
   return record ? toPlainAddress(record.endpoint) : network;
 }
 
-/** Warns that a route is deleted because its subnet has no lease. The node may have left, or only its flanneld may have stopped. */
-export function createStaleRouteWarning(
-  route: Named<StaticRoute>,
-  device: DeviceState,
-  site: Site,
-): Finding {
+/**
+ * Warns about each route that is deleted because its subnet has no lease. The node may have left, it may have returned with
+ * another subnet, or only its flanneld may have stopped.
+ */
+export function createStaleRouteWarnings(
+  routes: readonly Named<StaticRoute>[],
+  { device, site, leases }: Pick<DevicePlanInput, 'device' | 'site' | 'leases'>,
+): Finding[] {
+  if (routes.length === 0) return [];
   const { ownerOfSubnet, adviseForNode } = getStaleRouteWording(site);
-  const message = `No ${ownerOfSubnet} ${route.network}, so the route to that subnet is stale and will be deleted.`;
-  const fix = adviseForNode(resolveRouteNodeAddress(route, device));
-  return liveWarning('route-without-lease', route.path, message, fix);
+  const findReturnedNode = createReturnedNodeLookup(filterPodLeases(leases ?? [], site), site);
+
+  return routes.map((route) => {
+    const message = `No ${ownerOfSubnet} ${route.network}, so the route to that subnet is stale and will be deleted.`;
+    const nodeAddress = resolveRouteNodeAddress(route, device);
+    const lease = findReturnedNode(nodeAddress);
+    const family = parseBigipSubnet(route.network)?.family;
+    if (!lease?.subnets.some((subnet) => subnet.family === family)) {
+      return liveWarning('route-without-lease', route.path, message, adviseForNode(nodeAddress));
+    }
+
+    const diagnosis = `The node at ${nodeAddress} has returned with another subnet, ${formatLeaseSubnets(lease)}. The route to its former subnet ${route.network} is stale.`;
+    const fix = advise`Recreate the pods that still have addresses in ${route.network}. ${citeCommand('doctor')} lists them.`;
+    const warning = liveWarning('route-without-lease', route.path, diagnosis, fix);
+    return { ...warning, nodes: [lease.name] };
+  });
 }
 
 interface StaleRouteWording {

@@ -49,7 +49,7 @@ import {
   createDuplicateSubnetFinding,
   createNodesWithoutFlannelWarning,
   createNoLeasesWarning,
-  createStaleRouteWarning,
+  createStaleRouteWarnings,
   reportRetainedRoutes,
 } from './route-findings.ts';
 import {
@@ -295,7 +295,7 @@ export interface RouteComparison extends Omit<RoutesPlan, 'steps' | 'gateways'> 
  * @param leasedNetworks the subnets of all leases, including those for which no gateway is known
  */
 export function compareRoutes(
-  input: Pick<DevicePlanInput, 'bigip' | 'site' | 'device' | 'canMoveRoutes' | 'adopt'>,
+  input: Pick<DevicePlanInput, 'bigip' | 'site' | 'device' | 'leases' | 'canMoveRoutes' | 'adopt'>,
   desiredRoutes: readonly DesiredRoute[],
   managedRoutes: readonly Named<StaticRoute>[],
   leasedNetworks: ReadonlySet<string | null>,
@@ -351,7 +351,7 @@ export function compareRoutes(
     upserts: [...planLocalFolderSteps(steps, device), ...steps],
     deletions: buildDeleteSteps('route', staleRoutes),
     findings: [
-      ...staleRoutes.map((route) => createStaleRouteWarning(route, device, site)),
+      ...createStaleRouteWarnings(staleRoutes, input),
       ...desiredRoutes.flatMap((route) =>
         checkConflictingRoute(route, input, conflictByNetwork.get(route.network)),
       ),

@@ -47,7 +47,14 @@ import { buildDeleteSteps, buildDeviceStep, type StepPlan, toManualSteps } from 
 
 type TunnelTask = Pick<
   DevicePlanTask<TunnelBigIp>,
-  'bigip' | 'site' | 'device' | 'leftovers' | 'canMoveRoutes' | 'adopt' | 'ignoreCisEntries'
+  | 'bigip'
+  | 'site'
+  | 'device'
+  | 'leases'
+  | 'leftovers'
+  | 'canMoveRoutes'
+  | 'adopt'
+  | 'ignoreCisEntries'
 >;
 
 /** The VXLAN endpoint of one node. */

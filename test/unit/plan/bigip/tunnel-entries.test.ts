@@ -46,6 +46,7 @@ const plan = (state: DeviceState, nodes: Macs, bigip = BIGIP, overrides = {}) =>
       bigip,
       site: SITE,
       device: state,
+      leases: null,
       leftovers: 'stays',
       canMoveRoutes: true,
       ...overrides,

@@ -1,0 +1,170 @@
+/** Reports pods whose address is outside the pod subnet of their node, typically because the node has returned with another subnet. */
+import { CNI_DRIVERS } from '../../cni/registry.ts';
+import type { Lease } from '../../flannel/lease.ts';
+import { filterPodLeases } from '../../leases/bigip-lease.ts';
+import {
+  createReturnedNodeLookup,
+  formatLeaseSubnets,
+  hasOneSubnetPerNode,
+} from '../../leases/former-subnets.ts';
+import { filterManagedNodes } from '../../leases/from-nodes.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import {
+  isAddressInSubnet,
+  parseBigipSubnet,
+  toPlainAddress,
+} from '../../model/bigip/addresses.ts';
+import { getKnownPods, type Pod } from '../../model/pod.ts';
+import { getKnownNodes, getObservedDevice } from '../../model/state.ts';
+import { parseAddress } from '../../net/address.ts';
+import { resolveRouteNodeAddress } from '../../plan/bigip/routes/route-findings.ts';
+import { createLeaseLookupByNode } from '../../plan/nodes/match-nodes.ts';
+import { scopeToSite } from '../../site/route-domain.ts';
+import { groupBy } from '../../util/group-by.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
+import { pluralize, truncatedList } from '../../util/wording.ts';
+import type { CheckContextWithLeases, CheckDetails } from '../check.ts';
+import type { NodeEvidence } from '../node-evidence.ts';
+
+/** A pod with the current lease of its node. `node` is the node's address if its name is unknown. */
+interface StrayPod extends Pick<Pod, 'node' | 'ip' | 'name'> {
+  readonly lease: Lease;
+}
+
+const MAX_PODS_SHOWN = 10;
+
+/** Fails for a node if a pool uses one of its pods with an old address, and warns if no pool does. */
+export function checkOldPodAddresses(
+  context: CheckContextWithLeases,
+  evidence: NodeEvidence,
+): void {
+  const { site, observed, results } = context;
+  const strayPods = Array.isArray(observed.pods)
+    ? findStrayPods(context)
+    : findMembersInFormerSubnets(context, evidence);
+  const membersByIP = groupBy(evidence.members, ({ address }) => toPlainAddress(address));
+
+  for (const [lease, pods] of groupBy(strayPods, (pod) => pod.lease)) {
+    const node = pods[0]?.node ?? lease.name;
+    const isFormerSubnet =
+      hasOneSubnetPerNode(site) &&
+      pods.every(({ ip }) => site.network.pods.some((cidr) => isAddressInSubnet(ip, cidr)));
+    const details = {
+      message: describeStrayPods(node, lease, pods, isFormerSubnet),
+      subjects: [node],
+      ...suggestRecreation(node, pods),
+    };
+
+    const members = pods.flatMap(({ ip }) => membersByIP.get(ip) ?? []);
+    if (members.length === 0) {
+      results.warn('nodes-lease', details);
+      continue;
+    }
+    // A member that is up depends on a leftover route, which ends when another node gets the former subnet.
+    const state = members.every(({ monitored }) => monitored === 'up') ? 'at-risk' : 'lost';
+    // If another node holds the former subnet already, the lost members appear to be on that node.
+    const nodes = [...new Set([lease.name, ...members.flatMap((member) => member.node ?? [])])];
+    results.fail('nodes-lease', { ...details, traffic: { state, nodes } });
+  }
+}
+
+/** Finds the pods of Services to which the subnets of the nodes do not lead. */
+function findStrayPods({ site, observed, leases }: CheckContextWithLeases): StrayPod[] {
+  const podLeases = filterPodLeases(leases, site);
+  const findLeaseByAddress = createLeaseLookupByAddress(podLeases);
+  const findNodeLeases = createLeaseLookupByNode(podLeases, site.kubernetes.nodes);
+  const leaseByNode = new Map(
+    storesSubnetsInKubernetes(site)
+      ? podLeases.map((lease) => [lease.object, lease])
+      : filterManagedNodes(getKnownNodes(observed.nodes), site).flatMap((node) => {
+          const [lease, ...otherLeases] = findNodeLeases(node);
+          return lease && otherLeases.length === 0 ? [[node.name, lease] as const] : [];
+        }),
+  );
+
+  const { borrowsAddresses } = CNI_DRIVERS[site.cni];
+  const isStray = ({ ip }: Pod, { subnets }: Lease) => {
+    const family = parseAddress(ip)?.family;
+    // A node without a subnet is reported as such, unless its pods can borrow addresses from other nodes.
+    if (subnets.length === 0) return borrowsAddresses && findLeaseByAddress(ip) === undefined;
+    if (!subnets.some((subnet) => subnet.family === family)) return false;
+    return borrowsAddresses
+      ? findLeaseByAddress(ip) === undefined
+      : !subnets.some((subnet) => isAddressInSubnet(ip, subnet));
+  };
+  return getKnownPods(observed.pods).flatMap((pod) => {
+    const lease = leaseByNode.get(pod.node);
+    return lease && isStray(pod, lease) ? [{ ...pod, lease }] : [];
+  });
+}
+
+/** Finds the pool members outside all subnets whose route still leads to a current node. This is the evidence if pods are unknown. */
+function findMembersInFormerSubnets(
+  { site, observed, leases }: CheckContextWithLeases,
+  { members }: NodeEvidence,
+): StrayPod[] {
+  const unplacedMembers = members.filter(({ kind, node }) => kind === 'pod' && node === null);
+  if (unplacedMembers.length === 0) return [];
+
+  const findReturnedNode = createReturnedNodeLookup(filterPodLeases(leases, site), site);
+  const routesToNodes = site.bigips.flatMap(({ name }) => {
+    const device = getObservedDevice(observed, name);
+    if (device === null) return [];
+    return scopeToSite(device, site, name).routes.flatMap((route) => {
+      const address = resolveRouteNodeAddress(route, device);
+      const lease = findReturnedNode(address);
+      const subnet = parseBigipSubnet(route.network);
+      // A wider route leads to a node that forwards the traffic, and not to a former subnet.
+      if (!subnet || !lease?.subnets.some(({ length }) => length === subnet.length)) return [];
+      const node = storesSubnetsInKubernetes(site) ? lease.object : address;
+      return [{ subnets: [subnet], lease, node }];
+    });
+  });
+
+  const findRoute = createLeaseLookupByAddress(routesToNodes);
+  const ips = new Set(unplacedMembers.map(({ address }) => toPlainAddress(address)));
+  return [...ips].flatMap((ip) => {
+    const route = findRoute(ip);
+    return route ? [{ ip, node: route.node, lease: route.lease }] : [];
+  });
+}
+
+function describeStrayPods(
+  node: string,
+  lease: Lease,
+  pods: readonly StrayPod[],
+  isFormerSubnet: boolean,
+): string {
+  const labels = pods.map(({ name, ip }) => (name ? `${name} (${ip})` : ip));
+  const podList = truncatedList(labels, MAX_PODS_SHOWN);
+  const podCount = pluralize(pods.length, 'pod');
+  return isFormerSubnet
+    ? `Node ${node} has returned with another pod subnet, ${formatLeaseSubnets(lease)}. Addresses from its former subnet are still used by ${podCount}: ${podList}.`
+    : `No pod subnet of Node ${node} contains the address of ${podCount} on that Node: ${podList}.`;
+}
+
+function suggestRecreation(
+  node: string,
+  pods: readonly StrayPod[],
+): Pick<CheckDetails, 'remediation' | 'advice'> {
+  const explanation =
+    'A pod keeps its address until it is recreated, so restarting the CNI plugin does not help.';
+  const bridgeHint = `If the new pods get old addresses or do not start, reboot ${node}, because its pod bridge still has the former subnet.`;
+  const qualifiedNames = pods.flatMap(({ name }) => name ?? []);
+  if (qualifiedNames.length < pods.length) {
+    return { advice: `Recreate these pods. ${explanation} ${bridgeHint}` };
+  }
+
+  const namesByNamespace = groupBy(qualifiedNames, (name) => name.replace(/\/.*/, ''));
+  const commands = [...namesByNamespace].map(([namespace, names]) => {
+    const podNames = names.map((name) => quoteShellWord(name.slice(namespace.length + 1)));
+    return `kubectl -n ${quoteShellWord(namespace)} delete pod ${podNames.join(' ')}`;
+  });
+  const interrupts =
+    'These pods stop. A pod that has no controller, such as a Deployment, is not recreated.';
+  return {
+    remediation: { commands, interrupts },
+    advice: `${explanation} Also recreate the pods with old addresses that belong to no Service. ${bridgeHint}`,
+  };
+}

@@ -1,0 +1,202 @@
+/** Checks that the Nodes have usable pod subnets, and names the Nodes that `doctor` does not judge. */
+import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
+import { filterPodLeases } from '../../leases/bigip-lease.ts';
+import { findOmittedNodes, type OmissionReason } from '../../leases/node-coverage.ts';
+import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import type { Plan } from '../../model/change.ts';
+import type { Finding, RuleId } from '../../model/finding.ts';
+import { parsePodSubnets } from '../../model/kube-node.ts';
+import { getKnownNodes } from '../../model/state.ts';
+import { checkSiteAgainstCluster } from '../../plan/nodes/cluster-checks.ts';
+import type { Site } from '../../site/site.ts';
+import { pluralize, truncatedList } from '../../util/wording.ts';
+import type { CheckContextWithLeases, CheckDetails, TrafficEvidence } from '../check.ts';
+import type { NodeEvidence } from '../node-evidence.ts';
+import { LIST_FLANNEL_PODS_COMMAND } from '../remediation.ts';
+import { checkOldPodAddresses } from './old-addresses.ts';
+
+/**
+ * `doctor` reports most warnings about Nodes as failures. Warnings of these rules stay warnings,
+ * because pods may still be reachable.
+ */
+const RULES_WITH_UNCHANGED_SEVERITY: readonly RuleId[] = [
+  'network-differs',
+  'gateway-shared',
+  'node-address-in-network',
+];
+
+/** These rules also break the traffic between nodes, on which NodePort Services depend. */
+const RULES_BREAKING_NODE_PORTS: readonly RuleId[] = [
+  'public-ip-shared',
+  'vtep-mac-shared',
+  'node-address-in-network',
+];
+
+/** Checks that the Nodes have usable pod subnets, in a cluster whose CNI plugin stores them in Kubernetes. */
+export function checkNodePodSubnets(
+  sitePlan: Plan,
+  context: CheckContextWithLeases,
+  evidence: NodeEvidence,
+): void {
+  const { site, observed, results } = context;
+  const findings = checkSiteAgainstCluster(site, observed).concat(observed.clusterWarning ?? []);
+  const skippedNodeFindings = findings.filter(({ rule }) => rule === 'node-on-hybrid-overlay');
+  const cniFindings = findings.filter(({ rule }) => rule === 'network-differs');
+  // A warning about the pods of particular nodes is replaced by a result for each node, which names the pods.
+  const replacedFindings = cniFindings.filter(({ nodes }) => nodes !== undefined);
+  for (const finding of findings) {
+    if (skippedNodeFindings.includes(finding) || replacedFindings.includes(finding)) continue;
+    reportClusterFinding(finding, context, evidence);
+  }
+  const isWrongCni = cniFindings.some(({ severity }) => severity === 'error');
+  if (!isWrongCni && !observed.clusterWarning) checkOldPodAddresses(context, evidence);
+
+  checkUsableNodes(sitePlan, context, evidence);
+
+  // These come last, because any earlier result would suppress the pass for the other Nodes.
+  for (const { rule, message, object } of skippedNodeFindings) {
+    results.add('nodes-lease', 'skip', { rule, message, subjects: object ? [object] : [] });
+  }
+}
+
+function checkUsableNodes(
+  sitePlan: Plan,
+  context: CheckContextWithLeases,
+  evidence: NodeEvidence,
+): void {
+  const { site, leases, results } = context;
+  const podLeases = filterPodLeases(leases, site);
+  const usableCount = podLeases.filter(isReadableLease).length;
+  if (usableCount > 0) {
+    reportNodesWithoutFlannel(podLeases, sitePlan, context, evidence);
+    const source =
+      site.cni === 'flannel'
+        ? "a podCIDR and flannel's annotations"
+        : `pod subnets from ${site.cni}`;
+    results.pass('nodes-lease', `${pluralize(usableCount, 'Node')} with ${source}`);
+  } else {
+    const status = evidence.needsNoPodPath ? 'warn' : 'fail';
+    results.add('nodes-lease', status, describeNoUsableNode(podLeases, site));
+  }
+}
+
+/** A plan only warns about a node that it omits, but `doctor` fails unless the pools show that no traffic depends on the problem. */
+function reportClusterFinding(
+  finding: Finding,
+  { results }: CheckContextWithLeases,
+  evidence: NodeEvidence,
+): void {
+  const { rule, nodes, object } = finding;
+  const isHarmless =
+    (evidence.needsNoPodPath && !RULES_BREAKING_NODE_PORTS.includes(rule)) ||
+    nodes?.every((node) => evidence.isWorking(node));
+  const isFailure =
+    !isHarmless && (finding.severity === 'error' || !RULES_WITH_UNCHANGED_SEVERITY.includes(rule));
+
+  const subjects = object ? [object] : [];
+  const traffic = isFailure && nodes ? { traffic: describeTraffic(rule, nodes, evidence) } : {};
+  const severity = isFailure ? 'error' : 'warning';
+  results.reportFinding('nodes-lease', { ...finding, severity }, { subjects, ...traffic });
+}
+
+function describeTraffic(
+  rule: RuleId,
+  nodes: readonly string[],
+  evidence: NodeEvidence,
+): TrafficEvidence {
+  // A node without a subnet loses nothing until a pod is scheduled there.
+  const isEmpty = rule === 'node-without-subnet' && !nodes.some((node) => evidence.hasPods(node));
+  return isEmpty ? { state: 'at-risk', nodes } : evidence.describeTraffic(nodes);
+}
+
+/** Reports the Nodes that have a podCIDR but not flannel's annotations. No packet can be traced to them. */
+function reportNodesWithoutFlannel(
+  podLeases: readonly Lease[],
+  { findings }: Plan,
+  { results }: CheckContextWithLeases,
+  evidence: NodeEvidence,
+): void {
+  const names = podLeases
+    .filter((lease) => isNodeLease(lease) && lease.subnets.length > 0 && !isReadableLease(lease))
+    .map(({ name }) => name);
+  if (names.length === 0) return;
+
+  const details = {
+    rule: 'node-without-flannel',
+    message: `flannel's annotations are missing or invalid on ${truncatedList(names)}, so the path to the pods there cannot be checked.`,
+    subjects: names,
+    advice: `Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}\nIf these nodes do not run flannel, exclude them with a label selector in kubernetes.ignoreNodes.`,
+  } as const;
+  const nodesInPools = new Set(
+    evidence.members.filter(({ kind }) => kind === 'pod').map(({ node }) => node),
+  );
+  const lostNodes = names.filter((name) => nodesInPools.has(name) && !evidence.isWorking(name));
+  if (lostNodes.length > 0) {
+    results.fail('nodes-lease', { ...details, traffic: { state: 'lost', nodes: lostNodes } });
+  } else if (!findings.some(({ rule }) => rule === details.rule)) {
+    // Otherwise, the check of the BIG-IP's routes already has this warning.
+    results.warn('nodes-lease', details);
+  }
+}
+
+function describeNoUsableNode(podLeases: readonly Lease[], { cni }: Site): CheckDetails {
+  if (cni !== 'flannel') {
+    return {
+      message: `No Node has a pod subnet from ${cni}, so there are no pods to route to.`,
+      advice: 'Check that the kubeconfig points to the correct cluster.',
+    };
+  }
+  if (podLeases.length > 0) {
+    return {
+      message:
+        'No Node has flannel annotations. Either flannel is not running, or the cluster uses a different CNI plugin.',
+      advice: `Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}`,
+    };
+  }
+  return {
+    message: 'No Node has a podCIDR, so there are no pods to route to.',
+    advice:
+      'Check that the kubeconfig points to the correct cluster, and that kube-controller-manager runs with --allocate-node-cidrs.',
+  };
+}
+
+/** Names the Nodes that no check judges. Call it after the other checks of `nodes-lease`, or it would suppress their pass. */
+export function reportUnjudgedNodes(context: CheckContextWithLeases, evidence: NodeEvidence): void {
+  const { site, observed, isSiteDerived, results } = context;
+  const omittedNodes = findOmittedNodes(getKnownNodes(observed.nodes), site);
+  // The remaining reasons have findings of their own.
+  const explanations: readonly (readonly [OmissionReason, string])[] = [
+    [
+      'ignored',
+      isSiteDerived
+        ? `Left out by the --node-label-selector of CIS. In a site file, set kubernetes.ignoreNodes to "${site.kubernetes.ignoreNodes}"`
+        : 'Excluded by kubernetes.ignoreNodes',
+    ],
+    ['virtual-kubelet', 'The pods of a virtual kubelet run outside the pod network'],
+    ['no-subnet-yet', `${site.cni} allocates a pod subnet only with the first pod on a Node`],
+  ];
+  for (const [reason, explanation] of explanations) {
+    const names = omittedNodes.get(reason)?.map(({ name }) => name) ?? [];
+    if (names.length === 0) continue;
+    const message = `Not checked: ${truncatedList(names)}. ${explanation}`;
+    results.add('nodes-lease', 'skip', { message, subjects: names });
+  }
+
+  const findIgnoredNode = createLeaseLookupByAddress(
+    (omittedNodes.get('ignored') ?? []).map((node) => ({
+      ...node,
+      subnets: parsePodSubnets(node),
+    })),
+  );
+  const unplacedMembers = evidence.members.filter(({ node }) => node === null);
+  const usedNames = [
+    ...new Set(unplacedMembers.flatMap(({ address }) => findIgnoredNode(address)?.name ?? [])),
+  ];
+  if (usedNames.length === 0) return;
+  results.warn('nodes-lease', {
+    message: `Pools have members on ${truncatedList(usedNames)}, but kubernetes.ignoreNodes excludes those Nodes. The paths to their pods are neither checked nor maintained.`,
+    subjects: usedNames,
+    advice:
+      'Narrow kubernetes.ignoreNodes, or exclude the same Nodes with the --node-label-selector of CIS.',
+  });
+}

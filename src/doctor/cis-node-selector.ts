@@ -1,0 +1,120 @@
+/**
+ * With `--node-label-selector`, CIS creates pool members only for pods on the Nodes that match the selector. A BIG-IP needs no
+ * path to the other Nodes. This file finds those Nodes, and the value of `kubernetes.ignoreNodes` that excludes them.
+ */
+import { filterManagedNodes, isMachineNode } from '../leases/from-nodes.ts';
+import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { advise } from '../model/advice.ts';
+import type { Plan } from '../model/change.ts';
+import type { KubeNode } from '../model/kube-node.ts';
+import { getKnownNodes } from '../model/state.ts';
+import { listNegatedRequirements, parseLabelSelector } from '../site/label-selector.ts';
+import type { Site } from '../site/site.ts';
+import { suggestSiteEdit } from '../site/snippets.ts';
+import { truncatedList } from '../util/wording.ts';
+import type { Observations } from './check.ts';
+import { listClusterMembers } from './cluster-members.ts';
+
+export const HOSTNAME_LABEL = 'kubernetes.io/hostname';
+
+type SelectorInput = Pick<Observations, 'site' | 'observed' | 'cisCalls'>;
+
+interface NodeExclusion {
+  /** The names of the Nodes that CIS leaves out, and that the site does not ignore yet. */
+  readonly nodeNames: readonly string[];
+  /** The selector that matches these Nodes, and those that the site already ignores. */
+  readonly ignoreNodes: string;
+}
+
+/** Lists the node selectors of the CIS Deployments. The list is empty if any Deployment uses every Node, or if none is known. */
+export function listCisNodeSelectors(deployments: Observations['cisCalls']): readonly string[] {
+  if (typeof deployments === 'string') return [];
+  const selectors = deployments.flatMap(({ nodeSelector }) => nodeSelector ?? []);
+  return selectors.length === deployments.length ? [...new Set(selectors)] : [];
+}
+
+/** Finds the Nodes that every CIS leaves out and that have no pool member. Returns null if there are none, or no selector fits. */
+function findNodeExclusion({ site, observed, cisCalls }: SelectorInput): NodeExclusion | null {
+  const cisSelectors = listCisNodeSelectors(cisCalls);
+  // With leases in etcd, ignoring a Node does not remove its lease from the plan.
+  if (cisSelectors.length === 0 || !storesSubnetsInKubernetes(site)) return null;
+
+  const matchers = cisSelectors.map(parseLabelSelector);
+  const isUsedByCis = ({ labels }: KubeNode) =>
+    matchers.some((matches) => matches?.(labels) ?? true);
+  const leases = getObservedLeases(observed, site) ?? [];
+  const members = site.bigips.flatMap(({ name }) =>
+    listClusterMembers(name, site, observed, leases),
+  );
+  const nodesWithPodMembers = new Set(
+    members.filter(({ kind }) => kind === 'pod').map(({ node }) => node),
+  );
+
+  const machines = getKnownNodes(observed.nodes).filter(isMachineNode);
+  const managedMachines = filterManagedNodes(machines, site);
+  const neededMachines = new Set(
+    managedMachines.filter((node) => isUsedByCis(node) || nodesWithPodMembers.has(node.name)),
+  );
+  const nodeNames = managedMachines
+    .filter((node) => !neededMachines.has(node))
+    .map(({ name }) => name);
+  // A selector that matches no Node at all is a mistake, and not a decision.
+  if (nodeNames.length === 0 || !machines.some(isUsedByCis)) return null;
+
+  const ignoreNodes = chooseSelector(cisSelectors, machines, neededMachines);
+  return ignoreNodes === undefined ? null : { nodeNames, ignoreNodes };
+}
+
+/**
+ * Chooses a selector that matches exactly the machines that are not needed. The opposite of a CIS selector is preferred, because
+ * it also covers future Nodes. Selectors have no "or", so the fallback lists the host names.
+ */
+function chooseSelector(
+  cisSelectors: readonly string[],
+  machines: readonly KubeNode[],
+  neededMachines: ReadonlySet<KubeNode>,
+): string | undefined {
+  const hostnames = machines
+    .filter((node) => !neededMachines.has(node))
+    .flatMap(({ labels }) => labels[HOSTNAME_LABEL] ?? []);
+  const negations = cisSelectors.map(listNegatedRequirements);
+  const candidates = [
+    ...(negations.every(({ length }) => length === 1) ? [negations.join(',')] : []),
+    ...negations.flat(),
+    `${HOSTNAME_LABEL} in (${hostnames.join(',')})`,
+  ];
+  return candidates.find((candidate) => {
+    const isIgnored = parseLabelSelector(candidate);
+    return machines.every((node) => isIgnored?.(node.labels) === !neededMachines.has(node));
+  });
+}
+
+/** Returns the site with an `ignoreNodes` selector for the Nodes that CIS leaves out, if there are any. */
+export function ignoreNodesLeftOutByCis(input: SelectorInput): Site {
+  const { site } = input;
+  const exclusion = findNodeExclusion(input);
+  if (exclusion === null) return site;
+  return { ...site, kubernetes: { ...site.kubernetes, ignoreNodes: exclusion.ignoreNodes } };
+}
+
+/** Makes `ignoreNodes` the first fix of each finding about unreachable nodes that CIS leaves out. */
+export function offerToIgnoreNodes(plan: Plan, input: SelectorInput): Plan {
+  const exclusion = findNodeExclusion(input);
+  if (exclusion === null) return plan;
+
+  const { nodeNames, ignoreNodes } = exclusion;
+  const leftOutNames = new Set(nodeNames);
+  const cisSelectors = listCisNodeSelectors(input.cisCalls).join(' and ');
+  const offer = `CIS does not use ${truncatedList(nodeNames)}, because it runs with --node-label-selector ${cisSelectors}. ${suggestSiteEdit({ ignoreNodes }, 'kubernetes')}`;
+  const findings = plan.findings.map((finding) => {
+    const { rule, nodes = [], fix = '' } = finding;
+    if (rule !== 'gateway-unreachable' || !nodes.some((name) => leftOutNames.has(name))) {
+      return finding;
+    }
+    return {
+      ...finding,
+      fix: advise`${offer}\nFor nodes that the BIG-IP must reach, continue as follows. ${fix}`,
+    };
+  });
+  return { ...plan, findings };
+}

@@ -1,0 +1,39 @@
+/** Finds the Nodes to which no route can lead, so that counts and reports can name them instead of dropping them. */
+import { CNI_DRIVERS } from '../cni/registry.ts';
+import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
+import type { Site } from '../site/site.ts';
+import { groupBy } from '../util/group-by.ts';
+import { filterManagedNodes, isMachineNode, isVirtualKubeletNode } from './from-nodes.ts';
+import { storesSubnetsInKubernetes } from './leases.ts';
+
+/**
+ * Why a Node has no pod subnet to route to. Only `no-subnet` is a fault. `no-subnet-yet` means that the CNI plugin allocates the
+ * subnet with the first pod, as Calico does.
+ */
+export type OmissionReason =
+  | 'ignored'
+  | 'virtual-kubelet'
+  | 'hybrid-overlay'
+  | 'no-subnet-yet'
+  | 'no-subnet';
+
+/** Groups the machines without a usable pod subnet by the reason. With leases in etcd, only ignored Nodes are returned. */
+export function findOmittedNodes(
+  nodes: readonly KubeNode[],
+  site: Site,
+): ReadonlyMap<OmissionReason, readonly KubeNode[]> {
+  const driver = CNI_DRIVERS[site.cni];
+  const managedNodes = new Set(filterManagedNodes(nodes, site));
+  const findReason = (node: KubeNode): OmissionReason | null => {
+    if (!managedNodes.has(node)) return 'ignored';
+    if (!storesSubnetsInKubernetes(site)) return null;
+    if (isVirtualKubeletNode(node)) return 'virtual-kubelet';
+    if (driver.isOnHybridOverlay?.(node)) return 'hybrid-overlay';
+    if (parsePodSubnets(node).length > 0) return null;
+    return driver.allocatesOnFirstPod ? 'no-subnet-yet' : 'no-subnet';
+  };
+  const machinesByReason = groupBy(nodes.filter(isMachineNode), findReason);
+  return new Map(
+    [...machinesByReason].flatMap(([reason, group]) => (reason ? [[reason, group] as const] : [])),
+  );
+}

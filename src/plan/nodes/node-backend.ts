@@ -1,0 +1,43 @@
+import { BACKEND_TYPE, KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts';
+import { isReadableLease } from '../../flannel/lease.ts';
+import { isVxlan } from '../../flannel/network-config.ts';
+import { filterNodeLeases } from '../../leases/bigip-lease.ts';
+import { isMachineNode } from '../../leases/from-nodes.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { type Finding, liveError } from '../../model/finding.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import type { Site, TunnelBigIp } from '../../site/site.ts';
+import { suggestStaticRoutesEdit } from '../../site/snippets.ts';
+
+/**
+ * Returns an error if no node runs flannel's vxlan backend, so that a BIG-IP's tunnel would carry nothing. The nodes decide, and not
+ * the network config, because flanneld reads the config only at startup.
+ */
+export function checkNodesRunVxlan(
+  { name, entry }: TunnelBigIp,
+  site: Site,
+  observed: ObservedState,
+): Finding | null {
+  const backends = new Set(listRunningBackends(site, observed));
+  if (backends.size === 0 || backends.has('vxlan')) return null;
+
+  const message = `The nodes do not send traffic to the VXLAN tunnel of ${name}, because their flannel backend is ${[...backends].join(' and ')}.`;
+  const fix = `${suggestStaticRoutesEdit([entry])} Alternatively, if flannel's network config was changed to vxlan on purpose, restart flanneld on every node first.`;
+  return { ...liveError('network-differs', name, message, fix), about: name, leavesOut: true };
+}
+
+function listRunningBackends(site: Site, { etcd, nodes }: ObservedState): readonly string[] {
+  if (storesSubnetsInKubernetes(site)) {
+    return getKnownNodes(nodes)
+      .filter((node) => isMachineNode(node) && node.annotations[KUBE_SUBNET_MANAGER] === 'true')
+      .flatMap(({ annotations }) => annotations[BACKEND_TYPE] ?? []);
+  }
+
+  if (etcd.state !== 'read') return [];
+  const { config, leases } = etcd.value.keys;
+  // If etcd has the config of another backend, the plan changes the backend, and reports that as a risk.
+  if (config !== null && !isVxlan(config)) return [];
+  return filterNodeLeases(leases, site.bigips)
+    .filter(isReadableLease)
+    .flatMap(({ value }) => value.backendType ?? []);
+}

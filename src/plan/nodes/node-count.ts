@@ -1,0 +1,37 @@
+import { filterPodLeases } from '../../leases/bigip-lease.ts';
+import { buildLeasesFromNodes } from '../../leases/from-nodes.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { findOmittedNodes } from '../../leases/node-coverage.ts';
+import type { Plan } from '../../model/change.ts';
+import { getKnownPods } from '../../model/pod.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import type { Site } from '../../site/site.ts';
+import { findMisroutedNodes } from './pods.ts';
+
+/**
+ * Completes a plan's reachability counts with the Nodes that have no pod subnet to trace. A Node that should have a subnet counts
+ * as unreachable. The others are listed as not counted.
+ */
+export function countOmittedNodes(plan: Plan, site: Site, observed: ObservedState): Plan {
+  if (plan.reach === undefined || !storesSubnetsInKubernetes(site)) return plan;
+  const nodes = getKnownNodes(observed.nodes);
+  const omittedNodes = findOmittedNodes(nodes, site);
+  if (omittedNodes.size === 0) return plan;
+
+  // A node without a subnet is already in the count if it runs a pod that no route reaches.
+  const leases = filterPodLeases(buildLeasesFromNodes(nodes, site), site);
+  const countedNames = findMisroutedNodes(leases, site, getKnownPods(observed.pods));
+  const omissions = [...omittedNodes]
+    .flatMap(([reason, group]) => group.map(({ name }) => ({ name, reason })))
+    .filter(({ name }) => !countedNames.has(name));
+  const uncountedNodes = omissions
+    .filter(({ reason }) => reason !== 'no-subnet')
+    .map(({ name }) => name);
+
+  const reach = plan.reach.map((count) => ({
+    ...count,
+    nodes: count.nodes + omissions.length - uncountedNodes.length,
+    ...(uncountedNodes.length > 0 ? { uncountedNodes } : {}),
+  }));
+  return { ...plan, reach };
+}
