@@ -91,7 +91,10 @@ function listTunnels({ tunnel, otherTunnels }: DeviceState): readonly Named<Tunn
 }
 
 /** Lists the routes to a node's pod subnet whose gateway is an address of one of the nodes. */
-function listDirectRoutes({ routes }: DeviceState, nodeLeases: readonly Lease[]) {
+export function listDirectRoutes(
+  { routes }: DeviceState,
+  nodeLeases: readonly Lease[],
+): readonly Named<StaticRoute>[] {
   const findLease = createLeaseLookupByAddress(nodeLeases);
   const nodeAddresses = new Set(
     nodeLeases

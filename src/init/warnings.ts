@@ -1,4 +1,7 @@
+import { isCisRoute } from '../model/bigip/objects.ts';
 import type { Answers, InitFacts } from './answers.ts';
+import { listDirectRoutes } from './existing-path.ts';
+import { listNodeLeases } from './node-addresses.ts';
 import type { InitOptions } from './options.ts';
 import { isVxlanPortUnknown } from './questions.ts';
 import type { SiteDraft } from './site-draft.ts';
@@ -27,5 +30,22 @@ export function listNewSiteWarnings(
     ...listUnusedOptionWarnings(draft, facts, flags),
     ...(needsAnnotations && !hasKubeconfig ? [UNMANAGED_ANNOTATIONS_WARNING] : []),
     ...(isPortAssumed ? [ASSUMED_PORT_WARNING] : []),
+    ...warnAboutCisRoutes(draft, facts),
+  ];
+}
+
+/** Says that CIS already maintains the routes to the nodes, so that the user does not take them over unknowingly. */
+function warnAboutCisRoutes({ bigips }: SiteDraft, facts: InitFacts): readonly string[] {
+  const devices = bigips.flatMap(({ name, mode, management }) => {
+    const device = facts.bigipsByUrl.get(management?.url ?? '')?.device;
+    return mode === 'static-routes' && device ? [{ name, device }] : [];
+  });
+  const names = devices
+    .filter(({ device }) => listDirectRoutes(device, listNodeLeases(facts)).some(isCisRoute))
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+
+  return [
+    `CIS already maintains the routes to this cluster's pods on ${names.join(', ')}. To leave that to CIS, use the site file only with \`flannel-bigip doctor\`. \`flannel-bigip apply\` takes the routes over, and \`flannel-bigip watch\` must then run so that new nodes get routes.`,
   ];
 }

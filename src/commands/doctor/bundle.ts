@@ -22,6 +22,10 @@ export const doctorBundleCommand = defineCommand({
   examples: [
     ['flannel-bigip doctor bundle case.tar.gz', 'Collect diagnostics for a support case'],
     [
+      'flannel-bigip doctor bundle case.tar.gz --bigip https://10.1.1.245',
+      'Collect them without a site file',
+    ],
+    [
       'flannel-bigip doctor --from case.tar.gz',
       'Run the checks against the bundle, on any machine',
     ],

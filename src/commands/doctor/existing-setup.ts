@@ -7,6 +7,7 @@ import { EXCLUDED_PROVIDER } from '../../engine/providers.ts';
 import { describeExistingSetup, type ExistingSetup } from '../../init/describe-setup.ts';
 import { renderSiteFile } from '../../init/render-site.ts';
 import { CliError, EXIT } from '../../model/errors.ts';
+import type { Runtime } from '../../output/runtime.ts';
 import { diagnoseLive } from '../../probes/collect.ts';
 import type { ProbeContext } from '../../probes/context.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
@@ -21,6 +22,8 @@ import type { DIAGNOSIS_OPTIONS } from './options.ts';
 
 /** With `--wait`, the site is derived again after this time, because a tunnel may have been created or a BIG-IP may have started. */
 const DERIVATION_INTERVAL_MS = 15_000;
+
+const RETRY_INTERVAL_MS = 1_000;
 
 const SITE_LABEL = 'the derived site';
 
@@ -50,7 +53,7 @@ export async function diagnoseExistingSetup(
 
   const deadline = clock.monotonicMs() + timeLimitMs;
   for (;;) {
-    const { facts, unroutable } = await discoverCluster(flags, runtime, WIZARD_PROVIDERS);
+    const { facts, unroutable } = await discoverClusterUntil(deadline, flags, runtime);
     const setup = describeExistingSetup(facts, await bigips.read(), flags);
     const loaded = loadDerivedSite(setup, runtime.cwd);
     const derivation = buildDerivation(flags, setup, unroutable);
@@ -62,6 +65,19 @@ export async function diagnoseExistingSetup(
     if (isHealthy(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS) {
       return { diagnosis, derivation, siteText: loaded.text };
     }
+  }
+}
+
+/** Retries while etcd or the API server cannot be read, because `--wait` also covers a cluster that is still starting. */
+async function discoverClusterUntil(deadline: number, flags: DiagnosisFlags, runtime: Runtime) {
+  for (;;) {
+    try {
+      return await discoverCluster(flags, runtime, WIZARD_PROVIDERS);
+    } catch (error) {
+      const isReadFailure = error instanceof CliError && error.exit === EXIT.failed;
+      if (!isReadFailure || runtime.clock.monotonicMs() + RETRY_INTERVAL_MS > deadline) throw error;
+    }
+    await runtime.clock.sleep(RETRY_INTERVAL_MS);
   }
 }
 

@@ -5,7 +5,10 @@ import type { CheckContext } from '../check.ts';
 import { suggestApply } from '../remediation.ts';
 
 /** Checks the Node object that represents each VXLAN-mode BIG-IP when flannel stores its leases in Kubernetes. */
-export function checkBigipNodes(plan: Plan, { site, cisVersion, results }: CheckContext): void {
+export function checkBigipNodes(
+  plan: Plan,
+  { site, cisVersion, results, isSiteDerived }: CheckContext,
+): void {
   const bigips = vxlanBigips(site);
   if (bigips.length === 0) return;
 
@@ -23,7 +26,7 @@ export function checkBigipNodes(plan: Plan, { site, cisVersion, results }: Check
     const isMissing = changes.every(({ action }) => action === 'create');
     const message = isMissing
       ? `${name} has no Node object in Kubernetes, so the nodes have no route to its tunnel.`
-      : `The Node object for ${name} does not match the site file, so the nodes send its traffic to the wrong destination.`;
+      : `The Node object for ${name} does not match ${isSiteDerived ? 'its tunnel' : 'the site file'}, so the nodes send its traffic to the wrong destination.`;
     results.fail('nodes-annotations', {
       message,
       subjects: [name],

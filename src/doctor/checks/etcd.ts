@@ -92,11 +92,14 @@ export function checkEtcd(
   if (podLeases.length === 0) reportNoNodeLeases(keys, networks, results);
 
   const leaseCount = keys.leases.length;
-  results.pass('etcd-config', 'The network config matches the site file');
+  results.pass(
+    'etcd-config',
+    `The network config ${context.isSiteDerived ? 'is valid' : 'matches the site file'}`,
+  );
   results.pass('etcd-range', 'Subnets are available for new nodes');
   results.pass('etcd-leases', `${pluralize(leaseCount, 'lease')}, no problems found`);
   const unaffectedBigips = vxlanBigips(site).filter((bigip) => !taken.bigips.includes(bigip));
-  checkBigipLeasesExist(keys, unaffectedBigips, plan, results);
+  checkBigipLeasesExist(keys, unaffectedBigips, plan, context);
 }
 
 /**
@@ -107,12 +110,13 @@ function checkBigipLeasesExist(
   { leases }: DecodedSnapshot,
   bigips: readonly TunnelBigIp[],
   plan: Plan,
-  results: CheckResults,
+  { results, isSiteDerived }: CheckContext,
 ): void {
+  const reference = isSiteDerived ? 'the tunnel' : 'the site file';
   for (const bigip of bigips) {
     const { name } = bigip;
     if (leases.some((lease) => hasReservationKey(lease, bigip))) {
-      const message = `${name}: lease ${formatReservationKey(bigip)} matches the site file and does not expire`;
+      const message = `${name}: lease ${formatReservationKey(bigip)} matches ${reference} and does not expire`;
       results.pass('etcd-bigip-lease', message, name);
     } else if (!results.findFailure(['etcd-store', 'etcd-bigip-lease'], name)) {
       results.fail('etcd-bigip-lease', {
@@ -316,7 +320,7 @@ function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string
     const message = `The lease of ${name} has a TTL and will expire, because no flanneld renews it.`;
     return { message, rule: 'lease-expires', traffic: { state: 'at-risk' } };
   }
-  return { message: `The lease of ${name} does not match the site file.` };
+  return { message: `The lease of ${name} does not match the BIG-IP's tunnel settings.` };
 }
 
 /** These rules report a conflict between two leases, one of which may be an obsolete reservation. */

@@ -2,11 +2,13 @@
 // the site file starts with the `init` command that creates it, and `doctor` repeats the `--bigip` flags.
 
 import type { ProviderFilter } from '../../plan/options.ts';
-import { type Check, type CheckResults, isHealthy, type Observations } from '../check.ts';
+import type { Check, CheckResults, Observations } from '../check.ts';
 import { filterSelectedChecks } from '../check-selection.ts';
 import { type Diagnosis, diagnose } from '../diagnose.ts';
 import type { Derivation } from './derivation.ts';
 import { diagnosePoolsOnly } from './diagnose-pools.ts';
+import { chooseNextStep } from './next-step.ts';
+import { omitAssumptions } from './omit-assumptions.ts';
 
 /** Matches the arguments of `doctor` itself, as opposed to those of its subcommands. */
 const DOCTOR_ARGUMENTS = /^doctor($| -)/;
@@ -45,36 +47,9 @@ export function diagnoseDerivedSite(
     const commands = remediation.commands.filter((command) => command !== correction);
     return { ...check, remediation: { ...remediation, commands: [initCommand, ...commands] } };
   };
-  const checks = filterSelectedChecks(diagnosis.checks, isSelected).map(prependInit);
+  const verifiedChecks = omitAssumptions(diagnosis.checks, diagnosis);
+  const checks = filterSelectedChecks(verifiedChecks, isSelected).map(prependInit);
 
   const commands = { init: initCommand, doctor: formatDerivedCommand('doctor') };
   return { ...diagnosis, checks, nextStep: chooseNextStep(checks, derivation, commands) };
-}
-
-function chooseNextStep(
-  checks: readonly Check[],
-  { unroutable }: Derivation,
-  commands: { readonly init: string; readonly doctor: string },
-): string {
-  const runAgain = `run doctor again:\n  ${commands.doctor}`;
-  const firstFailure = checks.find(({ status }) => status === 'fail');
-  if (!isHealthy(checks)) {
-    const isReadFailure = firstFailure?.id.endsWith('-reachable') ?? false;
-    const startsWithInit = firstFailure?.remediation?.commands.includes(commands.init) ?? false;
-    const lines = [`Fix the first failure, and then ${runAgain}`];
-    if (isReadFailure || startsWithInit) return lines.join('\n');
-
-    const initHint = `If the fix needs a site file or another flannel-bigip command, create the file first:\n  ${commands.init}`;
-    return [...lines, unroutable ? (unroutable.fix ?? []) : initHint].flat().join('\n');
-  }
-
-  const isBigipSkipped = checks.some(
-    ({ id, status }) => id === 'bigip-reachable' && status === 'skip',
-  );
-  if (isBigipSkipped) return `Set BIGIP_USERNAME and BIGIP_PASSWORD, and ${runAgain}`;
-  if (!checks.some(({ status }) => status === 'warn')) return 'Nothing to do.';
-
-  const review = 'No check failed. Review the warnings.';
-  if (unroutable) return review;
-  return `${review} If a fix needs a site file or another flannel-bigip command, create the file first:\n  ${commands.init}`;
 }

@@ -24,7 +24,8 @@ export function diagnosePoolsOnly(
   }
   for (const [name, result] of observed.bigips) {
     if (!results.requireRead('bigip-reachable', result, POOL_CHECKS, name)) continue;
-    results.pass('bigip-reachable', `${name}: BIG-IP ${result.value.device.version}`, name);
+    const { hostname, version } = result.value.device;
+    results.pass('bigip-reachable', `Connected to ${name} (${hostname}, version ${version})`, name);
   }
   results.skip('bigip-routes', message, undefined, ...observed.bigips.keys());
 

@@ -16,12 +16,25 @@ import type { ClusterDetails } from './provider.ts';
  */
 const NODE_LIST_INPUT = { what: 'a list of Nodes', maxBytes: 256 * 1024 * 1024 };
 
+/**
+ * The text of the pipes that a command has read, by file name. A pipe can be read only once, but `doctor` may open several providers
+ * for it. Standard input identifies the command's run.
+ */
+const pipeTextsByRun = new WeakMap<object, Map<string, string>>();
+
+async function readNodeListText(file: string, runtime: FileReadRuntime): Promise<string> {
+  const pipeTexts = pipeTextsByRun.get(runtime.stdin) ?? new Map<string, string>();
+  const text = pipeTexts.get(file) ?? (await readTextInput(file, runtime, NODE_LIST_INPUT));
+  const isPipe = file === '-' || !statSync(path.resolve(runtime.cwd, file)).isFile();
+  if (isPipe) pipeTextsByRun.set(runtime.stdin, pipeTexts.set(file, text));
+  return text;
+}
+
 /** Reads Nodes from the saved output of `kubectl get nodes -o json` or `-o yaml`. */
 export class NodeListProvider implements Provider<readonly KubeNode[]> {
   readonly name = 'nodes';
   readonly isFile = true;
   readonly readOnly = 'The Nodes cannot be changed, because they were read from a file.';
-  /** The parsed file is cached, because a pipe can be read only once. */
   #evidence: NodeListContents | null = null;
   #ageSuffix = '';
 
@@ -80,7 +93,7 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
 
   private async parseFile(): Promise<NodeListContents> {
     const { file, runtime } = this;
-    const text = await readTextInput(file, runtime, NODE_LIST_INPUT);
+    const text = await readNodeListText(file, runtime);
     // The import is lazy because it loads parsers and an HTTP client that most commands do not need.
     const { parseNodeList } = await import('./parse-node-list.ts');
     const evidence = parseNodeList(text, this.at, this.cni ?? 'flannel');

@@ -11,10 +11,10 @@ const RESPONSES_BY_COMMAND: Readonly<Record<string, readonly PromptResponse[]>> 
 };
 
 it("the README's flannel example runs in order and leaves no drift", async () => {
-  const script = readPage('README.md')
+  const scripts = readPage('README.md')
     .flatMap(({ blocks }) => blocks)
-    .flatMap((block) => (block.kind === 'fence' && block.info === 'sh' ? [block.text] : []))
-    .join('\n');
+    .flatMap((block) => (block.kind === 'fence' && block.info === 'sh' ? [block.text] : []));
+  const script = scripts.find((text) => text.includes('examples/quick-start')) ?? '';
   const folder = temporaryFolder();
   cpSync(/^cp -r (\S+)/m.exec(script)?.[1] ?? '', folder, { recursive: true });
 

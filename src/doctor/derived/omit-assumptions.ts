@@ -1,0 +1,52 @@
+// A derived site has to assume what could not be read, and it omits the BIG-IPs that the user did not name. This file withdraws the
+// results that would rest only on such an assumption.
+
+import { getObservedDevice } from '../../model/state.ts';
+import { routedBigips, vxlanBigips } from '../../site/site.ts';
+import type { Check, Observations } from '../check.ts';
+
+export function omitAssumptions(
+  checks: readonly Check[],
+  observations: Observations,
+): readonly Check[] {
+  const { site, observed } = observations;
+  const unreadBigips = routedBigips(site)
+    .map(({ name }) => name)
+    .filter((name) => getObservedDevice(observed, name) === null);
+  // The mode and the self IP of an unread BIG-IP are placeholders.
+  const isAboutPlaceholder = ({ id, status, subjects }: Check) =>
+    id !== 'bigip-reachable' &&
+    ['warn', 'fail'].includes(status) &&
+    subjects.length > 0 &&
+    subjects.every((name) => unreadBigips.includes(name));
+  const isOtherBigipLease = ({ rule, status }: Check) =>
+    rule === 'undeclared-reservation' && status === 'warn';
+
+  return checks
+    .filter((check) => !isAboutPlaceholder(check) && !isOtherBigipLease(check))
+    .map((check) => skipIfMacIsUnread(check, observations))
+    .map(allowExistingTunnelName);
+}
+
+/** Without the tunnel's MAC, nothing shows that the nodes send their packets to the right address. */
+function skipIfMacIsUnread(check: Check, { site, observed }: Observations): Check {
+  const { id, status, subjects } = check;
+  const macCheckId = site.subnetManager === 'etcd' ? 'etcd-bigip-lease' : 'nodes-annotations';
+  if (id !== macCheckId || status !== 'pass') return check;
+
+  const names = vxlanBigips(site)
+    .map(({ name }) => name)
+    .filter((name) => subjects.length === 0 || subjects.includes(name))
+    .filter((name) => !getObservedDevice(observed, name)?.mac);
+  if (names.length === 0) return check;
+
+  const message = `${names.join(', ')}: flannel knows the BIG-IP, but its MAC was not compared with the tunnel's. Reading a tunnel's MAC requires the Administrator role`;
+  return { id, status: 'skip', subjects, message };
+}
+
+/** A site file must not choose a name that CIS may delete. A tunnel that exists under such a name has evidently been left alone. */
+function allowExistingTunnelName(check: Check): Check {
+  return check.rule === 'tunnel-name-reserved'
+    ? { ...check, status: 'warn', advice: undefined }
+    : check;
+}
