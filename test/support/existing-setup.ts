@@ -4,12 +4,20 @@ import { onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { readSupportBundle } from '../../src/files/support-bundle.ts';
 import type { BigIpSimulator } from './bigip/device.ts';
-import { bigipStoreJson } from './bigip/site.ts';
+import { configureVxlanManually } from './bigip/manual-setup.ts';
+import { bigipStoreJson, DEFAULT_TEST_NODES, TUNNEL_MACS } from './bigip/site.ts';
 import { type FastCliOptions, runCliFast } from './cli/built-cli.ts';
 import { temporaryFolder } from './cli/process.ts';
 import { startApiServer } from './kubernetes/api-server.ts';
 import type { NodeObject } from './kubernetes/node-store.ts';
+import { leaseNode } from './kubernetes/nodes.ts';
+import { sliceOf } from './kubernetes/slices.ts';
 import { storeWith } from './sites.ts';
+
+const [MAC = ''] = TUNNEL_MACS;
+const [NODE_1, NODE_2] = DEFAULT_TEST_NODES;
+export const NODES = [leaseNode(151, 23), leaseNode(152, 61)];
+export const PODS = { '10.244.23.5': 'node-151', '10.244.61.5': 'node-152' };
 
 interface DoctorReport {
   readonly nextStep: string;
@@ -107,4 +115,23 @@ export function putPool(
 ): void {
   const members = addresses.map((address) => ({ name: `${address}:80`, address, state }));
   device.put('ltm/pool', { name, monitor: '/Common/http', members });
+}
+
+/** Creates the tunnel of F5's guide, with the entries that CIS writes and a healthy pool. */
+export function connectThroughTunnel(
+  bigip: BigIpSimulator,
+  store = bigipStoreJson({ '10.244.100.0': MAC }),
+) {
+  configureVxlanManually(bigip, {
+    records: { [NODE_1.mac]: '10.1.10.151', [NODE_2.mac]: '10.1.10.152' },
+    arp: { '10.244.23.5': NODE_1.mac, '10.244.61.5': NODE_2.mac },
+  });
+  putPool(bigip, 'web', Object.keys(PODS), 'up');
+  return new ExistingSetup([bigip], undefined, store);
+}
+
+/** Serves a flannel cluster of two Nodes, each with one pod. */
+export async function serveCluster(devices: readonly BigIpSimulator[], user = 'admin') {
+  const api = await serveFlannelCluster(NODES, [sliceOf('web', PODS)]);
+  return { api, setup: new ExistingSetup(devices, ['--kubeconfig', api.kubeconfig(user)]) };
 }
