@@ -72,11 +72,29 @@ export function checkNodeReachability(
       if (!isRestored && lostPaths.every(({ missing }) => missing?.isNew)) {
         results.warn(id, { ...details, traffic: undefined });
       } else {
-        results.fail(id, details, isRestored ? undefined : findCause(bigip, context));
+        results.fail(id, details, findCause(bigip, isRestored, context));
       }
     }
   }
   reportUnexplainedTunnelPaths(analysis, context);
+  reportDetours(analysis, context);
+}
+
+/** Reports routes that work only because another node forwards their packets. A reboot of that node would cut off the pods. */
+function reportDetours(analysis: PathAnalysis, context: CheckContextWithLeases): void {
+  const { bigip, paths } = analysis;
+  const detours = paths.filter(
+    ({ state, missing, widerRoute }) =>
+      state === 'verified' && missing?.isViaOtherNode && !widerRoute,
+  );
+  if (detours.length === 0) return;
+
+  context.results.fail('bigip-routes', {
+    message: `${bigip.name} reaches the pods on ${formatPathDestinations(detours)} only through another node, so a reboot of that node would cut them off. It is missing ${describeMissingObjects(detours)}.`,
+    subjects: [bigip.name],
+    traffic: { state: 'at-risk' },
+    ...suggestFix('bigip-routes', detours, true, analysis, context),
+  });
 }
 
 function selectCheckForPath({ missing }: PodPath): CheckId {
@@ -84,10 +102,15 @@ function selectCheckForPath({ missing }: PodPath): CheckId {
 }
 
 /** Finds the failure because of which the entries of a tunnel were not written. Static routes depend on none of these. */
-function findCause({ name, mode }: BigIp, { results }: CheckContext): CheckId | undefined {
+function findCause(
+  { name, mode }: BigIp,
+  isRestoredByApply: boolean,
+  { results }: CheckContext,
+): CheckId | undefined {
   if (mode !== 'vxlan') return undefined;
   const tunnelFailure = results.findPacketLossCause(name, [], ['bigip-tunnel', 'bigip-self-ip']);
-  return results.findFailure(MISSING_ENTRY_CAUSES) ?? tunnelFailure;
+  const cisFailure = isRestoredByApply ? undefined : results.findFailure(MISSING_ENTRY_CAUSES);
+  return cisFailure ?? tunnelFailure;
 }
 
 function describeLoss(bigipName: string, lostPaths: readonly PodPath[]): CheckDetails {

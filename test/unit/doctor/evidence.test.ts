@@ -133,6 +133,16 @@ describe('routes that work', () => {
     expect(plan.risks).toMatchObject([{ id: 'dynamic-route-overridden' }]);
   });
 
+  it('fail if they depend on another node, which may reboot', () => {
+    const routes = [ownRoute(11), { ...ownRoute(12), gateway: '10.1.10.11' }];
+    const { checks } = diagnoseRouted({ routes });
+    expect(findFirstFailure(checks)).toMatchObject({
+      id: 'bigip-routes',
+      remediation: { commands: ['flannel-bigip apply'] },
+    });
+    expect(reachVerdict(checks).traffic).toBe('verified');
+  });
+
   it('do not excuse members that are down', () => {
     const { checks } = diagnoseRouted({ routes: NODES.map(cisRoute), members: podMembers(NODES) });
     expect(idsOf(checks, 'fail')).toEqual(['bigip-pools']);
