@@ -30,6 +30,8 @@ const SLOW_FILES: readonly string[] = [
   'test/more/faults/files.test.ts',
   'test/more/faults/kill-v3.test.ts',
   'test/more/e2e/transcripts.test.ts',
+  'test/more/e2e/doctor/existing-setup.test.ts',
+  'test/more/e2e/doctor/derived-site.test.ts',
 
   // These files are small but slow, so they would otherwise start last.
   'test/unit/cli/released-lines.test.ts',
