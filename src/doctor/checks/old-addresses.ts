@@ -26,6 +26,7 @@ import { quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContextWithLeases, CheckDetails } from '../check.ts';
 import type { NodeEvidence } from '../node-evidence.ts';
+import { listPathNodes } from '../pod-paths.ts';
 
 /** A pod with the current lease of its node. `node` is the node's address if its name is unknown. */
 interface StrayPod extends Pick<Pod, 'node' | 'ip' | 'name'> {
@@ -34,29 +35,40 @@ interface StrayPod extends Pick<Pod, 'node' | 'ip' | 'name'> {
 
 const MAX_PODS_SHOWN = 10;
 
+/** Recreating pods that still serve traffic would move them to a subnet that the BIG-IP does not reach. */
+const ROUTE_FIRST_ADVICE =
+  'These pods may still serve traffic through the old route. First create the missing path to the new subnet, which another check reports. Then recreate the pods.';
+
 /** Fails for a node if a pool uses one of its pods with an old address, and warns if no pool does. */
 export function checkOldPodAddresses(
   context: CheckContextWithLeases,
   evidence: NodeEvidence,
 ): void {
-  const { site, observed, results } = context;
+  const { site, observed, pathsByBigip, results } = context;
   const strayPods = Array.isArray(observed.pods)
     ? findStrayPods(context)
     : findMembersInFormerSubnets(context, evidence);
   const membersByIP = groupBy(evidence.members, ({ address }) => toPlainAddress(address));
+  const unroutedNodes = new Set(
+    [...pathsByBigip.values()].flatMap(({ paths }) =>
+      listPathNodes(paths.filter(({ state }) => state === 'missing')),
+    ),
+  );
 
   for (const [lease, pods] of groupBy(strayPods, (pod) => pod.lease)) {
     const node = pods[0]?.node ?? lease.name;
     const isFormerSubnet =
       hasOneSubnetPerNode(site) &&
       pods.every(({ ip }) => site.network.pods.some((cidr) => isAddressInSubnet(ip, cidr)));
+    const members = pods.flatMap(({ ip }) => membersByIP.get(ip) ?? []);
+    const mustRouteFirst =
+      unroutedNodes.has(lease.name) && members.some(({ monitored }) => monitored !== 'down');
     const details = {
       message: describeStrayPods(node, lease, pods, isFormerSubnet),
       subjects: [node],
-      ...suggestRecreation(node, pods),
+      ...(mustRouteFirst ? { advice: ROUTE_FIRST_ADVICE } : suggestRecreation(node, pods)),
     };
 
-    const members = pods.flatMap(({ ip }) => membersByIP.get(ip) ?? []);
     if (members.length === 0) {
       results.warn('nodes-lease', details);
       continue;

@@ -170,6 +170,17 @@ describe('a node that has returned with another subnet', () => {
     });
   });
 
+  it('gets no command to delete pods that are up while its new subnet has no route', () => {
+    const members = [member('10.244.12.5')];
+    const [unrouted] = checkLeases({ ...inKubernetes, device: { ...device, members } });
+    expect(unrouted).toMatchObject({ status: 'fail', traffic: { state: 'at-risk' } });
+    expect(unrouted?.remediation).toBeUndefined();
+
+    const routes = [...device.routes, routeTo(40, 12)];
+    const [routed] = checkLeases({ ...inKubernetes, device: { routes, members } });
+    expect(routed?.remediation?.commands).toEqual(['kubectl -n shop delete pod web-12']);
+  });
+
   it('is a warning if no pool uses the old pods', () => {
     expect(checkLeases({ ...inKubernetes, device: { ...device, members: [] } })).toMatchObject([
       { status: 'warn', subjects: ['node-12'] },
