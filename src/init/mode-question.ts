@@ -11,7 +11,8 @@ import {
   type InitFacts,
   isStaticRoutesSelected,
 } from './answers.ts';
-import { listNodeIpv4Addresses } from './node-addresses.ts';
+import { listDirectRoutes } from './existing-path.ts';
+import { listNodeIpv4Addresses, listNodeLeases } from './node-addresses.ts';
 import type { Question } from './question.ts';
 import { findSelfIpInNodeNetwork } from './suggest-self-ip.ts';
 
@@ -62,7 +63,9 @@ function recommendMode(index: number, answers: Answers, facts: InitFacts): Recom
     return { initial: 'vxlan', isSettled: true, note };
   }
   if (selfIp.connectedNodes < totalNodes) {
-    return { initial: 'vxlan', warning: formatPartialCoverage(selfIp, totalNodes) };
+    // Existing routes show that the other nodes may be left out on purpose, so a tunnel would replace a working setup.
+    const initial = hasRoutesToNodes(index, answers, facts) ? 'static-routes' : 'vxlan';
+    return { initial, warning: formatPartialCoverage(selfIp, totalNodes) };
   }
 
   const isHaPeer = answers.get(`bigips.${index}`)?.startsWith('https:');
@@ -73,6 +76,11 @@ function recommendMode(index: number, answers: Answers, facts: InitFacts): Recom
   }
   const note = `The BIG-IP's self IP ${selfIp.address} is in the nodes' network, so both modes work. Static routes are simpler.`;
   return { initial: 'static-routes', note };
+}
+
+function hasRoutesToNodes(index: number, answers: Answers, facts: InitFacts): boolean {
+  const device = findDiscoveredBigip(index, answers, facts)?.device;
+  return device !== undefined && listDirectRoutes(device, listNodeLeases(facts)).length > 0;
 }
 
 /** Selects static routes without prompting, because a tunnel requires flannel's vxlan backend. */

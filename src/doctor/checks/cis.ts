@@ -82,7 +82,7 @@ function checkPoolMemberTypes(
     );
     results.pass(
       'nodes-cis',
-      `CIS is configured correctly for static routes${exceptions.join('')}`,
+      `CIS is configured correctly for routing without a tunnel${exceptions.join('')}`,
     );
     return;
   }

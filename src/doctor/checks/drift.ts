@@ -145,6 +145,7 @@ function describeDrift(name: string, changes: readonly DeviceChange[]): CheckDet
 
 function describeObject({ target, object, before, after }: DeviceChange): string {
   if (target === 'route') return String(after?.['network'] ?? before?.['network'] ?? object);
+  if (target === 'self-ip') return `the self IP ${object}`;
   if (target !== 'route-domain-vlan') return object;
   const { routeDomain, tunnel } = splitVlanEntryPath(object);
   return `the entry for ${tunnel} in the VLAN list of route domain ${routeDomain}`;

@@ -138,7 +138,7 @@ function reportUntestedNodes(
   );
   const explanation = haveNodesReplied
     ? 'The nodes respond, but no pod on them has a health monitor'
-    : 'No pod there has a health monitor, and no pod IP is known';
+    : 'No pool member there is up, and the BIG-IP has no pod address that it could ping';
   const hint = `To test a pod, run \`${results.formatCommand('doctor ping ADDRESS')}\``;
   const summary = `Cannot verify that ${bigipName} reaches pods on ${formatNodeNames(untested)}`;
   const message =

@@ -25,6 +25,13 @@ import { CHECK_ID_BY_RESOURCE_KIND, listDrift } from './drift.ts';
 const RUN_WATCH_ADVICE =
   'Run `flannel-bigip watch` as a service to update the ARP entries automatically. A node gets a new VTEP MAC at each reboot.';
 
+/** Names what several paths are missing, by the kind of object. */
+const MISSING_OBJECT_NAMES: Readonly<Record<string, string>> = {
+  route: 'correct routes to these subnets',
+  'fdb-record': 'the FDB records of these nodes',
+  'arp-entry': 'ARP entries for these subnets',
+};
+
 /**
  * A failure of these checks explains missing entries on a BIG-IP. CIS derives FDB records and ARP
  * entries from the Nodes, and writes no ARP entry while any Node is missing its annotations.
@@ -130,7 +137,10 @@ function describeMissingObjects(paths: readonly PodPath[]): string {
   const haveNoRoute = paths.every(
     ({ missing, viaObjects }) => missing?.target === 'route' && viaObjects.length === 0,
   );
-  return haveNoRoute ? 'routes to these subnets' : `several objects, for example ${example}`;
+  if (haveNoRoute) return 'routes to these subnets';
+
+  const target = paths[0]?.missing?.target ?? 'route';
+  return `${MISSING_OBJECT_NAMES[target] ?? 'several objects'}, for example ${example}`;
 }
 
 function suggestFix(

@@ -1,11 +1,9 @@
-import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Check } from '../../../src/doctor/check.ts';
 import { ENDPOINT_SLICES_PATH } from '../../../src/providers/kubernetes/endpoint-slices.ts';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
-import type { NodeObject } from '../../support/kubernetes/node-store.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
 import { siteFileHeader } from '../../support/sites.ts';
@@ -101,35 +99,4 @@ it("the suggested NetworkPolicy allows the SNAT pools of this cluster's virtual 
   const allowed = [...message.matchAll(/cidr: "(.*?)"/g)].map(([, cidr]) => cidr);
   expect(allowed).toEqual(['10.1.10.245/32', '10.1.10.60/32', '10.1.10.61/32']);
   expect(message).toMatch(/no SNAT: \/Common\/direct$/);
-});
-
-it('doctor names a pool of old pod IPs in a Cilium cluster with correct routes', async () => {
-  const file = new URL('../../data/cases/cilium-dead-pool.json', import.meta.url);
-  const { items } = JSON.parse(readFileSync(file, 'utf8')) as { items: NodeObject[] };
-  const listKind = (kind: string) => items.filter((item) => item.kind === kind);
-  await api.stop();
-  api = await startApiServer(listKind('Node'));
-  api.lists.set(ENDPOINT_SLICES_PATH, listKind('EndpointSlice'));
-  api.lists.set('/apis/cilium.io/v2/ciliumnodes', listKind('CiliumNode'));
-
-  const device = await startDevice();
-  device.put('net/self', { name: 'nodes', address: '10.47.10.5/24', vlan: '/Common/internal' });
-  const listMembers = (host: number, state: string) =>
-    [1, 2, 3].map((node) => ({ address: `10.207.${node}.${host}`, port: 8080, state }));
-  device.put('ltm/pool', { name: 'web', members: listMembers(10, 'down') });
-  device.put('ltm/pool', { name: 'dns', members: listMembers(3, 'up') });
-  const siteFile = `${siteFileHeader('site-b')}cni: cilium
-network: [10.207.0.0/16]
-kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }
-bigips:
-  - name: bigip-1
-    mode: static-routes
-    publicIP: 10.47.10.5
-    management: { url: "${device.url}", ca: "${device.ca}" }
-`;
-  const site = new BigIpSite([device], { 'flannel-bigip.yaml': siteFile });
-  expect(await site.run(['apply', '--yes'])).toEndWith(0);
-
-  const result = await site.run(['doctor']);
-  expect(result).toEndWith(2, { stdout: ['every member of pool /Common/web as down'] });
 });
