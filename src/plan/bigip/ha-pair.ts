@@ -11,6 +11,7 @@ import { formatUrlHost } from '../../net/address.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { suggestHaPeerEntry } from '../../site/snippets.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { findEnclosingNetwork } from './routes/route-steps.ts';
 
 /** Warns about HA peers that are missing from the site file. After a failover, such a peer would not reach any pod. */
 export function checkMissingPeers({ bigips }: Site, observed: ObservedState): Finding[] {
@@ -290,7 +291,14 @@ function findRouteBoundaries(
     replacedNetworks.has(change.after?.['network']);
 
   const start = changes.findIndex((change) => isReplaced(change) || isReplacement(change));
-  if (start < 0) return [];
-  const end = Math.max(start, changes.findLastIndex(isReplaced) + 1);
-  return [start, end];
+  if (start >= 0) return [start, Math.max(start, changes.findLastIndex(isReplaced) + 1)];
+  if (replacedNetworks.size === 0) return [];
+
+  // Only the peer recreates routes. It writes its other routes in the last stage, so this unit must do the same.
+  const isOtherRouteWrite = (change: Change) =>
+    isDeviceChange(change, 'route') &&
+    change.action !== 'delete' &&
+    findEnclosingNetwork({ network: String(change.after?.['network']) }, replacedNetworks) === null;
+  const lastStageStart = changes.findIndex(isOtherRouteWrite);
+  return lastStageStart < 0 ? [] : [lastStageStart, lastStageStart];
 }

@@ -153,6 +153,13 @@ export const COMMAND_EXAMPLES: Readonly<Record<string, History>> = {
     [1, rejectRequests('writes', 1)],
     [1, apply],
   ),
+  'an adoption on the standby unit alone does not delay its other routes': history(
+    { units: 'pair', nodeCount: 2 },
+    [1, editRoute(1, 'made-manual', 1)],
+    [1, editRoute(0, 'deleted', 1)],
+    [1, editRoute(0, 'deleted', 0)],
+    [1, { type: 'apply --adopt', approval: '--yes' }],
+  ),
   'apply saves what a killed run wrote': history(
     {},
     [1, nodeJoins],
