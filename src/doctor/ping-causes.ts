@@ -49,7 +49,7 @@ export function findCausesOfLoss(
 }
 
 /**
- * Traces a BIG-IP's ping to one pod through the packet model. The checks of `doctor` judge whole nodes, so they may pass or only
+ * Traces a BIG-IP's ping to one pod through the packet model. The checks of `doctor` evaluate whole nodes, so they may pass or only
  * warn although there is no path to this address. Returns null if the model does not lose the packet.
  */
 function explainLostPing(

@@ -1,4 +1,4 @@
-/** Checks that the Nodes have usable pod subnets, and names the Nodes that `doctor` does not judge. */
+/** Checks that the Nodes have usable pod subnets, and names the Nodes that `doctor` does not check. */
 import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { findOmittedNodes, type OmissionReason } from '../../leases/node-coverage.ts';
@@ -160,7 +160,7 @@ function describeNoUsableNode(podLeases: readonly Lease[], { cni }: Site): Check
   };
 }
 
-/** Names the Nodes that no check judges. Call it after the other checks of `nodes-lease`, or it would suppress their pass. */
+/** Names the Nodes that no check covers. Call it after the other checks of `nodes-lease`, or it would suppress their pass. */
 export function reportUnjudgedNodes(context: CheckContextWithLeases, evidence: NodeEvidence): void {
   const { site, observed, isSiteDerived, results } = context;
   const omittedNodes = findOmittedNodes(getKnownNodes(observed.nodes), site);
