@@ -1,4 +1,4 @@
-// Some CNI plugins assign no subnets to nodes, or store them where flannel-bigip cannot read them. To judge the pools of such a
+// Some CNI plugins assign no subnets to nodes, or store them where flannel-bigip cannot read them. To check the pools of such a
 // cluster, `doctor` treats each pod IP as a subnet of the pod's node. No route may be planned from these subnets.
 
 import type { KubeNode } from '../model/kube-node.ts';
