@@ -5,6 +5,8 @@ import type { BigIpSimulator } from '../../../support/bigip/device.ts';
 import { configureVxlanManually } from '../../../support/bigip/manual-setup.ts';
 import { bigipStoreJson, DEFAULT_TEST_NODES, TUNNEL_MACS } from '../../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../../support/bigip/use-simulators.ts';
+import { createEtcdTestClient } from '../../../support/etcd/test-client.ts';
+import { useEtcd } from '../../../support/etcd/use-etcd.ts';
 import {
   connectThroughTunnel,
   ExistingSetup,
@@ -15,6 +17,7 @@ import {
   serveFlannelCluster,
 } from '../../../support/existing-setup.ts';
 import { leaseNode } from '../../../support/kubernetes/nodes.ts';
+import { CONFIG_VALUE, LEASE_VALUE, nodeLease } from '../../../support/sites.ts';
 
 const startBigip = useBigipSimulators();
 const [MAC = '', OTHER_MAC = ''] = TUNNEL_MACS;
@@ -166,6 +169,44 @@ describe('the site that doctor --bigip derives', () => {
       });
       expect((await setup.diagnose()).failures).toEqual([]);
     });
+  });
+});
+
+describe('doctor --bigip with an etcd that serves both v2 and v3', () => {
+  const etcd = useEtcd({ v2: true });
+
+  async function createSetup(prefix: string, apis: readonly ('v2' | 'v3')[]) {
+    for (const client of apis.map((api) => createEtcdTestClient(etcd, api))) {
+      await client.put(`${prefix}/config`, CONFIG_VALUE);
+      await client.put(`${prefix}/subnets/10.244.100.0-24`, LEASE_VALUE);
+      for (const { subnet, number, mac } of DEFAULT_TEST_NODES) {
+        await client.put(
+          `${prefix}/subnets/${subnet}-24`,
+          nodeLease(`10.1.10.${number}`, mac),
+          86_400,
+        );
+      }
+    }
+    const { devices } = connectThroughTunnel(await startBigip());
+    return new ExistingSetup(devices, [
+      '--endpoints',
+      etcd.endpoints.join(','),
+      '--prefix',
+      prefix,
+    ]);
+  }
+
+  it.each(['v2', 'v3'] as const)('finds the leases in %s', async (api) => {
+    const setup = await createSetup(`/${api}`, [api]);
+    expect(await setup.doctor()).toEndWith(0, { stdout: [`etcd ${api}`, 'Nothing to do.'] });
+  });
+
+  it('requires --etcd-api if both stores have keys', async () => {
+    const setup = await createSetup('/both', ['v2', 'v3']);
+    expect(await setup.doctor()).toEndWith(64, { stderr: ['--etcd-api v2'] });
+    expect((await setup.diagnose(['--etcd-api', 'v2'])).find('etcd-reachable')?.message).toContain(
+      'etcd v2',
+    );
   });
 });
 

@@ -180,6 +180,24 @@ describe('the report of doctor --bigip', () => {
     expect(JSON.stringify(broken)).not.toMatch(/flannel-bigip (init|apply)/);
   });
 
+  it.each(['AWS VPC CNI', 'GKE'] as const)(
+    'trusts the monitors if a cloud with %s drops pings',
+    async (name) => {
+      const { nodes, slices } = buildCluster(UNSUPPORTED_CLUSTERS[name]);
+      const api = await serveFlannelCluster(nodes, slices);
+      const bigip = await startBigip({ isAnswering: () => false });
+      bigip.put('net/route', { name: 'default', network: 'default', gw: '10.1.10.254' });
+      putPool(
+        bigip,
+        'web',
+        slices.flatMap(({ endpoints }) => endpoints.flatMap(({ addresses }) => addresses)),
+        'up',
+      );
+      const setup = new ExistingSetup([bigip], ['--kubeconfig', api.kubeconfig('admin')]);
+      expect(await setup.doctor()).toEndWith(0, { stdout: ['Traffic is verified'] });
+    },
+  );
+
   it('waits for an API server that is still starting', async () => {
     const { api, setup } = await serveCluster([await startBigip()]);
     api.fail({ verb: 'list', times: 1, answer: 403 });
