@@ -170,5 +170,6 @@ async function openDoctorProviders(
     },
     host: isNeeded('host') ? host : EXCLUDED_PROVIDER,
     pods: 'all',
+    isMacOptional: true,
   });
 }

@@ -39,4 +39,5 @@ interface ProbeReads {
   readonly etcd: Pick<EtcdProviderOptions, 'readOtherStore' | 'readTtls' | 'isInspectOnly'>;
   readonly host: ProviderAccess['host'];
   readonly pods: 'all';
+  readonly isMacOptional: true;
 }

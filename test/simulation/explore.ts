@@ -6,6 +6,8 @@ import type { History } from './histories/history.ts';
 import type { Invariant } from './oracle/violation.ts';
 import { type Outcome, runHistory } from './run-history.ts';
 
+export { diagnoseSetup } from './doctor/diagnose-setup.ts';
+export { generateSetup } from './doctor/setups.ts';
 export { EXAMPLES } from './histories/examples/index.ts';
 export { runHistory };
 

@@ -28,6 +28,7 @@ export type BigipFlags = Partial<
  * Opens a provider for each selected BIG-IP, and records why the others are skipped.
  *
  * @param reportsSkipped true if the command lists skipped BIG-IPs itself, so no warning is needed
+ * @param isMacOptional true if the command can continue without a tunnel's MAC address
  * @returns for every BIG-IP of the site, by name, its client or the reason why it is skipped
  */
 export function openSiteBigips(
@@ -36,6 +37,7 @@ export function openSiteBigips(
   only: ProviderFilter,
   runtime: Runtime,
   reportsSkipped: boolean,
+  isMacOptional = false,
 ): ReadonlyMap<string, ProviderSlot<BigipProvider>> {
   const createProvider = createBigipProviderFactory(flags, folder, runtime);
   const skippedBigips =
@@ -55,7 +57,7 @@ export function openSiteBigips(
     if (skippedBigips.includes(bigip)) return { skipped: NO_CREDENTIALS_REASON };
 
     // The tunnel's MAC address is needed only to write the BIG-IP's lease or Node.
-    const writesLeaseOrNode = only('etcd') || only('nodes');
+    const writesLeaseOrNode = !isMacOptional && (only('etcd') || only('nodes'));
     const needsMac = writesLeaseOrNode && bigip.mode === 'vxlan' && bigip.ipv4.vtepMAC === null;
     return openForWriting(
       createProvider({ name, names: resolveDeviceNames(bigip), management, needsMac }),

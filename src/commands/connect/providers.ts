@@ -80,6 +80,8 @@ interface ProviderOverrides {
   readonly host?: ProviderAccess['host'];
   /** Reads all pods. By default, only enough pods are read to detect the CNI plugin. */
   readonly pods?: 'all';
+  /** Reads a BIG-IP even if the account may not read the MAC address of its tunnel. */
+  readonly isMacOptional?: true;
   /** Overrides the role of the Nodes provider if the pod subnets are stored in Kubernetes. */
   readonly nodesRole?: ProviderAccess['nodes']['role'];
 }
@@ -96,7 +98,14 @@ export async function openSiteProviders(
 ): Promise<ProviderAccess> {
   const { site } = loaded;
   const host = overrides.host ?? NO_PROVIDERS.host;
-  const bigips = openSiteBigips(flags, loaded, only, runtime, overrides.host !== undefined);
+  const bigips = openSiteBigips(
+    flags,
+    loaded,
+    only,
+    runtime,
+    overrides.host !== undefined,
+    overrides.isMacOptional,
+  );
 
   if (storesSubnetsInKubernetes(site)) {
     if (flags.only?.split(',').includes('etcd')) throw leasesNotInEtcdError(site);

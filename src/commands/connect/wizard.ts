@@ -110,6 +110,7 @@ function openCluster(
     kubeconfig,
     context,
     server,
+    transport: runtime.transport,
     ...createCredentialPluginContext(runtime, effectiveTimeout),
   });
 }

@@ -2,8 +2,14 @@
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
+import {
+  isAddressInSubnet,
+  isDefaultRoute,
+  parseBigipSubnet,
+} from '../../model/bigip/addresses.ts';
+import { type DeviceState, listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import { findByFamily } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { isReached } from '../../plan/bigip/reachability.ts';
 import { recommendCisRestart } from '../../plan/nodes/cis.ts';
 import type { BigIp } from '../../site/site.ts';
@@ -73,7 +79,7 @@ export function checkNodeReachability(
       restoredByApply.has(path),
     )) {
       const details = {
-        ...describeLoss(name, lostPaths),
+        ...describeLoss(lostPaths, analysis),
         ...suggestFix(id, lostPaths, isRestored, analysis, context),
       };
       if (!isRestored && lostPaths.every(({ missing }) => missing?.isNew)) {
@@ -120,7 +126,17 @@ function findCause(
   return cisFailure ?? tunnelFailure;
 }
 
-function describeLoss(bigipName: string, lostPaths: readonly PodPath[]): CheckDetails {
+function describeLoss(lostPaths: readonly PodPath[], analysis: PathAnalysis): CheckDetails {
+  const bigipName = analysis.bigip.name;
+  const untestedRoutes = lostPaths.map((path) => describeUntestedRoute(path, analysis));
+  if (!untestedRoutes.includes(null)) {
+    return {
+      message: `${bigipName} has no verified path to the pods on ${formatPathDestinations(lostPaths)}. It may reach them through ${untestedRoutes[0]}, but no health monitor or ping has tested that. Test it before you change any route.`,
+      subjects: [bigipName],
+      traffic: { state: 'unverified', nodes: listPathNodes(lostPaths) },
+    };
+  }
+
   const scope = lostPaths.every(({ reaches }) => reaches === 'some')
     ? 'some pods on'
     : 'the pods on';
@@ -129,6 +145,27 @@ function describeLoss(bigipName: string, lostPaths: readonly PodPath[]): CheckDe
     subjects: [bigipName],
     traffic: { state: 'lost', nodes: listPathNodes(lostPaths) },
   };
+}
+
+/** Names the routing protocol or wider route that may lead to a subnet. Returns null if there is none, or if a probe has tested it. */
+function describeUntestedRoute(
+  { lease, subnet, viaObjects, missing, usesTunnel }: PodPath,
+  { bigip, device, verdicts }: PathAnalysis,
+): string | null {
+  const hasDownMember = device.members.some(
+    ({ address, monitored }) => monitored === 'down' && isAddressInSubnet(address, subnet),
+  );
+  const isTested = hasDownMember || (verdicts.get(lease.name) ?? 'untried') !== 'untried';
+  if (isTested || usesTunnel || missing?.target !== 'route') return null;
+
+  const route = device.routes.find(({ path }) => path === viaObjects[0]);
+  if (route && !isDefaultRoute(route.network)) {
+    const isWider = (parseBigipSubnet(route.network)?.length ?? subnet.length) < subnet.length;
+    const leadsToRouter = route.gateway !== null && !missing.isViaOtherNode;
+    return isWider && leadsToRouter ? `the route to ${route.network}` : null;
+  }
+  const protocols = listRoutingProtocols(device, resolveDeviceNames(bigip).routeDomain) ?? [];
+  return protocols.length > 0 ? protocols.join(' or ') : null;
 }
 
 function describeMissingObjects(paths: readonly PodPath[]): string {

@@ -2,14 +2,13 @@
 // results that would rest only on such an assumption.
 
 import { getObservedDevice } from '../../model/state.ts';
-import { routedBigips, vxlanBigips } from '../../site/site.ts';
+import { routedBigips } from '../../site/site.ts';
 import type { Check, Observations } from '../check.ts';
 
 export function omitAssumptions(
   checks: readonly Check[],
-  observations: Observations,
+  { site, observed }: Observations,
 ): readonly Check[] {
-  const { site, observed } = observations;
   const unreadBigips = routedBigips(site)
     .map(({ name }) => name)
     .filter((name) => getObservedDevice(observed, name) === null);
@@ -24,24 +23,7 @@ export function omitAssumptions(
 
   return checks
     .filter((check) => !isAboutPlaceholder(check) && !isOtherBigipLease(check))
-    .map((check) => skipIfMacIsUnread(check, observations))
     .map(allowExistingTunnelName);
-}
-
-/** Without the tunnel's MAC, nothing shows that the nodes send their packets to the right address. */
-function skipIfMacIsUnread(check: Check, { site, observed }: Observations): Check {
-  const { id, status, subjects } = check;
-  const macCheckId = site.subnetManager === 'etcd' ? 'etcd-bigip-lease' : 'nodes-annotations';
-  if (id !== macCheckId || status !== 'pass') return check;
-
-  const names = vxlanBigips(site)
-    .map(({ name }) => name)
-    .filter((name) => subjects.length === 0 || subjects.includes(name))
-    .filter((name) => !getObservedDevice(observed, name)?.mac);
-  if (names.length === 0) return check;
-
-  const message = `${names.join(', ')}: flannel knows the BIG-IP, but its MAC was not compared with the tunnel's. Reading a tunnel's MAC requires the Administrator role`;
-  return { id, status: 'skip', subjects, message };
 }
 
 /** A site file must not choose a name that CIS may delete. A tunnel that exists under such a name has evidently been left alone. */

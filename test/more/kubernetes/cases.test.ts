@@ -21,7 +21,7 @@ interface Case {
   readonly initFlags?: readonly string[];
   /** The result of `doctor`, with and without a site file. */
   readonly exitCode: 0 | 2;
-  readonly exitCodeWithoutSiteFile?: 0;
+  readonly exitCodeWithoutSiteFile?: 0 | 2;
   readonly says: readonly RegExp[];
   readonly neverSays?: RegExp;
 }

@@ -10,7 +10,7 @@ export const COMMAND_BACKUPS = 'backups';
 export const WATCH_BACKUPS = 'watch-backups';
 
 /** A pinned certificate saves reading the system's CAs. No certificate is ever presented. */
-const FINGERPRINT = Array.from({ length: 32 }, () => 'AB').join(':');
+export const FINGERPRINT = Array.from({ length: 32 }, () => 'AB').join(':');
 
 export class SiteFolder {
   readonly path = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-simulation-'));

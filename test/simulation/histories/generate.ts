@@ -25,7 +25,7 @@ const anySite: fc.Arbitrary<SiteOptions> = fc.record({
 const anyStep: fc.Arbitrary<Step> = fc.record({ after: anyTrigger, event: anyEvent });
 
 /** Replaces the options that cannot be combined. Only flannel has a tunnel, whose self IP covers the cluster CIDR. */
-function makeConsistent(site: SiteOptions): SiteOptions {
+export function makeConsistent(site: SiteOptions): SiteOptions {
   const needsStaticRoutes =
     site.leases === 'calico' ||
     site.start === 'manual' ||

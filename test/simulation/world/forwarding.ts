@@ -129,6 +129,15 @@ export function reachesPod(entries: Entries, pod: string, cluster: Cluster): boo
   return host !== undefined && (hop?.address === POD_ROUTER || leadsToNode(hop, host.record));
 }
 
+/** Returns whether a BIG-IP with these entries gets a reply from a router, a node, or an address in a pod subnet. */
+export function answersPing(entries: Entries, address: string, cluster: Cluster): boolean {
+  const isNode = cluster.machines.some(
+    ({ isRunning, record }) => isRunning && record.address === address,
+  );
+  const isRouter = [POD_ROUTER, DEFAULT_GATEWAY].includes(address);
+  return isNode || isRouter || reachesPod(entries, address, cluster);
+}
+
 export function getPodSubnet(pod: string): string {
   return pod.replace(/\d+$/, '0/24');
 }

@@ -12,6 +12,8 @@ const CALICO_API_PATH = '/apis/crd.projectcalico.org/v1';
 const EMPTY_COLLECTIONS = /\/(endpointslices|daemonsets|deployments|pods)$/;
 
 export class KubernetesApi {
+  /** Responses that never change, by path. */
+  readonly fixedResponses = new Map<string, object>();
   readonly #nodes = new NodeStore();
   readonly #affinities = new NodeStore();
   readonly #watchClosers = new Set<() => void>();
@@ -68,6 +70,8 @@ export class KubernetesApi {
     }
     if (path === NODES_PATH) return this.#listOrWatch(this.#nodes, query);
     if (path.startsWith(`${NODES_PATH}/`)) return { status: 200, body: this.#handleNode(request) };
+    const fixedResponse = this.fixedResponses.get(path);
+    if (fixedResponse) return { status: 200, body: fixedResponse };
     if (EMPTY_COLLECTIONS.test(path)) return { status: 200, body: { items: [] } };
     if (this.isCalico && path === CALICO_API_PATH) {
       return { status: 200, body: { resources: [{ name: 'blockaffinities' }] } };

@@ -7,7 +7,7 @@ import type { JsonFields } from '../../support/bigip/types.ts';
 import type { FakeClock } from '../../support/fake-clock.ts';
 import type { RequestFailure, SiteOptions, UnitEvent } from '../histories/history.ts';
 import { type Cluster, listPodAddresses } from './cluster.ts';
-import { type Entries, reachesPod, readEntries } from './forwarding.ts';
+import { answersPing, type Entries, reachesPod, readEntries } from './forwarding.ts';
 import type { ServerReply, ServerRequest } from './http.ts';
 import { Monitors } from './monitors.ts';
 
@@ -55,6 +55,8 @@ export class Unit {
   savedEntries: Entries = [];
   /** Counts how often another device has taken over this unit's URL. */
   generation = 0;
+  /** False if the account's role may neither ping nor use bash. */
+  allowsUtilities = true;
   readonly #backend: SimulatorBackend;
   readonly #hostname: string;
   #faults: { readonly fault: RequestFault; remaining: number }[] = [];
@@ -84,6 +86,7 @@ export class Unit {
         (_, count) => `00:0c:29:2e:0${index}:0${count.toString(16)}`,
       ),
       macDelay: 0,
+      isAnswering: (address) => answersPing(this.entries, address, cluster),
     });
     this.monitors = new Monitors(clock, options.members === 'monitored', () => {
       this.#isPoolOutdated = true;
@@ -112,6 +115,8 @@ export class Unit {
   /** Executes a request at once. Only the reply is asynchronous. */
   async handle(request: ServerRequest, author: object): Promise<ServerReply> {
     if (this.clock.monotonicMs() < this.#downUntil) return { errorCode: 'ECONNREFUSED' };
+    if (!this.allowsUtilities && request.path.startsWith('/mgmt/tm/util/'))
+      return FAILURE_REPLIES.rejected;
     const failure = this.#takeFailure(request);
     if (failure !== null && failure !== 'reply-lost') return FAILURE_REPLIES[failure];
 
