@@ -385,11 +385,13 @@ export function isHealthy(checks: readonly Check[]): boolean {
   return checks.every(({ status }) => status !== 'fail');
 }
 
-/** Returns the first failed check, which is the one that the user should fix first. */
-export function findFirstFailure<C extends Pick<Check, 'status'>>(
+/** Returns the failure to fix first. That is the first one along a packet's path, but a loss of traffic comes before a mere risk. */
+export function findFirstFailure<C extends Pick<Check, 'status' | 'traffic'>>(
   checks: readonly C[],
 ): C | undefined {
-  return checks.find(({ status }) => status === 'fail');
+  const failures = checks.filter(({ status }) => status === 'fail');
+  const hasLoss = failures.some(({ traffic }) => traffic?.state === 'lost');
+  return failures.find(({ traffic }) => !hasLoss || traffic?.state !== 'at-risk');
 }
 
 /** Returns whether a ping sent at least one packet and received a reply to each. */

@@ -319,6 +319,18 @@ describe('the verdict', () => {
     });
   });
 
+  it('names a loss of traffic before an earlier check that only shows a risk', () => {
+    const keys = buildSnapshot({
+      config: { ...NETWORK, SubnetMax: '10.244.200.0' },
+      leases: LEASES,
+    });
+    const { checks } = diagnoseSite({ keys, bigip: read(device({ members: podMembers(NODES) })) });
+    expect(idsOf(checks, 'fail')).toEqual(['etcd-config', 'bigip-pools']);
+    expect(reachVerdict(checks).message).toBe(
+      'Traffic is lost. Start with the failed check bigip-pools.',
+    );
+  });
+
   it('has no failure if the range differs but excludes the BIG-IP', () => {
     const checks = diagnoseWithRange('10.244.90.0');
     expect([idsOf(checks, 'fail'), idsOf(checks, 'warn')]).toEqual([[], ['etcd-config']]);

@@ -127,7 +127,10 @@ function applyPlan(world: World, request: ApplyRequest): World {
 function listFailures(world: World): readonly string[] {
   const { etcd, nodes, host } = observeWorld(world);
   const bigip = read(world.device);
-  const { checks } = diagnoseSite({ site: buildWorldSite(world), etcd, nodes, host, bigip });
+  // doctor believes a ping that is answered, so only reachable pods may reply.
+  const answers = Object.fromEntries(listReachableNodes(world).map((n) => [podOf(n), true]));
+  const site = buildWorldSite(world);
+  const { checks } = diagnoseSite({ site, etcd, nodes, host, bigip, pings: { answers } });
   return checks.flatMap(({ status, message }) => (status === 'fail' ? message : []));
 }
 
