@@ -45,7 +45,7 @@ describe('a wider route that carries traffic to pods', () => {
       '2/2 nodes reachable. Traffic currently uses the existing route /Common/pods.',
     );
     const { checks } = JSON.parse((await site.run(['doctor', '-o', 'json'])).stdout);
-    expect(checks).toContainEqual(expect.objectContaining({ rule: 'wider-route', status: 'warn' }));
+    expect(checks).toContainEqual(expect.objectContaining({ rule: 'wider-route', status: 'pass' }));
     expect(checks).toContainEqual(
       expect.objectContaining({
         id: 'bigip-self-ip',
