@@ -21,7 +21,7 @@ const SETTLING_TIME_MS = 60_000;
 /** No command takes this long, unless it hangs. */
 const MAX_DURATION_MS = 600_000;
 
-export interface DoctorRun {
+interface DoctorRun {
   readonly argv: readonly string[];
   readonly exitCode: number;
   readonly output: string;

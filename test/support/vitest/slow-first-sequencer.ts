@@ -42,6 +42,7 @@ const SLOW_FILES: readonly string[] = [
   'test/more/linux/iproute2.test.ts',
   'test/more/linux/doctor-on-node.test.ts',
   'test/more/lab/ping.test.ts',
+  'test/simulation/doctor.test.ts',
   'test/main/docs/commands.test.ts',
 ];
 
