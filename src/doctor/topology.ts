@@ -1,118 +1,220 @@
 // The topology says which BIG-IP reaches the pods of which node. Checks summarize many nodes in one message, so the
-// diagram in the HTML report is built from the same traces, pings and monitors as the checks, but separately for each node.
-import { isNodeLease, type Lease } from '../flannel/lease.ts';
+// diagram in the HTML pages is built from the same traces, pings and monitors as the checks, but separately for each node.
+import { isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import { filterPodLeases } from '../leases/bigip-lease.ts';
-import { getObservedLeases } from '../leases/leases.ts';
+import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { addressToString } from '../net/address.ts';
+import { createLeaseLookupByNode } from '../plan/nodes/match-nodes.ts';
 import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
-import type { Check, CheckId, CheckStatus } from './check.ts';
+import { type Check, type CheckId, isCheckApplicable, isSkippedWithoutCause } from './check.ts';
+import { hasOnlyNodeMembers } from './cluster-members.ts';
 import type { Diagnosis } from './diagnose.ts';
 import type { PodPath } from './pod-paths.ts';
+import { type ClusterHealth, judgePoolHealth } from './pool-health.ts';
 import { isReachableVerdict, type ProbeVerdict } from './probe-verdicts.ts';
+
+/** `verified` needs a monitor, a ping or client traffic. `routed` means that only the configuration shows a path. */
+export type LinkState = 'verified' | 'down' | 'routed' | 'unknown';
+
+/** Each kind of evidence about the path from a BIG-IP to a node, and the state that follows from it. */
+const STATE_BY_EVIDENCE = {
+  clients: 'verified',
+  monitors: 'verified',
+  pings: 'verified',
+  'node-port-up': 'verified',
+  'members-down': 'down',
+  'no-reply': 'down',
+  'no-path': 'down',
+  'no-return-path': 'down',
+  'host-failure': 'down',
+  'configuration-only': 'routed',
+  'node-port-down': 'unknown',
+  'node-port-untested': 'unknown',
+  none: 'unknown',
+} as const satisfies Record<string, LinkState>;
+
+export type LinkEvidence = keyof typeof STATE_BY_EVIDENCE;
+
+export interface Link {
+  readonly state: LinkState;
+  readonly evidence: LinkEvidence;
+}
 
 export interface Topology {
   readonly nodes: readonly TopologyNode[];
-  readonly bigips: readonly { readonly bigip: BigIp; readonly status: CheckStatus }[];
+  readonly bigips: readonly { readonly bigip: BigIp; readonly state: LinkState }[];
 }
 
 export interface TopologyNode {
+  /** The name of the Node if it is known, and otherwise the node's IP. */
+  readonly name: string;
+  readonly ip: string | null;
   readonly lease: Lease;
-  /** Whether each BIG-IP reaches the node's pods, in the order of `Topology.bigips`. `skip` means that it is not known. */
-  readonly links: readonly CheckStatus[];
-  /** The worst status among the links that are known. */
-  readonly status: CheckStatus;
+  /** The path from each BIG-IP, in the order of `Topology.bigips`. */
+  readonly links: readonly Link[];
+  /** `down` if any link is down, and otherwise the state of the link with the best evidence. */
+  readonly state: LinkState;
 }
-
-export const STATUSES_WORST_FIRST: readonly CheckStatus[] = ['fail', 'warn', 'skip', 'pass'];
 
 /** If one of these checks fails for a BIG-IP, pods cannot reply to it even though its routes are correct. */
 const RETURN_PATH_CHECKS: readonly CheckId[] = ['etcd-bigip-lease', 'bigip-way-back'];
 
-/** These checks name a BIG-IP, but their failure can be caused by a single node. */
-const PER_NODE_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-to-pods'];
+type EvidenceFinder = (lease: Lease) => LinkEvidence;
 
-/** Determines the status of every node, every BIG-IP, and the link between each pair of them. */
+/** Determines the state of every node, every BIG-IP, and the link between each pair of them. */
 export function buildTopology(diagnosis: Diagnosis): Topology {
-  const { site, observed, checks } = diagnosis;
-  const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
-  const assessors = site.bigips.map((bigip) => createLinkAssessor(bigip, diagnosis));
+  const { site, observed } = diagnosis;
+  const leases = getObservedLeases(observed, site) ?? [];
+  const nodeLeases = filterPodLeases(leases, site).filter(isNodeLease);
+  const nodeNames = indexNodeNames(nodeLeases, diagnosis);
 
-  const nodes = leases.filter(isNodeLease).map((lease) => {
-    const links = assessors.map((assessLink) => assessLink(lease));
-    return { lease, links, status: findWorstKnownStatus(links) };
+  const assessors = site.bigips.map((bigip) => {
+    const health = judgePoolHealth(bigip.name, site, observed, leases);
+    const findEvidence = hasOnlyNodeMembers(health.pools.flatMap(({ members }) => members))
+      ? createNodePortEvidenceFinder(health)
+      : createPodEvidenceFinder(bigip, health, diagnosis);
+    return { bigip, health, findEvidence };
   });
-  const bigips = site.bigips.map((bigip, index) => {
-    const reachesNoNode = nodes.length > 0 && nodes.every(({ links }) => links[index] === 'fail');
-    const deviceChecks = checks.filter(
-      (check) =>
-        check.subjects.includes(bigip.name) &&
-        !isHostCheck(check) &&
-        !PER_NODE_CHECKS.includes(check.id),
-    );
-    const deviceStatus = findWorstKnownStatus(deviceChecks.map(({ status }) => status));
-    return { bigip, status: reachesNoNode ? 'fail' : deviceStatus };
+
+  const nodes = nodeLeases.map((lease) => {
+    const links = assessors
+      .map(({ findEvidence }) => findEvidence(lease))
+      .map((evidence) => ({ evidence, state: STATE_BY_EVIDENCE[evidence] }));
+    const [address] = [...leasePublicIPs(lease), ...lease.addresses];
+    const ip = address ? addressToString(address) : null;
+    const name = nodeNames.get(lease) ?? ip ?? lease.name;
+    return { name, ip, lease, links, state: combineLinks(links) };
+  });
+  const bigips = assessors.map(({ bigip, health }, index) => {
+    const links = nodes.flatMap((node) => node.links[index] ?? []);
+    return { bigip, state: judgeBigip(links, health) };
   });
   return { nodes, bigips };
 }
 
-/** Returns the most severe status other than `skip`, or `skip` if there is no other. */
-export function findWorstKnownStatus(statuses: readonly CheckStatus[]): CheckStatus {
-  const isPresent = (status: CheckStatus) => status !== 'skip' && statuses.includes(status);
-  return STATUSES_WORST_FIRST.find(isPresent) ?? 'skip';
+/** Returns `down` if any link is down, and otherwise the state of the link with the best evidence. */
+export function combineLinks(links: readonly Link[]): LinkState {
+  const precedence: readonly LinkState[] = ['down', 'verified', 'routed'];
+  return precedence.find((state) => links.some((link) => link.state === state)) ?? 'unknown';
 }
 
-/** Returns a function that says whether one BIG-IP reaches the pods of a node. */
-function createLinkAssessor(
-  bigip: BigIp,
-  { pathsByBigip, checks, localNode }: Diagnosis,
-): (lease: Lease) => CheckStatus {
-  const bigipPaths = pathsByBigip.get(bigip.name);
-  const bigipChecks = checks.filter(({ subjects }) => subjects.includes(bigip.name));
-  const hostStatuses = bigipChecks.filter(isHostCheck).map(({ status }) => status);
-  const listHostStatuses = (lease: Lease) =>
-    lease.object === localNode?.lease?.object ? hostStatuses : [];
-  if (bigipPaths === undefined) return (lease) => findWorstKnownStatus(listHostStatuses(lease));
+/** A BIG-IP is down only if it serves nothing. One node that is down is no evidence against the BIG-IP. */
+function judgeBigip(links: readonly Link[], { pools }: ClusterHealth): LinkState {
+  const otherLinks = links.filter(({ state }) => state !== 'down');
+  const bestState = combineLinks(otherLinks);
+  if (bestState === 'verified') return bestState;
 
-  const { verdicts } = bigipPaths;
-  const pathsByNode = groupBy(bigipPaths.paths, ({ lease }) => lease.object);
-  const doesAnyPodReply = [...verdicts.values()].some(isReachableVerdict);
-  const isReturnPathBroken = bigipChecks.some(
-    ({ id, status }) => status === 'fail' && RETURN_PATH_CHECKS.includes(id),
+  const isEveryLinkDown = links.length > 0 && otherLinks.length === 0;
+  const isEveryPoolDown = pools.length > 0 && pools.every(({ state }) => state === 'down');
+  return isEveryLinkDown || isEveryPoolDown ? 'down' : bestState;
+}
+
+/** Maps leases to the names of their Nodes. A lease in etcd has no node name, so it is matched by address. */
+function indexNodeNames(
+  leases: readonly Lease[],
+  { site, observed }: Diagnosis,
+): ReadonlyMap<Lease, string> {
+  if (storesSubnetsInKubernetes(site)) return new Map(leases.map((lease) => [lease, lease.name]));
+
+  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
+  const findLeases = createLeaseLookupByNode(leases, site.kubernetes.nodes);
+  return new Map(nodes.flatMap((node) => findLeases(node).map((lease) => [lease, node.name])));
+}
+
+/** Judges the nodes of a BIG-IP whose pools hold only node addresses, so that it needs no path to pods. */
+function createNodePortEvidenceFinder({ pools }: ClusterHealth): EvidenceFinder {
+  const downPools = new Set(pools.filter(({ state }) => state === 'down').map(({ pool }) => pool));
+  const membersByNode = groupBy(
+    pools.flatMap(({ members }) => members),
+    ({ node }) => node,
   );
 
   return (lease) => {
-    const verdict = verdicts.get(lease.name) ?? 'untried';
-    return findWorstKnownStatus([
-      assessConfiguration(pathsByNode.get(lease.object) ?? []),
-      assessTraffic(verdict, doesAnyPodReply, isReturnPathBroken),
-      ...listHostStatuses(lease),
-    ]);
+    const members = membersByNode.get(lease.name) ?? [];
+    if (members.some(({ state }) => state === 'up')) return 'node-port-up';
+
+    const downMembers = members.filter(({ state }) => state === 'down');
+    if (downMembers.length === 0) return 'node-port-untested';
+    // With `externalTrafficPolicy: Local`, a working pool is down on every node that has none of its pods.
+    return downMembers.some(({ pool }) => downPools.has(pool)) ? 'members-down' : 'node-port-down';
   };
 }
 
-/** Rates the BIG-IP's routes and tunnel entries for the pod subnets of one node. */
-function assessConfiguration(paths: readonly PodPath[]): CheckStatus {
-  if (paths.length === 0) return 'skip';
-  const failures = paths.filter(({ state }) => state === 'missing');
-  if (failures.length === 0) return 'pass';
-  // CIS needs a moment to write the ARP entry of a new pod.
-  return failures.every(({ missing }) => missing?.isNew) ? 'warn' : 'fail';
+/** Judges the path from a BIG-IP to the pods of each node. The first source that has evidence about a node decides. */
+function createPodEvidenceFinder(
+  bigip: BigIp,
+  health: ClusterHealth,
+  { pathsByBigip, checks, localNode, isSiteDerived }: Diagnosis,
+): EvidenceFinder {
+  const bigipPaths = pathsByBigip.get(bigip.name);
+  const pathsByNode = groupBy(bigipPaths?.paths ?? [], ({ lease }) => lease.object);
+  const doesAnyPodReply = [...(bigipPaths?.verdicts.values() ?? [])].some(isReachableVerdict);
+
+  const downNodes = new Set(
+    health.nodes.filter(({ state }) => state === 'down').map(({ node }) => node),
+  );
+  const members = health.pools.flatMap((pool) => pool.members);
+  const isEveryMemberDown = members.length > 0 && members.every(({ state }) => state === 'down');
+
+  const bigipChecks = checks.filter(({ subjects }) => subjects.includes(bigip.name));
+  const areRoutesIrrelevant = isSiteDerived && areRoutesUnchecked(bigipChecks);
+
+  return (lease) => {
+    const verdict = bigipPaths?.verdicts.get(lease.name) ?? 'untried';
+    const paths = pathsByNode.get(lease.object) ?? [];
+    const isLocalNode = lease.object === localNode?.lease?.object;
+    const hostPing = isLocalNode ? bigipChecks.find(({ id }) => id === 'packets') : undefined;
+
+    if (!areRoutesIrrelevant && paths.some(isLastinglyMissing)) return 'no-path';
+    if (downNodes.has(lease.name)) return 'members-down';
+
+    const probeEvidence = findProbeEvidence(verdict, hostPing);
+    // A reply to a ping must not make a BIG-IP look healthy while it serves no client.
+    const isMisleading = probeEvidence === 'pings' && isEveryMemberDown;
+    if (probeEvidence !== null && !isMisleading) return probeEvidence;
+
+    // If pods on other nodes reply, a network policy may be blocking the ping.
+    const isSilent = verdict === 'silent' && !doesAnyPodReply;
+    return findFailureEvidence(bigipChecks, isLocalNode) ?? judgeUnverifiedPaths(paths, isSilent);
+  };
 }
 
-/** Rates the pings, monitors and client traffic between a BIG-IP and the pods of one node. */
-function assessTraffic(
+/** CIS needs a moment to write the ARP entry of a new pod, so that entry does not count. */
+function isLastinglyMissing({ state, missing }: PodPath): boolean {
+  return state === 'missing' && !missing?.isNew;
+}
+
+/** @param hostPing the result of pinging the BIG-IP from the node, if `doctor` runs on it */
+function findProbeEvidence(
   verdict: ProbeVerdict,
-  doesAnyPodReply: boolean,
-  isReturnPathBroken: boolean,
-): CheckStatus {
-  if (isReachableVerdict(verdict)) return 'pass';
-  if (verdict === 'lost' || isReturnPathBroken) return 'fail';
-  // If pods on other nodes reply, a network policy may be blocking the ping.
-  if (verdict === 'silent') return doesAnyPodReply ? 'warn' : 'fail';
-  return 'skip';
+  hostPing: Check | undefined,
+): LinkEvidence | null {
+  if (verdict === 'lost') return 'no-reply';
+  if (hostPing?.status === 'fail') return 'host-failure';
+  if (verdict !== 'silent' && verdict !== 'untried') return verdict;
+  return hostPing?.status === 'pass' ? 'pings' : null;
 }
 
-/** Returns whether a check tests the path from the node on which `doctor` runs. */
-function isHostCheck({ id }: Check): boolean {
-  return id === 'packets' || id.startsWith('linux-');
+/** Finds a failed check that cuts off a node in spite of correct routes. */
+function findFailureEvidence(checks: readonly Check[], isLocalNode: boolean): LinkEvidence | null {
+  const failures = checks.filter(
+    ({ status, traffic }) => status === 'fail' && traffic?.state !== 'at-risk',
+  );
+  if (failures.some(({ id }) => RETURN_PATH_CHECKS.includes(id))) return 'no-return-path';
+  return isLocalNode && failures.some(({ id }) => id.startsWith('linux-')) ? 'host-failure' : null;
+}
+
+function judgeUnverifiedPaths(paths: readonly PodPath[], isSilent: boolean): LinkEvidence {
+  if (isSilent) return 'no-reply';
+  const isRouted = paths.length > 0 && paths.every(({ state }) => state !== 'missing');
+  return isRouted ? 'configuration-only' : 'none';
+}
+
+/** Without a site file, `doctor` leaves the routes unchecked if the cluster is not reached through routes to nodes. */
+function areRoutesUnchecked(checks: readonly Check[]): boolean {
+  const results = checks.filter((check) => check.id === 'bigip-routes' && isCheckApplicable(check));
+  return (
+    results.length > 0 && results.every((check) => isSkippedWithoutCause(check) && !check.rule)
+  );
 }

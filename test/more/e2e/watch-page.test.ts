@@ -46,10 +46,10 @@ describe('the page that watch serves', () => {
     const text = page.replace(/<[^>]+>/g, ' ').replace(/\s+/g, ' ');
 
     expect(text).toMatch(
-      /site-a Status of flannel-bigip watch at \d\d:\d\d UTC\. .* ✗ \d failures?/,
+      /site-a Status of flannel-bigip watch at \d\d:\d\d UTC\. .* ✗ Traffic is .* [1-9] failures?/,
     );
     expect(text).toMatch(
-      /Current problems .*network config in etcd does not match .* Since \d\d:\d\d UTC \(\d+s\) .* flannel-bigip apply/,
+      /Problems .*network config in etcd does not match .* Since \d\d:\d\d UTC \(\d+s\) .* flannel-bigip apply/,
     );
     expect(text).toMatch(
       /Recent changes Reconciled the lease of bigip-1 \d\d:\d\d UTC, \d+s ago: \/coreos.com\/network\/subnets\/10.244.100.0-24/,

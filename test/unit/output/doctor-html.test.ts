@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { CHECKS, isCheckApplicable } from '../../../src/doctor/check.ts';
 import { renderDoctorPage } from '../../../src/output/doctor/html/page.ts';
+import { renderAdviceHtml, renderParagraph } from '../../../src/output/doctor/html/prose.ts';
 import {
   diagnoseSite,
   failed,
@@ -43,14 +44,38 @@ describe.each(PAGES)('the page of %s', (_what, parts) => {
 
   it('contains no scripts or external resources', () => {
     expect(text).not.toMatch(/<script|<img|<link|<iframe|javascript:| on\w+="/i);
-    expect(text.match(/<[^>]*\s(?:src|href)=|url\(/gi)).toBeNull();
+    // A link to the manual loads nothing, and neither does a node's name inside an attribute's quotes.
+    const markup = text.replace(/data-node="[^"]*"/g, '');
+    expect(markup.match(/<[^>]*\ssrc=|<(?!a )[^>]*\shref=|url\(/gi)).toBeNull();
   });
 
   it('lists every applicable check, and stays small', () => {
-    const shown = CHECKS.filter(({ id }) => text.includes(`>${id}</td>`)).map(({ id }) => id);
+    const shown = CHECKS.filter(({ id }) => text.includes(`class="id mono">${id}<`)).map(
+      ({ id }) => id,
+    );
     expect(shown).toEqual([
       ...new Set(diagnosis.checks.filter(isCheckApplicable).map(({ id }) => id)),
     ]);
     expect(text.length).toBeLessThan(400_000);
   });
+
+  it('shows no check both as a problem and in the table, and no backticks', () => {
+    const listIds = (tag: string) =>
+      [...text.matchAll(new RegExp(`<${tag} class="id mono">([^<]*)`, 'g'))].map(([, id]) => id);
+    const ids = [...new Set(listIds('span')), ...listIds('td')];
+    expect(ids).toEqual([...new Set(ids)]);
+    expect(text).not.toContain('`');
+  });
+});
+
+it('renders the commands in advice as a preformatted block', () => {
+  expect(renderAdviceHtml('Run:\n  echo <a>\n    b\nThen wait.').text).toBe(
+    '<div><p>Run:</p><pre><code>echo &lt;a&gt;</code>\n<code>  b</code></pre><p>Then wait.</p></div>',
+  );
+});
+
+it('renders a command in backticks as code, and escapes the text in and around it', () => {
+  expect(renderParagraph('<i> `ping </code><b>&` a ` "b"').text).toBe(
+    '<p>&lt;i&gt; <code>ping &lt;/code&gt;&lt;b&gt;&amp;</code> a ` &quot;b&quot;</p>',
+  );
 });

@@ -1,62 +1,74 @@
 import { describe, expect, it } from 'vitest';
+import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
+import { buildTopology } from '../../../src/doctor/topology.ts';
 import { drawAddressMaps } from '../../../src/output/doctor/html/map-drawing.ts';
-import { renderAdviceHtml } from '../../../src/output/doctor/html/page.ts';
 import { drawSite } from '../../../src/output/doctor/html/site-drawing.ts';
 import { diagnoseHaSite, type HaSiteOptions } from '../doctor/ha-site.ts';
+import {
+  type ClusterParts,
+  diagnoseCluster,
+  flannelNode,
+  member,
+  routeTo,
+} from '../doctor/node-cluster.ts';
 import { diagnoseSite } from '../doctor/observations.ts';
 
-/** Returns the boxes as `status name`, nodes first, and the status of each line, node by node. */
-function draw(options: HaSiteOptions) {
-  const { text } = drawSite(diagnoseHaSite(options));
-  const boxes = text.matchAll(/class="box (\w+)"><p class="name"><b>.<\/b> ([^<]*)/g);
+/** Returns the boxes as `state name`, nodes first, and the state of each line, node by node. */
+function drawDiagnosis(diagnosis: Diagnosis) {
+  const { text } = drawSite(buildTopology(diagnosis), diagnosis);
+  const boxes = text.matchAll(/class="box (\w+)"[^>]*><p class="name"><span>([^<]*)/g);
+  const nodes = text.matchAll(/data-node="([^"]*)" data-state="(\w+)"/g);
   return {
     text,
-    boxes: [...boxes].map(([, status, name]) => `${status} ${name}`),
-    lines: [...text.matchAll(/class="link (\w+)"/g)].map(([, status]) => status).join(' '),
+    boxes: [...boxes].map(([, state, name]) => `${state} ${name}`),
+    nodes: Object.fromEntries([...nodes].map(([, name, state]) => [name, state])),
+    lines: [...text.matchAll(/class="link (\w+)"/g)].map(([, state]) => state).join(' '),
   };
 }
 
-const HEALTHY_UNITS = ['pass bigip-1 (active)', 'pass bigip-2 (standby)'];
+const draw = (options: HaSiteOptions) => drawDiagnosis(diagnoseHaSite(options));
+
+const HEALTHY_UNITS = ['verified bigip-1 (active)', 'verified bigip-2 (standby)'];
 
 describe.each(['vxlan', 'static-routes'] as const)('the site diagram in %s mode', (mode) => {
   it('is green for a healthy site', () => {
     expect(draw({ mode, nodeCount: 2 })).toMatchObject({
-      boxes: ['pass 10.1.10.11', 'pass 10.1.10.12', ...HEALTHY_UNITS],
-      lines: 'pass pass pass pass',
+      boxes: ['verified 10.1.10.11', 'verified 10.1.10.12', ...HEALTHY_UNITS],
+      lines: 'verified verified verified verified',
     });
   });
 
-  it('marks only an unreachable node and its lines as failed', () => {
+  it('marks only an unreachable node and its lines as down', () => {
     expect(draw({ mode, lostNodes: [12] })).toMatchObject({
-      boxes: ['fail 10.1.10.12', 'pass 10.1.10.11', 'pass 10.1.10.13', ...HEALTHY_UNITS],
-      lines: 'fail fail pass pass pass pass',
+      boxes: ['down 10.1.10.12', 'verified 10.1.10.11', 'verified 10.1.10.13', ...HEALTHY_UNITS],
+      lines: 'down down verified verified verified verified',
     });
   });
 
-  it('marks only the lines of a unit without routes as failed', () => {
+  it('marks only the lines of a unit without routes as down', () => {
     const { boxes, lines } = draw({ mode, nodeCount: 2, standby: 'without routes' });
-    expect(lines).toBe('pass fail pass fail');
-    expect(boxes.slice(-2)).toEqual(['pass bigip-1 (active)', 'fail bigip-2 (standby)']);
+    expect(lines).toBe('verified down verified down');
+    expect(boxes.slice(-2)).toEqual(['verified bigip-1 (active)', 'down bigip-2 (standby)']);
   });
 
-  it('shows the lines of an unreadable unit as not checked', () => {
+  it('shows the lines of an unreadable unit as unknown', () => {
     expect(draw({ mode, nodeCount: 1, standby: 'unreadable' })).toMatchObject({
-      boxes: ['pass 10.1.10.11', 'pass bigip-1 (active)', 'fail bigip-2'],
-      lines: 'pass skip',
+      boxes: ['verified 10.1.10.11', 'verified bigip-1 (active)', 'unknown bigip-2'],
+      lines: 'verified unknown',
     });
   });
 
   it('lists failures first and collapses the healthy nodes of a large site', () => {
     expect(draw({ mode, nodeCount: 200, lostNodes: [150] }).boxes).toEqual([
-      'fail 10.1.10.150',
-      'pass 199 nodes reachable',
+      'down 10.1.10.150',
+      'verified 199 nodes',
       ...HEALTHY_UNITS,
     ]);
   });
 
-  it('collapses failed nodes beyond the first eight', () => {
+  it('collapses failed nodes beyond the first four', () => {
     const { boxes } = draw({ mode, nodeCount: 200, standby: 'without routes' });
-    expect(boxes.slice(7, -2)).toEqual(['fail 10.1.10.18', 'fail 192 more nodes unreachable']);
+    expect(boxes.slice(3, -2)).toEqual(['down 10.1.10.14', 'down 196 more nodes']);
   });
 
   it('shows pod subnets, and VTEPs only with a tunnel', () => {
@@ -66,20 +78,64 @@ describe.each(['vxlan', 'static-routes'] as const)('the site diagram in %s mode'
   });
 });
 
-it('shows the IP of a node whose name is known', () => {
-  expect(drawSite(diagnoseSite()).text).toContain(
-    ' node-12</p><p class="quiet">Node IP 10.1.10.12<',
-  );
+describe('the evidence for the state of a node', () => {
+  const drawCluster = (device: ClusterParts['device'], answers: Record<string, boolean> = {}) =>
+    drawDiagnosis(
+      diagnoseCluster({
+        nodes: [flannelNode(11), flannelNode(12)],
+        device: { routes: [routeTo(11), routeTo(12)], ...device },
+        pings: new Map([['bigip-1', { answers, drops: null, failure: null }]]),
+      }),
+    );
+
+  it('draws a node with only a route as routed', () => {
+    expect(drawCluster({ members: [member('10.244.11.2')] })).toMatchObject({
+      nodes: { 'node-11': 'verified', 'node-12': 'routed' },
+      lines: 'routed verified',
+    });
+  });
+
+  it('draws a node without a route as down, but not its BIG-IP', () => {
+    const { boxes, text } = drawCluster({ routes: [routeTo(11)] });
+    expect(boxes).toEqual(['down node-12', 'routed node-11', 'routed bigip-1']);
+    expect(text).toContain('The path to pods is missing');
+  });
+
+  it('draws a node whose members are down as down, and says so in words', () => {
+    const { nodes, text } = drawCluster({
+      members: [member('10.244.11.2'), member('10.244.12.2', 'down')],
+    });
+    expect(nodes).toEqual({ 'node-11': 'verified', 'node-12': 'down' });
+    expect(text).toContain('<b>✗ down</b></p><p>Pool members are down</p>');
+  });
+
+  it('draws nothing as verified if every member is down, even if pods reply to pings', () => {
+    const { boxes } = drawCluster(
+      { members: [member('10.244.11.2', 'down'), member('10.244.12.2', 'down')] },
+      { '10.244.11.2': true, '10.244.12.2': true },
+    );
+    expect(boxes).toEqual(['down node-11', 'down node-12', 'down bigip-1']);
+  });
+
+  it.each([
+    ['up', 'up', ['verified node-11', 'verified node-12', 'verified bigip-1']],
+    ['up', 'down', ['unknown node-12', 'verified node-11', 'verified bigip-1']],
+    ['down', 'down', ['down node-11', 'down node-12', 'down bigip-1']],
+  ] as const)('needs no routes for node ports that are %s and %s', (first, second, boxes) => {
+    const members = [member('10.1.10.11', first), member('10.1.10.12', second)];
+    expect(drawCluster({ routes: [], members }).boxes).toEqual(boxes);
+  });
 });
 
-it('draws the address map only for flannel', () => {
+it('labels a lease in etcd with the name and IP of its Node', () => {
+  const { nodes, text } = drawDiagnosis(diagnoseSite());
+  expect(Object.keys(nodes).toSorted()).toEqual(['node-11', 'node-12']);
+  expect(text).toContain('>Node IP 10.1.10.12<');
+});
+
+it('draws the address map only where flannel allocates subnets', () => {
   const diagnosis = diagnoseHaSite({ mode: 'static-routes' });
   expect(drawAddressMaps(diagnosis)).toHaveLength(1);
   expect(drawAddressMaps({ ...diagnosis, site: { ...diagnosis.site, cni: 'calico' } })).toEqual([]);
-});
-
-it('renders the commands in advice as a preformatted block', () => {
-  expect(renderAdviceHtml('Run:\n  echo <a>\n    b\nThen wait.').text).toBe(
-    '<div><p>Run:</p><pre><code>echo &lt;a&gt;</code>\n<code>  b</code></pre><p>Then wait.</p></div>',
-  );
+  expect(drawAddressMaps(diagnoseCluster({ nodes: [flannelNode(11)] }))).toEqual([]);
 });

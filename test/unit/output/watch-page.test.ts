@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
 import type { ActiveCondition } from '../../../src/model/watch-status.ts';
+import { renderDoctorPage } from '../../../src/output/doctor/html/page.ts';
 import { renderWatchPage } from '../../../src/output/doctor/html/watch-page.ts';
+import { diagnoseHaSite } from '../doctor/ha-site.ts';
+import { diagnoseCluster, flannelNode, member, routeTo } from '../doctor/node-cluster.ts';
 import { diagnoseSite, failed, type Parts, read } from '../doctor/observations.ts';
 import { buildSnapshot, node, RESERVATION, reservation } from '../snapshots.ts';
 
@@ -21,7 +24,9 @@ function renderPage(parts: Parts, conditions: readonly Omit<ActiveCondition, 'si
 /** What the page says is wrong. */
 function listProblems(...of: Parameters<typeof renderPage>): string[] {
   return [
-    ...renderPage(...of).matchAll(/<li class="fail"><p>(.*?)<\/p><p class="quiet">(.*?)<\/p>/g),
+    ...renderPage(...of).matchAll(
+      /<li class="fail"><h3>.*?<\/h3><p>(.*?)<\/p><p class="quiet">(.*?)<\/p>/g,
+    ),
   ].map(([, message, when]) => `${message} ${when}`);
 }
 
@@ -44,6 +49,45 @@ it('lists a problem once if both a check and a reconciler report it', () => {
   ]);
 });
 
+const WITHOUT_EVENTS = { since: new Map(), conditions: [], restored: [], autoReload: true, now };
+
+it.each([
+  ['pass', '✓ Traffic is verified', 'up', 'up'],
+  ['fail', '✗ Traffic is lost. 1 of 2 nodes is down: node-12', 'up', 'down'],
+  ['fail', '✗ Traffic is lost. 2 of 2 nodes are down', 'down', 'down'],
+  ['warn', '! Traffic is not verified', null, null],
+] as const)(
+  'shows the same page as doctor below the %s banner "%s"',
+  (status, headline, first, second) => {
+    const members = [first, second].flatMap((state, index) =>
+      state ? [2, 3].map((host) => member(`10.244.${11 + index}.${host}`, state)) : [],
+    );
+    const diagnosis = diagnoseCluster({
+      nodes: [11, 12].map((number) => flannelNode(number)),
+      device: { routes: [routeTo(11), routeTo(12)], members },
+    });
+    const dropHeader = (page: string) => page.slice(page.indexOf('<div class="verdict'));
+    const page = dropHeader(renderWatchPage({ ...WITHOUT_EVENTS, diagnosis }));
+
+    expect(page).toContain(`"verdict ${status}" role="status"><strong>${headline}</strong>`);
+    expect(page.replace(/<p class="quiet">Since .*?<\/p>/g, '')).toBe(
+      dropHeader(renderDoctorPage(diagnosis)),
+    );
+  },
+);
+
+it('lists a problem of both units once, with the earlier start time', () => {
+  const page = renderWatchPage({
+    ...WITHOUT_EVENTS,
+    diagnosis: diagnoseHaSite({ mode: 'static-routes', lostNodes: [12] }),
+    since: new Map([
+      ['bigip-to-pods bigip-1', now],
+      ['bigip-to-pods bigip-2', since],
+    ]),
+  });
+  expect(page.match(/gets no reply.*?Since [^<]*/g)).toEqual([expect.stringContaining('(4h04m)')]);
+});
+
 it('has a column for problems only if there are any', () => {
   const isDivided = (parts: Parts) => renderPage(parts, []).includes('<div class="columns">');
   expect(isDivided({})).toBe(false);
@@ -58,8 +102,9 @@ it('shows the fix and a documentation link below each problem', () => {
     { about: 'site file', message: `${brief}. Run validate`, brief, fix },
     { about, message: `cannot keep ${about}: it is missing` },
   ]);
-  const problems = [...page.matchAll(/<li class="fail">(.*?)<\/li>/g)].map(([, item = '']) =>
-    item.replace(/<a href="[^"]*\/docs\/([^"]*)">/g, '$1 ').replace(/(<[^>]+>)+/g, '|'),
+  const problems = [...page.matchAll(/<li class="fail"><h3>.*?<\/h3>(.*?)<\/li>/g)].map(
+    ([, item = '']) =>
+      item.replace(/<a href="[^"]*\/docs\/([^"]*)">/g, '$1 ').replace(/(<[^>]+>)+/g, '|'),
   );
 
   expect(problems.slice(0, 2)).toEqual([

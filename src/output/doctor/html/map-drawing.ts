@@ -1,5 +1,6 @@
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
 import type { AllocationRange } from '../../../flannel/network-config.ts';
+import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { type AddressMap, type BlockKind, buildAddressMap } from '../../../list/address-map.ts';
 import { listMappedNetworks } from '../../../list/mapped-network.ts';
 import { formatAddress, formatSubnet } from '../../../net/address.ts';
@@ -17,9 +18,9 @@ const LEGEND: readonly { readonly kind: BlockKind; readonly label: string }[] = 
   { kind: 'outside', label: 'Outside the allocation range' },
 ];
 
-/** Draws flannel's pod network as a grid of coloured blocks that shows which subnets are in use. Other CNI plugins get no map. */
+/** Draws flannel's pod network as a grid of coloured blocks that shows which subnets are in use. Only flannel with leases in etcd allocates subnets. */
 export function drawAddressMaps({ observed, site }: Diagnosis): readonly Markup[] {
-  if (site.cni !== 'flannel') return [];
+  if (site.cni !== 'flannel' || storesSubnetsInKubernetes(site)) return [];
 
   const networks = listMappedNetworks(observed, site) ?? [];
   return networks.map((network) =>

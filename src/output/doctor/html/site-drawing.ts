@@ -1,24 +1,37 @@
-import type { CheckStatus } from '../../../doctor/check.ts';
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
 import {
-  buildTopology,
-  findWorstKnownStatus,
-  STATUSES_WORST_FIRST,
+  combineLinks,
+  type Link,
+  type LinkState,
+  type Topology,
   type TopologyNode,
 } from '../../../doctor/topology.ts';
-import { leasePublicIPs } from '../../../flannel/lease.ts';
 import { hasReservationKey } from '../../../leases/bigip-lease.ts';
-import { getObservedLeases, storesSubnetsInKubernetes } from '../../../leases/leases.ts';
+import { getObservedLeases } from '../../../leases/leases.ts';
 import { getObservedDevice } from '../../../model/state.ts';
 import { addressToString, formatSubnet } from '../../../net/address.ts';
 import { findKnownTunnelMac } from '../../../plan/etcd/macs.ts';
 import { type BigIp, type Site, type TunnelBigIp, vxlanBigips } from '../../../site/site.ts';
+import { groupBy } from '../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';
-import { STATUS_SYMBOLS } from './status.ts';
+import {
+  countStates,
+  EVIDENCE_LABELS,
+  STATE_LEGEND,
+  STATE_SYMBOLS,
+  STATES_WORST_FIRST,
+} from './link-states.ts';
+import { renderNote } from './prose.ts';
 
-/** A site with more nodes than this is drawn with its healthy nodes collapsed into one box. */
+/** A site with more nodes than this is drawn with its nodes grouped by state. */
 const MAX_NODE_BOXES = 8;
+
+/** In a site with grouped nodes, this many nodes that are down still get a box each. */
+const MAX_DOWN_BOXES = 4;
+
+/** A group of nodes that are down lists this many names. Other groups list three. */
+const MAX_DOWN_NAMES = 24;
 
 const SVG_ATTRIBUTES = {
   xmlns: 'http://www.w3.org/2000/svg',
@@ -27,49 +40,62 @@ const SVG_ATTRIBUTES = {
   'aria-hidden': 'true',
 };
 
-const LINK_LABELS: Readonly<Record<CheckStatus, string>> = {
-  fail: 'unreachable',
-  warn: 'uncertain',
-  skip: 'not checked',
-  pass: 'reachable',
-};
-
 /** A node, a group of nodes, or a BIG-IP in the diagram. */
 interface Box {
   readonly name: string;
+  readonly state: LinkState;
+  /** The reasons for the state. */
+  readonly evidence: readonly string[];
   readonly details: readonly string[];
-  readonly status: CheckStatus;
+  /** Set if the box stands for a single node. */
+  readonly nodeName?: string;
 }
 
-type NodeBox = Box & Pick<TopologyNode, 'links'>;
+interface NodeBox extends Box {
+  /** The state of the line to each BIG-IP. */
+  readonly lines: readonly LinkState[];
+}
 
-/** Draws the nodes on the left, failures first, and connects each of them to the BIG-IPs on the right. */
-export function drawSite(diagnosis: Diagnosis): Markup {
-  const topology = buildTopology(diagnosis);
+/** Draws the nodes on the left, worst first, and connects each of them to the BIG-IPs on the right. */
+export function drawSite(topology: Topology, diagnosis: Diagnosis): Markup {
   const nodeBoxes = buildNodeBoxes(topology.nodes, diagnosis);
-  const bigipBoxes = topology.bigips.map(({ bigip, status }) =>
-    buildBigipBox(bigip, status, diagnosis),
+  const bigipBoxes = topology.bigips.map(({ bigip, state }, index) =>
+    buildBigipBox(bigip, state, listLinksOfBigip(topology.nodes, index), diagnosis),
   );
 
-  const links = nodeBoxes.flatMap((node, nodeRow) =>
-    node.links.map((status, bigipRow) =>
+  const lines = nodeBoxes.flatMap((node, nodeRow) =>
+    node.lines.map((state, bigipRow) =>
       htmlElement('line', {
         x1: 0,
         y1: rowCentrePercent(nodeRow, nodeBoxes),
         x2: 100,
         y2: rowCentrePercent(bigipRow, bigipBoxes),
-        class: `link ${status}`,
+        class: `link ${state}`,
       }),
     ),
   );
 
-  return htmlElement(
+  const diagram = htmlElement(
     'div',
     { class: 'site' },
-    plainElement('div', nodeBoxes.map(drawBox)),
-    htmlElement('svg', SVG_ATTRIBUTES, links),
+    plainElement(
+      'div',
+      nodeBoxes.length > 0 ? nodeBoxes.map(drawBox) : renderNote('No nodes are known.'),
+    ),
+    htmlElement('svg', SVG_ATTRIBUTES, lines),
     plainElement('div', bigipBoxes.map(drawBox)),
   );
+  return plainElement('div', drawLegend(), diagram);
+}
+
+function drawLegend(): Markup {
+  const states: readonly LinkState[] = ['verified', 'down', 'routed', 'unknown'];
+  const items = states.map((state) => {
+    const line = htmlElement('line', { x1: 0, y1: 50, x2: 100, y2: 50, class: `sample ${state}` });
+    const label = ` ${STATE_SYMBOLS[state]} ${STATE_LEGEND[state]}`;
+    return plainElement('li', htmlElement('svg', SVG_ATTRIBUTES, line), label);
+  });
+  return htmlElement('ul', { class: 'legend' }, items);
 }
 
 /** Returns the vertical centre of a box. The CSS gives all rows of a column the same height. */
@@ -77,60 +103,61 @@ function rowCentrePercent(row: number, column: readonly Box[]): number {
   return (100 * (row + 0.5)) / column.length;
 }
 
-/** Gives each node its own box if they all fit. Otherwise only the first nodes with a problem get one, and the rest are grouped by status. */
+function listLinksOfBigip(nodes: readonly TopologyNode[], bigipIndex: number): readonly Link[] {
+  return nodes.flatMap(({ links }) => links[bigipIndex] ?? []);
+}
+
+/** Gives each node its own box if they all fit. Otherwise only the first nodes that are down get one, and the rest are grouped by state. */
 function buildNodeBoxes(nodes: readonly TopologyNode[], diagnosis: Diagnosis): NodeBox[] {
-  const findName = createNodeNameLookup(diagnosis);
-  const isCollapsed = nodes.length > MAX_NODE_BOXES;
-  let freeBoxes = MAX_NODE_BOXES;
+  return STATES_WORST_FIRST.flatMap((state) => {
+    const group = nodes.filter((node) => node.state === state);
+    const limitInLargeSite = state === 'down' ? MAX_DOWN_BOXES : 0;
+    const isGrouped = nodes.length > MAX_NODE_BOXES && group.length > limitInLargeSite + 1;
+    const shown = isGrouped ? group.slice(0, limitInLargeSite) : group;
 
-  return STATUSES_WORST_FIRST.flatMap((status) => {
-    const group = nodes.filter((node) => node.status === status);
-    const hasProblem = status === 'fail' || status === 'warn';
-    const shown = isCollapsed && !hasProblem ? [] : group.slice(0, freeBoxes);
-    const collapsed = group.slice(shown.length);
-    freeBoxes -= shown.length;
-
-    const boxes = shown.map((node) => buildNodeBox(node, findName(node), diagnosis));
-    if (collapsed.length === 0) return boxes;
-    const count = pluralize(collapsed.length, shown.length > 0 ? 'more node' : 'node');
-    const links = diagnosis.site.bigips.map((_, index) =>
-      findWorstKnownStatus(collapsed.flatMap((node) => node.links[index] ?? [])),
-    );
-    const details = [
-      truncatedList(collapsed.map(findName)),
-      ...describeFailedLinks(links, diagnosis.site),
-    ];
-    return [...boxes, { name: `${count} ${LINK_LABELS[status]}`, details, status, links }];
+    const boxes = shown.map((node) => buildNodeBox(node, diagnosis));
+    if (!isGrouped) return boxes;
+    const grouped = group.slice(shown.length);
+    const name = pluralize(grouped.length, shown.length > 0 ? 'more node' : 'node');
+    return [...boxes, buildGroupBox(name, state, grouped, diagnosis.site)];
   });
 }
 
-function describeFailedLinks(links: readonly CheckStatus[], { bigips }: Site): string[] {
-  const names = bigips.filter((_, index) => links[index] === 'fail').map(({ name }) => name);
-  return names.length > 0 ? [`Unreachable from ${names.join(', ')}`] : [];
-}
-
-/** Returns a function that names a node. A lease in etcd has no node name, so the name of the Node with the same IP is used. */
-function createNodeNameLookup({ observed, site }: Diagnosis): (node: TopologyNode) => string {
-  if (storesSubnetsInKubernetes(site)) return ({ lease }) => lease.name;
-
-  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
-  const nameByIP = new Map(
-    nodes.flatMap(({ name, internalIPs }) => internalIPs.map((ip) => [ip, name])),
-  );
-  return (node) => {
-    const ip = findNodeIP(node);
-    return ip === null ? node.lease.name : (nameByIP.get(ip) ?? ip);
+function buildGroupBox(
+  name: string,
+  state: LinkState,
+  nodes: readonly TopologyNode[],
+  site: Site,
+): NodeBox {
+  const names = nodes.map((node) => node.name);
+  return {
+    name,
+    state,
+    evidence: describeEvidence(nodes, state, site),
+    details: [truncatedList(names, state === 'down' ? MAX_DOWN_NAMES : undefined)],
+    lines: site.bigips.map((_, index) => combineLinks(listLinksOfBigip(nodes, index))),
   };
 }
 
-function findNodeIP({ lease }: TopologyNode): string | null {
-  const [address] = [...leasePublicIPs(lease), ...lease.addresses];
-  return address ? addressToString(address) : null;
+/** Lists the reasons why the nodes have their state. A reason names its BIG-IPs unless it applies to all of them. */
+function describeEvidence(
+  nodes: readonly TopologyNode[],
+  state: LinkState,
+  { bigips }: Site,
+): string[] {
+  const links = bigips.flatMap(({ name }, index) =>
+    listLinksOfBigip(nodes, index).map((link) => ({ ...link, bigipName: name })),
+  );
+  const decisiveLinks = links.filter((link) => link.state === state);
+  return [...groupBy(decisiveLinks, ({ evidence }) => evidence)].map(([evidence, group]) => {
+    const names = [...new Set(group.map(({ bigipName }) => bigipName))];
+    const scope = names.length < bigips.length ? ` (${names.join(', ')})` : '';
+    return `${EVIDENCE_LABELS[evidence]}${scope}`;
+  });
 }
 
-function buildNodeBox(node: TopologyNode, name: string, { site, localNode }: Diagnosis): NodeBox {
-  const { lease, links, status } = node;
-  const ip = findNodeIP(node);
+function buildNodeBox(node: TopologyNode, { site, localNode }: Diagnosis): NodeBox {
+  const { name, ip, lease, links, state } = node;
   const usesVxlan = vxlanBigips(site).length > 0;
   const vtepMAC = usesVxlan && typeof lease.value !== 'string' ? lease.value.vtepMAC : null;
   const subnets = truncatedList(lease.subnets.map(formatSubnet), 2);
@@ -139,13 +166,27 @@ function buildNodeBox(node: TopologyNode, name: string, { site, localNode }: Dia
     ip !== null && ip !== name && `Node IP ${ip}`,
     subnets ? `Pods ${subnets}` : 'No pod subnet',
     vtepMAC && `VTEP MAC ${vtepMAC}`,
-    ...describeFailedLinks(links, site),
   ].filter((line) => typeof line === 'string');
   const isLocalNode = localNode?.lease?.object === lease.object;
-  return { name: isLocalNode ? `${name} (this node)` : name, details, status, links };
+  return {
+    name: isLocalNode ? `${name} (this node)` : name,
+    nodeName: name,
+    state,
+    evidence: [
+      ...describeEvidence([node], state, site),
+      ...(lease.isUnready ? ['The Node is not Ready'] : []),
+    ],
+    details,
+    lines: links.map((link) => link.state),
+  };
 }
 
-function buildBigipBox(bigip: BigIp, status: CheckStatus, diagnosis: Diagnosis): Box {
+function buildBigipBox(
+  bigip: BigIp,
+  state: LinkState,
+  links: readonly Link[],
+  diagnosis: Diagnosis,
+): Box {
   const { observed } = diagnosis;
   const device = getObservedDevice(observed, bigip.name);
   const failoverState = device && device.peers.length > 0 ? device.failoverState : null;
@@ -154,11 +195,13 @@ function buildBigipBox(bigip: BigIp, status: CheckStatus, diagnosis: Diagnosis):
       ? describeTunnel(bigip, diagnosis)
       : [...bigip.publicIPs.map((ip) => `Self IP ${addressToString(ip)}`), 'Static routes'];
   const hasReadFailed = observed.bigips.get(bigip.name)?.state === 'failed';
+  const nodeCounts = links.length > 0 ? [`Nodes: ${countStates(links)}`] : [];
 
   return {
     name: failoverState ? `${bigip.name} (${failoverState})` : bigip.name,
-    details: hasReadFailed ? [...addresses, 'Could not be read'] : addresses,
-    status,
+    state,
+    evidence: hasReadFailed ? ['Could not be read'] : nodeCounts,
+    details: addresses,
   };
 }
 
@@ -175,12 +218,19 @@ function describeTunnel(bigip: TunnelBigIp, { observed, site }: Diagnosis): stri
   ];
 }
 
-function drawBox({ name, details, status }: Box): Markup {
+function drawBox({ name, state, evidence, details, nodeName }: Box): Markup {
+  const nodeAttributes = nodeName !== undefined && { 'data-node': nodeName, 'data-state': state };
+  const stateLabel = plainElement('b', `${STATE_SYMBOLS[state]} ${state}`);
   const box = htmlElement(
     'div',
-    { class: `box ${status}` },
-    htmlElement('p', { class: 'name' }, plainElement('b', STATUS_SYMBOLS[status]), ` ${name}`),
-    details.map((line) => htmlElement('p', { class: 'quiet' }, line)),
+    { class: `box ${state}`, ...nodeAttributes },
+    htmlElement('p', { class: 'name' }, plainElement('span', name), ' ', stateLabel),
+    evidence.map((line) => plainElement('p', line)),
+    htmlElement(
+      'p',
+      { class: 'quiet details' },
+      details.flatMap((detail) => [plainElement('span', detail), ' ']),
+    ),
   );
   return plainElement('div', box);
 }

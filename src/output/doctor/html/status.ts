@@ -1,5 +1,6 @@
 import type { Check, CheckStatus } from '../../../doctor/check.ts';
-import { STATUSES_WORST_FIRST } from '../../../doctor/topology.ts';
+
+const STATUSES_WORST_FIRST: readonly CheckStatus[] = ['fail', 'warn', 'skip', 'pass'];
 
 /** Each status has a symbol, so that it can be recognized without relying on colour. */
 export const STATUS_SYMBOLS: Readonly<Record<CheckStatus, string>> = {

@@ -16,64 +16,56 @@ export const PAGE_CSS = `
   }
 }
 * { box-sizing: border-box; }
-body { margin: 0 auto; max-width: 1080px; padding: 24px 20px 48px; background: var(--ground); color: var(--text);
-  font: 15px/1.5 system-ui, -apple-system, "Segoe UI", "Noto Sans", "DejaVu Sans", sans-serif; }
-h1 { font-size: 24px; margin: 0 0 4px; } h2 { font-size: 18px; margin: 36px 0 10px; }
-p { margin: 6px 0; } .quiet { color: var(--quiet); } a { color: inherit; }
-.verdict { border: 1px solid; border-radius: 8px; padding: 12px 16px; margin: 16px 0; font-weight: 600; }
+/* The font grows with the window, so that the page can also be read on a wall display. */
+html { font-size: clamp(15px, 1.1vw, 48px); }
+body { margin: 0 auto; max-width: 92rem; padding: 1.2rem 1.4rem 3rem; background: var(--ground); color: var(--text);
+  font: 1rem/1.5 system-ui, -apple-system, "Segoe UI", "Noto Sans", "DejaVu Sans", sans-serif; overflow-wrap: anywhere; }
+h1 { font-size: 1.7rem; line-height: 1.2; margin: 0; } h2 { font-size: 1.2rem; margin: 1.3rem 0 .5rem; } h3 { font-size: 1rem; margin: 0; }
+p { margin: .3rem 0; } .quiet { color: var(--quiet); } a { color: inherit; }
 .pass { color: var(--pass); } .warn { color: var(--warn); } .fail { color: var(--fail); } .skip { color: var(--skip); }
+.verdict { border: 1px solid; border-radius: .5rem; padding: .6rem 1rem; margin: .8rem 0 0; }
+.verdict strong { font-size: 1.6rem; line-height: 1.3; } .verdict p { margin: 0; color: var(--text); }
 .verdict.pass { background: var(--pass-ground); } .verdict.fail { background: var(--fail-ground); }
 .verdict.warn { background: var(--warn-ground); }
-.fault { border: 1px solid var(--fail); border-radius: 8px; padding: 12px 16px; background: var(--panel); }
-dl { display: grid; grid-template-columns: max-content 1fr; gap: 4px 14px; margin: 10px 0; }
-dt { color: var(--quiet); } dd { margin: 0; overflow-wrap: anywhere; }
-pre, code, .mono { font-family: ui-monospace, "SF Mono", Menlo, "DejaVu Sans Mono", monospace; font-size: 13px; }
-pre { background: var(--ground); border: 1px solid var(--line); border-radius: 6px; padding: 8px 12px; margin: 6px 0;
-  white-space: pre-wrap; overflow-wrap: anywhere; }
-.drawing { border: 1px solid var(--line); border-radius: 8px; padding: 12px; background: var(--panel); }
-.drawing p, .drawing ol, .drawing ul { margin: 0; padding: 0; list-style: none; }
-.box { border: 1.5px solid var(--line); border-radius: .5em; padding: .4em .7em; color: var(--text); background: var(--ground);
-  font: 13px/1.4 ui-monospace, Menlo, "DejaVu Sans Mono", monospace; overflow-wrap: anywhere; }
-.box .name { font-size: 1.15em; font-weight: 700; }
-.box.pass { background: var(--pass-ground); border-color: var(--pass); } .box.pass b { color: var(--pass); }
-.box.warn { background: var(--warn-ground); border-color: var(--warn); } .box.warn b { color: var(--warn); }
-.box.fail { background: var(--fail-ground); border-color: var(--fail); border-width: 2.5px; } .box.fail b { color: var(--fail); }
-.box.skip { background: var(--skip-ground); border-color: var(--skip); border-style: dashed; } .box.skip b { color: var(--skip); }
+@media (min-width: 1000px) { .columns { display: grid; grid-template-columns: minmax(0, 2fr) minmax(0, 3fr); gap: 2rem; } }
+.news { list-style: none; margin: 0; padding: 0; }
+.news li { border-left: .3rem solid var(--line); padding-left: .8rem; margin: 0 0 1.1rem; }
+.news li.fail { border-color: var(--fail); } .news li.warn { border-color: var(--warn); }
+.news li > :not(h3) { color: var(--text); } .news li > .quiet, .news .id { color: var(--quiet); }
+.news h3 + p { font-weight: 600; } .news .quiet, .result { font-size: .9rem; } .news .id { font-weight: 400; margin-left: .4rem; }
+.result { display: grid; grid-template-columns: 1.4em minmax(0, 1fr); } .result p { margin: 0; }
+dl { display: grid; grid-template-columns: max-content 1fr; gap: .2rem 1rem; margin: .5rem 0; align-items: baseline; }
+dt { color: var(--quiet); } dd { margin: 0; }
+pre, code, .mono { font-family: ui-monospace, "SF Mono", Menlo, "DejaVu Sans Mono", monospace; font-size: .87rem; }
+pre, :not(pre) > code { background: var(--panel); border: 1px solid var(--line); border-radius: .3rem; padding: 0 .25em; }
+pre { padding: .5rem .8rem; margin: .4rem 0; white-space: pre-wrap; }
+.drawing { border: 1px solid var(--line); border-radius: .5rem; padding: .8rem; background: var(--panel); }
+.drawing p, .drawing ul { margin: 0; padding: 0; list-style: none; }
+.verified { --state: var(--pass); --state-ground: var(--pass-ground); } .down { --state: var(--fail); --state-ground: var(--fail-ground); }
+.routed { --state: var(--text); --state-ground: var(--ground); } .unknown { --state: var(--skip); --state-ground: var(--skip-ground); }
+.box { border: 1.5px solid var(--state); border-radius: .4rem; padding: .3rem .6rem; background: var(--state-ground); font-size: .87rem; line-height: 1.35; }
+.box.down { border-width: 3px; } .box.routed { border-style: dashed; } .box.unknown { border-style: dotted; }
+.box .name, .box .details { display: flex; flex-wrap: wrap; gap: 0 1em; }
+.box .name { font-size: 1rem; font-weight: 700; justify-content: space-between; } .box b { color: var(--state); }
 /* The lines end at the middle of each box: all rows of a column are equally high. */
-.site { display: grid; grid-template-columns: 5fr 3fr 5fr; }
-.site > div { display: grid; grid-auto-rows: 1fr; align-items: center; } .site > div > div { padding: .4em 0; }
+.site { display: grid; grid-template-columns: 7fr 3fr 5fr; margin-top: .5rem; }
+.site > div { display: grid; grid-auto-rows: 1fr; align-items: center; } .site > div > div { padding: .2rem 0; }
 .site svg { width: 100%; height: 0; min-height: 100%; }
-.link { stroke: var(--line); stroke-width: 2; vector-effect: non-scaling-stroke; }
-.link.pass { stroke: var(--pass); } .link.warn { stroke: var(--warn); } .link.fail { stroke: var(--fail); stroke-width: 3; }
-.link.skip { stroke: var(--skip); stroke-dasharray: 5 4; }
-.way h3 { font-size: 1em; font-weight: 400; color: var(--quiet); margin: .8em 0 .3em; } .way h3:first-child { margin-top: 0; }
-.way ol { display: flex; flex-wrap: wrap; gap: .5em .4em; } .way li { display: flex; align-items: center; gap: .4em; }
-.way .box { font-weight: 700; } .way li:not(:last-child)::after { content: "→"; color: var(--quiet); }
+line { stroke: var(--state); stroke-width: 2; vector-effect: non-scaling-stroke; }
+line.down { stroke-width: 5; } line.routed { stroke-dasharray: 8 5; } line.unknown { stroke-dasharray: 2 5; }
 .map { display: grid; grid-template-columns: repeat(64, 1fr); gap: 2px; margin: .6em 0; } .map i { aspect-ratio: 1; }
 .map i, .legend i { border-radius: 2px; print-color-adjust: exact; -webkit-print-color-adjust: exact; }
-.legend { display: flex; flex-wrap: wrap; gap: 0 1.2em; color: var(--quiet); } .legend i { display: inline-block; width: .8em; height: .8em; }
+.legend { display: flex; flex-wrap: wrap; gap: 0 1.4em; color: var(--quiet); font-size: .87rem; }
+.legend i { display: inline-block; width: .8em; height: .8em; } .legend svg { width: 2.2em; height: .7em; }
 .node { background: var(--node); } .bigip { background: var(--bigip); } .reservation { background: var(--reservation); }
 .conflict { background: var(--conflict); } .partly { background: var(--node); opacity: .55; } .free { background: var(--free); }
 .outside { border: 1px solid var(--line); }
-table { border-collapse: collapse; width: 100%; font-size: 14px; }
-th { text-align: left; font-weight: 600; color: var(--quiet); } td, th { border-top: 1px solid var(--line); padding: 6px 10px 6px 0; vertical-align: top; }
-td { overflow-wrap: anywhere; } td.id { white-space: nowrap; }
-/* Read on a phone in the hand, and on a wall three metres away. */
-.wall { max-width: none; font-size: clamp(16px, 1.4vw, 60px); padding: 1.2em; }
-.wall h1 { font-size: 2.2em; line-height: 1.2; } .wall h2 { font-size: 1.2em; margin: 1em 0 .4em; }
-.wall .verdict { font-size: 1.8em; margin: .4em 0 0; }
-@media (min-width: 1000px) { .wall .columns { display: grid; grid-template-columns: 2fr 3fr; gap: 2em; } }
-.news { list-style: none; margin: 0; padding: 0; }
-.news li { border-left: .3em solid var(--line); padding-left: .8em; margin: 0 0 .7em; overflow-wrap: anywhere; }
-.news li.fail { border-color: var(--fail); } .news li.warn { border-color: var(--warn); }
-.news li p { margin: 0; color: var(--text); } .news li p.quiet { color: var(--quiet); font-size: .85em; }
-.wall pre { font-size: .8em; } .wall td pre { font-size: 1em; } .wall code { font-size: 1em; color: var(--text); }
-.wall table { font-size: .8em; } .wall .mono { font-size: 1em; }
-.wall .box { font-size: .8em; }
+table { border-collapse: collapse; width: 100%; } th { text-align: left; padding: .7rem 0 .2rem; }
+td { border-top: 1px solid var(--line); padding: .3rem .8rem .3rem 0; vertical-align: top; } td.id { width: 12rem; }
 @media (max-width: 700px) {
-  body, .wall { padding: 12px 10px 40px; } .drawing { padding: 8px; }
-  .site { grid-template-columns: 6fr 1fr 6fr; } .site .box, .wall .site .box { font-size: 12px; padding: .4em .5em; }
+  body { padding: 12px 10px 40px; } .drawing { padding: 8px; } .verdict strong { font-size: 1.3rem; }
+  .site { grid-template-columns: 6fr 1fr 5fr; } .box { font-size: 12px; padding: .4em .5em; } td.id { width: 7rem; }
   .map { grid-template-columns: repeat(32, 1fr); }
 }
-@media print { body { max-width: none; padding: 0; } .drawing, .fault, tr { break-inside: avoid; } }
+@media print { body { max-width: none; padding: 0; } .drawing, .news li, tr { break-inside: avoid; } }
 `;

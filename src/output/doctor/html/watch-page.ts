@@ -3,33 +3,24 @@
  * conditions that the reconcilers report. A problem that appears in both is shown only once.
  */
 
-import { type Check, type CheckId, isSkippedWithoutCause } from '../../../doctor/check.ts';
+import type { Check, CheckId } from '../../../doctor/check.ts';
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
 import {
   getProblemStartTime,
   type ProblemStartTimes,
 } from '../../../doctor/problem-start-times.ts';
+import { groupChecksForDisplay } from '../../../doctor/sections.ts';
 import {
   type ActiveCondition,
   CONDITION_KEYS,
   type RestoredObjects,
 } from '../../../model/watch-status.ts';
 import { ownValue } from '../../../util/json-object.ts';
-import { docsPageUrl } from '../../../util/project.ts';
-import { formatSecondsAsDuration, pluralize, truncatedList } from '../../../util/wording.ts';
-import { ruleDocsUrl } from '../../reports/report.ts';
+import { formatSecondsAsDuration, truncatedList } from '../../../util/wording.ts';
+import { isProblem, listProblemChecks, type Problem } from './check-lists.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';
-import {
-  omitInapplicableChecks,
-  renderAdviceHtml,
-  renderDetailSections,
-  renderHtmlDocument,
-  renderNote,
-  renderRemediationHtml,
-  renderSiteSection,
-  renderStatusBanner,
-} from './page.ts';
-import { findWorstStatus } from './status.ts';
+import { renderPage, renderSection } from './layout.ts';
+import { renderNote } from './prose.ts';
 
 export interface WatchPageInput {
   /** The check results for the most recently observed state, or null before the first read. */
@@ -44,9 +35,8 @@ export interface WatchPageInput {
 
 type ProblemSources = Pick<WatchPageInput, 'diagnosis' | 'since' | 'conditions'>;
 
-interface WatchProblem extends Pick<Check, 'status' | 'message' | 'remediation' | 'advice'> {
+interface WatchProblem extends Problem {
   readonly since: Date | undefined;
-  readonly docs: { readonly topic: string; readonly url: string };
 }
 
 const RELOAD_SECONDS = 10;
@@ -61,48 +51,27 @@ const CONDITION_KEY_BY_CHECK: Partial<Record<CheckId, (bigip: string) => string>
 
 /** Renders the HTML status page of `watch` for a phone or a wall display. Current problems come first. */
 export function renderWatchPage(input: WatchPageInput): string {
-  const { restored, autoReload, now } = input;
-  const diagnosis = input.diagnosis && omitInapplicableChecks(input.diagnosis);
-  const problems = collectProblems(input);
-  const name = diagnosis?.site.name ?? 'flannel-bigip watch';
-  const headline = formatHeadline(problems, diagnosis);
-  const overallStatus = findWorstStatus(problems) ?? (diagnosis ? 'pass' : 'skip');
-
-  const problemList = renderList(
-    'Current problems',
-    problems.map((problem) => renderProblem(problem, now)),
-  );
-  const restoredList = renderList(
-    'Recent changes',
-    restored.map((entry) => renderRestored(entry, now)),
-  );
-  const siteSection = diagnosis && renderSiteSection(diagnosis);
-  const overview = problemList
-    ? [
-        htmlElement(
-          'div',
-          { class: 'columns' },
-          plainElement('div', problemList, restoredList),
-          siteSection,
-        ),
-      ]
-    : [siteSection, restoredList];
+  const { diagnosis, restored, autoReload, now } = input;
   const reloadLink = autoReload
     ? htmlElement('a', { href: '?paused' }, 'Pause automatic reload')
     : htmlElement('a', { href: '?' }, 'Reload every 10 seconds');
-
-  return renderHtmlDocument(
-    {
-      title: `${name}: ${headline}`,
-      bodyClass: 'wall',
-      reloadSeconds: autoReload ? RELOAD_SECONDS : 0,
-    },
-    plainElement('h1', name),
-    renderNote(`Status of flannel-bigip watch at ${formatTime(now, now)}. `, reloadLink),
-    renderStatusBanner(overallStatus, headline),
-    ...overview,
-    ...(diagnosis ? renderDetailSections(diagnosis) : []),
+  const restoredList = htmlElement(
+    'ul',
+    { class: 'news' },
+    restored.map((entry) => renderRestored(entry, now)),
   );
+
+  return renderPage({
+    heading: diagnosis?.site.name ?? 'flannel-bigip watch',
+    origin: renderNote(`Status of flannel-bigip watch at ${formatTime(now, now)}. `, reloadLink),
+    diagnosis,
+    problems: collectProblems(input).map(({ since = now, ...problem }) => ({
+      ...problem,
+      age: `Since ${formatTime(since, now)} (${formatElapsed(since, now)})`,
+    })),
+    extraSection: restored.length > 0 ? renderSection('Recent changes', restoredList) : null,
+    reloadSeconds: autoReload ? RELOAD_SECONDS : 0,
+  });
 }
 
 /** Returns whether `watch` has read the site's state and has no failure or warning to report. */
@@ -116,26 +85,36 @@ function collectProblems({
   since,
   conditions,
 }: ProblemSources): readonly WatchProblem[] {
-  const problemChecks = (diagnosis?.checks ?? []).filter(
-    ({ status }) => status === 'fail' || status === 'warn',
+  const checks = diagnosis?.checks ?? [];
+  const problemChecks = checks.filter(isProblem);
+  const unreportedConditions = conditions.filter(
+    (condition) => !isReportedByCheck(condition, diagnosis),
   );
-
-  const conditionProblems = conditions
-    .filter((condition) => !isReportedByCheck(condition, diagnosis))
-    .map((condition) => conditionToProblem(condition, problemChecks));
-  const checkProblems = problemChecks
-    .filter((check) => !conditions.some((condition) => explainsCheck(condition, check)))
-    .map(
-      (check): WatchProblem => ({
-        ...check,
-        since: getProblemStartTime(since, check),
-        docs: findDocs(check),
-      }),
-    );
-
-  return [...conditionProblems, ...checkProblems].toSorted(
-    (a, b) => Number(b.status === 'fail') - Number(a.status === 'fail'),
+  const unexplainedChecks = checks.filter(
+    (check) => !unreportedConditions.some((condition) => explainsCheck(condition, check)),
   );
+  const sections = groupChecksForDisplay(unexplainedChecks, diagnosis?.site.bigips ?? []);
+
+  return [
+    ...unreportedConditions.map((condition) => conditionToProblem(condition, problemChecks)),
+    ...listProblemChecks(sections.flatMap((section) => section.checks)).map((check) => ({
+      ...check,
+      since: findEarliestStart(check, problemChecks, since),
+    })),
+  ];
+}
+
+/** Returns when a problem began. The displayed check may merge the results of several BIG-IPs, which have a start time each. */
+function findEarliestStart(
+  displayed: Check,
+  problemChecks: readonly Check[],
+  startTimes: ProblemStartTimes,
+): Date | undefined {
+  const isMerged = ({ id, subjects }: Check) =>
+    id === displayed.id && subjects.length === 1 && displayed.subjects.includes(subjects[0] ?? '');
+  return [displayed, ...problemChecks.filter(isMerged)]
+    .flatMap((check) => getProblemStartTime(startTimes, check) ?? [])
+    .toSorted((a, b) => a.getTime() - b.getTime())[0];
 }
 
 /** Converts a condition for display. If it has no fix, it takes the fix of the matching check. */
@@ -147,18 +126,8 @@ function conditionToProblem(
   const matchingCheck = problemChecks.find((check) => explainsCheck(condition, check));
   const { remediation, advice } =
     fix === undefined && matchingCheck ? matchingCheck : { advice: fix };
-  return { status: 'fail', message, remediation, advice, since, docs: findDocs(matchingCheck) };
-}
-
-/** Returns the link to the documentation of a check, or to that of `watch` if there is no check. */
-function findDocs(check: Check | undefined): WatchProblem['docs'] {
-  if (check === undefined)
-    return {
-      topic: 'watch',
-      url: docsPageUrl('continuous-reconciliation.md#what-watch-only-reports'),
-    };
-  if (check.rule) return { topic: check.rule, url: ruleDocsUrl(check.rule) };
-  return { topic: check.id, url: docsPageUrl('troubleshooting.md#checks') };
+  const { id, rule } = matchingCheck ?? {};
+  return { id, rule, status: 'fail', message, remediation, advice, since };
 }
 
 /** Returns whether a check already reports the same problem as the condition, together with a fix. */
@@ -182,47 +151,9 @@ function explainsCheck({ about: key }: ActiveCondition, { id, subjects }: Check)
   return subjects.some((subject) => key === CONDITION_KEY_BY_CHECK[id]?.(subject));
 }
 
-function formatHeadline(problems: readonly WatchProblem[], diagnosis: Diagnosis | null): string {
-  const failureCount = problems.filter(({ status }) => status === 'fail').length;
-  const warningCount = problems.length - failureCount;
-  const counts = [
-    ...(failureCount > 0 ? [pluralize(failureCount, 'failure')] : []),
-    ...(warningCount > 0 ? [pluralize(warningCount, 'warning')] : []),
-  ];
-  if (counts.length > 0) return counts.join(', ');
-  if (diagnosis === null) return 'Waiting for the first read';
-
-  const skippedCount = diagnosis.checks.filter(isSkippedWithoutCause).length;
-  return `In sync${skippedCount > 0 ? `, ${pluralize(skippedCount, 'check')} not run` : ''}`;
-}
-
-function renderList(title: string, items: readonly Markup[]): Markup | null {
-  if (items.length === 0) return null;
-  const list = htmlElement('ul', { class: 'news' }, items);
-  return plainElement('section', plainElement('h2', title), list);
-}
-
 function renderRestored({ about: subject, objects, at: time }: RestoredObjects, now: Date): Markup {
   const details = `${formatTime(time, now)}, ${formatElapsed(time, now)} ago: ${truncatedList(objects, 2)}`;
-  return htmlElement(
-    'li',
-    { class: '' },
-    plainElement('p', `Reconciled ${subject}`),
-    renderNote(details),
-  );
-}
-
-function renderProblem(problem: WatchProblem, now: Date): Markup {
-  const { status, message, since = now, remediation, advice, docs } = problem;
-  return htmlElement(
-    'li',
-    { class: status },
-    plainElement('p', message),
-    renderNote(`Since ${formatTime(since, now)} (${formatElapsed(since, now)})`),
-    remediation ? renderRemediationHtml(remediation) : null,
-    advice ? renderAdviceHtml(advice) : null,
-    renderNote(htmlElement('a', { href: docs.url }, `More about ${docs.topic}`)),
-  );
+  return plainElement('li', plainElement('p', `Reconciled ${subject}`), renderNote(details));
 }
 
 function formatElapsed(start: Date, now: Date): string {

@@ -1,0 +1,77 @@
+/**
+ * The layout that the report of `doctor` and the status page of `watch` share: the banner, the problems beside the diagram, and then
+ * the checks that found no problem.
+ */
+import type { Diagnosis } from '../../../doctor/diagnose.ts';
+import { listDisplaySections } from '../../../doctor/sections.ts';
+import { buildTopology } from '../../../doctor/topology.ts';
+import { renderBanner, summarizeSite } from './banner.ts';
+import { type Problem, renderOtherChecks, renderProblems } from './check-lists.ts';
+import { htmlElement, Markup, plainElement } from './element.ts';
+import { drawAddressMaps } from './map-drawing.ts';
+import { drawSite } from './site-drawing.ts';
+import { PAGE_CSS } from './style.ts';
+
+interface PageContent {
+  readonly heading: string;
+  /** Says which command produced the page, and when. */
+  readonly origin: Markup;
+  /** Null if nothing has been read yet. */
+  readonly diagnosis: Diagnosis | null;
+  readonly problems: readonly Problem[];
+  /** A section that only one of the commands has. It follows the problems and the diagram. */
+  readonly extraSection: Markup | null;
+  /** The page does not reload itself if this is zero or absent. */
+  readonly reloadSeconds?: number;
+}
+
+/** Renders a self-contained HTML document, without scripts or external resources. It is also well-formed XML. */
+export function renderPage(content: PageContent): string {
+  const { heading, origin, diagnosis, problems, extraSection, reloadSeconds } = content;
+  const topology = diagnosis && buildTopology(diagnosis);
+  const sections = diagnosis ? listDisplaySections(diagnosis) : [];
+  const checks = sections.flatMap((section) => section.checks);
+  const summary = summarizeSite(diagnosis, topology?.nodes ?? [], problems, checks);
+
+  const diagram =
+    topology && renderSection('Nodes and BIG-IPs', frameDrawing(drawSite(topology, diagnosis)));
+  const problemList = renderProblems(problems, checks);
+  const overview = problemList
+    ? htmlElement('div', { class: 'columns' }, renderSection('Problems', problemList), diagram)
+    : diagram;
+  const otherChecks = renderOtherChecks(sections, problems);
+  const addressMaps = diagnosis ? drawAddressMaps(diagnosis).map(frameDrawing) : [];
+
+  const body = plainElement(
+    'body',
+    plainElement('h1', heading),
+    origin,
+    renderBanner(summary),
+    overview,
+    extraSection,
+    otherChecks && renderSection(problemList ? 'Other checks' : 'Checks', otherChecks),
+    addressMaps.length > 0 ? renderSection('Subnet allocation', ...addressMaps) : null,
+  );
+  const head = renderHead(`${heading}: ${summary.headline}`, reloadSeconds);
+  return `<!DOCTYPE html>\n${htmlElement('html', { lang: 'en' }, head, body).text}\n`;
+}
+
+export function renderSection(title: string, ...content: readonly Markup[]): Markup {
+  return plainElement('section', plainElement('h2', title), content);
+}
+
+function frameDrawing(drawing: Markup): Markup {
+  return htmlElement('div', { class: 'drawing' }, drawing);
+}
+
+function renderHead(title: string, reloadSeconds: number | undefined): Markup {
+  return plainElement(
+    'head',
+    htmlElement('meta', { charset: 'utf-8' }),
+    htmlElement('meta', { name: 'viewport', content: 'width=device-width, initial-scale=1' }),
+    reloadSeconds ? htmlElement('meta', { 'http-equiv': 'refresh', content: reloadSeconds }) : null,
+    plainElement('title', title),
+    // Escaping would break the CSS selectors. It is safe to skip because the CSS is a constant.
+    plainElement('style', new Markup(PAGE_CSS)),
+  );
+}

@@ -1,0 +1,42 @@
+/** The words and symbols of the diagram. Each state has both, so that it can be recognized without relying on colour. */
+import type { LinkEvidence, LinkState } from '../../../doctor/topology.ts';
+
+export const STATES_WORST_FIRST: readonly LinkState[] = ['down', 'unknown', 'routed', 'verified'];
+
+export const STATE_SYMBOLS: Readonly<Record<LinkState, string>> = {
+  verified: '✓',
+  down: '✗',
+  routed: '→',
+  unknown: '?',
+};
+
+export const STATE_LEGEND: Readonly<Record<LinkState, string>> = {
+  verified: 'Verified by a monitor, a ping or client traffic',
+  down: 'Down',
+  routed: 'Routed, but not verified',
+  unknown: 'Unknown',
+};
+
+export const EVIDENCE_LABELS: Readonly<Record<LinkEvidence, string>> = {
+  clients: 'Client traffic flows',
+  monitors: 'A pool member is up',
+  pings: 'Pings get replies',
+  'node-port-up': 'A node port is up',
+  'members-down': 'Pool members are down',
+  'no-reply': 'Pods do not reply to pings',
+  'no-path': 'The path to pods is missing',
+  'no-return-path': 'The return path is missing',
+  'host-failure': 'A check on this node failed',
+  'configuration-only': 'No pool member is up to verify the path',
+  'node-port-down': 'Node ports are down, which is normal with externalTrafficPolicy: Local',
+  'node-port-untested': 'No monitor result for a node port',
+  none: 'The path was not checked',
+};
+
+/** Counts nodes or links by state, such as `1 down, 4 verified`. */
+export function countStates(items: readonly { readonly state: LinkState }[]): string {
+  return STATES_WORST_FIRST.flatMap((state) => {
+    const count = items.filter((item) => item.state === state).length;
+    return count > 0 ? [`${count} ${state}`] : [];
+  }).join(', ');
+}
