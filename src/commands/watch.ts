@@ -17,6 +17,9 @@ import {
   WRITE_OPTIONS,
 } from './options.ts';
 
+const DEFAULT_INTERVAL = '1m';
+const MIN_INTERVAL_MS = 5_000;
+
 export const watchCommand = defineCommand({
   usage: 'watch',
   describe: 'Continuously reconcile the live state with the site file',
@@ -33,9 +36,13 @@ export const watchCommand = defineCommand({
       default: 'text',
       describe: 'Format of the log on standard error: text or json (default text)',
     },
+    interval: {
+      type: 'string',
+      describe: `How often to poll the BIG-IPs and their pools, at least 5s (default ${DEFAULT_INTERVAL})`,
+    },
     'dry-run': {
       type: 'boolean',
-      describe: 'Log and count the changes, but do not make them',
+      describe: 'Only monitor: log and count the changes, but do not make them',
     },
     pause: {
       type: 'string',
@@ -68,6 +75,7 @@ export const watchCommand = defineCommand({
       );
     }
 
+    const intervalMs = parseInterval(flags.interval ?? DEFAULT_INTERVAL);
     const pruneAfterMs = parsePruneAfter(flags.pruneAfter);
 
     const [{ watchSite }, { createWatchLogger }, { createWatchPage }] = await Promise.all([
@@ -103,7 +111,15 @@ export const watchCommand = defineCommand({
         ? undefined
         : getKubeconfigFromEnvironment(runtime);
       const connectionFlags = { ...flags, kubeconfig: flags.kubeconfig ?? fallbackKubeconfig };
-      const access = await openSiteProviders(connectionFlags, loaded, only, serviceRuntime);
+      // A dry run writes no lease, so it works with a read-only role, which cannot read a tunnel's MAC.
+      const overrides = flags.dryRun ? ({ isMacOptional: true } as const) : {};
+      const access = await openSiteProviders(
+        connectionFlags,
+        loaded,
+        only,
+        serviceRuntime,
+        overrides,
+      );
       if (site.kubernetes.nodeList !== undefined) {
         throw usageError(
           '`watch` requires cluster access, because a node list file does not show changes to Nodes.',
@@ -119,11 +135,26 @@ export const watchCommand = defineCommand({
 
     const page = createWatchPage(formatCommand, runtime.clock);
     await runtime.serve((signal) =>
-      watchSite(openSite, { ...flags, pruneAfterMs, page }, log, serviceRuntime, signal),
+      watchSite(
+        openSite,
+        { ...flags, intervalMs, pruneAfterMs, page },
+        log,
+        serviceRuntime,
+        signal,
+      ),
     );
     return EXIT.done;
   },
 });
+
+function parseInterval(text: string): number {
+  const milliseconds = parseDuration(text, 'interval');
+  if (milliseconds >= MIN_INTERVAL_MS) return milliseconds;
+  throw usageError(
+    '--interval must be at least 5s, so that the BIG-IPs are not overloaded.',
+    'Use a value such as 30s or 2m.',
+  );
+}
 
 /** Parses `--prune-after`. Zero is rejected, because it could mean either "never" or "immediately". */
 function parsePruneAfter(text: string | undefined): number | undefined {

@@ -2,6 +2,7 @@
  * Evaluates this cluster's pools and nodes by a BIG-IP's health monitors and by what Kubernetes says about the same pods. The result is
  * data without wording, so that reports, logs and metrics can share one judgement.
  */
+import { CNI_DRIVERS } from '../cni/registry.ts';
 import type { Lease } from '../flannel/lease.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
@@ -85,6 +86,11 @@ export function judgePoolHealth(
     nodes: judgeNodes(members),
     ignoredPools: (site.ignorePools ?? []).filter((pool) => deviceMembersByPool.has(pool)),
   };
+}
+
+/** Lists the nodes whose pods are all down. With OVN-Kubernetes there are none, because each namespace needs its own return path. */
+export function listDownNodes({ nodes }: ClusterHealth, { cni }: Site): readonly NodeHealth[] {
+  return CNI_DRIVERS[cni].needsReturnPath ? [] : nodes.filter(({ state }) => state === 'down');
 }
 
 function getMemberState({ monitored, isChecking, isForcedOffline }: PoolMember): MemberState {

@@ -99,7 +99,7 @@ export interface ObservedState {
   readonly pods?: readonly Pod[] | string | null;
   /**
    * All EndpointSlices with pods, as read from the API server. A string explains why they could not be read. Only
-   * `doctor` requests them.
+   * `doctor` and the pool monitor of `watch` request them.
    */
   readonly serviceSlices?: readonly ServiceSlice[] | string;
   /** The external gateways of OVN-Kubernetes. A string explains why they could not be read. Absent if not requested. */

@@ -6,6 +6,7 @@ export const CONDITION_KEYS = {
   lease: (bigip: string) => `the lease of ${bigip}`,
   routes: (bigip: string) => `the routes of ${bigip}`,
   oldRoutes: (bigip: string) => `old routes of ${bigip}`,
+  cisRoutes: (bigip: string) => `the CIS routes of ${bigip}`,
   withheld: (bigip: string) => `the withheld routes of ${bigip}`,
   undone: (bigip: string) => `writes to ${bigip}`,
 } as const;
@@ -21,7 +22,7 @@ export interface ActiveCondition {
   /** Tells the user how to fix the problem. A more specific fix from a `doctor` check takes precedence. */
   readonly fix?: string | undefined;
   readonly since: Date;
-  /** True if all pods are reachable despite the problem, so that `watch` still reports itself as ready. */
+  /** True if `watch` still reports itself as ready, because all pods are reachable or another controller must fix the problem. */
   readonly isHarmless?: boolean;
   /** Set if the safety gate withholds changes. `objects` are the pod subnets concerned, or else the objects themselves. */
   readonly withheld?: {

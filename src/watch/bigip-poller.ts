@@ -8,7 +8,7 @@ import { decideWrites } from '../plan/gate/gate.ts';
 import { DeviceError } from '../providers/bigip/errors.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
 import type { Condition } from './log.ts';
-import { hasRecentPageVisitor } from './service.ts';
+import { getPoolReadPeriodMs } from './pools/read-period.ts';
 import {
   attemptRead,
   RESYNC_INTERVAL_MS,
@@ -20,24 +20,22 @@ import {
 
 const SAVE_INTERVAL_MS = 60_000;
 
-/** These checks of `doctor` need pool members, which are read only while a user views the status page or a change depends on them. */
-const CHECKS_NEEDING_POOLS = ['bigip-pools', 'bigip-self-ip'];
-
 const POOLS_NOT_REQUESTED = 'They are read before the change is made.';
 
 /**
- * Holds the session's connection to one BIG-IP. It polls the BIG-IP every minute, because a reboot or a recreated tunnel
+ * Holds the session's connection to one BIG-IP. It polls the BIG-IP at every `--interval`, because a reboot or a recreated tunnel
  * produces no event, and saves its configuration after `watch` has changed it.
  */
 export class BigipPoller implements Reconciler {
   readonly name: string;
-  /** True while a change is withheld because of the pool members, so that each poll reads them too. */
+  /** True while a change is withheld because of the pool members, so that polls read them too. */
   isPoolPollNeeded = false;
   /** The monotonic time at which the last read of the BIG-IP's configuration began. */
   lastReadAt = Number.NEGATIVE_INFINITY;
-  #lastPollAt = Number.NEGATIVE_INFINITY;
-  #pollIntervalMs = RESYNC_INTERVAL_MS;
-  #didLastPollIncludePools = false;
+  /** The monotonic time from which the delay until the next poll is counted. */
+  lastPollAt = Number.NEGATIVE_INFINITY;
+  #pollIntervalMs: number;
+  #nextPoolPollAt = Number.NEGATIVE_INFINITY;
   /** The BIG-IP without its pools. It is null until the first read has finished. */
   #configuration: ReadResult<ObservedBigip> | null = null;
   /** The pool members as last read, or a sentence that explains why they are unknown. */
@@ -52,14 +50,13 @@ export class BigipPoller implements Reconciler {
     readonly provider: BigipProvider,
   ) {
     this.name = provider.name;
+    this.#pollIntervalMs = session.service.intervalMs;
     session.service.unsavedChanges.load(provider, session.watched.site);
   }
 
   round(): Promise<RoundResult> {
     return this.runExclusively(async () => {
-      const wantsPoolsForPage =
-        hasRecentPageVisitor(this.session.service) && !this.#didLastPollIncludePools;
-      if (this.getTimeUntilPollMs() <= 0 || wantsPoolsForPage) await this.poll();
+      if (this.getTimeUntilPollMs() <= 0) await this.poll();
       if (this.getTimeUntilSaveMs() <= 0) await this.saveConfig(false);
       return { conditions: this.#saveConditions, isDone: true };
     });
@@ -71,12 +68,12 @@ export class BigipPoller implements Reconciler {
 
   /** Polls again after two seconds, and then at doubling intervals until the usual interval is reached. */
   pollSoon(): void {
-    this.#lastPollAt = this.session.clock.monotonicMs();
+    this.lastPollAt = this.session.clock.monotonicMs();
     this.#pollIntervalMs = RETRY_INTERVAL_MS;
     this.session.updateObserved({});
   }
 
-  /** Runs an operation after all earlier operations on this BIG-IP have finished. Every read and write must be one. */
+  /** Runs an operation after all earlier operations on this BIG-IP have finished. Every write, and every read for a plan, must be one. */
   runExclusively<T>(operation: () => Promise<T>): Promise<T> {
     const result = this.#lastOperation.then(operation);
     this.#lastOperation = result.catch(() => undefined);
@@ -109,7 +106,7 @@ export class BigipPoller implements Reconciler {
   }
 
   private getTimeUntilPollMs(): number {
-    return this.#lastPollAt + this.#pollIntervalMs - this.session.clock.monotonicMs();
+    return this.lastPollAt + this.#pollIntervalMs - this.session.clock.monotonicMs();
   }
 
   /** A save takes seconds and a busy cluster changes constantly, so the configuration is saved at most once a minute. */
@@ -121,15 +118,25 @@ export class BigipPoller implements Reconciler {
   }
 
   private async poll(): Promise<void> {
-    this.#didLastPollIncludePools =
-      this.isPoolPollNeeded || hasRecentPageVisitor(this.session.service);
+    const { clock, service } = this.session;
     await this.readConfiguration();
-    if (this.#didLastPollIncludePools) await this.readPools();
+    if (this.isPoolPollNeeded) await this.pollPools();
     else this.#members = POOLS_NOT_REQUESTED;
 
-    this.#lastPollAt = this.session.clock.monotonicMs();
-    this.#pollIntervalMs = Math.min(this.#pollIntervalMs * 2, RESYNC_INTERVAL_MS);
+    this.lastPollAt = clock.monotonicMs();
+    this.#pollIntervalMs = Math.min(this.#pollIntervalMs * 2, service.intervalMs);
     this.publish();
+  }
+
+  /** Reads all pools for a withheld change. A short `--interval` does not apply, because writes wait for this read. */
+  private async pollPools(): Promise<void> {
+    const { clock } = this.session;
+    const startedAt = clock.monotonicMs();
+    if (startedAt < this.#nextPoolPollAt) return;
+
+    await this.readPools();
+    const durationMs = clock.monotonicMs() - startedAt;
+    this.#nextPoolPollAt = startedAt + getPoolReadPeriodMs(RESYNC_INTERVAL_MS, durationMs);
   }
 
   private async readConfiguration(): Promise<void> {
@@ -178,7 +185,6 @@ export class BigipPoller implements Reconciler {
     );
     session.updateObserved({
       bigips: new Map(session.observed.bigips).set(name, withPoolMembers(configuration, members)),
-      unread: typeof members === 'string' ? CHECKS_NEEDING_POOLS : [],
     });
   }
 
@@ -206,17 +212,18 @@ export function withoutPoolMembers(result: ReadResult<ObservedBigip>): ReadResul
   return withPoolMembers(result, POOLS_NOT_REQUESTED);
 }
 
-function withPoolMembers(
+/** @param members the pool members, or a sentence that explains why they are unknown */
+export function withPoolMembers(
   result: ReadResult<ObservedBigip>,
   members: readonly PoolMember[] | string,
 ): ReadResult<ObservedBigip> {
   if (result.state !== 'read') return result;
-  const { device } = result.value;
+  const { device, poolsUnknownBecause: _, ...value } = result.value;
   const pools =
     typeof members === 'string'
       ? { device: { ...device, members: [] }, poolsUnknownBecause: members }
       : { device: { ...device, members } };
-  return { ...result, value: { ...result.value, ...pools } };
+  return { ...result, value: { ...value, ...pools } };
 }
 
 /** Runs an operation while no other operation uses any of the BIG-IPs. They must be in the order of the site file, which rules out a deadlock. */

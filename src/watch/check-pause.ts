@@ -1,9 +1,11 @@
 /** Limits how much time `watch` spends on the checks of its status page, which take seconds with thousands of nodes. */
-import { hasRecentPageVisitor } from './service.ts';
 import type { WatchSession } from './session.ts';
 
 /** The pause is this many times as long as the checks, so that they rarely delay the reconcilers. */
 const PAUSE_FACTOR = { withVisitor: 20, withoutVisitor: 100 };
+
+/** The status page counts as being viewed for this long after its last request. */
+const PAGE_VISIT_TIMEOUT_MS = 600_000;
 
 /** Only the checks can find that the site is in sync. While that message is outstanding, the pause is at most this long. */
 const MAX_PAUSE_UNTIL_IN_SYNC_MS = 5_000;
@@ -31,7 +33,8 @@ export async function pauseAfterChecks(
 function getPauseMs(session: WatchSession, checkDurationMs: number): number {
   const { service, clock } = session;
   const { writesInProgress, lastWriteAt } = session.writer;
-  const factor = PAUSE_FACTOR[hasRecentPageVisitor(service) ? 'withVisitor' : 'withoutVisitor'];
+  const hasVisitor = clock.monotonicMs() - service.lastPageVisitAt < PAGE_VISIT_TIMEOUT_MS;
+  const factor = PAUSE_FACTOR[hasVisitor ? 'withVisitor' : 'withoutVisitor'];
   const pauseMs = factor * checkDurationMs;
 
   const { hasLoggedInSync, all: conditions } = service.conditions;

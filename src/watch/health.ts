@@ -1,5 +1,6 @@
 /** The HTTP server of `watch --listen`. */
 import http from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { CliError, EXIT } from '../model/errors.ts';
 import { escapeUnprintable, escapeUnprintableLines } from '../util/printable.ts';
 import type { WatchMetrics } from './metrics.ts';
@@ -17,6 +18,7 @@ type HttpResponse = readonly [status: number, body: string, contentType?: string
  *
  * @param address `HOST:PORT`, or `:PORT` to listen on every address of this host
  * @param renderPage returns the HTML of the status page; `autoReload` is false for `/?paused`
+ * @returns the address and port on which the server listens, such as `[::]:9756`
  * @throws CliError with exit status 64 if the address is invalid, or 1 if it cannot be bound
  */
 export async function serveHealth(
@@ -25,7 +27,7 @@ export async function serveHealth(
   getReadiness: () => Readiness,
   renderPage: (autoReload: boolean) => string,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<string> {
   const { host, port } = parseListenAddress(address);
 
   const route = async (url: string): Promise<HttpResponse> => {
@@ -60,6 +62,11 @@ export async function serveHealth(
     server.close();
     server.closeAllConnections();
   });
+  return formatBoundAddress(server.address() as AddressInfo);
+}
+
+function formatBoundAddress({ address, port }: AddressInfo): string {
+  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 }
 
 function describeListenError(address: string, cause: NodeJS.ErrnoException): CliError {

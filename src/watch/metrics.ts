@@ -1,6 +1,6 @@
 /** The Prometheus metrics that `watch --listen` exposes. */
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import type { Change } from '../model/change.ts';
+import { type Change, isDeviceChange } from '../model/change.ts';
 
 export type WatchMetrics = ReturnType<typeof createWatchMetrics>;
 
@@ -31,7 +31,28 @@ export function createWatchMetrics() {
     bigipWrites: new Counter(
       metricOptions(
         'fdb_writes_total',
-        'Number of writes to routes, FDB records and ARP entries on a BIG-IP.',
+        'Number of writes to a BIG-IP: routes, FDB records, ARP entries and saves of its configuration.',
+        'bigip',
+      ),
+    ),
+    routeWrites: new Counter(
+      metricOptions(
+        'routes_written_total',
+        'Number of routes that were created, updated or deleted on a BIG-IP.',
+        'bigip',
+      ),
+    ),
+    withheldChanges: new Gauge(
+      metricOptions(
+        'withheld_changes',
+        'Number of changes to a BIG-IP that are withheld because they could disrupt traffic.',
+        'bigip',
+      ),
+    ),
+    isPruningBlocked: new Gauge(
+      metricOptions(
+        'pruning_blocked',
+        'Whether stale routes are due for pruning but cannot be deleted (1) or not (0).',
         'bigip',
       ),
     ),
@@ -59,7 +80,7 @@ export function createWatchMetrics() {
     unreachableNodes: new Gauge(
       metricOptions(
         'nodes_not_reached',
-        'Number of nodes whose pods the BIG-IP cannot reach.',
+        'Number of nodes to whose pods the BIG-IP has no correct route or tunnel entry. It does not show whether packets arrive.',
         'bigip',
       ),
     ),
@@ -70,6 +91,64 @@ export function createWatchMetrics() {
         'bigip',
       ),
     ),
+    lastPoolRead: new Gauge(
+      metricOptions(
+        'pools_last_read_timestamp_seconds',
+        "Unix time of the last successful read of the BIG-IP's pools, or 0 if there was none.",
+        'bigip',
+      ),
+    ),
+    /** These gauges describe the latest read of the pools, and have no series for a BIG-IP without a current result. */
+    pools: {
+      members: new Gauge(
+        metricOptions(
+          'pool_members',
+          "Number of a pool's members in this cluster, by the state of their health monitor.",
+          'bigip',
+          'pool',
+          'state',
+        ),
+      ),
+      staleMembers: new Gauge(
+        metricOptions(
+          'pool_stale_members',
+          "Number of a pool's member addresses that belong to no pod of a Service.",
+          'bigip',
+          'pool',
+        ),
+      ),
+      missingMembers: new Gauge(
+        metricOptions(
+          'pool_missing_members',
+          "Number of ready pods of a pool's Service that are not members.",
+          'bigip',
+          'pool',
+        ),
+      ),
+      isPoolDown: new Gauge(
+        metricOptions(
+          'pool_down',
+          'Whether two consecutive reads found all members of a pool down (1) or not (0). It is 0 if the pods are not ready.',
+          'bigip',
+          'pool',
+        ),
+      ),
+      downNodes: new Gauge(
+        metricOptions(
+          'nodes_down',
+          'Number of nodes on which two consecutive reads found all monitored pool members down.',
+          'bigip',
+        ),
+      ),
+      downNodeMembers: new Gauge(
+        metricOptions(
+          'node_down_members',
+          'Number of pool members that are down on a node that has none up. Pods that are not ready do not count.',
+          'bigip',
+          'node',
+        ),
+      ),
+    },
     annotationFailures: new Counter(
       metricOptions('annotate_failures_total', 'Number of failed writes of Node annotations.'),
     ),
@@ -104,11 +183,10 @@ export function createWatchMetrics() {
 }
 
 /** Increments the metric that corresponds to a change that `watch` has written. */
-export function countAppliedChange(
-  metrics: WatchMetrics,
-  { kind, about: bigipName }: Change,
-): void {
-  if (kind === 'node') metrics.annotatedNodes.inc();
-  else if (kind === 'lease') metrics.restoredLeases.inc({ bigip: bigipName ?? '' });
-  else metrics.bigipWrites.inc({ bigip: bigipName ?? '' });
+export function countAppliedChange(metrics: WatchMetrics, change: Change): void {
+  const labels = { bigip: change.about ?? '' };
+  if (change.kind === 'node') metrics.annotatedNodes.inc();
+  else if (change.kind === 'lease') metrics.restoredLeases.inc(labels);
+  else metrics.bigipWrites.inc(labels);
+  if (isDeviceChange(change, 'route')) metrics.routeWrites.inc(labels);
 }

@@ -33,7 +33,11 @@ export function createWatchPage(formatCommand: (args: string) => string, clock: 
       );
       diagnosis = { ...fullDiagnosis, checks };
       startTimes = updateProblemStartTimes(startTimes, checks, clock.now());
-      return isWatchedSiteInSync({ diagnosis, since: startTimes, conditions });
+
+      // Pool members differ from their Service's pods during every rollout, which is no drift from the site file.
+      const syncChecks = checks.filter(({ id }) => id !== 'bigip-pool-members');
+      const syncDiagnosis = { ...diagnosis, checks: syncChecks };
+      return isWatchedSiteInSync({ diagnosis: syncDiagnosis, since: startTimes, conditions });
     },
     render: (conditions, restored, autoReload) =>
       renderWatchPage({

@@ -27,6 +27,7 @@ import {
 import { findWriteError, listTaskConditions } from './writer.ts';
 
 const nameStaleRoutes = (bigipName: string) => `the stale routes of ${bigipName}`;
+const namePostponedPruning = (bigipName: string) => `the postponed pruning of ${bigipName}`;
 
 /**
  * Deletes the routes and tunnel entries of subnets that have had no node for the duration of `--prune-after`. The watched state
@@ -56,7 +57,14 @@ export class PruneReconciler implements Reconciler {
       this.#conditions = await this.prune(findDueSubnets(this.#timers, startedAt), startedAt);
       this.postponeTimers(findDueSubnets(this.#timers, startedAt));
     }
-    return { conditions: this.#postponedSubnets.length > 0 ? this.#conditions : [], isDone: true };
+
+    const conditions = this.#postponedSubnets.length > 0 ? this.#conditions : [];
+    for (const { name } of this.units) {
+      const keys = [namePostponedPruning(name), nameStaleRoutes(name)];
+      const isBlocked = conditions.some(({ about }) => keys.includes(about));
+      this.session.metrics.isPruningBlocked.set({ bigip: name }, isBlocked ? 1 : 0);
+    }
+    return { conditions, isDone: true };
   }
 
   getMaxDelayMs(): number {
@@ -179,7 +187,7 @@ function describePostponedPruning(
   fix: Advice | undefined,
 ): Condition {
   return {
-    about: `the postponed pruning of ${bigip}`,
+    about: namePostponedPruning(bigip),
     message: `Postponed pruning stale routes on ${bigip}`,
     reason,
     fix,

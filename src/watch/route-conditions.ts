@@ -14,7 +14,7 @@ import type { Withholding } from '../plan/gate/gate.ts';
 import { needsNewTunnel } from '../plan/gate/unattended-changes.ts';
 import { type Site, vxlanBigips } from '../site/site.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
-import { truncatedList } from '../util/wording.ts';
+import { pluralize, truncatedList } from '../util/wording.ts';
 import type { Condition } from './log.ts';
 import type { ReconcileTask } from './writer.ts';
 
@@ -194,6 +194,23 @@ export function adviseOnMostlyStaleRoutes(
 
 function citeConfirmedApply({ name }: Site) {
   return citeCommand('apply', formatShellOption('confirm', name));
+}
+
+/** Reports the nodes to which CIS has written no correct route. A restart of `watch` cannot help, so it stays ready. */
+export function describeMissingCisRoutes(bigipName: string, { reach = [] }: Plan): Condition[] {
+  const count = reach.find(({ bigip }) => bigip === bigipName);
+  if (count === undefined || count.now === count.nodes) return [];
+  return [
+    {
+      about: CONDITION_KEYS.cisRoutes(bigipName),
+      message: `${bigipName} has no correct route to the pods on ${pluralize(count.nodes - count.now, 'node')}`,
+      reason: 'CIS maintains these routes.',
+      fix: advise`If CIS does not add the routes soon, run ${citeCommand('doctor')} to find the cause.`,
+      level: 'warn',
+      isHarmless: true,
+      logFields: { source: bigipName },
+    },
+  ];
 }
 
 /** Reports objects that another client repeatedly reverts. Each write succeeds, so no error reveals the conflict. */

@@ -1,15 +1,16 @@
 /** Plans the routes, FDB records and ARP entries of an HA group for `watch`, and interprets the gate's decision. Nothing here does I/O. */
-import { toPlainSubnet } from '../model/bigip/addresses.ts';
+import { isAddressInSubnet, toPlainSubnet } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
-import type { PoolMember } from '../model/bigip/objects.ts';
+import { isCisRoute, type PoolMember } from '../model/bigip/objects.ts';
 import { filterDeviceChanges, isDeviceChange, type Plan } from '../model/change.ts';
 import type { RiskId } from '../model/risk.ts';
-import type { ObservedState } from '../model/state.ts';
+import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { planApply } from '../plan/apply.ts';
+import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findNetworksWithMembers } from '../plan/bigip/routes/route-steps.ts';
 import type { WriteDecision } from '../plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../plan/options.ts';
-import type { Site } from '../site/site.ts';
+import { routedBigips, type Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 
 /** The risks that depend on the pool members, so that a new read of the pools may resolve them. */
@@ -27,6 +28,23 @@ export function planBigips(names: readonly string[], site: Site, observed: Obser
   const plan = planApply(site, observed, (name) => names.includes(name), options);
   const changes = plan.changes.filter((change) => !isDeviceChange(change, 'saved-config'));
   return { ...plan, changes };
+}
+
+/** Returns whether CIS has static routes into the cluster on an HA group, and the site has not begun to take them over. */
+export function areRoutesMaintainedByCis(
+  units: readonly { readonly name: string }[],
+  site: Site,
+  observed: ObservedState,
+): boolean {
+  const devices = routedBigips(site)
+    .filter((bigip) => units.some(({ name }) => name === bigip.name))
+    .flatMap(({ name }) => getObservedDevice(observed, name) ?? []);
+  const isInCluster = (network: string) =>
+    site.network.pods.some((cidr) => isAddressInSubnet(network, cidr));
+  const hasCisRoute = devices.some(({ routes }) =>
+    routes.some((route) => isCisRoute(route) && isInCluster(route.network)),
+  );
+  return hasCisRoute && devices.every((device) => listOwnedRoutes(device, site).length === 0);
 }
 
 /** Lists the subnets whose changes cannot be decided before the pools are read. */

@@ -9,7 +9,12 @@ import type { ClusterSupportMonitor } from './cluster-support.ts';
 import { MemberPoller } from './member-poller.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import { describeWithholding } from './route-conditions.ts';
-import { listSubnetsAwaitingPools, onlyAddsRoutes, planBigips } from './route-decision.ts';
+import {
+  areRoutesMaintainedByCis,
+  listSubnetsAwaitingPools,
+  onlyAddsRoutes,
+  planBigips,
+} from './route-decision.ts';
 import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
 import type { Reconciler, RoundResult, WatchSession } from './session.ts';
 import { listPodSubnets } from './subnet-facts.ts';
@@ -74,6 +79,12 @@ export class RouteReconciler implements Reconciler {
 
   private async reconcile(units: readonly RoutedUnit[]): Promise<RoundResult> {
     const { session } = this;
+    if (
+      session.service.dryRun &&
+      areRoutesMaintainedByCis(units, session.watched.site, session.observed)
+    )
+      return this.monitorCisRoutes(units);
+
     if (this.#memberPoller.remainingMs <= 0) await this.#memberPoller.poll(units);
     const mayHaveNewSubnets = this.takeNewSubnets();
 
@@ -83,14 +94,31 @@ export class RouteReconciler implements Reconciler {
     if (didWrite || mayHaveNewSubnets) await rereadConfigurations(units);
 
     this.#memberPoller.schedule(units, decision);
-    const { plan, observed, withheld, changes } = decision;
+    const { plan, withheld, changes } = decision;
     return {
       conditions: [
-        ...units.flatMap((unit) => unit.report(plan, observed)),
+        ...units.flatMap((unit) => unit.report(decision, decision.observed)),
         ...withheld.map((item) => describeWithholding(item, plan, session.watched.site)),
       ],
       // Only a new round notices that the pause file is gone.
       isDone: changes.length === 0 || !session.writer.areWritesDisabled,
+    };
+  }
+
+  /** A dry run only reports on the routes of CIS. Its plan would take over every one of them, which a monitor is not meant to do. */
+  private monitorCisRoutes(units: readonly RoutedUnit[]): RoundResult {
+    this.#backoff.reset();
+    this.#memberPoller.stop();
+    for (const { poller } of units) poller.isPoolPollNeeded = false;
+
+    const observed = this.session.getStateForPlanning();
+    const plan = this.plan(
+      units.map(({ name }) => name),
+      observed,
+    );
+    return {
+      conditions: units.flatMap((unit) => unit.reportCisRoutes(plan, observed)),
+      isDone: true,
     };
   }
 

@@ -2,11 +2,13 @@ import type { Plan } from '../model/change.ts';
 import type { ObservedState, WriteResult } from '../model/state.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { groupHaUnits } from '../plan/bigip/ha-pair.ts';
+import type { WriteDecision } from '../plan/gate/gate.ts';
 import type { BigipPoller } from './bigip-poller.ts';
 import type { Condition } from './log.ts';
 import { RestoreHistory } from './restore-history.ts';
 import {
   describeContestedObjects,
+  describeMissingCisRoutes,
   describePlanErrors,
   describeStaleRoutes,
   describeTunnelBypass,
@@ -30,6 +32,7 @@ export class RoutedUnit {
   #waitingForCisMessage: string | null = null;
   /** The destinations of the stale routes that were already logged. */
   #loggedStaleNetworks: ReadonlySet<string> = new Set();
+  #hasLoggedCisRoutes = false;
 
   constructor(
     readonly session: WatchSession,
@@ -38,6 +41,7 @@ export class RoutedUnit {
     this.name = poller.name;
     this.facts = new SubnetFacts(this.name, session.watched.site, session.nodeHistory);
     this.#restores = new RestoreHistory(session.clock);
+    session.metrics.routeWrites.inc({ bigip: this.name }, 0);
     // A round waits for its BIG-IP, so on a slow one it would take a node that has just joined for an old one.
     session.onObservedChange(() => this.facts.update(session.observed));
   }
@@ -58,9 +62,8 @@ export class RoutedUnit {
   }
 
   /** Updates the BIG-IP's metrics and its polling from the latest plan, and lists its current problems. */
-  report(plan: Plan, observed: ObservedState): Condition[] {
+  report({ plan, withheld }: WriteDecision, observed: ObservedState): Condition[] {
     const { name } = this;
-    this.updateMetrics(plan, observed);
     this.pollWhileWaitingForCis(plan);
 
     const planErrors = describePlanErrors(name, plan);
@@ -71,6 +74,14 @@ export class RoutedUnit {
     const writeError = findWriteError(this.#writeResults);
     const contestedObjects = this.#restores.listContested();
     const tunnelBypass = describeTunnelBypass(name, plan, this.session.watched.site, observed);
+
+    const withheldChanges = new Set(withheld.flatMap(({ changes }) => changes));
+    const withheldCount = [...withheldChanges].filter(({ place }) => place === name).length;
+    this.updateMetrics(
+      plan,
+      observed,
+      withheldCount + (tunnelBypass?.withheld?.objects.length ?? 0),
+    );
     return [
       ...this.reportStaleRoutes(plan, observed),
       ...(tunnelBypass ? [tunnelBypass] : []),
@@ -79,9 +90,26 @@ export class RoutedUnit {
     ];
   }
 
-  private updateMetrics({ reach = [] }: Plan, observed: ObservedState): void {
+  /** Replaces `report` while a dry run monitors the routes of CIS. Only missing routes are a problem then, and CIS must add them. */
+  reportCisRoutes(plan: Plan, observed: ObservedState): Condition[] {
+    const { name, session } = this;
+    if (!this.#hasLoggedCisRoutes) {
+      const message = `Monitoring the routes that CIS maintains on ${name}`;
+      session.service.conditions.log('info', message, { source: name });
+    }
+    this.#hasLoggedCisRoutes = true;
+    this.updateMetrics(plan, observed, 0);
+    return describeMissingCisRoutes(name, plan);
+  }
+
+  private updateMetrics(
+    { reach = [] }: Plan,
+    observed: ObservedState,
+    withheldCount: number,
+  ): void {
     const { metrics, watched } = this.session;
     const labels = { bigip: this.name };
+    metrics.withheldChanges.set(labels, withheldCount);
     const count = reach.find(({ bigip }) => bigip === this.name);
     if (count) metrics.unreachableNodes.set(labels, count.nodes - count.now);
 

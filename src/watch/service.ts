@@ -10,9 +10,6 @@ import type { WatchMetrics } from './metrics.ts';
 import type { RestoreHistory } from './restore-history.ts';
 import type { UnsavedChanges } from './unsaved-changes.ts';
 
-/** The status page counts as being viewed for this long after its last request. */
-const PAGE_VISIT_TIMEOUT_MS = 600_000;
-
 /** A loaded site file, with the providers that `watch` uses to reconcile it. */
 export interface WatchedSite {
   readonly site: Site;
@@ -33,6 +30,8 @@ export interface WatchService {
   /** Names a file whose existence pauses all writes. */
   readonly pause: string | undefined;
   readonly backupDir: string | undefined;
+  /** Sets how often the BIG-IPs are polled. */
+  readonly intervalMs: number;
   /** Sets how long a subnet must have had no node before its routes are deleted. Undefined disables pruning. */
   readonly pruneAfterMs: number | undefined;
   /** Holds the last observed lease of each BIG-IP, by BIG-IP name. */
@@ -46,11 +45,4 @@ export interface WatchService {
   recentRestores: readonly RestoredObjects[];
   /** Holds the monotonic time of the last request for the status page. */
   lastPageVisitAt: number;
-  /** Runs when the status page is requested after a period without visitors. */
-  onFirstPageVisit: () => void;
-}
-
-/** Returns whether the status page was requested recently. BIG-IP pools are read only in that case, because there can be thousands. */
-export function hasRecentPageVisitor({ runtime, lastPageVisitAt }: WatchService): boolean {
-  return runtime.clock.monotonicMs() - lastPageVisitAt < PAGE_VISIT_TIMEOUT_MS;
 }

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { getActiveProvider, type ProviderSet } from '../engine/providers.ts';
 import { CliError } from '../model/errors.ts';
 import type { ObservedState, Provider, ReadResult } from '../model/state.ts';
@@ -48,7 +49,7 @@ export class WatchSession {
   readonly writer = new WatchWriter(this);
   readonly nodeHistory: NodeHistory;
   /** Aborting this controller wakes every loop that is waiting for a change of the observed state. */
-  #wakeUp = new AbortController();
+  #wakeUp = createWakeUpController();
   /** Holds the error of each source that is currently unreachable. */
   readonly #connectionErrors = new Map<string, CliError>();
   readonly #observedChangeListeners: (() => void)[] = [];
@@ -78,6 +79,9 @@ export class WatchSession {
     service.metrics.credentialsRejected.reset();
     service.metrics.unreachableNodes.reset();
     service.metrics.staleRoutes.reset();
+    service.metrics.withheldChanges.reset();
+    service.metrics.isPruningBlocked.reset();
+    service.metrics.lastPoolRead.reset();
     abortController.signal.addEventListener('abort', () => this.updateObserved({}));
   }
 
@@ -96,7 +100,7 @@ export class WatchSession {
     if (update.etcd) this.lastLeaseChangeAt = this.clock.monotonicMs();
     for (const listener of this.#observedChangeListeners) listener();
     this.#wakeUp.abort();
-    this.#wakeUp = new AbortController();
+    this.#wakeUp = createWakeUpController();
   }
 
   /** Calls a listener after every update of the observed state. Unlike a reconciler's rounds, it misses no intermediate state. */
@@ -224,6 +228,13 @@ export function combineRoundResults(results: readonly RoundResult[]): RoundResul
     conditions: results.flatMap(({ conditions }) => conditions),
     isDone: results.every(({ isDone }) => isDone),
   };
+}
+
+/** Each BIG-IP adds several waiting loops, so Node.js must not warn about the number of listeners. */
+function createWakeUpController(): AbortController {
+  const controller = new AbortController();
+  setMaxListeners(0, controller.signal);
+  return controller;
 }
 
 function formatConnectionReporter(source: string): string {

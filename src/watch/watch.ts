@@ -25,17 +25,18 @@ import { LeaseReconciler } from './lease-reconciler.ts';
 import { type Condition, ConditionTracker, type WatchLogger } from './log.ts';
 import { createWatchMetrics } from './metrics.ts';
 import { NodeReconciler } from './node-reconciler.ts';
+import { PoolMonitor } from './pools/pool-monitor.ts';
 import { PruneReconciler } from './prune-reconciler.ts';
 import { RestoreHistory } from './restore-history.ts';
 import { RouteReconciler } from './route-reconciler.ts';
 import { RoutedUnit } from './routed-unit.ts';
-import { hasRecentPageVisitor, type WatchedSite, type WatchService } from './service.ts';
+import type { WatchedSite, WatchService } from './service.ts';
 import { RETRY_INTERVAL_MS, type Reconciler, WatchSession } from './session.ts';
 import { UnsavedChanges } from './unsaved-changes.ts';
 import { checkPauseFile } from './writer.ts';
 
 export interface WatchOptions
-  extends Pick<WatchService, 'dryRun' | 'pause' | 'backupDir' | 'pruneAfterMs'> {
+  extends Pick<WatchService, 'dryRun' | 'pause' | 'backupDir' | 'intervalMs' | 'pruneAfterMs'> {
   /** Sets the `HOST:PORT` for the status page, the health endpoints and the metrics. */
   readonly listen: string | undefined;
   readonly page: WatchPage;
@@ -66,7 +67,7 @@ export interface WatchPage {
  */
 export async function watchSite(
   loadSite: () => Promise<WatchedSite>,
-  { listen, page, dryRun, pause, backupDir, pruneAfterMs }: WatchOptions,
+  { listen, page, dryRun, pause, backupDir, intervalMs, pruneAfterMs }: WatchOptions,
   log: WatchLogger,
   runtime: Runtime,
   signal: AbortSignal,
@@ -79,6 +80,7 @@ export async function watchSite(
     dryRun,
     pause,
     backupDir,
+    intervalMs,
     pruneAfterMs,
     lastLeases: new Map(),
     leaseRestores: new RestoreHistory(runtime.clock),
@@ -86,20 +88,19 @@ export async function watchSite(
     unsavedChanges: new UnsavedChanges(runtime, conditions),
     recentRestores: [],
     lastPageVisitAt: Number.NEGATIVE_INFINITY,
-    onFirstPageVisit: () => undefined,
   };
   if (dryRun) log('info', 'Dry run: changes are logged but not written');
 
   let hasStarted = false;
   if (listen !== undefined) {
-    await serveHealth(
+    const address = await serveHealth(
       listen,
       service.metrics,
       () => getReadiness(service, hasStarted),
       (autoReload) => handlePageVisit(service, page, autoReload),
       signal,
     );
-    log('info', `Serving the status page at http://${listen.replace(/^:/, '127.0.0.1:')}/`);
+    log('info', `Serving the status page at http://${address}/`);
   }
 
   let sessionController = new AbortController();
@@ -146,9 +147,7 @@ function getReadiness(service: WatchService, hasStarted: boolean) {
 
 /** Records a request for the status page, and returns its HTML. */
 function handlePageVisit(service: WatchService, page: WatchPage, autoReload: boolean): string {
-  const isFirstVisit = !hasRecentPageVisitor(service);
   service.lastPageVisitAt = service.runtime.clock.monotonicMs();
-  if (isFirstVisit) service.onFirstPageVisit();
   return page.render(listCurrentConditions(service), service.recentRestores, autoReload);
 }
 
@@ -167,7 +166,6 @@ async function runSession(
   const { only: isSelected, access } = watched;
   await withProviders(access, service.runtime, async (providers) => {
     const session = new WatchSession(watched, providers, service, abortController);
-    service.onFirstPageVisit = () => session.updateObserved({});
 
     const kubernetes = getKubernetesProvider(access);
     const nodeReconcilers = kubernetes ? [new NodeReconciler(session, kubernetes)] : [];
@@ -177,6 +175,7 @@ async function runSession(
         ? new ClusterSupportMonitor(session, kubernetes)
         : null;
     const pollers = createBigipPollers(session);
+    const poolMonitor = new PoolMonitor(session, pollers);
     const refreshBigip = async (bigipName: string) => {
       const poller = pollers.find(({ name }) => name === bigipName);
       // A BIG-IP that is unreachable or has not responded yet must not delay the restore of its lease.
@@ -200,10 +199,11 @@ async function runSession(
     await Promise.all([
       endSessionOnFileChange(session),
       followEtcd(session),
+      poolMonitor.run(),
       ...nodeReconcilers.map((reconciler) => reconciler.follow()),
       ...reconcilers.map((reconciler) => session.reconcile(reconciler)),
       session
-        .repeat(() => updateStatusPage(session, page))
+        .repeat(() => updateStatusPage(session, page, poolMonitor))
         .catch((error: unknown) => {
           service.conditions.update('page', [
             { about: 'page', message: 'The status page is no longer updated', reason: `${error}` },
@@ -221,20 +221,24 @@ async function runSession(
  *
  * @returns false if a write was in progress, so that the update must be repeated soon
  */
-async function updateStatusPage(session: WatchSession, page: WatchPage): Promise<boolean> {
+async function updateStatusPage(
+  session: WatchSession,
+  page: WatchPage,
+  poolMonitor: PoolMonitor,
+): Promise<boolean> {
   const { watched, service } = session;
   // The same event also wakes the reconcilers. Yield once, so that they can report their problems first.
   await nextEventLoopTurn();
   const startedAt = session.clock.monotonicMs();
   const isInSync = page.update(
     watched.site,
-    session.getStateForDisplay(),
+    poolMonitor.addPoolsForDisplay(session.getStateForDisplay()),
     listCurrentConditions(service),
   );
 
   // A write is often observed before it is logged, and the in-sync message must come after it.
   const isIdle = session.writer.writesInProgress === 0;
-  if (isIdle) service.conditions.reportSyncStatus(isInSync);
+  if (isIdle) service.conditions.reportSyncStatus(isInSync && !poolMonitor.mayHaveOutage);
 
   await pauseAfterChecks(session, session.clock.monotonicMs() - startedAt);
   return isIdle;

@@ -150,8 +150,9 @@ export class WatchWriter {
     const { service } = this.session;
     for (const { change } of succeeded) {
       const { place, action, object, before } = change;
-      const fields = { place, before: formatLogValue(before), backup: backupFile };
-      const message = isDeviceChange(change, 'saved-config')
+      const isSave = isDeviceChange(change, 'saved-config');
+      const fields = { place, before: formatLogValue(isSave ? null : before), backup: backupFile };
+      const message = isSave
         ? 'Saved the running configuration'
         : `${capitalizeSentence(action)}d ${object}`;
       service.conditions.log('info', message, fields);
@@ -171,9 +172,12 @@ export class WatchWriter {
     const { conditions, metrics } = this.session.service;
     const alreadyLogged = this.#loggedDryRunChanges.get(taskKey);
     const changesByKey = new Map(changes.map((change) => [identifyWrite(change), change]));
-    for (const [key, { place, action, object, before, after }] of changesByKey) {
+    for (const [key, change] of changesByKey) {
       if (alreadyLogged?.has(key)) continue;
-      const fields = { place, before: formatLogValue(before), after: formatLogValue(after) };
+      const { place, action, object, before, after } = change;
+      const fields = isDeviceChange(change, 'saved-config')
+        ? { place }
+        : { place, before: formatLogValue(before), after: formatLogValue(after) };
       conditions.log('info', `Would ${action} ${object}`, fields);
       metrics.dryRunChanges.inc({ place });
     }

@@ -1,5 +1,4 @@
 /** Reports what a BIG-IP's health monitors say about this cluster. `pool-health.ts` makes the decisions. */
-import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import { parseRouteDomain, toPlainAddress } from '../../model/bigip/addresses.ts';
@@ -18,6 +17,7 @@ import {
   type ClusterHealth,
   type JudgedMember,
   judgePoolHealth,
+  listDownNodes,
   type MemberState,
   type NodeHealth,
   type PoolHealth,
@@ -51,10 +51,7 @@ export function checkPoolMonitors(
     return;
   }
 
-  // With OVN-Kubernetes each namespace needs its own return path, so members that are down say nothing about their node.
-  const downNodes = CNI_DRIVERS[site.cni].needsReturnPath
-    ? []
-    : health.nodes.filter(({ state }) => state === 'down');
+  const downNodes = listDownNodes(health, site);
   reportDownNodes(bigipName, downNodes, health, context);
   reportDownPools(bigipName, downNodes, health, context);
   reportIdlePools(bigipName, health, context);

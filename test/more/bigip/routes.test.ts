@@ -219,7 +219,7 @@ describe('a BIG-IP with static routes', () => {
     });
   });
 
-  it('has its pools read by watch only after the status page is requested', async () => {
+  it('has its pools read by watch at startup, although the status page is never requested', async () => {
     const bigip = await device();
     const site = createSite([bigip]);
     await site.run(['apply', '--yes']);
@@ -234,9 +234,7 @@ describe('a BIG-IP with static routes', () => {
     await watching.clock.advanceUntil('the start', () =>
       watching.stderr().includes('In sync with the site file'),
     );
-    expect(poolsRead()).toBe(before);
-    await fetch(`http://127.0.0.1:${port}/`);
-    await watching.clock.advanceUntil('the pools', () => poolsRead() === before + 1);
+    expect(poolsRead()).toBe(before + 1);
     watching.sendSignal('SIGTERM');
     await watching.result;
   });

@@ -19,10 +19,10 @@ const { createRoutedSite, startWatch } = useWatchedSites();
 const IN_SYNC = 'In sync with the site file';
 const OTHER_NODES = [leaseNode(151, 23), leaseNode(152, 61)];
 
-async function startWatchInSync(nodes?: readonly NodeObject[]) {
+async function startWatchInSync(nodes?: readonly NodeObject[], ...flags: string[]) {
   const device = await startDevice();
   const { site, server } = await createRoutedSite([device], nodes);
-  const watch = await startWatch(site);
+  const watch = await startWatch(site, ...flags);
   await watch.untilLogged(IN_SYNC);
   const untilGateway = (subnet: number, gateway: string) =>
     watch.until(`the route via ${gateway}`, () => findGateway(device, subnet) === gateway);
@@ -46,7 +46,11 @@ const listPoolReads = (device: BigIpSimulator) =>
 
 describe('after Kubernetes is restored from a snapshot', () => {
   it('withholds a redirect while a member is up, and writes it within 10 s after the member goes down', async () => {
-    const { device, server, watch, untilGateway, untilWithheld } = await startWatchInSync();
+    // With a long interval, no periodic read of all pools occurs among the reads that are checked.
+    const { device, server, watch, untilGateway, untilWithheld } = await startWatchInSync(
+      undefined,
+      '--interval=1h',
+    );
     setMemberState(device, 23, 'up');
     setMemberState(device, 77, 'up');
 
@@ -62,12 +66,8 @@ describe('after Kubernetes is restored from a snapshot', () => {
       expect.stringContaining('Withholding routes'),
     ]);
 
-    // The poll once a minute reads all pools. It is triggered here, so that it cannot occur among the reads that are checked.
-    const countFullReads = () =>
-      listPoolReads(device).filter((path) => path.endsWith('/pool')).length;
-    const earlierFullReads = countFullReads();
-    watch.clock.advance(60_000);
-    await waitUntil('the poll', () => countFullReads() > earlierFullReads);
+    await watch.untilMetric('withheld_changes{bigip="bigip-1"} 1');
+
     const earlierReads = listPoolReads(device).length;
     const untilNextPoolRead = () => {
       const count = listPoolReads(device).length;
@@ -92,6 +92,8 @@ describe('after Kubernetes is restored from a snapshot', () => {
     await watch.until('the end of the warning', async () => {
       return (await (await watch.fetchReadiness()).text()) === 'ok\n';
     });
+    await watch.untilMetric('withheld_changes{bigip="bigip-1"} 0');
+    await watch.untilMetric('routes_written_total{bigip="bigip-1"} 2');
   });
 
   it('does not trust the Ready status of a Node from the snapshot', async () => {

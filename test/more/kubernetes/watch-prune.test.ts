@@ -158,9 +158,11 @@ it('stays ready and logs one warning while the backup folder is unwritable', asy
   expect((await watch.fetchReadiness()).status).toBe(200);
   expect(watch.listRecords('Cannot write a backup')).toMatchObject([{ level: 'warn' }]);
   expect(hasStaleRoute(device)).toBe(true);
+  await watch.untilMetric('pruning_blocked{bigip="bigip-1"} 1');
 
   rmSync(obstacle);
   await watch.until('the deletion', () => !hasStaleRoute(device));
+  await watch.untilMetric('pruning_blocked{bigip="bigip-1"} 0');
 });
 
 it('advises apply with --confirm if more than half of the routes are stale', async () => {

@@ -39,6 +39,7 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
     dryRun: false,
     pause: undefined,
     backupDir: WATCH_BACKUPS,
+    intervalMs: 60_000,
     pruneAfterMs: prunes ? PRUNE_AFTER_MS : undefined,
   };
 

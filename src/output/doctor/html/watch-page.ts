@@ -138,7 +138,8 @@ function isReportedByCheck({ about: key }: ActiveCondition, diagnosis: Diagnosis
   if (key === CONDITION_KEYS.entries) {
     return checks.some(({ rule }) => rule?.endsWith('-unreadable'));
   }
-  if (site.bigips.some(({ name }) => key === CONDITION_KEYS.oldRoutes(name))) {
+  const routeKeys = [CONDITION_KEYS.oldRoutes, CONDITION_KEYS.cisRoutes];
+  if (site.bigips.some(({ name }) => routeKeys.some((formatKey) => key === formatKey(name)))) {
     return checks.some(({ id }) => id === 'bigip-routes');
   }
   const result =

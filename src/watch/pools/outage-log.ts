@@ -1,0 +1,54 @@
+/** Logs the nodes and pools that have gone down or recovered between two reads of a BIG-IP's pools. */
+import { advise, citeCommand } from '../../model/advice.ts';
+import { groupBy } from '../../util/group-by.ts';
+import { truncatedList } from '../../util/wording.ts';
+import type { WatchLogger } from '../log.ts';
+import { identifyOutage, type Outage, type PoolStatus } from './pool-status.ts';
+
+/** A message names only a few nodes or pools. The field `nodes` or `pools` has all of them. */
+export function logOutageChanges(
+  log: WatchLogger,
+  bigipName: string,
+  previousOutages: readonly Outage[],
+  status: PoolStatus,
+): void {
+  const previousIds = new Set(previousOutages.map(identifyOutage));
+  const newOutages = status.outages.filter((outage) => !previousIds.has(identifyOutage(outage)));
+  for (const [kind, outages] of groupBy(newOutages, ({ kind }) => kind)) {
+    const { members, fields } = describeMembers(outages);
+    const explanation =
+      kind === 'unready-pool'
+        ? { reason: 'Kubernetes reports that the pods are not ready.' }
+        : { fix: advise`Run ${citeCommand('doctor')} to find the cause.` };
+    const level = kind === 'unready-pool' ? 'warn' : 'error';
+    const allFields = { source: bigipName, ...fields, ...explanation };
+    log(level, `All monitored ${members} are down`, allFields);
+  }
+
+  // A pool whose pods become ready or unready while it stays down has not recovered.
+  const downNames = new Set(status.outages.map(({ name }) => name));
+  const upPools = status.pools.filter(({ state }) => state === 'up').map(({ pool }) => pool);
+  const upNames = new Set([...status.upNodes, ...upPools]);
+  const endedOutages = previousOutages.filter(({ name }) => !downNames.has(name));
+  for (const sameKind of groupBy(endedOutages, ({ kind }) => kind === 'node').values()) {
+    for (const [isUp, outages] of groupBy(sameKind, ({ name }) => upNames.has(name))) {
+      const { members, fields } = describeMembers(outages);
+      const message = isUp
+        ? `Recovered: ${members} are up again`
+        : `The ${members} no longer count as down`;
+      const reason = isUp
+        ? undefined
+        : 'No member is up. They were removed, are not ready, or have no monitor result.';
+      log('info', message, { source: bigipName, ...fields, reason });
+    }
+  }
+}
+
+/** @param outages either all of nodes, or all of pools */
+function describeMembers(outages: readonly Outage[]) {
+  const names = outages.map(({ name }) => name).toSorted();
+  const list = truncatedList(names);
+  return outages[0]?.kind === 'node'
+    ? { members: `pool members on ${list}`, fields: { nodes: names.join() } }
+    : { members: `members of ${list}`, fields: { pools: names.join() } };
+}

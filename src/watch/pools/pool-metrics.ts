@@ -1,0 +1,65 @@
+import type { MemberState } from '../../doctor/pool-health.ts';
+import { groupBy } from '../../util/group-by.ts';
+import type { WatchMetrics } from '../metrics.ts';
+import type { PoolStatus } from './pool-status.ts';
+
+const MEMBER_STATES: readonly MemberState[] = [
+  'up',
+  'down',
+  'checking',
+  'forced-offline',
+  'unmonitored',
+];
+
+/** Replaces all series about pools and nodes, so that those of a deleted pool or an outdated read disappear. */
+export function publishPoolMetrics(
+  gauges: WatchMetrics['pools'],
+  statusByBigip: ReadonlyMap<string, PoolStatus>,
+): void {
+  for (const gauge of Object.values(gauges)) gauge.reset();
+  for (const [bigip, status] of statusByBigip) {
+    publishMemberCounts(gauges, bigip, status);
+    publishOutages(gauges, bigip, status);
+  }
+}
+
+function publishMemberCounts(
+  gauges: WatchMetrics['pools'],
+  bigip: string,
+  { pools, differences }: PoolStatus,
+): void {
+  for (const { pool, members } of pools) {
+    const membersByState = groupBy(members, ({ state }) => state);
+    for (const state of MEMBER_STATES)
+      gauges.members.set({ bigip, pool, state }, membersByState.get(state)?.length ?? 0);
+
+    if (differences === null) continue;
+    gauges.staleMembers.set({ bigip, pool }, 0);
+    gauges.missingMembers.set({ bigip, pool }, 0);
+  }
+
+  // A dual-stack pool can have one difference for each address family.
+  for (const { pool, stale, missing } of differences ?? []) {
+    gauges.staleMembers.inc({ bigip, pool }, stale.length);
+    gauges.missingMembers.inc({ bigip, pool }, missing.length);
+  }
+}
+
+/** These gauges raise critical alerts, so they count only the outages that a second read has confirmed. */
+function publishOutages(
+  gauges: WatchMetrics['pools'],
+  bigip: string,
+  { pools, outages }: PoolStatus,
+): void {
+  gauges.downNodes.set({ bigip }, 0);
+  for (const { pool } of pools) gauges.isPoolDown.set({ bigip, pool }, 0);
+
+  for (const { kind, name, confirmedCount } of outages) {
+    if (confirmedCount === 0) continue;
+    if (kind === 'pool') gauges.isPoolDown.set({ bigip, pool: name }, 1);
+    if (kind === 'node') {
+      gauges.downNodes.inc({ bigip });
+      gauges.downNodeMembers.set({ bigip, node: name }, confirmedCount);
+    }
+  }
+}

@@ -1,0 +1,136 @@
+import type { PoolMember } from '../../model/bigip/objects.ts';
+import type { CliError } from '../../model/errors.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { type BigipPoller, withPoolMembers } from '../bigip-poller.ts';
+import { attemptRead, type WatchSession } from '../session.ts';
+import { logOutageChanges } from './outage-log.ts';
+import { hasClusterPools, type Outage, type PoolStatus, summarizePools } from './pool-status.ts';
+import { getPoolReadPeriodMs } from './read-period.ts';
+import type { SliceReader } from './slice-reader.ts';
+
+/** A result outlasts two failed reads, so that a brief failure does not resolve an alert. */
+const PERIODS_UNTIL_OUTDATED = 3;
+
+/** The result of one successful read of a BIG-IP's pools. */
+interface PoolReading {
+  readonly members: readonly PoolMember[];
+  /** Undefined if no pool has a member in this cluster. */
+  readonly serviceSlices: ObservedState['serviceSlices'];
+  readonly status: PoolStatus;
+  /** The monotonic time at which the result no longer counts as current. */
+  readonly expiresAt: number;
+}
+
+/** Reads all pools of one BIG-IP periodically, and logs outages. It takes no lock on the BIG-IP, so it cannot delay a write. */
+export class PoolReader {
+  readonly name: string;
+  /** Null before the first successful read, and after the latest result has expired. */
+  reading: PoolReading | null = null;
+  /** The outages of the last successful read. They outlast its expiry, because only another read can show a recovery. */
+  #outages: readonly Outage[] = [];
+  #lastOutcome: 'none' | 'read' | 'failed' = 'none';
+  #lastStartedAt = Number.NEGATIVE_INFINITY;
+  #periodMs = 0;
+  #needsConfirmation = false;
+
+  constructor(
+    readonly session: WatchSession,
+    readonly poller: BigipPoller,
+    readonly sliceReader: SliceReader,
+  ) {
+    this.name = poller.name;
+    session.metrics.lastPoolRead.set({ bigip: this.name }, 0);
+  }
+
+  /** True until the first read has ended, and while a node or pool is known to be down. */
+  get mayHaveOutage(): boolean {
+    return this.#lastOutcome === 'none' || this.#outages.length > 0;
+  }
+
+  /** Reads the pools whenever that is due, until the session ends. */
+  run(): Promise<void> {
+    const round = async () => {
+      if (this.getTimeUntilReadMs() <= 0) await this.read();
+      return true;
+    };
+    return this.session.repeat(round, () => this.getTimeUntilReadMs());
+  }
+
+  private getTimeUntilReadMs(): number {
+    const { session, poller } = this;
+    const { etcd, nodes } = session.observed;
+    // Members cannot be assigned to nodes before those are known.
+    const isAwaitingNodes =
+      (etcd.state === 'pending' && session.isConnected('etcd')) ||
+      (nodes.state === 'pending' && session.isConnected('kubernetes'));
+    // A read follows a successful poll. On an unreachable BIG-IP it would time out, and stretch the period far beyond the outage.
+    const isReachable =
+      getObservedDevice(session.observed, this.name) !== null &&
+      (this.#needsConfirmation || poller.lastPollAt > this.#lastStartedAt);
+    if (isAwaitingNodes || !isReachable) return Number.POSITIVE_INFINITY;
+    return this.#lastStartedAt + this.#periodMs - session.clock.monotonicMs();
+  }
+
+  private async read(): Promise<void> {
+    const { session } = this;
+    const { clock, service, abortController } = session;
+    const { provider } = this.poller;
+    // The BIG-IP can become unreachable during the read, and the members cannot be judged without its configuration.
+    const { bigips } = session.observed;
+    const startedAt = clock.monotonicMs();
+    this.#lastStartedAt = startedAt;
+    this.#needsConfirmation = false;
+
+    const result = await attemptRead({ at: provider.at, read: () => provider.readPoolMembers() });
+    if (abortController.signal.aborted) return;
+    if (result.state === 'read') await this.evaluate(result.value, bigips);
+    else if (result.state === 'failed') this.recordFailure(result.why);
+
+    const intervalMs = this.#needsConfirmation ? service.intervalMs / 2 : service.intervalMs;
+    this.#periodMs = getPoolReadPeriodMs(intervalMs, clock.monotonicMs() - startedAt);
+    session.updateObserved({});
+  }
+
+  private async evaluate(
+    members: readonly PoolMember[],
+    bigips: ObservedState['bigips'],
+  ): Promise<void> {
+    const { session, name } = this;
+    const { clock, service, watched, abortController } = session;
+    const ownResults = [...bigips]
+      .filter(([bigipName]) => bigipName === name)
+      .map(([, result]) => [name, withPoolMembers(result, members)] as const);
+    const observed = { ...session.observed, bigips: new Map(ownResults) };
+    const needsSlices = hasClusterPools(name, watched.site, observed);
+    const serviceSlices = needsSlices ? await this.sliceReader.read() : undefined;
+    if (abortController.signal.aborted) return;
+
+    const withSlices = serviceSlices === undefined ? observed : { ...observed, serviceSlices };
+    const status = summarizePools(name, watched.site, withSlices, this.#outages);
+    const log = service.conditions.log.bind(service.conditions);
+    if (this.#lastOutcome === 'failed')
+      log('info', `Read the pools of ${name} again`, { source: name });
+    logOutageChanges(log, name, this.#outages, status);
+
+    const now = clock.monotonicMs();
+    const periodMs = getPoolReadPeriodMs(service.intervalMs, now - this.#lastStartedAt);
+    const expiresAt = now + PERIODS_UNTIL_OUTDATED * periodMs;
+    this.reading = { members, serviceSlices, status, expiresAt };
+    this.#outages = status.outages;
+    this.#lastOutcome = 'read';
+    this.#needsConfirmation = status.outages.some(
+      ({ kind, confirmedCount }) => kind !== 'unready-pool' && confirmedCount === 0,
+    );
+    session.metrics.lastPoolRead.set({ bigip: name }, clock.now().getTime() / 1000);
+  }
+
+  /** A failure is only logged. It affects neither readiness nor the BIG-IP's connection status. */
+  private recordFailure({ message: reason, fix }: CliError): void {
+    const { name } = this;
+    if (this.#lastOutcome !== 'failed') {
+      const fields = { source: name, reason, fix };
+      this.session.service.conditions.log('warn', `Failed to read the pools of ${name}`, fields);
+    }
+    this.#lastOutcome = 'failed';
+  }
+}

@@ -1,0 +1,113 @@
+/** Summarizes `doctor`'s judgement of one read of a BIG-IP's pools for the log and the metrics. Nothing here does I/O. */
+import { comparePoolsWithServices, type PoolDifference } from '../../doctor/pool-comparison.ts';
+import {
+  type JudgedMember,
+  judgePoolHealth,
+  listDownNodes,
+  type PoolHealth,
+} from '../../doctor/pool-health.ts';
+import type { Lease } from '../../flannel/lease.ts';
+import { filterPodLeases } from '../../leases/bigip-lease.ts';
+import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { resolveSite } from '../../leases/resolve-site.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import { createLeaseLookupByNode } from '../../plan/nodes/match-nodes.ts';
+import type { Site } from '../../site/site.ts';
+
+/** A node or pool whose monitored members are all down. */
+export interface Outage {
+  /** `unready-pool` is a pool that is down because Kubernetes reports that its pods are not ready. */
+  readonly kind: 'node' | 'pool' | 'unready-pool';
+  /** The name of the node, or the full path of the pool. */
+  readonly name: string;
+  /** Identifies the members that are down. */
+  readonly members: readonly string[];
+  /**
+   * The number of those members that the previous read found in the same outage. Pools and EndpointSlices are read at different
+   * times, and a readiness probe is slower than a monitor, so one read can blame the network for a pod that starts or stops.
+   */
+  readonly confirmedCount: number;
+}
+
+export interface PoolStatus {
+  /** The pools with members in this cluster. */
+  readonly pools: readonly PoolHealth[];
+  /** The names of the nodes on which a member is up. */
+  readonly upNodes: ReadonlySet<string>;
+  readonly outages: readonly Outage[];
+  /** Null if the EndpointSlices were not read. */
+  readonly differences: readonly PoolDifference[] | null;
+}
+
+/**
+ * @param observed includes the BIG-IP's pool members
+ * @param previousOutages the outages of the previous read
+ */
+export function summarizePools(
+  bigipName: string,
+  declaredSite: Site,
+  observed: ObservedState,
+  previousOutages: readonly Outage[],
+): PoolStatus {
+  const site = resolveSite(declaredSite, observed);
+  const leases = getObservedLeases(observed, site) ?? [];
+  const health = judgePoolHealth(bigipName, site, observed, leases);
+  const nodeNames = indexNodeNames(site, observed, leases);
+  const nameNode = (leaseName: string) => nodeNames.get(leaseName) ?? leaseName;
+
+  const previousMembers = new Map(
+    previousOutages.map((outage) => [identifyOutage(outage), new Set(outage.members)]),
+  );
+  const toOutage = (kind: Outage['kind'], name: string, evidence: readonly JudgedMember[]) => {
+    const members = evidence.filter(({ state }) => state === 'down').map(identifyMember);
+    const earlierMembers = previousMembers.get(identifyOutage({ kind, name }));
+    const confirmedCount = members.filter((member) => earlierMembers?.has(member)).length;
+    return { kind, name, members, confirmedCount };
+  };
+  const nodeOutages = listDownNodes(health, site).map(({ node, members }) =>
+    toOutage('node', nameNode(node), members),
+  );
+  const poolOutages = health.pools
+    .filter(({ state }) => state === 'down' || state === 'not-ready')
+    .map(({ pool, state, members }) =>
+      toOutage(state === 'down' ? 'pool' : 'unready-pool', pool, members),
+    );
+
+  const upNodes = health.nodes.filter(({ state }) => state === 'up');
+  return {
+    pools: health.pools,
+    upNodes: new Set(upNodes.map(({ node }) => nameNode(node))),
+    outages: [...nodeOutages, ...poolOutages],
+    differences:
+      comparePoolsWithServices(site, observed, leases).get(bigipName)?.differences ?? null,
+  };
+}
+
+/** Returns whether a pool has a member in this cluster. Otherwise, the EndpointSlices need not be read. */
+export function hasClusterPools(bigipName: string, site: Site, observed: ObservedState): boolean {
+  return summarizePools(bigipName, site, observed, []).pools.length > 0;
+}
+
+export function identifyOutage({ kind, name }: Pick<Outage, 'kind' | 'name'>): string {
+  return `${kind} ${name}`;
+}
+
+function identifyMember({ pool, address, port }: JudgedMember): string {
+  return `${pool} ${address} ${port}`;
+}
+
+/** Maps the names of leases in etcd, which are subnets, to the names of their Nodes. A lease in Kubernetes has its Node's name. */
+function indexNodeNames(
+  site: Site,
+  { nodes }: ObservedState,
+  leases: readonly Lease[],
+): ReadonlyMap<string, string> {
+  if (storesSubnetsInKubernetes(site)) return new Map();
+
+  const findLeases = createLeaseLookupByNode(filterPodLeases(leases, site), site.kubernetes.nodes);
+  return new Map(
+    getKnownNodes(nodes).flatMap((node) =>
+      findLeases(node).map((lease) => [lease.name, node.name] as const),
+    ),
+  );
+}
