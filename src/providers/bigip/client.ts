@@ -1,12 +1,18 @@
 import { type Agent, request } from 'undici';
-import { MAX_PAGES, readBoundedReply, TooManyPagesError } from '../../util/bounded-reply.ts';
+import { readBoundedReply } from '../../util/bounded-reply.ts';
 import type { Clock } from '../../util/clock.ts';
 import { createDeviceAgent, type DeviceAccess } from './connection.ts';
 import { DeviceError, explainDeviceConnectionError } from './errors.ts';
 import { LoginHistory } from './login-history.ts';
-import { getCollectionItems, getStringField } from './objects.ts';
+import { CollectionReader, PageTimeoutError } from './paging.ts';
 import { DefaultRouteDomainCache } from './partitions.ts';
-import { classifyReply, type RawReply, type RequestOutcome, type RestObject } from './reply.ts';
+import {
+  classifyReply,
+  type RawReply,
+  type RequestOutcome,
+  type RestObject,
+  type TemporaryFailure,
+} from './reply.ts';
 import { POOLS_URL, SAVE_CONFIG_URL } from './urls.ts';
 
 type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE';
@@ -14,6 +20,14 @@ type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE';
 interface Release {
   readonly version: string;
   readonly build: string;
+}
+
+interface RequestOptions {
+  readonly body?: RestObject | undefined;
+  /** Called if the BIG-IP does not know the path. If it returns false, the result is null. */
+  readonly shouldRetryUnknownPath?: () => Promise<boolean>;
+  /** If true, a timeout throws `PageTimeoutError`, so that the caller can ask for a smaller page. */
+  readonly canShrink?: boolean;
 }
 
 /**
@@ -28,9 +42,6 @@ export type DeviceReader = Pick<
 const LOGIN_URL = '/mgmt/shared/authn/login';
 const TOKENS_URL = '/mgmt/shared/authz/tokens';
 const VERSION_URL = '/mgmt/tm/sys/version';
-
-/** Collections are read in pages, because a reply with thousands of pools would time out. */
-const PAGE_SIZE = 500;
 
 const INITIAL_RETRY_DELAY_MS = 200;
 const MAX_RETRY_DELAY_MS = 2_000;
@@ -74,6 +85,7 @@ export class DeviceClient {
    */
   #latestLogin: Promise<void> | null = null;
   readonly #defaultRouteDomains = new DefaultRouteDomainCache(this);
+  readonly #collections: CollectionReader;
   #release: Release | null = null;
 
   /** @param loginHistory the login results of earlier clients, so that no rejected login is repeated */
@@ -83,6 +95,9 @@ export class DeviceClient {
   ) {
     this.host = new URL(access.url).host;
     this.#agent = createDeviceAgent(access);
+    this.#collections = new CollectionReader(access.url, (path, canShrink) =>
+      this.sendAuthenticated('GET', path, { canShrink }),
+    );
   }
 
   /**
@@ -126,19 +141,7 @@ export class DeviceClient {
 
   /** Reads all objects of a collection, page by page. */
   async list(path: string): Promise<RestObject[]> {
-    const itemsByPath = new Map<string, RestObject>();
-    for (let pageCount = 0; pageCount < MAX_PAGES; pageCount++) {
-      const offset = itemsByPath.size;
-      const query = `${path.includes('?') ? '&' : '?'}$top=${PAGE_SIZE}&$skip=${offset}`;
-      const page = getCollectionItems(await this.get(`${path}${query}`));
-      for (const item of page) {
-        itemsByPath.set(getStringField(item, 'fullPath') || getStringField(item, 'name'), item);
-      }
-
-      const isLastPage = page.length !== PAGE_SIZE || itemsByPath.size === offset;
-      if (isLastPage) return [...itemsByPath.values()];
-    }
-    throw explainDeviceConnectionError(this.access.url, new TooManyPagesError());
+    return this.#collections.readAll(path);
   }
 
   /**
@@ -152,7 +155,7 @@ export class DeviceClient {
     path: string,
     body?: RestObject,
   ): Promise<RestObject | null> {
-    return this.sendAuthenticated(method, path, body);
+    return this.sendAuthenticated(method, path, { body });
   }
 
   /** Returns the BIG-IP's software version and build. Each is empty if the BIG-IP does not report it. */
@@ -190,9 +193,10 @@ export class DeviceClient {
   private async requestToken(): Promise<void> {
     const { user, password } = this.access;
     const body = { username: user, password, loginProviderName: 'tmos' };
-    const reply = await this.sendWithRetries('POST', LOGIN_URL, body, () =>
-      this.maySupportTokens(),
-    );
+    const reply = await this.sendWithRetries('POST', LOGIN_URL, {
+      body,
+      shouldRetryUnknownPath: () => this.maySupportTokens(),
+    });
 
     const previousToken = this.#token;
     const { token, lifetimeMs } = parseLoginReply(reply);
@@ -257,32 +261,26 @@ export class DeviceClient {
   private async sendAuthenticated(
     method: Method,
     path: string,
-    body?: RestObject,
+    options: RequestOptions = {},
   ): Promise<RestObject | null> {
     const login = this.#latestLogin;
     await login;
     try {
-      return await this.sendWithRetries(method, path, body);
+      return await this.sendWithRetries(method, path, options);
     } catch (error) {
       if (!(error instanceof DeviceError && error.kind === 'refused-token')) throw error;
       // A concurrent request may already have started a new login.
       const needsNewLogin = this.#latestLogin === login || this.#latestLogin === null;
       await (needsNewLogin ? this.startLogin() : this.#latestLogin);
-      return this.sendWithRetries(method, path, body);
+      return this.sendWithRetries(method, path, options);
     }
   }
 
-  /**
-   * Repeats a request, with exponential backoff, until the BIG-IP is ready or the timeout expires.
-   *
-   * @param shouldRetryUnknownPath called if the BIG-IP does not know the path; if it returns false,
-   *   the result is null
-   */
+  /** Repeats a request, with exponential backoff, until the BIG-IP is ready or the timeout expires. */
   private async sendWithRetries(
     method: Method,
     path: string,
-    body?: RestObject,
-    shouldRetryUnknownPath?: () => Promise<boolean>,
+    { body, shouldRetryUnknownPath, canShrink }: RequestOptions,
   ): Promise<RestObject | null> {
     const timeoutMs = this.chooseTimeout(path);
     const startedAt = this.access.clock.monotonicMs();
@@ -294,7 +292,7 @@ export class DeviceClient {
       if (outcome.kind === 'ok') return outcome.body;
       if (outcome.kind === 'absent') return null;
       if (outcome.kind === 'failed') throw outcome.error;
-      if (outcome.mayBeApplied && isWrite(method, path)) throw lostWriteError(outcome.error);
+      requireRepeatable(outcome, isWrite(method, path), canShrink);
       if (shouldRetryUnknownPath && outcome.isUnknownPath && !(await shouldRetryUnknownPath())) {
         return null;
       }
@@ -394,6 +392,16 @@ async function backOff(
   if (clock.monotonicMs() + delayMs > deadline) throw error;
   await clock.sleep(delayMs);
   return Math.min(delayMs * 2, MAX_RETRY_DELAY_MS);
+}
+
+/** Throws if a request must not be sent again unchanged, although its failure is temporary. */
+function requireRepeatable(
+  { error, mayBeApplied }: TemporaryFailure,
+  isWriteRequest: boolean,
+  canShrink = false,
+): void {
+  if (mayBeApplied && isWriteRequest) throw lostWriteError(error);
+  if (canShrink && error.kind === 'timeout') throw new PageTimeoutError();
 }
 
 /** Returns whether a request may change the configuration. A repeated login only creates another token. */

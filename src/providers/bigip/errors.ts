@@ -20,6 +20,8 @@ export type DeviceErrorKind =
   | 'not-a-bigip'
   | 'conflict'
   | 'refused'
+  /** The pages of a collection did not fit together, so objects may be missing. */
+  | 'incomplete-list'
   /** A write got no reply, so it is unknown whether the BIG-IP applied it. */
   | 'lost';
 

@@ -18,7 +18,7 @@ export type RequestOutcome =
   | { readonly kind: 'failed'; readonly error: DeviceError };
 
 /** A failure after which the request can be retried. */
-interface TemporaryFailure {
+export interface TemporaryFailure {
   readonly kind: 'wait';
   readonly error: DeviceError;
   /** True if the BIG-IP may have applied the request despite the failure. */

@@ -38,10 +38,11 @@ async function listRequestedPaths(tenantCount: number): Promise<string[]> {
   return bigip.requests.map(({ path }) => path.replace(/tokens\/.*/, 'tokens'));
 }
 
-it('diff sends the same requests for 300 tenants as for 3', async () => {
+it('diff sends the same requests for 300 tenants as for 3, except for more pages of pools', async () => {
   const pathsForFew = await listRequestedPaths(3);
   const pathsForMany = await listRequestedPaths(300);
-  expect(pathsForMany.toSorted()).toEqual(pathsForFew.toSorted());
+  const extraPoolPages = Array.from({ length: 3 }, () => '/mgmt/tm/ltm/pool');
+  expect(pathsForMany.toSorted()).toEqual([...pathsForFew, ...extraPoolPages].toSorted());
 });
 
 describe('the default route domain of a partition', () => {

@@ -1,0 +1,127 @@
+/**
+ * iControl REST pages a collection by position, and has no snapshots. If another client deletes an
+ * object between two requests, the later objects move forward, and one of them would be skipped.
+ * Each page therefore starts with an object that has already been read. A page that starts with an
+ * unknown object may follow a gap, so it is discarded, and reading resumes at an earlier position.
+ */
+
+import { MAX_PAGES, TooManyPagesError } from '../../util/bounded-reply.ts';
+import { DeviceError, explainDeviceConnectionError } from './errors.ts';
+import { getCollectionItems, getStringField } from './objects.ts';
+import type { RestObject } from './reply.ts';
+import { POOLS_URL } from './urls.ts';
+
+const PAGE_SIZE = 500;
+
+/** Pools are read with their members, which is slow. F5's own tools ask for 10 to 30 pools at a time. */
+const INITIAL_POOL_PAGE_SIZE = 100;
+const MIN_POOL_PAGE_SIZE = 10;
+
+/** A read fails after this many consecutive pages that add no object or start over. */
+const MAX_PAGES_WITHOUT_PROGRESS = 10;
+
+/** Thrown instead of repeating a request that timed out, if the caller can ask for less. */
+export class PageTimeoutError extends Error {}
+
+/**
+ * Reads one page. Returns null if the collection does not exist.
+ *
+ * @throws PageTimeoutError after a timeout, if `canShrink` is true
+ */
+type PageRequest = (path: string, canShrink: boolean) => Promise<RestObject | null>;
+
+interface Page {
+  readonly objects: readonly RestObject[];
+  readonly isLast: boolean;
+}
+
+/** Reads the collections of one BIG-IP, and remembers how many pools it can return in time. */
+export class CollectionReader {
+  #poolPageSize = INITIAL_POOL_PAGE_SIZE;
+
+  constructor(
+    private readonly deviceUrl: string,
+    private readonly requestPage: PageRequest,
+  ) {}
+
+  /**
+   * Returns every object that exists throughout the read. An object that is created or deleted in
+   * the meantime may or may not be included.
+   *
+   * @throws DeviceError if the list might be incomplete
+   */
+  async readAll(path: string): Promise<RestObject[]> {
+    const objectsByPath = new Map<string, RestObject>();
+    let offset = 0;
+    let pagesWithoutProgress = 0;
+
+    for (let pageCount = 0; pageCount < MAX_PAGES; pageCount++) {
+      const { objects, isLast } = await this.readPage(path, offset, pagesWithoutProgress > 0);
+      const isContiguous = offset === 0 || startsWithKnownObject(objects, objectsByPath);
+      const knownCount = objectsByPath.size;
+      const isRestart = offset === 0 && knownCount > 0;
+
+      if (isContiguous) {
+        for (const object of objects) objectsByPath.set(identifyObject(object), object);
+        if (isLast) return [...objectsByPath.values()];
+        offset += objects.length - 1;
+      } else {
+        // The step doubles each time, because any number of objects may have been deleted.
+        const step = Math.ceil(this.getPageSize(path) / 4) * 2 ** pagesWithoutProgress;
+        offset = Math.max(offset - step, 0);
+      }
+
+      const hasProgressed = objectsByPath.size > knownCount && !isRestart;
+      pagesWithoutProgress = hasProgressed ? 0 : pagesWithoutProgress + 1;
+      if (pagesWithoutProgress === MAX_PAGES_WITHOUT_PROGRESS) throw this.incompleteListError(path);
+    }
+    throw explainDeviceConnectionError(this.deviceUrl, new TooManyPagesError());
+  }
+
+  /**
+   * Reads the page at an offset. After a timeout, a page of pools is requested again at half the size.
+   *
+   * @param isRetry asks for one object less, which reveals a collection that ignores paging and
+   *   happens to fill a page exactly
+   */
+  private async readPage(path: string, offset: number, isRetry: boolean): Promise<Page> {
+    for (;;) {
+      const pageSize = this.getPageSize(path);
+      const limit = isRetry ? pageSize - 1 : pageSize;
+      const query = `${path.includes('?') ? '&' : '?'}$top=${limit}&$skip=${offset}`;
+      const canShrink = path === POOLS_URL && pageSize > MIN_POOL_PAGE_SIZE;
+      try {
+        const objects = getCollectionItems(await this.requestPage(`${path}${query}`, canShrink));
+        return { objects, isLast: objects.length !== limit };
+      } catch (error) {
+        if (!(error instanceof PageTimeoutError)) throw error;
+        const halvedSize = Math.max(Math.floor(pageSize / 2), MIN_POOL_PAGE_SIZE);
+        // A concurrent read may already have reduced the size further.
+        this.#poolPageSize = Math.min(this.#poolPageSize, halvedSize);
+      }
+    }
+  }
+
+  private getPageSize(path: string): number {
+    return path === POOLS_URL ? this.#poolPageSize : PAGE_SIZE;
+  }
+
+  private incompleteListError(path: string): DeviceError {
+    const collection = path.replace(/\?.*$/, '');
+    const message = `Cannot read a complete list of ${collection} from the BIG-IP at ${new URL(this.deviceUrl).host}, because consecutive pages do not fit together.`;
+    return new DeviceError('incomplete-list', message, {
+      fix: 'Another client may be changing many objects. Run the command again when it has finished.',
+    });
+  }
+}
+
+function startsWithKnownObject(
+  [first]: readonly RestObject[],
+  objectsByPath: ReadonlyMap<string, RestObject>,
+): boolean {
+  return first !== undefined && objectsByPath.has(identifyObject(first));
+}
+
+function identifyObject(object: RestObject): string {
+  return getStringField(object, 'fullPath') || getStringField(object, 'name');
+}
