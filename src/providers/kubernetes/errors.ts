@@ -11,13 +11,18 @@ import { withFullStop } from '../../util/wording.ts';
 import { HttpStatusError } from './transport.ts';
 
 export class KubeApiError extends CliError {
+  /** How long the API server asks clients to wait before a retry. Null if it does not say. */
+  readonly retryAfterMs: number | null;
+
   constructor(
     message: string,
     /** The HTTP status, or null if the API server did not respond. */
     readonly status: number | null,
-    options: CliErrorOptions = {},
+    { retryAfterSeconds, ...options }: CliErrorOptions & { retryAfterSeconds?: unknown } = {},
   ) {
     super(message, options);
+    const seconds = Number(retryAfterSeconds);
+    this.retryAfterMs = seconds > 0 ? seconds * 1000 : null;
   }
 }
 
@@ -45,7 +50,8 @@ export function explainKubeRequestError(
   if (error instanceof HttpStatusError) {
     const { reason, fix } = explainHttpStatus(error, operation);
     const message = `Failed to ${operation}. The API server at ${host} ${reason}`;
-    return new KubeApiError(message, error.code, { fix, cause: error });
+    const retryAfterSeconds = error.headers['retry-after'];
+    return new KubeApiError(message, error.code, { fix, cause: error, retryAfterSeconds });
   }
 
   const detail = `${(error as NodeJS.ErrnoException).code ?? ''} ${(error as Error).message}`;

@@ -1,3 +1,6 @@
+import type { Clock } from '../../util/clock.ts';
+import type { KubeApiError } from './errors.ts';
+
 const INITIAL_DELAY_MS = 500;
 const MAX_DELAY_MS = 15_000;
 
@@ -7,6 +10,15 @@ const MIN_WATCH_DURATION_MS = 1_000;
 /** This many consecutive short watches without an event mean that changes no longer arrive. */
 const MAX_EMPTY_WATCHES = 3;
 
+/** The API server also sends this status while it rebuilds a cache, as after every update of a CRD. */
+const HTTP_TOO_MANY_REQUESTS = 429;
+
+/** Throttling that lasts this long is an outage, because changes no longer arrive. */
+const MAX_THROTTLING_MS = 60_000;
+
+/** A watch without events shows that throttling has ended only if it lasts this long. */
+const MIN_RECOVERY_MS = 10_000;
+
 /**
  * Paces the lists and watches of one collection. Only a watch that lasts resets the delay, because
  * a server may accept every request and still end each watch immediately.
@@ -15,8 +27,13 @@ export class WatchBackoff {
   #delayMs = INITIAL_DELAY_MS;
   #wasLastWatchShort = false;
   #emptyWatchCount = 0;
+  /** The monotonic time at which the current throttling began. Null if there is none. */
+  #throttledSince: number | null = null;
 
-  constructor(private readonly sleep: (delayMs: number) => Promise<void>) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly signal: AbortSignal,
+  ) {}
 
   get hasTooManyEmptyWatches(): boolean {
     return this.#emptyWatchCount >= MAX_EMPTY_WATCHES;
@@ -28,11 +45,36 @@ export class WatchBackoff {
     this.#wasLastWatchShort = isShort;
     this.#emptyWatchCount = isShort && !hasEvents ? this.#emptyWatchCount + 1 : 0;
     if (!isShort) this.#delayMs = INITIAL_DELAY_MS;
+    if (hasEvents || durationMs >= MIN_RECOVERY_MS) this.#throttledSince = null;
+  }
+
+  /**
+   * Waits as long as the API server asks, if it has throttled a request.
+   *
+   * @returns true if the request should be repeated silently, and false if the error is an outage
+   */
+  async waitIfThrottled({ status, retryAfterMs }: KubeApiError): Promise<boolean> {
+    if (status !== HTTP_TOO_MANY_REQUESTS) {
+      this.#throttledSince = null;
+      return false;
+    }
+
+    const now = this.clock.monotonicMs();
+    this.#throttledSince ??= now;
+    const remainingMs = this.#throttledSince + MAX_THROTTLING_MS - now;
+    if (remainingMs <= 0) return false;
+
+    // The API server has explained why the watch ended, so a proxy is not to blame.
+    this.#emptyWatchCount = 0;
+    this.#wasLastWatchShort = false;
+    if (retryAfterMs === null) await this.wait();
+    else await this.clock.sleep(Math.min(retryAfterMs, remainingMs), this.signal);
+    return true;
   }
 
   /** Waits for the current delay, and doubles the next one. */
   async wait(): Promise<void> {
-    await this.sleep(this.#delayMs);
+    await this.clock.sleep(this.#delayMs, this.signal);
     this.#delayMs = Math.min(this.#delayMs * 2, MAX_DELAY_MS);
   }
 

@@ -23,7 +23,11 @@ interface WatchEvent<T> {
 /** The object of an `ERROR` event is a Kubernetes `Status`. */
 interface WatchErrorEvent {
   readonly type: 'ERROR';
-  readonly object: { readonly code?: number; readonly message?: string };
+  readonly object: {
+    readonly code?: number;
+    readonly message?: string;
+    readonly details?: { readonly retryAfterSeconds?: number };
+  };
 }
 
 interface WatchTarget {
@@ -44,7 +48,7 @@ const HTTP_GONE = 410;
 
 /**
  * Lists a collection and then watches it, until the signal aborts. It lists again after a failed
- * request, or when the resource version has expired.
+ * request, or when the resource version has expired. Brief throttling is not reported as a failure.
  *
  * @param resolvePath returns the collection's API path, which may change over time
  */
@@ -54,12 +58,14 @@ export async function* watchObjects<T extends Versioned, Parsed>(
   parse: (object: T) => Parsed,
   signal: AbortSignal,
 ): AsyncGenerator<CollectionEvent<Parsed>, void> {
-  const backoff = new WatchBackoff((delayMs) => client.clock.sleep(delayMs, signal));
+  const backoff = new WatchBackoff(client.clock, signal);
+  let hasListed = false;
 
   while (!signal.aborted) {
     try {
       const path = await resolvePath();
       const { items: objects, resourceVersion } = await client.listCollection(path, parse);
+      hasListed = true;
       yield { kind: 'all', objects };
       const target = { client, path, signal, backoff };
       const events = watchUntilMoved(target, resourceVersion, parse, resolvePath);
@@ -67,6 +73,8 @@ export async function* watchObjects<T extends Versioned, Parsed>(
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof KubeApiError)) throw error;
+      // The first list is not repeated silently, because the caller has nothing to work with yet.
+      if (hasListed && (await backoff.waitIfThrottled(error))) continue;
       yield { kind: 'lost', error };
       await backoff.wait();
     }
@@ -83,6 +91,18 @@ async function* stopWhenExpired<T>(
   } catch (error) {
     if (!(error instanceof KubeApiError) || error.status !== HTTP_GONE) throw error;
     await backoff.wait();
+  }
+}
+
+/** Ends a throttled watch without an error. The next one resumes from the same version, because a list would add to the load. */
+async function* stopWhenThrottled<T>(
+  events: AsyncGenerator<T, void>,
+  backoff: WatchBackoff,
+): AsyncGenerator<T, void> {
+  try {
+    yield* events;
+  } catch (error) {
+    if (!(error instanceof KubeApiError && (await backoff.waitIfThrottled(error)))) throw error;
   }
 }
 
@@ -103,7 +123,8 @@ async function* watchUntilMoved<T extends Versioned, Parsed>(
   const { path, signal, backoff } = target;
   let resourceVersion = initialVersion;
   do {
-    for await (const { type, object } of watchOnce<T>(target, resourceVersion)) {
+    const events = stopWhenThrottled(watchOnce<T>(target, resourceVersion), backoff);
+    for await (const { type, object } of events) {
       resourceVersion = object.metadata?.resourceVersion ?? resourceVersion;
       if (type === 'BOOKMARK') continue;
       yield { kind: type === 'DELETED' ? 'gone' : 'changed', object: parse(object) };
@@ -162,11 +183,12 @@ async function* watchOnce<T>(
     for await (const line of readBoundedLines(readUntilDisconnected(body))) {
       const event = JSON.parse(line) as WatchEvent<T> | WatchErrorEvent;
       if (event.type === 'ERROR') {
-        const { code, message = 'no reason given' } = (event as WatchErrorEvent).object;
+        const { code, message = 'no reason given', details } = (event as WatchErrorEvent).object;
         const resource = toRbacResourceName(path);
         throw new KubeApiError(
           `The API server ended the watch of ${resource}: ${withFullStop(message)}`,
           code ?? null,
+          { retryAfterSeconds: details?.retryAfterSeconds },
         );
       }
       hasEvents = true;
