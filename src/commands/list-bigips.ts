@@ -1,4 +1,5 @@
 import { showBigipObjects } from '../engine/jobs/list-bigips.ts';
+import { openForReading, type ProviderAccess } from '../engine/providers.ts';
 import { CliError, EXIT, type ExitCode } from '../model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { resolveDeviceNames } from '../plan/bigip/desired.ts';
@@ -7,11 +8,12 @@ import type { BigIp, Site } from '../site/site.ts';
 import {
   type BigipFlags,
   createBigipProviderFactory,
+  hasBigipCredentials,
   requireBigipCredentials,
   requireKnownBigips,
   unmanagedBigipError,
 } from './connect/bigips.ts';
-import { loadSite, type SiteFlags } from './connect/site-file.ts';
+import { type LoadedSite, loadSite, type SiteFlags } from './connect/site-file.ts';
 
 /** Runs `list BIGIP..`, which shows the network objects on the named BIG-IPs. */
 export async function runListBigips(
@@ -38,6 +40,28 @@ export async function runListBigips(
 
   requireBigipCredentials(flags, runtime);
   return showBigipObjects(bigips, flags.output, runtime);
+}
+
+/**
+ * Opens the BIG-IPs whose route states `list` shows next to the pod subnets. The states are
+ * optional, so no BIG-IP is opened if that would need a prompt for credentials.
+ */
+export function openRoutedBigips(
+  flags: BigipFlags,
+  { site, folder }: LoadedSite,
+  runtime: Runtime,
+): ProviderAccess['bigips'] {
+  if (!hasBigipCredentials(flags, runtime)) return new Map();
+
+  const createProvider = createBigipProviderFactory(flags, folder, runtime);
+  const slots = site.bigips.flatMap((bigip) => {
+    const { name, mode, management } = bigip;
+    if (mode !== 'static-routes' || management === null) return [];
+    const names = resolveDeviceNames(bigip);
+    const provider = createProvider({ name, names, management, needsMac: false });
+    return [[name, openForReading(provider)] as const];
+  });
+  return new Map(slots);
 }
 
 /**

@@ -8,7 +8,7 @@ import { defineCommand } from './command.ts';
 import { openNodesAsLeaseSource, openNodesForAnnotations } from './connect/nodes.ts';
 import { resolveEtcdAccess } from './connect/providers.ts';
 import { loadSiteForListing } from './connect/site-file.ts';
-import { runListBigips } from './list-bigips.ts';
+import { openRoutedBigips, runListBigips } from './list-bigips.ts';
 import {
   BIGIP_OPTIONS,
   defineOutputOption,
@@ -83,7 +83,9 @@ export const listLeasesCommand = defineCommand({
       loaded && storesSubnetsInKubernetes(loaded.site)
         ? openNodesAsLeaseSource(flags, loaded, runtime)
         : new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime, readOptions));
-    const access = { ...NO_PROVIDERS, [leaseProvider.name]: openForReading(leaseProvider) };
+    const showsRoutes = loaded !== null && !flags.watch && flags.output !== 'map';
+    const bigips = showsRoutes ? openRoutedBigips(flags, loaded, runtime) : NO_PROVIDERS.bigips;
+    const access = { ...NO_PROVIDERS, bigips, [leaseProvider.name]: openForReading(leaseProvider) };
 
     const nodesRole = leaseProvider.name === 'etcd' ? 'look' : null;
     const { provider: nodesProvider } = openNodesForAnnotations(flags, loaded, nodesRole, runtime);

@@ -111,10 +111,12 @@ export interface Plan<C extends Change = Change> {
 export interface ReachabilityCount {
   readonly bigip: string;
   readonly nodes: number;
-  /** The number of nodes that are currently reachable. */
+  /** The number of nodes that are currently routed. */
   readonly now: number;
-  /** The number of reachable nodes after the plan is applied. */
+  /** The number of routed nodes after the plan is applied. */
   readonly afterwards: number;
+  /** The number of currently routed nodes with a pool member up in each of their subnets. Absent if there are none. */
+  readonly verified?: number;
   /** The BIG-IP's failover state, such as `active` or `standby`. Null if unknown. */
   readonly failoverState?: string | null;
   /** True if nodes stay unreachable only because CIS has not written its FDB records. */

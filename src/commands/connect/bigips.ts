@@ -152,13 +152,15 @@ export function warnAboutInsecureTls(name: string, url: string, { stderr }: Runt
   stderr.write(`${escapeUnprintable(text)}\n`);
 }
 
+/** Returns whether a BIG-IP user name and password are configured. */
+export function hasBigipCredentials({ bigipPasswordFile }: BigipFlags, { env }: Runtime): boolean {
+  const { BIGIP_USERNAME, BIGIP_PASSWORD } = env;
+  return Boolean(BIGIP_USERNAME && (bigipPasswordFile || BIGIP_PASSWORD));
+}
+
 /** Returns whether BIG-IP credentials are configured or can be prompted for. */
-export function canGetBigipCredentials(
-  { bigipPasswordFile }: BigipFlags,
-  runtime: Runtime,
-): boolean {
-  const { BIGIP_USERNAME, BIGIP_PASSWORD } = runtime.env;
-  return canPrompt(runtime) || Boolean(BIGIP_USERNAME && (bigipPasswordFile || BIGIP_PASSWORD));
+export function canGetBigipCredentials(flags: BigipFlags, runtime: Runtime): boolean {
+  return canPrompt(runtime) || hasBigipCredentials(flags, runtime);
 }
 
 /**

@@ -1,11 +1,13 @@
 import type { ListedLease } from '../../list/lease-list.ts';
+import type { RoutedLease } from '../../list/node-routes.ts';
 import { formatSecondsAsDuration, pluralize } from '../../util/wording.ts';
 import { formatFindingLines } from '../plan/plan-text.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { formatTable } from '../terminal/table.ts';
 import { wrapLine } from '../terminal/width.ts';
+import { formatNextHopCell, formatRouteStateCell } from './route-cells.ts';
 
-type Column = readonly [title: string, formatCell: (lease: ListedLease) => string];
+type Column = readonly [title: string, formatCell: (lease: RoutedLease) => string];
 
 const COLUMNS: readonly Column[] = [
   ['SUBNET', formatSubnets],
@@ -29,6 +31,12 @@ const TTL_COLUMN: Column = [
 ];
 const ETCD_KEY_COLUMN: Column = ['KEY', ({ key }) => key];
 
+/** These columns come last, because scripts rely on the positions of the others. */
+const ROUTE_COLUMNS: readonly Column[] = [
+  ['NEXT HOP', formatNextHopCell],
+  ['ROUTE', formatRouteStateCell],
+];
+
 const IDENTIFYING_COLUMNS = ['SUBNET', 'NAME'];
 
 /** A narrow terminal may omit these columns, which follow from other columns or rarely differ between leases. */
@@ -46,17 +54,19 @@ export function selectLeaseColumns(options: {
   readonly wide?: boolean;
   readonly ttl?: boolean;
   readonly isNarrow?: boolean;
+  readonly hasRoutes?: boolean;
 }) {
   const columns = COLUMNS.filter(
     ([title]) => !(options.isNarrow && OPTIONAL_COLUMNS.includes(title)),
   );
   if (options.wide || options.ttl) columns.push(TTL_COLUMN);
   if (options.wide) columns.push(ETCD_KEY_COLUMN);
+  if (options.hasRoutes) columns.push(...ROUTE_COLUMNS);
 
   const cellFormatters = columns.map(([, formatCell]) => formatCell);
   return {
     header: columns.map(([title]) => title),
-    row: (lease: ListedLease) => cellFormatters.map((formatCell) => formatCell(lease)),
+    row: (lease: RoutedLease) => cellFormatters.map((formatCell) => formatCell(lease)),
   };
 }
 
@@ -92,7 +102,7 @@ function formatBoolean(value: boolean | null, falseText: string): string {
  * @param options `emptyMessage` is printed if there are no leases
  */
 export function formatLeaseList(
-  leases: readonly ListedLease[],
+  leases: readonly RoutedLease[],
   options: { readonly wide: boolean; readonly ttl: boolean; readonly emptyMessage: string },
   style: Style,
 ): string {
@@ -103,7 +113,11 @@ export function formatLeaseList(
   const hasNoFlannelData = leases.every(
     ({ node, backendType, expires }) => node !== null && backendType === null && expires === null,
   );
-  const { header, row } = selectLeaseColumns({ ...options, isNarrow: hasNoFlannelData && !wide });
+  const { header, row } = selectLeaseColumns({
+    ...options,
+    isNarrow: hasNoFlannelData && !wide,
+    hasRoutes: leases.some(({ routes }) => routes !== undefined),
+  });
   // With `-o wide`, no column is omitted or truncated, however narrow the terminal is.
   const priorities = wide
     ? { keys: header }
@@ -131,11 +145,11 @@ function formatSummary(leases: readonly ListedLease[], isFlannel: boolean): stri
 }
 
 /** Builds the output of `list -o json` and `-o yaml`. */
-export function leaseListToJson(leases: readonly ListedLease[]): unknown {
+export function leaseListToJson(leases: readonly RoutedLease[]): unknown {
   return leases.map(listedLeaseToJson);
 }
 
-export function listedLeaseToJson(lease: ListedLease): unknown {
+export function listedLeaseToJson(lease: RoutedLease): unknown {
   return {
     ...lease,
     problems: lease.problems.map(({ rule, severity, message, object, fix }) => ({

@@ -1,9 +1,12 @@
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { listLeases } from '../../list/lease-list.ts';
+import { addRoutesToRows } from '../../list/node-routes.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
+import { escapeUnprintable } from '../../util/printable.ts';
 import { writeDocument } from '../formats/json-yaml.ts';
+import { describeReadError, mergeReadFailures } from '../plan/read-errors.ts';
 import { type Runtime, writeLine } from '../runtime.ts';
 import { detectStyle } from '../terminal/style.ts';
 import { explainMissingMap, formatAddressMaps } from './address-map.ts';
@@ -23,9 +26,13 @@ export async function printLeaseList(
   observed: ObservedState,
   site: Site | null,
   { output, withTtls, location, nodesForNames }: LeaseListOptions,
-  { stdout, env }: Runtime,
+  { stdout, stderr, env }: Runtime,
 ): Promise<void> {
-  const { keys: etcdKeys, leases } = listLeases(observed, site, nodesForNames);
+  const { keys: etcdKeys, leases: rows } = listLeases(observed, site, nodesForNames);
+  const leases = addRoutesToRows(rows, observed, site);
+  for (const warning of explainUnknownRoutes(observed))
+    writeLine(stderr, escapeUnprintable(warning));
+
   if (output === 'json' || output === 'yaml') {
     await writeDocument(stdout, output, leaseListToJson(leases));
     return;
@@ -49,6 +56,15 @@ export async function printLeaseList(
     emptyMessage,
   };
   writeLine(stdout, formatLeaseList(leases, tableOptions, style));
+}
+
+function explainUnknownRoutes({ bigips }: ObservedState): string[] {
+  const failures = [...bigips].flatMap(([providerName, result]) =>
+    result.state === 'failed' ? [{ providerName, location: result.at, error: result.why }] : [],
+  );
+  return mergeReadFailures(failures).map(
+    (readError) => `warning: The route states are unknown. ${describeReadError(readError)}`,
+  );
 }
 
 /** @param etcdKeys null if the pod subnets are stored in Kubernetes Nodes */

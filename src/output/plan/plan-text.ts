@@ -157,6 +157,7 @@ function formatReachability(
     nodes,
     now: before,
     afterwards: after,
+    verified,
     failoverState,
     awaitsCis,
     widerRoutes,
@@ -170,8 +171,10 @@ function formatReachability(
   const projection = after === before ? '' : ` now, ${after}/${nodes} after ${commandName}`;
   // Clients only notice a loss of reachability on the active device, so show the failover state.
   const state = after < before && failoverState ? ` (${failoverState})` : '';
+  // Monitors describe only the present, so they cannot verify nodes that the plan adds.
+  const evidence = verified === before && after <= before ? 'reachable' : 'routed';
   const summary = hasReturnPath
-    ? `${current} reachable${projection}.`
+    ? `${current} ${evidence}${projection}.`
     : `routes to ${current}${projection}. The return path is not configured (see the warning above).`;
   const cisNote = awaitsCis ? ' CIS has not created the FDB records for the nodes yet.' : '';
   const widerRouteNote = widerRoutes

@@ -11,6 +11,7 @@ import { type BigIp, hasAddressFamily, type Site } from '../../site/site.ts';
 import { findMisroutedNodes } from '../nodes/pods.ts';
 import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from '../options.ts';
 import { sequenceManualSteps } from './manual-steps.ts';
+import { summarizeMonitors } from './monitored-subnets.ts';
 import { findProvenPaths } from './proven-paths.ts';
 import {
   findLostReachability,
@@ -207,11 +208,21 @@ function assessPlan(
   const routingProtocols = reachabilityNow.find(
     (trace) => trace.routingProtocols,
   )?.routingProtocols;
+  const tracesNow = filterEnabledFamilies(input, reachabilityNow);
+  const monitorResults = summarizeMonitors(tracesNow, before, bigip);
+  const isVerified = (trace: Reachability) =>
+    isReached(trace) && monitorResults.get(trace) === 'up';
+  const verified = countNodesWhere(isVerified, tracesNow, misrouted);
   const reach = {
     bigip: bigip.name,
     nodes: nodes.filter((lease) => isNodeLease(lease) && hasPods(lease)).length,
-    now: countReachableNodes(filterEnabledFamilies(input, reachabilityNow), misrouted),
-    afterwards: countReachableNodes(filterEnabledFamilies(input, reachabilityAfter), misrouted),
+    now: countNodesWhere(isReached, tracesNow, misrouted),
+    afterwards: countNodesWhere(
+      isReached,
+      filterEnabledFamilies(input, reachabilityAfter),
+      misrouted,
+    ),
+    ...(verified > 0 ? { verified } : {}),
     failoverState: before.failoverState,
     ...(isAwaitingCis(bigip, after, reachabilityAfter) ? { awaitsCis: true } : {}),
     ...(widerRoutes.length > 0 ? { widerRoutes } : {}),
@@ -247,15 +258,19 @@ function assessPlan(
 }
 
 /**
- * Counts the nodes for which every subnet is reachable.
+ * Counts the nodes for which the trace of every subnet meets a condition.
  *
  * @param misrouted nodes that run a pod whose IP is outside their subnets; these never count
  */
-function countReachableNodes(traces: readonly Reachability[], misrouted: ReadonlySet<string>) {
+function countNodesWhere(
+  isMet: (trace: Reachability) => boolean,
+  traces: readonly Reachability[],
+  misrouted: ReadonlySet<string>,
+): number {
   const nodeTraces = traces.filter(
     ({ lease }) => isNodeLease(lease) && !misrouted.has(lease.object),
   );
-  const failedTraces = nodeTraces.filter((trace) => !isReached(trace));
+  const failedTraces = nodeTraces.filter((trace) => !isMet(trace));
   return countNodes(nodeTraces) - countNodes(failedTraces);
 }
 

@@ -276,7 +276,7 @@ it('remove warns that watch would recreate the routes, and shows the lost reacha
     stdout: [
       'The folder /LOCAL_ONLY was not deleted from bigip-1, because other objects may use it.',
       'First remove bigip-1 from the site file that `watch` reads',
-      'bigip-1 (active): 2/2 nodes reachable now, 0/2 after remove.',
+      'bigip-1 (active): 2/2 nodes routed now, 0/2 after remove.',
     ],
   });
 });

@@ -105,7 +105,7 @@ it.each([
   }
   expect(unit.list('net/route').map(({ network, gw }) => `${network} ${gw}`)).toEqual(routes);
   expect(await runBuiltCli(['remove', 'bigip-1', '--yes'], { cwd, env })).toEndWith(0, {
-    stdout: ['2/2 nodes reachable now, 0/2 after'],
+    stdout: ['2/2 nodes routed now, 0/2 after'],
   });
 });
 

@@ -42,7 +42,7 @@ const startWatch = useWatch();
 describe('a wider route that carries traffic to pods', () => {
   it('is named by diff, doctor and list, and apply needs confirmation to bypass it', async () => {
     expect((await site.run(['diff'])).stdout).toContain(
-      '2/2 nodes reachable. Traffic currently uses the existing route /Common/pods.',
+      '2/2 nodes routed. Traffic currently uses the existing route /Common/pods.',
     );
     const { checks } = JSON.parse((await site.run(['doctor', '-o', 'json'])).stdout);
     expect(checks).toContainEqual(expect.objectContaining({ rule: 'wider-route', status: 'pass' }));
@@ -58,6 +58,22 @@ describe('a wider route that carries traffic to pods', () => {
     expect(listGatewayRoutes()).toEqual([]);
     expect(await site.run(['apply', '--confirm', 'site-b'])).toEndWith(0);
     expect(listGatewayRoutes()).toHaveLength(2);
+  });
+
+  it('needs confirmation even if another pool is deleted between two pages', async () => {
+    // The pool with live traffic follows these, so a shift by one position can hide it.
+    for (let index = 0; index < 500; index++) bigip.put('ltm/pool', { name: `idle-${index}` });
+    let pageCount = 0;
+    bigip.before(({ path }) => {
+      if (path.endsWith('/net/route')) {
+        pageCount = 0;
+        bigip.put('ltm/pool', { name: 'idle-0' });
+      }
+      if (path.endsWith('/ltm/pool') && ++pageCount === 2) bigip.drop('ltm/pool/~Common~idle-0');
+    });
+
+    expect(await site.run(['apply', '--yes'])).toEndWith(64, { stderr: ['--confirm'] });
+    expect(listGatewayRoutes()).toEqual([]);
   });
 
   it('keeps its live traffic under watch, which still serves the other nodes', async () => {

@@ -109,17 +109,27 @@ describe('the text of a plan', () => {
     const lost = liveWarning('no-way-back', undefined, 'answers do not come back');
     const lastOf = (findings: Plan['findings']) => lines({ ...EMPTY_PLAN, findings, reach }).at(-1);
 
-    expect(lastOf([])).toBe('bigip-1: 3/3 nodes reachable.');
+    expect(lastOf([])).toBe('bigip-1: 3/3 nodes routed.');
     expect(lastOf([lost])).toBe(
       'bigip-1: routes to 3/3 nodes. The return path is not configured (see the warning above).',
     );
+  });
+
+  it.each([
+    [{ now: 3, afterwards: 3, verified: 3 }, '3/3 nodes reachable.'],
+    [{ now: 3, afterwards: 3, verified: 2 }, '3/3 nodes routed.'],
+    [{ now: 3, afterwards: 0, verified: 3 }, '3/3 nodes reachable now, 0/3 after apply.'],
+    [{ now: 2, afterwards: 3, verified: 2 }, '2/3 nodes routed now, 3/3 after apply.'],
+  ])('calls nodes reachable only if monitors verify all of them: %o', (counts, footer) => {
+    const reach = [{ bigip: 'bigip-1', nodes: 3, ...counts }];
+    expect(lines({ ...EMPTY_PLAN, reach }).at(-1)).toBe(`bigip-1: ${footer}`);
   });
 
   it('explains that nodes are unreachable until CIS creates its FDB records', () => {
     const reach = [{ bigip: 'bigip-1', nodes: 2, now: 0, afterwards: 0, awaitsCis: true }];
 
     expect(lines({ ...EMPTY_PLAN, reach }).at(-1)).toBe(
-      'bigip-1: 0/2 nodes reachable. CIS has not created the FDB records for the nodes yet.',
+      'bigip-1: 0/2 nodes routed. CIS has not created the FDB records for the nodes yet.',
     );
   });
 

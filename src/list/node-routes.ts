@@ -1,0 +1,129 @@
+import type { Lease } from '../flannel/lease.ts';
+import { filterPodLeases } from '../leases/bigip-lease.ts';
+import { getObservedLeases, listServedSubnets } from '../leases/leases.ts';
+import { parseRouteDestination, toPlainAddress } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import type { StaticRoute } from '../model/bigip/objects.ts';
+import type { ObservedState } from '../model/state.ts';
+import { addressToString, formatSubnet, parseAddress, type Subnet } from '../net/address.ts';
+import { summarizeMonitors } from '../plan/bigip/monitored-subnets.ts';
+import { isReached, traceReachability } from '../plan/bigip/reachability.ts';
+import { GatewayFinder, isGatewayAddress } from '../plan/bigip/routes/gateways.ts';
+import type { RoutedBigIp, Site } from '../site/site.ts';
+import { groupBy } from '../util/group-by.ts';
+import type { ListedLease } from './lease-list.ts';
+
+/** The route from one BIG-IP to one pod subnet, as in the JSON output of `list`. */
+export interface ListedRoute {
+  readonly bigip: string;
+  readonly subnet: string;
+  /** The gateway, interface or pool of the route in use. Null if there is none, or the BIG-IP was not read. */
+  readonly nextHop: string | null;
+  /** The node address that `apply` would use as the gateway. Null if none can be chosen. */
+  readonly expectedNextHop: string | null;
+  /** `reachable` and `down` are routed subnets for which the monitors have a result. */
+  readonly state: 'reachable' | 'routed' | 'down' | 'wrong' | 'missing' | 'unknown';
+}
+
+export interface RoutedLease extends ListedLease {
+  /** Absent if no BIG-IP of the site uses static routes. */
+  readonly routes?: readonly ListedRoute[];
+}
+
+interface CurrentRoute extends Pick<ListedRoute, 'nextHop' | 'state'> {
+  readonly lease: Lease;
+  readonly subnet: Subnet;
+}
+
+const UNKNOWN_NETWORKING = { selfIps: [], routes: [], tunnel: null, otherTunnels: [] };
+
+/** Adds the routes of each BIG-IP in static-routes mode to the rows of `list`. */
+export function addRoutesToRows(
+  rows: readonly ListedLease[],
+  observed: ObservedState,
+  site: Site | null,
+): readonly RoutedLease[] {
+  const bigips = site?.bigips.filter((bigip) => bigip.mode === 'static-routes') ?? [];
+  if (site === null || bigips.length === 0) return rows;
+
+  const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
+  const routes = bigips.flatMap((bigip) => {
+    const result = observed.bigips.get(bigip.name);
+    return listRoutes(leases, result?.state === 'read' ? result.value.device : null, bigip, site);
+  });
+
+  // Two Nodes may claim the same subnet, so a route also belongs to a lease.
+  const routesByKey = groupBy(routes, ({ lease, route }) => `${lease.object} ${route.subnet}`);
+  return rows.map((row) => {
+    // The key of a row starts with the lease's etcd key or Node name.
+    const [leaseObject] = row.key.split(' ');
+    const rowRoutes = [row.subnet, row.ipv6Subnet].flatMap(
+      (subnet) => routesByKey.get(`${leaseObject} ${subnet}`) ?? [],
+    );
+    return { ...row, routes: rowRoutes.map(({ route }) => route) };
+  });
+}
+
+/** @param device null if the BIG-IP was not read */
+function listRoutes(
+  leases: readonly Lease[],
+  device: DeviceState | null,
+  bigip: RoutedBigIp,
+  site: Site,
+): { readonly lease: Lease; readonly route: ListedRoute }[] {
+  const currentRoutes: readonly CurrentRoute[] = device
+    ? findCurrentRoutes(leases, device, bigip, site)
+    : listServedSubnets(leases, bigip).map((served) => ({
+        ...served,
+        nextHop: null,
+        state: 'unknown',
+      }));
+
+  const finder = new GatewayFinder(leases, bigip, site, device ?? UNKNOWN_NETWORKING);
+  return currentRoutes.map(({ lease, subnet, nextHop, state }) => {
+    const gateway = finder.findGateway(lease, subnet, parseAddress(nextHop ?? ''));
+    const expectedNextHop = gateway && isGatewayAddress(gateway) ? addressToString(gateway) : null;
+    return {
+      lease,
+      route: { bigip: bigip.name, subnet: formatSubnet(subnet), nextHop, expectedNextHop, state },
+    };
+  });
+}
+
+function findCurrentRoutes(
+  leases: readonly Lease[],
+  device: DeviceState,
+  bigip: RoutedBigIp,
+  site: Site,
+): CurrentRoute[] {
+  const traces = traceReachability(leases, device, bigip, site);
+  const monitorResults = summarizeMonitors(traces, device, bigip);
+  const routesByPath = new Map(device.routes.map((route) => [route.path, route]));
+
+  return traces.map((trace): CurrentRoute => {
+    const { lease, subnet, viaObjects } = trace;
+    const usedRoutes = viaObjects.flatMap((path) => routesByPath.get(path) ?? []);
+    if (isReached(trace)) {
+      const state = ({ up: 'reachable', down: 'down', none: 'routed' } as const)[
+        monitorResults.get(trace) ?? 'none'
+      ];
+      return { lease, subnet, nextHop: describeNextHop(usedRoutes[0]), state };
+    }
+
+    // If several routes share the subnet, the most specific one has diverted a part of it.
+    const [ownRoute] = usedRoutes
+      .filter((route) => getPrefixLength(route) >= subnet.length)
+      .sort((a, b) => getPrefixLength(b) - getPrefixLength(a));
+    const state = ownRoute ? 'wrong' : 'missing';
+    return { lease, subnet, nextHop: describeNextHop(ownRoute), state };
+  });
+}
+
+function getPrefixLength({ network }: StaticRoute): number {
+  return parseRouteDestination(network)?.length ?? 0;
+}
+
+function describeNextHop(route: StaticRoute | undefined): string | null {
+  if (route?.gateway) return toPlainAddress(route.gateway);
+  return route?.interface ?? route?.pool ?? null;
+}

@@ -1,0 +1,27 @@
+import type { ListedRoute, RoutedLease } from '../../list/node-routes.ts';
+import { groupBy } from '../../util/group-by.ts';
+
+/** Formats the current next hop. If the route is missing or unknown, it formats the expected one. */
+export function formatNextHopCell(lease: RoutedLease): string {
+  return formatRouteCell(lease, ({ state, nextHop, expectedNextHop }) =>
+    state === 'missing' || state === 'unknown' ? expectedNextHop : nextHop,
+  );
+}
+
+export function formatRouteStateCell(lease: RoutedLease): string {
+  return formatRouteCell(lease, ({ state }) => state);
+}
+
+/** Formats one value for each address family. The BIG-IPs are named only if their values differ. */
+function formatRouteCell(
+  { routes = [] }: RoutedLease,
+  selectValue: (route: ListedRoute) => string | null,
+): string {
+  const cells = [...groupBy(routes, ({ bigip }) => bigip)].map(([bigip, bigipRoutes]) => ({
+    bigip,
+    text: bigipRoutes.map((route) => selectValue(route) ?? '-').join(' '),
+  }));
+  const doBigipsAgree = cells.every(({ text }) => text === cells[0]?.text);
+  if (doBigipsAgree) return cells[0]?.text ?? '-';
+  return cells.map(({ bigip, text }) => `${bigip}: ${text}`).join(', ');
+}
