@@ -99,6 +99,11 @@ export function combineLinks(links: readonly Link[]): LinkState {
   return precedence.find((state) => links.some((link) => link.state === state)) ?? 'unknown';
 }
 
+/** Returns whether at least one BIG-IP is proven to reach the node. */
+export function hasVerifiedLink({ links }: TopologyNode): boolean {
+  return links.some(({ state }) => state === 'verified');
+}
+
 /** A BIG-IP is down only if it serves nothing. One node that is down is no evidence against the BIG-IP. */
 function judgeBigip(links: readonly Link[], { pools }: ClusterHealth): LinkState {
   const otherLinks = links.filter(({ state }) => state !== 'down');

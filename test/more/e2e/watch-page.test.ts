@@ -46,7 +46,7 @@ describe('the page that watch serves', () => {
     const text = page.replace(/<[^>]+>/g, ' ').replace(/\s+/g, ' ');
 
     expect(text).toMatch(
-      /site-a Status of flannel-bigip watch at \d\d:\d\d UTC\. .* ✗ Traffic is .* [1-9] failures?/,
+      /site-a Status of flannel-bigip watch at \d\d:\d\d UTC\. .* ✗ (Some t|T)raffic is .* [1-9] failures?/,
     );
     expect(text).toMatch(
       /Problems .*network config in etcd does not match .* Since \d\d:\d\d UTC \(\d+s\) .* flannel-bigip apply/,

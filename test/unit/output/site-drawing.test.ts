@@ -67,7 +67,8 @@ describe.each(['vxlan', 'static-routes'] as const)('the site diagram in %s mode'
   });
 
   it('collapses failed nodes beyond the first four', () => {
-    const { boxes } = draw({ mode, nodeCount: 200, standby: 'without routes' });
+    const { boxes, text } = draw({ mode, nodeCount: 200, standby: 'without routes' });
+    expect(text).toMatch(/Down:<\/b> 10\.1\.10\.11, .*, 10\.1\.10\.210</);
     expect(boxes.slice(3, -2)).toEqual(['down 10.1.10.14', 'down 196 more nodes']);
   });
 

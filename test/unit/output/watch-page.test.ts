@@ -53,7 +53,7 @@ const WITHOUT_EVENTS = { since: new Map(), conditions: [], restored: [], autoRel
 
 it.each([
   ['pass', '✓ Traffic is verified', 'up', 'up'],
-  ['fail', '✗ Traffic is lost. 1 of 2 nodes is down: node-12', 'up', 'down'],
+  ['fail', '✗ Some traffic is lost. 1 of 2 nodes is down: node-12', 'up', 'down'],
   ['fail', '✗ Traffic is lost. 2 of 2 nodes are down', 'down', 'down'],
   ['warn', '! Traffic is not verified', null, null],
 ] as const)(
@@ -86,6 +86,13 @@ it('lists a problem of both units once, with the earlier start time', () => {
     ]),
   });
   expect(page.match(/gets no reply.*?Since [^<]*/g)).toEqual([expect.stringContaining('(4h04m)')]);
+});
+
+it('does not announce a broken standby unit as an outage of all nodes', () => {
+  const diagnosis = diagnoseHaSite({ mode: 'static-routes', standby: 'without routes' });
+  expect(renderWatchPage({ ...WITHOUT_EVENTS, diagnosis })).toContain(
+    ' 3 of 3 nodes are down for bigip-2</strong>',
+  );
 });
 
 it('has a column for problems only if there are any', () => {

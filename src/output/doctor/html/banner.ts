@@ -1,7 +1,7 @@
 /** The coloured bar at the top of a page, which says whether traffic flows. */
 import type { Check, CheckStatus } from '../../../doctor/check.ts';
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
-import type { TopologyNode } from '../../../doctor/topology.ts';
+import { hasVerifiedLink, type Topology } from '../../../doctor/topology.ts';
 import { reachVerdict, type Verdict } from '../../../doctor/verdict.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import type { Problem } from './check-lists.ts';
@@ -24,34 +24,43 @@ const TRAFFIC_HEADLINES: Readonly<Record<Verdict['traffic'], string>> = {
 /** Sums up a page. The summary is green only if traffic is verified and nothing is wrong. */
 export function summarizeSite(
   diagnosis: Diagnosis | null,
-  nodes: readonly TopologyNode[],
+  topology: Topology | null,
   problems: readonly Problem[],
   checks: readonly Check[],
 ): Summary {
   const failureCount = countStatus(problems, 'fail');
   const problemCounts = `${pluralize(failureCount, 'failure')}, ${pluralize(countStatus(problems, 'warn'), 'warning')}`;
-  if (diagnosis === null) {
+  if (diagnosis === null || topology === null) {
     const status = findWorstStatus(problems) ?? 'skip';
     return { status, headline: 'Waiting for the first read', details: `${problemCounts}.` };
   }
 
   const { traffic } = reachVerdict(diagnosis.checks);
-  const downNote = describeDownNodes(nodes);
-  const failureNote =
-    traffic === 'verified' && failureCount > 0
-      ? `there ${failureCount === 1 ? 'is' : 'are'} ${pluralize(failureCount, 'failure')}`
-      : null;
-  const note = downNote ?? failureNote;
-  const conjunction = traffic === 'verified' ? ', but ' : '. ';
-  const isProven = traffic === 'verified' && downNote === null;
+  const { nodes } = topology;
+  const isProven = traffic === 'verified' && nodes.every(({ state }) => state !== 'down');
 
   const nodeCounts = nodes.length > 0 ? `Nodes: ${countStates(nodes)}. ` : '';
   const checkCounts = `${countStatus(checks, 'pass')} passed, ${countStatus(checks, 'skip')} not checked`;
   return {
     status: findWorstStatus(problems) ?? (isProven ? 'pass' : 'warn'),
-    headline: `${TRAFFIC_HEADLINES[traffic]}${note === null ? '' : `${conjunction}${note}`}`,
+    headline: formatHeadline(traffic, topology, failureCount),
     details: `${nodeCounts}Results: ${problemCounts}, ${checkCounts}.`,
   };
+}
+
+function formatHeadline(
+  traffic: Verdict['traffic'],
+  topology: Topology,
+  failureCount: number,
+): string {
+  const isPartialLoss = traffic === 'lost' && topology.nodes.some(hasVerifiedLink);
+  const verdict = isPartialLoss ? 'Some traffic is lost' : TRAFFIC_HEADLINES[traffic];
+  const downNote = describeDownNodes(topology);
+  if (traffic !== 'verified') return downNote === null ? verdict : `${verdict}. ${downNote}`;
+
+  if (downNote !== null) return `${verdict}, but ${downNote}`;
+  if (failureCount === 0) return verdict;
+  return `${verdict}, but there ${failureCount === 1 ? 'is' : 'are'} ${pluralize(failureCount, 'failure')}`;
 }
 
 export function renderBanner({ status, headline, details }: Summary): Markup {
@@ -67,15 +76,21 @@ function countStatus(results: readonly Pick<Check, 'status'>[], status: CheckSta
   return results.filter((result) => result.status === status).length;
 }
 
-function describeDownNodes(nodes: readonly TopologyNode[]): string | null {
+/** Says how many nodes are down. If the BIG-IPs disagree, each gets its own count, so that a broken standby unit is not taken for an outage. */
+function describeDownNodes({ nodes, bigips }: Topology): string | null {
   const downNodes = nodes.filter(({ state }) => state === 'down');
   if (downNodes.length === 0) return null;
 
-  const share = `${downNodes.length} of ${pluralize(nodes.length, 'node')}`;
-  const verb = downNodes.length === 1 ? 'is' : 'are';
-  const isReachedByAnother = ({ links }: TopologyNode) =>
-    links.some(({ state }) => state === 'verified');
-  const scope = downNodes.every(isReachedByAnother) ? ' for some BIG-IPs' : '';
+  const describeShare = (count: number) =>
+    `${count} of ${pluralize(nodes.length, 'node')} ${count === 1 ? 'is' : 'are'} down`;
+  if (downNodes.some(hasVerifiedLink)) {
+    const shares = bigips.flatMap(({ bigip }, index) => {
+      const count = nodes.filter(({ links }) => links[index]?.state === 'down').length;
+      return count > 0 ? [`${describeShare(count)} for ${bigip.name}`] : [];
+    });
+    return shares.join(', and ');
+  }
+
   const names = truncatedList(downNodes.map(({ name }) => name));
-  return `${share} ${verb} down${scope}${downNodes.length < nodes.length ? `: ${names}` : ''}`;
+  return `${describeShare(downNodes.length)}${downNodes.length < nodes.length ? `: ${names}` : ''}`;
 }

@@ -88,7 +88,9 @@ function renderProblem(problem: Problem, otherResults: readonly Check[]): Markup
     comparison.length > 0 ? plainElement('dl', comparison) : null,
     remediation ? renderRemediationHtml(remediation) : null,
     advice ? renderAdviceHtml(advice) : null,
-    otherResults.map(renderResult),
+    otherResults.map(({ message, because }) =>
+      renderNote(because ? `Also, caused by ${because}: ${message}` : `Also: ${message}`),
+    ),
     renderNote(renderDocsLink(problem)),
   );
 }

@@ -19,7 +19,7 @@ interface PageContent {
   /** Null if nothing has been read yet. */
   readonly diagnosis: Diagnosis | null;
   readonly problems: readonly Problem[];
-  /** A section that only one of the commands has. It follows the problems and the diagram. */
+  /** A section that only one of the commands has. It follows the problems, or the diagram if there are none. */
   readonly extraSection: Markup | null;
   /** The page does not reload itself if this is zero or absent. */
   readonly reloadSeconds?: number;
@@ -31,14 +31,16 @@ export function renderPage(content: PageContent): string {
   const topology = diagnosis && buildTopology(diagnosis);
   const sections = diagnosis ? listDisplaySections(diagnosis) : [];
   const checks = sections.flatMap((section) => section.checks);
-  const summary = summarizeSite(diagnosis, topology?.nodes ?? [], problems, checks);
+  const summary = summarizeSite(diagnosis, topology, problems, checks);
 
   const diagram =
     topology && renderSection('Nodes and BIG-IPs', frameDrawing(drawSite(topology, diagnosis)));
   const problemList = renderProblems(problems, checks);
-  const overview = problemList
-    ? htmlElement('div', { class: 'columns' }, renderSection('Problems', problemList), diagram)
-    : diagram;
+  const leftColumn =
+    problemList && plainElement('div', renderSection('Problems', problemList), extraSection);
+  const overview = leftColumn
+    ? htmlElement('div', { class: 'columns' }, leftColumn, diagram)
+    : [diagram, extraSection];
   const otherChecks = renderOtherChecks(sections, problems);
   const addressMaps = diagnosis ? drawAddressMaps(diagnosis).map(frameDrawing) : [];
 
@@ -48,7 +50,6 @@ export function renderPage(content: PageContent): string {
     origin,
     renderBanner(summary),
     overview,
-    extraSection,
     otherChecks && renderSection(problemList ? 'Other checks' : 'Checks', otherChecks),
     addressMaps.length > 0 ? renderSection('Subnet allocation', ...addressMaps) : null,
   );

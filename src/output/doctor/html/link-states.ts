@@ -11,9 +11,9 @@ export const STATE_SYMBOLS: Readonly<Record<LinkState, string>> = {
 };
 
 export const STATE_LEGEND: Readonly<Record<LinkState, string>> = {
-  verified: 'Verified by a monitor, a ping or client traffic',
+  verified: 'Verified by monitor, ping or clients',
   down: 'Down',
-  routed: 'Routed, but not verified',
+  routed: 'Routed, not verified',
   unknown: 'Unknown',
 };
 

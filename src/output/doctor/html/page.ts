@@ -9,9 +9,10 @@ import { renderAdviceHtml, renderNote } from './prose.ts';
 export function renderDoctorPage(diagnosis: Diagnosis): string {
   const { site, takenAt, nextStep } = diagnosis;
   const checks = listDisplaySections(diagnosis).flatMap((section) => section.checks);
+  const time = takenAt.replace(/T(\d\d:\d\d:\d\d)(\.\d+)?Z$/, ' $1 UTC');
   return renderPage({
     heading: site.name,
-    origin: renderNote(`Checked by flannel-bigip doctor at ${takenAt}${describeHost(diagnosis)}.`),
+    origin: renderNote(`Checked by flannel-bigip doctor at ${time}${describeHost(diagnosis)}.`),
     diagnosis,
     problems: listProblemChecks(checks),
     extraSection:

@@ -1,6 +1,7 @@
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
 import {
   combineLinks,
+  hasVerifiedLink,
   type Link,
   type LinkState,
   type Topology,
@@ -30,8 +31,8 @@ const MAX_NODE_BOXES = 8;
 /** In a site with grouped nodes, this many nodes that are down still get a box each. */
 const MAX_DOWN_BOXES = 4;
 
-/** A group of nodes that are down lists this many names. Other groups list three. */
-const MAX_DOWN_NAMES = 24;
+/** The list below the diagram names at most this many nodes that are down. */
+const MAX_DOWN_NAMES = 200;
 
 const SVG_ATTRIBUTES = {
   xmlns: 'http://www.w3.org/2000/svg',
@@ -44,6 +45,8 @@ const SVG_ATTRIBUTES = {
 interface Box {
   readonly name: string;
   readonly state: LinkState;
+  /** Replaces the name of the state. */
+  readonly stateLabel?: string;
   /** The reasons for the state. */
   readonly evidence: readonly string[];
   readonly details: readonly string[];
@@ -85,7 +88,17 @@ export function drawSite(topology: Topology, diagnosis: Diagnosis): Markup {
     htmlElement('svg', SVG_ATTRIBUTES, lines),
     plainElement('div', bigipBoxes.map(drawBox)),
   );
-  return plainElement('div', drawLegend(), diagram);
+  return plainElement('div', drawLegend(), diagram, listDownNodes(topology.nodes, nodeBoxes));
+}
+
+/** Names the nodes that are down, unless each of them has its own box. */
+function listDownNodes(nodes: readonly TopologyNode[], boxes: readonly NodeBox[]): Markup | null {
+  const isGrouped = boxes.some(({ state, nodeName }) => state === 'down' && nodeName === undefined);
+  if (!isGrouped) return null;
+
+  const names = nodes.filter(({ state }) => state === 'down').map(({ name }) => name);
+  const label = htmlElement('b', { class: 'fail' }, `${STATE_SYMBOLS.down} Down:`);
+  return plainElement('p', label, ` ${truncatedList(names, MAX_DOWN_NAMES)}`);
 }
 
 function drawLegend(): Markup {
@@ -110,7 +123,10 @@ function listLinksOfBigip(nodes: readonly TopologyNode[], bigipIndex: number): r
 /** Gives each node its own box if they all fit. Otherwise only the first nodes that are down get one, and the rest are grouped by state. */
 function buildNodeBoxes(nodes: readonly TopologyNode[], diagnosis: Diagnosis): NodeBox[] {
   return STATES_WORST_FIRST.flatMap((state) => {
-    const group = nodes.filter((node) => node.state === state);
+    // A node that no BIG-IP reaches is more urgent than one that only some of them reach.
+    const group = nodes
+      .filter((node) => node.state === state)
+      .toSorted((a, b) => Number(hasVerifiedLink(a)) - Number(hasVerifiedLink(b)));
     const limitInLargeSite = state === 'down' ? MAX_DOWN_BOXES : 0;
     const isGrouped = nodes.length > MAX_NODE_BOXES && group.length > limitInLargeSite + 1;
     const shown = isGrouped ? group.slice(0, limitInLargeSite) : group;
@@ -134,12 +150,12 @@ function buildGroupBox(
     name,
     state,
     evidence: describeEvidence(nodes, state, site),
-    details: [truncatedList(names, state === 'down' ? MAX_DOWN_NAMES : undefined)],
+    details: [truncatedList(names)],
     lines: site.bigips.map((_, index) => combineLinks(listLinksOfBigip(nodes, index))),
   };
 }
 
-/** Lists the reasons why the nodes have their state. A reason names its BIG-IPs unless it applies to all of them. */
+/** Lists the reasons why the nodes have their state, and then what still works. A reason names its BIG-IPs unless it applies to all of them. */
 function describeEvidence(
   nodes: readonly TopologyNode[],
   state: LinkState,
@@ -148,7 +164,9 @@ function describeEvidence(
   const links = bigips.flatMap(({ name }, index) =>
     listLinksOfBigip(nodes, index).map((link) => ({ ...link, bigipName: name })),
   );
-  const decisiveLinks = links.filter((link) => link.state === state);
+  const decisiveLinks = [...new Set([state, 'verified'])].flatMap((shownState) =>
+    links.filter((link) => link.state === shownState),
+  );
   return [...groupBy(decisiveLinks, ({ evidence }) => evidence)].map(([evidence, group]) => {
     const names = [...new Set(group.map(({ bigipName }) => bigipName))];
     const scope = names.length < bigips.length ? ` (${names.join(', ')})` : '';
@@ -200,6 +218,8 @@ function buildBigipBox(
   return {
     name: failoverState ? `${bigip.name} (${failoverState})` : bigip.name,
     state,
+    // The device itself responds, so `down` alone would be misleading.
+    stateLabel: state === 'down' ? 'paths down' : state,
     evidence: hasReadFailed ? ['Could not be read'] : nodeCounts,
     details: addresses,
   };
@@ -218,13 +238,13 @@ function describeTunnel(bigip: TunnelBigIp, { observed, site }: Diagnosis): stri
   ];
 }
 
-function drawBox({ name, state, evidence, details, nodeName }: Box): Markup {
+function drawBox({ name, state, stateLabel = state, evidence, details, nodeName }: Box): Markup {
   const nodeAttributes = nodeName !== undefined && { 'data-node': nodeName, 'data-state': state };
-  const stateLabel = plainElement('b', `${STATE_SYMBOLS[state]} ${state}`);
+  const badge = plainElement('b', `${STATE_SYMBOLS[state]} ${stateLabel}`);
   const box = htmlElement(
     'div',
     { class: `box ${state}`, ...nodeAttributes },
-    htmlElement('p', { class: 'name' }, plainElement('span', name), ' ', stateLabel),
+    htmlElement('p', { class: 'name' }, plainElement('span', name), ' ', badge),
     evidence.map((line) => plainElement('p', line)),
     htmlElement(
       'p',

@@ -54,7 +54,7 @@ export function renderWatchPage(input: WatchPageInput): string {
   const { diagnosis, restored, autoReload, now } = input;
   const reloadLink = autoReload
     ? htmlElement('a', { href: '?paused' }, 'Pause automatic reload')
-    : htmlElement('a', { href: '?' }, 'Reload every 10 seconds');
+    : htmlElement('a', { href: '?' }, 'Resume automatic reload');
   const restoredList = htmlElement(
     'ul',
     { class: 'news' },
