@@ -1,9 +1,12 @@
 /** Tells the owner of a path how to restore missing routes. Taking them over with flannel-bigip is only the alternative. */
-import { appendRouteDomain } from '../model/bigip/addresses.ts';
+import { CNI_DRIVERS } from '../cni/registry.ts';
+import { appendRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getParentFolder } from '../model/bigip/full-paths.ts';
+import { isCisRoute } from '../model/bigip/objects.ts';
 import { addressToString } from '../net/address.ts';
 import { resolveDeviceNames } from '../plan/bigip/desired.ts';
+import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
 import { GatewayFinder, isGatewayAddress } from '../plan/bigip/routes/gateways.ts';
 import { formatRouteNetwork, isAdoptableRoute } from '../plan/bigip/routes/ownership.ts';
 import {
@@ -14,6 +17,7 @@ import {
 } from '../plan/bigip/step.ts';
 import { renderTmshCommands } from '../plan/bigip/tmsh.ts';
 import type { RoutedBigIp, Site } from '../site/site.ts';
+import { truncatedList } from '../util/wording.ts';
 import type { CheckContext, CheckDetails } from './check.ts';
 import type { PathOwner } from './path-owner.ts';
 import type { BigipPaths, PodPath } from './pod-paths.ts';
@@ -31,7 +35,12 @@ export function suggestOwnerFix(
   context: CheckContext,
 ): Fix {
   const fixByOwner: Record<OtherOwner, () => Fix> = {
-    cis: () => ({ advice: adviseOnCisRoutes(context) }),
+    cis: () => ({
+      advice: [
+        ...explainWrongCisSubnets(missingPaths, bigipPaths, context.site),
+        adviseOnCisRoutes(context),
+      ].join('\n'),
+    }),
     'dynamic-routing': () => ({ advice: adviseOnDynamicRouting(bigip) }),
     manual: () => suggestManualRoutes(bigip, missingPaths, bigipPaths, context.site),
     unknown: () => ({
@@ -48,6 +57,31 @@ export function suggestOwnerFix(
 export function describeTakeover(owner: OtherOwner, { results }: CheckContext): string {
   const command = results.formatCommand(owner === 'manual' ? 'apply --adopt' : 'apply');
   return `run \`${command}\` to let flannel-bigip take over the routes. \`flannel-bigip watch\` must then run, or the routes will not follow changes of the nodes.`;
+}
+
+/** Names the routes of CIS that lead to the unreachable nodes, but not for one of their pod subnets. */
+function explainWrongCisSubnets(
+  missingPaths: readonly PodPath[],
+  { device, paths }: BigipPaths,
+  { cni }: Site,
+): string[] {
+  const nodeAddresses = new Set(
+    missingPaths
+      .flatMap(({ lease, subnet }) => listLeaseNodeAddresses(lease, subnet.family))
+      .map(addressToString),
+  );
+  const usedPaths = new Set(paths.flatMap(({ viaObjects }) => viaObjects));
+  const wrongNetworks = device.routes
+    .filter((route) => isCisRoute(route) && !usedPaths.has(route.path))
+    .filter(({ gateway }) => nodeAddresses.has(toPlainAddress(gateway ?? '')))
+    .map(({ network }) => network);
+  if (wrongNetworks.length === 0) return [];
+
+  const { cisRouteRequirements } = CNI_DRIVERS[cni];
+  return [
+    `CIS has created routes to these nodes, but for other subnets: ${truncatedList(wrongNetworks)}. Either the routes are outdated, or CIS does not read the subnets from the CNI plugin.`,
+    ...(cisRouteRequirements ? [cisRouteRequirements] : []),
+  ];
 }
 
 function adviseOnCisRoutes({ cisCalls }: CheckContext): string {

@@ -129,6 +129,22 @@ export function reachesEveryNode({ paths }: Pick<BigipPaths, 'paths'>): boolean 
   return nodePaths.length > 0 && nodePaths.every(({ state }) => state !== 'missing');
 }
 
+/**
+ * Returns the full path of the tunnel that all the paths enter, if it is not flannel's. Examples are Cilium's VTEP integration and
+ * OVN-Kubernetes' hybrid overlay. The packet model cannot follow a packet through such a tunnel, so only probes can judge it.
+ */
+export function findCommonOtherTunnel(
+  paths: readonly PodPath[],
+  { routes, selfIps, otherTunnels }: DeviceState,
+): string | null {
+  const findInterface = ({ viaObjects: [firstObject] }: PodPath) =>
+    routes.find(({ path }) => path === firstObject)?.interface ??
+    selfIps.find(({ path }) => path === firstObject)?.vlan;
+  const interfaces = new Set(paths.map(findInterface));
+  if (interfaces.size !== 1) return null;
+  return otherTunnels.find(({ path }) => interfaces.has(path))?.path ?? null;
+}
+
 /** Lists the names of the nodes to which the paths lead, without duplicates. */
 export function listPathNodes(paths: readonly Pick<PodPath, 'lease'>[]): string[] {
   return [...new Set(paths.map(({ lease }) => lease.name))];

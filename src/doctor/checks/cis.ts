@@ -82,7 +82,7 @@ function checkPoolMemberTypes(
     );
     results.pass(
       'nodes-cis',
-      `CIS is configured correctly for routing without a tunnel${exceptions.join('')}`,
+      `CIS has no arguments that conflict with static routes${exceptions.join('')}`,
     );
     return;
   }

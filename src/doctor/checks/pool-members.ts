@@ -83,7 +83,7 @@ function listOutcomes(
     return {
       status: 'warn',
       message: `Pods of this cluster are pool members in route domain ${domain}, but this site's routes are in route domain ${siteDomain}. This affects ${formatAddresses(addresses)} in ${formatPools(pools)}.`,
-      advice: `Create the members in route domain ${siteDomain}. If CIS manages them, check its \`--default-route-domain\` argument and the default route domain of its partition.`,
+      advice: suggestMovingMembers(siteDomain),
     };
   });
   if (differences.length > 0) {
@@ -94,6 +94,11 @@ function listOutcomes(
     });
   }
   return warnings.length > 0 ? warnings : [summarizeMatchingPools(comparison)];
+}
+
+/** Advises how to move pool members into the route domain of the site. */
+export function suggestMovingMembers(siteDomain: number): string {
+  return `Create the members in route domain ${siteDomain}. If CIS manages them, check its \`--default-route-domain\` argument and the default route domain of its partition.`;
 }
 
 function summarizeMatchingPools({

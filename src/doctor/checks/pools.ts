@@ -221,10 +221,20 @@ function reportUpMembers(
   });
   const total = `${pluralize(members.length, 'member')} in ${pluralize(health.pools.length, 'pool')}`;
   results.add(CHECK_ID, 'pass', {
-    message: `${bigipName} has ${total}: ${upMembers.length} up${otherCounts.join('')}${describeIgnoredPools(health)}`,
+    message: `${bigipName} has ${total}: ${upMembers.length} up${otherCounts.join('')}${describeDownNodePorts(health)}${describeIgnoredPools(health)}`,
     subjects: [bigipName],
     traffic: { state: 'verified', nodes: listNodeNames(upMembers) },
   });
+}
+
+/** Names the nodes on which a working pool's node port is down. Services are not read, so their traffic policy is unknown. */
+function describeDownNodePorts({ pools }: ClusterHealth): string {
+  const members = pools
+    .filter(({ state }) => state === 'up')
+    .flatMap(listDownMembers)
+    .filter(({ kind, endpoint }) => kind === 'node' && endpoint === 'unknown');
+  if (members.length === 0) return '';
+  return `. Node ports are down on ${truncatedList(listNodeNames(members))}. Unless the Service has externalTrafficPolicy: Local, check kube-proxy and packet forwarding there`;
 }
 
 function describeIgnoredPools({ ignoredPools }: ClusterHealth): string {

@@ -17,9 +17,10 @@ import { suggestSiteEdit } from '../../site/snippets.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckContextWithLeases, CheckDetails, CheckId } from '../check.ts';
-import { suggestOwnerFix } from '../owner-fixes.ts';
+import { describeTakeover, suggestOwnerFix } from '../owner-fixes.ts';
 import type { PathAnalysis } from '../path-analysis.ts';
 import {
+  findCommonOtherTunnel,
   formatPathDestinations,
   leadsToRunningNode,
   listPathNodes,
@@ -30,6 +31,9 @@ import { CHECK_ID_BY_RESOURCE_KIND, listDrift } from './drift.ts';
 
 const RUN_WATCH_ADVICE =
   'Run `flannel-bigip watch` as a service to update the ARP entries automatically. A node gets a new VTEP MAC at each reboot.';
+
+const OTHER_TUNNEL_ADVICE =
+  'Check that the tunnel has an FDB record for each node, that this version of the CNI plugin supports the tunnel, and that the nodes send their replies through it.\nRoutes to the nodes need no tunnel. To use them instead,';
 
 /** Names what several paths are missing, by the kind of object. */
 const MISSING_OBJECT_NAMES: Readonly<Record<string, string>> = {
@@ -140,23 +144,37 @@ function describeLoss(lostPaths: readonly PodPath[], analysis: PathAnalysis): Ch
   const scope = lostPaths.every(({ reaches }) => reaches === 'some')
     ? 'some pods on'
     : 'the pods on';
+  const tunnel = findEnteredTunnel(lostPaths, analysis);
+  const explanation = tunnel
+    ? `. It sends their packets into the tunnel ${tunnel}, and gets no replies`
+    : `, because it is missing ${describeMissingObjects(lostPaths)}`;
   return {
-    message: `${bigipName} cannot reach ${scope} ${formatPathDestinations(lostPaths)}, because it is missing ${describeMissingObjects(lostPaths)}.`,
+    message: `${bigipName} cannot reach ${scope} ${formatPathDestinations(lostPaths)}${explanation}.`,
     subjects: [bigipName],
     traffic: { state: 'lost', nodes: listPathNodes(lostPaths) },
   };
 }
 
-/** Names the routing protocol or wider route that may lead to a subnet. Returns null if there is none, or if a probe has tested it. */
-function describeUntestedRoute(
-  { lease, subnet, viaObjects, missing, usesTunnel }: PodPath,
-  { bigip, device, verdicts }: PathAnalysis,
+/** Returns the CNI plugin's tunnel that all the paths enter. In VXLAN mode, another tunnel only diverts packets from flannel's. */
+function findEnteredTunnel(
+  paths: readonly PodPath[],
+  { bigip, device }: PathAnalysis,
 ): string | null {
+  return bigip.mode === 'static-routes' ? findCommonOtherTunnel(paths, device) : null;
+}
+
+/** Names the tunnel, routing protocol or wider route that may lead to a subnet. Returns null if there is none, or if a probe has tested it. */
+function describeUntestedRoute(podPath: PodPath, analysis: PathAnalysis): string | null {
+  const { lease, subnet, viaObjects, missing, usesTunnel } = podPath;
+  const { bigip, device, verdicts } = analysis;
   const hasDownMember = device.members.some(
     ({ address, monitored }) => monitored === 'down' && isAddressInSubnet(address, subnet),
   );
   const isTested = hasDownMember || (verdicts.get(lease.name) ?? 'untried') !== 'untried';
   if (isTested || usesTunnel || missing?.target !== 'route') return null;
+
+  const tunnel = findEnteredTunnel([podPath], analysis);
+  if (tunnel) return `the tunnel ${tunnel}`;
 
   const route = device.routes.find(({ path }) => path === viaObjects[0]);
   if (route && !isDefaultRoute(route.network)) {
@@ -188,6 +206,10 @@ function suggestFix(
   context: CheckContextWithLeases,
 ): Partial<CheckDetails> {
   const { bigip, device, plan, owner } = analysis;
+  // Without a site file, nobody has asked to replace the tunnel with routes.
+  if (context.isSiteDerived && findEnteredTunnel(lostPaths, analysis)) {
+    return { advice: `${OTHER_TUNNEL_ADVICE} ${describeTakeover('unknown', context)}` };
+  }
   if (bigip.mode === 'static-routes' && owner !== 'flannel-bigip') {
     return suggestOwnerFix(owner, bigip, lostPaths, analysis, context);
   }

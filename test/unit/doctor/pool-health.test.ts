@@ -196,6 +196,11 @@ describe('a node whose members are all down', () => {
 });
 
 describe('a pool of node addresses', () => {
+  it('names the nodes on which its node port is down', () => {
+    const pools = [pool('np', 'up', [NODE_A], 30080), pool('np', 'down', [NODE_B], 30080)];
+    expect(checkPools(pools)).toMatchObject([result('pass', 'Node ports are down on node-12.')]);
+  });
+
   it('passes both checks if it is up only on the node with the pod', () => {
     const pools = [pool('np', 'up', [NODE_A], 30080), pool('np', 'down', [NODE_B], 30080)];
     const parts = { serviceSlices: [WEB_SLICE] };

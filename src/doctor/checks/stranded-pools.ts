@@ -1,0 +1,56 @@
+/** Reports pools whose members are this cluster's pods, but in a route domain that has no path to them. */
+import { isDefaultRoute, parseRouteDomain } from '../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import type { PoolMember } from '../../model/bigip/objects.ts';
+import { parseAddress } from '../../net/address.ts';
+import { ForwardingTable } from '../../plan/bigip/forwarding-table.ts';
+import { getRouteDomain } from '../../site/route-domain.ts';
+import { groupBy } from '../../util/group-by.ts';
+import type { CheckContext } from '../check.ts';
+import { toCanonicalIP } from '../service-index.ts';
+import { suggestIgnoringPools } from './pool-advice.ts';
+import { formatPools, suggestMovingMembers } from './pool-members.ts';
+
+/**
+ * Fails for a pool only if all its members are in the wrong route domain, are down, and have no route there. Any other pool may belong
+ * to another cluster that uses the same pod IPs.
+ *
+ * @param wrongDomainMembers the members that have the IP of a pod of this cluster, but are outside the site's route domain
+ */
+export function checkStrandedPools(
+  bigipName: string,
+  device: DeviceState,
+  wrongDomainMembers: readonly PoolMember[],
+  context: CheckContext,
+): void {
+  const downMembers = wrongDomainMembers.filter(({ monitored }) => monitored === 'down');
+  const membersByPool = groupBy(device.members, ({ pool }) => pool);
+  const siteDomain = getRouteDomain(context.site, bigipName);
+
+  for (const [domain, members] of groupBy(downMembers, ({ address }) =>
+    parseRouteDomain(address),
+  )) {
+    const table = new ForwardingTable(device, domain);
+    const unroutedMembers = members.filter((member) => !hasSpecificRoute(member, table));
+    const pools = [...groupBy(unroutedMembers, ({ pool }) => pool)]
+      .filter(([pool, { length }]) => length === membersByPool.get(pool)?.length)
+      .map(([pool]) => pool)
+      .sort();
+    if (pools.length === 0) continue;
+
+    context.results.fail('bigip-pools', {
+      message: `${bigipName} marks every member of ${formatPools(pools)} as down. The members are in route domain ${domain}, which has no route to the pods. This cluster is connected to route domain ${siteDomain}.`,
+      subjects: [bigipName],
+      advice: `${suggestMovingMembers(siteDomain)}\n${suggestIgnoringPools(pools, context)}`,
+      traffic: { state: 'lost', nodes: [] },
+    });
+  }
+}
+
+/** Returns whether a self IP, or a route other than the default route, covers a member's address. */
+function hasSpecificRoute({ address }: PoolMember, table: ForwardingTable): boolean {
+  const ip = parseAddress(toCanonicalIP(address));
+  const entry = ip && table.lookup(ip);
+  if (!entry) return false;
+  return entry.kind === 'self-ip' || !isDefaultRoute(entry.object.network);
+}
