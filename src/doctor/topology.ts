@@ -127,7 +127,7 @@ function indexNodeNames(
   return new Map(nodes.flatMap((node) => findLeases(node).map((lease) => [lease, node.name])));
 }
 
-/** Judges the nodes of a BIG-IP whose pools hold only node addresses, so that it needs no path to pods. */
+/** Evaluates the nodes of a BIG-IP whose pools hold only node addresses, so that it needs no path to pods. */
 function createNodePortEvidenceFinder({ pools }: ClusterHealth): EvidenceFinder {
   const downPools = new Set(pools.filter(({ state }) => state === 'down').map(({ pool }) => pool));
   const membersByNode = groupBy(
@@ -146,7 +146,7 @@ function createNodePortEvidenceFinder({ pools }: ClusterHealth): EvidenceFinder 
   };
 }
 
-/** Judges the path from a BIG-IP to the pods of each node. The first source that has evidence about a node decides. */
+/** Evaluates the path from a BIG-IP to the pods of each node. The first source that has evidence about a node decides. */
 function createPodEvidenceFinder(
   bigip: BigIp,
   health: ClusterHealth,
