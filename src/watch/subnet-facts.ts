@@ -14,7 +14,10 @@ import { listNodeAddresses } from './stale-routes.ts';
 
 /** Collects the facts about one BIG-IP's pod subnets on which the exceptions of the safety gate depend. */
 export class SubnetFacts {
-  /** The subnets that have existed since the first complete read, and never had the site's route. Null before that read. */
+  /**
+   * The subnets that existed at the first complete read, and never had the site's route. Null before that read. A subnet stays even if
+   * it disappears, because it does so for a moment whenever Nodes and Calico's blocks are listed from different states of the cluster.
+   */
   #unroutedSinceStart: ReadonlySet<string> | null = null;
 
   constructor(
@@ -33,9 +36,7 @@ export class SubnetFacts {
     const routes = device === null ? [] : listOwnedRoutes(device, this.site);
     const routedSubnets = new Set(routes.map(({ network }) => toPlainSubnet(network)));
     const candidates = [...(this.#unroutedSinceStart ?? subnets)];
-    this.#unroutedSinceStart = new Set(
-      candidates.filter((subnet) => subnets.has(subnet) && !routedSubnets.has(subnet)),
-    );
+    this.#unroutedSinceStart = new Set(candidates.filter((subnet) => !routedSubnets.has(subnet)));
   }
 
   list(observed: ObservedState): SubnetFact[] {

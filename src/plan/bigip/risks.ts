@@ -84,7 +84,15 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
   const { bigip, site, nodes, wereLeasesRead, before, after } = impact;
   const { name } = bigip;
   const { routeDomain } = resolveDeviceNames(bigip);
-  const remainingPaths = new Set(after.routes.map(({ path }) => path));
+  // A rollback can turn a route back into a blackhole, which has the same effect as deleting it.
+  const oldBlackholes = new Set(
+    before.routes.filter(({ blackhole }) => blackhole).map(({ path }) => path),
+  );
+  const remainingPaths = new Set(
+    after.routes
+      .filter(({ path, blackhole }) => !blackhole || oldBlackholes.has(path))
+      .map(({ path }) => path),
+  );
   const leasedNetworks = collectLeasedNetworks(nodes, routeDomain);
   const tableAfter = new ForwardingTable(
     { ...after, routes: listOwnedRoutes(after, site) as DeviceState['routes'] },
@@ -96,8 +104,9 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
     // A self IP with a wider network does not replace the route, because it reaches only the pods
     // for which CIS has written ARP entries.
     const isReplaced =
-      fallback?.kind === 'route' ||
-      (fallback && getPrefixLength(fallback.object.address) >= getPrefixLength(network));
+      fallback?.kind === 'route'
+        ? !fallback.object.blackhole
+        : fallback && getPrefixLength(fallback.object.address) >= getPrefixLength(network);
     if (remainingPaths.has(path) || leasedNetworks.has(network) || isReplaced) return false;
     // A temporary route leads into a node's subnet, whose reachability is checked separately.
     return findEnclosingNetwork({ network }, leasedNetworks) === null;

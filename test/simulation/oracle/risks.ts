@@ -1,6 +1,12 @@
 /** Confirms the risks that `watch` reports as withheld, so that withholding everything does not pass. */
 import { listPodAddresses } from '../world/cluster.ts';
-import { findNextHop, leadsToNode, POD_ROUTER, resolveRoute } from '../world/forwarding.ts';
+import {
+  type Entries,
+  findNextHop,
+  leadsToNode,
+  POD_ROUTER,
+  resolveRoute,
+} from '../world/forwarding.ts';
 import type { Member } from '../world/monitors.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
@@ -33,7 +39,7 @@ const RISK_CONDITIONS: Readonly<Record<string, (subject: RiskSubject) => boolean
   'members-redirected': (subject) => hasMember(subject, 'up') && leadsElsewhere(subject),
   // New and stale routes count too, because writing them would change the proportion and so end the risk for the others.
   'most-routes-redirected': (subject) =>
-    areMostRoutesRedirected(subject.unit.entries, subject.records) &&
+    areMostRoutesRedirected(omitStaleRoutesInUse(subject), subject.records) &&
     (leadsElsewhere(subject) || isStale(subject)),
   'route-in-use': (subject) =>
     isStale(subject) && (hasMember(subject, 'up') || hasMember(subject, 'unchecked')),
@@ -81,6 +87,15 @@ export function listWithheldSubnets({ objects }: Withheld): string[] {
     const prefix = /10\.244\.\d+(?=\.\d+[/-]2[45]$)/.exec(object)?.[0];
     return prefix ? `${prefix}.0/24` : [];
   });
+}
+
+/** Allowance: a route whose lease is gone although its members are up does not confirm the leases, so it does not count against the risk. */
+function omitStaleRoutesInUse(subject: RiskSubject): Entries {
+  const { unit, records } = subject;
+  const routesInUse = listStaleRoutes(unit.entries, records).filter(({ match }) =>
+    hasMember({ ...subject, subnet: match ?? '' }, 'up'),
+  );
+  return unit.entries.filter((entry) => !routesInUse.includes(entry));
 }
 
 function hasMember({ unit, subnet }: RiskSubject, state: Member['state']): boolean {

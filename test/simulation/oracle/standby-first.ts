@@ -66,7 +66,7 @@ function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): bo
   if (wasUnreadable || isPlanRejected(world, standby, write)) return false;
   if (isWithheldOnStandby(world, standby, write) || isStillUsedOnStandby(standby, write))
     return false;
-  if (isLeftoverOnStandby(world, standby, write)) return false;
+  if (isLeftoverOnStandby(world, standby, write) || isKeptForMembers(standby, write)) return false;
   // Allowance: the standby unit had the change when the actor read it, and someone else has undone it since.
   return !wasChangedByOthers(standby, actor, actor.waitEndedAt);
 }
@@ -150,6 +150,19 @@ function isLeftoverOnStandby(
   const bypassesTunnel = (route: Entry) => resolveRoute(entries, route)?.mac === null;
   const route = listSiteRoutes(entries).find(({ match }) => match === before.match);
   return route !== undefined && bypassesTunnel(route) && !bypassesTunnel(before);
+}
+
+/**
+ * Allowance (docs/ha-pairs.md): a stale route stays while members behind it are up. If someone has edited the route on the active unit
+ * only, its members are down there, and the standby unit has no such deletion to make.
+ */
+function isKeptForMembers({ entries, monitors }: Unit, { before, after }: EntryWrite): boolean {
+  if (before?.kind !== 'route' || after !== undefined) return false;
+  const route = findEntry(entries, 'route', before.match);
+  const hasMemberUp = listPodAddresses(before.match).some(
+    (pod) => monitors.members.get(pod)?.state === 'up',
+  );
+  return route !== undefined && route.target !== before.target && hasMemberUp;
 }
 
 /** Allowance: someone removed the route that used an FDB record on the active unit only, so the standby unit has no such deletion to make. */

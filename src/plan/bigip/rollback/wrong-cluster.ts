@@ -1,15 +1,20 @@
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
+import { createLeaseLookupByAddress } from '../../../leases/pod-placement.ts';
+import { toPlainAddress } from '../../../model/bigip/addresses.ts';
+import type { StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
+import { parseAddress, sameAddress } from '../../../net/address.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { createRouteLookup } from '../route-moves.ts';
+import { listLeaseNodeAddresses } from '../routes/connected-networks.ts';
 import { collectKnownNodeAddresses } from '../routes/name-collisions.ts';
 import { listOwnedRoutes } from '../routes/ownership.ts';
 import type { DeviceStep } from '../step.ts';
 
 /**
- * Warns if a rollback deletes routes while none of the site's routes leads to a Node. If the Nodes are those of another cluster,
+ * Warns if a rollback deletes routes while the site's routes contradict the Nodes. If the Nodes are those of another cluster,
  * every route looks unused, and no other check sees a risk in deleting it.
  */
 export function checkRollbackCluster(
@@ -17,7 +22,7 @@ export function checkRollbackCluster(
   steps: readonly DeviceStep[],
   observed: Pick<ObservedState, 'nodes'>,
 ): Finding[] {
-  const { bigip, site, device, leases } = input;
+  const { site, leases } = input;
   const hasNodes =
     storesSubnetsInKubernetes(site) && filterPodLeases(leases ?? [], site).length > 0;
   const deletesRoutes = steps.some(
@@ -25,12 +30,41 @@ export function checkRollbackCluster(
   );
   if (!hasNodes || !deletesRoutes) return [];
 
-  const nodeAddresses = collectKnownNodeAddresses(input, observed);
-  const { findTarget } = createRouteLookup(device);
-  const targets = listOwnedRoutes(device, site).flatMap((route) => findTarget(route) ?? []);
-  if (targets.length === 0 || targets.some((target) => nodeAddresses.has(target))) return [];
+  const evidence = describeContradiction(input, observed);
+  if (evidence === null) return [];
 
-  const message = `The Nodes may belong to another cluster. None of the routes that ${bigip.name} has for site ${site.name} leads to one of them.`;
+  const message = `The Nodes may belong to another cluster. ${evidence}`;
   const fix = 'Check the kubeconfig and its context, or the node list.';
   return [liveWarning('other-cluster', undefined, message, fix)];
+}
+
+/** Two clusters can share a node address, so one route that leads to a Node does not prove that the cluster is the right one. */
+function describeContradiction(
+  input: DevicePlanInput,
+  observed: Pick<ObservedState, 'nodes'>,
+): string | null {
+  const { bigip, site, device, leases } = input;
+  const { findTarget } = createRouteLookup(device);
+  const routes = listOwnedRoutes(device, site);
+  const targets = routes.flatMap((route) => findTarget(route) ?? []);
+  const subject = `the routes that ${bigip.name} has for site ${site.name}`;
+
+  const nodeAddresses = collectKnownNodeAddresses(input, observed);
+  if (targets.length > 0 && !targets.some((target) => nodeAddresses.has(target))) {
+    return `None of ${subject} leads to one of them.`;
+  }
+
+  const findLease = createLeaseLookupByAddress(filterPodLeases(leases ?? [], site));
+  const leadsToOtherNode = (route: StaticRoute) => {
+    const target = parseAddress(findTarget(route) ?? '');
+    const lease = findLease(toPlainAddress(route.network));
+    if (target === null || lease === undefined) return false;
+    return !listLeaseNodeAddresses(lease, target.family).some((address) =>
+      sameAddress(address, target),
+    );
+  };
+  const count = routes.filter(leadsToOtherNode).length;
+  return count >= 2 && count * 2 > routes.length
+    ? `Most of ${subject} do not lead to the Node that has their subnet.`
+    : null;
 }

@@ -160,6 +160,18 @@ export const COMMAND_EXAMPLES: Readonly<Record<string, History>> = {
     [1, editRoute(0, 'deleted', 0)],
     [1, { type: 'apply --adopt', approval: '--yes' }],
   ),
+  'restore does not bring back a blackhole for members that are up': history(
+    { leases: 'etcd', nodeCount: 4, members: 'monitored' },
+    [1, editRoute(0, 'blackholed')],
+    [3, apply],
+    [60, nodeIsDeleted(0)],
+    [1, { type: 'restore', run: 'latest', approval: '--yes' }],
+  ),
+  "restore recognizes another cluster that shares one node's address": history(
+    { mode: 'vxlan', nodeCount: 5, members: 'unmonitored' },
+    [1, { type: 'store-serves-other-cluster', sharedNode: 3 }],
+    [1, { type: 'restore', run: 'latest', approval: '--yes' }],
+  ),
   'apply saves what a killed run wrote': history(
     {},
     [1, nodeJoins],

@@ -218,4 +218,16 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [1, watch],
     [3, { type: 'bigip-leases-are-deleted' }],
   ),
+  'watch does not take subnets for new ones when the Nodes and the blocks of Calico disagree':
+    history(
+      {
+        leases: 'calico',
+        units: 'pair',
+        members: 'unmonitored',
+        widerRoute: 'working',
+        start: 'empty',
+      },
+      [1, watch],
+      [{ requests: 18 }, { type: 'store-serves-other-cluster', sharedNode: 4, seconds: 30 }],
+    ),
 };
