@@ -32,7 +32,14 @@ bigipCA: ""
 # Deletes the routes and tunnel entries of a subnet that has had no node for this long, such as 10m. Empty disables pruning.
 pruneAfter: ""
 
-# Additional arguments for `flannel-bigip watch`, such as --dry-run.
+# How often to poll the BIG-IPs and their pools, at least 5s. Empty means 1m.
+interval: ""
+
+# Only monitors, and changes nothing. Use it if F5 Container Ingress Services (CIS) maintains the routes. A read-only BIG-IP
+# account is sufficient, and the service account gets no permission to write.
+dryRun: false
+
+# Additional arguments for `flannel-bigip watch`, such as --timeout=30s.
 extraArgs: []
 
 # Both objects require the Prometheus Operator. Set the labels by which your Prometheus selects them.

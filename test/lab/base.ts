@@ -147,12 +147,12 @@ export abstract class LabBase {
   /**
    * Starts `watch` with the site file, and waits until it is ready. The returned function stops it.
    */
-  async startWatch(): Promise<() => Promise<void>> {
+  async startWatch(...flags: string[]): Promise<() => Promise<ShellResult>> {
     this.#watchAgent ??= await this.startAgent([], [], {});
     const agent = this.#watchAgent;
     const { user, password } = this.device;
     agent.send({
-      words: ['watch', '--listen', '127.0.0.1:9100', REQUEST_TIMEOUT_FLAG],
+      words: ['watch', '--listen', '127.0.0.1:9100', REQUEST_TIMEOUT_FLAG, ...flags],
       env: { ...process.env, BIGIP_USERNAME: user, BIGIP_PASSWORD: password },
     });
     const watchResult = once(agent, 'message');
@@ -165,7 +165,8 @@ export abstract class LabBase {
     await waitForStep('watch to get ready', isReady);
     return async () => {
       agent.kill('SIGTERM');
-      await watchResult;
+      const [result] = (await watchResult) as [ShellResult];
+      return result;
     };
   }
 

@@ -9,6 +9,7 @@ import { FAULTS } from './faults/index.ts';
 import { KUBERNETES_EVENTS, TUNNEL_EVENTS } from './kubernetes/events.ts';
 import { KubernetesLab } from './kubernetes/lab.ts';
 import { EtcdLab } from './lab.ts';
+import { observeOutages } from './outages.ts';
 import { isKubernetesMode, LAB_MODES, type LabMode } from './site.ts';
 
 /** A check in the JSON output of `doctor`. */
@@ -46,6 +47,7 @@ Builds a site in network namespaces and runs doctor on it. Requires root.
   --cure           Run the fix that doctor suggests, then run doctor again
   --shell COMMAND  Run a command on a node. With --all, run it after each event
   --all            Run every fault or event in turn, and print one line of JSON for each
+  --outages        Stop forwarding on one node and then on both, and print what watch reports as JSON
   --list           List the faults and events`;
 
 const options = readOptions();
@@ -60,6 +62,7 @@ function readOptions() {
         release: { type: 'string' },
         cure: { type: 'boolean' },
         all: { type: 'boolean' },
+        outages: { type: 'boolean' },
         list: { type: 'boolean' },
         help: { type: 'boolean' },
         shell: { type: 'string' },
@@ -206,6 +209,11 @@ async function showAllEvents(lab: LabBase): Promise<void> {
   }
 }
 
+async function showOutages(lab: LabBase): Promise<void> {
+  if (hasEvents) await lab.switchToMode(mode);
+  console.log(JSON.stringify(await observeOutages(lab)));
+}
+
 async function showEvent(lab: LabBase, event: LabEvent): Promise<void> {
   const { traffic } = await observeEvent(lab, event);
   console.log(`\nEvent: ${event.what}. No manual action was taken.\n`);
@@ -265,7 +273,8 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 const lab = await startLab();
 let code = 0;
 try {
-  if (options.all)
+  if (options.outages) await showOutages(lab);
+  else if (options.all)
     await (hasEvents || !(lab instanceof EtcdLab) ? showAllEvents(lab) : showAllFaults(lab));
   else code = await showScenario(lab, fault);
 } finally {

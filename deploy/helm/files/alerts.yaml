@@ -48,7 +48,87 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: A BIG-IP cannot reach the pods on some nodes.
+          summary: A BIG-IP has no route to the pods on some nodes.
           description: >-
-            {{ $labels.bigip }} cannot reach the pods on {{ $value }} of the cluster's nodes.
+            {{ $labels.bigip }} has no correct route or tunnel entry for the pods on {{ $value }} of the cluster's nodes.
             Run `flannel-bigip doctor` to find the cause.
+
+      # watch exports the next three conditions only after two reads of the pools, and leaves out pods that are not ready.
+      - alert: FlannelBigipNodePodsDown
+        expr: flannel_bigip_node_down_members > 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: All monitored pods on a node are down.
+          description: >-
+            {{ $labels.bigip }} marks all {{ $value }} monitored pool members on {{ $labels.node }} as down.
+            Run `flannel-bigip doctor` to find the cause.
+
+      # If a node has only one monitored member, the pod may be at fault instead of the node.
+      - alert: FlannelBigipNodePodsDown
+        expr: flannel_bigip_node_down_members == 1
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: The only monitored pod on a node is down.
+          description: >-
+            {{ $labels.bigip }} marks the only monitored pool member on {{ $labels.node }} as down.
+            Run `flannel-bigip doctor` to find the cause.
+
+      - alert: FlannelBigipPoolDown
+        expr: flannel_bigip_pool_down == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: A pool has no member that is up.
+          description: >-
+            {{ $labels.bigip }} marks every member of {{ $labels.pool }} as down, so its clients are not served.
+            Run `flannel-bigip doctor` to find the cause.
+
+      - alert: FlannelBigipPoolMembersStale
+        expr: flannel_bigip_pool_stale_members > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A pool has members that are not pods of any Service.
+          description: >-
+            {{ $labels.pool }} on {{ $labels.bigip }} has members that are not pods of any Service.
+            Check that F5 Container Ingress Services (CIS) is running and updates the pool.
+
+      # flannel_bigip_nodes_down exists exactly while watch has a current read of the BIG-IP's pools.
+      - alert: FlannelBigipPoolsUnknown
+        expr: flannel_bigip_pools_last_read_timestamp_seconds unless flannel_bigip_nodes_down
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: flannel-bigip watch cannot read the pools of a BIG-IP.
+          description: >-
+            flannel-bigip watch at {{ $labels.instance }} cannot read the pools of {{ $labels.bigip }}, so it would miss an outage.
+            Read its log for the cause.
+
+      - alert: FlannelBigipChangesWithheld
+        expr: flannel_bigip_withheld_changes > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: flannel-bigip watch withholds changes that could disrupt traffic.
+          description: >-
+            flannel-bigip watch at {{ $labels.instance }} withholds changes to {{ $labels.bigip }}.
+            Read its /readyz endpoint for the risk, then run `flannel-bigip apply` to review them.
+
+      - alert: FlannelBigipPruningBlocked
+        expr: flannel_bigip_pruning_blocked == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: flannel-bigip watch cannot prune stale routes.
+          description: >-
+            flannel-bigip watch at {{ $labels.instance }} cannot prune the stale routes on {{ $labels.bigip }}.
+            Read its /readyz endpoint or its log for the cause.

@@ -33,6 +33,12 @@ spec:
             {{- with .Values.pruneAfter }}
             - --prune-after={{ . }}
             {{- end }}
+            {{- with .Values.interval }}
+            - --interval={{ . }}
+            {{- end }}
+            {{- if .Values.dryRun }}
+            - --dry-run
+            {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}

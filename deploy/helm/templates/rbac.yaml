@@ -61,7 +61,7 @@ rules:
     resources: [daemonsets]
     verbs: [list]
   {{- end }}
-  {{- if $vxlanBigips }}
+  {{- if and $vxlanBigips (not .Values.dryRun) }}
   # In VXLAN mode, each BIG-IP has a Node. RBAC cannot restrict the verb create to names.
   - apiGroups: [""]
     resources: [nodes]

@@ -21,10 +21,11 @@ rules:
   - apiGroups: [projectcalico.org, crd.projectcalico.org]
     resources: [blockaffinities]
     verbs: [get, list, watch]
-  # The remaining rules are for doctor, diff and apply in the pod. EndpointSlices tell them the pod IPs.
+  # watch and doctor compare the pool members with the pods in EndpointSlices.
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list]
+  # The remaining rules are for doctor, diff and apply in the pod.
   # For OVN-Kubernetes (OpenShift): the return path depends on which namespaces use the BIG-IP as their external gateway.
   - apiGroups: [k8s.ovn.org]
     resources: [adminpolicybasedexternalroutes]

@@ -55,6 +55,23 @@ const countLogins = (device: BigIpSimulator) =>
   device.requests.filter(({ path: requestPath }) => requestPath.endsWith('/authn/login')).length;
 const BOTH_RECORDS = `${NODE_1.mac} 10.1.10.151, ${NODE_2.mac} 10.1.10.152`;
 
+it('monitors a tunnel with --dry-run and a role that cannot read its MAC', async () => {
+  const device = await startDevice({ role: 'manager' });
+  configureVxlanManually(device);
+  const address = NODE_1.subnet.replace(/0$/, '5');
+  device.put('ltm/pool', { name: 'web', members: [{ address, state: 'down' }] });
+  const site = new BigIpSite([device]);
+  replaceStore(site, DEFAULT_TEST_NODES, { '10.244.100.0': MAC });
+  const [port] = await freePorts(1);
+
+  const running = watchWithFlags(site, '--dry-run', '--listen', `127.0.0.1:${port}`);
+  const outage = `All monitored pool members on ${NODE_1.subnet}-24 are down`;
+  await running.clock.advanceUntil('the outage', () => running.stderr().includes(outage));
+
+  expect(await (await fetch(`http://127.0.0.1:${port}/readyz`)).text()).toBe('ok\n');
+  expect(running.stderr()).not.toMatch(/Failed|Would/);
+});
+
 describe('watch of a BIG-IP without CIS', () => {
   it('reconciles FDB records with the leases, logs when it is in sync, and logs out on exit', async () => {
     const device = await startDevice();

@@ -1,16 +1,20 @@
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { parse, stringify } from 'yaml';
+import { parse } from 'yaml';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
-import { temporaryFolder } from '../../support/cli/process.ts';
 import { useWatch } from '../../support/cli/watch.ts';
 import { startApiServer } from '../../support/kubernetes/api-server.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
 import { freePorts } from '../../support/network/ports.ts';
+import {
+  ALERT_RULE_FILE,
+  type AlertScenario,
+  runPromtool,
+  testAlerts,
+} from '../../support/promtool.ts';
 import { siteFileHeader } from '../../support/sites.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 interface AlertRule {
   readonly alert: string;
@@ -18,16 +22,7 @@ interface AlertRule {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-interface Scenario {
-  readonly name: string;
-  /** Maps each series to its samples, one per minute, in the notation of promtool. */
-  readonly series: Readonly<Record<string, string>>;
-  /** Maps a time to all alerts that are firing at that time. */
-  readonly firing: Readonly<Record<string, readonly string[]>>;
-}
-
-const RULE_FILE = path.resolve('deploy/helm/files/alerts.yaml');
-const RULES: readonly AlertRule[] = parse(readFileSync(RULE_FILE, 'utf8')).groups[0].rules;
+const RULES: readonly AlertRule[] = parse(readFileSync(ALERT_RULE_FILE, 'utf8')).groups[0].rules;
 
 /** Prometheus adds these labels to every series that it scrapes. */
 const TARGET_LABELS = ['job', 'instance'];
@@ -35,6 +30,28 @@ const TARGET_LABELS = ['job', 'instance'];
 const READY = 'flannel_bigip_ready{job="a",instance="a1"}';
 const CONNECTED = 'flannel_bigip_connected{job="a",instance="a1",source="bigip-1"}';
 const NOT_REACHED = 'flannel_bigip_nodes_not_reached{job="a",instance="a1",bigip="bigip-1"}';
+
+const bigipSeries = (metric: string, labels = '') =>
+  `flannel_bigip_${metric}{job="a",instance="a1",bigip="bigip-1"${labels}}`;
+const jobAlert = (name: string) => `{alertname="${name}",job="a"}`;
+
+/** Creates a scenario in which a series has a value for some minutes, and an alert must fire from `firesAfter` minutes on. */
+function createProblemScenario(
+  alert: string,
+  series: string,
+  value: number,
+  firesAfter: number,
+): AlertScenario {
+  return {
+    name: `${series} is ${value}, and recovers`,
+    series: { [READY]: '1x90', [series]: `${value}x${firesAfter + 2} 0x5` },
+    firing: {
+      [`${firesAfter - 1}m`]: [],
+      [`${firesAfter}m`]: [jobAlert(alert)],
+      [`${firesAfter + 3}m`]: [],
+    },
+  };
+}
 
 /** Returns a series with the labels that the chart's PodMonitor produces for a release in a namespace. */
 const podSeries = (metric: string, namespace: string, pod = 'p1') =>
@@ -46,7 +63,7 @@ const HEALTHY_RELEASE = {
   [podSeries('flannel_bigip_ready', 'east')]: '1x1500',
 };
 
-const SCENARIOS: readonly Scenario[] = [
+const SCENARIOS: readonly AlertScenario[] = [
   {
     name: 'watch is healthy',
     series: { [READY]: '1x30', [CONNECTED]: '1x30', [NOT_REACHED]: '0x30' },
@@ -115,35 +132,49 @@ const SCENARIOS: readonly Scenario[] = [
     series: { [READY]: '1x30', [NOT_REACHED]: '1x9 0x5' },
     firing: { '4m': [], '5m': ['{alertname="FlannelBigipNodesUnreachable",job="a"}'], '10m': [] },
   },
+  createProblemScenario(
+    'FlannelBigipNodePodsDown',
+    bigipSeries('node_down_members', ',node="n"'),
+    2,
+    1,
+  ),
+  createProblemScenario(
+    'FlannelBigipNodePodsDown',
+    bigipSeries('node_down_members', ',node="n"'),
+    1,
+    1,
+  ),
+  createProblemScenario('FlannelBigipPoolDown', bigipSeries('pool_down', ',pool="/k8s/web"'), 1, 1),
+  createProblemScenario(
+    'FlannelBigipPoolMembersStale',
+    bigipSeries('pool_stale_members', ',pool="/k8s/web"'),
+    1,
+    10,
+  ),
+  createProblemScenario('FlannelBigipChangesWithheld', bigipSeries('withheld_changes'), 3, 15),
+  createProblemScenario('FlannelBigipPruningBlocked', bigipSeries('pruning_blocked'), 1, 60),
+  {
+    name: 'the pools cannot be read, and later can',
+    series: {
+      [READY]: '1x30',
+      [bigipSeries('pools_last_read_timestamp_seconds')]: '0x30',
+      [bigipSeries('nodes_down')]: '_x20 0x10',
+    },
+    firing: { '14m': [], '15m': [jobAlert('FlannelBigipPoolsUnknown')], '21m': [] },
+  },
 ];
 
 const startDevice = useBigipSimulators();
 const startWatch = useWatch();
 
-function runPromtool(...args: string[]) {
-  const { status, stdout, stderr } = spawnSync('promtool', args, { encoding: 'utf8' });
-  return { status, output: stdout + stderr };
-}
-
-function toPromtoolTest({ name, series, firing }: Scenario) {
-  return {
-    name,
-    interval: '1m',
-    input_series: Object.entries(series).map(([labels, values]) => ({ series: labels, values })),
-    promql_expr_test: Object.entries(firing).map(([time, alerts]) => ({
-      expr: 'count by (alertname, job, namespace) (ALERTS{alertstate="firing"})',
-      eval_time: time,
-      exp_samples: alerts.map((labels) => ({ labels, value: 1 })),
-    })),
-  };
-}
-
-/** Runs `watch` on a site with one node and one BIG-IP, and returns its metrics once the site is in sync. */
+/** Runs `watch` on a site with one node and one BIG-IP, and returns its metrics once the node's pod counts as down. */
 async function scrapeWatch(): Promise<string> {
   const podCIDR = '10.244.151.0/24';
   const api = await startApiServer([{ ...nodeObject(151), spec: { podCIDR } }]);
   onTestFinished(() => api.stop());
+  api.lists.set('/apis/discovery.k8s.io/v1/endpointslices', []);
   const device = await startDevice();
+  device.put('ltm/pool', { name: 'web', members: [{ address: '10.244.151.5', state: 'down' }] });
   const site = new BigIpSite([device], {
     'flannel-bigip.yaml': `${siteFileHeader('site-b')}cni: pod-cidr
 kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }
@@ -157,14 +188,20 @@ bigips:
   });
 
   const [port] = await freePorts(1);
-  const watch = startWatch(['watch', '--listen', `127.0.0.1:${port}`], {
-    cwd: site.folder,
-    env: site.env,
-  });
-  await watch.clock.advanceUntil('the site to be in sync', () =>
-    watch.stderr().includes('In sync with'),
+  const watch = startWatch(
+    ['watch', '--listen', `127.0.0.1:${port}`, '--interval=5s', '--prune-after=1h'],
+    {
+      cwd: site.folder,
+      env: site.env,
+    },
   );
-  return (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+  await waitUntil('the first read of the pools', () => watch.stderr().includes('are down'));
+  watch.clock.advance(60_000);
+  return waitUntil('the second read and the route', async () => {
+    const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    const hasSeries = (name: string) => metrics.includes(`flannel_bigip_${name}{`);
+    return hasSeries('node_down_members') && hasSeries('nodes_not_reached') && metrics;
+  });
 }
 
 it('the alert rules use only metrics and labels that watch exports', async () => {
@@ -192,14 +229,18 @@ it('every alert fires in a scenario', () => {
 });
 
 it('promtool accepts the alert rules', () => {
-  const { status, output } = runPromtool('check', 'rules', '--lint-fatal', RULE_FILE);
+  const { status, output } = runPromtool('check', 'rules', '--lint-fatal', ALERT_RULE_FILE);
+  expect(status, output).toBe(0);
+});
+
+it('only warns if the one monitored member on a node is down', () => {
+  const series = { [READY]: '1x30', [bigipSeries('node_down_members', ',node="n"')]: '1x30' };
+  const scenario = { name: 'one member', series, firing: { '30m': ['{severity="warning"}'] } };
+  const { status, output } = testAlerts([scenario], ['severity']);
   expect(status, output).toBe(0);
 });
 
 it('each alert fires only while its problem persists', () => {
-  const tests = { rule_files: [RULE_FILE], tests: SCENARIOS.map(toPromtoolTest) };
-  const folder = temporaryFolder({ 'tests.yaml': stringify(tests) });
-
-  const { status, output } = runPromtool('test', 'rules', path.join(folder, 'tests.yaml'));
+  const { status, output } = testAlerts(SCENARIOS, ['alertname', 'job', 'namespace']);
   expect(status, output).toBe(0);
 });

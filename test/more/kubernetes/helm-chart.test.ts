@@ -71,6 +71,7 @@ function defineTemplateTests(): void {
     ['an unknown value', { replicas: 2 }, /replicas/],
     ['a duration without a unit', { pruneAfter: '10' }, /pruneAfter/],
     ['a duration that watch rejects as too long', { pruneAfter: '720h' }, /pruneAfter/],
+    ['an interval that watch rejects as too short', { interval: '4s' }, /interval/],
     ['a file name instead of a CA', { bigipCA: 'ca.pem' }, /bigipCA/],
     ['a file name instead of a site', { site: 'site.yaml' }, /--set-file site=/],
     ['leases in etcd', { site: { ...SITE, subnetManager: undefined } }, /leases in etcd/],
@@ -106,6 +107,15 @@ function defineTemplateTests(): void {
     expect(spec.template.spec.containers[0].args).toContain('--prune-after=10m');
     expect(changed.spec.template.spec.containers[0].args.join()).not.toContain('--prune-after');
     expect(changed.spec.template.metadata).not.toEqual(spec.template.metadata);
+  });
+
+  it('runs as a monitor without permission to write, with dryRun', async () => {
+    const site = { ...SITE, bigips: [{ ...BIGIP, mode: 'vxlan' }] };
+    const findObject = await render({ site, dryRun: true, interval: '30s' });
+
+    const { args } = findObject('Deployment').spec.template.spec.containers[0];
+    expect(args).toEqual(expect.arrayContaining(['--dry-run', '--interval=30s']));
+    expect(JSON.stringify(findObject('ClusterRole'))).not.toMatch(/"(create|patch|delete)"/);
   });
 
   it("sets no user, group or SELinux context, as OpenShift's restricted-v2 requires", async () => {

@@ -22,16 +22,22 @@ export function useWatchedSites() {
   });
   const startInProcess = useWatch();
 
-  /** Creates a site in which the BIG-IPs have routes to the Nodes. By default, the Nodes 151 to 153 have the subnets 23, 61 and 77. */
-  async function createRoutedSite(
+  /** Creates a site without changing its BIG-IPs. By default, the Nodes 151 to 153 have the subnets 23, 61 and 77. */
+  async function createSite(
     devices: readonly BigIpSimulator[],
     nodes: readonly NodeObject[] = createDefaultNodes(),
   ) {
     const server = await startApiServer(nodes);
     servers.push(server);
     const site = new BigIpSite(devices, { 'flannel-bigip.yaml': renderSiteFile(devices, server) });
-    expect(await site.run(['apply', '--yes'])).toEndWith(0);
     return { site, server };
+  }
+
+  /** Creates a site in which the BIG-IPs have routes to the Nodes. */
+  async function createRoutedSite(...args: Parameters<typeof createSite>) {
+    const created = await createSite(...args);
+    expect(await created.site.run(['apply', '--yes'])).toEndWith(0);
+    return created;
   }
 
   async function startWatch(site: BigIpSite, ...flags: string[]) {
@@ -54,6 +60,7 @@ export function useWatchedSites() {
     return {
       ...watch,
       until,
+      fetchMetrics,
       /** Lists the log records that contain a text. */
       listRecords,
       /** Returns the first log record that contains a text, as soon as there is one. */
@@ -64,7 +71,7 @@ export function useWatchedSites() {
     };
   }
 
-  return { createRoutedSite, startWatch };
+  return { createSite, createRoutedSite, startWatch };
 }
 
 function renderSiteFile(devices: readonly BigIpSimulator[], server: ApiServer): string {

@@ -23,6 +23,7 @@ const SLOW_FILES: readonly string[] = [
   'test/more/lab/kubernetes-events.test.ts',
   'test/more/e2e/connections.test.ts',
   'test/more/lab/commands.test.ts',
+  'test/more/lab/outages.test.ts',
   'test/more/kubernetes/helm-chart.test.ts',
   'test/more/kubernetes/deploy-exec.test.ts',
   'test/more/faults/bigip.test.ts',

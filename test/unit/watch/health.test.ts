@@ -29,6 +29,18 @@ it('escapes control characters in /readyz', async () => {
   );
 });
 
+it.each([
+  [':0', /^\[::\]:[1-9]\d*$/],
+  ['127.0.0.1:0', /^127\.0\.0\.1:[1-9]\d*$/],
+])('returns the address on which it really listens for %s', async (address, expected) => {
+  const server = new AbortController();
+  onTestFinished(() => server.abort());
+  const getReadiness = () => ({ isReady: true, notes: [] });
+  expect(
+    await serveHealth(address, createWatchMetrics(), getReadiness, () => '', server.signal),
+  ).toMatch(expected);
+});
+
 it('listens on IPv4 and IPv6 if no host is given', async () => {
   const ask = await serving('', [], () => '');
   expect([await ask('/healthz'), await ask('/healthz', '[::1]')]).toEqual(['200 ok\n', '200 ok\n']);

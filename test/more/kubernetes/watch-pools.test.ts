@@ -1,0 +1,258 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import type { BigIpSimulator } from '../../support/bigip/device.ts';
+import { BigIpSite, listWriteRequests } from '../../support/bigip/site.ts';
+import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
+import type { ApiServer } from '../../support/kubernetes/api-server.ts';
+import { leaseNode } from '../../support/kubernetes/nodes.ts';
+import { sliceOf } from '../../support/kubernetes/slices.ts';
+import { findGateway, useWatchedSites } from '../../support/kubernetes/watched-site.ts';
+import { holdScrapedSamples, testAlerts } from '../../support/promtool.ts';
+import { waitUntil } from '../../support/wait.ts';
+
+const startDevice = useBigipSimulators();
+const { createSite, createRoutedSite, startWatch } = useWatchedSites();
+
+const IN_SYNC = 'In sync with the site file';
+const WEB = 'bigip="bigip-1",pool="/Common/web"';
+
+/** node-151 and node-152 have two pods each. */
+const PODS = ['10.244.23.5', '10.244.23.6', '10.244.61.5', '10.244.61.6'];
+
+type Watch = Awaited<ReturnType<typeof startWatch>>;
+
+function putPool(device: BigIpSimulator, downPods: readonly string[], addresses = PODS): void {
+  const members = addresses.map((address) => ({
+    address,
+    port: 80,
+    state: downPods.includes(address) ? 'down' : 'up',
+  }));
+  device.put('ltm/pool', { name: 'web', partition: 'Common', members });
+}
+
+function putService(server: ApiServer, unreadyPods: readonly string[] = []): void {
+  const nodeByPod = PODS.map((ip) => [ip, ip.startsWith('10.244.23.') ? 'node-151' : 'node-152']);
+  const slice = sliceOf('web', Object.fromEntries(nodeByPod));
+  const endpoints = slice.endpoints.map((endpoint) => ({
+    ...endpoint,
+    conditions: { ready: !unreadyPods.includes(endpoint.addresses[0] ?? '') },
+  }));
+  server.lists.set('/apis/discovery.k8s.io/v1/endpointslices', [{ ...slice, endpoints }]);
+}
+
+async function createSiteWithPool() {
+  const device = await startDevice();
+  const { site, server } = await createRoutedSite([device]);
+  putPool(device, []);
+  putService(server);
+  return { device, site, server };
+}
+
+const countPoolReads = (device: BigIpSimulator) =>
+  device.requests.filter(({ path }) => path.endsWith('/ltm/pool')).length;
+
+async function getLastReadTime(watch: Watch): Promise<number> {
+  const metrics = await watch.fetchMetrics().catch(() => '');
+  return Number(/last_read_timestamp_seconds\{.*\} (\S+)/.exec(metrics)?.[1] ?? 0);
+}
+
+/** Starts `watch` and waits for its first read of the pools. No time is skipped during a read, because it would count as slow. */
+async function startWatchAndRead(...args: Parameters<typeof startWatch>): Promise<Watch> {
+  const watch = await startWatch(...args);
+  await waitUntil('the first read of the pools', () => getLastReadTime(watch));
+  return watch;
+}
+
+/** Skips ahead to the next read of the pools, and returns the metrics after it. */
+async function readPoolsAgain(watch: Watch, skippedMs = 90_000): Promise<string> {
+  const previousTime = await getLastReadTime(watch);
+  watch.clock.advance(skippedMs);
+  await waitUntil('a read of the pools', async () => (await getLastReadTime(watch)) > previousTime);
+  return watch.fetchMetrics();
+}
+
+function expectAlerts(metrics: string, alerts: readonly string[]): void {
+  const scenario = {
+    name: 'scrape',
+    series: holdScrapedSamples(metrics),
+    firing: { '5m': alerts },
+  };
+  const { status, output } = testAlerts([scenario], ['alertname', 'severity', 'node', 'pool']);
+  expect(status, output).toBe(0);
+}
+
+it('logs an outage at the first read, alerts after the second, and is in sync only after the recovery', async () => {
+  const { device, site } = await createSiteWithPool();
+  putPool(device, PODS);
+  const watch = await startWatchAndRead(site);
+
+  expect(watch.listRecords('are down')).toMatchObject([
+    { level: 'error', source: 'bigip-1', nodes: 'node-151,node-152' },
+    { level: 'error', source: 'bigip-1', pools: '/Common/web' },
+  ]);
+  expectAlerts(await watch.fetchMetrics(), []);
+  expectAlerts(await readPoolsAgain(watch), [
+    '{alertname="FlannelBigipNodePodsDown",severity="critical",node="node-151"}',
+    '{alertname="FlannelBigipNodePodsDown",severity="critical",node="node-152"}',
+    '{alertname="FlannelBigipPoolDown",severity="critical",pool="/Common/web"}',
+  ]);
+  expect(watch.listRecords('are down')).toHaveLength(2);
+  expect(watch.listRecords(IN_SYNC)).toEqual([]);
+  expect(await (await watch.fetchReadiness()).text()).toBe('ok\n');
+
+  putPool(device, []);
+  expectAlerts(await readPoolsAgain(watch), []);
+  expect(watch.listRecords('Recovered')).toHaveLength(2);
+  await watch.untilLogged(IN_SYNC);
+});
+
+it('fires no alert for one member that is down, or for pods that are not ready', async () => {
+  const { device, site, server } = await createSiteWithPool();
+  putPool(device, ['10.244.23.5']);
+  const watch = await startWatchAndRead(site);
+  const metrics = await readPoolsAgain(watch);
+  expect(metrics).toContain(`flannel_bigip_pool_members{${WEB},state="down"} 1\n`);
+  expect(metrics).toContain(`flannel_bigip_pool_members{${WEB},state="up"} 3\n`);
+  expectAlerts(metrics, []);
+
+  putPool(device, PODS);
+  putService(server, PODS);
+  await readPoolsAgain(watch);
+  expectAlerts(await readPoolsAgain(watch), []);
+  expect(watch.listRecords('are down')).toMatchObject([{ level: 'warn', pools: '/Common/web' }]);
+});
+
+it('counts stale and missing members, and exports series only while a pool has members in this cluster', async () => {
+  const { device, site } = await createSiteWithPool();
+  putPool(device, [], [...PODS.slice(2), '10.244.77.9']);
+  device.put('ltm/pool', { name: 'other', members: [{ address: '192.0.2.7', state: 'down' }] });
+  const watch = await startWatchAndRead(site);
+
+  const metrics = await watch.fetchMetrics();
+  expect(metrics).toContain(`flannel_bigip_pool_stale_members{${WEB}} 1\n`);
+  expect(metrics).toContain(`flannel_bigip_pool_missing_members{${WEB}} 2\n`);
+  expect(metrics).not.toContain('/Common/other');
+
+  device.drop('ltm/pool/~Common~web');
+  expect(await readPoolsAgain(watch)).not.toContain('pool="');
+});
+
+it('says once that it may not list EndpointSlices, and still reports the monitors', async () => {
+  const { device, site, server } = await createSiteWithPool();
+  const siteFile = `${site.folder}/flannel-bigip.yaml`;
+  const kubeconfig = `kubeconfig: "${server.kubeconfig('annotator')}"`;
+  writeFileSync(
+    siteFile,
+    readFileSync(siteFile, 'utf8').replace(/kubeconfig: "[^"]*"/, kubeconfig),
+  );
+  putPool(device, PODS);
+  const watch = await startWatchAndRead(site);
+
+  const metrics = await readPoolsAgain(watch);
+  expect(metrics).toContain(`flannel_bigip_pool_down{${WEB}} 1\n`);
+  expect(metrics).not.toContain('flannel_bigip_pool_stale_members{');
+  expect(watch.listRecords('Not comparing pool members')).toMatchObject([
+    { level: 'warn', reason: expect.stringContaining('permission') },
+  ]);
+});
+
+it('stays connected and ready while the pools cannot be read, and drops the outdated series', async () => {
+  const { device, site } = await createSiteWithPool();
+  const watch = await startWatchAndRead(site);
+  device.fail({ path: '/ltm/pool', answer: 'role', times: 100 });
+
+  watch.clock.advance(90_000);
+  await waitUntil('the failure', () => watch.listRecords('Failed to read the pools')[0]);
+  expect(await watch.fetchMetrics()).toContain(WEB);
+
+  watch.clock.advance(600_000);
+  await waitUntil('the series to expire', async () => !(await watch.fetchMetrics()).includes(WEB));
+  expect(await watch.fetchMetrics()).toContain('flannel_bigip_connected{source="bigip-1"} 1\n');
+  expect(await (await watch.fetchReadiness()).text()).toBe('ok\n');
+  expect(watch.listRecords('Failed to read')).toHaveLength(1);
+});
+
+it('writes a route, and stops, while a read of the pools hangs', async () => {
+  const { device, site, server } = await createSiteWithPool();
+  const earlierReads = countPoolReads(device);
+  device.fail({ path: '/ltm/pool', answer: 'hang' });
+  const watch = await startWatch(site);
+  await waitUntil('the read', () => countPoolReads(device) > earlierReads);
+
+  server.store.create(leaseNode(154, 88));
+  await waitUntil('the route', () => findGateway(device, 88));
+  expect(await getLastReadTime(watch)).toBe(0);
+
+  watch.sendSignal('SIGTERM');
+  expect(await watch.result).toEndWith(0);
+  expect(watch.listRecords('Saved the running')).toEqual([
+    expect.not.objectContaining({ before: expect.anything() }),
+  ]);
+});
+
+it('polls at --interval, but spends at most 5% of the time on reading pools', async () => {
+  const { device, site } = await createSiteWithPool();
+  const watch = await startWatchAndRead(site, '--interval', '30s');
+  let slowReadCount = 1;
+  device.before(({ path }) => {
+    if (path.endsWith('/ltm/pool') && slowReadCount-- > 0) watch.clock.advance(20_000);
+  });
+  await readPoolsAgain(watch, 35_000);
+
+  const readCount = countPoolReads(device);
+  // Each poll ends with a request for Declarative Onboarding.
+  const countPolls = () =>
+    device.requests.filter(({ path, status }) => path.endsWith('/info') && status !== 'reset')
+      .length;
+  for (let poll = 0; poll < 3; poll++) {
+    const earlierPolls = countPolls();
+    watch.clock.advance(30_000);
+    await watch.until('a poll', () => countPolls() > earlierPolls);
+  }
+  expect(countPoolReads(device)).toBe(readCount);
+
+  await readPoolsAgain(watch, 400_000);
+});
+
+it.each(['4s', 'soon'])('rejects --interval %s', async (interval) => {
+  const site = new BigIpSite([await startDevice()], {});
+  const result = await site.run(['watch', '--interval', interval]);
+  expect(result).toEndWith(64, { stderr: ['--interval'] });
+});
+
+describe('with --dry-run and a read-only account', () => {
+  const putCisRoute = (device: BigIpSimulator, node: number, subnet: number) =>
+    device.put('net/route', {
+      name: `k8s-node-${node}-10.1.10.${node}`,
+      partition: 'Common',
+      network: `10.244.${subnet}.0/24`,
+      gw: `10.1.10.${node}`,
+    });
+
+  it('monitors the routes of CIS without proposing to take them over', async () => {
+    const device = await startDevice({ role: 'manager' });
+    const { site, server } = await createSite([device]);
+    putCisRoute(device, 151, 23);
+    putCisRoute(device, 152, 61);
+    putCisRoute(device, 153, 77);
+    putPool(device, []);
+    putService(server);
+    const watch = await startWatchAndRead(site, '--dry-run');
+    await watch.untilLogged(IN_SYNC);
+    expectAlerts(await watch.fetchMetrics(), []);
+
+    server.store.create(leaseNode(154, 88));
+    await watch.untilLogged('bigip-1 has no correct route to the pods on 1 node');
+    expect((await watch.fetchReadiness()).status).toBe(200);
+    expectAlerts(await watch.fetchMetrics(), [
+      '{alertname="FlannelBigipNodesUnreachable",severity="critical"}',
+    ]);
+
+    putCisRoute(device, 154, 88);
+    await readPoolsAgain(watch);
+    await watch.until('the recovery', () => watch.listRecords(IN_SYNC).length === 2);
+    expect(watch.listRecords('Monitoring the routes that CIS maintains')).toHaveLength(1);
+    expect(watch.listRecords('Would ')).toEqual([]);
+    expect(listWriteRequests(device)).toEqual([]);
+  });
+});
