@@ -1,8 +1,9 @@
 // Measures the speed and memory use of flannel-bigip, and prints each result beside its limit.
 // Most times are ratios to a reference command that runs alternately with the measured one, so
 // that they do not depend on the speed of the machine.
-// With the argument `rollback` or `new-node`, only that benchmark runs. Neither needs etcd or the
-// executable. A second argument names another built checkout to measure, such as an earlier release.
+// With the argument `rollback`, `new-node` or `polling`, only that benchmark runs. None of them
+// needs etcd or the executable. A second argument names another built checkout to measure, such as
+// an earlier release.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,6 +11,7 @@ import path from 'node:path';
 import { KEY_PREFIX, startEtcd, writeLeases } from './bench/etcd.mjs';
 import { startKubernetes } from './bench/kubernetes.mjs';
 import { benchNewNode } from './bench/new-node.mjs';
+import { benchPolling, CLUSTER_POOL_COUNT } from './bench/polling.mjs';
 import { benchRollback } from './bench/rollback.mjs';
 import { benchWatch } from './bench/watch.mjs';
 import { addCondaProgramsToPath } from './conda-programs.mjs';
@@ -20,6 +22,7 @@ const SMALL_LEASE_COUNT = 250;
 const NODE_COUNT = 5_000;
 const LEASE_COUNT = 20_000;
 const POD_COUNT = 150_000;
+const POOL_COUNT = 2_000;
 const EXAMPLE_SITE_FILE = path.join(root, 'examples/site.yaml');
 const EMPTY_NODE_PROGRAM = ['node', '-e', '0'];
 const [selectedBenchmark, checkout = root] = process.argv.slice(2);
@@ -119,6 +122,26 @@ async function printNewNodeLatency() {
     const duration = median(durations);
     const ratio = `${(duration / median(requestDurations)).toFixed(1)} x one BIG-IP request`;
     printResult(title, `${ratio} (${duration.toFixed(0)} ms)`, `${limit} x`);
+  }
+}
+
+/** Prints the load that an idle `watch` puts on a shared BIG-IP, and on one that has only the cluster's pools. */
+async function printPollingLoad() {
+  const [shared, dedicated] = await Promise.all(
+    [POOL_COUNT, CLUSTER_POOL_COUNT].map((count) => benchPolling(npmBuild, folder, count)),
+  );
+  const formatLoad = ({ requests, bytes }) =>
+    `${requests.toFixed(0)} requests, ${(bytes / 1e6).toFixed(2)} MB`;
+
+  for (const { poolCount, perMinute, poll, poolRead } of [shared, dedicated]) {
+    printResult(`watch, ${poolCount} pools: per minute`, formatLoad(perMinute));
+    printResult('  one poll of the configuration', formatLoad(poll));
+    printResult('  one read of the pools', formatLoad(poolRead));
+  }
+  for (const unit of ['requests', 'bytes']) {
+    const ratio = shared.perMinute[unit] / dedicated.perMinute[unit];
+    const measured = `${ratio.toFixed(1)} x that of ${CLUSTER_POOL_COUNT} pools`;
+    printResult(`watch, ${POOL_COUNT} pools: ${unit}`, measured);
   }
 }
 
@@ -230,6 +253,7 @@ async function printKubernetesBenchmarks(etcdEndpoint) {
 async function printAllBenchmarks() {
   await printRollbackScaling();
   await printNewNodeLatency();
+  await printPollingLoad();
   printStartupBenchmarks();
   const etcd = await startEtcd(folder);
   try {
@@ -244,7 +268,9 @@ try {
   if (selectedBenchmark === undefined) await printAllBenchmarks();
   else if (selectedBenchmark === 'rollback') await printRollbackScaling();
   else if (selectedBenchmark === 'new-node') await printNewNodeLatency();
-  else throw new Error(`Unknown benchmark ${selectedBenchmark}. Use rollback or new-node.`);
+  else if (selectedBenchmark === 'polling') await printPollingLoad();
+  else
+    throw new Error(`Unknown benchmark ${selectedBenchmark}. Use rollback, new-node or polling.`);
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

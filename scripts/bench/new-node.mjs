@@ -2,13 +2,13 @@
 // simulator. Every request to the simulator is delayed, because on a real BIG-IP the number of
 // requests determines this time. To run only this benchmark, optionally with another built checkout:
 //   npm run build && node scripts/bench.mjs new-node [CHECKOUT]
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import https from 'node:https';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { importTypeScript } from '../bundle-typescript.mjs';
+import { addRoutes, createWaiter, getSubnet, startWatch } from './routed-site.mjs';
 
 const REQUEST_DELAY_MS = 50;
 const INITIAL_NODES = 100;
@@ -18,18 +18,6 @@ const MEASURED_NODES = 5;
 const IDLE_MS = 3_000;
 const TIMEOUT_MS = 90_000;
 
-const getGateway = (index) => `10.1.10.${index + 10}`;
-const getSubnet = (index) => `10.244.${index}.0/24`;
-
-function addRoutes(device, nodeIndexes) {
-  for (const index of nodeIndexes) {
-    const network = getSubnet(index);
-    const name = `flannel-bench-${network.replace('/', '-')}`;
-    const description = 'flannel-bigip bench';
-    device.put('net/route', { name, network, gw: getGateway(index), description });
-  }
-}
-
 /** The default route covers every new subnet, so `watch` must check whether pool members already use it. */
 function addDefaultRouteAndPools(device, nodeIndexes) {
   device.put('net/route', { name: 'default', network: 'default', gw: '10.1.10.1' });
@@ -37,48 +25,6 @@ function addDefaultRouteAndPools(device, nodeIndexes) {
     const members = [2, 3, 4].map((host) => ({ address: `10.244.${index}.${host}`, state: 'up' }));
     device.put('ltm/pool', { name: `service-${index}`, members });
   }
-}
-
-function startWatch([command, ...programArgs], folder, device, apiServer) {
-  const management = { url: device.url, ca: device.ca };
-  const site = {
-    apiVersion: 'flannel-bigip/v1',
-    kind: 'Site',
-    name: 'bench',
-    subnetManager: 'kubernetes',
-    kubernetes: { kubeconfig: apiServer.kubeconfig('admin') },
-    network: { Network: '10.244.0.0/16', Backend: { Type: 'vxlan' } },
-    bigips: [{ name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245', management }],
-  };
-  writeFileSync(path.join(folder, 'flannel-bigip.yaml'), JSON.stringify(site));
-  const env = {
-    ...process.env,
-    BIGIP_USERNAME: device.user,
-    BIGIP_PASSWORD: device.password,
-    XDG_STATE_HOME: path.join(folder, 'state'),
-  };
-  return spawn(command, [...programArgs, 'watch'], {
-    cwd: folder,
-    env,
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-}
-
-/** Returns a function that waits for a condition. It throws with the log of `watch` if that exits or takes too long. */
-function createWaiter(watchProcess) {
-  let log = '';
-  watchProcess.stderr.on('data', (chunk) => {
-    log += chunk;
-  });
-  return async (isMet) => {
-    const deadline = performance.now() + TIMEOUT_MS;
-    while (!isMet(log)) {
-      if (watchProcess.exitCode !== null || performance.now() > deadline) {
-        throw new Error(`watch exited or did not create a route. Its log:\n${log}`);
-      }
-      await sleep(10);
-    }
-  };
 }
 
 /** Delays each request to the simulator. Returns the times of the latest request and route creation, which it keeps up to date. */
@@ -124,7 +70,7 @@ export async function benchNewNode(commandLine, parentFolder, { hasDefaultRoute 
   const agent = new https.Agent({ ca: readFileSync(device.ca), keepAlive: true });
   const folder = mkdtempSync(path.join(parentFolder, 'new-node-'));
   const watchProcess = startWatch(commandLine, folder, device, apiServer);
-  const waitUntil = createWaiter(watchProcess);
+  const waitUntil = createWaiter(watchProcess, TIMEOUT_MS);
   try {
     await waitUntil(
       (log) => /Connected to kubernetes/.test(log) && /Connected to bigip-1/.test(log),

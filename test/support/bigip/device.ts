@@ -203,6 +203,7 @@ class Simulator implements BigIpSimulator {
       path,
       auth: detectAuthMethod(headers),
       status: 'reset',
+      responseBytes: 0,
     };
     this.requests.push(record);
     const text = await readBody(request);
@@ -219,7 +220,7 @@ class Simulator implements BigIpSimulator {
     setTimeout(() => {
       if (finalAnswer === null) return;
       record.status = finalAnswer.status;
-      sendSimulatorResponse(response, finalAnswer);
+      record.responseBytes = sendSimulatorResponse(response, finalAnswer);
     }, finalAnswer?.delay ?? 0);
   }
 

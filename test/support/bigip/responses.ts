@@ -64,12 +64,15 @@ export const BACKEND_TIMEOUT: SimulatorResponse = {
   body: htmlErrorPage('Error 500 AsyncContext timeout'),
 };
 
+/** Sends a response, and returns the size of its body in bytes. */
 export function sendSimulatorResponse(
   response: ServerResponse,
   { status, headers, body }: SimulatorResponse,
-): void {
+): number {
   const isPage = typeof body === 'string';
   const type = isPage ? 'text/html; charset=iso-8859-1' : 'application/json; charset=UTF-8';
   response.writeHead(status, { 'Content-Type': type, ...headers });
-  response.end(isPage || body === null ? body : JSON.stringify(body));
+  const text = isPage || body === null ? body : JSON.stringify(body);
+  response.end(text);
+  return Buffer.byteLength(text ?? '');
 }

@@ -6,6 +6,8 @@ export interface BigIpRequest {
   readonly auth: 'basic' | 'token' | 'none';
   /** The HTTP status, or `reset` if the connection was reset or no response has been sent yet. */
   readonly status: number | 'reset';
+  /** The size of the response's body. It is 0 until a response has been sent. */
+  readonly responseBytes: number;
 }
 
 /** A fault to inject into future requests. */
