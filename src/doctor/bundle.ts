@@ -48,6 +48,8 @@ export interface SupportBundleRecord {
   readonly nodes: RecordedResult<readonly KubeNode[]>;
   /** A string explains why the pods were not read. Bundles from flannel-bigip 0.3 and earlier omit this field. */
   readonly pods?: readonly Pod[] | string;
+  /** Lists the pods whose Node object does not exist. Bundles from flannel-bigip 0.5 and earlier omit this field. */
+  readonly orphanedPods?: readonly Pod[];
   /** A string explains why the EndpointSlices were not read. Bundles from flannel-bigip 0.4 and earlier omit this field. */
   readonly serviceSlices?: readonly ServiceSlice[] | string;
   /** Holds the OVN-Kubernetes external gateways, or the reason why they were not read. */
@@ -109,6 +111,7 @@ export function createBundleRecord(
       nodes.map((node) => stripUnrelatedMetadata(node, labelKeys)),
     ),
     ...(observed.pods ? { pods: observed.pods } : {}),
+    ...(observed.orphanedPods?.length ? { orphanedPods: observed.orphanedPods } : {}),
     ...(observed.serviceSlices ? { serviceSlices: observed.serviceSlices } : {}),
     ...(observed.waysOut === undefined ? {} : { waysOut: observed.waysOut }),
     ...(observed.flannelConfig ? { flannelConfig: observed.flannelConfig } : {}),
@@ -189,6 +192,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     ),
     nodes: decodeResult(nodes, (storedNodes) => storedNodes.map(upgradeNode)),
     ...(pods === undefined ? {} : { pods }),
+    ...(record.orphanedPods ? { orphanedPods: record.orphanedPods } : {}),
     serviceSlices: record.serviceSlices ?? 'the support bundle does not include them',
     ...(waysOut === undefined ? {} : { waysOut }),
     ...(flannelConfig === undefined ? {} : { flannelConfig }),

@@ -1,6 +1,7 @@
 /** `doctor` asks only for what the pools need. This module withdraws failures of paths that no traffic uses. */
 
 import type { Lease } from '../flannel/lease.ts';
+import type { RuleId } from '../model/finding.ts';
 import { vxlanBigips } from '../site/site.ts';
 import { withFullStop } from '../util/wording.ts';
 import type { CheckId, CheckReviser, Observations } from './check.ts';
@@ -27,6 +28,13 @@ const POD_PATH_CHECKS: readonly CheckId[] = [
   'bigip-to-pods',
 ];
 
+/** These rules also break the traffic between nodes, on which NodePort Services depend. They are never waived. */
+export const RULES_BREAKING_NODE_PORTS: readonly RuleId[] = [
+  'public-ip-shared',
+  'vtep-mac-shared',
+  'node-address-in-network',
+];
+
 interface Waiver {
   readonly ids: readonly CheckId[];
   /** A clause that follows "because". */
@@ -51,7 +59,9 @@ export function createWaiverReviser(
   );
 
   return (check) => {
-    const { id, status, subjects, message } = check;
+    const { id, status, subjects, message, rule } = check;
+    if (id === 'nodes-lease' && rule && RULES_BREAKING_NODE_PORTS.includes(rule)) return check;
+
     const namedBigips = subjects.filter((name) => waiverByBigip.has(name));
     const bigipNames = namedBigips.length > 0 ? namedBigips : [...waiverByBigip.keys()];
     const waivers = bigipNames.map((name) => waiverByBigip.get(name));

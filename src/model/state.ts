@@ -97,6 +97,8 @@ export interface ObservedState {
    * requested. Null in `watch`, which does not read pods and preserves what `apply` concluded from them.
    */
   readonly pods?: readonly Pod[] | string | null;
+  /** The pods that back Services, but whose Node object does not exist. `pods` omits them. Only `doctor` uses them. */
+  readonly orphanedPods?: readonly Pod[];
   /**
    * All EndpointSlices with pods, as read from the API server. A string explains why they could not be read. Only
    * `doctor` and the pool monitor of `watch` request them.

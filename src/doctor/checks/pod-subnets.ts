@@ -13,6 +13,7 @@ import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContextWithLeases, CheckDetails, TrafficEvidence } from '../check.ts';
 import type { NodeEvidence } from '../node-evidence.ts';
 import { LIST_FLANNEL_PODS_COMMAND } from '../remediation.ts';
+import { RULES_BREAKING_NODE_PORTS } from '../waivers.ts';
 import { checkOldPodAddresses } from './old-addresses.ts';
 
 /**
@@ -22,13 +23,6 @@ import { checkOldPodAddresses } from './old-addresses.ts';
 const RULES_WITH_UNCHANGED_SEVERITY: readonly RuleId[] = [
   'network-differs',
   'gateway-shared',
-  'node-address-in-network',
-];
-
-/** These rules also break the traffic between nodes, on which NodePort Services depend. */
-const RULES_BREAKING_NODE_PORTS: readonly RuleId[] = [
-  'public-ip-shared',
-  'vtep-mac-shared',
   'node-address-in-network',
 ];
 

@@ -74,6 +74,15 @@ function findServiceName(metadata: EndpointSlice['metadata']): string | null {
   return `${namespace}/${labels['kubernetes.io/service-name']}`;
 }
 
+/** Selects the pods whose Node object does not exist, without duplicates. `selectPodNetworkPods` omits them. */
+export function selectOrphanedPods(
+  keyedPods: readonly KeyedPod[],
+  nodes: readonly KubeNode[],
+): Pod[] {
+  const nodeNames = new Set(nodes.map(({ name }) => name));
+  return [...new Map(keyedPods.filter(([, { node }]) => !nodeNames.has(node))).values()];
+}
+
 /** Deduplicates pods, and omits those that use the host network or run on an unknown Node. */
 export function selectPodNetworkPods(
   keyedPods: readonly KeyedPod[],

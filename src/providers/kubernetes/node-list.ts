@@ -70,11 +70,17 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
   }
 
   async readClusterDetails(): Promise<ClusterDetails> {
-    const { pods, waysOut: externalGateways, flannelConfig } = await this.readCniEvidence();
+    const {
+      pods,
+      orphanedPods,
+      waysOut: externalGateways,
+      flannelConfig,
+    } = await this.readCniEvidence();
     // Another CNI plugin may have replaced flannel and left its ConfigMap behind.
     const hasFlannelConfig = flannelConfig !== undefined && this.cni === 'flannel';
     return {
       pods,
+      ...(orphanedPods === undefined ? {} : { orphanedPods }),
       ...(externalGateways === undefined ? {} : { waysOut: externalGateways }),
       ...(hasFlannelConfig ? { flannelConfig } : {}),
     };

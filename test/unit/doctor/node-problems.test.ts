@@ -89,7 +89,40 @@ describe('a Node that cannot be judged', () => {
   });
 });
 
+describe('a pod whose Node object is gone', () => {
+  const diagnoseOrphan = (memberIP: string) =>
+    checkLeases({
+      nodes: [flannelNode(11)],
+      device: { routes: [routeTo(11)], members: [member(memberIP)] },
+      observed: { orphanedPods: [pod(13, '10.244.13.5')] },
+    });
+
+  it('is named as not checked', () => {
+    expect(diagnoseOrphan('10.244.11.5')).toMatchObject([
+      { status: 'skip', subjects: ['node-13'], message: expect.stringContaining('shop/web-13') },
+      { status: 'pass' },
+    ]);
+  });
+
+  it('is a warning if a pool uses it', () => {
+    expect(diagnoseOrphan('10.244.13.5')[0]).toMatchObject({
+      status: 'warn',
+      subjects: ['node-13'],
+    });
+  });
+});
+
 describe('a problem of some nodes', () => {
+  it('fails although the pools hold only node addresses, if it breaks the traffic between nodes', () => {
+    const nodes = [flannelNode(11), flannelNode(12, {}, { mac: macOf(11) })];
+    const parts = { nodes, device: { members: [member('10.1.10.11')] } };
+    for (const isSiteDerived of [false, true]) {
+      expect(checkLeases({ ...parts, isSiteDerived })).toMatchObject([
+        { status: 'fail', rule: 'vtep-mac-shared' },
+      ]);
+    }
+  });
+
   const clones = [flannelNode(11), flannelNode(12, {}, { mac: macOf(11) })];
   const members = (state: 'up' | 'down') => [member('10.244.11.5'), member('10.244.12.5', state)];
 

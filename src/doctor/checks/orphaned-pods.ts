@@ -1,0 +1,36 @@
+import { groupBy } from '../../util/group-by.ts';
+import { pluralize, truncatedList } from '../../util/wording.ts';
+import type { CheckContext } from '../check.ts';
+import type { NodeEvidence } from '../node-evidence.ts';
+import { toCanonicalIP } from '../service-index.ts';
+
+/**
+ * Names the pods whose Node object does not exist, because no path can be traced to them. It warns if a pool uses them. Call it after
+ * the other checks of `nodes-lease`, or it would suppress their pass.
+ */
+export function reportOrphanedPods(
+  { observed, results }: CheckContext,
+  { members }: NodeEvidence,
+): void {
+  const memberIPs = new Set(members.map(({ address }) => toCanonicalIP(address)));
+  const podsByUse = groupBy(observed.orphanedPods ?? [], ({ ip }) =>
+    memberIPs.has(toCanonicalIP(ip)),
+  );
+
+  for (const [isInPool, pods] of podsByUse) {
+    const nodes = [...new Set(pods.map(({ node }) => node))];
+    const podList = truncatedList(pods.map(({ name, ip }) => (name ? `${name} (${ip})` : ip)));
+    const reason = `Kubernetes has no Node object for ${truncatedList(nodes)}`;
+    if (isInPool) {
+      results.warn('nodes-lease', {
+        message: `${reason}, but pools still use ${pluralize(pods.length, 'pod')} there: ${podList}. The path to these pods is not checked.`,
+        subjects: nodes,
+        advice:
+          'If a Node was deleted by mistake, restart its kubelet to register it again. Otherwise, wait until Kubernetes has deleted the pods.',
+      });
+    } else {
+      const message = `Not checked: ${podList}. ${reason}`;
+      results.add('nodes-lease', 'skip', { message, subjects: nodes });
+    }
+  }
+}
