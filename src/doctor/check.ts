@@ -162,6 +162,8 @@ export type CheckReviser = (check: Check<FixCommand>) => Check<FixCommand>;
  */
 export class CheckResults {
   readonly #results: Check<FixCommand>[] = [];
+  /** Indexes `traffic.nodes`, because one failure can name thousands of nodes, and is searched once for each of them. */
+  readonly #nodesByResult = new Map<Check<FixCommand>, ReadonlySet<string>>();
 
   /**
    * @param formatCommand expands arguments such as `apply --rewrite` to a flannel-bigip command
@@ -314,11 +316,19 @@ export class CheckResults {
     );
     if (nodes.length === 0) return failures[0]?.id;
 
-    const causes = nodes.map((node) =>
-      failures.find(({ traffic }) => traffic?.nodes?.includes(node) ?? true),
+    const causes = new Set(
+      nodes.map((node) => failures.find((failure) => this.concernsNode(failure, node))),
     );
-    if (causes.includes(undefined)) return undefined;
-    return failures.find((failure) => causes.includes(failure))?.id;
+    if (causes.has(undefined)) return undefined;
+    return failures.find((failure) => causes.has(failure))?.id;
+  }
+
+  private concernsNode(result: Check<FixCommand>, node: string): boolean {
+    const nodes = result.traffic?.nodes;
+    if (nodes === undefined) return true;
+    const nodeSet = this.#nodesByResult.get(result) ?? new Set(nodes);
+    this.#nodesByResult.set(result, nodeSet);
+    return nodeSet.has(node);
   }
 
   /** Lists all results in report order. A check without a result is listed as skipped. */
@@ -378,6 +388,11 @@ export function listSectionCheckIds(section: CheckSection): CheckId[] {
 /** Returns whether a check was skipped for a reason other than the failure of another check. */
 export function isSkippedWithoutCause({ status, because }: Check): boolean {
   return status === 'skip' && !because;
+}
+
+/** Returns whether a check failed because etcd, Kubernetes or a BIG-IP could not be read. */
+export function isReadFailure({ id, status }: Check): boolean {
+  return status === 'fail' && id.endsWith('-reachable');
 }
 
 /** Returns whether no check has failed. Warnings and skipped checks are not failures. */

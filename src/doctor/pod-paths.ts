@@ -13,6 +13,7 @@ import { groupBy } from '../util/group-by.ts';
 import { truncatedList } from '../util/wording.ts';
 import { type ProbeTarget, selectProbeTargets } from './probe-targets.ts';
 import { createProbeClassifier, type ProbeVerdict } from './probe-verdicts.ts';
+import { indexServices, toCanonicalIP } from './service-index.ts';
 
 /** The path from a BIG-IP to one pod subnet. */
 export interface PodPath extends Reachability {
@@ -67,7 +68,8 @@ function assessBigip(
   { site, observed, pings: pingsByBigip }: PathInput,
 ): BigipPaths {
   const pings = pingsByBigip.get(bigip.name) ?? NO_PINGS;
-  const traces = traceReachability(filterPodLeases(leases, site), device, bigip, site);
+  const tracedDevice = omitUnreadyMembers(device, observed);
+  const traces = traceReachability(filterPodLeases(leases, site), tracedDevice, bigip, site);
   const targets = selectProbeTargets(bigip.name, device, observed, site, traces);
   const classify = createProbeClassifier(targets, pings);
   const verdicts = new Map(targets.map((target) => [target.node, classify(target)]));
@@ -102,6 +104,18 @@ function assessBigip(
     return verdicts.get(trace.lease.name) === 'lost' ? refuteMonitors(trace) : trustModel(trace);
   });
   return { device, paths, targets, pings, verdicts };
+}
+
+/** Omits the members that are down because their pods are not ready. They are no evidence against a wider or a learned route. */
+function omitUnreadyMembers(device: DeviceState, observed: ObservedState): DeviceState {
+  if (!device.members.some(({ monitored }) => monitored === 'down')) return device;
+
+  const services = indexServices(observed);
+  const members = device.members.filter(
+    ({ address, monitored }) =>
+      monitored !== 'down' || services?.isPodReady(toCanonicalIP(address)) !== false,
+  );
+  return { ...device, members };
 }
 
 function trustModel(trace: Reachability): PodPath {

@@ -1,6 +1,6 @@
 /** Sums up what the checks of `doctor` show about the traffic from the BIG-IPs to the cluster. */
 import { pluralize, truncatedList } from '../util/wording.ts';
-import { type Check, findFirstFailure, type TrafficEvidence } from './check.ts';
+import { type Check, findFirstFailure, isReadFailure, type TrafficEvidence } from './check.ts';
 
 export interface Verdict {
   readonly traffic: 'verified' | 'lost' | 'not-verified';
@@ -26,6 +26,12 @@ export function reachVerdict(checks: readonly Check[]): Verdict {
   }
 
   const verifiedNodes = listNodes(selectEvidence(checks, 'verified'));
+  if (verifiedNodes.length === 0) {
+    const message =
+      'Traffic is not verified: some pool members are up, but doctor cannot tell on which nodes they run.';
+    return { traffic: 'not-verified', message };
+  }
+
   const unverifiedNodes = listNodes(
     selectEvidence(checks, 'unverified').filter(({ status }) => status === 'skip'),
   );
@@ -33,8 +39,13 @@ export function reachVerdict(checks: readonly Check[]): Verdict {
     unverifiedNodes.length > 0
       ? `, except on ${truncatedList(unverifiedNodes)}`
       : ` on ${pluralize(verifiedNodes.length, 'node')}`;
-  const riskNote = firstFailure ? ` It may be lost later, because ${firstFailure.id} failed.` : '';
-  return { traffic: 'verified', message: `Traffic is verified${scope}.${riskNote}` };
+  const failureNote = firstFailure ? ` ${explainFailureWithoutLoss(firstFailure)}` : '';
+  return { traffic: 'verified', message: `Traffic is verified${scope}.${failureNote}` };
+}
+
+function explainFailureWithoutLoss(failure: Check): string {
+  const consequence = isReadFailure(failure) ? 'Some checks did not run' : 'It may be lost later';
+  return `${consequence}, because ${failure.id} failed.`;
 }
 
 /** Explains in a clause why some BIG-IP has no evidence of working traffic. Returns null if each of them has. */
@@ -56,7 +67,7 @@ function explainMissingEvidence(checks: readonly Check[]): string | null {
     .flatMap(({ subjects }) => subjects)
     .filter((name) => !verifiedBigips.has(name));
   if (untestedBigips.length > 0) {
-    return `no pool member is up on ${truncatedList(untestedBigips)}, and no pod replied to a ping`;
+    return `no health monitor or ping on ${truncatedList(untestedBigips)} proves a path to the pods`;
   }
   return verifiedBigips.size > 0 ? null : 'nothing was verified, because no BIG-IP was checked';
 }

@@ -36,7 +36,7 @@ const TRACED_KINDS: readonly ResourceKind[] = ['fdb', 'fdb-record', 'arp-entry',
 
 /** Reports differences in the tunnel, its profile and its self IP. Call it before the checks of the paths through the tunnel. */
 export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext): void {
-  const { bigip, device, plan, isTunnelVerified } = analysis;
+  const { device, plan, isTunnelVerified } = analysis;
   const { results, isSiteDerived } = context;
   const drift = listDrift(plan).filter(({ target }) => !TRACED_KINDS.includes(target));
   const classify = (change: DeviceChange) => {
@@ -51,7 +51,7 @@ export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext)
 
   for (const [id, checkChanges] of groupByCheck(drift, 'bigip-tunnel')) {
     for (const [effect, changes] of groupBy(checkChanges, classify)) {
-      const details = { ...describeDrift(bigip.name, changes), ...suggestApply(plan, results) };
+      const details = { ...describeDrift(analysis, changes), ...suggestApply(plan, results) };
       if (effect !== 'harmless') {
         results.fail(id, { ...details, traffic: { state: effect } });
       } else if (!isSiteDerived) {
@@ -79,7 +79,7 @@ export function reportEntryDrift(analysis: PathAnalysis, context: CheckContext):
     paths.some(({ reaches }) => reaches === 'listed');
   const drift = listDrift(plan).filter(({ target }) => TRACED_KINDS.includes(target));
   for (const [id, changes] of groupByCheck(drift, 'bigip-routes')) {
-    const details = { ...describeDrift(name, changes), ...suggestApply(plan, results) };
+    const details = { ...describeDrift(analysis, changes), ...suggestApply(plan, results) };
     if (reliesOnAbsentCis) {
       const message = `${details.message} New pods will be unreachable.`;
       results.fail(id, { ...details, message, traffic: { state: 'at-risk' } });
@@ -123,11 +123,16 @@ function groupByCheck(changes: readonly DeviceChange[], defaultId: CheckId) {
   return groupBy(changes, ({ target }) => CHECK_ID_BY_RESOURCE_KIND[target] ?? defaultId);
 }
 
-function describeDrift(name: string, changes: readonly DeviceChange[]): CheckDetails {
+function describeDrift(
+  { bigip: { name }, device }: PathAnalysis,
+  changes: readonly DeviceChange[],
+): CheckDetails {
   // A folder is created only for the routes in it.
   const routeChanges = changes.filter(({ target }) => target === 'route');
   const shownChanges = routeChanges.length > 0 ? routeChanges : changes;
-  const objects = [...new Set(shownChanges.map(describeObject))];
+  // An update lists only the attributes that change, and the network is not among them.
+  const networkByPath = new Map(device.routes.map(({ path, network }) => [path, network]));
+  const objects = [...new Set(shownChanges.map((change) => describeObject(change, networkByPath)))];
   const areAllMissing = shownChanges.every(({ action }) => action === 'create');
   const state = areAllMissing ? 'missing' : 'out of sync with the site file';
   const { expected, found } = formatExpectedAndFound(shownChanges[0]?.fields ?? []);
@@ -143,8 +148,11 @@ function describeDrift(name: string, changes: readonly DeviceChange[]): CheckDet
   };
 }
 
-function describeObject({ target, object, before, after }: DeviceChange): string {
-  if (target === 'route') return String(after?.['network'] ?? before?.['network'] ?? object);
+function describeObject(
+  { target, object, after }: DeviceChange,
+  networkByPath: ReadonlyMap<string, string>,
+): string {
+  if (target === 'route') return String(after?.['network'] ?? networkByPath.get(object) ?? object);
   if (target === 'self-ip') return `the self IP ${object}`;
   if (target !== 'route-domain-vlan') return object;
   const { routeDomain, tunnel } = splitVlanEntryPath(object);

@@ -123,7 +123,8 @@ function reportDownPools(
     const poolNames = pools.map(({ pool }) => pool);
     const members = pools.flatMap(listDownMembers);
     const nodes = listNodeNames(members);
-    const silentNodes = downNodes.map(({ node }) => node).filter((node) => nodes.includes(node));
+    const poolNodes = new Set(nodes);
+    const silentNodes = downNodes.map(({ node }) => node).filter((node) => poolNodes.has(node));
     const nodeNote =
       silentNodes.length > 0 ? ` No pod on ${truncatedList(silentNodes)} is up in any pool.` : '';
     const advice = [
@@ -220,10 +221,14 @@ function reportUpMembers(
     return count === undefined ? [] : [`, ${count} ${label}`];
   });
   const total = `${pluralize(members.length, 'member')} in ${pluralize(health.pools.length, 'pool')}`;
+  // A node port that responds proves nothing about the path to pod addresses, if other pools need that path.
+  const usesPods = members.some(({ kind, state }) => kind === 'pod' && state !== 'forced-offline');
+  const provingMembers = usesPods ? upMembers.filter(({ kind }) => kind === 'pod') : upMembers;
+  const traffic = { state: 'verified', nodes: listNodeNames(provingMembers) } as const;
   results.add(CHECK_ID, 'pass', {
     message: `${bigipName} has ${total}: ${upMembers.length} up${otherCounts.join('')}${describeDownNodePorts(health)}${describeIgnoredPools(health)}`,
     subjects: [bigipName],
-    traffic: { state: 'verified', nodes: listNodeNames(upMembers) },
+    traffic: provingMembers.length > 0 ? traffic : undefined,
   });
 }
 

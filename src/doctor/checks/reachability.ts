@@ -2,12 +2,10 @@
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import {
-  isAddressInSubnet,
-  isDefaultRoute,
-  parseBigipSubnet,
-} from '../../model/bigip/addresses.ts';
+import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import { isDefaultRoute, parseBigipSubnet } from '../../model/bigip/addresses.ts';
 import { type DeviceState, listRoutingProtocols } from '../../model/bigip/device-state.ts';
+import type { StaticRoute } from '../../model/bigip/objects.ts';
 import { findByFamily } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { isReached } from '../../plan/bigip/reachability.ts';
@@ -47,7 +45,6 @@ const MISSING_OBJECT_NAMES: Readonly<Record<string, string>> = {
  * entries from the Nodes, and writes no ARP entry while any Node is missing its annotations.
  */
 const MISSING_ENTRY_CAUSES = [
-  'etcd-config',
   'linux-node',
   'nodes-lease',
   'nodes-annotations',
@@ -126,13 +123,16 @@ function findCause(
 ): CheckId | undefined {
   if (mode !== 'vxlan') return undefined;
   const tunnelFailure = results.findPacketLossCause(name, [], ['bigip-tunnel', 'bigip-self-ip']);
-  const cisFailure = isRestoredByApply ? undefined : results.findFailure(MISSING_ENTRY_CAUSES);
-  return cisFailure ?? tunnelFailure;
+  if (isRestoredByApply) return tunnelFailure;
+
+  // A network config that is only a risk, such as a wide allocation range, keeps no entry from being written.
+  const configFailure = results.findPacketLossCause(name, [], ['etcd-config']);
+  return configFailure ?? results.findFailure(MISSING_ENTRY_CAUSES) ?? tunnelFailure;
 }
 
 function describeLoss(lostPaths: readonly PodPath[], analysis: PathAnalysis): CheckDetails {
   const bigipName = analysis.bigip.name;
-  const untestedRoutes = lostPaths.map((path) => describeUntestedRoute(path, analysis));
+  const untestedRoutes = lostPaths.map(createUntestedRouteLookup(analysis));
   if (!untestedRoutes.includes(null)) {
     return {
       message: `${bigipName} has no verified path to the pods on ${formatPathDestinations(lostPaths)}. It may reach them through ${untestedRoutes[0]}, but no health monitor or ping has tested that. Test it before you change any route.`,
@@ -163,27 +163,45 @@ function findEnteredTunnel(
   return bigip.mode === 'static-routes' ? findCommonOtherTunnel(paths, device) : null;
 }
 
-/** Names the tunnel, routing protocol or wider route that may lead to a subnet. Returns null if there is none, or if a probe has tested it. */
-function describeUntestedRoute(podPath: PodPath, analysis: PathAnalysis): string | null {
-  const { lease, subnet, viaObjects, missing, usesTunnel } = podPath;
-  const { bigip, device, verdicts } = analysis;
-  const hasDownMember = device.members.some(
-    ({ address, monitored }) => monitored === 'down' && isAddressInSubnet(address, subnet),
+/**
+ * Creates a function that names the tunnel, routing protocol or wider route that may lead to a subnet. It returns null if there is
+ * none, or if a probe has tested it.
+ */
+function createUntestedRouteLookup(analysis: PathAnalysis): (path: PodPath) => string | null {
+  const { bigip, device, paths, verdicts } = analysis;
+  const findEntry = createLeaseLookupByAddress(
+    paths.map((path) => ({ path, subnets: [path.subnet] })),
   );
-  const isTested = hasDownMember || (verdicts.get(lease.name) ?? 'untried') !== 'untried';
-  if (isTested || usesTunnel || missing?.target !== 'route') return null;
-
-  const tunnel = findEnteredTunnel([podPath], analysis);
-  if (tunnel) return `the tunnel ${tunnel}`;
-
-  const route = device.routes.find(({ path }) => path === viaObjects[0]);
-  if (route && !isDefaultRoute(route.network)) {
-    const isWider = (parseBigipSubnet(route.network)?.length ?? subnet.length) < subnet.length;
-    const leadsToRouter = route.gateway !== null && !missing.isViaOtherNode;
-    return isWider && leadsToRouter ? `the route to ${route.network}` : null;
-  }
+  const downMembers = device.members.filter(({ monitored }) => monitored === 'down');
+  const pathsWithDownMember = new Set(downMembers.map(({ address }) => findEntry(address)?.path));
+  const routeByPath = new Map(device.routes.map((route) => [route.path, route]));
   const protocols = listRoutingProtocols(device, resolveDeviceNames(bigip).routeDomain) ?? [];
-  return protocols.length > 0 ? protocols.join(' or ') : null;
+
+  const isTested = (path: PodPath) =>
+    pathsWithDownMember.has(path) || (verdicts.get(path.lease.name) ?? 'untried') !== 'untried';
+  const protocolNames = protocols.length > 0 ? protocols.join(' or ') : null;
+
+  return (path) => {
+    const { viaObjects, missing, usesTunnel } = path;
+    if (isTested(path) || usesTunnel || missing?.target !== 'route') return null;
+
+    const tunnel = findEnteredTunnel([path], analysis);
+    if (tunnel) return `the tunnel ${tunnel}`;
+
+    const route = routeByPath.get(viaObjects[0] ?? '');
+    if (route && !isDefaultRoute(route.network)) {
+      return isWiderRouteToRouter(route, path) ? `the route to ${route.network}` : null;
+    }
+    return protocolNames;
+  };
+}
+
+function isWiderRouteToRouter(
+  { network, gateway }: StaticRoute,
+  { subnet, missing }: PodPath,
+): boolean {
+  const isWider = (parseBigipSubnet(network)?.length ?? subnet.length) < subnet.length;
+  return isWider && gateway !== null && !missing?.isViaOtherNode;
 }
 
 function describeMissingObjects(paths: readonly PodPath[]): string {

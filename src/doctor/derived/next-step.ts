@@ -1,4 +1,4 @@
-import { type Check, findFirstFailure } from '../check.ts';
+import { type Check, findFirstFailure, isReadFailure } from '../check.ts';
 import { reachVerdict } from '../verdict.ts';
 import type { Derivation } from './derivation.ts';
 
@@ -21,8 +21,8 @@ export function chooseNextStep(
   const firstFailure = findFirstFailure(checks);
   if (firstFailure) {
     const step = `Fix the first failure, and then ${runAgain}`;
-    const isReadFailure = firstFailure.id.endsWith('-reachable');
-    if (isReadFailure || firstFailure.remediation?.commands.includes(commands.init)) return step;
+    const startsWithInit = firstFailure.remediation?.commands.includes(commands.init);
+    if (isReadFailure(firstFailure) || startsWithInit) return step;
     return [step, unroutable ? unroutable.fix : initHint].filter(Boolean).join('\n');
   }
 

@@ -11,6 +11,7 @@ import {
   ALL_ADDRESSES,
   device,
   diagnoseSite,
+  failed,
   idsOf,
   kubeNode,
   LEASES,
@@ -124,6 +125,28 @@ describe('routes that work', () => {
     );
     expect(idsOf(diagnosis.checks, 'fail')).toEqual([]);
     expect(reachVerdict(diagnosis.checks).message).toBe('Traffic is verified, except on node-12.');
+  });
+
+  it.each([
+    ['a routing protocol', BGP],
+    ['a wider route', { routes: [{ ...DEFAULT_ROUTE, network: '10.244.0.0/16' }] }],
+  ])('through %s are not blamed for a member whose pod is not ready', (_, state) => {
+    const diagnoseWith = (ready: string[], notReady: string[]) =>
+      diagnoseRouted(
+        { ...state, members: podMembers([12]) },
+        { pings: NO_PINGS, serviceSlices: [{ service: 'shop/web', ports: [''], ready, notReady }] },
+      );
+    expect(idsOf(diagnoseWith(['10.244.11.2'], ['10.244.12.2']).checks, 'fail')).toEqual([]);
+    expect(idsOf(diagnoseWith(['10.244.11.2', '10.244.12.2'], []).checks, 'fail')).toEqual([
+      'bigip-routes',
+    ]);
+  });
+
+  it('are named by their subnet if they differ from the site file', () => {
+    const routes = [ownRoute(11), { ...ownRoute(12), gateway: '10.1.10.99' }];
+    expect(routeChecks(diagnoseRouted({ routes }))[0]?.message).toContain(
+      'the route to 10.244.12.0/24',
+    );
   });
 
   it('are counted by diff if a routing protocol provides them, and overriding them is a risk', () => {
@@ -342,6 +365,41 @@ describe('the verdict', () => {
       message:
         'Traffic is not verified: nothing was verified on bigip-1, which doctor did not read.',
     });
+  });
+
+  it('does not count a node port as proof of the path that other pools need', () => {
+    const nodePorts = NODES.map((n) => ({
+      pool: '/k8s/ports',
+      address: `10.1.10.${n}`,
+      monitored: 'up' as const,
+    }));
+    const unmonitoredPods = podMembers().map((member) => ({ ...member, monitored: null }));
+    const { checks } = diagnoseRouted(
+      { routes: NODES.map(ownRoute), members: [...nodePorts, ...unmonitoredPods] },
+      { pings: NO_PINGS },
+    );
+    expect(reachVerdict(checks).traffic).toBe('not-verified');
+  });
+
+  it('does not present a failed read as a risk, or as verified on no node', () => {
+    const withoutNodes = diagnoseSite({ nodes: failed('Connection refused.') });
+    expect(reachVerdict(withoutNodes.checks).message).toBe(
+      'Traffic is verified on 2 nodes. Some checks did not run, because nodes-reachable failed.',
+    );
+    const withoutLeases = diagnoseRouted({}, { nodes: failed('Connection refused.') });
+    expect(reachVerdict(withoutLeases.checks).traffic).toBe('not-verified');
+  });
+
+  it('does not blame an allocation range for missing FDB records', () => {
+    const config = { ...NETWORK, SubnetMax: '10.244.200.0' };
+    const { checks } = diagnoseSite({
+      keys: buildSnapshot({ config, leases: LEASES }),
+      bigip: read(device({ fdb: [], arp: [], members: podMembers(NODES) })),
+      host: NOT_READ,
+      silent: ALL_ADDRESSES,
+    });
+    expect(idsOf(checks, 'fail')).toEqual(['etcd-config', 'bigip-fdb']);
+    expect(findFirstFailure(checks)?.id).toBe('bigip-fdb');
   });
 
   it('is not verified by correct routes alone', () => {
