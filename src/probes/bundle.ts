@@ -20,6 +20,7 @@ import { formatShellOption } from '../util/shell-quote.ts';
 interface BundleOptions {
   readonly archive: string;
   readonly derivation?: Derivation | undefined;
+  readonly etcdPassword?: string | undefined;
   readonly passwordFile?: string | undefined;
   readonly bigipPasswordFile?: string | undefined;
 }
@@ -59,7 +60,7 @@ export async function writeSupportBundle(
 
 /** Collects the secrets in environment variables and password files, which must not appear in the archive. */
 function collectSecrets(
-  { passwordFile, bigipPasswordFile }: BundleOptions,
+  { etcdPassword, passwordFile, bigipPasswordFile }: BundleOptions,
   { env, cwd }: Runtime,
 ): string[] {
   const fromEnvironment = Object.entries(env).flatMap(([name, value]) =>
@@ -68,5 +69,5 @@ function collectSecrets(
   const fromFiles = [passwordFile, bigipPasswordFile].flatMap((file) =>
     file === undefined ? [] : (readFileText(file, cwd).match(/^.*\S/) ?? []),
   );
-  return [...fromEnvironment, ...fromFiles];
+  return [...fromEnvironment, ...fromFiles, ...(etcdPassword ? [etcdPassword] : [])];
 }

@@ -17,7 +17,10 @@ export const DEFAULT_ETCD_ENDPOINT = 'http://127.0.0.1:2379';
 const DEFAULT_PREFIX = '/coreos.com/network';
 
 /** The values of the etcd flags. Each is optional, because some commands accept only a subset. */
-export type EtcdFlags = Partial<ParsedFlags<typeof ETCD_OPTIONS & typeof GLOBAL_OPTIONS>>;
+export type EtcdFlags = Partial<ParsedFlags<typeof ETCD_OPTIONS & typeof GLOBAL_OPTIONS>> & {
+  /** The password from an earlier connection of this run. It is not a flag. A prompt or a pipe provides a password only once. */
+  readonly knownEtcdPassword?: string | undefined;
+};
 
 /** The value of a connection setting and where it came from, which `--verbose` prints. */
 interface SettingOrigin {
@@ -112,7 +115,7 @@ export async function resolveEtcdConnection(
   const needsNoPassword = user === undefined || isFile || options.offline;
   const sharedCredentials = needsNoPassword
     ? null
-    : createSharedCredentials(user, passwordFile, runtime);
+    : createSharedCredentials(user, passwordFile, flags.knownEtcdPassword, runtime);
 
   const connection = {
     endpoints: endpointUrls,
@@ -316,6 +319,7 @@ function describeEndpointOverride(
 function createSharedCredentials(
   { value, from }: ResolvedSetting,
   passwordFile: ResolvedSetting | undefined,
+  knownPassword: string | undefined,
   runtime: Runtime,
 ): SharedCredentials<{ user: string; password: string }> {
   const [user = '', ...passwordParts] = value.split(':');
@@ -327,9 +331,10 @@ function createSharedCredentials(
   }
 
   const configuredPassword =
-    passwordFile === undefined
+    knownPassword ??
+    (passwordFile === undefined
       ? findEnvironmentPassword(value, runtime)
-      : readPasswordFile(passwordFile.value, passwordFile.baseFolder);
+      : readPasswordFile(passwordFile.value, passwordFile.baseFolder));
 
   const alternatives = '--password-file or ETCDCTL_PASSWORD';
   const load = async () => ({

@@ -34,8 +34,13 @@ export const doctorBundleCommand = defineCommand({
     const { runtime } = context;
     if (flags.bigip !== undefined) {
       const { diagnoseExistingSetup } = await import('./existing-setup.ts');
-      const { diagnosis, siteText, derivation } = await diagnoseExistingSetup(flags, context);
-      await writeSupportBundle({ ...flags, derivation }, siteText, diagnosis, runtime);
+      const { diagnosis, siteText, derivation, etcdPassword } = await diagnoseExistingSetup(
+        flags,
+        context,
+      );
+      // The password file may be a pipe, which cannot be read again.
+      const options = { ...flags, derivation, etcdPassword, passwordFile: undefined };
+      await writeSupportBundle(options, siteText, diagnosis, runtime);
       return EXIT.done;
     }
 

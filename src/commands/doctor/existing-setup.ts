@@ -12,10 +12,13 @@ import { diagnoseLive } from '../../probes/collect.ts';
 import type { ProbeContext } from '../../probes/context.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
 import { checkDocument } from '../../validate/document.ts';
+import type { WizardProviders } from '../../wizard/context.ts';
 import { discoverCluster } from '../../wizard/discover-cluster.ts';
 import type { CommandContext, ParsedFlags } from '../command.ts';
 import { createProbeContext } from '../connect/doctor.ts';
+import { resolveEtcdConnection } from '../connect/etcd-connection.ts';
 import { ExistingBigips } from '../connect/existing-bigips.ts';
+import type { ConnectionFlags } from '../connect/providers.ts';
 import type { LoadedSiteDraft } from '../connect/site-file.ts';
 import { WIZARD_PROVIDERS } from '../connect/wizard.ts';
 import type { DIAGNOSIS_OPTIONS } from './options.ts';
@@ -34,6 +37,8 @@ interface DerivedDiagnosis {
   readonly derivation: Derivation;
   /** The derived site in the format of a site file, for a support bundle. */
   readonly siteText: string;
+  /** The password that was used for etcd, which a support bundle must not contain. */
+  readonly etcdPassword: string | undefined;
 }
 
 /**
@@ -51,28 +56,46 @@ export async function diagnoseExistingSetup(
   const bigips = new ExistingBigips(flags, runtime);
   await bigips.requireTrustedCertificates();
 
+  // etcd is opened several times, but its password is read or prompted for only once.
+  let etcdPassword: string | undefined;
+  const providers: WizardProviders = {
+    ...WIZARD_PROVIDERS,
+    async resolveEtcd(etcdFlags, ...otherArguments) {
+      const flagsWithPassword = { ...etcdFlags, knownEtcdPassword: etcdPassword };
+      const resolved = await resolveEtcdConnection(flagsWithPassword, ...otherArguments);
+      etcdPassword ??= resolved.connection.credentials?.password;
+      return resolved;
+    },
+  };
+
   const deadline = clock.monotonicMs() + timeLimitMs;
   for (;;) {
-    const { facts, unroutable } = await discoverClusterUntil(deadline, flags, runtime);
+    const { facts, unroutable } = await discoverClusterUntil(deadline, flags, runtime, providers);
     const setup = describeExistingSetup(facts, await bigips.read(), flags);
     const loaded = loadDerivedSite(setup, runtime.cwd);
     const derivation = buildDerivation(flags, setup, unroutable);
 
     const remainingMs = bigips.isLoginRefused ? 0 : deadline - clock.monotonicMs();
-    const probeContext = createDerivedContext(flags, loaded, derivation, bigips, context);
+    const connectionFlags = { ...flags, knownEtcdPassword: etcdPassword };
+    const probeContext = createDerivedContext(connectionFlags, loaded, derivation, bigips, context);
     const limit = Math.min(remainingMs, DERIVATION_INTERVAL_MS);
     const diagnosis = await diagnoseLive(flags, probeContext, { limit });
     if (isHealthy(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS) {
-      return { diagnosis, derivation, siteText: loaded.text };
+      return { diagnosis, derivation, siteText: loaded.text, etcdPassword };
     }
   }
 }
 
 /** Retries while etcd or the API server cannot be read, because `--wait` also covers a cluster that is still starting. */
-async function discoverClusterUntil(deadline: number, flags: DiagnosisFlags, runtime: Runtime) {
+async function discoverClusterUntil(
+  deadline: number,
+  flags: DiagnosisFlags,
+  runtime: Runtime,
+  providers: WizardProviders,
+) {
   for (;;) {
     try {
-      return await discoverCluster(flags, runtime, WIZARD_PROVIDERS);
+      return await discoverCluster(flags, runtime, providers);
     } catch (error) {
       const isReadFailure = error instanceof CliError && error.exit === EXIT.failed;
       if (!isReadFailure || runtime.clock.monotonicMs() + RETRY_INTERVAL_MS > deadline) throw error;
@@ -114,7 +137,7 @@ function buildDerivation(
 
 /** Unlike the context for a site file, this one reuses the BIG-IP credentials of the derivation, and rejects no cluster. */
 function createDerivedContext(
-  flags: DiagnosisFlags,
+  flags: ConnectionFlags,
   loaded: LoadedSiteDraft,
   derivation: Derivation,
   bigips: ExistingBigips,
