@@ -6,6 +6,7 @@
 // or the HA peer of an earlier BIG-IP (given as the peer's management URL).
 
 import { overlapsAllocationRange } from '../flannel/allocation.ts';
+import { DEFAULT_VNI } from '../flannel/backends.ts';
 import { parseLenientSubnet } from '../flannel/lenient-cidr.ts';
 import { rangeEndFields } from '../flannel/network-config.ts';
 import type { DecodedSnapshot } from '../flannel/snapshot.ts';
@@ -25,6 +26,7 @@ import {
   sameSubnet,
 } from '../net/address.ts';
 import type { RoutedSite } from '../plan/bigip/routes/name-collisions.ts';
+import { collectNodeVnis } from '../plan/nodes/cluster-checks.ts';
 import { parseFingerprint, parseManagementUrl } from '../site/read-management.ts';
 import { buildNetworkKeys } from '../site/read-network.ts';
 import { DEFAULT_DEVICE_NAMES, type DeviceNames } from '../site/site.ts';
@@ -360,8 +362,14 @@ function selectBaseConfig(cidrText: string, { etcdState, cluster }: InitFacts): 
   if (liveConfig && (cidrText === '' || isSameCidr)) return liveConfig;
 
   // The ConfigMap determines the backend and its port, whichever CIDR the user enters.
-  const Backend = cluster?.network?.['Backend'] ?? { Type: 'vxlan' };
+  const Backend = cluster?.network?.['Backend'] ?? inferBackend(cluster?.nodes ?? []);
   return { ...buildNetworkKeys(cidrText, cluster?.nodes ?? []), Backend };
+}
+
+/** Builds the `Backend` section without the ConfigMap. The Nodes publish their VNI, but not their port. */
+function inferBackend(nodes: readonly KubeNode[]): Readonly<Record<string, unknown>> {
+  const [vni = DEFAULT_VNI] = collectNodeVnis(nodes);
+  return { Type: 'vxlan', ...(vni === DEFAULT_VNI ? {} : { VNI: vni }) };
 }
 
 /** Builds `{ key: number }` from user input. Invalid input stays a string, so that validation reports it. */

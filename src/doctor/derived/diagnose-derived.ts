@@ -5,6 +5,7 @@ import type { ProviderFilter } from '../../plan/options.ts';
 import type { Check, CheckResults, Observations } from '../check.ts';
 import { filterSelectedChecks } from '../check-selection.ts';
 import { type Diagnosis, diagnose } from '../diagnose.ts';
+import { completeVxlanSettings, reportAssumedVxlanSettings } from './assumed-vxlan.ts';
 import type { Derivation } from './derivation.ts';
 import { diagnosePoolsOnly } from './diagnose-pools.ts';
 import { chooseNextStep } from './next-step.ts';
@@ -34,12 +35,13 @@ export function diagnoseDerivedSite(
     return command;
   };
 
-  const observations = { ...input, isSiteDerived: true };
+  const { site, assumptions, initFlags } = completeVxlanSettings(input);
+  const observations = { ...input, site, isSiteDerived: true };
   const diagnosis = derivation.unroutable
     ? diagnosePoolsOnly(observations, derivation.unroutable, formatDerivedCommand)
     : diagnose(observations, formatDerivedCommand);
 
-  const initCommand = formatCommand(`init ${derivation.initFlags}`);
+  const initCommand = formatCommand(['init', derivation.initFlags, ...initFlags].join(' '));
   const correction = formatCommand(SITE_FILE_CORRECTION);
   const prependInit = (check: Check): Check => {
     const { remediation } = check;
@@ -47,7 +49,9 @@ export function diagnoseDerivedSite(
     const commands = remediation.commands.filter((command) => command !== correction);
     return { ...check, remediation: { ...remediation, commands: [initCommand, ...commands] } };
   };
-  const verifiedChecks = omitAssumptions(diagnosis.checks, diagnosis);
+  const verifiedChecks = omitAssumptions(diagnosis.checks, diagnosis).map((check) =>
+    reportAssumedVxlanSettings(check, assumptions, diagnosis),
+  );
   const checks = filterSelectedChecks(verifiedChecks, isSelected).map(prependInit);
 
   const commands = { init: initCommand, doctor: formatDerivedCommand('doctor') };

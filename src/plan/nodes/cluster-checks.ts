@@ -78,9 +78,6 @@ export function checkTunnelMatchesCluster(
   { network }: Site,
   { flannelConfig }: ObservedState,
 ): Finding | null {
-  const flannelNodes = nodes.filter(
-    (node) => node.annotations[KUBE_SUBNET_MANAGER] === 'true' && isMachineNode(node),
-  );
   const toError = (message: string, fix: string): Finding => ({
     ...liveError('network-differs', name, message, fix),
     about: name,
@@ -88,11 +85,7 @@ export function checkTunnelMatchesCluster(
   });
 
   const siteVni = network.config.vxlan.vni;
-  const vnis = new Set(
-    flannelNodes.flatMap(
-      ({ annotations }) => parseBackendData(annotations[BACKEND_DATA] ?? '').vni ?? [],
-    ),
-  );
+  const vnis = collectNodeVnis(nodes);
   if (vnis.size > 0 && !vnis.has(siteVni)) {
     const message = `The nodes use VNI ${[...vnis].join(' and ')}, but the site file specifies ${siteVni}. The nodes would drop all traffic from ${name}.`;
     return toError(message, suggestSiteEdit({ VNI: [...vnis][0] }, 'network.Backend'));
@@ -105,6 +98,18 @@ export function checkTunnelMatchesCluster(
   if (clusterPort === sitePort) return null;
   const message = `flannel's ConfigMap uses VXLAN port ${clusterPort}, but the site file specifies ${sitePort}. Traffic from ${name} would not reach the nodes.`;
   return toError(message, suggestSiteEdit({ Port: clusterPort }, 'network.Backend'));
+}
+
+/** Collects the VNIs in the annotations that flanneld wrote. Old releases of flannel do not publish their VNI. */
+export function collectNodeVnis(nodes: readonly KubeNode[]): ReadonlySet<number> {
+  const flannelNodes = nodes.filter(
+    (node) => node.annotations[KUBE_SUBNET_MANAGER] === 'true' && isMachineNode(node),
+  );
+  return new Set(
+    flannelNodes.flatMap(
+      ({ annotations }) => parseBackendData(annotations[BACKEND_DATA] ?? '').vni ?? [],
+    ),
+  );
 }
 
 /** Parses the network config from flannel's ConfigMap. Returns null if it was not read or is invalid. */

@@ -38,13 +38,15 @@ export function checkAssumedPort(
   return [{ ...liveWarning('vxlan-port-assumed', undefined, PROBLEM, FIX), place }];
 }
 
-function isPortAssumed(site: Site, observed: ObservedState): boolean {
+/** Returns whether the site has a tunnel whose port is in neither the site nor flannel's ConfigMap. */
+export function isPortAssumed(site: Site, observed: ObservedState): boolean {
   // The port is always known if the leases are in etcd, because `apply` then writes flannel's network config itself.
   if (!storesSubnetsInKubernetes(site) || vxlanBigips(site).length === 0) return false;
   return !declaresPort(site) && parseFlannelConfig(observed.flannelConfig ?? null) === null;
 }
 
 function declaresPort({ network }: Site): boolean {
+  if (network.config.vxlan.port !== 0) return true;
   const parsed = parseJsonText(network.text);
   const backend = parsed.ok ? decodeConfig(parsed.root)?.Backend.at(-1)?.entry.value : undefined;
   if (backend?.kind !== 'object') return false;

@@ -1,10 +1,15 @@
+import { execFileSync, spawn } from 'node:child_process';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { readSupportBundle } from '../../../../src/files/support-bundle.ts';
 import { buildFlannelAnnotations } from '../../../../src/flannel/annotations.ts';
 import type { BigIpSimulator } from '../../../support/bigip/device.ts';
 import { configureVxlanManually } from '../../../support/bigip/manual-setup.ts';
 import { bigipStoreJson, DEFAULT_TEST_NODES, TUNNEL_MACS } from '../../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../../support/bigip/use-simulators.ts';
+import { runWithPromptsInProcess } from '../../../support/cli/built-cli.ts';
+import { ENTER } from '../../../support/cli/prompts.ts';
+import { ETCD_READER_USER, enableV3Auth, FAST_BCRYPT_FLAG } from '../../../support/etcd/auth.ts';
 import { createEtcdTestClient } from '../../../support/etcd/test-client.ts';
 import { useEtcd } from '../../../support/etcd/use-etcd.ts';
 import {
@@ -17,6 +22,7 @@ import {
   serveFlannelCluster,
 } from '../../../support/existing-setup.ts';
 import { leaseNode } from '../../../support/kubernetes/nodes.ts';
+import { sliceOf } from '../../../support/kubernetes/slices.ts';
 import { CONFIG_VALUE, LEASE_VALUE, nodeLease } from '../../../support/sites.ts';
 
 const startBigip = useBigipSimulators();
@@ -169,6 +175,175 @@ describe('the site that doctor --bigip derives', () => {
       });
       expect((await setup.diagnose()).failures).toEqual([]);
     });
+  });
+});
+
+describe("doctor --bigip without flannel's ConfigMap", () => {
+  const NODE_MACS = ['5a:7d:2e:91:00:97', '5a:7d:2e:91:00:98'] as const;
+
+  /** Builds a tunnel with port 4789 and VNI 4096, for Nodes that publish the given VNI. */
+  async function createSetup(nodeVni: number | null, state: 'up' | 'unmonitored') {
+    const bigip = await startBigip({ role: 'manager' });
+    configureVxlanManually(bigip, {
+      port: 4789,
+      key: 4096,
+      records: { [NODE_MACS[0]]: '10.1.10.151', [NODE_MACS[1]]: '10.1.10.152' },
+      arp: { '10.244.23.5': NODE_MACS[0], '10.244.61.5': NODE_MACS[1] },
+    });
+    if (state === 'up') putPool(bigip, 'web', Object.keys(PODS), 'up');
+
+    const vniField = nodeVni === null ? '' : `\\"VNI\\":${nodeVni},`;
+    const nodes = JSON.parse(JSON.stringify(NODES).replaceAll('\\"VNI\\":1,', vniField));
+    // Without a VNI in the annotations, only the pod IPs show that flannel stores its leases in Kubernetes.
+    const pods = {
+      ...PODS,
+      '10.244.23.6': 'node-151',
+      '10.244.23.7': 'node-151',
+      '10.244.61.6': 'node-152',
+    };
+    const metadata = { name: 'bigip1', annotations: buildFlannelAnnotations('10.1.10.245', MAC) };
+    const api = await serveFlannelCluster(
+      [...nodes, { ...leaseNode(245, 100), metadata, status: {} }],
+      [sliceOf('web', pods)],
+    );
+    api.configMaps.clear();
+    return new ExistingSetup([bigip], ['--kubeconfig', api.kubeconfig('admin')]);
+  }
+
+  it.each([
+    [4096, 'UDP port 4789.', '--port 4789'],
+    [null, 'UDP port 4789 and VNI 4096.', '--port 4789 --vni 4096'],
+  ])('assumes what the Nodes do not publish (VNI %s)', async (nodeVni, assumed, initFlags) => {
+    const report = await (await createSetup(nodeVni, 'unmonitored')).diagnose();
+    expect(report.failures).toEqual([]);
+    expect(report.checks).toContainEqual(
+      expect.objectContaining({
+        id: 'bigip-tunnel',
+        status: 'warn',
+        message: expect.stringContaining(`assumed to use the tunnel's ${assumed}`),
+      }),
+    );
+    expect(report.nextStep).toContain(initFlags);
+  });
+
+  it('passes a tunnel that carries traffic, and still names the assumption', async () => {
+    const report = await (await createSetup(4096, 'up')).diagnose();
+    expect(report.checks).toContainEqual(
+      expect.objectContaining({
+        id: 'bigip-tunnel',
+        status: 'pass',
+        message: expect.stringContaining('assumed'),
+      }),
+    );
+  });
+
+  it('fails if the Nodes publish another VNI', async () => {
+    const { failures } = await (await createSetup(7, 'unmonitored')).diagnose();
+    expect(failures[0]).toMatchObject({
+      id: 'bigip-tunnel',
+      message: expect.stringContaining('4096 instead of 7'),
+    });
+  });
+});
+
+describe('doctor --bigip in a dual-stack cluster', () => {
+  const SUBNETS = [
+    [151, 23],
+    [152, 61],
+  ] as const;
+
+  async function createSetup(ipv6RoutedNodes: readonly number[]) {
+    const bigip = await startBigip({ role: 'manager' });
+    const vlan = bigip.list('net/self')[0]?.['vlan'];
+    bigip.put('net/self', { name: 'underlay-v6', address: 'fd00:10::245/64', vlan });
+    const nodes = SUBNETS.map(([number, subnet]) => {
+      const [ipv4, ipv6] = [`10.1.10.${number}`, `fd00:10::${number}`];
+      const podCIDRs = [`10.244.${subnet}.0/24`, `fd00:244:0:${subnet}::/64`];
+      bigip.put('net/route', { name: `v4-${number}`, network: podCIDRs[0], gw: ipv4 });
+      if (ipv6RoutedNodes.includes(number)) {
+        bigip.put('net/route', { name: `v6-${number}`, network: podCIDRs[1], gw: ipv6 });
+      }
+      const node = leaseNode(number, subnet);
+      const addresses = [ipv4, ipv6].map((address) => ({ type: 'InternalIP', address }));
+      return { ...node, spec: { podCIDR: podCIDRs[0], podCIDRs }, status: { addresses } };
+    });
+    putPool(bigip, 'web', Object.keys(PODS), 'up');
+
+    const api = await serveFlannelCluster(nodes);
+    const config = {
+      Network: '10.244.0.0/16',
+      EnableIPv6: true,
+      IPv6Network: 'fd00:244::/56',
+      Backend: { Type: 'vxlan' },
+    };
+    api.configMaps.set('kube-flannel/configmaps/kube-flannel-cfg', {
+      'net-conf.json': JSON.stringify(config),
+    });
+    return new ExistingSetup([bigip], ['--kubeconfig', api.kubeconfig('admin')]);
+  }
+
+  it('derives both self IPs', async () => {
+    const setup = await createSetup([151, 152]);
+    expect((await setup.deriveSite()).bigips).toMatchObject([
+      { mode: 'static-routes', publicIP: '10.1.10.245', publicIPv6: 'fd00:10::245' },
+    ]);
+    expect((await setup.diagnose()).failures).toEqual([]);
+  });
+
+  it('fails for a missing IPv6 route, although the IPv4 members of the node are up', async () => {
+    expect((await (await createSetup([151])).diagnose()).failures).toMatchObject([
+      {
+        message: expect.stringContaining('node-152 (fd00:244:0:61::/64)'),
+        fix: [expect.stringContaining('gw fd00:10::152'), 'tmsh save sys config'],
+      },
+    ]);
+  });
+});
+
+it('doctor --bigip names a pod whose Node object is gone, also from a support bundle', async () => {
+  const api = await serveFlannelCluster(NODES, [
+    sliceOf('web', { ...PODS, '10.244.77.5': 'node-177' }),
+  ]);
+  const setup = new ExistingSetup([await startBigip()], ['--kubeconfig', api.kubeconfig('admin')]);
+  const { checks } = await setup.diagnose();
+  expect(checks.map(({ message }) => message).join()).toContain('no Node object for node-177');
+
+  expect(await setup.doctor(['bundle', 'case.tar.gz'])).toEndWith(0);
+  const replay = await setup.run(['doctor', '--from', 'case.tar.gz', '-o', 'json']);
+  expect(replay.stdout).toContain('no Node object for node-177');
+});
+
+describe('doctor --bigip with an etcd that requires a password', () => {
+  const etcd = useEtcd({ args: [FAST_BCRYPT_FLAG] });
+  const { user, password } = ETCD_READER_USER;
+  beforeAll(() => {
+    etcd.etcdctl(3, 'put', '/site/config', CONFIG_VALUE);
+    enableV3Auth(etcd);
+  });
+  const createSetup = async () =>
+    new ExistingSetup(
+      [await startBigip()],
+      ['--endpoints', etcd.endpoints.join(), '--prefix', '/site', '--user', user],
+    );
+
+  it('prompts for the password once', async () => {
+    const { flags, folder, env } = await createSetup();
+    const args = ['doctor', '--only', 'etcd-reachable', ...flags];
+    const { code } = await runWithPromptsInProcess(args, folder, [['Password', password + ENTER]], {
+      env,
+    });
+    expect(code).toBe(0);
+  });
+
+  it('reads the password from a pipe, also for a support bundle', async () => {
+    const setup = await createSetup();
+    const pipe = path.join(setup.folder, 'password');
+    execFileSync('mkfifo', [pipe]);
+    const writer = spawn('sh', ['-c', 'echo "$0" > "$1"', password, pipe]);
+    onTestFinished(() => void writer.kill());
+
+    expect(await setup.doctor(['bundle', 'case.tar.gz', '--password-file', pipe])).toEndWith(0);
+    expect((await readSupportBundle('case.tar.gz', setup.folder)).etcd.state).toBe('read');
   });
 });
 

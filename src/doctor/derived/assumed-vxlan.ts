@@ -1,0 +1,75 @@
+// Without flannel's ConfigMap, a derived site does not know the VXLAN port, and sometimes not the VNI. With flannel's defaults, a correct
+// tunnel could be blamed. The site therefore takes the unknown values from the tunnel itself, and the report calls them assumed.
+
+import { DEFAULT_VXLAN_PORT } from '../../flannel/backends.ts';
+import { findLink } from '../../model/host.ts';
+import { getKnownNodes, getObservedDevice } from '../../model/state.ts';
+import { isPortAssumed } from '../../plan/bigip/vxlan/assumed-port.ts';
+import { formatFlannelDeviceName } from '../../plan/host/pinned-device.ts';
+import { collectNodeVnis } from '../../plan/nodes/cluster-checks.ts';
+import { type Site, vxlanBigips } from '../../site/site.ts';
+import type { Check, Observations } from '../check.ts';
+import type { Diagnosis } from '../diagnose.ts';
+
+interface CompletedSite {
+  readonly site: Site;
+  /** Names the values that only the tunnel shows, such as `UDP port 4789`. */
+  readonly assumptions: readonly string[];
+  /** The flags without which `init` would write flannel's defaults, so that `apply` would change the tunnel. */
+  readonly initFlags: readonly string[];
+}
+
+/** Fills in the VXLAN port and the VNI if flannel's ConfigMap was not read. */
+export function completeVxlanSettings({ site, observed }: Observations): CompletedSite {
+  const device = vxlanBigips(site)
+    .map(({ name }) => getObservedDevice(observed, name))
+    .find((candidate) => candidate?.tunnel);
+  if (!isPortAssumed(site, observed) || !device?.tunnel || !device.profile) {
+    return { site, assumptions: [], initFlags: [] };
+  }
+
+  const { config } = site.network;
+  const isVniKnown = collectNodeVnis(getKnownNodes(observed.nodes)).size > 0;
+  const vni = isVniKnown ? config.vxlan.vni : device.tunnel.key;
+  // On a node, flannel's own device shows the port.
+  const { host } = observed;
+  const localDevice =
+    host.state === 'read' ? findLink(host.value, formatFlannelDeviceName('ipv4', vni)) : undefined;
+  const port = localDevice?.vxlan?.port ?? device.profile.port;
+
+  const network = { ...site.network, config: { ...config, vxlan: { ...config.vxlan, vni, port } } };
+  return {
+    site: { ...site, network },
+    assumptions: localDevice?.vxlan
+      ? []
+      : [`UDP port ${port}`, ...(isVniKnown ? [] : [`VNI ${vni}`])],
+    initFlags: [
+      ...(port === DEFAULT_VXLAN_PORT ? [] : [`--port ${port}`]),
+      ...(vni === config.vxlan.vni ? [] : [`--vni ${vni}`]),
+    ],
+  };
+}
+
+/** Replaces the pass of a tunnel with a note on the assumed values. The note is a warning unless traffic through the tunnel is verified. */
+export function reportAssumedVxlanSettings(
+  check: Check,
+  assumptions: CompletedSite['assumptions'],
+  { pathsByBigip }: Diagnosis,
+): Check {
+  const { id, status, subjects } = check;
+  if (id !== 'bigip-tunnel' || status !== 'pass' || assumptions.length === 0) return check;
+
+  const [name = ''] = subjects;
+  const paths = pathsByBigip.get(name)?.paths ?? [];
+  const assumption = `flannel's ConfigMap was not read, so flannel is assumed to use the tunnel's ${assumptions.join(' and ')}`;
+  if (paths.some(({ state, usesTunnel }) => state === 'verified' && usesTunnel)) {
+    return { ...check, message: `${name}: the tunnel carries traffic. ${assumption}` };
+  }
+  return {
+    ...check,
+    status: 'warn',
+    rule: 'vxlan-port-assumed',
+    message: `${name}: ${assumption}. Otherwise, the tunnel carries no traffic.`,
+    advice: `flannel's default port is ${DEFAULT_VXLAN_PORT}. To see its port (dstport) and VNI (id), run this command on a node:\n  ip -d link show type vxlan`,
+  };
+}
