@@ -4,7 +4,7 @@ import type { PingResult } from '../model/host.ts';
 import type { BigipPingResults, ObservedState, ReadResult } from '../model/state.ts';
 import type { KnownCis } from '../plan/nodes/cis.ts';
 import type { Site } from '../site/site.ts';
-import type { BigipPaths } from './pod-paths.ts';
+import type { BigipPaths } from './paths/pod-paths.ts';
 
 /** The groups of checks, in report order. These names are the released JUnit suite names. `sections.ts` has the headings for people. */
 export const CHECK_SECTIONS = ['site', 'etcd', 'host', 'bigip', 'back', 'packets'] as const;

@@ -10,9 +10,9 @@ import { groupBy } from '../util/group-by.ts';
 import { type Check, type CheckId, isCheckApplicable, isSkippedWithoutCause } from './check.ts';
 import { hasOnlyNodeMembers } from './cluster-members.ts';
 import type { Diagnosis } from './diagnose.ts';
-import type { PodPath } from './pod-paths.ts';
+import type { PodPath } from './paths/pod-paths.ts';
+import { isReachableVerdict, type ProbeVerdict } from './paths/probe-verdicts.ts';
 import { type ClusterHealth, judgePoolHealth } from './pool-health.ts';
-import { isReachableVerdict, type ProbeVerdict } from './probe-verdicts.ts';
 
 /** `verified` needs a monitor, a ping or client traffic. `routed` means that only the configuration shows a path. */
 export type LinkState = 'verified' | 'down' | 'routed' | 'unknown';

@@ -6,7 +6,7 @@ import { vxlanBigips } from '../site/site.ts';
 import { withFullStop } from '../util/wording.ts';
 import type { CheckId, CheckReviser, Observations } from './check.ts';
 import { hasOnlyNodeMembers, listClusterMembers } from './cluster-members.ts';
-import { type BigipPaths, reachesEveryNode } from './pod-paths.ts';
+import { type BigipPaths, reachesEveryNode } from './paths/pod-paths.ts';
 
 /** These checks examine what only traffic through a VXLAN tunnel needs. */
 const TUNNEL_CHECKS: readonly CheckId[] = [

@@ -3,12 +3,12 @@ import {
   selectInitialPings,
   selectPoolsForStatistics,
   selectProbeTargets,
-} from '../doctor/probe-targets.ts';
+} from '../doctor/paths/probe-targets.ts';
 import {
   createProbeClassifier,
   isReachableVerdict,
   selectFollowUpPings,
-} from '../doctor/probe-verdicts.ts';
+} from '../doctor/paths/probe-verdicts.ts';
 import type { ProviderSet } from '../engine/providers.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';

@@ -11,7 +11,7 @@ import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import { type BigIp, hasPodRoutes, type RoutedBigIp, type TunnelBigIp } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckId, CheckResults } from '../check.ts';
-import { analyzePaths, type PathAnalysis } from '../path-analysis.ts';
+import { analyzePaths, type PathAnalysis } from '../paths/path-analysis.ts';
 import { suggestApply } from '../remediation.ts';
 import { checkCisTunnelFlag } from './cis.ts';
 import {

@@ -2,8 +2,8 @@ import type { CisDeployment } from '../../model/cis.ts';
 import { getCisBehavior, listTunnelDeployments } from '../../plan/nodes/cis.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
 import type { CheckContext, CheckResults } from '../check.ts';
-import type { PathAnalysis } from '../path-analysis.ts';
-import { findPathOwner } from '../path-owner.ts';
+import type { PathAnalysis } from '../paths/path-analysis.ts';
+import { findPathOwner } from '../paths/path-owner.ts';
 
 /**
  * Checks the arguments of Container Ingress Services (CIS) in a site that uses only static routes.

@@ -12,8 +12,8 @@ import { findDeletionsNeededByRoutes } from '../../plan/bigip/vxlan/entries-only
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckDetails, CheckId } from '../check.ts';
-import type { PathAnalysis } from '../path-analysis.ts';
-import { changesOnlyPortLockdown } from '../path-doubts.ts';
+import type { PathAnalysis } from '../paths/path-analysis.ts';
+import { changesOnlyPortLockdown } from '../paths/path-doubts.ts';
 import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
 
 /** Maps each kind of BIG-IP object to the check that reports its drift. Null selects the default check of the BIG-IP's mode. */

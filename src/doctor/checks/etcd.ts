@@ -21,7 +21,7 @@ import { suggestBackendEdit } from '../../site/snippets.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckDetails, CheckResults, Remediation } from '../check.ts';
-import { reachesEveryNode } from '../pod-paths.ts';
+import { reachesEveryNode } from '../paths/pod-paths.ts';
 import {
   createFlanneldRestartFix,
   createNonDisruptiveFix,

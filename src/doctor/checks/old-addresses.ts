@@ -26,7 +26,7 @@ import { quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContextWithLeases, CheckDetails } from '../check.ts';
 import type { NodeEvidence } from '../node-evidence.ts';
-import { listPathNodes } from '../pod-paths.ts';
+import { listPathNodes } from '../paths/pod-paths.ts';
 
 /** A pod with the current lease of its node. `node` is the node's address if its name is unknown. */
 interface StrayPod extends Pick<Pod, 'node' | 'ip' | 'name'> {

@@ -4,8 +4,8 @@ import { type Finding, isBlocking, type RuleId } from '../../model/finding.ts';
 import { isReached } from '../../plan/bigip/reachability.ts';
 import { parseOwnerTag } from '../../plan/bigip/routes/ownership.ts';
 import type { CheckContext, CheckId, TrafficEvidence } from '../check.ts';
-import { createExplainedPathLookup, type PathAnalysis } from '../path-analysis.ts';
-import { listPathNodes, type PodPath } from '../pod-paths.ts';
+import { createExplainedPathLookup, type PathAnalysis } from '../paths/path-analysis.ts';
+import { listPathNodes, type PodPath } from '../paths/pod-paths.ts';
 
 /** `reportStaleRoutes` reports stale routes, and routes outside the cluster CIDR do not affect pods. */
 const UNMATCHED_ROUTE_RULES: readonly RuleId[] = [

@@ -9,14 +9,14 @@ import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckResults } from '../check.ts';
 import { explainForwardDrop } from '../packet-drops.ts';
-import type { BigipPaths } from '../pod-paths.ts';
-import type { ProbeTarget } from '../probe-targets.ts';
+import type { BigipPaths } from '../paths/pod-paths.ts';
+import type { ProbeTarget } from '../paths/probe-targets.ts';
 import {
   EVIDENCE_KINDS,
   isDoubtUnresolved,
   isReachableVerdict,
   type ProbeVerdict,
-} from '../probe-verdicts.ts';
+} from '../paths/probe-verdicts.ts';
 import { listNodeFacingVlans } from './pools.ts';
 
 /** Checks that the packet filter of the local node accepts new connections from a BIG-IP to pods. */

@@ -15,15 +15,15 @@ import { suggestSiteEdit } from '../../site/snippets.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckContextWithLeases, CheckDetails, CheckId } from '../check.ts';
-import { describeTakeover, suggestOwnerFix } from '../owner-fixes.ts';
-import type { PathAnalysis } from '../path-analysis.ts';
+import { describeTakeover, suggestOwnerFix } from '../paths/owner-fixes.ts';
+import type { PathAnalysis } from '../paths/path-analysis.ts';
 import {
   findCommonOtherTunnel,
   formatPathDestinations,
   leadsToRunningNode,
   listPathNodes,
   type PodPath,
-} from '../pod-paths.ts';
+} from '../paths/pod-paths.ts';
 import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
 import { CHECK_ID_BY_RESOURCE_KIND, listDrift } from './drift.ts';
 

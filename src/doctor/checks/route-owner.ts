@@ -2,10 +2,10 @@
 import { formatRouteWithNextHop } from '../../plan/bigip/wider-routes.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { CheckContext } from '../check.ts';
-import { describeTakeover } from '../owner-fixes.ts';
-import type { PathAnalysis } from '../path-analysis.ts';
-import { describePathOwner } from '../path-owner.ts';
-import { formatPathDestinations } from '../pod-paths.ts';
+import { describeTakeover } from '../paths/owner-fixes.ts';
+import type { PathAnalysis } from '../paths/path-analysis.ts';
+import { describePathOwner } from '../paths/path-owner.ts';
+import { formatPathDestinations } from '../paths/pod-paths.ts';
 
 export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext): void {
   const { bigip, owner, paths, missingPaths } = analysis;

@@ -3,7 +3,7 @@ import { resolveSite } from '../../leases/resolve-site.ts';
 import { pluralize } from '../../util/wording.ts';
 import { type CheckId, CheckResults, type Observations } from '../check.ts';
 import { type Diagnosis, runBigipToPodChecks } from '../diagnose.ts';
-import { assessPodPaths } from '../pod-paths.ts';
+import { assessPodPaths } from '../paths/pod-paths.ts';
 import { renderRemediation, renderSystemdAction } from '../remediation.ts';
 import type { Derivation } from './derivation.ts';
 

@@ -3,7 +3,7 @@ import { CheckResults, findFirstFailure } from '../../../src/doctor/check.ts';
 import { checkPoolMonitors } from '../../../src/doctor/checks/pools.ts';
 import { checkBigipToPods } from '../../../src/doctor/checks/probe-results.ts';
 import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
-import { assessPodPaths, type BigipPaths } from '../../../src/doctor/pod-paths.ts';
+import { assessPodPaths, type BigipPaths } from '../../../src/doctor/paths/pod-paths.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { BigipPingResults } from '../../../src/model/state.ts';
 import { BIGIP, buildSite } from '../snapshots.ts';

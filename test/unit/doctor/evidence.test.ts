@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../src/doctor/check.ts';
 import { diagnose } from '../../../src/doctor/diagnose.ts';
-import { selectInitialPings } from '../../../src/doctor/probe-targets.ts';
+import { selectInitialPings } from '../../../src/doctor/paths/probe-targets.ts';
 import { reachVerdict } from '../../../src/doctor/verdict.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { planApply } from '../../../src/plan/apply.ts';

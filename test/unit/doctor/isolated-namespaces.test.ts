@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { selectProbeTargets } from '../../../src/doctor/probe-targets.ts';
+import { selectProbeTargets } from '../../../src/doctor/paths/probe-targets.ts';
 import { isBlocking } from '../../../src/model/finding.ts';
 import { collectExternalGateways } from '../../../src/providers/kubernetes/ovn-gateways.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../src/doctor/check.ts';
 import { listNodeFacingVlans } from '../../../src/doctor/checks/pools.ts';
-import { selectInitialPings, selectProbeTargets } from '../../../src/doctor/probe-targets.ts';
-import { selectFollowUpPings } from '../../../src/doctor/probe-verdicts.ts';
+import { selectInitialPings, selectProbeTargets } from '../../../src/doctor/paths/probe-targets.ts';
+import { selectFollowUpPings } from '../../../src/doctor/paths/probe-verdicts.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { routedBigips } from '../../../src/site/site.ts';
 import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';

@@ -2,13 +2,13 @@
  * A monitor needs about 16 seconds to mark a member as down. A member that is up although the configuration shows no path to it
  * therefore means one of two things: there is another path, or the path broke moments ago. A ping tells them apart.
  */
-import type { DeviceState } from '../model/bigip/device-state.ts';
-import type { DeviceChange } from '../model/change.ts';
-import { buildDesiredDevice } from '../plan/bigip/desired.ts';
-import { isReached, type Reachability } from '../plan/bigip/reachability.ts';
-import { planVtep } from '../plan/bigip/vxlan/vtep.ts';
-import { isUnallocatedSubnet } from '../site/allocated-subnet.ts';
-import type { BigIp, Site } from '../site/site.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import type { DeviceChange } from '../../model/change.ts';
+import { buildDesiredDevice } from '../../plan/bigip/desired.ts';
+import { isReached, type Reachability } from '../../plan/bigip/reachability.ts';
+import { planVtep } from '../../plan/bigip/vxlan/vtep.ts';
+import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
+import type { BigIp, Site } from '../../site/site.ts';
 
 /**
  * `broken`: according to the configuration, packets are dropped. `hidden`: packets go where the model cannot follow them, such as

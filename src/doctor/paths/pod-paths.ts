@@ -1,19 +1,19 @@
 /** Judges the path from a BIG-IP to each pod subnet. Monitors and pings outweigh the packet model. */
-import { isNodeLease, isReadableLease, type Lease } from '../flannel/lease.ts';
-import { filterPodLeases } from '../leases/bigip-lease.ts';
-import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
-import { isDefaultRoute, toPlainAddress } from '../model/bigip/addresses.ts';
-import type { DeviceState } from '../model/bigip/device-state.ts';
-import { type BigipPingResults, getObservedDevice, type ObservedState } from '../model/state.ts';
-import { addressToString, formatSubnet } from '../net/address.ts';
-import { isReached, type Reachability, traceReachability } from '../plan/bigip/reachability.ts';
-import { scopeToSite } from '../site/route-domain.ts';
-import type { BigIp, Site } from '../site/site.ts';
-import { groupBy } from '../util/group-by.ts';
-import { truncatedList } from '../util/wording.ts';
+import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
+import { filterPodLeases } from '../../leases/bigip-lease.ts';
+import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import { isDefaultRoute, toPlainAddress } from '../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { type BigipPingResults, getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { addressToString, formatSubnet } from '../../net/address.ts';
+import { isReached, type Reachability, traceReachability } from '../../plan/bigip/reachability.ts';
+import { scopeToSite } from '../../site/route-domain.ts';
+import type { BigIp, Site } from '../../site/site.ts';
+import { groupBy } from '../../util/group-by.ts';
+import { truncatedList } from '../../util/wording.ts';
+import { indexServices, toCanonicalIP } from '../service-index.ts';
 import { type ProbeTarget, selectProbeTargets } from './probe-targets.ts';
 import { createProbeClassifier, type ProbeVerdict } from './probe-verdicts.ts';
-import { indexServices, toCanonicalIP } from './service-index.ts';
 
 /** The path from a BIG-IP to one pod subnet. */
 export interface PodPath extends Reachability {

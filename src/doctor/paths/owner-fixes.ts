@@ -1,27 +1,27 @@
 /** Tells the owner of a path how to restore missing routes. Taking them over with flannel-bigip is only the alternative. */
-import { CNI_DRIVERS } from '../cni/registry.ts';
-import { appendRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
-import type { DeviceState } from '../model/bigip/device-state.ts';
-import { getParentFolder } from '../model/bigip/full-paths.ts';
-import { isCisRoute } from '../model/bigip/objects.ts';
-import { addressToString } from '../net/address.ts';
-import { resolveDeviceNames } from '../plan/bigip/desired.ts';
-import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
-import { GatewayFinder, isGatewayAddress } from '../plan/bigip/routes/gateways.ts';
-import { formatRouteNetwork, isAdoptableRoute } from '../plan/bigip/routes/ownership.ts';
+import { CNI_DRIVERS } from '../../cni/registry.ts';
+import { appendRouteDomain, toPlainAddress } from '../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { getParentFolder } from '../../model/bigip/full-paths.ts';
+import { isCisRoute } from '../../model/bigip/objects.ts';
+import { addressToString } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
+import { listLeaseNodeAddresses } from '../../plan/bigip/routes/connected-networks.ts';
+import { GatewayFinder, isGatewayAddress } from '../../plan/bigip/routes/gateways.ts';
+import { formatRouteNetwork, isAdoptableRoute } from '../../plan/bigip/routes/ownership.ts';
 import {
   buildDeviceStep,
   type DeviceStep,
   getObjectAttributes,
   toManualSteps,
-} from '../plan/bigip/step.ts';
-import { renderTmshCommands } from '../plan/bigip/tmsh.ts';
-import type { RoutedBigIp, Site } from '../site/site.ts';
-import { truncatedList } from '../util/wording.ts';
-import type { CheckContext, CheckDetails } from './check.ts';
+} from '../../plan/bigip/step.ts';
+import { renderTmshCommands } from '../../plan/bigip/tmsh.ts';
+import type { RoutedBigIp, Site } from '../../site/site.ts';
+import { truncatedList } from '../../util/wording.ts';
+import type { CheckContext, CheckDetails } from '../check.ts';
+import { createNonDisruptiveFix } from '../remediation.ts';
 import type { PathOwner } from './path-owner.ts';
 import type { BigipPaths, PodPath } from './pod-paths.ts';
-import { createNonDisruptiveFix } from './remediation.ts';
 
 type OtherOwner = Exclude<PathOwner, 'flannel-bigip'>;
 type Fix = Pick<CheckDetails, 'remediation' | 'advice'>;

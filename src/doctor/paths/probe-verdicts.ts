@@ -1,6 +1,6 @@
 /** Interprets the pings, monitors and connection statistics of a BIG-IP to decide whether it reaches the pods on each node. */
-import type { Pod } from '../model/pod.ts';
-import type { BigipPingResults } from '../model/state.ts';
+import type { Pod } from '../../model/pod.ts';
+import type { BigipPingResults } from '../../model/state.ts';
 import type { ProbeTarget } from './probe-targets.ts';
 
 /** Lists the kinds of evidence that a BIG-IP reaches a node's pods, from strongest to weakest. */

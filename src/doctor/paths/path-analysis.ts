@@ -1,17 +1,17 @@
 /** Relates the plan for a BIG-IP to its paths, so that a difference from the site file is a failure only if it loses packets. */
 
-import type { DeviceChange, Plan } from '../model/change.ts';
-import { type Finding, isBlocking } from '../model/finding.ts';
-import { formatSubnet } from '../net/address.ts';
-import { resolveDeviceNames } from '../plan/bigip/desired.ts';
-import type { ProvenPaths } from '../plan/bigip/proven-paths.ts';
-import { isReached, traceReachability } from '../plan/bigip/reachability.ts';
-import { formatRouteNetwork } from '../plan/bigip/routes/ownership.ts';
-import { simulateChanges } from '../plan/bigip/simulate.ts';
-import { listTunnelDeployments } from '../plan/nodes/cis.ts';
-import type { BigIp } from '../site/site.ts';
-import { groupBy } from '../util/group-by.ts';
-import type { CheckContext } from './check.ts';
+import type { DeviceChange, Plan } from '../../model/change.ts';
+import { type Finding, isBlocking } from '../../model/finding.ts';
+import { formatSubnet } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
+import type { ProvenPaths } from '../../plan/bigip/proven-paths.ts';
+import { isReached, traceReachability } from '../../plan/bigip/reachability.ts';
+import { formatRouteNetwork } from '../../plan/bigip/routes/ownership.ts';
+import { simulateChanges } from '../../plan/bigip/simulate.ts';
+import { listTunnelDeployments } from '../../plan/nodes/cis.ts';
+import type { BigIp } from '../../site/site.ts';
+import { groupBy } from '../../util/group-by.ts';
+import type { CheckContext } from '../check.ts';
 import { findPathOwner, type PathOwner } from './path-owner.ts';
 import { type BigipPaths, leadsToRunningNode, type PodPath } from './pod-paths.ts';
 

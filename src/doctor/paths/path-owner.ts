@@ -1,12 +1,12 @@
 /** Determines who maintains a BIG-IP's path to the pods. A fix goes to that owner first. */
-import { storesSubnetsInKubernetes } from '../leases/leases.ts';
-import { listCisArpEntries, listRoutingProtocols } from '../model/bigip/device-state.ts';
-import { isCisRoute, type Named, type StaticRoute } from '../model/bigip/objects.ts';
-import { resolveDeviceNames } from '../plan/bigip/desired.ts';
-import { listOwnedRoutes, parseOwnerTag } from '../plan/bigip/routes/ownership.ts';
-import type { BigIp } from '../site/site.ts';
-import { groupBy } from '../util/group-by.ts';
-import type { Observations } from './check.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { listCisArpEntries, listRoutingProtocols } from '../../model/bigip/device-state.ts';
+import { isCisRoute, type Named, type StaticRoute } from '../../model/bigip/objects.ts';
+import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
+import { listOwnedRoutes, parseOwnerTag } from '../../plan/bigip/routes/ownership.ts';
+import type { BigIp } from '../../site/site.ts';
+import { groupBy } from '../../util/group-by.ts';
+import type { Observations } from '../check.ts';
 import type { BigipPaths, PodPath } from './pod-paths.ts';
 
 /** `unknown` stands for a path that monitors or pings prove, but that no route explains. */

@@ -1,24 +1,28 @@
-import { isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
-import { isVxlan } from '../flannel/network-config.ts';
-import { filterPodLeases } from '../leases/bigip-lease.ts';
-import { getObservedLeases, listServedSubnets } from '../leases/leases.ts';
-import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
-import { isAddressInSubnet, parseBigipSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
-import type { DeviceState } from '../model/bigip/device-state.ts';
-import { getKnownPods, type Pod } from '../model/pod.ts';
-import type { ObservedState } from '../model/state.ts';
+import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import { isVxlan } from '../../flannel/network-config.ts';
+import { filterPodLeases } from '../../leases/bigip-lease.ts';
+import { getObservedLeases, listServedSubnets } from '../../leases/leases.ts';
+import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import {
+  isAddressInSubnet,
+  parseBigipSubnet,
+  toPlainAddress,
+} from '../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { getKnownPods, type Pod } from '../../model/pod.ts';
+import type { ObservedState } from '../../model/state.ts';
 import {
   type Family,
   formatAddress,
   formatSubnet,
   parseAddress,
   type Subnet,
-} from '../net/address.ts';
-import { type Reachability, traceReachability } from '../plan/bigip/reachability.ts';
-import { listIsolatedPods } from '../plan/nodes/isolated-namespaces.ts';
-import { scopeToSite } from '../site/route-domain.ts';
-import { hasPodRoutes, type Site } from '../site/site.ts';
-import { groupBy } from '../util/group-by.ts';
+} from '../../net/address.ts';
+import { type Reachability, traceReachability } from '../../plan/bigip/reachability.ts';
+import { listIsolatedPods } from '../../plan/nodes/isolated-namespaces.ts';
+import { scopeToSite } from '../../site/route-domain.ts';
+import { hasPodRoutes, type Site } from '../../site/site.ts';
+import { groupBy } from '../../util/group-by.ts';
 import { createPathDoubtFinder, type PathDoubt } from './path-doubts.ts';
 
 /** The addresses that a BIG-IP can ping on one node, and the state of its pool members there. */
