@@ -68,8 +68,6 @@ interface MissingObject {
   readonly text: string;
   /** True if a pod has no ARP entry at all, which is normal until CIS has noticed a new pod. */
   readonly isNew?: boolean;
-  /** True if the route leads to another node of the cluster, which may forward the packets. */
-  readonly isViaOtherNode?: boolean;
 }
 
 type Trace = Omit<Reachability, 'lease' | 'subnet'>;
@@ -299,8 +297,7 @@ class PacketTracer {
     const ownerNote =
       otherNodes.length === 0 ? '' : `, which belongs to ${truncatedList(otherNodes)}`;
     const text = `a route to ${formatSubnet(subnet)} via its node (the current next hop is ${nextHop}${ownerNote})`;
-    const missing = { target: 'route', text, isViaOtherNode: otherNodes.length > 0 } as const;
-    return { reaches: 'none', viaObjects, missing };
+    return unreachable('route', text, viaObjects);
   }
 
   private traceThroughTunnel(mac: string, lease: Lease, viaObjects: readonly string[]): Trace {

@@ -21,17 +21,16 @@ import {
 } from './observations.ts';
 
 const NODES = [11, 12];
+const ROUTED_BIGIP = {
+  name: 'bigip-1',
+  mode: 'static-routes',
+  publicIP: '10.1.10.245',
+  management: { url: 'https://10.1.20.4' },
+};
 const ROUTED_SITE = buildSite({
   subnetManager: 'kubernetes',
   network: { Network: '10.244.0.0/16', Backend: { Type: 'vxlan' } },
-  bigips: [
-    {
-      name: 'bigip-1',
-      mode: 'static-routes',
-      publicIP: '10.1.10.245',
-      management: { url: 'https://10.1.20.4' },
-    },
-  ],
+  bigips: [ROUTED_BIGIP],
 });
 const ROUTING_CIS = {
   namespace: 'f5',
@@ -164,6 +163,17 @@ describe('routes that work', () => {
       remediation: { commands: ['flannel-bigip apply'] },
     });
     expect(reachVerdict(checks).traffic).toBe('verified');
+  });
+
+  it('fail if they depend on another node, also with leases in etcd', () => {
+    const routes = [ownRoute(11), { ...ownRoute(12), gateway: '10.1.10.11' }];
+    const { checks } = diagnoseSite({
+      site: buildSite({ bigips: [ROUTED_BIGIP] }),
+      keys: buildSnapshot({ leases: LEASES.slice(0, 2) }),
+      host: NOT_READ,
+      bigip: read({ ...UNCONFIGURED_DEVICE, members: podMembers(), routes }),
+    });
+    expect(idsOf(checks, 'fail')).toEqual(['bigip-routes']);
   });
 
   it('do not excuse members that are down', () => {
