@@ -70,9 +70,9 @@ it('writes the standby unit first after the site file has changed', async () => 
 it('withholds a redirect on both units while a member is up on one of them', async () => {
   const { active, standby, site, server } = await createPairSite();
   setMemberState(active, 77, 'up');
-  setMemberState(standby, 77, 'down');
   const watch = await startWatch(site);
   await watch.untilLogged('In sync with the site file');
+  setMemberState(standby, 77, 'down');
   const listGateways = () => [active, standby].map((unit) => findGateway(unit, 77));
 
   await replaceNodes(server, [leaseNode(151, 23), leaseNode(152, 61), leaseNode(159, 77)]);

@@ -1,8 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { BigIpSite, listWriteRequests } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
+import { startCli } from '../../support/cli/process.ts';
 import type { ApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
@@ -172,22 +173,22 @@ it('stays connected and ready while the pools cannot be read, and drops the outd
   expect(watch.listRecords('Failed to read')).toHaveLength(1);
 });
 
-it('writes a route, and stops, while a read of the pools hangs', async () => {
+it('writes a route, and exits, while a read of the pools hangs', async () => {
   const { device, site, server } = await createSiteWithPool();
   const earlierReads = countPoolReads(device);
-  device.fail({ path: '/ltm/pool', answer: 'hang' });
-  const watch = await startWatch(site);
+  device.fail({ path: '/ltm/pool', answer: 'hang', times: 100 });
+  // Only a real process shows that the abandoned read does not keep it alive.
+  const watch = startCli(['watch', '--timeout=2m'], { cwd: site.folder, env: site.env });
+  onTestFinished(() => void watch.child.kill('SIGKILL'));
   await waitUntil('the read', () => countPoolReads(device) > earlierReads);
 
   server.store.create(leaseNode(154, 88));
-  await waitUntil('the route', () => findGateway(device, 88));
-  expect(await getLastReadTime(watch)).toBe(0);
+  await waitUntil('the save', () => watch.stderr().includes('Saved the running configuration'));
+  expect(findGateway(device, 88)).toBe('10.1.10.154');
+  expect(watch.stderr()).toContain('Saved the running configuration place=bigip-1\n');
 
-  watch.sendSignal('SIGTERM');
+  watch.child.kill('SIGTERM');
   expect(await watch.result).toEndWith(0);
-  expect(watch.listRecords('Saved the running')).toEqual([
-    expect.not.objectContaining({ before: expect.anything() }),
-  ]);
 });
 
 it('polls at --interval, but spends at most 5% of the time on reading pools', async () => {
