@@ -76,6 +76,8 @@ export class DeviceClient {
   task: string | null = null;
   #agent: Agent;
   #pendingRequests = 0;
+  /** After `close`, no request is retried, because the pauses would keep the process alive. */
+  #isClosed = false;
   #token: string | null = null;
   /** The token is renewed at this time, early enough that it does not expire between two writes. */
   #renewTokenAt = Number.POSITIVE_INFINITY;
@@ -115,6 +117,7 @@ export class DeviceClient {
 
   /** Deletes the token and closes all connections. Never throws, so it cannot mask an earlier error. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     if (this.#pendingRequests > 0) {
       // Abort pending requests, so that an interrupted run exits without waiting for them.
       void this.#agent.destroy();
@@ -293,6 +296,7 @@ export class DeviceClient {
       if (outcome.kind === 'absent') return null;
       if (outcome.kind === 'failed') throw outcome.error;
       requireRepeatable(outcome, isWrite(method, path), canShrink);
+      if (this.#isClosed) throw outcome.error;
       if (shouldRetryUnknownPath && outcome.isUnknownPath && !(await shouldRetryUnknownPath())) {
         return null;
       }
