@@ -1,10 +1,9 @@
 /** Reports the nodes that a BIG-IP does not reach, and sends the fix to whoever maintains the path. */
-
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
-import { isDefaultRoute, parseBigipSubnet, toPlainAddress } from '../../model/bigip/addresses.ts';
+import { isDefaultRoute, parseBigipSubnet } from '../../model/bigip/addresses.ts';
 import { type DeviceState, listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
 import { findByFamily } from '../../net/address.ts';
@@ -16,7 +15,6 @@ import { suggestSiteEdit } from '../../site/snippets.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckContextWithLeases, CheckDetails, CheckId } from '../check.ts';
-import { indexNodesByAddress } from '../cluster-members.ts';
 import { describeTakeover, suggestOwnerFix } from '../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
 import {
@@ -98,21 +96,10 @@ export function checkNodeReachability(
 
 /** Reports routes that work only because another node forwards their packets. A reboot of that node would cut off the pods. */
 function reportDetours(analysis: PathAnalysis, context: CheckContextWithLeases): void {
-  const { bigip, device, paths } = analysis;
-  const nodeByAddress = indexNodesByAddress(
-    paths.map(({ lease }) => lease),
-    context.observed,
-  );
-  const routesViaNodes = new Set(
-    device.routes
-      .filter(({ gateway }) => nodeByAddress.has(toPlainAddress(gateway ?? '')))
-      .map(({ path }) => path),
-  );
+  const { bigip, paths } = analysis;
   const detours = paths.filter(
-    ({ state, missing, viaObjects }) =>
-      state === 'verified' &&
-      missing?.target === 'route' &&
-      viaObjects.some((path) => routesViaNodes.has(path)),
+    ({ state, missing, widerRoute }) =>
+      state === 'verified' && missing?.isViaOtherNode && !widerRoute,
   );
   if (detours.length === 0) return;
 

@@ -68,6 +68,8 @@ interface MissingObject {
   readonly text: string;
   /** True if a pod has no ARP entry at all, which is normal until CIS has noticed a new pod. */
   readonly isNew?: boolean;
+  /** True if the route leads to another node of the cluster, which may forward the packets. */
+  readonly isViaOtherNode?: boolean;
 }
 
 type Trace = Omit<Reachability, 'lease' | 'subnet'>;
@@ -134,9 +136,10 @@ class PacketTracer {
    */
   readonly #podsByLease: ReadonlyMap<Lease | undefined, readonly string[]>;
   readonly #nodeAddresses: NodeAddressIndex;
+  #allNodeAddresses: ReadonlySet<string> | null = null;
 
   constructor(
-    leases: readonly Lease[],
+    readonly leases: readonly Lease[],
     readonly device: DeviceState,
     readonly table: ForwardingTable,
     readonly bigip: BigIp,
@@ -297,7 +300,22 @@ class PacketTracer {
     const ownerNote =
       otherNodes.length === 0 ? '' : `, which belongs to ${truncatedList(otherNodes)}`;
     const text = `a route to ${formatSubnet(subnet)} via its node (the current next hop is ${nextHop}${ownerNote})`;
-    return unreachable('route', text, viaObjects);
+    const isViaOtherNode = this.listAllNodeAddresses().has(addressToString(address));
+    const missing = { target: 'route', text, isViaOtherNode } as const;
+    return { reaches: 'none', viaObjects, missing };
+  }
+
+  /** Only a wrong next hop needs these addresses, so they are collected on demand. */
+  private listAllNodeAddresses(): ReadonlySet<string> {
+    this.#allNodeAddresses ??= new Set(
+      this.leases
+        .flatMap((lease) => [
+          ...listLeaseNodeAddresses(lease, 4),
+          ...listLeaseNodeAddresses(lease, 6),
+        ])
+        .map(addressToString),
+    );
+    return this.#allNodeAddresses;
   }
 
   private traceThroughTunnel(mac: string, lease: Lease, viaObjects: readonly string[]): Trace {

@@ -28,6 +28,7 @@ const OTHER_PROGRAM_WORDS = [
   '--net-config-path',
   '--node-cidr-mask-size',
   '--node-ip',
+  '--node-label-selector',
   '--pool-member-type',
   '--snapshot-count',
   '--static-routing-mode',

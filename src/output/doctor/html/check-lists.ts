@@ -102,10 +102,10 @@ function renderDefinition(term: string, value: string | undefined): Markup[] {
 
 /** Links to the documentation of the problem's rule or check, or to that of `watch` if it has neither. */
 function renderDocsLink({ id, rule }: Problem): Markup {
-  const page = id
-    ? 'troubleshooting.md#checks'
-    : 'continuous-reconciliation.md#what-watch-only-reports';
-  return htmlElement('a', { href: rule ? ruleDocsUrl(rule) : docsPageUrl(page) }, 'Documentation');
+  const pageUrl = id
+    ? docsPageUrl('troubleshooting.md#checks')
+    : docsPageUrl('continuous-reconciliation.md#what-watch-only-reports');
+  return htmlElement('a', { href: rule ? ruleDocsUrl(rule) : pageUrl }, 'Documentation');
 }
 
 /** Renders a result that passed or was skipped. */
