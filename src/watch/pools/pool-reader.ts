@@ -75,7 +75,7 @@ export class PoolReader {
     const { session } = this;
     const { clock, service, abortController } = session;
     const { provider } = this.poller;
-    // The BIG-IP can become unreachable during the read, and the members cannot be judged without its configuration.
+    // The BIG-IP can become unreachable during the read, and the members cannot be evaluated without its configuration.
     const { bigips } = session.observed;
     const startedAt = clock.monotonicMs();
     this.#lastStartedAt = startedAt;
