@@ -3,8 +3,9 @@
 import { isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { getKnownNodes } from '../model/state.ts';
 import { addressToString } from '../net/address.ts';
-import { createLeaseLookupByNode } from '../plan/nodes/match-nodes.ts';
+import { findNodeNamesByLease } from '../plan/nodes/node-names.ts';
 import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import { type Check, type CheckId, isCheckApplicable, isSkippedWithoutCause } from './check.ts';
@@ -67,7 +68,9 @@ export function buildTopology(diagnosis: Diagnosis): Topology {
   const { site, observed } = diagnosis;
   const leases = getObservedLeases(observed, site) ?? [];
   const nodeLeases = filterPodLeases(leases, site).filter(isNodeLease);
-  const nodeNames = indexNodeNames(nodeLeases, diagnosis);
+  const nodeNames = storesSubnetsInKubernetes(site)
+    ? new Map(nodeLeases.map(({ object, name }) => [object, name]))
+    : findNodeNamesByLease(nodeLeases, getKnownNodes(observed.nodes), site);
 
   const assessors = site.bigips.map((bigip) => {
     const health = judgePoolHealth(bigip.name, site, observed, leases);
@@ -83,7 +86,7 @@ export function buildTopology(diagnosis: Diagnosis): Topology {
       .map((evidence) => ({ evidence, state: STATE_BY_EVIDENCE[evidence] }));
     const [address] = [...leasePublicIPs(lease), ...lease.addresses];
     const ip = address ? addressToString(address) : null;
-    const name = nodeNames.get(lease) ?? ip ?? lease.name;
+    const name = nodeNames.get(lease.object) ?? ip ?? lease.name;
     return { name, ip, lease, links, state: combineLinks(links) };
   });
   const bigips = assessors.map(({ bigip, health }, index) => {
@@ -113,18 +116,6 @@ function judgeBigip(links: readonly Link[], { pools }: ClusterHealth): LinkState
   const isEveryLinkDown = links.length > 0 && otherLinks.length === 0;
   const isEveryPoolDown = pools.length > 0 && pools.every(({ state }) => state === 'down');
   return isEveryLinkDown || isEveryPoolDown ? 'down' : bestState;
-}
-
-/** Maps leases to the names of their Nodes. A lease in etcd has no node name, so it is matched by address. */
-function indexNodeNames(
-  leases: readonly Lease[],
-  { site, observed }: Diagnosis,
-): ReadonlyMap<Lease, string> {
-  if (storesSubnetsInKubernetes(site)) return new Map(leases.map((lease) => [lease, lease.name]));
-
-  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
-  const findLeases = createLeaseLookupByNode(leases, site.kubernetes.nodes);
-  return new Map(nodes.flatMap((node) => findLeases(node).map((lease) => [lease, node.name])));
 }
 
 /** Evaluates the nodes of a BIG-IP whose pools hold only node addresses, so that it needs no path to pods. */

@@ -11,7 +11,7 @@ import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
-import { createLeaseLookupByNode } from '../../plan/nodes/match-nodes.ts';
+import { findNodeNamesByLease } from '../../plan/nodes/node-names.ts';
 import type { Site } from '../../site/site.ts';
 
 /** A node or pool whose monitored members are all down. */
@@ -104,10 +104,7 @@ function indexNodeNames(
 ): ReadonlyMap<string, string> {
   if (storesSubnetsInKubernetes(site)) return new Map();
 
-  const findLeases = createLeaseLookupByNode(filterPodLeases(leases, site), site.kubernetes.nodes);
-  return new Map(
-    getKnownNodes(nodes).flatMap((node) =>
-      findLeases(node).map((lease) => [lease.name, node.name] as const),
-    ),
-  );
+  const podLeases = filterPodLeases(leases, site);
+  const namesByKey = findNodeNamesByLease(podLeases, getKnownNodes(nodes), site);
+  return new Map(podLeases.map(({ name, object }) => [name, namesByKey.get(object) ?? name]));
 }

@@ -1,9 +1,9 @@
-import type { Lease } from '../flannel/lease.ts';
-import { findBigipForLease } from '../leases/bigip-lease.ts';
-import type { KubeNode } from '../model/kube-node.ts';
-import { createLeaseLookupByNode } from '../plan/nodes/match-nodes.ts';
-import type { Site } from '../site/site.ts';
-import { groupBy } from '../util/group-by.ts';
+import type { Lease } from '../../flannel/lease.ts';
+import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
+import type { Site } from '../../site/site.ts';
+import { groupBy } from '../../util/group-by.ts';
+import { createLeaseLookupByNode } from './match-nodes.ts';
 
 /**
  * Returns the name of the Node that uses each lease in etcd, by the lease's key. A lease that matches several Nodes
