@@ -11,6 +11,9 @@ import type { SliceReader } from './slice-reader.ts';
 /** A result outlasts two failed reads, so that a brief failure does not resolve an alert. */
 const PERIODS_UNTIL_OUTDATED = 3;
 
+/** A read follows a poll, which can wait for a write or a save. With a short interval, that wait must not resolve an alert. */
+const MIN_RESULT_LIFETIME_MS = 180_000;
+
 /** The result of one successful read of a BIG-IP's pools. */
 interface PoolReading {
   readonly members: readonly PoolMember[];
@@ -114,7 +117,7 @@ export class PoolReader {
 
     const now = clock.monotonicMs();
     const periodMs = getPoolReadPeriodMs(service.intervalMs, now - this.#lastStartedAt);
-    const expiresAt = now + PERIODS_UNTIL_OUTDATED * periodMs;
+    const expiresAt = now + Math.max(PERIODS_UNTIL_OUTDATED * periodMs, MIN_RESULT_LIFETIME_MS);
     this.reading = { members, serviceSlices, status, expiresAt };
     this.#outages = status.outages;
     this.#lastOutcome = 'read';

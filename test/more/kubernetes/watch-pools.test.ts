@@ -20,6 +20,9 @@ const WEB = 'bigip="bigip-1",pool="/Common/web"';
 /** node-151 and node-152 have two pods each. */
 const PODS = ['10.244.23.5', '10.244.23.6', '10.244.61.5', '10.244.61.6'];
 
+/** A read stretches the interval to 20 times its real duration. This interval is too long for a busy machine to do that. */
+const LONG_INTERVAL_MS = 600_000;
+
 type Watch = Awaited<ReturnType<typeof startWatch>>;
 
 function putPool(device: BigIpSimulator, downPods: readonly string[], addresses = PODS): void {
@@ -58,14 +61,17 @@ async function getLastReadTime(watch: Watch): Promise<number> {
 }
 
 /** Starts `watch` and waits for its first read of the pools. No time is skipped during a read, because it would count as slow. */
-async function startWatchAndRead(...args: Parameters<typeof startWatch>): Promise<Watch> {
-  const watch = await startWatch(...args);
+async function startWatchAndRead(
+  site: BigIpSite,
+  { intervalMs = LONG_INTERVAL_MS, flags = [] as readonly string[] } = {},
+): Promise<Watch> {
+  const watch = await startWatch(site, `--interval=${intervalMs / 1000}s`, ...flags);
   await waitUntil('the first read of the pools', () => getLastReadTime(watch));
   return watch;
 }
 
 /** Skips ahead to the next read of the pools, and returns the metrics after it. */
-async function readPoolsAgain(watch: Watch, skippedMs = 90_000): Promise<string> {
+async function readPoolsAgain(watch: Watch, skippedMs = LONG_INTERVAL_MS): Promise<string> {
   const previousTime = await getLastReadTime(watch);
   watch.clock.advance(skippedMs);
   await waitUntil('a read of the pools', async () => (await getLastReadTime(watch)) > previousTime);
@@ -162,15 +168,26 @@ it('stays connected and ready while the pools cannot be read, and drops the outd
   const watch = await startWatchAndRead(site);
   device.fail({ path: '/ltm/pool', answer: 'role', times: 100 });
 
-  watch.clock.advance(90_000);
+  watch.clock.advance(LONG_INTERVAL_MS);
   await waitUntil('the failure', () => watch.listRecords('Failed to read the pools')[0]);
   expect(await watch.fetchMetrics()).toContain(WEB);
 
-  watch.clock.advance(600_000);
+  watch.clock.advance(3 * LONG_INTERVAL_MS);
   await waitUntil('the series to expire', async () => !(await watch.fetchMetrics()).includes(WEB));
   expect(await watch.fetchMetrics()).toContain('flannel_bigip_connected{source="bigip-1"} 1\n');
   expect(await (await watch.fetchReadiness()).text()).toBe('ok\n');
   expect(watch.listRecords('Failed to read')).toHaveLength(1);
+});
+
+it('retains the series for longer than three short intervals', async () => {
+  const { device, site } = await createSiteWithPool();
+  const watch = await startWatchAndRead(site, { intervalMs: 5_000 });
+  const earlierRequests = device.requests.length;
+  device.fail({ path: '/ltm/pool', answer: 'role', times: 100 });
+
+  watch.clock.advance(90_000);
+  await waitUntil('the poll', () => device.requests.length > earlierRequests);
+  expect(await watch.fetchMetrics()).toContain(WEB);
 });
 
 it('writes a route, and exits, while a read of the pools hangs', async () => {
@@ -193,12 +210,12 @@ it('writes a route, and exits, while a read of the pools hangs', async () => {
 
 it('polls at --interval, but spends at most 5% of the time on reading pools', async () => {
   const { device, site } = await createSiteWithPool();
-  const watch = await startWatchAndRead(site, '--interval', '30s');
+  const watch = await startWatchAndRead(site, { intervalMs: 30_000 });
   let slowReadCount = 1;
   device.before(({ path }) => {
     if (path.endsWith('/ltm/pool') && slowReadCount-- > 0) watch.clock.advance(20_000);
   });
-  await readPoolsAgain(watch, 35_000);
+  await readPoolsAgain(watch);
 
   const readCount = countPoolReads(device);
   // Each poll ends with a request for Declarative Onboarding.
@@ -212,7 +229,7 @@ it('polls at --interval, but spends at most 5% of the time on reading pools', as
   }
   expect(countPoolReads(device)).toBe(readCount);
 
-  await readPoolsAgain(watch, 400_000);
+  await readPoolsAgain(watch, 800_000);
 });
 
 it.each(['4s', 'soon'])('rejects --interval %s', async (interval) => {
@@ -238,7 +255,7 @@ describe('with --dry-run and a read-only account', () => {
     putCisRoute(device, 153, 77);
     putPool(device, []);
     putService(server);
-    const watch = await startWatchAndRead(site, '--dry-run');
+    const watch = await startWatchAndRead(site, { flags: ['--dry-run'] });
     await watch.untilLogged(IN_SYNC);
     expectAlerts(await watch.fetchMetrics(), []);
 
