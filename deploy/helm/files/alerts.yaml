@@ -53,7 +53,7 @@ groups:
             {{ $labels.bigip }} has no correct route or tunnel entry for the pods on {{ $value }} of the cluster's nodes.
             Run `flannel-bigip doctor` to find the cause.
 
-      # watch exports the next three conditions only after two reads of the pools, and leaves out pods that are not ready.
+      # watch exports the metrics of the next four rules only after two reads of the pools, and leaves out pods that are not ready.
       - alert: FlannelBigipNodePodsDown
         expr: flannel_bigip_node_down_members > 1
         for: 30s
@@ -78,7 +78,7 @@ groups:
             Run `flannel-bigip doctor` to find the cause.
 
       - alert: FlannelBigipPoolDown
-        expr: flannel_bigip_pool_down == 1
+        expr: flannel_bigip_pool_down == 1 and ignoring (state) flannel_bigip_pool_members{state="down"} > 1
         for: 30s
         labels:
           severity: critical
@@ -86,6 +86,18 @@ groups:
           summary: A pool has no member that is up.
           description: >-
             {{ $labels.bigip }} marks every member of {{ $labels.pool }} as down, so its clients are not served.
+            Run `flannel-bigip doctor` to find the cause.
+
+      # A single member that is down is never critical, even if it is the only one in its pool.
+      - alert: FlannelBigipPoolDown
+        expr: flannel_bigip_pool_down == 1 and ignoring (state) flannel_bigip_pool_members{state="down"} == 1
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: The only active member of a pool is down.
+          description: >-
+            {{ $labels.bigip }} marks the only active member of {{ $labels.pool }} as down, so its clients are not served.
             Run `flannel-bigip doctor` to find the cause.
 
       - alert: FlannelBigipPoolMembersStale

@@ -33,6 +33,8 @@ const NOT_REACHED = 'flannel_bigip_nodes_not_reached{job="a",instance="a1",bigip
 
 const bigipSeries = (metric: string, labels = '') =>
   `flannel_bigip_${metric}{job="a",instance="a1",bigip="bigip-1"${labels}}`;
+const POOL_DOWN = bigipSeries('pool_down', ',pool="/k8s/web"');
+const DOWN_MEMBERS = bigipSeries('pool_members', ',pool="/k8s/web",state="down"');
 const jobAlert = (name: string) => `{alertname="${name}",job="a"}`;
 
 /** Creates a scenario in which a series has a value for some minutes, and an alert must fire from `firesAfter` minutes on. */
@@ -144,7 +146,11 @@ const SCENARIOS: readonly AlertScenario[] = [
     1,
     1,
   ),
-  createProblemScenario('FlannelBigipPoolDown', bigipSeries('pool_down', ',pool="/k8s/web"'), 1, 1),
+  {
+    name: 'a pool is down, and recovers',
+    series: { [READY]: '1x30', [POOL_DOWN]: '1x3 0x5', [DOWN_MEMBERS]: '2x3 0x5' },
+    firing: { '0m': [], '1m': [jobAlert('FlannelBigipPoolDown')], '4m': [] },
+  },
   createProblemScenario(
     'FlannelBigipPoolMembersStale',
     bigipSeries('pool_stale_members', ',pool="/k8s/web"'),
@@ -196,7 +202,8 @@ bigips:
     },
   );
   await waitUntil('the first read of the pools', () => watch.stderr().includes('are down'));
-  watch.clock.advance(60_000);
+  // On a busy machine, the first read takes seconds, and the next one is due 20 times as late.
+  watch.clock.advance(600_000);
   return waitUntil('the second read and the route', async () => {
     const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
     const hasSeries = (name: string) => metrics.includes(`flannel_bigip_${name}{`);
@@ -233,8 +240,11 @@ it('promtool accepts the alert rules', () => {
   expect(status, output).toBe(0);
 });
 
-it('only warns if the one monitored member on a node is down', () => {
-  const series = { [READY]: '1x30', [bigipSeries('node_down_members', ',node="n"')]: '1x30' };
+it.each([
+  ['on a node', { [bigipSeries('node_down_members', ',node="n"')]: '1x30' }],
+  ['of a pool', { [POOL_DOWN]: '1x30', [DOWN_MEMBERS]: '1x30' }],
+])('only warns if the one monitored member %s is down', (_, outageSeries) => {
+  const series = { [READY]: '1x30', ...outageSeries };
   const scenario = { name: 'one member', series, firing: { '30m': ['{severity="warning"}'] } };
   const { status, output } = testAlerts([scenario], ['severity']);
   expect(status, output).toBe(0);
