@@ -35,8 +35,8 @@ export async function readProcesses(clock: Clock): Promise<HostProcesses> {
   const processes = await listProcesses();
   const ownNetns = /\d+/.exec(await readlink('/proc/self/ns/net'))?.[0];
 
-  const candidates = processes.filter(
-    ({ name, netns }) => name === 'flanneld' && [ownNetns, '-'].includes(netns),
+  const candidates = await omitExitedProcesses(
+    processes.filter(({ name, netns }) => name === 'flanneld' && [ownNetns, '-'].includes(netns)),
   );
   // Without root, several candidates are ambiguous: some may belong to nodes that run in containers.
   const isUnambiguous = candidates.length === 1 || candidates[0]?.netns === ownNetns;
@@ -61,6 +61,14 @@ async function listProcesses(): Promise<ProcessEntry[]> {
       /^\s*(\d+)\s+(\S+)\s+(\d+)\s+(\S+)\s*(.*)/.exec(line) ?? [];
     return pid === '' ? [] : [{ pid, netns, ageSeconds: Number(age), name, args }];
   });
+}
+
+/** `ps` lists a process until its parent has collected it, but without a network namespace. Its command line is empty by then. */
+async function omitExitedProcesses(processes: readonly ProcessEntry[]): Promise<ProcessEntry[]> {
+  const commandLines = await Promise.all(
+    processes.map(({ pid }) => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '')),
+  );
+  return processes.filter((_, index) => commandLines[index] !== '');
 }
 
 async function inspectFlanneld(

@@ -1,0 +1,27 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { readProcesses } from '../../../src/providers/host/processes.ts';
+import { temporaryFolder } from '../../support/cli/process.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
+
+it('does not take a flanneld that has exited for a running one', async () => {
+  const flanneld = path.join(temporaryFolder(), 'flanneld');
+  symlinkSync('/bin/cat', flanneld);
+  // The shell becomes `cat`, which never collects its child. The child exits when descriptor 3 is closed.
+  const parent = spawn('sh', ['-c', '"$0" <&3 & echo $!; exec cat', flanneld], {
+    stdio: ['pipe', 'pipe', 'inherit', 'pipe'],
+  });
+  onTestFinished(() => void parent.kill());
+  const pid = String(await once(parent.stdout as NodeJS.ReadableStream, 'data')).trim();
+  const readStatus = (id: unknown) => readFileSync(`/proc/${id}/stat`, 'utf8');
+  const polling = { timeout: 30_000 };
+
+  await expect.poll(() => readStatus(parent.pid), polling).toContain('(cat)');
+  parent.stdio[3]?.destroy();
+  await expect.poll(() => readStatus(pid), polling).toContain('(flanneld) Z');
+
+  expect(['stopped', 'unseen']).toContain((await readProcesses(new FakeClock())).flanneld);
+});
