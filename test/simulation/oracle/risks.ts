@@ -2,7 +2,9 @@
 import { listPodAddresses } from '../world/cluster.ts';
 import {
   type Entries,
+  type Entry,
   findNextHop,
+  getPodSubnet,
   leadsToNode,
   POD_ROUTER,
   resolveRoute,
@@ -18,6 +20,7 @@ import {
   doesNoRouteMatch,
   findLease,
   hasDisputedTemporaryRoutes,
+  isOwned,
   listSiteRoutes,
   listStaleRoutes,
   type Records,
@@ -110,8 +113,13 @@ function leadsElsewhere({ unit, subnet, records }: RiskSubject): boolean {
   );
 }
 
+/** After an interrupted adoption, the site may have only temporary routes to a subnet. Those become stale too. */
 function isStale({ unit, subnet, records }: RiskSubject): boolean {
-  return listStaleRoutes(unit.entries, records).some(({ match }) => match === subnet);
+  const leadsIntoSubnet = ({ kind, match }: Entry) =>
+    kind === 'route' && getPodSubnet(match.replace(/\/\d+$/, '')) === subnet;
+  return (
+    findLease(records, subnet) === undefined && unit.entries.filter(isOwned).some(leadsIntoSubnet)
+  );
 }
 
 function followsWiderRoute({ unit, subnet }: RiskSubject): boolean {
