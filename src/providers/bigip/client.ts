@@ -1,4 +1,5 @@
 import { type Agent, request } from 'undici';
+import { EXIT } from '../../model/errors.ts';
 import { readBoundedReply } from '../../util/bounded-reply.ts';
 import type { Clock } from '../../util/clock.ts';
 import { createDeviceAgent, type DeviceAccess } from './connection.ts';
@@ -76,8 +77,8 @@ export class DeviceClient {
   task: string | null = null;
   #agent: Agent;
   #pendingRequests = 0;
-  /** After `close`, no request is retried, because the pauses would keep the process alive. */
-  #isClosed = false;
+  /** Null until `close` is called. No request is retried after that, because the pauses would keep the process alive. */
+  #closing: Promise<void> | null = null;
   #token: string | null = null;
   /** The token is renewed at this time, early enough that it does not expire between two writes. */
   #renewTokenAt = Number.POSITIVE_INFINITY;
@@ -116,15 +117,10 @@ export class DeviceClient {
   }
 
   /** Deletes the token and closes all connections. Never throws, so it cannot mask an earlier error. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    if (this.#pendingRequests > 0) {
-      // Abort pending requests, so that an interrupted run exits without waiting for them.
-      void this.#agent.destroy();
-      this.#agent = createDeviceAgent(this.access);
-    }
-    await this.discardToken();
-    await this.#agent.destroy();
+  close(): Promise<void> {
+    // An interrupted command closes its client twice. The second call must not abort the deletion of the token.
+    this.#closing ??= this.logOut();
+    return this.#closing;
   }
 
   /** Reads an object or a collection. Returns null if it does not exist. */
@@ -181,6 +177,16 @@ export class DeviceClient {
   clearCache(): void {
     this.#release = null;
     this.#defaultRouteDomains.clear();
+  }
+
+  private async logOut(): Promise<void> {
+    if (this.#pendingRequests > 0) {
+      // Abort pending requests, so that an interrupted run exits without waiting for them.
+      void this.#agent.destroy();
+      this.#agent = createDeviceAgent(this.access);
+    }
+    await this.discardToken();
+    await this.#agent.destroy();
   }
 
   private startLogin(): Promise<void> {
@@ -296,7 +302,7 @@ export class DeviceClient {
       if (outcome.kind === 'absent') return null;
       if (outcome.kind === 'failed') throw outcome.error;
       requireRepeatable(outcome, isWrite(method, path), canShrink);
-      if (this.#isClosed) throw outcome.error;
+      if (this.#closing !== null) throw interruptedRequestError(outcome.error);
       if (shouldRetryUnknownPath && outcome.isUnknownPath && !(await shouldRetryUnknownPath())) {
         return null;
       }
@@ -426,6 +432,11 @@ function classifyConnectionFailure(url: string, cause: unknown): RequestOutcome 
 
 function lostWriteError(cause: DeviceError): DeviceError {
   return new DeviceError('lost', cause.message, { fix: cause.fix, cause });
+}
+
+/** A request that `close` has aborted says nothing about the BIG-IP, so it must not be reported as a connection failure. */
+function interruptedRequestError(cause: DeviceError): DeviceError {
+  return new DeviceError('closed', 'Interrupted.', { exit: EXIT.interrupted, cause });
 }
 
 function parseLoginReply(reply: RestObject | null): {

@@ -94,7 +94,9 @@ describe('an interrupted apply', () => {
     bigip.before(({ path: requestPath }) => {
       if (requestPath.endsWith('net/arp')) running.child.kill('SIGINT');
     });
-    expect(await running.result).toEndWith(130);
+    const result = await running.result;
+    expect(result).toEndWith(130, { stdout: '' });
+    expect(result.stderr).not.toMatch(/connection/i);
     expect(bigip.issued.length).toBe(1);
     expect([...bigip.tokens]).toEqual([]);
   });
