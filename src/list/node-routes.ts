@@ -9,7 +9,7 @@ import { addressToString, formatSubnet, parseAddress, type Subnet } from '../net
 import { summarizeMonitors } from '../plan/bigip/monitored-subnets.ts';
 import { isReached, traceReachability } from '../plan/bigip/reachability.ts';
 import { GatewayFinder, isGatewayAddress } from '../plan/bigip/routes/gateways.ts';
-import type { RoutedBigIp, Site } from '../site/site.ts';
+import { type RoutedBigIp, routedBigips, type Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { ListedLease } from './lease-list.ts';
 
@@ -41,13 +41,10 @@ const UNKNOWN_NETWORKING = { selfIps: [], routes: [], tunnel: null, otherTunnels
 export function addRoutesToRows(
   rows: readonly ListedLease[],
   observed: ObservedState,
-  site: Site | null,
+  site: Site,
 ): readonly RoutedLease[] {
-  const bigips = site?.bigips.filter((bigip) => bigip.mode === 'static-routes') ?? [];
-  if (site === null || bigips.length === 0) return rows;
-
   const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
-  const routes = bigips.flatMap((bigip) => {
+  const routes = routedBigips(site).flatMap((bigip) => {
     const result = observed.bigips.get(bigip.name);
     return listRoutes(leases, result?.state === 'read' ? result.value.device : null, bigip, site);
   });

@@ -1,9 +1,9 @@
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
-import { listLeases } from '../../list/lease-list.ts';
-import { addRoutesToRows } from '../../list/node-routes.ts';
+import { type ListedLease, listLeases } from '../../list/lease-list.ts';
+import type { RoutedLease } from '../../list/node-routes.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
-import type { Site } from '../../site/site.ts';
+import { routedBigips, type Site } from '../../site/site.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
 import { writeDocument } from '../formats/json-yaml.ts';
 import { describeReadError, mergeReadFailures } from '../plan/read-errors.ts';
@@ -29,7 +29,7 @@ export async function printLeaseList(
   { stdout, stderr, env }: Runtime,
 ): Promise<void> {
   const { keys: etcdKeys, leases: rows } = listLeases(observed, site, nodesForNames);
-  const leases = addRoutesToRows(rows, observed, site);
+  const leases = await addRoutesIfAny(rows, observed, site);
   for (const warning of explainUnknownRoutes(observed))
     writeLine(stderr, escapeUnprintable(warning));
 
@@ -56,6 +56,17 @@ export async function printLeaseList(
     emptyMessage,
   };
   writeLine(stdout, formatLeaseList(leases, tableOptions, style));
+}
+
+/** Loads the route planner only for a site with static routes, because it slows down the start of `list`. */
+async function addRoutesIfAny(
+  rows: readonly ListedLease[],
+  observed: ObservedState,
+  site: Site | null,
+): Promise<readonly RoutedLease[]> {
+  if (site === null || routedBigips(site).length === 0) return rows;
+  const { addRoutesToRows } = await import('../../list/node-routes.ts');
+  return addRoutesToRows(rows, observed, site);
 }
 
 function explainUnknownRoutes({ bigips }: ObservedState): string[] {
