@@ -1,5 +1,5 @@
 /** Invariant 5: after a command reports success, a reboot loses nothing that it wrote. Invariant 4 asks the same of `watch`. */
-import { isSameEntry } from '../world/forwarding.ts';
+import { type Entries, isSameEntry } from '../world/forwarding.ts';
 import type { Actor, EntryWrite } from './actor.ts';
 
 /**
@@ -31,11 +31,12 @@ export function checkDurability(
 /** Returns whether a write is still in effect, and is missing from the saved configuration. */
 function isUnsaved({ unit, at, before, after }: EntryWrite): boolean {
   const isWrittenEntry = ({ id }: { id: string }) => id === (after ?? before)?.id;
-  const laterVersions = unit.revisions
-    .filter(({ since }) => since > at)
-    .map(({ entries }) => entries);
-  const isInEffect = [...laterVersions, unit.entries].every((entries) =>
-    isSameEntry(entries.find(isWrittenEntry), after),
+  const hasWrite = (entries: Entries) => isSameEntry(entries.find(isWrittenEntry), after);
+  // Other changes, such as a reload, can precede or follow the write within the same millisecond.
+  const ownRevision = unit.revisions.findIndex(
+    ({ since, entries }) => since >= at && hasWrite(entries),
   );
-  return isInEffect && !isSameEntry(unit.savedEntries.find(isWrittenEntry), after);
+  const laterVersions = unit.revisions.slice(ownRevision).map(({ entries }) => entries);
+  const isInEffect = [...laterVersions, unit.entries].every(hasWrite);
+  return isInEffect && !hasWrite(unit.savedEntries);
 }
