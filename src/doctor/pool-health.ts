@@ -1,6 +1,6 @@
 /**
  * Evaluates this cluster's pools and nodes by a BIG-IP's health monitors and by what Kubernetes says about the same pods. The result is
- * data without wording, so that reports, logs and metrics can share one judgement.
+ * data without wording, so that reports, logs and metrics can share one evaluation.
  */
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import type { Lease } from '../flannel/lease.ts';
@@ -20,7 +20,7 @@ export type MemberState = 'up' | 'down' | 'checking' | 'forced-offline' | 'unmon
  */
 type EndpointState = 'ready' | 'not-ready' | 'stale' | 'wrong-port' | 'unknown';
 
-export interface JudgedMember extends ClusterMember {
+export interface EvaluatedMember extends ClusterMember {
   readonly state: MemberState;
   readonly endpoint: EndpointState;
 }
@@ -36,7 +36,7 @@ export interface PoolHealth {
   readonly pool: string;
   readonly state: PoolState;
   /** The pool's members in this cluster. */
-  readonly members: readonly JudgedMember[];
+  readonly members: readonly EvaluatedMember[];
 }
 
 /** The state of the path to a node's pods. Node addresses do not count: with `externalTrafficPolicy: Local`, most of them are down. */
@@ -45,7 +45,7 @@ export interface NodeHealth {
   /** `unknown` means that no member is up, and that either none counts against the node or one is still being checked. */
   readonly state: 'up' | 'down' | 'unknown';
   /** The members that are evidence of the state. */
-  readonly members: readonly JudgedMember[];
+  readonly members: readonly EvaluatedMember[];
 }
 
 export interface ClusterHealth {
@@ -58,7 +58,7 @@ export interface ClusterHealth {
 }
 
 /** Evaluates the pools of one BIG-IP. The result is empty if the BIG-IP was not read. */
-export function judgePoolHealth(
+export function evaluatePoolHealth(
   bigipName: string,
   site: Site,
   observed: ObservedState,
@@ -66,7 +66,7 @@ export function judgePoolHealth(
 ): ClusterHealth {
   const services = indexServices(observed);
   const members = listClusterMembers(bigipName, site, observed, leases).map(
-    (member): JudgedMember => ({
+    (member): EvaluatedMember => ({
       ...member,
       state: getMemberState(member),
       endpoint: findEndpointState(member, services),
@@ -77,13 +77,13 @@ export function judgePoolHealth(
   const deviceMembersByPool = groupBy(deviceMembers, ({ pool }) => pool);
   const pools = [...groupBy(members, ({ pool }) => pool)].map(([pool, poolMembers]) => ({
     pool,
-    state: judgePool(poolMembers, deviceMembersByPool.get(pool) ?? [], services),
+    state: evaluatePool(poolMembers, deviceMembersByPool.get(pool) ?? [], services),
     members: poolMembers,
   }));
 
   return {
     pools: pools.toSorted((a, b) => a.pool.localeCompare(b.pool)),
-    nodes: judgeNodes(members),
+    nodes: evaluateNodes(members),
     ignoredPools: (site.ignorePools ?? []).filter((pool) => deviceMembersByPool.has(pool)),
   };
 }
@@ -119,8 +119,8 @@ function findEndpointState(
 }
 
 /** @param allMembers the pool's members, including those outside this cluster */
-function judgePool(
-  members: readonly JudgedMember[],
+function evaluatePool(
+  members: readonly EvaluatedMember[],
   allMembers: readonly PoolMember[],
   services: ServiceIndex | null,
 ): PoolState {
@@ -139,21 +139,24 @@ function judgePool(
 }
 
 /** Returns whether the pool's Service has ready pods that are not members. The pool is then at fault, not the application. */
-function lacksReadyPods(members: readonly JudgedMember[], services: ServiceIndex | null): boolean {
+function lacksReadyPods(
+  members: readonly EvaluatedMember[],
+  services: ServiceIndex | null,
+): boolean {
   const podMembers = members.filter(({ kind }) => kind === 'pod');
   const podIPs = new Set(podMembers.map(({ address }) => toCanonicalIP(address)));
   const readyIPs = services?.findBestMatch(podIPs)?.ready ?? [];
   return [...readyIPs].some((ip) => !podIPs.has(ip));
 }
 
-function judgeNodes(members: readonly JudgedMember[]): NodeHealth[] {
+function evaluateNodes(members: readonly EvaluatedMember[]): NodeHealth[] {
   const podMembers = members.filter(({ kind }) => kind === 'pod');
-  const formatPoolPort = ({ pool, port }: JudgedMember) => `${pool} ${port}`;
+  const formatPoolPort = ({ pool, port }: EvaluatedMember) => `${pool} ${port}`;
   const workingPorts = new Set(
     podMembers.filter(({ state }) => state === 'up').map(formatPoolPort),
   );
   // A member that is down says nothing about its node if the pod is not ready, or probably does not listen on the port.
-  const countsAgainstNode = (member: JudgedMember) =>
+  const countsAgainstNode = (member: EvaluatedMember) =>
     member.state === 'down' &&
     member.endpoint !== 'not-ready' &&
     (member.endpoint !== 'wrong-port' || workingPorts.has(formatPoolPort(member)));

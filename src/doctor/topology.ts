@@ -13,7 +13,7 @@ import { hasOnlyNodeMembers } from './cluster-members.ts';
 import type { Diagnosis } from './diagnose.ts';
 import type { PodPath } from './paths/pod-paths.ts';
 import { isReachableVerdict, type ProbeVerdict } from './paths/probe-verdicts.ts';
-import { type ClusterHealth, judgePoolHealth } from './pool-health.ts';
+import { type ClusterHealth, evaluatePoolHealth } from './pool-health.ts';
 
 /** `verified` needs a monitor, a ping or client traffic. `routed` means that only the configuration shows a path. */
 export type LinkState = 'verified' | 'down' | 'routed' | 'unknown';
@@ -73,7 +73,7 @@ export function buildTopology(diagnosis: Diagnosis): Topology {
     : findNodeNamesByLease(nodeLeases, getKnownNodes(observed.nodes), site);
 
   const assessors = site.bigips.map((bigip) => {
-    const health = judgePoolHealth(bigip.name, site, observed, leases);
+    const health = evaluatePoolHealth(bigip.name, site, observed, leases);
     const findEvidence = hasOnlyNodeMembers(health.pools.flatMap(({ members }) => members))
       ? createNodePortEvidenceFinder(health)
       : createPodEvidenceFinder(bigip, health, diagnosis);
@@ -91,7 +91,7 @@ export function buildTopology(diagnosis: Diagnosis): Topology {
   });
   const bigips = assessors.map(({ bigip, health }, index) => {
     const links = nodes.flatMap((node) => node.links[index] ?? []);
-    return { bigip, state: judgeBigip(links, health) };
+    return { bigip, state: evaluateBigip(links, health) };
   });
   return { nodes, bigips };
 }
@@ -108,7 +108,7 @@ export function hasVerifiedLink({ links }: TopologyNode): boolean {
 }
 
 /** A BIG-IP is down only if it serves nothing. One node that is down is no evidence against the BIG-IP. */
-function judgeBigip(links: readonly Link[], { pools }: ClusterHealth): LinkState {
+function evaluateBigip(links: readonly Link[], { pools }: ClusterHealth): LinkState {
   const otherLinks = links.filter(({ state }) => state !== 'down');
   const bestState = combineLinks(otherLinks);
   if (bestState === 'verified') return bestState;
@@ -172,7 +172,9 @@ function createPodEvidenceFinder(
 
     // If pods on other nodes reply, a network policy may be blocking the ping.
     const isSilent = verdict === 'silent' && !doesAnyPodReply;
-    return findFailureEvidence(bigipChecks, isLocalNode) ?? judgeUnverifiedPaths(paths, isSilent);
+    return (
+      findFailureEvidence(bigipChecks, isLocalNode) ?? evaluateUnverifiedPaths(paths, isSilent)
+    );
   };
 }
 
@@ -201,7 +203,7 @@ function findFailureEvidence(checks: readonly Check[], isLocalNode: boolean): Li
   return isLocalNode && failures.some(({ id }) => id.startsWith('linux-')) ? 'host-failure' : null;
 }
 
-function judgeUnverifiedPaths(paths: readonly PodPath[], isSilent: boolean): LinkEvidence {
+function evaluateUnverifiedPaths(paths: readonly PodPath[], isSilent: boolean): LinkEvidence {
   if (isSilent) return 'no-reply';
   const isRouted = paths.length > 0 && paths.every(({ state }) => state !== 'missing');
   return isRouted ? 'configuration-only' : 'none';

@@ -18,7 +18,7 @@ export interface Site {
   readonly bigips: readonly BigIp[];
   /** The site file's `kubernetes` section. Its paths are relative to the site file. */
   readonly kubernetes: NonNullable<SiteDocument['kubernetes']>;
-  /** The full paths of the pools that `doctor` does not judge. The safety gate still protects their members. */
+  /** The full paths of the pools that `doctor` does not evaluate. The safety gate still protects their members. */
   readonly ignorePools?: readonly string[];
 }
 

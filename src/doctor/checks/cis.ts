@@ -87,7 +87,7 @@ function checkPoolMemberTypes(
     return;
   }
 
-  // Without a site file, nobody has asked for routes to pods.
+  // Without a site file, the user has not asked for routes to pods.
   if (isSiteDerived && deployments.length > 0) {
     results.pass('nodes-cis', 'CIS sends traffic to nodes instead of pods, so it needs no routes');
     return;

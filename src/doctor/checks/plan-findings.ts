@@ -37,7 +37,7 @@ const TUNNEL_RULES: readonly RuleId[] = [
 ];
 
 /** A finding with the severity that `doctor` gives it. */
-interface JudgedFinding extends Finding {
+interface EvaluatedFinding extends Finding {
   readonly traffic?: TrafficEvidence;
 }
 
@@ -58,7 +58,7 @@ export function reportPlanFindings(
   const isLeftToOwner = createOtherOwnerFilter(analysis);
   const explainedPaths = new Set<PodPath>();
 
-  const judgeRouteFinding = (finding: Finding): JudgedFinding | null => {
+  const evaluateRouteFinding = (finding: Finding): EvaluatedFinding | null => {
     if (isMaintainedByOther && isLeftToOwner(finding)) return null;
     const lostPaths = finding.severity === 'error' ? listExplainedPaths(finding) : [];
     if (lostPaths.length === 0)
@@ -72,23 +72,23 @@ export function reportPlanFindings(
     const { rule } = finding;
     const isWrongPublicIP = rule === 'local-address-no-self-ip' && bigip.mode === 'static-routes';
     const isAboutRoutes = (ROUTE_RULES.includes(rule) || isWrongPublicIP) && paths.length > 0;
-    const judged = isAboutRoutes
-      ? judgeRouteFinding(finding)
-      : judgeOtherFinding(finding, analysis, context);
-    if (judged === null) continue;
+    const evaluated = isAboutRoutes
+      ? evaluateRouteFinding(finding)
+      : evaluateOtherFinding(finding, analysis, context);
+    if (evaluated === null) continue;
 
-    const overrides = { subjects: [bigip.name], traffic: judged.traffic };
-    context.results.reportFinding(selectCheckForRule(rule, defaultId), judged, overrides);
+    const overrides = { subjects: [bigip.name], traffic: evaluated.traffic };
+    context.results.reportFinding(selectCheckForRule(rule, defaultId), evaluated, overrides);
   }
   return explainedPaths;
 }
 
 /** Returns null if the finding is not reported. */
-function judgeOtherFinding(
+function evaluateOtherFinding(
   finding: Finding,
   analysis: PathAnalysis,
   { isSiteDerived }: CheckContext,
-): JudgedFinding | null {
+): EvaluatedFinding | null {
   const { rule } = finding;
   if (UNMATCHED_ROUTE_RULES.includes(rule)) return null;
 

@@ -155,7 +155,10 @@ function describeNoUsableNode(podLeases: readonly Lease[], { cni }: Site): Check
 }
 
 /** Names the Nodes that no check covers. Call it after the other checks of `nodes-lease`, or it would suppress their pass. */
-export function reportUnjudgedNodes(context: CheckContextWithLeases, evidence: NodeEvidence): void {
+export function reportUnevaluatedNodes(
+  context: CheckContextWithLeases,
+  evidence: NodeEvidence,
+): void {
   const { site, observed, isSiteDerived, results } = context;
   const omittedNodes = findOmittedNodes(getKnownNodes(observed.nodes), site);
   // The remaining reasons have findings of their own.

@@ -4,7 +4,7 @@ import { type Site, vxlanBigips } from '../../site/site.ts';
 import { suggestIgnorePoolsEdit } from '../../site/snippets.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';
-import type { ClusterHealth, JudgedMember } from '../pool-health.ts';
+import type { ClusterHealth, EvaluatedMember } from '../pool-health.ts';
 import { suggestCisTroubleshooting, WRONG_PORT_ADVICE } from './pool-members.ts';
 
 /** With more pools than this, the advice names the setting without listing them. */
@@ -16,12 +16,12 @@ const NODE_MEMBER_ADVICE =
 /** Returns one paragraph for each likely reason why the members are down. */
 export function suggestFixForDownMembers(
   bigipName: string,
-  members: readonly JudgedMember[],
+  members: readonly EvaluatedMember[],
   health: ClusterHealth,
   { site, cisCalls }: CheckContext,
 ): string[] {
   const podMembers = members.filter(({ kind }) => kind === 'pod');
-  const selectMembers = (...states: readonly JudgedMember['endpoint'][]) =>
+  const selectMembers = (...states: readonly EvaluatedMember['endpoint'][]) =>
     podMembers.filter(({ endpoint }) => states.includes(endpoint));
   const stale = selectMembers('stale');
   const notReady = selectMembers('not-ready');
@@ -55,7 +55,7 @@ export function suggestFixForDownMembers(
 
 function suggestMonitorTroubleshooting(
   bigipName: string,
-  members: readonly JudgedMember[],
+  members: readonly EvaluatedMember[],
   { nodes }: ClusterHealth,
   site: Site,
 ): string {
@@ -83,6 +83,6 @@ export function suggestIgnoringPools(
   return `A pool that is not in use can be ignored. ${suggestIgnorePoolsEdit(pools, site)}`;
 }
 
-function formatAddresses(members: readonly JudgedMember[]): string {
+function formatAddresses(members: readonly EvaluatedMember[]): string {
   return truncatedList([...new Set(members.map(({ address }) => address))]);
 }

@@ -15,8 +15,8 @@ import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckId } from '../check.ts';
 import {
   type ClusterHealth,
-  type JudgedMember,
-  judgePoolHealth,
+  type EvaluatedMember,
+  evaluatePoolHealth,
   listDownNodes,
   type MemberState,
   type NodeHealth,
@@ -45,7 +45,7 @@ export function checkPoolMonitors(
   context: CheckContext,
 ): void {
   const { site, observed, leases } = context;
-  const health = judgePoolHealth(bigipName, site, observed, leases ?? []);
+  const health = evaluatePoolHealth(bigipName, site, observed, leases ?? []);
   if (health.pools.length === 0) {
     reportNoPools(bigipName, device, health, context);
     return;
@@ -55,7 +55,7 @@ export function checkPoolMonitors(
   reportDownNodes(bigipName, downNodes, health, context);
   reportDownPools(bigipName, downNodes, health, context);
   reportIdlePools(bigipName, health, context);
-  reportUnjudgedPools(bigipName, health, context);
+  reportUnevaluatedPools(bigipName, health, context);
   reportUpMembers(bigipName, health, context);
 }
 
@@ -187,7 +187,7 @@ function reportIdlePools(bigipName: string, health: ClusterHealth, context: Chec
   );
 }
 
-function reportUnjudgedPools(
+function reportUnevaluatedPools(
   bigipName: string,
   health: ClusterHealth,
   { results }: CheckContext,
@@ -250,11 +250,11 @@ function listPoolNames({ pools }: ClusterHealth, state: PoolState): string[] {
   return pools.filter((pool) => pool.state === state).map(({ pool }) => pool);
 }
 
-function listDownMembers({ members }: PoolHealth): JudgedMember[] {
+function listDownMembers({ members }: PoolHealth): EvaluatedMember[] {
   return members.filter(({ state }) => state === 'down');
 }
 
-function listNodeNames(members: readonly JudgedMember[]): string[] {
+function listNodeNames(members: readonly EvaluatedMember[]): string[] {
   return [...new Set(members.flatMap(({ node }) => node ?? []))];
 }
 

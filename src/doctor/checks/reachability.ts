@@ -224,7 +224,7 @@ function suggestFix(
   context: CheckContextWithLeases,
 ): Partial<CheckDetails> {
   const { bigip, device, plan, owner } = analysis;
-  // Without a site file, nobody has asked to replace the tunnel with routes.
+  // Without a site file, the user has not asked to replace the tunnel with routes.
   if (context.isSiteDerived && findEnteredTunnel(lostPaths, analysis)) {
     return { advice: `${OTHER_TUNNEL_ADVICE} ${describeTakeover('unknown', context)}` };
   }

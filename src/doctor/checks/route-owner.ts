@@ -48,7 +48,7 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
   }
 }
 
-/** Names the wider routes that carry traffic to pods. They are drift unless they are the BIG-IP's only way to pods. */
+/** Names the wider routes that carry traffic to pods. They are drift unless they are the BIG-IP's only routes to pods. */
 export function reportWiderRoutes(
   { bigip: { name }, owner, paths, plan }: PathAnalysis,
   { results }: CheckContext,

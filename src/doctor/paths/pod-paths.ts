@@ -1,4 +1,4 @@
-/** Judges the path from a BIG-IP to each pod subnet. Monitors and pings outweigh the packet model. */
+/** Evaluates the path from a BIG-IP to each pod subnet. Monitors and pings outweigh the packet model. */
 import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
@@ -48,7 +48,7 @@ const NO_PINGS: BigipPingResults = {
   failure: 'watch does not send pings',
 };
 
-/** Judges the paths of each BIG-IP that was read, and returns them by its name. */
+/** Evaluates the paths of each BIG-IP that was read, and returns them by its name. */
 export function assessPodPaths(
   observations: PathInput,
   leases: readonly Lease[],
@@ -122,7 +122,7 @@ function trustModel(trace: Reachability): PodPath {
   return { ...trace, state: isReached(trace) ? 'routed' : 'missing' };
 }
 
-/** Judges a subnet whose pods do not reply to pings. A wider route or routing protocol that monitors seemed to prove does not count. */
+/** Evaluates a subnet whose pods do not reply to pings. A wider route or routing protocol that monitors seemed to prove does not count. */
 function refuteMonitors(trace: Reachability): PodPath {
   const { lease, subnet, widerRoute, routingProtocols } = trace;
   const reliesOnMonitors = routingProtocols || (widerRoute && isDefaultRoute(widerRoute.network));
@@ -145,7 +145,7 @@ export function reachesEveryNode({ paths }: Pick<BigipPaths, 'paths'>): boolean 
 
 /**
  * Returns the full path of the tunnel that all the paths enter, if it is not flannel's. Examples are Cilium's VTEP integration and
- * OVN-Kubernetes' hybrid overlay. The packet model cannot follow a packet through such a tunnel, so only probes can judge it.
+ * OVN-Kubernetes' hybrid overlay. The packet model cannot follow a packet through such a tunnel, so only probes can evaluate it.
  */
 export function findCommonOtherTunnel(
   paths: readonly PodPath[],

@@ -1,8 +1,8 @@
-/** Summarizes `doctor`'s judgement of one read of a BIG-IP's pools for the log and the metrics. Nothing here does I/O. */
+/** Summarizes `doctor`'s evaluation of one read of a BIG-IP's pools for the log and the metrics. Nothing here does I/O. */
 import { comparePoolsWithServices, type PoolDifference } from '../../doctor/pool-comparison.ts';
 import {
-  type JudgedMember,
-  judgePoolHealth,
+  type EvaluatedMember,
+  evaluatePoolHealth,
   listDownNodes,
   type PoolHealth,
 } from '../../doctor/pool-health.ts';
@@ -51,14 +51,14 @@ export function summarizePools(
 ): PoolStatus {
   const site = resolveSite(declaredSite, observed);
   const leases = getObservedLeases(observed, site) ?? [];
-  const health = judgePoolHealth(bigipName, site, observed, leases);
+  const health = evaluatePoolHealth(bigipName, site, observed, leases);
   const nodeNames = indexNodeNames(site, observed, leases);
   const nameNode = (leaseName: string) => nodeNames.get(leaseName) ?? leaseName;
 
   const previousMembers = new Map(
     previousOutages.map((outage) => [identifyOutage(outage), new Set(outage.members)]),
   );
-  const toOutage = (kind: Outage['kind'], name: string, evidence: readonly JudgedMember[]) => {
+  const toOutage = (kind: Outage['kind'], name: string, evidence: readonly EvaluatedMember[]) => {
     const members = evidence.filter(({ state }) => state === 'down').map(identifyMember);
     const earlierMembers = previousMembers.get(identifyOutage({ kind, name }));
     const confirmedCount = members.filter((member) => earlierMembers?.has(member)).length;
@@ -92,7 +92,7 @@ export function identifyOutage({ kind, name }: Pick<Outage, 'kind' | 'name'>): s
   return `${kind} ${name}`;
 }
 
-function identifyMember({ pool, address, port }: JudgedMember): string {
+function identifyMember({ pool, address, port }: EvaluatedMember): string {
   return `${pool} ${address} ${port}`;
 }
 
