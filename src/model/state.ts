@@ -26,6 +26,8 @@ export type ReadResult<T> =
       readonly role?: 'look';
       /** True if `watch` has lost its connection to the system since the value was read. */
       readonly isOutdated?: true;
+      /** True if the value follows from the previous one by changes that were seen over an unbroken connection. Only `follow` sets this. */
+      readonly isFromEvent?: true;
     }
   /** The system was unreachable, denied access, or requires credentials. */
   | {
@@ -49,6 +51,11 @@ export function isStateUnknown(result: ReadResult<unknown> | undefined): boolean
   if (result === undefined) return false;
   if (result.state === 'read') return result.isOutdated === true;
   return result.state !== 'skipped' || result.hasFailed === true;
+}
+
+/** Marks the value of a successful read as possibly outdated. */
+export function markOutdated<T>(result: ReadResult<T>): ReadResult<T> {
+  return result.state === 'read' ? { ...result, isOutdated: true } : result;
 }
 
 /** Returns the observed state of a BIG-IP, or null if the BIG-IP was not read. */
@@ -110,8 +117,18 @@ export interface ObservedState {
   readonly clusterWarning?: Finding;
   /** The last known lease of each BIG-IP, by the BIG-IP's name. Only `watch` sets this. */
   readonly lastLeases?: ReadonlyMap<string, LeaseValue>;
+  /** How the leases have changed while `watch` was connected. Only `watch` sets this. */
+  readonly leaseEvents?: LeaseEvents;
   /** The `doctor` checks that cannot run because their data is missing, as in an old support bundle. */
   readonly unread?: readonly string[] | undefined;
+}
+
+/** The changes of the leases that `watch` has seen as events, as opposed to finding them in a list. Subnets are in CIDR notation. */
+export interface LeaseEvents {
+  /** The IP and MAC addresses that each pod subnet had before its node changed its address, left or was replaced. */
+  readonly formerAddresses: ReadonlyMap<string, ReadonlySet<string>>;
+  /** The pod subnets that an event has leased for the first time. */
+  readonly newSubnets: ReadonlySet<string>;
 }
 
 type AttemptedRead = Extract<ReadResult<unknown>, { state: 'read' | 'failed' }>;

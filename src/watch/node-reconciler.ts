@@ -2,16 +2,10 @@ import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.t
 import { advise, citeCommand } from '../model/advice.ts';
 import type { Change, Plan } from '../model/change.ts';
 import type { KubeNode } from '../model/kube-node.ts';
-import type { ObservedState } from '../model/state.ts';
 import { planApply } from '../plan/apply.ts';
 import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../plan/gate/gate.ts';
-import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
-import {
-  applyNodeEvent,
-  type NodeWatchEvent,
-  watchNodes,
-} from '../providers/kubernetes/watch-nodes.ts';
 import { groupBy } from '../util/group-by.ts';
+import type { NodeFeed } from './node-feed.ts';
 import {
   combineRoundResults,
   type Reconciler,
@@ -25,53 +19,25 @@ import type { ReconcileTask } from './writer.ts';
  * annotations of its Node. Otherwise it restores the Node objects that represent BIG-IPs.
  */
 export class NodeReconciler implements Reconciler {
-  /** Caches the cluster's Nodes by name. It is null until the first list arrives. */
-  #nodes: Map<string, KubeNode> | null = null;
   #loggedMessages = new Set<string>();
   /** The monotonic time of the last lease change that has been copied to the Node annotations. */
   #lastProcessedLeaseChangeAt = 0;
 
   constructor(
     readonly session: WatchSession,
-    readonly provider: KubernetesProvider,
+    readonly feed: NodeFeed,
   ) {}
 
-  /** Watches the cluster's Nodes and publishes them to the session, until the session ends. */
-  async followNodeEvents(): Promise<void> {
-    const { signal } = this.session.abortController;
-    for await (const event of watchNodes(await this.provider.client(), signal)) {
-      this.handleEvent(event);
-    }
-  }
-
-  private handleEvent(event: NodeWatchEvent): void {
-    this.session.recordConnectionStatus('kubernetes', event.kind === 'lost' ? event.error : null);
-    if (event.kind === 'all') {
-      this.#nodes ??= new Map();
-      this.session.lastRelistAt = this.session.clock.monotonicMs();
-    }
-    if (this.#nodes === null) return;
-
-    this.session.nodeHistory.record(event, this.#nodes);
-    if (!applyNodeEvent(this.#nodes, event)) return;
-
-    this.session.updateObserved({ nodes: this.toReadResult(this.#nodes) });
-  }
-
-  private toReadResult(nodes: ReadonlyMap<string, KubeNode>): ObservedState['nodes'] {
-    return { state: 'read', at: this.provider.at, value: [...nodes.values()] };
-  }
-
   async runRound(): Promise<RoundResult> {
-    const { session, provider } = this;
+    const { session, feed } = this;
     const { site, only: isSelected } = session.watched;
-    const nodes = this.#nodes;
+    const { nodes, provider } = feed;
     if (nodes === null || getObservedLeases(session.observed, site) === null) {
       return { conditions: [], isDone: true };
     }
 
     this.session.metrics.nodes.set(nodes.size);
-    const observed = { ...session.observed, nodes: this.toReadResult(nodes) };
+    const observed = { ...session.observed, nodes: feed.toReadResult(nodes) };
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.logFindings(plan);
     const decide = (changes: readonly Change[]) =>

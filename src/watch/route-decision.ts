@@ -1,4 +1,5 @@
 /** Plans the routes, FDB records and ARP entries of an HA group for `watch`, and interprets the gate's decision. Nothing here does I/O. */
+import { needsRecheck } from '../engine/recheck.ts';
 import { isAddressInSubnet, toPlainSubnet } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { isCisRoute, type PoolMember } from '../model/bigip/objects.ts';
@@ -8,6 +9,7 @@ import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { planApply } from '../plan/apply.ts';
 import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findNetworksWithPoolMembers } from '../plan/bigip/routes/route-steps.ts';
+import { mapChangesToSubnets } from '../plan/gate/change-subnets.ts';
 import type { WriteDecision } from '../plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../plan/options.ts';
 import { routedBigips, type Site } from '../site/site.ts';
@@ -75,6 +77,17 @@ export function listSubnetsAwaitingNewNextHop(decision: WriteDecision): string[]
 function listWithheldSubnets({ withheld }: WriteDecision, riskIds: readonly RiskId[]): string[] {
   const relevant = withheld.filter(({ risk }) => riskIds.includes(risk.id));
   return [...new Set(relevant.flatMap(({ objects }) => objects))];
+}
+
+/** Lists the pod subnets for which the approved changes update or delete a route, ARP entry or FDB record. */
+export function listSubnetsWithAlteredObjects(
+  { plan, changes }: WriteDecision,
+  observed: ObservedState,
+): ReadonlySet<string> {
+  const alterations = changes.filter(needsRecheck);
+  if (alterations.length === 0) return new Set();
+  const subnetsByChange = mapChangesToSubnets(plan.changes, observed);
+  return new Set(alterations.flatMap((change) => subnetsByChange.get(change) ?? []));
 }
 
 /** Returns whether the changes only create objects, and create the same routes on every BIG-IP. That is the case when a node joins. */

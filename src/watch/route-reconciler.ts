@@ -1,17 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import { createRecheck } from '../engine/recheck.ts';
+import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { EMPTY_PLAN, identifyWrite, type Plan } from '../model/change.ts';
-import type { ObservedState } from '../model/state.ts';
+import { markOutdated, type ObservedState } from '../model/state.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { decideWrites, type WriteDecision } from '../plan/gate/gate.ts';
 import { runExclusivelyOnAll, withoutPoolMembers } from './bigip-poller.ts';
 import type { ClusterSupportMonitor } from './cluster-support.ts';
 import { MemberPoller } from './member-poller.ts';
+import type { NodeFeed } from './node-feed.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import { describeWithheldChanges } from './route-conditions.ts';
 import {
   areRoutesMaintainedByCis,
   listSubnetsAwaitingPoolRead,
+  listSubnetsWithAlteredObjects,
   onlyAddsSameRoutesToEachBigip,
   planBigips,
 } from './route-decision.ts';
@@ -50,6 +53,7 @@ export class RouteReconciler implements Reconciler {
     readonly unit: RoutedUnit,
     readonly allUnits: readonly RoutedUnit[],
     readonly clusterSupport: ClusterSupportMonitor | null,
+    readonly nodeFeed: NodeFeed | null,
   ) {
     this.#backoff = new RetryBackoff(session.clock);
     this.#memberPoller = new MemberPoller(session);
@@ -207,8 +211,27 @@ export class RouteReconciler implements Reconciler {
     units: readonly RoutedUnit[],
     cachedDecision: RouteDecision,
   ): Promise<Attempt> {
-    const decision = await this.decideOnFreshState(units, cachedDecision);
+    const freshDecision = await this.decideOnFreshState(units, cachedDecision);
+    const decision = await this.confirmNodes(units, freshDecision);
     return { decision, didWrite: await this.write(units, decision) };
+  }
+
+  /**
+   * Withholds updates and deletions unless the Nodes that they rest on are current. A route that another client has changed may be
+   * correct, if this process has missed an event. etcd needs no such check, because it is read every second.
+   */
+  private async confirmNodes(
+    units: readonly RoutedUnit[],
+    decision: RouteDecision,
+  ): Promise<RouteDecision> {
+    const { nodeFeed, session } = this;
+    if (nodeFeed === null || !storesSubnetsInKubernetes(session.watched.site)) return decision;
+    const subnets = listSubnetsWithAlteredObjects(decision, decision.observed);
+    if (subnets.size === 0 || (await nodeFeed.isCurrent(subnets))) return decision;
+
+    const { observed, leaseVersion } = decision;
+    const outdatedState = { ...observed, nodes: markOutdated(observed.nodes) };
+    return { ...this.decide(units, outdatedState), leaseVersion };
   }
 
   /** Reads the BIG-IPs again and repeats the safety gate's decision, so that no write is based on pool members from an earlier round. */

@@ -1,8 +1,14 @@
 import { setMaxListeners } from 'node:events';
 import { getRequiredProvider, type ProviderSet } from '../engine/providers.ts';
 import { CliError } from '../model/errors.ts';
-import type { ObservedState, Provider, ReadResult } from '../model/state.ts';
+import {
+  markOutdated,
+  type ObservedState,
+  type Provider,
+  type ReadResult,
+} from '../model/state.ts';
 import type { Clock } from '../util/clock.ts';
+import { LeaseHistory } from './lease-history.ts';
 import type { Condition } from './log.ts';
 import type { WatchMetrics } from './metrics.ts';
 import { NodeHistory } from './node-history.ts';
@@ -47,6 +53,8 @@ export class WatchSession {
   leaseVersion = 0;
   readonly writer = new WatchWriter(this);
   readonly nodeHistory: NodeHistory;
+  /** Must be updated before the observed state, so that no plan sees a change of the leases without its origin. */
+  readonly leaseHistory = new LeaseHistory();
   /** Aborting this controller wakes every reconciler that is waiting for a change of the observed state. */
   #wakeUp = createWakeUpController();
   /** Holds the error of each system (etcd, Kubernetes or a BIG-IP) that is currently unreachable. */
@@ -94,7 +102,7 @@ export class WatchSession {
 
   /** Merges an update into the observed state and wakes all reconcilers. An empty update only wakes them. */
   updateObserved(update: Partial<ObservedState>): void {
-    this.observed = { ...this.observed, ...update };
+    this.observed = { ...this.observed, ...update, leaseEvents: this.leaseHistory.events };
     if (update.etcd || update.nodes) this.leaseVersion++;
     if (update.etcd) this.lastLeaseChangeAt = this.clock.monotonicMs();
     for (const listener of this.#observedChangeListeners) listener();
@@ -201,9 +209,7 @@ export class WatchSession {
   getStateForPlanning(): ObservedState {
     const { observed } = this;
     const prepare = <T>(source: string, result: ReadResult<T>): ReadResult<T> =>
-      result.state === 'read' && !this.isConnected(source)
-        ? { ...result, isOutdated: true }
-        : result;
+      this.isConnected(source) ? result : markOutdated(result);
     return {
       ...observed,
       etcd: prepare('etcd', observed.etcd),

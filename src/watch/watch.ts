@@ -20,6 +20,7 @@ import { serveStatusEndpoints } from './health.ts';
 import { LeaseReconciler } from './lease-reconciler.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
 import { createWatchMetrics } from './metrics.ts';
+import { NodeFeed } from './node-feed.ts';
 import { NodeReconciler } from './node-reconciler.ts';
 import { PoolMonitor } from './pools/pool-monitor.ts';
 import { PruneReconciler } from './prune-reconciler.ts';
@@ -164,7 +165,8 @@ async function runSession(
     const session = new WatchSession(watched, providers, service, abortController);
 
     const kubernetes = getKubernetesProvider(access);
-    const nodeReconcilers = kubernetes ? [new NodeReconciler(session, kubernetes)] : [];
+    const nodeFeed = kubernetes && new NodeFeed(session, kubernetes);
+    const nodeReconcilers = nodeFeed ? [new NodeReconciler(session, nodeFeed)] : [];
     // Leases in etcd prove that the CNI plugin is flannel, so only other clusters need to be checked for an unsupported plugin.
     const clusterSupport =
       kubernetes && storesSubnetsInKubernetes(watched.site)
@@ -184,19 +186,17 @@ async function runSession(
       ...nodeReconcilers,
       ...leaseReconcilers,
       ...pollers,
-      ...createRouteReconcilers(session, pollers, clusterSupport),
+      ...createRouteReconcilers(session, pollers, clusterSupport, nodeFeed),
     ];
 
-    if (getRequiredProvider(access.etcd)) session.reportConnecting('etcd');
-    if (kubernetes) session.reportConnecting('kubernetes');
-    for (const { name } of pollers) session.reportConnecting(name);
+    reportFirstConnections(session, pollers);
 
     // An error in any of these loops is a bug and stops `watch`. Only errors of the status page are tolerated.
     await Promise.all([
       endSessionOnFileChange(session),
       followEtcd(session),
       poolMonitor.run(),
-      ...nodeReconcilers.map((reconciler) => reconciler.followNodeEvents()),
+      nodeFeed?.run(),
       ...reconcilers.map((reconciler) => session.reconcile(reconciler)),
       session
         .repeat(() => updateStatusPage(session, page, poolMonitor))
@@ -210,6 +210,13 @@ async function runSession(
       await Promise.all(pollers.map((poller) => poller.shutDown()));
     });
   });
+}
+
+function reportFirstConnections(session: WatchSession, pollers: readonly BigipPoller[]): void {
+  const { access } = session.watched;
+  if (getRequiredProvider(access.etcd)) session.reportConnecting('etcd');
+  if (getKubernetesProvider(access)) session.reportConnecting('kubernetes');
+  for (const { name } of pollers) session.reportConnecting(name);
 }
 
 /**
@@ -256,6 +263,7 @@ function createRouteReconcilers(
   session: WatchSession,
   pollers: readonly BigipPoller[],
   clusterSupport: ClusterSupportMonitor | null,
+  nodeFeed: NodeFeed | null,
 ): Reconciler[] {
   const routedNames = session.watched.site.bigips.filter(hasPodRoutes).map(({ name }) => name);
   const units = pollers
@@ -263,7 +271,7 @@ function createRouteReconcilers(
     .map((poller) => new RoutedUnit(session, poller));
   const { pruneAfterMs } = session.service;
   return [
-    ...units.map((unit) => new RouteReconciler(session, unit, units, clusterSupport)),
+    ...units.map((unit) => new RouteReconciler(session, unit, units, clusterSupport, nodeFeed)),
     ...(pruneAfterMs === undefined
       ? []
       : [new PruneReconciler(session, units, clusterSupport, pruneAfterMs)]),
@@ -306,6 +314,11 @@ async function consumeEtcdUpdates(etcd: EtcdProvider, session: WatchSession): Pr
     const { conditions } = session.service;
     conditions.update(CONDITION_KEYS.entries, checkUnreadableSubnetKeys(keys));
     conditions.update(CONDITION_KEYS.emptyPrefix, checkEmptyPrefix(keys, session.watched.site));
+
+    const { etcd: previous } = session.observed;
+    const knownLeases = previous.state === 'read' ? previous.value.keys.leases : [];
+    if (result.isFromEvent) session.leaseHistory.recordEvent(knownLeases, keys.leases);
+    else session.leaseHistory.recordList(knownLeases, keys.leases);
     session.updateObserved({ etcd: result });
   }
 }

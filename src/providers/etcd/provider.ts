@@ -169,12 +169,14 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
 
   async *follow(signal: AbortSignal): AsyncGenerator<ReadResult<ObservedEtcd>, void> {
     const value = await this.read();
-    let latestResult = { state: 'read', at: this.at, value } as const;
+    let { keys } = value;
+    let latestResult: ReadResult<ObservedEtcd> = { state: 'read', at: this.at, value };
     yield latestResult;
     for await (const event of watchStore(this.store, value.keys.snapshot, signal)) {
       if (event.kind === 'changed') {
-        const keys = decodeSnapshot(event.snapshot, latestResult.value.keys);
-        latestResult = { state: 'read', at: this.at, value: { ...value, keys } };
+        keys = decodeSnapshot(event.snapshot, keys);
+        const origin = event.isContinuation ? ({ isFromEvent: true } as const) : {};
+        latestResult = { state: 'read', at: this.at, value: { ...value, keys }, ...origin };
       }
       yield event.kind === 'lost'
         ? { state: 'failed', at: this.at, why: event.error }

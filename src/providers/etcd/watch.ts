@@ -7,10 +7,10 @@ export const STORE_POLL_INTERVAL_MS = 1_000;
 
 /**
  * An event from a watched store. `lost` is emitted once when the store stops responding, and `back` when it
- * recovers.
+ * recovers. `isContinuation` is false if the keys changed during an outage, or if the store was replaced or restored.
  */
 export type StoreEvent =
-  | { readonly kind: 'changed'; readonly snapshot: Snapshot }
+  | { readonly kind: 'changed'; readonly snapshot: Snapshot; readonly isContinuation: boolean }
   | { readonly kind: 'lost'; readonly error: StoreError }
   | { readonly kind: 'back' };
 
@@ -46,12 +46,13 @@ export async function* watchStore(
         isConnectionLost = true;
         continue;
       }
+      const isContinuation = !isConnectionLost && isSameStoreLater(result, latestSnapshot);
       if (isConnectionLost) yield { kind: 'back' };
       isConnectionLost = false;
 
       const isChanged = !haveSameKeys(result, latestSnapshot);
       latestSnapshot = result;
-      if (isChanged) yield { kind: 'changed', snapshot: latestSnapshot };
+      if (isChanged) yield { kind: 'changed', snapshot: latestSnapshot, isContinuation };
     }
   } finally {
     finished.abort();
@@ -67,6 +68,14 @@ function rethrowUnlessRecoverable(error: unknown): StoreError {
     error instanceof StoreError && (error.transient || error.failure === 'bad-store');
   if (isRecoverable) return error;
   throw error;
+}
+
+/** A cluster that is restored from a snapshot starts at the snapshot's revision, and usually has a new ID. */
+function isSameStoreLater(current: Snapshot, previous: Snapshot): boolean {
+  return (
+    current.clusterId === previous.clusterId &&
+    Number(current.revision) >= Number(previous.revision)
+  );
 }
 
 /** Returns whether two snapshots have the same keys and values, ignoring the remaining TTLs. */
