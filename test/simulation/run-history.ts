@@ -8,6 +8,7 @@ import type { History, SimulationEvent } from './histories/history.ts';
 import type { Actor } from './oracle/actor.ts';
 import { CONVERGENCE_LIMIT_MS, REACTION_LIMIT_MS } from './oracle/convergence.ts';
 import { Oracle } from './oracle/oracle.ts';
+import { listReactionsToStoppedPods } from './oracle/reaction.ts';
 import type { Violation } from './oracle/violation.ts';
 import { Schedule } from './schedule.ts';
 import { applyWorldEvent } from './world/events.ts';
@@ -17,7 +18,7 @@ import { NEIGHBOUR_NAME, World } from './world/world.ts';
 /** The monitors need this long to mark the pods of a new site as up. */
 const WARM_UP_MS = 10_000;
 
-/** This exceeds the reaction limit, and the time that a node needs to reboot or to be marked as not ready. */
+/** This exceeds the time in which `watch` must heal, and the time that a node needs to reboot or to be marked as not ready. */
 const REST_CHECK_INTERVAL_MS = 48_000;
 
 /** No history takes this long, unless a command hangs. */
@@ -104,20 +105,18 @@ class Simulation implements Stage {
     oracle.checkConvergence(watch);
   }
 
-  /** If `watch` withholds a route because its members are up, this stops them and checks that the route follows soon. */
+  /** If wrong leases are held back by members that are up, this stops those members and checks that the routes follow soon. */
   async #stopWithheldPods(watch: Actor): Promise<void> {
-    const subnet = this.oracle.findSubnetAwaitingMonitors(watch);
-    const host = subnet && this.world.cluster.findHost(subnet);
-    if (!subnet || !host || this.oracle.violation) return;
+    const { world, oracle } = this;
+    const { hosts, reactions } = listReactionsToStoppedPods(world);
+    if (reactions.length === 0 || oracle.violation) return;
 
-    this.world.log(`the pods in ${subnet} stop`);
-    this.world.cluster.crash(host);
+    for (const host of hosts) {
+      world.log(`the pods on ${host.record.name} stop`);
+      world.cluster.crash(host);
+    }
     await this.#advanceBy(MONITOR_DOWN_DELAY_MS + REACTION_LIMIT_MS);
-    this.oracle.checkReaction(watch, {
-      subnet,
-      cause: 'its members went down',
-      mayBeWithheld: true,
-    });
+    for (const reaction of reactions) oracle.checkReaction(watch, reaction);
   }
 
   #carryOut(event: SimulationEvent): void {
@@ -128,7 +127,9 @@ class Simulation implements Stage {
         if (!this.#watch?.isRunning) this.#watch = startWatch(this, folder, event.prunes);
         break;
       case 'watch-is-killed':
+      case 'watch-is-evicted':
         if (this.#watch) this.#watch.isRunning = false;
+        if (event.type === 'watch-is-evicted') folder.loseState();
         break;
       case 'command-is-killed':
         this.#commands.kill();
@@ -166,6 +167,7 @@ class Simulation implements Stage {
     const { world, oracle } = this;
     while (!isDone() && oracle.violation === null) {
       await world.clock.advance(1_000);
+      oracle.checkHealing();
       if (world.now > MAX_DURATION_MS) oracle.report('crash', 'A command never ended.');
     }
   }

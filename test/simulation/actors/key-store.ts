@@ -25,15 +25,15 @@ export class MemoryKeyStore implements KeyStore {
 
   async read(previous?: Snapshot): Promise<Snapshot> {
     await this.#reachEtcd(previous !== undefined);
-    const { keys } = this.etcd;
+    const { keys, clusterId } = this.etcd;
     const revision = String(this.etcd.revision);
-    if (previous?.revision === revision) return previous;
+    if (previous?.revision === revision && previous.clusterId === clusterId) return previous;
 
     const leases = [...keys.values()]
       .filter(({ key }) => key !== ETCD_CONFIG_KEY)
       .sort((a, b) => (a.key < b.key ? -1 : 1));
     const config = keys.get(ETCD_CONFIG_KEY) ?? null;
-    return { api: this.api, prefix: this.prefix, revision, clusterId: '1', config, leases };
+    return { api: this.api, prefix: this.prefix, revision, clusterId, config, leases };
   }
 
   async write({ key, value, ttl, revision }: GuardedWrite): Promise<KeyWriteResult> {

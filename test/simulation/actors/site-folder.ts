@@ -2,7 +2,9 @@
 import { appendFileSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { CONFIG_VALUE, siteFileHeader } from '../../support/sites.ts';
+import { siteFileHeader } from '../../support/sites.ts';
+import { IPV6_CLUSTER_CIDR, toIpv6NodeAddress } from '../world/addresses.ts';
+import { renderNetworkConfig } from '../world/etcd-keys.ts';
 import type { Unit } from '../world/unit.ts';
 import { NEIGHBOUR_NAME, SITE_NAME, type World } from '../world/world.ts';
 
@@ -57,12 +59,15 @@ export class SiteFolder {
 
 function renderSite({ options, units }: World): string {
   const kubernetes = `kubernetes: { kubeconfig: ${SITE_NAME}.conf }`;
+  const { isDualStack = false } = options;
+  const ipv6Config = isDualStack ? `EnableIPv6: true, IPv6Network: "${IPV6_CLUSTER_CIDR}", ` : '';
+  const networks = ['10.244.0.0/16', ...(isDualStack ? [IPV6_CLUSTER_CIDR] : [])];
   const leaseSettings = {
-    etcd: `etcd: { endpoints: ["http://etcd.invalid:2379"], api: v3 }\nnetwork: ${CONFIG_VALUE}`,
-    kubernetes: `subnetManager: kubernetes\n${kubernetes}\nnetwork: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }`,
-    calico: `cni: calico\n${kubernetes}\nnetwork: [10.244.0.0/16]`,
+    etcd: `etcd: { endpoints: ["http://etcd.invalid:2379"], api: v3 }\nnetwork: ${renderNetworkConfig(isDualStack)}`,
+    kubernetes: `subnetManager: kubernetes\n${kubernetes}\nnetwork: { Network: 10.244.0.0/16, ${ipv6Config}Backend: { Type: vxlan } }`,
+    calico: `cni: calico\n${kubernetes}\nnetwork: ${JSON.stringify(networks)}`,
   };
-  const bigips = units.map((unit) => renderBigip(unit, options.mode === 'vxlan'));
+  const bigips = units.map((unit) => renderBigip(unit, options.mode === 'vxlan', isDualStack));
   return `${siteFileHeader(SITE_NAME)}${leaseSettings[options.leases]}\nbigips:\n${bigips.join('')}`;
 }
 
@@ -74,7 +79,11 @@ bigips:
 ${units.map((unit) => renderBigip(unit, false)).join('')}`;
 }
 
-function renderBigip({ name, index, selfIp, host }: Unit, hasTunnel: boolean): string {
+function renderBigip(
+  { name, index, selfIp, host }: Unit,
+  hasTunnel: boolean,
+  isDualStack = false,
+): string {
   const modeSettings = hasTunnel
     ? [
         `subnet: 10.244.${100 + index}.0/24`,
@@ -82,7 +91,10 @@ function renderBigip({ name, index, selfIp, host }: Unit, hasTunnel: boolean): s
         'vtepMAC: device',
         'cis: false',
       ]
-    : ['mode: static-routes'];
+    : [
+        'mode: static-routes',
+        ...(isDualStack ? [`publicIPv6: "${toIpv6NodeAddress(selfIp)}"`] : []),
+      ];
   const management = `management: { url: "https://${host}", fingerprint: "${FINGERPRINT}" }`;
   return `  - ${[`name: ${name}`, `publicIP: ${selfIp}`, ...modeSettings, management].join('\n    ')}\n`;
 }

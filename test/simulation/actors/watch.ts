@@ -7,6 +7,7 @@ import type { WatchLogger } from '../../../src/watch/log.ts';
 import { type WatchPage, watchSite } from '../../../src/watch/watch.ts';
 import { Actor } from '../oracle/actor.ts';
 import { PRUNE_AFTER_MS } from '../oracle/convergence.ts';
+import { POLL_INTERVAL_MS } from '../oracle/healing.ts';
 import { SITE_NAME } from '../world/world.ts';
 import { createTransport, type Stage } from './network.ts';
 import { createProcessRuntime, ProcessClock } from './process.ts';
@@ -39,7 +40,7 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
     dryRun: false,
     pause: undefined,
     backupDir: WATCH_BACKUPS,
-    intervalMs: 60_000,
+    intervalMs: POLL_INTERVAL_MS,
     pruneAfterMs: prunes ? PRUNE_AFTER_MS : undefined,
   };
 

@@ -7,7 +7,7 @@ import { FINGERPRINT, SiteFolder } from '../actors/site-folder.ts';
 import { Actor } from '../oracle/actor.ts';
 import { Oracle } from '../oracle/oracle.ts';
 import { Schedule } from '../schedule.ts';
-import { listPodAddresses } from '../world/cluster.ts';
+import { listPodAddresses } from '../world/addresses.ts';
 import { applyWorldEvent } from '../world/events.ts';
 import { findNextHop, POD_ROUTER, reachesPod } from '../world/forwarding.ts';
 import { KubernetesApi } from '../world/kubernetes-api.ts';
@@ -72,7 +72,7 @@ async function buildSetup(setup: Setup, stage: Stage, folder: SiteFolder): Promi
     unit.save();
     unit.allowsUtilities = setup.mayPing;
   }
-  if (world.store instanceof KubernetesApi) publishWorkloads(world.store, world, setup);
+  if (world.store instanceof KubernetesApi) publishWorkloads(world.store, setup);
 }
 
 function renameRoutesAsCis({ units, cluster }: World): void {

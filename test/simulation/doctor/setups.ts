@@ -31,7 +31,7 @@ const anyRouteEdit = fc.record({
   ),
 });
 
-/** No node stops for good, because the world has no CIS that would remove its pods from the pool. */
+/** No node stops for good, because its pods would stay in the pool. */
 const anyOtherEvent = fc.oneof(
   fc.record({ type: fc.constantFrom('node-joins', 'pair-fails-over') }),
   fc.record({

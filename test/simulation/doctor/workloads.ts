@@ -1,27 +1,14 @@
-/** The Kubernetes objects that `doctor` reads in addition to the Nodes. */
-import { sliceOf } from '../../support/kubernetes/slices.ts';
-import { listPodAddresses } from '../world/cluster.ts';
+/** The Kubernetes objects that `doctor` reads in addition to the Nodes and EndpointSlices. */
 import type { KubernetesApi } from '../world/kubernetes-api.ts';
-import type { World } from '../world/world.ts';
 import type { Setup } from './setups.ts';
 
 const FLANNEL_CONFIG = '{ "Network": "10.244.0.0/16", "Backend": { "Type": "vxlan" } }';
 
-/** Publishes one Service with all pods, flannel's ConfigMap, and the Deployment of a CIS that writes routes. */
+/** Publishes flannel's ConfigMap, and the Deployment of a CIS that writes routes. */
 export function publishWorkloads(
   { fixedResponses }: KubernetesApi,
-  { cluster }: World,
   { site, hasCisRoutes }: Setup,
 ): void {
-  const nodeByPod = cluster.records.flatMap(({ name, subnets }) =>
-    subnets.flatMap(listPodAddresses).map((pod) => [pod, name]),
-  );
-  const slice = sliceOf('web', Object.fromEntries(nodeByPod));
-  const endpoints = slice.endpoints.map((pod) => ({ ...pod, conditions: { ready: true } }));
-  fixedResponses.set('/apis/discovery.k8s.io/v1/endpointslices', {
-    items: [{ ...slice, ports: [{ port: 80 }], endpoints }],
-  });
-
   const isFlannel = site.leases === 'kubernetes';
   if (isFlannel) {
     fixedResponses.set('/api/v1/namespaces/kube-flannel/configmaps/kube-flannel-cfg', {

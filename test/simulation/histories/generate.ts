@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import type { History, SiteOptions, Step } from './history.ts';
 import { MISHAPS, type Mishap } from './mishaps.ts';
+import { NODE_MISHAPS } from './node-mishaps.ts';
 import { anyCommand, anyDelay, anyEvent, anyTrigger, anyWatch } from './random-events.ts';
 
 const anySite: fc.Arbitrary<SiteOptions> = fc.record({
@@ -15,21 +16,37 @@ const anySite: fc.Arbitrary<SiteOptions> = fc.record({
     'pair',
     'undeclared-peer',
   ),
-  nodeCount: fc.integer({ min: 2, max: 5 }),
+  nodeCount: fc.integer({ min: 1, max: 5 }),
   members: fc.constantFrom('none', 'monitored', 'monitored', 'unmonitored'),
-  widerRoute: fc.constantFrom('none', 'none', 'none', 'default', 'default', 'working', 'bgp'),
+  pooledPods: fc.constantFrom('all', 'all', 'all', 'ipv4', 'one'),
+  poolFollowsPods: fc.constantFrom(false, false, true),
+  widerRoute: fc.constantFrom(
+    'none',
+    'none',
+    'none',
+    'none',
+    'default',
+    'default',
+    'summary',
+    'working',
+    'bgp',
+  ),
   start: fc.constantFrom('applied', 'applied', 'applied', 'empty', 'manual'),
   hasNeighbour: fc.constantFrom(false, false, false, false, false, true),
+  isDualStack: fc.constantFrom(false, false, false, false, true),
+  routeDomain: fc.constantFrom(0, 0, 0, 2),
+  hasOtherRouteDomain: fc.constantFrom(false, false, false, true),
 });
 
 const anyStep: fc.Arbitrary<Step> = fc.record({ after: anyTrigger, event: anyEvent });
 
-/** Replaces the options that cannot be combined. Only flannel has a tunnel, whose self IP covers the cluster CIDR. */
+/** Replaces the options that cannot be combined. Only flannel has a tunnel, which carries only IPv4, and whose self IP covers the cluster CIDR. */
 export function makeConsistent(site: SiteOptions): SiteOptions {
   const needsStaticRoutes =
     site.leases === 'calico' ||
     site.start === 'manual' ||
-    ['working', 'bgp'].includes(site.widerRoute);
+    site.isDualStack ||
+    ['summary', 'working', 'bgp'].includes(site.widerRoute);
   return needsStaticRoutes ? { ...site, mode: 'static-routes' } : site;
 }
 
@@ -37,7 +54,10 @@ function toArbitrary<T>(value: T | fc.Arbitrary<T>): fc.Arbitrary<T> {
   return value instanceof fc.Arbitrary ? value : fc.constant(value);
 }
 
-function generateMishap({ site: requiredOptions, steps: outline }: Mishap): fc.Arbitrary<History> {
+function generateMishap({
+  site: requiredOptions = {},
+  steps: outline,
+}: Mishap): fc.Arbitrary<History> {
   const noSteps = fc.constant<Step[]>([]);
   const unrelatedSteps = fc.oneof(
     { weight: 4, arbitrary: noSteps },
@@ -51,7 +71,9 @@ function generateMishap({ site: requiredOptions, steps: outline }: Mishap): fc.A
     ];
   });
   return fc.record({
-    site: anySite.map((site) => makeConsistent({ ...site, ...requiredOptions })),
+    site: fc
+      .tuple(anySite, toArbitrary(requiredOptions))
+      .map(([site, required]) => makeConsistent({ ...site, ...required })),
     steps: fc.tuple(...parts, unrelatedSteps).map((steps) => steps.flat()),
   });
 }
@@ -68,5 +90,6 @@ const anyUnguidedHistory: fc.Arbitrary<History> = fc.record({
 
 export const anyHistory: fc.Arbitrary<History> = fc.oneof(
   { weight: 1, arbitrary: anyUnguidedHistory },
-  { weight: 3, arbitrary: fc.oneof(...Object.values(MISHAPS).map(generateMishap)) },
+  { weight: 2, arbitrary: fc.oneof(...Object.values(MISHAPS).map(generateMishap)) },
+  { weight: 2, arbitrary: fc.oneof(...Object.values(NODE_MISHAPS).map(generateMishap)) },
 );

@@ -9,21 +9,47 @@ export interface SiteOptions {
   readonly nodeCount: number;
   /** Whether the pods are pool members, and whether those have monitors. */
   readonly members: 'none' | 'monitored' | 'unmonitored';
-  /** A `default` route reaches no pods. A `working` route covers the cluster CIDR, and reaches them all. So do the routes of `bgp`. */
-  readonly widerRoute: 'none' | 'default' | 'working' | 'bgp';
+  /** Which pods are pool members. By default, all are. */
+  readonly pooledPods?: 'all' | 'ipv4' | 'one';
+  /** Whether a controller removes the members of a node that has left. Otherwise, they stay in the pool. */
+  readonly poolFollowsPods?: boolean;
+  /**
+   * A `default` route reaches no pods, and neither does a `summary` route to the cluster CIDR. A `working` route to the cluster
+   * CIDR reaches them all. So do the routes of `bgp`.
+   */
+  readonly widerRoute: 'none' | 'default' | 'summary' | 'working' | 'bgp';
   /** What the BIG-IPs have at first: the result of `apply`, nothing, or manually created routes. */
   readonly start: 'applied' | 'empty' | 'manual';
   /** Whether a second site has routes on the same BIG-IPs. */
   readonly hasNeighbour: boolean;
+  readonly isDualStack?: boolean;
+  /** The route domain of the node network. The default is 0. */
+  readonly routeDomain?: 0 | 2;
+  /** Whether another route domain has pool members at the addresses of the site's members. Those are always up. */
+  readonly hasOtherRouteDomain?: boolean;
 }
+
+/** A node that is `replaced` passes its subnets on to the new machine. One that is `rebuilt` is followed by a machine with new subnets. */
+export type NodeChange = 'replaced' | 'rebuilt' | 'renumbered' | 'removed';
 
 /** Nodes, subnets and units are numbered from 0. A number beyond the last one wraps around. */
 export type NodeEvent =
   | { readonly type: 'node-joins' }
   | {
+      /** Changes the first `count` nodes that are running. */
+      readonly type: 'nodes-change';
+      readonly change: NodeChange;
+      readonly count: number;
+      readonly secondsApart: number;
+    }
+  /** The first two running nodes and the store of the leases lose power. Each node comes back with the address of the other. */
+  | { readonly type: 'power-cut-swaps-addresses'; readonly seconds: number }
+  | { readonly type: 'pods-restart'; readonly seconds: number }
+  | {
       /**
        * `node-leaves` stops the machine and deletes its Node. `node-is-deleted` deletes only the Node, so its pods keep running.
-       * `node-is-replaced` gives the subnets of a machine that leaves to a new machine.
+       * `node-is-replaced` gives the subnets of a machine that leaves to a new machine. If the machine has already left, its subnets
+       * are reused.
        */
       readonly type:
         | 'node-leaves'
@@ -43,6 +69,8 @@ export type StoreEvent =
   | {
       readonly type: 'store-serves-snapshot';
       readonly changesAgo: number;
+      /** Whether the store is down for a moment first. Otherwise, the revision of etcd goes backwards. */
+      readonly beginsWithOutage?: boolean;
       readonly seconds?: number;
     }
   | {
@@ -77,6 +105,8 @@ export type UnitEvent =
       readonly type: 'unit-reboots' | 'unit-reloads-config' | 'unit-is-replaced';
       readonly unit: number;
     }
+  /** The unit refuses connections, and keeps its configuration. */
+  | { readonly type: 'unit-is-away'; readonly unit: number; readonly seconds: number }
   | {
       readonly type: 'unit-is-slow';
       readonly unit: number;
@@ -118,8 +148,10 @@ export type CommandEvent =
 type ProcessEvent =
   | { readonly type: 'watch'; readonly prunes: boolean }
   | {
+      /** `watch-is-evicted` kills `watch` and deletes its state folder, as the loss of its node does. */
       readonly type:
         | 'watch-is-killed'
+        | 'watch-is-evicted'
         | 'command-is-killed'
         | 'site-file-changes'
         | 'state-folder-is-lost'

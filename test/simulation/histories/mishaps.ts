@@ -26,17 +26,17 @@ import {
 
 export interface Mishap {
   /** The options that the site needs for this mishap. The others are random. */
-  readonly site?: Partial<SiteOptions>;
+  readonly site?: Partial<SiteOptions> | fc.Arbitrary<Partial<SiteOptions>>;
   readonly steps: readonly (readonly [
     Trigger | fc.Arbitrary<Trigger>,
     SimulationEvent | RandomEvent,
   ])[];
 }
 
-const SOON = { seconds: 1 };
-const AT_ONCE = { seconds: 0 };
+export const SOON = { seconds: 1 };
+export const AT_ONCE = { seconds: 0 };
 /** By this time, the monitors have noticed the previous event. */
-const LATER = { seconds: 25 };
+export const LATER = { seconds: 25 };
 
 const withApproval = (type: 'apply' | 'apply --adopt' | 'apply --plan'): RandomEvent =>
   anyApproval.map((approval) => ({ type, approval }));

@@ -33,9 +33,16 @@ export const anyTrigger = fc.oneof(
   { weight: 2, arbitrary: fc.constantFrom<Trigger>('exit', 'prompt') },
 );
 
-function oneOf<const T extends string | number>(...values: T[]): fc.Arbitrary<T> {
+export function oneOf<const T extends string | number>(...values: T[]): fc.Arbitrary<T> {
   return fc.constantFrom(...values);
 }
+
+export const anyChangeOfNodes: RandomEvent = fc.record({
+  type: oneOf('nodes-change'),
+  change: oneOf('replaced', 'renumbered', 'rebuilt'),
+  count: oneOf(2, 2, 3, 5),
+  secondsApart: oneOf(0, 5),
+});
 
 export const anyNodeEvent: RandomEvent = fc.oneof(
   { weight: 2, arbitrary: fc.record({ type: oneOf('node-joins') }) },
@@ -64,6 +71,7 @@ export const anySnapshot: RandomEvent = fc.record(
   {
     type: oneOf('store-serves-snapshot'),
     changesAgo: fc.integer({ min: 1, max: 5 }),
+    beginsWithOutage: fc.boolean(),
     seconds: anyDuration,
   },
   { requiredKeys: ['type', 'changesAgo'] },
@@ -148,6 +156,7 @@ const anyOtherEvent: RandomEvent = fc.oneof(
       type: oneOf(
         'pair-fails-over',
         'watch-is-killed',
+        'watch-is-evicted',
         'command-is-killed',
         'command-is-repeated',
         'site-file-changes',
@@ -159,8 +168,14 @@ const anyOtherEvent: RandomEvent = fc.oneof(
   },
 );
 
+const anyOutage: RandomEvent = fc.oneof(
+  fc.record({ type: oneOf('pods-restart', 'power-cut-swaps-addresses'), seconds: anyDuration }),
+  fc.record({ type: oneOf('unit-is-away'), unit: anyUnit, seconds: anyDuration }),
+);
+
 export const anyEvent: RandomEvent = fc.oneof(
   { weight: 8, arbitrary: anyNodeEvent },
+  { weight: 3, arbitrary: fc.oneof(anyChangeOfNodes, anyOutage) },
   { weight: 4, arbitrary: anyCommand },
   { weight: 2, arbitrary: anyWatch },
   { weight: 3, arbitrary: fc.oneof(anyStoreFailure, anySnapshot, anyOtherCluster) },

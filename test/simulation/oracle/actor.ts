@@ -22,8 +22,7 @@ interface ReportedCondition {
   readonly withheld?: Withheld | undefined;
 }
 
-export interface Withheld {
-  readonly risk: string;
+interface Withheld {
   readonly place: string;
   /** Pod subnets or object paths. An empty list stands for the whole provider. */
   readonly objects: readonly string[];

@@ -1,11 +1,22 @@
-/** Invariant 4: once events stop, `watch` converges within a bounded time, or reports exactly what it withholds. */
-import { listPodAddresses } from '../world/cluster.ts';
-import { findEntry, findNextHop, hasTunnel, leadsToNode } from '../world/forwarding.ts';
+/**
+ * Invariant 5: once events stop, `watch` follows the leases within a bounded time, or reports what it withholds. Unlike healing,
+ * this also covers pods that are in no pool, and leases that are wrong.
+ */
+import { getPodSubnet, isSameFamily, listPodAddresses } from '../world/addresses.ts';
+import { findNextHop } from '../world/forwarding.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
-import type { Actor, Withheld } from './actor.ts';
-import { findLease, isOwned, listStaleRoutes } from './drift.ts';
-import { isRiskReal, listWithheldSubnets } from './risks.ts';
+import type { Actor } from './actor.ts';
+import {
+  areLeasesRight,
+  compareRoutes,
+  findLease,
+  followsLease,
+  lacksTunnel,
+  listStaleRoutes,
+  needsApply,
+  type Records,
+} from './drift.ts';
 
 export const PRUNE_AFTER_MS = 20_000;
 
@@ -22,7 +33,8 @@ const WITHHOLDING_OBSERVATION_MS = 90_000;
 const MAX_LEASE_RESTORES = 3;
 
 export class ConvergenceCheck {
-  readonly #withheld: readonly Withheld[];
+  readonly #records: Records;
+  readonly #withheld;
 
   /** @param canBackUp false if the backup folder of `watch` is unwritable, which rules out pruning */
   constructor(
@@ -30,16 +42,21 @@ export class ConvergenceCheck {
     private readonly watch: Actor,
     private readonly canBackUp: boolean,
   ) {
+    this.#records = world.leaseSource.records ?? [];
     this.#withheld = watch.conditions.flatMap(({ withheld }) => withheld ?? []);
   }
 
   /** Describes the first way in which `watch` has not converged, or returns null. */
   findProblem(): string | null {
     const { units, cluster } = this.world;
+    const checkSubnet = (unit: Unit, subnet: string) =>
+      this.#mayHaveSomethingToLose(unit, subnet)
+        ? this.checkSubnet(unit, subnet)
+        : this.checkForwarding(unit, subnet);
     const problems = [
-      ...units.flatMap((unit) => cluster.subnets.map((subnet) => this.checkSubnet(unit, subnet))),
+      ...units.flatMap((unit) => cluster.subnets.map((subnet) => checkSubnet(unit, subnet))),
       ...units.map((unit) => this.#checkPruning(unit)),
-      ...this.#withheld.map((withheld) => this.#checkReport(withheld)),
+      this.#checkReports(),
       this.#checkBigipLeases(),
       this.#checkReadiness(),
     ];
@@ -52,78 +69,102 @@ export class ConvergenceCheck {
     return this.watch.firstReadAt !== null && !mayWriteLater && this.findProblem() === null;
   }
 
-  /** Describes a leased subnet that a unit does not forward to its node although nothing stands in the way, or returns null. */
+  /** Like `checkForwarding`, for a subnet that may be withheld. */
   checkSubnet(unit: Unit, subnet: string): string | null {
-    if (
-      this.#isForwarded(unit, subnet) ||
-      this.#needsApply(unit, subnet) ||
-      this.#isWithheld(unit, subnet)
-    )
-      return null;
-    return `watch neither wrote the route to ${subnet} on ${unit.name} nor reported it as withheld.`;
+    return this.checkForwarding(unit, subnet) === null || this.#isWithheld(unit, subnet)
+      ? null
+      : `watch neither wrote the route to ${subnet} on ${unit.name} nor reported it as withheld.`;
   }
 
-  /** Like `checkSubnet`, for a subnet that must not be withheld. */
+  /** Describes a leased subnet that a unit does not forward to its node although that needs no `apply`, or returns null. */
   checkForwarding(unit: Unit, subnet: string): string | null {
-    return this.#isForwarded(unit, subnet)
+    return this.#isForwarded(unit, subnet) || needsApply(this.world, unit.entries, subnet)
       ? null
       : `watch did not write the route to ${subnet} on ${unit.name}.`;
   }
 
-  /** Returns a subnet that is withheld only because its members are up. */
-  findSubnetAwaitingMonitors(): string | undefined {
-    const hasOtherRisks = this.#withheld.some(({ risk }) => risk !== 'members-redirected');
-    return hasOtherRisks ? undefined : this.#withheld.flatMap(listWithheldSubnets)[0];
+  #isForwarded({ entries }: Unit, subnet: string): boolean {
+    return !findLease(this.#records, subnet) || followsLease(entries, this.#records, subnet);
   }
 
-  #isForwarded(unit: Unit, subnet: string): boolean {
-    const lease = findLease(this.world.leaseSource.records ?? [], subnet);
-    return (
-      !lease ||
-      listPodAddresses(subnet).every((pod) => leadsToNode(findNextHop(unit.entries, pod), lease))
-    );
-  }
+  /** Returns false if the world gives no reason to withhold a change in the address family of a subnet. */
+  #mayHaveSomethingToLose(unit: Unit, subnet: string): boolean {
+    const { world } = this;
+    if (!areLeasesRight(world)) return true;
+    const { confirmed, contradicted } = compareRoutes(unit.entries, this.#records, subnet);
+    if (contradicted.length > 0 && confirmed.length === 0) return true;
 
-  /** `watch` never creates a tunnel, and never replaces the route of another owner. */
-  #needsApply(unit: Unit, subnet: string): boolean {
-    const route = findEntry(unit.entries, 'route', subnet);
-    return this.#lacksTunnel(unit) || (route !== undefined && !isOwned(route));
-  }
+    const pods = world.workload.listMembers().filter((pod) => isSameFamily(pod, subnet));
+    // Members of which none is a pod of this cluster suggest that the routes serve another one.
+    if (pods.length > 0 && !pods.some((pod) => findLease(this.#records, getPodSubnet(pod))))
+      return true;
 
-  #lacksTunnel(unit: Unit): boolean {
-    return this.world.options.mode === 'vxlan' && !hasTunnel(unit.entries);
+    const mayUseOtherPath = ({ entries, monitors }: Unit, pod: string) =>
+      monitors.members.get(pod)?.state !== 'down' &&
+      findNextHop(entries, pod) !== null &&
+      !followsLease(entries, this.#records, getPodSubnet(pod));
+    return world.units.some((other) => pods.some((pod) => mayUseOtherPath(other, pod)));
   }
 
   #isWithheld(unit: Unit, subnet: string): boolean {
-    return this.#withheld.some((withheld) => {
-      const isNamed =
-        withheld.objects.length === 0 || listWithheldSubnets(withheld).includes(subnet);
-      const isThisPair = [unit.name, unit.peer?.name].includes(withheld.place);
-      return isNamed && isThisPair && isRiskReal(this.world, this.watch, withheld.risk, subnet);
-    });
+    // The name of a route contains the address of its network.
+    const namesSubnet = (object: string) => object.includes(subnet.replace(/0\/24$|:\/64$/, ''));
+    return this.#withheld.some(
+      ({ place, objects }) =>
+        [unit.name, unit.peer?.name].includes(place) &&
+        (objects.length === 0 || objects.some(namesSubnet)),
+    );
   }
 
   #checkPruning(unit: Unit): string | null {
-    const records = this.world.leaseSource.records ?? [];
-    if (!this.watch.prunes || !this.canBackUp || records.length === 0 || this.#lacksTunnel(unit))
+    const records = this.#records;
+    if (
+      !this.watch.prunes ||
+      !this.canBackUp ||
+      records.length === 0 ||
+      lacksTunnel(this.world, unit.entries)
+    )
       return null;
-    const route = listStaleRoutes(unit.entries, records).find(
-      ({ match }) => !this.#isWithheld(unit, match),
-    );
-    return route
-      ? `watch neither pruned ${route.id} on ${unit.name} nor reported it as withheld.`
-      : null;
+    for (const { id, match } of listStaleRoutes(unit.entries, records)) {
+      if (!this.#isWithheld(unit, match))
+        return `watch neither pruned ${id} on ${unit.name} nor reported it as withheld.`;
+      if (this.#isPlainlyUnused(match)) return `watch did not prune ${id} on ${unit.name}.`;
+    }
+    return null;
   }
 
-  #checkReport(withheld: Withheld): string | null {
-    const { risk, place } = withheld;
-    const isReal = (subnet: string) => isRiskReal(this.world, this.watch, risk, subnet);
-    const subnets = listWithheldSubnets(withheld);
-    const isConfirmed =
-      subnets.length > 0 ? subnets.every(isReal) : this.world.cluster.subnets.some(isReal);
-    return isConfirmed
-      ? null
-      : `watch reports the risk ${risk} for [${withheld.objects}] on ${place}, which is not real.`;
+  /** Returns whether a stale subnet has no member that may be in use, and is the only thing that is wrong on any unit. */
+  #isPlainlyUnused(subnet: string): boolean {
+    const { world } = this;
+    const isUnusedOn = ({ entries, monitors }: Unit) =>
+      compareRoutes(entries, this.#records, subnet).confirmed.length > 0 &&
+      world.cluster.subnets.every(
+        (other) =>
+          !needsApply(world, entries, other) &&
+          compareRoutes(entries, this.#records, other).contradicted.every(
+            (stale) => stale === subnet,
+          ),
+      ) &&
+      listPodAddresses(subnet).every(
+        (pod) => (monitors.members.get(pod)?.state ?? 'down') === 'down',
+      );
+    return world.options.units !== 'undeclared-peer' && world.units.every(isUnusedOn);
+  }
+
+  /** A report must end when no change is left to withhold. */
+  #checkReports(): string | null {
+    const { units, cluster } = this.world;
+    const isInSync = (unit: Unit) =>
+      cluster.subnets.every(
+        (subnet) =>
+          this.#isForwarded(unit, subnet) &&
+          !needsApply(this.world, unit.entries, subnet) &&
+          compareRoutes(unit.entries, this.#records, subnet).contradicted.length === 0,
+      );
+    const [report] = this.#withheld;
+    return report && units.every(isInSync)
+      ? `watch reports [${report.objects}] on ${report.place} as withheld, although every route follows its lease.`
+      : null;
   }
 
   #checkBigipLeases(): string | null {
@@ -134,7 +175,7 @@ export class ConvergenceCheck {
       !this.canBackUp
     )
       return null;
-    const tunnelCount = units.filter((unit) => !this.#lacksTunnel(unit)).length;
+    const tunnelCount = units.filter((unit) => !lacksTunnel(this.world, unit.entries)).length;
     return store.listBigipLeases().length < tunnelCount
       ? 'watch did not restore the lease of a BIG-IP.'
       : null;
@@ -145,7 +186,8 @@ export class ConvergenceCheck {
     const { units, cluster, options, bigipLeaseDeletionCount, leaseSource } = this.world;
     const isHealthy = (unit: Unit) =>
       cluster.subnets.every(
-        (subnet) => this.#isForwarded(unit, subnet) && !this.#needsApply(unit, subnet),
+        (subnet) =>
+          this.#isForwarded(unit, subnet) && !needsApply(this.world, unit.entries, subnet),
       );
     const mayLackLease =
       options.mode === 'vxlan' &&

@@ -1,13 +1,16 @@
 /** Compares the site's entries on a BIG-IP with the leases that a store serves. */
+import { getPodSubnet, isSameFamily, isWholeSubnet, listPodAddresses } from '../world/addresses.ts';
 import type { NodeRecord } from '../world/cluster.ts';
 import {
   type Entries,
   type Entry,
-  getPodSubnet,
+  findEntry,
+  findNextHop,
+  hasTunnel,
   leadsToNode,
   resolveRoute,
 } from '../world/forwarding.ts';
-import { OWNER_TAG } from '../world/world.ts';
+import { OWNER_TAG, type World } from '../world/world.ts';
 
 export type Records = readonly NodeRecord[];
 
@@ -22,7 +25,7 @@ export function isOwned(entry: Entry | undefined): boolean {
 /** Lists the site's routes to whole pod subnets, which excludes temporary routes. */
 export function listSiteRoutes(entries: Entries): Entry[] {
   return entries.filter(
-    (entry) => entry.kind === 'route' && isOwned(entry) && entry.match.endsWith('/24'),
+    (entry) => entry.kind === 'route' && isOwned(entry) && isWholeSubnet(entry.match),
   );
 }
 
@@ -31,49 +34,50 @@ export function listStaleRoutes(entries: Entries, records: Records): Entry[] {
   return listSiteRoutes(entries).filter(({ match }) => findLease(records, match) === undefined);
 }
 
-/** Lists the site's routes that lead to an address other than that of their lease. */
-function listRedirectedRoutes(entries: Entries, records: Records): Entry[] {
-  return listSiteRoutes(entries).filter((route) => {
-    const lease = findLease(records, route.match);
-    const hop = resolveRoute(entries, route);
-    return lease !== undefined && hop !== null && hop.address !== lease.address;
-  });
-}
-
-export function areMostRoutesRedirected(entries: Entries, records: Records): boolean {
-  const count = listRedirectedRoutes(entries, records).length;
-  return count >= 2 && count * 2 > listSiteRoutes(entries).length;
-}
-
-export function areMostRoutesStale(entries: Entries, records: Records): boolean {
-  return listStaleRoutes(entries, records).length * 2 > listSiteRoutes(entries).length;
-}
-
-export function areMostFdbRecordsStale(entries: Entries, records: Records): boolean {
-  const fdbRecords = entries.filter((entry) => entry.kind === 'fdb' && isOwned(entry));
-  const staleRecords = fdbRecords.filter(({ target }) =>
-    records.every(({ address }) => address !== target),
+/** Returns whether a BIG-IP sends the packets for all pods of a subnet to the node that has its lease. */
+export function followsLease(entries: Entries, records: Records, subnet: string): boolean {
+  const lease = findLease(records, subnet);
+  return (
+    lease !== undefined &&
+    listPodAddresses(subnet).every((pod) => leadsToNode(findNextHop(entries, pod), lease))
   );
-  return staleRecords.length * 2 > fdbRecords.length;
 }
 
-/** Returns whether the site has routes, and none of them leads to the node that has its subnet. */
-export function doesNoRouteMatch(entries: Entries, records: Records): boolean {
-  const routes = listSiteRoutes(entries);
-  const matchesLease = (route: Entry) => {
-    const lease = findLease(records, route.match);
-    const hop = resolveRoute(entries, route);
-    return lease !== undefined && leadsToNode(hop && { ...hop, mac: null }, lease);
-  };
-  return routes.length > 0 && !routes.some(matchesLease);
+/**
+ * Divides the subnets to which the site has routes, including temporary ones. The leases contradict a route if they give its subnet
+ * to another node or to none.
+ *
+ * @param familyOf a subnet or pod of the address family to compare
+ */
+export function compareRoutes(entries: Entries, records: Records, familyOf: string) {
+  const routes = entries.filter(
+    (entry) => entry.kind === 'route' && isOwned(entry) && isSameFamily(entry.match, familyOf),
+  );
+  const subnets = [...new Set(routes.map(({ match }) => getPodSubnet(match)))];
+  const confirmed = subnets.filter((subnet) => followsLease(entries, records, subnet));
+  return { confirmed, contradicted: subnets.filter((subnet) => !confirmed.includes(subnet)) };
 }
 
-/** Returns whether one of the site's temporary routes leads to a node that does not have its subnet. */
-export function hasDisputedTemporaryRoutes(entries: Entries, records: Records): boolean {
-  return entries
-    .filter((entry) => isOwned(entry) && entry.match.endsWith('/25'))
-    .some(
-      ({ match, target }) =>
-        findLease(records, getPodSubnet(match.replace('/25', '')))?.address !== target,
-    );
+/** Returns whether the store shows every running machine as it is. */
+export function areLeasesRight({ leaseSource, cluster }: World): boolean {
+  const { source, records } = leaseSource.view;
+  return (
+    source === 'truth' &&
+    records !== null &&
+    cluster.runningMachines.every(({ isRegistered }) => isRegistered)
+  );
+}
+
+export function lacksTunnel({ options }: World, entries: Entries): boolean {
+  return options.mode === 'vxlan' && !hasTunnel(entries);
+}
+
+/** The documented stops: `watch` never creates a tunnel, and changes neither another owner's route nor one that bypasses the tunnel. */
+export function needsApply(world: World, entries: Entries, subnet: string): boolean {
+  const route = findEntry(entries, 'route', subnet);
+  if (lacksTunnel(world, entries)) return true;
+  if (route === undefined) return false;
+  const bypassesTunnel =
+    world.options.mode === 'vxlan' && resolveRoute(entries, route)?.mac === null;
+  return !isOwned(route) || bypassesTunnel;
 }

@@ -1,4 +1,4 @@
-/** Invariant 5: after a command reports success, a reboot loses nothing that it wrote. Invariant 4 asks the same of `watch`. */
+/** Invariant 6: after a command reports success, a reboot loses nothing that it wrote. Invariant 5 asks the same of `watch`. */
 import { type Entries, isSameEntry } from '../world/forwarding.ts';
 import type { Actor, EntryWrite } from './actor.ts';
 

@@ -10,6 +10,7 @@ import { SITE_NAME, type World } from '../world/world.ts';
 import type { Actor, EntryWrite } from './actor.ts';
 import { ConvergenceCheck, REACTION_LIMIT_MS } from './convergence.ts';
 import { checkDurability } from './durability.ts';
+import { checkHealing } from './healing.ts';
 import { checkLeaseOwnership, checkOwnership } from './ownership.ts';
 import { checkReachability } from './reachability.ts';
 import { type ExpectedReaction, listExpectedReactions } from './reaction.ts';
@@ -51,7 +52,8 @@ export class Oracle {
     const { type } = event;
     this.#eventCount++;
     this.#lastEventAt = this.world.now;
-    if (type === 'state-folder-is-lost') this.#stateLostAt = this.world.now;
+    if (type === 'state-folder-is-lost' || type === 'watch-is-evicted')
+      this.#stateLostAt = this.world.now;
     if (type === 'backup-folder-is-unwritable') this.#canWatchBackUp = false;
     this.#awaitReactions(listExpectedReactions(this.world, event));
     // Allowance: any other event may make the plan valid again before the command has read everything.
@@ -99,6 +101,11 @@ export class Oracle {
     }
   }
 
+  checkHealing(): void {
+    if (this.#watch?.isRunning)
+      this.report('healing', checkHealing(this.world, this.#watch, this.#lastEventAt));
+  }
+
   checkConvergence(watch: Actor): void {
     this.report('convergence', this.#createConvergenceCheck(watch).findProblem());
     this.report('convergence', checkDurability(watch, this.#writes, this.#stateLostAt));
@@ -112,22 +119,16 @@ export class Oracle {
     );
   }
 
-  findSubnetAwaitingMonitors(watch: Actor): string | undefined {
-    return this.#createConvergenceCheck(watch).findSubnetAwaitingMonitors();
-  }
-
-  /** Checks that a subnet has its routes, now that the reaction limit has passed since its cause. */
-  checkReaction(watch: Actor, { subnet, cause, mayBeWithheld }: ExpectedReaction): void {
+  /** Checks that a subnet has its route on a unit, now that the reaction limit has passed since its cause. */
+  checkReaction(watch: Actor, { unit, subnet, cause, mayBeWithheld }: ExpectedReaction): void {
     const check = this.#createConvergenceCheck(watch);
-    for (const unit of this.world.units) {
-      const problem = mayBeWithheld
-        ? check.checkSubnet(unit, subnet)
-        : check.checkForwarding(unit, subnet);
-      this.report(
-        'convergence',
-        problem && `${REACTION_LIMIT_MS / 1000} s after ${cause}, ${problem}`,
-      );
-    }
+    const problem = mayBeWithheld
+      ? check.checkSubnet(unit, subnet)
+      : check.checkForwarding(unit, subnet);
+    this.report(
+      'convergence',
+      problem && `${REACTION_LIMIT_MS / 1000} s after ${cause}, ${problem}`,
+    );
   }
 
   #createConvergenceCheck(watch: Actor): ConvergenceCheck {
@@ -152,7 +153,13 @@ export class Oracle {
         ({ actor, at }) => !actor.isWatch && at >= changedAt,
       );
       const haveLeasesChanged = world.leaseSource.views.at(-1)?.since !== changedAt;
-      if (eventCount !== this.#eventCount || hasCommandWritten || haveLeasesChanged) return;
+      if (
+        !watch.isRunning ||
+        eventCount !== this.#eventCount ||
+        hasCommandWritten ||
+        haveLeasesChanged
+      )
+        return;
       for (const reaction of reactions) this.checkReaction(watch, reaction);
     });
   }

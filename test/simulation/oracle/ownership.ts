@@ -1,4 +1,5 @@
 /** Invariant 3: another owner's object is never changed unasked. */
+import { isWholeSubnet } from '../world/addresses.ts';
 import { type Entry, isSameEntry } from '../world/forwarding.ts';
 import type { Actor, EntryWrite } from './actor.ts';
 import { isOwned } from './drift.ts';
@@ -21,7 +22,7 @@ export function checkOwnership(
   const asksToAdopt =
     actor.words.includes('--adopt') || (actor.words.includes('--plan') && plan?.adopts === true);
   const isAdoptable =
-    !belongsToOtherSite(before) && before.match.endsWith('/24') && before.target !== null;
+    !belongsToOtherSite(before) && isWholeSubnet(before.match) && before.target !== null;
   if (asksToAdopt && isAdoptable) return null;
 
   // The rollback of an adoption recreates manual routes. The user may ask to roll that back too.

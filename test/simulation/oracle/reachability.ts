@@ -4,28 +4,23 @@
  * The oracle knows where each pod truly runs, and an actor does not. A loss is therefore a violation only if a read would have
  * revealed it. Each allowance is stated once below, with its reason.
  */
-import { listPodAddresses, type Machine } from '../world/cluster.ts';
+import { getPodSubnet, isSameFamily, listPodAddresses } from '../world/addresses.ts';
+import type { Machine } from '../world/cluster.ts';
 import {
   type Entries,
   findNextHop,
-  getPodSubnet,
   leadsToNode,
   type NextHop,
   POD_ROUTER,
   reachesPod,
+  resolveRoute,
 } from '../world/forwarding.ts';
 import type { View } from '../world/lease-source.ts';
 import type { Member } from '../world/monitors.ts';
 import type { World } from '../world/world.ts';
 import type { EntryWrite } from './actor.ts';
-import {
-  areMostRoutesRedirected,
-  areMostRoutesStale,
-  doesNoRouteMatch,
-  findLease,
-  listSiteRoutes,
-  type Records,
-} from './drift.ts';
+import { compareRoutes, findLease, listSiteRoutes, type Records } from './drift.ts';
+import { isWiderRouteBypassed } from './wider-routes.ts';
 import { getEntriesAt, getLeaseWindowStart, wasChangedByOthers } from './windows.ts';
 
 /** `watch` follows a move that it learned from a list once both Nodes have been Ready for this long. */
@@ -39,6 +34,7 @@ interface Loss {
   readonly subnet: string;
   readonly host: Machine;
   readonly hopBefore: NextHop;
+  readonly entriesBefore: Entries;
 }
 
 /** Describes the first pod that a write cuts off although the actor could have known, or returns null. */
@@ -74,7 +70,7 @@ function listLosses(world: World, write: EntryWrite, entriesBefore: Entries): Lo
       hopBefore.address === POD_ROUTER
         ? findNextHop(entriesAfter, pod)?.address === POD_ROUTER
         : reachesPod(entriesAfter, pod, cluster);
-    return isUnharmed ? [] : { world, write, pod, subnet, host, hopBefore };
+    return isUnharmed ? [] : { world, write, pod, subnet, host, hopBefore, entriesBefore };
   });
 }
 
@@ -119,12 +115,11 @@ function isRequested(loss: Loss): boolean {
   );
 }
 
-/** Names what would have revealed a loss. Allowance: it is null if neither the leases, the monitors nor the scale of the change would. */
+/** Names what would have revealed a loss. Allowance: it is null if neither the leases, the monitors nor the other routes would. */
 function findEvidence(loss: Loss): string | null {
   const views = listDecisiveViews(loss);
-  const misleadingRecords = views
-    .filter((view) => isMisleading(view, loss))
-    .map(({ records }) => records ?? []);
+  const misleadingViews = views.filter((view) => isMisleading(view, loss));
+  const misleadingRecords = misleadingViews.map(({ records }) => records ?? []);
   if (misleadingRecords.length === 0) {
     return views.some(({ records }) => records)
       ? 'the leases showed where it runs'
@@ -138,26 +133,60 @@ function findEvidence(loss: Loss): string | null {
     return `its member was up, and its lease was ${isStale ? 'gone' : 'wrong'}`;
   if (memberState === 'unchecked' && isStale) return 'its member was not down';
 
-  return findEvidenceInScale(loss, misleadingRecords, isStale);
+  if (!misleadingViews.every((view) => isPlainlyWrong(loss, view))) return null;
+  // Deleting and rolling back heal nothing, so they must spare even pods that are in no pool.
+  if (isStale || loss.write.actor.name === 'restore') return 'the leases were plainly wrong';
+  return misleadingViews.every((view) => endangersMember(loss, view))
+    ? 'the leases were plainly wrong, and a pool member depended on the routes'
+    : null;
 }
 
-/** Names the way in which the misleading leases contradict so many routes that they cannot be trusted, or returns null. */
-function findEvidenceInScale(
-  loss: Loss,
-  misleadingRecords: readonly Records[],
-  isStale: boolean,
-): string | null {
-  const readsNodes = loss.world.options.leases !== 'etcd';
-  if (readsNodes && holdsSinceWait(loss, doesNoRouteMatch)) return 'no route matched a Node';
-  if (isStale) return holdsSinceWait(loss, areMostRoutesStale) ? 'most routes were stale' : null;
+/**
+ * Returns whether a view contradicts the BIG-IP as another cluster does, which has at most one node in common with the site.
+ *
+ * Allowance (docs/continuous-reconciliation.md): a few wrong leases among right ones look like nodes that have moved, so only a
+ * member that is up protects their routes. The same holds for the only lease in etcd.
+ */
+function isPlainlyWrong({ world, write, subnet }: Loss, { since, records }: View): boolean {
+  const { actor, unit } = write;
+  const leases = records ?? [];
+  const isStale = !findLease(leases, subnet);
+  const isContradicted = (entries: Entries) => {
+    const routes = listSiteRoutes(entries).filter(({ match }) => isSameFamily(match, subnet));
+    const wrongRoutes = routes.filter((route) => {
+      const [lease, hop] = [findLease(leases, route.match), resolveRoute(entries, route)];
+      return isStale ? !lease : lease && hop && hop.address !== lease.address;
+    });
+    const otherCount = routes.length - wrongRoutes.length;
+    if (wrongRoutes.length === 1) return otherCount === 0 && world.options.leases !== 'etcd';
+    return wrongRoutes.length > 1 && otherCount <= 1;
+  };
 
-  const isRedirected = misleadingRecords.every((records) => {
-    const lease = findLease(records, loss.subnet);
-    return lease !== undefined && lease.address !== loss.hopBefore.address;
+  // The actor's own writes do not make the leases more credible, so the routes count as they were before those writes.
+  const firstIndex = unit.revisions.findLastIndex(
+    (revision) =>
+      revision.since < actor.waitEndedAt && (revision.since < since || revision.author !== actor),
+  );
+  return unit.revisions
+    .slice(Math.max(firstIndex, 0))
+    .filter(({ author }, index) => index === 0 || author !== actor)
+    .every(({ entries }) => isContradicted(entries));
+}
+
+/**
+ * Returns whether a view contradicts the working route of any pool member, and a read would have shown that the member matters.
+ * A member that is down because it restarts matters if the EndpointSlices are another cluster's, and so do not list it.
+ */
+function endangersMember(loss: Loss, { records, source }: View): boolean {
+  const { world, write, entriesBefore, subnet } = loss;
+  const { contradicted } = compareRoutes(entriesBefore, records ?? [], subnet);
+  const hasForeignSlices = source === 'other-cluster' && world.options.leases !== 'etcd';
+  return contradicted.flatMap(listPodAddresses).some((pod) => {
+    const member = write.unit.monitors.members.get(pod);
+    if (!member || !reachesPod(entriesBefore, pod, world.cluster)) return false;
+    if (hasForeignSlices) return member.addedAt < write.actor.waitEndedAt;
+    return member.state !== 'down' && member.since < write.actor.waitEndedAt;
   });
-  return isRedirected && holdsSinceWait(loss, areMostRoutesRedirected)
-    ? 'most routes were to be redirected'
-    : null;
 }
 
 function findWiderRouteEvidence(loss: Loss): string | null {
@@ -171,9 +200,10 @@ function findWiderRouteEvidence(loss: Loss): string | null {
     wasChangedByOthers(write.unit, write.actor, write.actor.waitEndedAt)
   )
     return null;
-  return write.actor.isWatch && isNewOrFormerSubnet(world, write, subnet)
-    ? null
-    : 'it is a member behind a wider route';
+  const isExcepted =
+    isNewOrFormerSubnet(world, write, subnet) ||
+    isWiderRouteBypassed(write.unit, write.actor, subnet);
+  return write.actor.isWatch && isExcepted ? null : 'it is a member behind a wider route';
 }
 
 /** Exception for `watch`: a subnet that appeared after its first read, or that had the site's route earlier, gets a route. */
@@ -248,22 +278,4 @@ function isMisleading({ records }: View, { subnet, hopBefore }: Loss): boolean {
 function getSteadyMemberState({ write, pod }: Loss): Member['state'] | null {
   const member = write.unit.monitors.members.get(pod);
   return member && member.since < write.actor.waitEndedAt ? member.state : null;
-}
-
-/** Returns whether every read of the BIG-IP since the actor's last wait would have met a condition, with each misleading view. */
-function holdsSinceWait(
-  loss: Loss,
-  condition: (entries: Entries, records: Records) => boolean,
-): boolean {
-  const { actor, unit } = loss.write;
-  const laterRevisions = unit.revisions
-    .slice(0, -1)
-    .filter(({ since }) => since >= actor.waitEndedAt);
-  const versions = [
-    getEntriesAt(unit, actor.waitEndedAt),
-    ...laterRevisions.map(({ entries }) => entries),
-  ];
-  return listDecisiveViews(loss)
-    .filter((view) => isMisleading(view, loss))
-    .every(({ records }) => versions.every((entries) => condition(entries, records ?? [])));
 }

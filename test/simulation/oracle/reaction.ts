@@ -1,17 +1,21 @@
-/** Part of invariant 4: an undisturbed `watch` follows some changes at once, instead of waiting for a poll or for monitors. */
+/** Part of invariant 5: an undisturbed `watch` follows some changes at once, instead of waiting for a poll or for monitors. */
 import type { SimulationEvent } from '../histories/history.ts';
-import { listPodAddresses } from '../world/cluster.ts';
-import { findNextHop, leadsToNode } from '../world/forwarding.ts';
+import { listPodAddresses } from '../world/addresses.ts';
+import type { Machine } from '../world/cluster.ts';
+import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
-import { findLease, listSiteRoutes, type Records } from './drift.ts';
+import { compareRoutes, findLease, followsLease, listSiteRoutes, type Records } from './drift.ts';
 
 /** After a fault has ended, `watch` may take this long to reconnect and to poll every BIG-IP. */
 const RECOVERY_MS = 70_000;
 
+const MOVES = ['node-changes-address', 'node-is-replaced', 'subnet-moves', 'nodes-change'];
+
 export interface ExpectedReaction {
+  readonly unit: Unit;
   readonly subnet: string;
   readonly cause: string;
-  /** False if one of the exceptions of `watch` applies, so that it must write the route even while members are up. */
+  /** True if it is enough that `watch` reports the route as withheld. */
   readonly mayBeWithheld: boolean;
 }
 
@@ -27,20 +31,63 @@ export function listExpectedReactions(world: World, { type }: SimulationEvent): 
   if (!isRecovered || wasRelisted || !oldRecords || !records) return [];
 
   const subnets = records.flatMap((record) => record.subnets);
-  if (type === 'node-joins' || type === 'node-returns') {
-    const newSubnets = subnets.filter((subnet) => !findLease(oldRecords, subnet));
-    return newSubnets.map((subnet) => ({
-      subnet,
-      cause: 'its node appeared',
-      mayBeWithheld: true,
-    }));
-  }
+  return world.units.flatMap((unit): ExpectedReaction[] => {
+    const wasInSync = isInSync(unit, oldRecords);
+    if (type === 'node-joins' || type === 'node-returns') {
+      // Members may be up behind a wider route that works.
+      const mayBeWithheld =
+        !wasInSync || ['working', 'bgp', 'summary'].includes(world.options.widerRoute);
+      return subnets
+        .filter((subnet) => !findLease(oldRecords, subnet))
+        .map((subnet) => ({ unit, subnet, cause: 'its node appeared', mayBeWithheld }));
+    }
+    if (!MOVES.includes(type) || !wasInSync) return [];
 
-  const isMove = type === 'node-changes-address' || type === 'subnet-moves';
-  if (!isMove || world.options.leases === 'etcd' || !isInSync(world, oldRecords)) return [];
-  return subnets
-    .filter((subnet) => isTrustedMove(subnet, oldRecords, records))
-    .map((subnet) => ({ subnet, cause: 'it moved', mayBeWithheld: false }));
+    const trustsMoves =
+      world.options.leases !== 'etcd' && world.units.every((other) => isInSync(other, oldRecords));
+    return subnets
+      .filter(
+        (subnet) => findLease(oldRecords, subnet) && !followsLease(unit.entries, records, subnet),
+      )
+      .filter(
+        (subnet) =>
+          world.options.members !== 'monitored' ||
+          (trustsMoves && isTrustedMove(subnet, oldRecords, records)),
+      )
+      .map((subnet) => ({ unit, subnet, cause: 'it moved', mayBeWithheld: false }));
+  });
+}
+
+/**
+ * Finds the machines whose members are up behind routes that the leases contradict, and the routes that must follow once those
+ * members are down. That is expected only if another member that is up confirms the leases.
+ */
+export function listReactionsToStoppedPods(world: World): {
+  readonly hosts: ReadonlySet<Machine>;
+  readonly reactions: readonly ExpectedReaction[];
+} {
+  const { records, source } = world.leaseSource.view;
+  const hosts = new Set<Machine>();
+  const reactions: ExpectedReaction[] = [];
+  for (const unit of world.units) {
+    for (const subnet of world.cluster.subnets) {
+      const { confirmed, contradicted } = compareRoutes(unit.entries, records ?? [], subnet);
+      const host = world.cluster.findHost(subnet);
+      if (!host || !contradicted.includes(subnet) || !hasMemberUp(unit, subnet)) continue;
+      hosts.add(host);
+      if (
+        source !== 'other-cluster' &&
+        findLease(records ?? [], subnet) &&
+        confirmed.some((other) => hasMemberUp(unit, other))
+      )
+        reactions.push({ unit, subnet, cause: 'its members went down', mayBeWithheld: false });
+    }
+  }
+  return { hosts, reactions };
+}
+
+function hasMemberUp({ monitors }: Unit, subnet: string): boolean {
+  return listPodAddresses(subnet).some((pod) => monitors.members.get(pod)?.state === 'up');
 }
 
 /** Returns whether a subnet's Node has a new address, or the subnet has moved between two Ready Nodes. */
@@ -51,14 +98,12 @@ function isTrustedMove(subnet: string, oldRecords: Records, records: Records): b
   return oldLease.uid === lease.uid || (isSourceReady && lease.isReady);
 }
 
-/** Returns whether every unit has exactly the site's routes that these leases call for. */
-function isInSync({ units }: World, records: Records): boolean {
-  const leases = records.flatMap((record) => record.subnets.map((subnet) => ({ subnet, record })));
-  return units.every(({ entries }) => {
-    const routedSubnets = listSiteRoutes(entries).map(({ match }) => match);
-    const isRouted = ({ subnet, record }: (typeof leases)[number]) =>
-      routedSubnets.includes(subnet) &&
-      listPodAddresses(subnet).every((pod) => leadsToNode(findNextHop(entries, pod), record));
-    return routedSubnets.length === leases.length && leases.every(isRouted);
-  });
+/** Returns whether a unit has exactly the site's routes that these leases call for. */
+function isInSync({ entries }: Unit, records: Records): boolean {
+  const subnets = records.flatMap((record) => record.subnets);
+  const routes = listSiteRoutes(entries);
+  return (
+    routes.length === subnets.length &&
+    routes.every(({ match }) => followsLease(entries, records, match))
+  );
 }

@@ -1,5 +1,6 @@
 /** Invariant 2: a change reaches the active unit only after the standby unit has it. The roles are those that the actor last read. */
-import { listPodAddresses } from '../world/cluster.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { isWholeSubnet, listPodAddresses } from '../world/addresses.ts';
 import {
   DEFAULT_GATEWAY,
   type Entries,
@@ -13,8 +14,8 @@ import {
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { EntryWrite } from './actor.ts';
-import { areMostRoutesRedirected, doesNoRouteMatch, isOwned, listSiteRoutes } from './drift.ts';
-import { wasChangedByOthers } from './windows.ts';
+import { compareRoutes, followsLease, isOwned, listSiteRoutes } from './drift.ts';
+import { getEntriesAt, wasChangedByOthers } from './windows.ts';
 
 /** Describes a write that reached the active unit too early, or returns null. */
 export function checkStandbyFirst(
@@ -40,7 +41,7 @@ export function checkStandbyFirst(
 
 /** Selects the entries that both units need for each node. Temporary routes are left out, because each unit removes its own. */
 function isNodeEntry({ kind, match }: Entry): boolean {
-  return kind === 'route' ? match.endsWith('/24') : kind === 'fdb';
+  return kind === 'route' ? isWholeSubnet(match) : kind === 'fdb';
 }
 
 /** Describes a deletion by `watch` on a unit whose peer is not in the site file, and so cannot have had it first. */
@@ -109,32 +110,51 @@ function isPlanRejected(
   return after !== undefined || route.target === null;
 }
 
-/** Exception for `watch`: a missing entry is created on the active unit although a risk withholds the standby unit's change. Nothing can be lost. */
-function isWithheldOnStandby(
-  world: World,
-  standby: Unit,
-  { actor, before, after }: EntryWrite,
-): boolean {
-  if (!actor.isWatch || before !== undefined || after === undefined) return false;
-  const records = world.leaseSource
-    .listViewsSince(actor.waitEndedAt)
-    .flatMap((view) => view.records ?? []);
+/**
+ * Exception for `watch` (docs/ha-pairs.md): the active unit does not wait for a change that the standby unit has reason to withhold.
+ * It does wait with a deletion, and with an update while the standby unit reaches a member on the old path.
+ */
+function isWithheldOnStandby(world: World, standby: Unit, write: EntryWrite): boolean {
+  const { actor, unit, before, after } = write;
+  if (!actor.isWatch || after === undefined) return false;
+  const views = world.leaseSource.listViewsSince(actor.waitEndedAt);
   const subnets =
     after.kind === 'route'
       ? [after.match]
-      : records.filter(({ mac }) => mac === after.match).flatMap((record) => record.subnets);
+      : views
+          .flatMap((view) => view.records ?? [])
+          .filter(({ mac }) => mac === after.match)
+          .flatMap((record) => record.subnets);
+  const pods = subnets.flatMap(listPodAddresses);
+  const hasSteadyState = (pod: string, state: string) => {
+    const member = standby.monitors.members.get(pod);
+    return member?.state === state && member.since < actor.waitEndedAt;
+  };
+
+  if (before !== undefined) {
+    const activeEntries = getEntriesAt(unit, actor.waitEndedAt);
+    const lagsBehind = (subnet: string) =>
+      views.some(({ records }) => !followsLease(standby.entries, records ?? [], subnet)) &&
+      listPodAddresses(subnet).some(
+        (pod) =>
+          !isDeepStrictEqual(findNextHop(standby.entries, pod), findNextHop(activeEntries, pod)),
+      );
+    return !pods.some((pod) => hasSteadyState(pod, 'up')) && world.cluster.subnets.some(lagsBehind);
+  }
 
   const mayBeInUse = (pod: string) => {
-    const member = standby.monitors.members.get(pod);
     const hop = findNextHop(standby.entries, pod);
-    const wasDown =
-      member === undefined || (member.state === 'down' && member.since < actor.waitEndedAt);
-    return hop !== null && hop.address !== DEFAULT_GATEWAY && !wasDown;
+    const isUnused = !standby.monitors.members.has(pod) || hasSteadyState(pod, 'down');
+    const followsDefaultRoute =
+      hop?.address === DEFAULT_GATEWAY && world.options.widerRoute === 'default';
+    return hop !== null && !followsDefaultRoute && !isUnused;
   };
-  const looksLikeOtherCluster = [areMostRoutesRedirected, doesNoRouteMatch].some((test) =>
-    test(standby.entries, world.leaseSource.records ?? records),
-  );
-  return looksLikeOtherCluster || subnets.flatMap(listPodAddresses).some(mayBeInUse);
+  const doubtsLeases = (subnet: string) =>
+    views.some(
+      ({ records }) =>
+        records && compareRoutes(standby.entries, records, subnet).contradicted.length > 0,
+    );
+  return pods.some(mayBeInUse) || subnets.some(doubtsLeases);
 }
 
 /**

@@ -25,17 +25,13 @@ export interface Machine {
   changedAt: number;
 }
 
-/** Returns the addresses of the two pods in a /24 subnet. Each half of the subnet has one, because temporary routes split it. */
-export function listPodAddresses(subnet: string): string[] {
-  return ['.10', '.200'].map((host) => subnet.replace('.0/24', host));
-}
-
 export class Cluster {
   readonly machines: Machine[] = [];
   /** Every subnet that was ever allocated. */
   readonly subnets: string[] = [];
   onChange: () => void = () => undefined;
   #serialNumber = 0;
+  #lastSubnetNumber = 9;
 
   /**
    * @param networkPrefix the first two octets of the cluster CIDR
@@ -45,10 +41,15 @@ export class Cluster {
     private readonly clock: FakeClock,
     private readonly networkPrefix: string,
     private lastHost: number,
+    private readonly isDualStack = false,
   ) {}
 
   get records(): NodeRecord[] {
     return this.machines.filter(({ isRegistered }) => isRegistered).map(({ record }) => record);
+  }
+
+  get runningMachines(): Machine[] {
+    return this.machines.filter(({ isRunning }) => isRunning);
   }
 
   /** Returns the machine on which the pods of a subnet are running. */
@@ -58,7 +59,7 @@ export class Cluster {
     );
   }
 
-  join(subnets: readonly string[] = [this.#allocateSubnet()]): void {
+  join(subnets: readonly string[] = this.#allocateSubnets()): void {
     const record = {
       name: `node-${this.machines.length}`,
       uid: this.#createUid(),
@@ -92,7 +93,7 @@ export class Cluster {
     this.#update(machine, {
       uid: isRegistered ? record.uid : this.#createUid(),
       mac: isRunning ? record.mac : this.#createMac(),
-      subnets: record.subnets.length > 0 ? record.subnets : [this.#allocateSubnet()],
+      subnets: record.subnets.length > 0 ? record.subnets : this.#allocateSubnets(),
       isReady: true,
     });
   }
@@ -108,6 +109,19 @@ export class Cluster {
   reboot(machine: Machine): void {
     this.crash(machine);
     this.clock.startTimer(REBOOT_DURATION_MS, () => this.bringBack(machine));
+  }
+
+  /** Stops two machines, and starts each with the address of the other. */
+  swapAddresses(first: Machine, second: Machine, downtimeMs: number): void {
+    for (const machine of [first, second]) this.crash(machine);
+    this.clock.startTimer(downtimeMs, () => {
+      if (!first.isRunning && !second.isRunning) {
+        const { address } = first.record;
+        first.record = { ...first.record, address: second.record.address };
+        second.record = { ...second.record, address };
+      }
+      for (const machine of [first, second]) this.bringBack(machine);
+    });
   }
 
   changeAddress(machine: Machine): void {
@@ -136,10 +150,12 @@ export class Cluster {
     this.onChange();
   }
 
-  #allocateSubnet(): string {
-    const subnet = `${this.networkPrefix}.${10 + this.subnets.length}.0/24`;
-    this.subnets.push(subnet);
-    return subnet;
+  #allocateSubnets(): string[] {
+    const number = ++this.#lastSubnetNumber;
+    const ipv6Subnets = this.isDualStack ? [`fd00:244:0:${number}::/64`] : [];
+    const subnets = [`${this.networkPrefix}.${number}.0/24`, ...ipv6Subnets];
+    this.subnets.push(...subnets);
+    return subnets;
   }
 
   #allocateAddress(): string {

@@ -1,8 +1,19 @@
 /** flannel's keys in an etcd in memory. They follow the views of a lease source. */
 import { CONFIG_VALUE, ETCD_PREFIX, nodeLease } from '../../support/sites.ts';
+import { IPV6_CLUSTER_CIDR, toIpv6NodeAddress } from './addresses.ts';
+import type { NodeRecord } from './cluster.ts';
 import type { View } from './lease-source.ts';
 
 export const ETCD_CONFIG_KEY = `${ETCD_PREFIX}/config`;
+
+/** A restored snapshot sets the revision back by this much, which is more than a history advances it. */
+const RESTORED_REVISIONS = 1_000;
+
+/** Returns flannel's network config as JSON. */
+export function renderNetworkConfig(isDualStack = false): string {
+  const ipv6 = isDualStack ? { EnableIPv6: true, IPv6Network: IPV6_CLUSTER_CIDR } : {};
+  return JSON.stringify({ ...JSON.parse(CONFIG_VALUE), ...ipv6 });
+}
 
 interface EtcdKey {
   readonly key: string;
@@ -16,11 +27,12 @@ interface EtcdKey {
 export class EtcdKeys {
   readonly keys = new Map<string, EtcdKey>();
   readonly listeners = new Set<() => void>();
-  revision = 0;
+  revision = 100 * RESTORED_REVISIONS;
+  clusterId = '1';
   isDown = false;
 
-  constructor() {
-    this.write(ETCD_CONFIG_KEY, CONFIG_VALUE);
+  constructor(isDualStack = false) {
+    this.write(ETCD_CONFIG_KEY, renderNetworkConfig(isDualStack));
   }
 
   listBigipLeases(): string[] {
@@ -38,16 +50,20 @@ export class EtcdKeys {
     }
   }
 
-  show({ records }: View): void {
+  /** A client can tell a snapshot or another cluster from events: by an outage, a lower revision or another cluster ID. */
+  show({ records, source, breaksWatches }: View): void {
+    const wasDown = this.isDown;
     this.isDown = records === null;
     if (records === null) return;
 
-    const leases = new Map<string, string>();
-    for (const { subnets, address, mac } of records) {
-      for (const subnet of subnets) {
-        leases.set(`${ETCD_PREFIX}/subnets/${subnet.replace('/', '-')}`, nodeLease(address, mac));
-      }
+    this.clusterId = source === 'other-cluster' ? '2' : '1';
+    if (source === 'snapshot' && breaksWatches && !wasDown) {
+      this.revision -= RESTORED_REVISIONS;
+      for (const { key, value, expires } of [...this.keys.values()])
+        this.write(key, value, expires);
     }
+
+    const leases = new Map(records.filter(({ subnets }) => subnets.length > 0).map(renderLease));
     for (const { key, expires } of this.keys.values()) {
       if (expires && !leases.has(key)) this.write(key, null);
     }
@@ -63,4 +79,12 @@ export class EtcdKeys {
     else this.keys.set(key, { key, value, revision, expires, ttl: null });
     for (const listener of this.listeners) listener();
   }
+}
+
+/** Returns the key and the value of a node's lease. A dual-stack node has one lease for both of its subnets. */
+function renderLease({ subnets, address, mac }: NodeRecord): [string, string] {
+  const key = `${ETCD_PREFIX}/subnets/${subnets.join('&').replaceAll('/', '-')}`;
+  const lease = JSON.parse(nodeLease(address, mac));
+  const ipv6 = { PublicIPv6: toIpv6NodeAddress(address), BackendV6Data: lease.BackendData };
+  return [key, JSON.stringify(subnets.length > 1 ? { ...lease, ...ipv6 } : lease)];
 }

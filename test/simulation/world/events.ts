@@ -1,12 +1,14 @@
 /** Carries out the events of a history that affect the world, as opposed to the actors. */
 
 import {
+  type NodeChange,
   type NodeEvent,
   pickItem,
   type RouteEdit,
   type StoreEvent,
   type UnitEvent,
 } from '../histories/history.ts';
+import type { Machine } from './cluster.ts';
 import { EtcdKeys } from './etcd-keys.ts';
 import { findEntry } from './forwarding.ts';
 import { KubernetesApi } from './kubernetes-api.ts';
@@ -18,6 +20,8 @@ const UNUSED_ADDRESS = '10.1.10.3';
 
 /** Requests fail for at most this long, even if fewer arrive than the event specifies. */
 const REQUEST_FAULT_SECONDS = 45;
+
+const RESTORE_OUTAGE_SECONDS = 3;
 
 export function applyWorldEvent(world: World, event: NodeEvent | StoreEvent | UnitEvent): void {
   switch (event.type) {
@@ -34,6 +38,15 @@ export function applyWorldEvent(world: World, event: NodeEvent | StoreEvent | Un
       break;
     case 'node-joins':
       world.cluster.join();
+      break;
+    case 'nodes-change':
+      changeNodes(world, event);
+      break;
+    case 'power-cut-swaps-addresses':
+      cutPower(world, world.beginFault(event.seconds));
+      break;
+    case 'pods-restart':
+      restartPods(world, world.beginFault(event.seconds));
       break;
     default:
       if ('unit' in event) applyUnitEvent(world, pickItem(world.units, event.unit), event);
@@ -63,6 +76,42 @@ function applyNodeEvent(world: World, event: Extract<NodeEvent, { node: number }
   actions[event.type]();
 }
 
+function changeNodes(
+  world: World,
+  { change, count, secondsApart }: Extract<NodeEvent, { type: 'nodes-change' }>,
+): void {
+  const { cluster, clock } = world;
+  const actions: Record<NodeChange, (machine: Machine) => void> = {
+    replaced: (machine) => cluster.replace(machine),
+    rebuilt: (machine) => {
+      cluster.leave(machine);
+      cluster.join();
+    },
+    renumbered: (machine) => cluster.changeAddress(machine),
+    removed: (machine) => cluster.leave(machine),
+  };
+  for (const [index, machine] of cluster.runningMachines.slice(0, count).entries()) {
+    const seconds = index * secondsApart;
+    if (seconds === 0) actions[change](machine);
+    else clock.startTimer(world.beginFault(seconds), () => actions[change](machine));
+  }
+}
+
+function cutPower({ cluster, leaseSource }: World, durationMs: number): void {
+  const [first, second] = cluster.runningMachines;
+  if (first && second) cluster.swapAddresses(first, second, durationMs);
+  leaseSource.fail(durationMs);
+}
+
+function restartPods({ workload, units, clock, now }: World, durationMs: number): void {
+  const probePods = () => {
+    for (const unit of units) unit.probePods();
+  };
+  workload.restartEndsAt = Math.max(workload.restartEndsAt, now + durationMs);
+  probePods();
+  clock.startTimer(durationMs, probePods);
+}
+
 function applyStoreEvent(world: World, event: StoreEvent): void {
   const { leaseSource, cluster } = world;
   const beginFault = (seconds?: number) =>
@@ -72,6 +121,7 @@ function applyStoreEvent(world: World, event: StoreEvent): void {
       leaseSource.fail(world.beginFault(event.seconds));
       break;
     case 'store-serves-snapshot':
+      if (event.beginsWithOutage) leaseSource.fail(world.beginFault(RESTORE_OUTAGE_SECONDS));
       leaseSource.serveSnapshot(event.changesAgo, beginFault(event.seconds));
       break;
     case 'store-serves-other-cluster': {
@@ -101,7 +151,7 @@ function applyUnitEvent(
 ): void {
   switch (event.type) {
     case 'unit-reboots':
-      world.beginFault(UNIT_REBOOT_DURATION_MS / 1000);
+      world.beginFault(UNIT_REBOOT_DURATION_MS / 1000, unit);
       unit.reboot();
       if (unit.role === 'active') applyWorldEvent(world, { type: 'pair-fails-over' });
       break;
@@ -111,11 +161,14 @@ function applyUnitEvent(
     case 'unit-is-replaced':
       unit.replaceDevice();
       break;
+    case 'unit-is-away':
+      unit.refuseConnections(world.beginFault(event.seconds, unit));
+      break;
     case 'unit-is-slow':
-      unit.slowDown(event.latencyMs, world.beginFault(event.seconds));
+      unit.slowDown(event.latencyMs, world.beginFault(event.seconds, unit));
       break;
     case 'requests-fail':
-      unit.failRequests(event, world.beginFault(REQUEST_FAULT_SECONDS));
+      unit.failRequests(event, world.beginFault(REQUEST_FAULT_SECONDS, unit));
       break;
     case 'route-is-edited':
       editRoute(world, unit, pickItem(world.cluster.subnets, event.subnet), event.edit);

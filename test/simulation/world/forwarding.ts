@@ -1,14 +1,21 @@
 /** Models how a BIG-IP forwards a packet to a pod. It shares no code with the planner's model of the same thing. */
 import {
+  type ConfigObject,
   fdbRecordsCollection,
   type SimulatorConfiguration,
 } from '../../support/bigip/configuration.ts';
+import {
+  getPodSubnet,
+  listEnclosingNetworks,
+  removeRouteDomain,
+  toIpv4NodeAddress,
+} from './addresses.ts';
 import type { Cluster } from './cluster.ts';
 
 /** The router behind the wider route that works. It delivers packets to every running pod. */
 export const POD_ROUTER = '10.1.10.1';
 
-/** The gateway of the default route. It reaches no pods. */
+/** The gateway of the default route and of the summary route. It reaches no pods. */
 export const DEFAULT_GATEWAY = '10.1.10.2';
 
 const TUNNEL_PATH = '/Common/fl-tunnel';
@@ -52,22 +59,27 @@ const LEARNED_ROUTES: Entry = {
   target: POD_ROUTER,
 };
 
-export function readEntries(configuration: SimulatorConfiguration): Entries {
-  const runsProtocol = configuration.get('net/route-domain', '/Common/0')?.['routingProtocol'];
-  return [...readConfiguredEntries(configuration), ...(runsProtocol ? [LEARNED_ROUTES] : [])];
-}
+/** These fields hold an IP address or network, which includes its route domain. */
+const ADDRESS_FIELDS = ['network', 'gw', 'ipAddress', 'endpoint'];
 
-function readConfiguredEntries(configuration: SimulatorConfiguration): Entries {
-  return ENTRY_SOURCES.flatMap(([kind, collection, matchField, targetField]) =>
+/** @param routeDomain the site's route domain, which the entries omit */
+export function readEntries(configuration: SimulatorConfiguration, routeDomain: number): Entries {
+  const readField = (object: ConfigObject, field: string) => {
+    const value = (object[field] as string | undefined) ?? null;
+    return value && ADDRESS_FIELDS.includes(field) ? removeRouteDomain(value, routeDomain) : value;
+  };
+  const entries = ENTRY_SOURCES.flatMap(([kind, collection, matchField, targetField]) =>
     configuration.all(collection).map((object) => ({
       kind,
       id: `${kind} ${object.fullPath}`,
       path: object.fullPath,
-      description: (object['description'] as string | undefined) ?? null,
-      match: String(object[matchField]),
-      target: (object[targetField] as string | undefined) ?? null,
+      description: readField(object, 'description'),
+      match: String(readField(object, matchField)),
+      target: readField(object, targetField),
     })),
   );
+  const domain = configuration.get('net/route-domain', `/Common/${routeDomain}`);
+  return domain?.['routingProtocol'] ? [...entries, LEARNED_ROUTES] : entries;
 }
 
 export function isSameEntry(a: Entry | undefined, b: Entry | undefined): boolean {
@@ -100,18 +112,11 @@ export function findNextHop(entries: Entries, pod: string): NextHop | null {
   return null;
 }
 
-/** Lists the networks that a route to a pod can have in the simulation, most specific first. */
-function listEnclosingNetworks(pod: string): string[] {
-  const lastDot = pod.lastIndexOf('.');
-  const prefix = pod.slice(0, lastDot);
-  const half = Number(pod.slice(lastDot + 1)) < 128 ? 0 : 128;
-  return [`${prefix}.${half}/25`, `${prefix}.0/24`, '10.244.0.0/16', '0.0.0.0/0'];
-}
-
 /** Follows a route to the node network. A gateway in the tunnel leads there through an ARP entry and an FDB record. */
 export function resolveRoute(entries: Entries, { target: gateway }: Entry): NextHop | null {
   if (gateway === null) return null;
-  if (gateway.startsWith('10.1.10.')) return { address: gateway, mac: null };
+  const address = toIpv4NodeAddress(gateway);
+  if (address.startsWith('10.1.10.')) return { address, mac: null };
 
   const mac = findEntry(entries, 'arp', gateway)?.target ?? null;
   const endpoint = findEntry(entries, 'fdb', mac)?.target;
@@ -136,8 +141,4 @@ export function answersPing(entries: Entries, address: string, cluster: Cluster)
   );
   const isRouter = [POD_ROUTER, DEFAULT_GATEWAY].includes(address);
   return isNode || isRouter || reachesPod(entries, address, cluster);
-}
-
-export function getPodSubnet(pod: string): string {
-  return pod.replace(/\d+$/, '0/24');
 }

@@ -9,11 +9,12 @@ import type { View } from './lease-source.ts';
 
 const NODES_PATH = '/api/v1/nodes';
 const CALICO_API_PATH = '/apis/crd.projectcalico.org/v1';
-const EMPTY_COLLECTIONS = /\/(endpointslices|daemonsets|deployments|pods)$/;
+const EMPTY_COLLECTIONS = /\/(daemonsets|deployments|pods)$/;
 
 export class KubernetesApi {
   /** Responses that never change, by path. */
   readonly fixedResponses = new Map<string, object>();
+  listSlices: () => object[] = () => [];
   readonly #nodes = new NodeStore();
   readonly #affinities = new NodeStore();
   readonly #watchClosers = new Set<() => void>();
@@ -26,6 +27,7 @@ export class KubernetesApi {
   constructor(
     private readonly clock: FakeClock,
     private readonly isCalico: boolean,
+    private readonly isDualStack = false,
   ) {}
 
   /** Lists the Nodes that clients have created for BIG-IPs. */
@@ -72,6 +74,8 @@ export class KubernetesApi {
     if (path.startsWith(`${NODES_PATH}/`)) return { status: 200, body: this.#handleNode(request) };
     const fixedResponse = this.fixedResponses.get(path);
     if (fixedResponse) return { status: 200, body: fixedResponse };
+    if (path.endsWith('/endpointslices'))
+      return { status: 200, body: { items: this.listSlices() } };
     if (EMPTY_COLLECTIONS.test(path)) return { status: 200, body: { items: [] } };
     if (this.isCalico && path === CALICO_API_PATH) {
       return { status: 200, body: { resources: [{ name: 'blockaffinities' }] } };
@@ -130,9 +134,10 @@ export class KubernetesApi {
   }
 
   #publishRecords(records: readonly NodeRecord[]): void {
+    const buildNode = this.isCalico ? buildCalicoNode : buildFlannelNode;
     this.#publishObjects(
       this.#nodes,
-      records.map(this.isCalico ? buildCalicoNode : buildFlannelNode),
+      records.map((record) => buildNode(record, this.isDualStack)),
     );
     if (this.isCalico)
       this.#publishObjects(this.#affinities, records.flatMap(buildBlockAffinities));

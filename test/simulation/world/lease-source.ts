@@ -7,6 +7,8 @@ export interface View {
   readonly since: number;
   /** Null while the store is down. */
   readonly records: readonly NodeRecord[] | null;
+  /** Whose records these are. */
+  readonly source: 'truth' | 'snapshot' | 'other-cluster';
   /** True if no events lead to this view from the previous one, so that a watch must list again. */
   readonly breaksWatches: boolean;
 }
@@ -19,6 +21,7 @@ export class LeaseSource {
   readonly #pastRecords: (readonly NodeRecord[])[] = [];
   /** The records that are served in place of the true ones. */
   #falseRecords: readonly NodeRecord[] | null = null;
+  #source: View['source'] = 'truth';
   #downUntil = 0;
   #cancelTimers: (() => void)[] = [];
 
@@ -26,6 +29,12 @@ export class LeaseSource {
     private readonly clock: FakeClock,
     private readonly cluster: Cluster,
   ) {}
+
+  get view(): View {
+    const view = this.views.at(-1);
+    if (view === undefined) throw new Error('The store has not started.');
+    return view;
+  }
 
   get records(): readonly NodeRecord[] | null {
     return this.views.at(-1)?.records ?? null;
@@ -55,7 +64,7 @@ export class LeaseSource {
   /** Serves an earlier state. Kubernetes soon notices which of its Nodes are dead. In the end, the nodes register again. */
   serveSnapshot(changesAgo: number, durationMs: number | null): void {
     const snapshot = this.#pastRecords.at(-1 - changesAgo) ?? this.#pastRecords[0] ?? [];
-    this.#serveFalseRecords(snapshot, durationMs, false);
+    this.#serveFalseRecords(snapshot, durationMs, 'snapshot');
 
     const isRunning = (name: string) =>
       this.cluster.machines.some((machine) => machine.record.name === name && machine.isRunning);
@@ -82,24 +91,26 @@ export class LeaseSource {
     this.#serveFalseRecords(
       records.filter(({ subnets }) => subnets.length > 0),
       durationMs,
-      true,
+      'other-cluster',
     );
   }
 
   #serveFalseRecords(
     records: readonly NodeRecord[],
     durationMs: number | null,
-    endBreaksWatches: boolean,
+    source: View['source'],
   ): void {
     this.#cancelPendingChanges();
     this.#falseRecords = records;
+    this.#source = source;
     this.#publish(true);
     if (durationMs === null) return;
 
     const serveTruth = () => {
       this.#cancelPendingChanges();
       this.#falseRecords = null;
-      this.#publish(endBreaksWatches);
+      this.#source = 'truth';
+      this.#publish(source === 'other-cluster');
     };
     this.#cancelTimers.push(this.clock.startTimer(durationMs, serveTruth));
   }
@@ -112,7 +123,7 @@ export class LeaseSource {
   #publish(breaksWatches: boolean): void {
     const since = this.clock.monotonicMs();
     const records = since < this.#downUntil ? null : (this.#falseRecords ?? this.cluster.records);
-    const view = { since, records, breaksWatches };
+    const view = { since, records, source: this.#source, breaksWatches };
     this.views.push(view);
     this.onChange(view);
   }

@@ -13,6 +13,7 @@ export interface Member {
   readonly since: number;
   /** The time at which the previous state began. */
   readonly previousSince: number;
+  readonly addedAt: number;
 }
 
 export class Monitors {
@@ -23,7 +24,7 @@ export class Monitors {
   constructor(
     private readonly clock: FakeClock,
     private readonly areMonitored: boolean,
-    private readonly onChange: (member: Member) => void,
+    private readonly onChange: () => void,
   ) {}
 
   /** Tells the monitor of a pod whether its probes succeed from now on. A new pod becomes a member. */
@@ -45,11 +46,23 @@ export class Monitors {
     }
   }
 
+  /** Removes all other members from the pool. */
+  retain(addresses: readonly string[]): void {
+    for (const address of this.members.keys()) {
+      if (addresses.includes(address)) continue;
+      this.#pendingChanges.get(address)?.();
+      this.#pendingChanges.delete(address);
+      this.members.delete(address);
+      this.onChange();
+    }
+  }
+
   #setState(address: string, state: Member['state']): void {
-    const previousSince = this.members.get(address)?.since ?? 0;
-    const member = { address, state, since: this.clock.monotonicMs(), previousSince };
+    const since = this.clock.monotonicMs();
+    const { since: previousSince = 0, addedAt = since } = this.members.get(address) ?? {};
+    const member = { address, state, since, previousSince, addedAt };
     this.#pendingChanges.delete(address);
     this.members.set(address, member);
-    this.onChange(member);
+    this.onChange();
   }
 }

@@ -6,15 +6,19 @@ import { SimulatorError } from '../../support/bigip/responses.ts';
 import type { JsonFields } from '../../support/bigip/types.ts';
 import type { FakeClock } from '../../support/fake-clock.ts';
 import type { RequestFailure, SiteOptions, UnitEvent } from '../histories/history.ts';
-import { type Cluster, listPodAddresses } from './cluster.ts';
+import { addRouteDomain, isIpv6, toIpv6NodeAddress } from './addresses.ts';
+import type { Cluster } from './cluster.ts';
 import { answersPing, type Entries, reachesPod, readEntries } from './forwarding.ts';
 import type { ServerReply, ServerRequest } from './http.ts';
 import { Monitors } from './monitors.ts';
+import type { Workload } from './workload.ts';
 
 export const NORMAL_LATENCY_MS = 10;
 export const UNIT_REBOOT_DURATION_MS = 30_000;
 
 const SAVE_PATH = '/mgmt/tm/sys/config';
+const NODE_VLAN = '/Common/internal';
+const OTHER_ROUTE_DOMAIN = 3;
 
 type RequestFault = Extract<UnitEvent, { type: 'requests-fail' }>;
 
@@ -57,6 +61,8 @@ export class Unit {
   generation = 0;
   /** False if the account's role may neither ping nor use bash. */
   allowsUtilities = true;
+  /** The time at which the last fault of this unit ends. */
+  faultsEndAt = 0;
   readonly #backend: SimulatorBackend;
   readonly #hostname: string;
   #faults: { readonly fault: RequestFault; remaining: number }[] = [];
@@ -70,6 +76,7 @@ export class Unit {
     private readonly options: SiteOptions,
     private readonly clock: FakeClock,
     private readonly cluster: Cluster,
+    private readonly workload: Workload,
   ) {
     this.name = `bigip-${index + 1}`;
     this.host = `${this.name}.invalid`;
@@ -80,7 +87,7 @@ export class Unit {
       hostname: this.#hostname,
       peer: options.units === 'standalone' ? null : `bigip-${2 - index}.example.com`,
       failoverState: index === 0 ? 'active' : 'standby',
-      underlay: `${this.selfIp}/24`,
+      underlay: addRouteDomain(`${this.selfIp}/24`, options.routeDomain),
       macs: Array.from(
         { length: 16 },
         (_, count) => `00:0c:29:2e:0${index}:0${count.toString(16)}`,
@@ -91,8 +98,7 @@ export class Unit {
     this.monitors = new Monitors(clock, options.members === 'monitored', () => {
       this.#isPoolOutdated = true;
     });
-    if (options.widerRoute === 'bgp')
-      this.#backend.objects.put('net/route-domain', { name: '0', id: 0, routingProtocol: ['BGP'] });
+    this.#createNetwork();
     this.#recordRevision(null);
     this.save();
   }
@@ -135,18 +141,25 @@ export class Unit {
 
   /** Lets the monitors follow a change of the cluster or of this unit. */
   probePods(): void {
-    if (this.options.members === 'none') return;
-    for (const pod of this.cluster.subnets.flatMap(listPodAddresses)) {
-      this.monitors.follow(pod, reachesPod(this.entries, pod, this.cluster));
-    }
+    const { workload, monitors } = this;
+    const pods = workload.listMembers();
+    monitors.retain(pods);
+    for (const pod of pods)
+      monitors.follow(pod, !workload.isRestarting && reachesPod(this.entries, pod, this.cluster));
   }
 
-  /** Replaces the route to a network, as an administrator would. Null deletes it. */
-  setRoute(network: string, route: JsonFields | null): void {
+  /** Replaces the route to a network, as an administrator would. Null deletes it. Its `gw` is the IPv4 address of a machine. */
+  setRoute(plainNetwork: string, route: JsonFields | null): void {
     const { configuration, objects } = this.#backend;
+    const { routeDomain } = this.options;
+    const network = addRouteDomain(plainNetwork, routeDomain);
     const current = configuration.all('net/route').find((other) => other['network'] === network);
     if (current) configuration.remove('net/route', current.fullPath);
-    if (route) objects.put('net/route', { ...route, network });
+
+    const gateway = String(route?.['gw'] ?? '');
+    const address = isIpv6(network) ? toIpv6NodeAddress(gateway) : gateway;
+    const gw = address && addRouteDomain(address, routeDomain);
+    if (route) objects.put('net/route', { ...route, network, gw });
     this.#recordRevision(null);
   }
 
@@ -168,7 +181,11 @@ export class Unit {
   reboot(): void {
     this.reloadConfig();
     this.#backend.sessions.tokens.clear();
-    this.#downUntil = this.clock.monotonicMs() + UNIT_REBOOT_DURATION_MS;
+    this.refuseConnections(UNIT_REBOOT_DURATION_MS);
+  }
+
+  refuseConnections(durationMs: number): void {
+    this.#downUntil = Math.max(this.#downUntil, this.clock.monotonicMs() + durationMs);
   }
 
   /** Makes the active unit the standby one, and the other way round, in this unit's list of devices. */
@@ -210,19 +227,40 @@ export class Unit {
     return pending.fault.failure;
   }
 
+  #createNetwork(): void {
+    const { routeDomain = 0, widerRoute, isDualStack, hasOtherRouteDomain } = this.options;
+    const { objects } = this.#backend;
+    objects.put('net/route-domain', {
+      name: String(routeDomain),
+      id: routeDomain,
+      vlans: routeDomain === 0 ? [] : [NODE_VLAN],
+      routingProtocol: widerRoute === 'bgp' ? ['BGP'] : [],
+    });
+    if (hasOtherRouteDomain)
+      objects.put('net/route-domain', { name: 'other', id: OTHER_ROUTE_DOMAIN });
+    if (isDualStack) {
+      const address = addRouteDomain(`${toIpv6NodeAddress(this.selfIp)}/64`, routeDomain);
+      objects.put('net/self', { name: 'underlay6', address, vlan: NODE_VLAN });
+    }
+  }
+
   #updatePool(): void {
-    if (!this.#isPoolOutdated || this.monitors.members.size === 0) return;
+    if (!this.#isPoolOutdated || this.options.members === 'none') return;
     this.#isPoolOutdated = false;
-    const members = [...this.monitors.members.values()].map(({ address, state }) => ({
-      name: `${address}:80`,
-      address,
-      state,
-    }));
-    this.#backend.objects.put('ltm/pool', { name: 'web', members });
+    const putPool = (name: string, routeDomain?: number, fixedState?: string) => {
+      const members = [...this.monitors.members.values()].map(({ address, state }) => ({
+        address: addRouteDomain(address, routeDomain),
+        port: 80,
+        state: fixedState ?? state,
+      }));
+      this.#backend.objects.put('ltm/pool', { name, members });
+    };
+    putPool('web', this.options.routeDomain);
+    if (this.options.hasOtherRouteDomain) putPool('other', OTHER_ROUTE_DOMAIN, 'up');
   }
 
   #recordRevision(author: object | null): void {
-    const entries = readEntries(this.#backend.configuration);
+    const entries = readEntries(this.#backend.configuration, this.options.routeDomain ?? 0);
     this.revisions.push({ since: this.clock.monotonicMs(), entries, author });
     this.probePods();
   }

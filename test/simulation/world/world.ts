@@ -7,19 +7,21 @@ import { DEFAULT_GATEWAY, POD_ROUTER } from './forwarding.ts';
 import { KubernetesApi } from './kubernetes-api.ts';
 import { LeaseSource } from './lease-source.ts';
 import { Unit } from './unit.ts';
+import { Workload } from './workload.ts';
 
 export const SITE_NAME = 'site-a';
 export const NEIGHBOUR_NAME = 'site-b';
 export const OWNER_TAG = `flannel-bigip ${SITE_NAME}`;
 
 export function formatManualRouteName(subnet: string): string {
-  return `manual-${subnet.replace('/', '-')}`;
+  return `manual-${subnet.replace(/[:/]/g, '-')}`;
 }
 
 export class World {
   readonly clock = new FakeClock(new Date('2030-01-01T00:00:00Z'));
-  readonly cluster = new Cluster(this.clock, '10.244', 10);
-  readonly leaseSource = new LeaseSource(this.clock, this.cluster);
+  readonly cluster: Cluster;
+  readonly workload: Workload;
+  readonly leaseSource: LeaseSource;
   readonly store: EtcdKeys | KubernetesApi;
   /** The API server of the second site, whose cluster never changes. */
   readonly neighbourApi = new KubernetesApi(this.clock, false);
@@ -32,13 +34,21 @@ export class World {
   bigipLeaseDeletionCount = 0;
 
   constructor(readonly options: SiteOptions) {
-    const { clock, cluster, leaseSource } = this;
+    const { clock } = this;
+    const cluster = new Cluster(clock, '10.244', 10, options.isDualStack);
+    const workload = new Workload(options, cluster, () => this.now);
+    const leaseSource = new LeaseSource(clock, cluster);
+    this.cluster = cluster;
+    this.workload = workload;
+    this.leaseSource = leaseSource;
     this.store =
       options.leases === 'etcd'
-        ? new EtcdKeys()
-        : new KubernetesApi(clock, options.leases === 'calico');
+        ? new EtcdKeys(options.isDualStack)
+        : new KubernetesApi(clock, options.leases === 'calico', options.isDualStack);
+    if (this.store instanceof KubernetesApi)
+      this.store.listSlices = () => workload.buildSlices(leaseSource.view);
     const indexes = options.units === 'pair' ? [0, 1] : [0];
-    this.units = indexes.map((index) => new Unit(index, options, clock, cluster));
+    this.units = indexes.map((index) => new Unit(index, options, clock, cluster, workload));
     for (const unit of this.units) unit.peer = this.units.find((other) => other !== unit) ?? null;
 
     for (let count = 0; count < options.nodeCount; count++) cluster.join();
@@ -62,8 +72,10 @@ export class World {
   }
 
   /** Records that a fault begins now, and returns its duration in milliseconds. */
-  beginFault(seconds: number): number {
-    this.faultsEndAt = Math.max(this.faultsEndAt, this.now + seconds * 1000);
+  beginFault(seconds: number, unit?: Unit): number {
+    const endsAt = this.now + seconds * 1000;
+    this.faultsEndAt = Math.max(this.faultsEndAt, endsAt);
+    if (unit) unit.faultsEndAt = Math.max(unit.faultsEndAt, endsAt);
     return seconds * 1000;
   }
 
@@ -71,6 +83,8 @@ export class World {
     const { widerRoute, start } = this.options;
     if (widerRoute === 'default')
       unit.setRoute('0.0.0.0/0', { name: 'default', gw: DEFAULT_GATEWAY });
+    if (widerRoute === 'summary')
+      unit.setRoute('10.244.0.0/16', { name: 'summary', gw: DEFAULT_GATEWAY });
     if (widerRoute === 'working') unit.setRoute('10.244.0.0/16', { name: 'pods', gw: POD_ROUTER });
     for (const { subnets, address } of start === 'manual' ? this.cluster.records : []) {
       for (const subnet of subnets)
@@ -83,6 +97,11 @@ export class World {
     const neighbour = new Cluster(this.clock, '10.245', 200);
     neighbour.join();
     neighbour.join();
-    this.neighbourApi.show({ since: 0, records: neighbour.records, breaksWatches: false });
+    this.neighbourApi.show({
+      since: 0,
+      records: neighbour.records,
+      source: 'truth',
+      breaksWatches: false,
+    });
   }
 }

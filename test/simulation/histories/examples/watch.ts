@@ -23,7 +23,7 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [45, { type: 'store-serves-snapshot', changesAgo: 2 }],
   ),
   'watch does not follow another cluster that matches one stale route': history(
-    {},
+    { members: 'unmonitored' },
     [1, nodeLeaves(0)],
     [1, watch],
     [12, { type: 'store-serves-other-cluster', sharedNode: 0 }],
@@ -75,6 +75,11 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [1, pruningWatch],
     [1, nodeLeaves(0)],
   ),
+  'watch prunes in a route domain that the site file does not name': history(
+    { routeDomain: 2 },
+    [1, pruningWatch],
+    [1, nodeLeaves(0)],
+  ),
   'watch stays ready while it cannot back up what it would prune': history(
     {},
     [1, { type: 'backup-folder-is-unwritable' }],
@@ -82,7 +87,7 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [1, nodeLeaves(0)],
   ),
   'watch does not follow another cluster when the tunnel has a single record': history(
-    { nodeCount: 1, mode: 'vxlan' },
+    { nodeCount: 1, mode: 'vxlan', members: 'unmonitored' },
     [1, watch],
     [12, { type: 'store-serves-other-cluster' }],
   ),
@@ -97,7 +102,7 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [1, watch],
   ),
   'watch redirects no route to another cluster while a route bypasses the tunnel': history(
-    { mode: 'vxlan' },
+    { mode: 'vxlan', members: 'unmonitored' },
     [1, watch],
     [1, editRoute(0, 'pointed-at-node')],
     [1, { type: 'store-serves-other-cluster', sharedNode: 1 }],
@@ -117,7 +122,7 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [12, nodeReturns(0)],
   ),
   'watch does not follow another cluster when the site has a single route': history(
-    { nodeCount: 1 },
+    { nodeCount: 1, members: 'unmonitored' },
     [1, watch],
     [12, { type: 'store-serves-other-cluster' }],
   ),
@@ -200,12 +205,11 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [3, { type: 'watch-events-are-delayed', seconds: 40 }],
     [1, nodeReturns(0)],
   ),
-  'watch does not repair a route on the active unit while a risk withholds it on the standby unit':
+  'watch does not redirect a route on the active unit while its members are up on the standby unit':
     history(
-      { units: 'pair' },
+      { units: 'pair', members: 'monitored' },
       [1, editRoute(0, 'redirected')],
-      [0, editRoute(0, 'redirected', 1)],
-      [0, editRoute(1, 'redirected', 1)],
+      [25, { type: 'node-is-replaced', node: 0 }],
       [1, watch],
     ),
   'watch reclaims the lease of a BIG-IP from a node': history(

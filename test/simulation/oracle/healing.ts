@@ -1,0 +1,74 @@
+/**
+ * Invariant 4: once events stop and the leases are right, every running pool member is reachable from every unit, within a time
+ * limit and without a person. This file speaks only of the world, and ignores what `watch` reports.
+ *
+ * Two excuses need no code. Right leases never call for a write that cuts off a working member, and unreadable pools are a fault
+ * that has ended when the time limit begins.
+ */
+import { getPodSubnet, listPodAddresses } from '../world/addresses.ts';
+import { findEntry, reachesPod } from '../world/forwarding.ts';
+import { type Member, MONITOR_DOWN_DELAY_MS } from '../world/monitors.ts';
+import type { Unit } from '../world/unit.ts';
+import type { World } from '../world/world.ts';
+import type { Actor } from './actor.ts';
+import { areLeasesRight, compareRoutes, needsApply } from './drift.ts';
+import { isWiderRouteBypassed } from './wider-routes.ts';
+
+export const POLL_INTERVAL_MS = 60_000;
+
+const HEALING_LIMIT_MS = MONITOR_DOWN_DELAY_MS + 30_000;
+
+/** The next poll, and the writes that follow it, have ended after this time. */
+const NEXT_POLL_LIMIT_MS = POLL_INTERVAL_MS + 10_000;
+
+/** Describes a pool member that should be reachable by now and is not, or returns null. */
+export function checkHealing(world: World, watch: Actor, lastEventAt: number): string | null {
+  const { now, leaseSource } = world;
+  const quietSince = Math.max(lastEventAt, world.faultsEndAt, leaseSource.view.since);
+  if (now < quietSince + HEALING_LIMIT_MS || !areLeasesRight(world)) return null;
+
+  for (const unit of world.units) {
+    if (now < getLastUnseenChangeTime(unit, watch) + NEXT_POLL_LIMIT_MS) continue;
+    const member = [...unit.monitors.members.values()].find((candidate) =>
+      isLostWithoutExcuse(world, unit, watch, candidate),
+    );
+    if (member)
+      return `${unit.name} does not reach the pool member ${member.address}, ${Math.round((now - quietSince) / 1000)} s after the last event.`;
+  }
+  return null;
+}
+
+function isLostWithoutExcuse(
+  world: World,
+  unit: Unit,
+  watch: Actor,
+  { address, state }: Member,
+): boolean {
+  const subnet = getPodSubnet(address);
+  const isLost =
+    world.cluster.findHost(subnet) && !reachesPod(unit.entries, address, world.cluster);
+  if (!isLost || needsApply(world, unit.entries, subnet)) return false;
+  return state !== 'unchecked' || !needsMonitor(world, unit, watch, subnet);
+}
+
+/** Returns when a unit was last away, or was last changed by someone else while `watch` ran. Only a poll reveals either. */
+function getLastUnseenChangeTime(unit: Unit, watch: Actor): number {
+  const changedAt = unit.revisions.findLast(({ author }) => author !== watch)?.since ?? 0;
+  const time = Math.max(changedAt, unit.faultsEndAt);
+  return time > watch.startedAt ? time : Number.NEGATIVE_INFINITY;
+}
+
+/** Excuse: a member has no monitor, and nothing else tells whether the BIG-IP or the leases are wrong about it. */
+function needsMonitor(world: World, unit: Unit, watch: Actor, subnet: string): boolean {
+  const { entries, monitors } = unit;
+  const { confirmed, contradicted } = compareRoutes(entries, world.cluster.records, subnet);
+  const hasMember = (other: string) =>
+    listPodAddresses(other).some((pod) => monitors.members.has(pod));
+  // Either the leases have nothing in common with the routes, or they contradict several, and members may depend on those.
+  if (contradicted.length > 0 && confirmed.length === 0) return true;
+  if (contradicted.length > 1 && contradicted.some(hasMember)) return true;
+
+  const followsSummaryRoute =
+    world.options.widerRoute === 'summary' && !findEntry(entries, 'route', subnet);
+  return followsSummaryRoute && !isWiderRouteBypassed(unit, watch, subnet);
+}
