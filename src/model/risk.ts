@@ -1,5 +1,7 @@
 /** Risks are the ways in which a plan could disrupt traffic. The safety gate (`plan/gate/`) decides which of them may be taken. */
 
+import type { PoolMember } from './bigip/objects.ts';
+
 /** Identifies a kind of risk. The log of `watch` contains these ids, so they must not change. */
 export type RiskId =
   // On a BIG-IP:
@@ -43,6 +45,39 @@ export interface Risk {
   readonly objects: readonly string[];
   /** Describes the possible disruption in complete sentences. It is only displayed, and never compared. */
   readonly message: string;
+  /** True if only deleting the objects is risky. A route that overlaps them may still be created or updated. */
+  readonly isOfDeletionOnly?: true;
+  /** For a risk that the leases come from a wrong source: why that has not been ruled out. Absent if no evidence can end the risk. */
+  readonly suspicion?: Suspicion;
+}
+
+/** The reason to distrust leases that contradict many of a BIG-IP's routes. */
+export interface Suspicion {
+  readonly reason: /** The pools or the EndpointSlices have not been read. */
+    | 'not-read'
+    /** Pool members are up or unmonitored behind the routes that the leases contradict. */
+    | 'members-in-use'
+    /** The cluster lists pods, but none of them is a pool member. */
+    | 'other-pods'
+    /** No route matches a Node, and no pool member is down for lack of a route. */
+    | 'nothing-to-repair';
+  /** The pool members that are in use. The list is empty for the other reasons. */
+  readonly members: readonly PoolMember[];
+}
+
+/** The risks that exist because pool members receive traffic on the path that a plan would change. */
+export const LIVE_TRAFFIC_RISKS: readonly RiskId[] = [
+  'members-redirected',
+  'route-in-use',
+  'wider-route-in-use',
+  'wider-route-unmonitored',
+  'dynamic-route-overridden',
+];
+
+/** Returns whether a risk exists because pool members are up. Members without a monitor do not show that a path works. */
+export function restsOnLiveMembers({ id, suspicion }: Risk): boolean {
+  if (suspicion) return suspicion.members.some(({ monitored }) => monitored === 'up');
+  return LIVE_TRAFFIC_RISKS.includes(id) && id !== 'wider-route-unmonitored';
 }
 
 /** Lists the distinct messages of risks, for display and for the field `dangers` in JSON output and saved plans. */

@@ -182,6 +182,8 @@ export interface ObservedBigip {
    * pools.
    */
   readonly poolsUnknownBecause?: string;
+  /** True if the device was parsed from pasted tmsh output, which has no pools. */
+  readonly isFromTmsh?: true;
   /** An earlier run that changed the BIG-IP without saving its configuration. Null if there is none. */
   readonly unsaved: UnsavedRun | null;
 }

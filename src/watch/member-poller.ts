@@ -1,16 +1,18 @@
-import { getObservedDevice } from '../model/state.ts';
+import type { PoolMember } from '../model/bigip/objects.ts';
 import type { WriteDecision } from '../plan/gate/gate.ts';
 import {
   listPoolsInSubnets,
+  listSiteMembers,
   listSubnetsAwaitingNewNextHop,
   listSubnetsWithheldForPoolMembers,
+  listSuspicions,
   pickLivePoolPerSubnet,
 } from './route-decision.ts';
 import type { RoutedUnit } from './routed-unit.ts';
 import type { WatchSession } from './session.ts';
 
 /** The interval for polling the pools that delay a change of a route's next hop, because they still have members up behind that route. */
-const MEMBER_POLL_INTERVAL_MS = 4_000;
+export const MEMBER_POLL_INTERVAL_MS = 4_000;
 /** The poll interval is at least this long for each polled pool, which limits the load on the BIG-IP. */
 const MEMBER_POLL_MS_PER_POOL = 500;
 
@@ -34,7 +36,8 @@ export class MemberPoller {
   schedule(units: readonly RoutedUnit[], decision: WriteDecision): void {
     this.#withheldSubnets = new Set(listSubnetsWithheldForPoolMembers(decision));
     this.#polledSubnets = listSubnetsAwaitingNewNextHop(decision);
-    for (const { poller } of units) poller.isPoolPollNeeded = this.#withheldSubnets.size > 0;
+    const needsPools = this.#withheldSubnets.size > 0 || listSuspicions(decision).length > 0;
+    for (const { poller } of units) poller.isPoolPollNeeded = needsPools;
     if (this.#polledSubnets.length === 0) return;
 
     const poolCounts = units.map(
@@ -79,14 +82,15 @@ export class MemberPoller {
     await unit.poller.rereadPools(this.listPools(unit, changedSubnets));
   }
 
-  private pickPoolPerPolledSubnet({ name }: RoutedUnit): ReadonlyMap<string, string> {
-    return pickLivePoolPerSubnet(
-      getObservedDevice(this.session.observed, name),
-      this.#polledSubnets,
-    );
+  private pickPoolPerPolledSubnet(unit: RoutedUnit): ReadonlyMap<string, string> {
+    return pickLivePoolPerSubnet(this.listMembers(unit), this.#polledSubnets);
   }
 
-  private listPools({ name }: RoutedUnit, subnets: readonly string[]): string[] {
-    return listPoolsInSubnets(getObservedDevice(this.session.observed, name), subnets);
+  private listPools(unit: RoutedUnit, subnets: readonly string[]): string[] {
+    return listPoolsInSubnets(this.listMembers(unit), subnets);
+  }
+
+  private listMembers({ name }: RoutedUnit): readonly PoolMember[] {
+    return listSiteMembers(name, this.session.watched.site, this.session.observed);
   }
 }

@@ -6,7 +6,7 @@ import { toPlainSubnet } from '../model/bigip/addresses.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
 import { filterDeviceChanges, type Plan } from '../model/change.ts';
 import { isBlocking } from '../model/finding.ts';
-import type { RiskId } from '../model/risk.ts';
+import { LIVE_TRAFFIC_RISKS, type RiskId, type Suspicion } from '../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { listRoutesBypassingTunnel } from '../plan/bigip/routes/ownership.ts';
@@ -18,7 +18,7 @@ import { pluralize, truncatedList } from '../util/wording.ts';
 import type { Condition } from './log.ts';
 import type { ReconcileTask } from './writer.ts';
 
-/** These risks suggest that `watch` reads the wrong cluster. They persist until a user acts, so they make `/readyz` fail. */
+/** These risks suggest that `watch` reads the wrong cluster. They may need a user, so they make `/readyz` fail. */
 const WRONG_CLUSTER_RISKS: readonly RiskId[] = [
   'other-cluster',
   'most-routes-redirected',
@@ -27,15 +27,6 @@ const WRONG_CLUSTER_RISKS: readonly RiskId[] = [
 
 /** These risks exist only because the pools or leases could not be read, and end when a read succeeds. */
 const UNREAD_STATE_RISKS: readonly RiskId[] = ['pools-unknown', 'leases-unknown'];
-
-/** These risks mean that a change would divert traffic that currently reaches pool members. */
-const LIVE_TRAFFIC_RISKS: readonly RiskId[] = [
-  'members-redirected',
-  'route-in-use',
-  'wider-route-in-use',
-  'wider-route-unmonitored',
-  'dynamic-route-overridden',
-];
 
 /** Describes the errors in a plan that prevent `watch` from writing some or all of a BIG-IP's routes, FDB records and ARP entries. */
 export function describePlanErrors(
@@ -66,7 +57,7 @@ export function describeWithheldChanges(
   const { id, place } = risk;
   const withheld = { risk: id, place, objects };
   const logFields = { risk: id, place };
-  if (!WRONG_CLUSTER_RISKS.includes(id)) {
+  if (!WRONG_CLUSTER_RISKS.includes(id) || risk.isOfDeletionOnly) {
     return {
       about: CONDITION_KEYS.withheld(place),
       message: `Withholding ${getWithheldChangesLabel(id)} on ${place}`,
@@ -87,13 +78,26 @@ export function describeWithheldChanges(
   return {
     about,
     message: `Failed to reconcile ${about}`,
-    reason: finding?.message ?? risk.message,
+    reason: [finding?.message ?? risk.message, ...describeSuspicion(risk.suspicion)].join(' '),
     fix:
       finding?.fix ??
       advise`Check that watch reads the right cluster. If it does, run ${citeApplyWithConfirmFlag(site)}.`,
     withheld,
     logFields,
   };
+}
+
+/** Says what a guard that counts routes is waiting for. The text names no pool member, so that it is not logged again for each. */
+function describeSuspicion(suspicion: Suspicion | undefined): string[] {
+  const descriptions: Record<Suspicion['reason'], string> = {
+    'not-read': 'watch decides again when it can read the pools and the EndpointSlices.',
+    'members-in-use':
+      'watch waits until the pool members behind the current routes are down or have left their pools.',
+    'other-pods': 'None of the pods that the cluster lists in its EndpointSlices is a pool member.',
+    'nothing-to-repair':
+      'watch waits until a pool member on one of these Nodes is down for lack of a route.',
+  };
+  return suspicion ? [descriptions[suspicion.reason]] : [];
 }
 
 function getWithheldChangesLabel(id: RiskId): string {

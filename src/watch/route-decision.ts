@@ -1,12 +1,13 @@
 /** Plans the routes, FDB records and ARP entries of an HA group for `watch`, and interprets the gate's decision. Nothing here does I/O. */
 import { needsRecheck } from '../engine/recheck.ts';
 import { isAddressInSubnet, toPlainSubnet } from '../model/bigip/addresses.ts';
-import type { DeviceState } from '../model/bigip/device-state.ts';
+import { scopeToRouteDomain } from '../model/bigip/device-state.ts';
 import { isCisRoute, type PoolMember } from '../model/bigip/objects.ts';
 import { filterDeviceChanges, isDeviceChange, type Plan } from '../model/change.ts';
-import type { RiskId } from '../model/risk.ts';
+import { LIVE_TRAFFIC_RISKS, type RiskId } from '../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { planApply } from '../plan/apply.ts';
+import { resolveDeviceNames } from '../plan/bigip/desired.ts';
 import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findNetworksWithPoolMembers } from '../plan/bigip/routes/route-steps.ts';
 import { mapChangesToSubnets } from '../plan/gate/change-subnets.ts';
@@ -14,15 +15,6 @@ import type { WriteDecision } from '../plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../plan/options.ts';
 import { routedBigips, type Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
-
-/** The risks that depend on the pool members, so that a new read of the pools may resolve them. */
-const POOL_RISKS: readonly RiskId[] = [
-  'members-redirected',
-  'route-in-use',
-  'wider-route-in-use',
-  'wider-route-unmonitored',
-  'dynamic-route-overridden',
-];
 
 /** Plans the changes for the named BIG-IPs. Unlike `apply`, it does not move routes between folders on an HA pair, or save the configuration. */
 export function planBigips(
@@ -55,12 +47,22 @@ export function areRoutesMaintainedByCis(
 
 /** Lists the pod subnets whose route changes are withheld until the BIG-IP's pools have been read. */
 export function listSubnetsAwaitingPoolRead(decision: WriteDecision): string[] {
-  return listWithheldSubnets(decision, ['pools-unknown']);
+  const awaitingRead = decision.withheld.filter(
+    ({ risk }) => risk.id === 'pools-unknown' || risk.suspicion?.reason === 'not-read',
+  );
+  return [...new Set(awaitingRead.flatMap(({ objects }) => objects))];
+}
+
+/** Lists the reasons for which the guards that count routes withhold changes, each with its BIG-IP. */
+export function listSuspicions({ withheld }: WriteDecision) {
+  return withheld.flatMap(({ risk: { place, suspicion } }) =>
+    suspicion ? { ...suspicion, place } : [],
+  );
 }
 
 /** Lists the pod subnets whose route changes are withheld because they would divert the traffic of pool members. */
 export function listSubnetsWithheldForPoolMembers(decision: WriteDecision): string[] {
-  return listWithheldSubnets(decision, POOL_RISKS);
+  return listWithheldSubnets(decision, LIVE_TRAFFIC_RISKS);
 }
 
 /**
@@ -108,22 +110,34 @@ export function onlyAddsSameRoutesToEachBigip(
   return addsSameRoutes && requested.every(({ action }) => action === 'create');
 }
 
+/** Lists the known pool members in the site's route domain on a BIG-IP. Another route domain may use the same addresses. */
+export function listSiteMembers(
+  bigipName: string,
+  site: Site,
+  observed: ObservedState,
+): readonly PoolMember[] {
+  const bigip = site.bigips.find(({ name }) => name === bigipName);
+  const device = getObservedDevice(observed, bigipName);
+  if (bigip === undefined || device === null) return [];
+  return scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain).members;
+}
+
 /** Lists the pools that have a member in one of the subnets. */
 export function listPoolsInSubnets(
-  device: DeviceState | null,
+  members: readonly PoolMember[],
   subnets: readonly string[],
 ): string[] {
-  const members = [...groupMembersBySubnet(device, subnets).values()].flat();
-  return [...new Set(members.map(({ pool }) => pool))];
+  const membersInSubnets = [...groupMembersBySubnet(members, subnets).values()].flat();
+  return [...new Set(membersInSubnets.map(({ pool }) => pool))];
 }
 
 /** Maps each subnet to one pool that has a member up there. Polling that pool is enough to show that the subnet still gets traffic. */
 export function pickLivePoolPerSubnet(
-  device: DeviceState | null,
+  allMembers: readonly PoolMember[],
   subnets: readonly string[],
 ): ReadonlyMap<string, string> {
   const poolBySubnet = new Map<string, string>();
-  for (const [subnet, members] of groupMembersBySubnet(device, subnets)) {
+  for (const [subnet, members] of groupMembersBySubnet(allMembers, subnets)) {
     const pools = members.filter(({ monitored }) => monitored === 'up').map(({ pool }) => pool);
     const [firstPool] = pools.toSorted();
     if (firstPool !== undefined) poolBySubnet.set(subnet, firstPool);
@@ -132,11 +146,11 @@ export function pickLivePoolPerSubnet(
 }
 
 function groupMembersBySubnet(
-  device: DeviceState | null,
+  members: readonly PoolMember[],
   subnets: readonly string[],
 ): ReadonlyMap<string, readonly PoolMember[]> {
   const candidates = new Set(subnets);
-  const membersBySubnet = groupBy(device?.members ?? [], (member) => {
+  const membersBySubnet = groupBy(members, (member) => {
     const address = toPlainSubnet(member.address);
     const [subnet] = findNetworksWithPoolMembers([{ ...member, address }], candidates);
     return subnet ?? '';

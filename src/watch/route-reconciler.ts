@@ -7,6 +7,7 @@ import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { decideWrites, type WriteDecision } from '../plan/gate/gate.ts';
 import { runExclusivelyOnAll, withoutPoolMembers } from './bigip-poller.ts';
 import type { ClusterSupportMonitor } from './cluster-support.ts';
+import { EvidencePoller } from './evidence-poller.ts';
 import { MemberPoller } from './member-poller.ts';
 import type { NodeFeed } from './node-feed.ts';
 import { RetryBackoff } from './retry-backoff.ts';
@@ -15,6 +16,7 @@ import {
   areRoutesMaintainedByCis,
   listSubnetsAwaitingPoolRead,
   listSubnetsWithAlteredObjects,
+  listSuspicions,
   onlyAddsSameRoutesToEachBigip,
   planBigips,
 } from './route-decision.ts';
@@ -41,6 +43,7 @@ interface Attempt {
 export class RouteReconciler implements Reconciler {
   readonly #backoff: RetryBackoff;
   readonly #memberPoller: MemberPoller;
+  readonly #evidencePoller: EvidencePoller;
   /** The pod subnets as of the previous round. Null until the leases are read. */
   #knownSubnets: ReadonlySet<string> | null = null;
   /** When the Nodes were last listed or a connection was restored (`session.lastRelistAt`), as seen in the previous round. */
@@ -57,13 +60,13 @@ export class RouteReconciler implements Reconciler {
   ) {
     this.#backoff = new RetryBackoff(session.clock);
     this.#memberPoller = new MemberPoller(session);
+    this.#evidencePoller = new EvidencePoller(session);
   }
 
   async runRound(): Promise<RoundResult> {
     const units = this.findHaGroup();
     if (units[0] !== this.unit) {
-      this.#backoff.reset();
-      this.#memberPoller.stop();
+      this.cancelPendingWork();
       return { conditions: [], isDone: true };
     }
     const pollers = units.map(({ poller }) => poller);
@@ -71,7 +74,17 @@ export class RouteReconciler implements Reconciler {
   }
 
   getTimeUntilNextRoundMs(): number {
-    return Math.min(this.#backoff.remainingMs, this.#memberPoller.remainingMs);
+    return Math.min(
+      this.#backoff.remainingMs,
+      this.#memberPoller.remainingMs,
+      this.#evidencePoller.remainingMs,
+    );
+  }
+
+  private cancelPendingWork(): void {
+    this.#backoff.reset();
+    this.#memberPoller.stop();
+    this.#evidencePoller.stop();
   }
 
   private findHaGroup(): readonly RoutedUnit[] {
@@ -88,6 +101,7 @@ export class RouteReconciler implements Reconciler {
       return this.monitorCisRoutes(units);
 
     if (this.#memberPoller.remainingMs <= 0) await this.#memberPoller.poll(units);
+    if (this.#evidencePoller.remainingMs <= 0) await this.#evidencePoller.poll(units);
     const mayHaveNewSubnets = this.detectNewSubnetsSinceLastCall();
 
     const decisionOnCachedState = this.decide(units, session.getStateForPlanning());
@@ -96,6 +110,7 @@ export class RouteReconciler implements Reconciler {
     if (didWrite || mayHaveNewSubnets) await rereadConfigurations(units);
 
     this.#memberPoller.schedule(units, decision);
+    this.#evidencePoller.schedule(decision);
     const { plan, withheld, changes } = decision;
     return {
       conditions: [
@@ -112,8 +127,7 @@ export class RouteReconciler implements Reconciler {
    * of them.
    */
   private monitorCisRoutes(units: readonly RoutedUnit[]): RoundResult {
-    this.#backoff.reset();
-    this.#memberPoller.stop();
+    this.cancelPendingWork();
     for (const { poller } of units) poller.isPoolPollNeeded = false;
 
     const observed = this.session.getStateForPlanning();
@@ -129,7 +143,7 @@ export class RouteReconciler implements Reconciler {
 
   private decide(units: readonly RoutedUnit[], observed: ObservedState): RouteDecision {
     const bigipNames = units.map(({ name }) => name);
-    const plan = this.planWithCache(bigipNames, observed);
+    const plan = this.planWithCache(bigipNames, { ...observed, ...this.#evidencePoller.pods });
     const facts = plan.risks.length > 0 ? units.flatMap((unit) => unit.facts.list(observed)) : [];
     const decision = decideWrites(plan, observed, { level: 'unattended', facts });
     return { ...decision, observed, leaseVersion: this.session.leaseVersion };
@@ -251,7 +265,8 @@ export class RouteReconciler implements Reconciler {
     const subnets = listSubnetsAwaitingPoolRead(withoutPools);
     if (subnets.length === 0) return withoutPools;
 
-    await this.#memberPoller.readPools(units, subnets);
+    if (listSuspicions(withoutPools).length > 0) await this.#evidencePoller.readAll(units);
+    else await this.#memberPoller.readPools(units, subnets);
     return this.decide(units, session.getStateForPlanning());
   }
 

@@ -1,12 +1,16 @@
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
-import { toPlainSubnet } from '../model/bigip/addresses.ts';
-import type { DeviceState } from '../model/bigip/device-state.ts';
+import { isAddressInSubnet, parseRouteDestination } from '../model/bigip/addresses.ts';
+import { type DeviceState, scopeToRouteDomain } from '../model/bigip/device-state.ts';
+import type { StaticRoute } from '../model/bigip/objects.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { formatSubnet } from '../net/address.ts';
+import { resolveDeviceNames } from '../plan/bigip/desired.ts';
 import { createRouteLookup } from '../plan/bigip/route-moves.ts';
 import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
+import { findNetworksWithPoolMembers, findPodSubnet } from '../plan/bigip/routes/route-steps.ts';
+import { findSubnetsBehindWiderRoutes } from '../plan/bigip/wider-routes.ts';
 import type { SubnetFact } from '../plan/gate/approval.ts';
 import type { Site } from '../site/site.ts';
 import type { NodeHistory } from './node-history.ts';
@@ -22,6 +26,8 @@ export class SubnetFacts {
    * disappears stays in the set, because Nodes and Calico blocks are read separately, so it may be missing only briefly.
    */
   #unroutedSinceStart: ReadonlySet<string> | null = null;
+  /** The destinations of the site's routes when the BIG-IP was first read. Null until then. */
+  #routedAtStart: ReadonlySet<string> | null = null;
 
   constructor(
     readonly bigipName: string,
@@ -32,12 +38,13 @@ export class SubnetFacts {
   /** Updates the set of subnets that have had no route since startup. Call this after every change of the observed state. */
   update(observed: ObservedState): void {
     if (this.#unroutedSinceStart?.size === 0) return;
+    const device = getObservedDevice(observed, this.bigipName);
+    const routes = device === null ? [] : listOwnedRoutes(device, this.site);
+    if (device !== null) this.#routedAtStart ??= new Set(routes.map(({ network }) => network));
     const subnets = listPodSubnets(this.site, observed);
     if (subnets === null) return;
 
-    const device = getObservedDevice(observed, this.bigipName);
-    const routes = device === null ? [] : listOwnedRoutes(device, this.site);
-    const routedSubnets = new Set(routes.map(({ network }) => toPlainSubnet(network)));
+    const routedSubnets = new Set(routes.map(({ network }) => findPodSubnet(network, subnets)));
     const candidates = [...(this.#unroutedSinceStart ?? subnets)];
     this.#unroutedSinceStart = new Set(candidates.filter((subnet) => !routedSubnets.has(subnet)));
   }
@@ -55,8 +62,33 @@ export class SubnetFacts {
     const hasNodeSubnets = storesSubnetsInKubernetes(this.site) && nodes.state === 'read';
     return [
       ...newSubnetFacts,
+      ...(unroutedSinceStart.size > 0 ? this.findSubnetsBesideRoutedOnes(device, observed) : []),
       ...(hasNodeSubnets ? this.explainOutdatedRoutes(device, nodes.value) : []),
     ];
+  }
+
+  /**
+   * Finds the subnets behind a wider route under which the site already routes pool members directly. Only routes that existed at
+   * startup count, so that the route of one new node does not take all other nodes off the wider route.
+   */
+  private findSubnetsBesideRoutedOnes(device: DeviceState, observed: ObservedState): SubnetFact[] {
+    const { bigipName: place, site } = this;
+    const bigip = site.bigips.find(({ name }) => name === place);
+    const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
+    if (bigip === undefined) return [];
+
+    const networks = listOwnedRoutes(device, site)
+      .map(({ network }) => network)
+      .filter((network) => this.#routedAtStart?.has(network));
+    const { members } = scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain);
+    const networksWithMembers = [...findNetworksWithPoolMembers(members, new Set(networks))];
+    const coversRoutedMembers = ({ network: destination }: StaticRoute) =>
+      networksWithMembers.some(
+        (network) => network && isAddressInSubnet(network, parseRouteDestination(destination)),
+      );
+    return findSubnetsBehindWiderRoutes(leases, device, bigip, site)
+      .filter(({ route }) => coversRoutedMembers(route))
+      .map(({ subnet }) => ({ kind: 'beside-routed-subnet', place, subnet: formatSubnet(subnet) }));
   }
 
   /** Finds the routes that are outdated for a reason that `watch` has observed: the Node changed its address, or the subnet moved to another Ready Node. */
@@ -71,7 +103,7 @@ export class SubnetFacts {
     );
 
     return listOwnedRoutes(device, this.site).flatMap((route): SubnetFact[] => {
-      const subnet = toPlainSubnet(route.network);
+      const subnet = findPodSubnet(route.network, nodeBySubnet);
       const node = nodeBySubnet.get(subnet);
       const target = findTarget(route);
       if (node === undefined || target === null) return [];

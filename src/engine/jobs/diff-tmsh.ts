@@ -177,7 +177,11 @@ function buildReadResultFromTmshOutput(
 
   const source =
     listing === null ? 'assuming that nothing is set up there yet' : 'as tmsh list shows it';
-  const value = { device: hasDeviceSection ? device : { ...device, peers }, unsaved: null };
+  const value: ObservedBigip = {
+    device: hasDeviceSection ? device : { ...device, peers },
+    unsaved: null,
+    isFromTmsh: true,
+  };
   return { state: 'read', at: isStandalone ? `${source}, without a peer` : source, value };
 }
 

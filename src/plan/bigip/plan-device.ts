@@ -25,6 +25,7 @@ import { disownRoutesOfSameNamedSite } from './routes/name-collisions.ts';
 import { checkDeclarativeOnboarding } from './routes/onboarding.ts';
 import { planRoutedBigip } from './routes/routed-bigip.ts';
 import { simulateChanges } from './simulate.ts';
+import { SourceEvidence } from './source-evidence.ts';
 import { type DeviceStep, stepsToChanges } from './step.ts';
 import { assessWiderRouteTakeovers } from './takeovers.ts';
 import { assessRisksOfUnreadState } from './unknown-risks.ts';
@@ -57,6 +58,11 @@ export function planBigip(observedInput: DevicePlanInput, observed: ObservedStat
   const { device, findings: nameCollisions } = disownRoutesOfSameNamedSite(observedInput, observed);
   const input = { ...observedInput, device };
   const reachabilityNow = traceAllPodSubnets(device, input);
+  const evidence = input.isFromTmsh
+    ? undefined
+    : new SourceEvidence(observedInput, observed, reachabilityNow);
+  const addRisks = (simulation: Simulation) =>
+    buildPlanWithRisks(input, reachabilityNow, simulation, evidence);
   const simulate = (leftovers: DevicePlanTask['leftovers']) =>
     planAndSimulate({ ...input, leftovers }, observed, reachabilityNow, nameCollisions);
 
@@ -79,8 +85,8 @@ export function planBigip(observedInput: DevicePlanInput, observed: ObservedStat
   );
 
   return {
-    keepingLeftovers: buildPlanWithRisks(input, reachabilityNow, { ...keeping, findings }),
-    pruningLeftovers: isSafeToPrune ? buildPlanWithRisks(input, reachabilityNow, pruning) : null,
+    keepingLeftovers: addRisks({ ...keeping, findings }),
+    pruningLeftovers: isSafeToPrune ? addRisks(pruning) : null,
     isWaitingForPeer: keeping.isWaitingForPeer,
   };
 }
@@ -193,6 +199,7 @@ function buildPlanWithRisks(
   input: DevicePlanInput,
   reachabilityNow: readonly Reachability[],
   { changes, findings, deviceAfter: after, reachabilityAfter }: Simulation,
+  evidence?: SourceEvidence,
 ): Plan {
   const { bigip, site, leases, device: before } = input;
   const nodes = filterPodLeases(leases ?? [], site);
@@ -231,7 +238,7 @@ function buildPlanWithRisks(
     before === after ? [] : findSubnetsBehindWiderRoutes(nodes, before, bigip, site);
   const takeovers = assessWiderRouteTakeovers(bigip, coveredSubnets, before, after);
   const moves = before === after ? [] : listRouteMoves(before, after);
-  const context = { bigip, site, nodes, wereLeasesRead: leases !== null, findings };
+  const context = { bigip, site, nodes, wereLeasesRead: leases !== null, findings, evidence };
   const risks = [
     ...assessRisks({ ...context, lost, coveredSubnets, before, after, moves }),
     ...takeovers.risks,

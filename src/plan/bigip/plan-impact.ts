@@ -5,6 +5,7 @@ import type { Risk } from '../../model/risk.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import type { Reachability } from './reachability.ts';
 import type { RouteMove } from './route-moves.ts';
+import type { SourceEvidence } from './source-evidence.ts';
 import type { CoveredSubnet } from './wider-routes.ts';
 
 /** The state of a BIG-IP before and after a plan, with the context that is needed to assess the difference. */
@@ -23,6 +24,8 @@ export interface PlanImpact {
   /** The pod subnets that a wider route, such as a /16 to a router, serves before the plan. See `takeovers.ts` for their risks. */
   readonly coveredSubnets?: readonly CoveredSubnet[];
   readonly moves: readonly RouteMove[];
+  /** Absent for a rollback, which does not follow the leases, and for tmsh output. The guards that count routes then always hold. */
+  readonly evidence?: SourceEvidence | undefined;
 }
 
 /** A risk without the name of its BIG-IP, which `assessRisks` adds. */

@@ -15,19 +15,13 @@ import {
 } from '../../model/bigip/device-state.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
 import { type Address, addressToString, formatSubnet, parseAddress } from '../../net/address.ts';
-import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { resolveDeviceNames } from './desired.ts';
 import { ForwardingTable } from './forwarding-table.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import { classifyNewRoutes } from './route-moves.ts';
 import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
-import {
-  collectLeasedNetworks,
-  formatOwnerTag,
-  listOwnedRoutes,
-  listRoutesBypassingTunnel,
-} from './routes/ownership.ts';
+import { collectLeasedNetworks, formatOwnerTag } from './routes/ownership.ts';
 import { resolveRouteNodeAddress } from './routes/route-findings.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
 
@@ -126,74 +120,6 @@ export function assessReplacedVtepMacs({ bigip, before, moves }: PlanImpact): Bi
   return [{ id: 'members-redirected', objects: subnets, message }];
 }
 
-/**
- * Reports a plan that points most of the site's routes at other nodes, which suggests that the leases come from another cluster
- * with the same cluster CIDR. The risk also covers route creations and deletions. Otherwise, `watch` would write those, and the
- * redirected routes could fall below the majority that triggers this check.
- */
-export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
-  const { bigip, site, nodes, before, moves } = impact;
-  const isSameNode = createSameNodePredicate(nodes);
-  const redirectedNetworks = new Set(
-    moves
-      .filter(({ from, to }) => from !== null && to !== null && !isSameNode(from, to))
-      .map(({ network }) => network),
-  );
-  if (redirectedNetworks.size === 0) return [];
-  const contradictedNetworks = findSubnetsRoutedDirectlyToWrongNode(impact);
-
-  // Each address family is assessed separately, so that one dual-stack node does not count twice.
-  const routesByFamily = groupBy(
-    listOwnedRoutes(before, site),
-    ({ network }) => parseBigipSubnet(network)?.family,
-  );
-  return [...routesByFamily.values()].flatMap((routes): BigipRisk[] => {
-    const networks = routes.map(({ network }) => network);
-    const redirected = networks.filter((network) => redirectedNetworks.has(network));
-    const contradicted = networks.filter((network) => contradictedNetworks.has(network));
-    const count = new Set([...redirected, ...contradicted]).size;
-    if (redirected.length === 0 || count < 2 || count * 2 <= routes.length) return [];
-
-    const bypassNote =
-      contradicted.length > 0
-        ? ` The routes to ${truncatedList(contradicted)} bypass the tunnel, and also lead to nodes that do not have those subnets.`
-        : '';
-    const message = `${bigip.name} would point ${redirected.length} of its ${routes.length} routes at different nodes: ${truncatedList(redirected)}.${bypassNote} If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
-    const objects = moves.map(({ network }) => toPlainSubnet(network));
-    return [{ id: 'most-routes-redirected', objects, message }];
-  });
-}
-
-/**
- * In VXLAN mode, finds the pod subnets that have a direct route (not through the tunnel) to the wrong node. The plan leaves such
- * routes alone, but they suggest that the leases come from another cluster.
- */
-function findSubnetsRoutedDirectlyToWrongNode({
-  bigip,
-  site,
-  nodes,
-  after,
-}: PlanImpact): ReadonlySet<string> {
-  const routes = bigip.mode === 'vxlan' ? listRoutesBypassingTunnel(site, after) : [];
-  if (routes.length === 0) return new Set();
-
-  const addressesBySubnet = new Map(
-    nodes.flatMap((lease) =>
-      lease.subnets.map((subnet) => [
-        formatSubnet(subnet),
-        listLeaseNodeAddresses(lease, subnet.family).map(addressToString),
-      ]),
-    ),
-  );
-  const contradictsLease = ({ network, gateway }: StaticRoute) => {
-    const addresses = addressesBySubnet.get(toPlainSubnet(network));
-    return (
-      gateway !== null && addresses !== undefined && !addresses.includes(toPlainAddress(gateway))
-    );
-  };
-  return new Set(routes.filter(contradictsLease).map(({ network }) => network));
-}
-
 /** Reports new static routes that would override a routing protocol such as BGP, through which pool members are currently up. */
 export function assessOverriddenRoutingProtocol({ bigip, before, moves }: PlanImpact): BigipRisk[] {
   const { routeDomain } = resolveDeviceNames(bigip);
@@ -214,7 +140,9 @@ export function assessOverriddenRoutingProtocol({ bigip, before, moves }: PlanIm
 }
 
 /** Creates a function that tests whether two addresses belong to the same node. A node may have several addresses. */
-function createSameNodePredicate(nodes: readonly Lease[]): (a: string, b: string) => boolean {
+export function createSameNodePredicate(
+  nodes: readonly Lease[],
+): (a: string, b: string) => boolean {
   const nodeByAddress = new Map(
     nodes.flatMap((lease) =>
       ([4, 6] as const)

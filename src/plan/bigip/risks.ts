@@ -13,19 +13,17 @@ import type { Reachability } from './reachability.ts';
 import {
   assessOverriddenRoutingProtocol,
   assessRedirectedMembers,
-  assessRedirectedRoutes,
   assessReplacedVtepMacs,
   assessUpMembersLosingRoute,
 } from './redirect-risks.ts';
-import { createRouteLookup } from './route-moves.ts';
-import {
-  collectLeasedNetworks,
-  hasFormerOwnerTag,
-  listOwnedFdbRecords,
-  listOwnedRoutes,
-} from './routes/ownership.ts';
+import { collectLeasedNetworks, hasFormerOwnerTag, listOwnedRoutes } from './routes/ownership.ts';
 import { getStaleRouteWording } from './routes/route-findings.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
+import {
+  assessDeletedFdbRecords,
+  assessRedirectedRoutes,
+  assessWrongCluster,
+} from './wrong-source-risks.ts';
 
 /** Lists each way in which a plan could disrupt traffic from a BIG-IP to pods. */
 export function assessRisks(impact: PlanImpact): Risk[] {
@@ -64,16 +62,6 @@ function assessLostReachability({ bigip, lost }: PlanImpact): BigipRisk[] {
     risks.push({ id: 'pods-unreachable', objects, message });
   }
   return risks;
-}
-
-/**
- * Reports a risk if the Nodes may belong to another cluster. Most clusters use the same cluster
- * CIDR, so a wrong kubeconfig can produce a plausible plan.
- */
-function assessWrongCluster({ bigip: { name }, site, findings }: PlanImpact): BigipRisk[] {
-  if (!findings.some(({ rule }) => rule === 'other-cluster')) return [];
-  const message = `The Nodes may belong to another cluster. In that case, ${name} would no longer reach the pods of site ${site.name}.`;
-  return [{ id: 'other-cluster', objects: [], message }];
 }
 
 /**
@@ -128,8 +116,10 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
   return [...routesByFamily].flatMap(([family, routes]) => {
     const lostRoutes = routes.filter(isLost);
     const risks: BigipRisk[] = [];
-    const addRisk = (id: Risk['id'], concerned: readonly StaticRoute[], message: string) =>
-      risks.push({ id, objects: concerned.map(({ network }) => toPlainSubnet(network)), message });
+    const addRisk = (id: Risk['id'], concerned: readonly StaticRoute[], message: string) => {
+      const objects = concerned.map(({ network }) => toPlainSubnet(network));
+      risks.push({ id, objects, message, isOfDeletionOnly: true });
+    };
 
     // Another site may still be using this site's former name.
     const formerRoutes = lostRoutes.filter(({ description }) =>
@@ -170,27 +160,4 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
 
 function getPrefixLength(network: string): number {
   return parseBigipSubnet(network)?.length ?? 0;
-}
-
-function assessDeletedFdbRecords({ site, before, after }: PlanImpact): BigipRisk[] {
-  const { tunnel } = after;
-  const ownedRecords = listOwnedFdbRecords(before, site);
-  // Records are compared by endpoint, because a node with a new MAC gets a new record for the same endpoint.
-  const remainingEndpoints = new Set(after.fdb.map(({ endpoint }) => endpoint));
-  const lostRecords = ownedRecords.filter(({ endpoint }) => !remainingEndpoints.has(endpoint));
-  if (lostRecords.length * 2 <= ownedRecords.length || tunnel === null) return [];
-
-  const message = `${tunnel.path} would lose more than half of its FDB records (${lostRecords.length} of ${ownedRecords.length}).`;
-  // The risk also covers the subnets that use these records, so that `watch` does not change their ARP entries. It does not cover
-  // new records, because new nodes must become reachable even after many nodes have left.
-  const lostMacs = new Set(lostRecords.map(({ mac }) => mac));
-  const { findMac } = createRouteLookup(before);
-  const routes = listOwnedRoutes(before, site).filter((route) =>
-    lostMacs.has(findMac(route) ?? ''),
-  );
-  const objects = [
-    ...lostRecords.map(({ mac }) => `${tunnel.path} ${mac}`),
-    ...routes.map(({ network }) => toPlainSubnet(network)),
-  ];
-  return [{ id: 'most-fdb-records-deleted', objects, message }];
 }

@@ -21,7 +21,9 @@ type SubnetFactKind =
   /** The subnet has moved from one Ready Node to another, and its route still leads to the former Node. */
   | 'moved-between-ready-nodes'
   /** The subnet appeared after `watch` first read all nodes, or the site has had a route to it before. */
-  | 'new-or-routed-earlier';
+  | 'new-or-routed-earlier'
+  /** A wider route covers the subnet, and another subnet under that route has both pool members and the site's route. */
+  | 'beside-routed-subnet';
 
 /** An event that `watch` has observed for a pod subnet, such as its node changing IP. The current state alone does not show it. */
 export interface SubnetFact {

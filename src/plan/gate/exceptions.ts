@@ -3,6 +3,7 @@
 
 import type { Finding } from '../../model/finding.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';
+import { findPodSubnet } from '../bigip/routes/route-steps.ts';
 import type { SubnetFact } from './approval.ts';
 
 interface Exception {
@@ -17,32 +18,33 @@ const UNATTENDED_EXCEPTIONS: readonly Exception[] = [
   // `watch` takes back the BIG-IP's lease from a node, because the BIG-IP reaches no pod without that lease.
   { risks: ['lease-reclaimed'], requires: null },
   // After a Node changes its address, its pool members stay up until their monitors time out, so `watch` does not wait for them.
-  // The Node's unchanged UID rules out another cluster.
-  {
-    risks: [...REDIRECT_RISKS, 'other-cluster', 'most-fdb-records-deleted'],
-    requires: 'node-readdressed',
-  },
+  { risks: REDIRECT_RISKS, requires: 'node-readdressed' },
   // After a subnet moves, its old node may forward traffic to the new one and keep the pool members up. Without this exception,
   // `watch` would never correct the route.
   { risks: REDIRECT_RISKS, requires: 'moved-between-ready-nodes' },
   // Pool members without a monitor are never marked down. Without this exception, a new node with such members would never get
   // its route.
   { risks: ['wider-route-unmonitored'], requires: 'new-or-routed-earlier' },
+  // A node that joins while `watch` restarts does not look new. Its neighbours show that the user has accepted direct routes.
+  { risks: ['wider-route-unmonitored'], requires: 'beside-routed-subnet' },
 ];
 
-/** Creates a function that tests whether `watch` may make a change despite a risk, given the pod subnets that the change affects. */
+/** Creates a function that tests whether `watch` may make a change despite a risk, given the destinations of the routes that the change affects. */
 export function createRiskExceptionPredicate(facts: readonly SubnetFact[]) {
   const knownFacts = new Set(facts.map(({ kind, place, subnet }) => `${kind} ${place} ${subnet}`));
-  return ({ id, place }: Risk, subnets: readonly string[]): boolean => {
-    const hasFact = (subnet: string) =>
-      UNATTENDED_EXCEPTIONS.some(
+  const podSubnets = new Set(facts.map(({ subnet }) => subnet));
+  return ({ id, place }: Risk, networks: readonly string[]): boolean => {
+    const hasFact = (network: string) => {
+      const subnet = findPodSubnet(network, podSubnets);
+      return UNATTENDED_EXCEPTIONS.some(
         ({ risks, requires }) =>
           risks.includes(id) && knownFacts.has(`${requires} ${place} ${subnet}`),
       );
+    };
     const isAlwaysAllowed = UNATTENDED_EXCEPTIONS.some(
       ({ risks, requires }) => risks.includes(id) && requires === null,
     );
-    return isAlwaysAllowed || (subnets.length > 0 && subnets.every(hasFact));
+    return isAlwaysAllowed || (networks.length > 0 && networks.every(hasFact));
   };
 }
 

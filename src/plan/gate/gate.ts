@@ -3,7 +3,7 @@
 
 import type { Change, Plan } from '../../model/change.ts';
 import { isBlocking } from '../../model/finding.ts';
-import type { Risk } from '../../model/risk.ts';
+import { type Risk, restsOnLiveMembers } from '../../model/risk.ts';
 import { listFailedProviders, type ObservedState } from '../../model/state.ts';
 import { listObservedHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '../bigip/ha-pair.ts';
 import { findEnclosingNetwork } from '../bigip/routes/route-steps.ts';
@@ -127,19 +127,23 @@ function withholdChangesToObjectsAtRisk(
   return plan.risks.flatMap((risk) => {
     const objects = new Set(risk.objects);
     const subnetsAtRisk = selectOverlappingSubnets(changedSubnets, objects);
-    const isAtRisk = (change: Change) =>
+    const concernsObject = (change: Change) =>
       objects.size === 0 ||
       objects.has(change.object) ||
       listSubnets(change).some((subnet) => subnetsAtRisk.has(subnet));
+    const isAtRisk = (change: Change) =>
+      concernsObject(change) && (change.action === 'delete' || !risk.isOfDeletionOnly);
 
-    // A risk on one unit of an HA pair also applies to its peer, which serves the same pods and may get changes through ConfigSync.
-    // Creating an object on the peer is still safe, unless it is a more-specific route, which diverts traffic.
+    // The HA peer serves the same pods, so members that are up on one unit also speak against a redirection on the other. Any risk
+    // speaks against a deletion, which ConfigSync may copy. Creating an object is safe, unless it is a more-specific route.
     const peers = listObservedHaPeers(risk.place, observed);
     const isMoreSpecific = (network: string) => findEnclosingNetwork({ network }, objects) !== null;
-    const mayDivert = (change: Change) =>
-      change.action !== 'create' || listSubnets(change).some(isMoreSpecific);
+    const mayRedirect = (change: Change) =>
+      change.action === 'update' || listSubnets(change).some(isMoreSpecific);
+    const passesToPeer = (change: Change) =>
+      change.action === 'delete' || (restsOnLiveMembers(risk) && mayRedirect(change));
     const isOnProvider = (change: Change) =>
-      change.place === risk.place || (peers.includes(change.place) && mayDivert(change));
+      change.place === risk.place || (peers.includes(change.place) && passesToPeer(change));
 
     const withheld = changes.filter(
       (change) =>

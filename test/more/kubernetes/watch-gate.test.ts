@@ -204,15 +204,14 @@ describe('if a wider route covers a subnet', () => {
   const addWiderRoute = (device: BigIpSimulator) =>
     device.put('net/route', { name: 'pods', network: '10.244.0.0/16', gw: '10.1.10.1' });
 
-  it('routes only the new and the formerly routed subnets that have no monitored member up', async () => {
+  it('routes the new and the formerly routed subnets that have no monitored member up', async () => {
     const device = await startDevice();
     const { site, server } = await createRoutedSite([device]);
     addWiderRoute(device);
-    for (const subnet of [77, 80, 81]) setMemberState(device, subnet, 'unchecked');
+    for (const subnet of [77, 81]) setMemberState(device, subnet, 'unchecked');
     setMemberState(device, 82, 'up');
-    server.store.create(leaseNode(160, 80));
     const watch = await startWatch(site);
-    await watch.untilLogged('"risk":"wider-route-unmonitored"');
+    await watch.untilLogged(IN_SYNC);
 
     deleteRoute(device, 77);
     server.store.create(leaseNode(161, 81));
@@ -220,7 +219,40 @@ describe('if a wider route covers a subnet', () => {
 
     await watch.untilLogged('"risk":"wider-route-in-use"');
     await watch.until('two routes', () => findGateway(device, 77) && findGateway(device, 81));
-    expect([80, 82].map((subnet) => findGateway(device, subnet))).toEqual([undefined, undefined]);
+    expect(findGateway(device, 82)).toBeUndefined();
+  });
+
+  it('does not take unmonitored members off that route because a new node got its own', async () => {
+    const device = await startDevice();
+    const { site, server } = await createRoutedSite([device]);
+    addWiderRoute(device);
+    for (const subnet of [80, 81]) setMemberState(device, subnet, 'unchecked');
+    server.store.create(leaseNode(160, 80));
+    const watch = await startWatch(site);
+    await watch.untilLogged('"risk":"wider-route-unmonitored"');
+
+    server.store.create(leaseNode(161, 81));
+    await watch.until('the route of the new node', () => findGateway(device, 81));
+    server.store.create(leaseNode(162, 82));
+    await watch.until('the next route', () => findGateway(device, 82));
+
+    expect(findGateway(device, 80)).toBeUndefined();
+  });
+
+  it('routes a node that joined before watch started, if its neighbour has members and a route', async () => {
+    const device = await startDevice();
+    const { site, server } = await createRoutedSite([device]);
+    addWiderRoute(device);
+    for (const subnet of [77, 80]) setMemberState(device, subnet, 'unchecked');
+    setMemberState(device, 82, 'up');
+    server.store.create(leaseNode(160, 80));
+    server.store.create(leaseNode(162, 82));
+
+    const watch = await startWatch(site);
+
+    await watch.until('the route', () => findGateway(device, 80));
+    await watch.untilLogged('"risk":"wider-route-in-use"');
+    expect(findGateway(device, 82)).toBeUndefined();
   });
 });
 

@@ -1,7 +1,11 @@
 // Turns the current and the desired routes into ordered steps. BIG-IP allows one route per network, so a route that changes its
 // name or folder is deleted and created again. Two temporary more-specific routes carry its traffic in between.
 
-import { parseBigipSubnet, parseRouteDomain } from '../../../model/bigip/addresses.ts';
+import {
+  parseBigipSubnet,
+  parseRouteDomain,
+  toPlainSubnet,
+} from '../../../model/bigip/addresses.ts';
 import {
   applyAttributes,
   hasNextHop,
@@ -226,6 +230,19 @@ export function findEnclosingNetwork(
     if (candidates.has(supernet)) return supernet;
   }
   return null;
+}
+
+/**
+ * Returns the pod subnet that a route serves, without its route domain. A temporary route serves the subnet that contains it. If
+ * none of `podSubnets` matches, the result is the route's own destination.
+ */
+export function findPodSubnet(
+  destination: string,
+  podSubnets: { has(subnet: string): boolean },
+): string {
+  const network = toPlainSubnet(destination);
+  if (podSubnets.has(network)) return network;
+  return findEnclosingNetwork({ network }, podSubnets) ?? network;
 }
 
 /** Finds the networks that contain at least one pool member. The result includes null if a member is in none of the networks. */

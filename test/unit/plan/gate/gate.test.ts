@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
+import type { PoolMember } from '../../../../src/model/bigip/objects.ts';
 import { EMPTY_PLAN, isDeviceChange, type Plan } from '../../../../src/model/change.ts';
 import { liveError } from '../../../../src/model/finding.ts';
 import type { Risk } from '../../../../src/model/risk.ts';
@@ -75,14 +76,59 @@ describe('watch, if the pool members are down', () => {
       withheld: ['pools-unknown 10.244.21.0/24'],
     });
   });
+});
 
-  it('writes nothing if most routes would be redirected', () => {
-    const leases = LEASES.with(1, node(22, { PublicIP: '10.1.10.122' }));
-    expect(decide(devices, UNATTENDED, { leases })).toMatchObject({
-      writes: [],
-      withheld: [expect.stringMatching(/^most-routes-redirected /)],
+describe('a plan that redirects most routes', () => {
+  const leases = LEASES.with(1, node(22, { PublicIP: '10.1.10.122' }));
+  const ALL_WRITES = [ADDED, MOVED, 'update 10.244.22.0-24'];
+  const withMember = (member: Partial<PoolMember>) =>
+    buildDevice('down', {
+      members: [{ pool: '/Common/web', address: '10.244.21.7', monitored: null, ...member }],
     });
+
+  it.each([
+    ['up', { monitored: 'up' }],
+    ['unmonitored', {}],
+    ['waiting for its first monitor result', { isChecking: true }],
+  ] as const)('is withheld as a whole while a member behind one of them is %s', (_, member) => {
+    const { writes, withheld } = decide([withMember(member)], UNATTENDED, { leases });
+    expect(writes).toEqual([]);
+    expect(withheld).toContainEqual(expect.stringMatching(/^most-routes-redirected /));
   });
+
+  it('is withheld while the pools are unreadable', () => {
+    const situation = { leases, poolsUnknownBecause: 'It failed.' };
+    expect(decide([buildDevice('down')], UNATTENDED, situation).writes).toEqual([]);
+  });
+
+  it.each([
+    ['down', { monitored: 'down' }],
+    ['forced offline', { isForcedOffline: true }],
+    ['up behind a route that the leases confirm', { monitored: 'up', address: '10.244.23.7' }],
+    ['up in another route domain', { monitored: 'up', address: '10.244.21.7%2' }],
+  ] as const)('is written by watch and by --yes if the only member is %s', (_, member) => {
+    for (const approval of [UNATTENDED, { level: 'yes' } as const])
+      expect(decide([withMember(member)], approval, { leases }).writes).toEqual(ALL_WRITES);
+  });
+});
+
+it('creates a route inside a stale route whose deletion is withheld', () => {
+  const staleRoutes = ['10.244.24.0/23', '10.244.30.0/24', '10.244.31.0/24', '10.244.32.0/24'].map(
+    (network) => ({
+      path: `/Common/flannel-site-a-${network.replace('/', '-')}`,
+      network,
+      gateway: '10.1.10.99',
+      description: 'flannel-bigip site-a',
+    }),
+  );
+  const device = buildDevice('down', { routes: [...buildDevice('down').routes, ...staleRoutes] });
+
+  const leases = LEASES.with(3, node(25));
+
+  expect(decide([device], { level: 'yes' }, { leases }).withheld).toEqual([
+    expect.stringMatching(/^most-routes-deleted 10.244.24.0\/23,/),
+  ]);
+  expect(decide([device], UNATTENDED, { leases }).writes).toEqual(['create 10.244.25.0-24', MOVED]);
 });
 
 describe('an HA pair', () => {
@@ -115,6 +161,18 @@ describe('an HA pair', () => {
 
   it("keeps a route on both units if one unit's monitor proves that it works", () => {
     expect(decide(buildPair('up'), UNATTENDED).writes).toEqual([ADDED, ADDED]);
+  });
+
+  it("repairs the active unit although the standby unit's pools are unreadable", () => {
+    const risk = { id: 'pools-unknown', place: 'bigip-2', objects: ['10.244.21.0/24'] } as const;
+    const extraRisks = [{ ...risk, message: '' }];
+    // The routes are in a synchronized folder, so `watch` overrides the outdated one with two more-specific routes.
+    expect(decide(buildPair('down'), UNATTENDED, { extraRisks }).writes).toEqual([
+      'create 10.244.21.0-25',
+      'create 10.244.21.128-25',
+      ADDED,
+      ADDED,
+    ]);
   });
 });
 

@@ -1,0 +1,225 @@
+// If the leases contradict many of a BIG-IP's routes, they may come from another cluster or from a restored snapshot. But they look
+// the same after several nodes were replaced. This file weighs the evidence that tells the two apart: the events that `watch` has
+// seen, the pool members behind the routes, and the pods that the cluster lists.
+
+import type { Lease } from '../../flannel/lease.ts';
+import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import {
+  isAddressInSubnet,
+  parseBigipSubnet,
+  toPlainAddress,
+} from '../../model/bigip/addresses.ts';
+import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
+import type { PoolMember } from '../../model/bigip/objects.ts';
+import { getKnownPods } from '../../model/pod.ts';
+import type { Suspicion } from '../../model/risk.ts';
+import type { ObservedState } from '../../model/state.ts';
+import {
+  addressToString,
+  clearHostBits,
+  type Family,
+  formatSubnet,
+  type Subnet,
+} from '../../net/address.ts';
+import type { DevicePlanInput } from '../options.ts';
+import { resolveDeviceNames } from './desired.ts';
+import { isReached, type Reachability } from './reachability.ts';
+import { createRouteLookup } from './route-moves.ts';
+import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
+import { listOwnedRoutes } from './routes/ownership.ts';
+import { findPodSubnet } from './routes/route-steps.ts';
+
+type EvidenceInput = Pick<DevicePlanInput, 'bigip' | 'site' | 'device' | 'poolsUnknownBecause'>;
+
+type ClusterEvidence = Pick<ObservedState, 'leaseEvents' | 'pods' | 'serviceSlices'>;
+
+/** One of the site's routes, compared with the leases. */
+interface ComparedRoute {
+  /** The pod subnet that the route serves, in CIDR notation. For a stale route, this is its destination. */
+  readonly podSubnet: string;
+  readonly subnets: readonly Subnet[];
+  /**
+   * `agrees`: the route leads to the node that has the subnet. `outdated`: it leads to a node that had the subnet before an event.
+   * `contradicted`: the leases give the subnet to another node or to none. `dead`: the route leads nowhere.
+   */
+  readonly status: 'agrees' | 'outdated' | 'contradicted' | 'dead';
+}
+
+/** The evidence about the source of the leases, for one BIG-IP. It is evaluated on first use, because most plans do not need it. */
+export class SourceEvidence {
+  #comparedRoutes: readonly ComparedRoute[] | null = null;
+  #explainedSubnets: ReadonlySet<string> | null = null;
+
+  /**
+   * @param input its device must be as observed, with the routes that may belong to another site of the same name
+   * @param traces the packet traces from that device to all pod subnets
+   */
+  constructor(
+    readonly input: EvidenceInput,
+    readonly cluster: ClusterEvidence,
+    readonly traces: readonly Reachability[],
+  ) {}
+
+  /** True if a route leads to a node that had its subnet before an event. The source has then agreed with the BIG-IP. */
+  get hasOutdatedRoute(): boolean {
+    return this.routes.some(({ status }) => status === 'outdated');
+  }
+
+  /** True if the source agrees with a route, or did so before an event. Routes that were written for its own new nodes prove nothing. */
+  get isSourceConfirmed(): boolean {
+    return this.routes.some(
+      ({ status, podSubnet }) =>
+        status === 'outdated' || (status === 'agrees' && !this.isNewSubnet(podSubnet)),
+    );
+  }
+
+  /** Returns whether `watch` has seen a pod subnet being leased for the first time. */
+  isNewSubnet(podSubnet: string): boolean {
+    return this.cluster.leaseEvents?.newSubnets.has(podSubnet) ?? false;
+  }
+
+  /** Returns whether events explain the drift of a pod subnet. Nodes also join a wrong cluster, so a new subnet needs a confirmed source. */
+  isExplainedByEvents(podSubnet: string): boolean {
+    this.#explainedSubnets ??= new Set([
+      ...this.routes.filter(({ status }) => status === 'outdated').map((route) => route.podSubnet),
+      ...(this.isSourceConfirmed ? this.listSubnetsLeasedByEvents() : []),
+    ]);
+    return this.#explainedSubnets.has(podSubnet);
+  }
+
+  /** Lists the addresses that nodes had before an event changed or ended their lease. */
+  listFormerNodeAddresses(): ReadonlySet<string> {
+    const addressSets = this.cluster.leaseEvents?.formerAddresses.values() ?? [];
+    return new Set([...addressSets].flatMap((addresses) => [...addresses]));
+  }
+
+  /** Returns the reason to distrust the leases of an address family, or null if following them has nothing to lose. */
+  findSuspicion(family: Family): Suspicion | null {
+    if (this.input.poolsUnknownBecause !== undefined) return { reason: 'not-read', members: [] };
+
+    const findContradictedRoute = createLeaseLookupByAddress(
+      this.routes.filter(
+        ({ status, podSubnet }) =>
+          status === 'contradicted' && !this.isExplainedByEvents(podSubnet),
+      ),
+    );
+    const members = this.listMembers(family).filter(
+      ({ address, monitored, isForcedOffline }) =>
+        monitored !== 'down' && !isForcedOffline && findContradictedRoute(address),
+    );
+    if (members.length > 0) return { reason: 'members-in-use', members };
+    return this.hasDownMemberIn(this.traces, family) ? this.checkPodsAreMembers() : null;
+  }
+
+  /** Returns whether a pool member is down in a pod subnet to which the BIG-IP has no path, so that following the leases would repair it. */
+  hasMemberDownForLackOfPath(family: Family): boolean {
+    return this.hasDownMemberIn(
+      this.traces.filter((trace) => !isReached(trace)),
+      family,
+    );
+  }
+
+  /** Members that are down while the cluster lists only other pods are an outage of the cluster that the routes really serve. */
+  private checkPodsAreMembers(): Suspicion | null {
+    const podAddresses = listPodAddresses(this.cluster);
+    if (podAddresses === null) return { reason: 'not-read', members: [] };
+
+    const { pods: podNetworks } = this.input.site.network;
+    const listedPods = new Set(
+      podAddresses.filter((ip) => podNetworks.some((network) => isAddressInSubnet(ip, network))),
+    );
+    const isAnyMemberListed = [...this.listMembers(4), ...this.listMembers(6)].some(({ address }) =>
+      listedPods.has(toPlainAddress(address)),
+    );
+    return listedPods.size === 0 || isAnyMemberListed
+      ? null
+      : { reason: 'other-pods', members: [] };
+  }
+
+  private hasDownMemberIn(traces: readonly Reachability[], family: Family): boolean {
+    const findSubnet = createLeaseLookupByAddress(
+      traces.map(({ subnet }) => ({ subnets: [clearHostBits(subnet)] })),
+    );
+    return this.listMembers(family).some(
+      ({ address, monitored }) => monitored === 'down' && findSubnet(address),
+    );
+  }
+
+  private listMembers(family: Family): readonly PoolMember[] {
+    return this.scopedDevice.members.filter(
+      ({ address }) => address.includes(':') === (family === 6),
+    );
+  }
+
+  /** Lists the subnets that an event has leased, and that have no route which the events leave unexplained. */
+  private listSubnetsLeasedByEvents(): string[] {
+    const { newSubnets = [], formerAddresses } = this.cluster.leaseEvents ?? {};
+    const routedSubnets = new Set(this.routes.map(({ podSubnet }) => podSubnet));
+    const reusedSubnets = [...(formerAddresses?.keys() ?? [])].filter(
+      (subnet) => !routedSubnets.has(subnet),
+    );
+    return [...newSubnets, ...reusedSubnets];
+  }
+
+  private get scopedDevice(): DeviceState {
+    const { device, bigip } = this.input;
+    return scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain);
+  }
+
+  private get routes(): readonly ComparedRoute[] {
+    this.#comparedRoutes ??= this.compareRoutesWithLeases();
+    return this.#comparedRoutes;
+  }
+
+  private compareRoutesWithLeases(): ComparedRoute[] {
+    const { site } = this.input;
+    const device = this.scopedDevice;
+    const { findTarget } = createRouteLookup(device);
+    const formerAddresses = this.cluster.leaseEvents?.formerAddresses ?? new Map();
+    const traceBySubnet = new Map(this.traces.map((trace) => [formatSubnet(trace.subnet), trace]));
+    const knownSubnets = new Set([...traceBySubnet.keys(), ...formerAddresses.keys()]);
+
+    return listOwnedRoutes(device, site).flatMap((route): ComparedRoute[] => {
+      const destination = parseBigipSubnet(route.network);
+      const isInPodNetwork = site.network.pods.some((cidr) =>
+        isAddressInSubnet(route.network, cidr),
+      );
+      if (destination === null || !isInPodNetwork) return [];
+
+      const podSubnet = findPodSubnet(route.network, knownSubnets);
+      const target = findTarget(route);
+      const trace = traceBySubnet.get(podSubnet);
+      const compared = { podSubnet, subnets: [destination] };
+      if (target === null) return [{ ...compared, status: 'dead' }];
+      if (trace && this.leadsToNode(target, trace)) return [{ ...compared, status: 'agrees' }];
+      const isOutdated = formerAddresses.get(podSubnet)?.has(target);
+      return [{ ...compared, status: isOutdated ? 'outdated' : 'contradicted' }];
+    });
+  }
+
+  /** Returns whether a route's target is an address that the lease or the site file gives for the subnet's node. */
+  private leadsToNode(target: string, { lease, subnet }: Reachability): boolean {
+    const { bigip, site } = this.input;
+    const subnetGateway =
+      bigip.mode === 'static-routes' ? bigip.gateways.get(formatSubnet(subnet)) : undefined;
+    const declared = [
+      subnetGateway && addressToString(subnetGateway),
+      site.kubernetes.nodes?.[lease.object],
+    ];
+    return declared.includes(target) || listNodeAddresses(lease).includes(target);
+  }
+}
+
+function listNodeAddresses(lease: Lease): string[] {
+  return [...listLeaseNodeAddresses(lease, 4), ...listLeaseNodeAddresses(lease, 6)].map(
+    addressToString,
+  );
+}
+
+/** Lists the addresses of the pods behind Services. The list is empty if they are unavailable, and null if `watch` has yet to read them. */
+function listPodAddresses({ pods, serviceSlices }: ClusterEvidence): readonly string[] | null {
+  if (serviceSlices === undefined)
+    return pods === null ? null : getKnownPods(pods).map(({ ip }) => ip);
+  if (typeof serviceSlices === 'string') return [];
+  return serviceSlices.flatMap(({ ready, notReady }) => [...ready, ...notReady]);
+}

@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import type { Snapshot } from '../../../../src/flannel/snapshot.ts';
+import type { KeyStore } from '../../../../src/model/key-store.ts';
+import { StoreError } from '../../../../src/providers/etcd/errors.ts';
+import { watchStore } from '../../../../src/providers/etcd/watch.ts';
+import { FastForwardClock } from '../../../support/fast-forward-clock.ts';
+import { buildSnapshot, node } from '../../snapshots.ts';
+
+const INITIAL = { ...buildSnapshot({ leases: [] }).snapshot, clusterId: '1', revision: '90' };
+const CHANGED = { ...INITIAL, leases: buildSnapshot({ leases: [node(21)] }).snapshot.leases };
+const OUTAGE = new StoreError('unreachable', 'etcd refused the connection.');
+
+async function readFirstChange(replies: (Snapshot | StoreError)[]) {
+  const read = async () => {
+    const reply = replies.shift();
+    if (reply instanceof StoreError) throw reply;
+    return reply;
+  };
+  const store = { clock: new FastForwardClock(), read } as unknown as KeyStore;
+  for await (const event of watchStore(store, INITIAL, new AbortController().signal)) {
+    if (event.kind === 'changed') return event;
+  }
+  return null;
+}
+
+it.each([
+  ['at a later revision', true, [{ ...CHANGED, revision: '100' }]],
+  ['after the connection has returned', true, [OUTAGE, INITIAL, { ...CHANGED, revision: '100' }]],
+  ['during an outage', false, [OUTAGE, { ...CHANGED, revision: '100' }]],
+  ['at an earlier revision', false, [{ ...CHANGED, revision: '80' }]],
+  ['in another cluster', false, [{ ...CHANGED, revision: '100', clusterId: '2' }]],
+])('says whether a change %s continues the known state: %s', async (_, isContinuation, replies) => {
+  expect(await readFirstChange(replies)).toMatchObject({ isContinuation });
+});
