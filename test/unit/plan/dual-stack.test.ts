@@ -3,7 +3,9 @@ import { listLeases } from '../../../src/list/lease-list.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
+import { decideWrites } from '../../../src/plan/gate/gate.ts';
 import { parseKubeNode } from '../../../src/providers/kubernetes/client.ts';
+import { planBigips } from '../../../src/watch/route-decision.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
 import { diagnoseSite, NOT_READ, read } from '../doctor/observations.ts';
 import { buildEtcdOnlyState, buildSite, buildSnapshot, NETWORK, node } from '../snapshots.ts';
@@ -177,5 +179,42 @@ describe.each(FAMILIES)('static routes in a cluster with %s', (_, network, texts
     );
     for (const address of selfIps)
       expect(selfIpCheck?.message).toContain(`{ ipBlock: { cidr: "${address}/`);
+  });
+});
+
+describe('if the Nodes contradict every route of a dual-stack site', () => {
+  const routes = [11, 12].flatMap((n) =>
+    [
+      { network: `10.244.${n}.0/24`, gateway: `10.1.10.1${n}` },
+      { network: `fd00:10:244:${n}::/64`, gateway: `fd00:10:1::1${n}` },
+    ].map((route) => ({
+      ...route,
+      path: `/Common/flannel-site-a-${route.network.replace(/[/:]/g, '-')}`,
+      description: 'flannel-bigip site-a',
+    })),
+  );
+
+  it.each([
+    ['IPv6', '10.244.11.5', 'fd00:10:244:11::5', ['10.1.10.11', '10.1.10.12']],
+    ['IPv4', 'fd00:10:244:11::5', '10.244.11.5', ['fd00:10:1::11', 'fd00:10:1::12']],
+  ])('a member that is up in %s withholds nothing in the other family', (_, down, up, gateways) => {
+    const members = [
+      { pool: '/Common/web', address: down, monitored: 'down' },
+      { pool: '/Common/web', address: up, monitored: 'up' },
+    ] as const;
+    const site = buildSite({ network: DUAL, bigips: [BOTH], subnetManager: 'kubernetes' });
+    const device = { ...UNIT_STATE, routes, members };
+    const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
+    const observed = { ...IN_KUBERNETES, bigips };
+
+    const plan = planBigips(['bigip-1'], site, observed);
+    const { changes, withheld } = decideWrites(plan, observed, { level: 'unattended' });
+
+    expect(changes).toMatchObject(gateways.map((gateway) => ({ after: { gateway } })));
+    expect(withheld.map(({ risk }) => risk.id)).toEqual([
+      'other-cluster',
+      'members-redirected',
+      'most-routes-redirected',
+    ]);
   });
 });
