@@ -19,6 +19,7 @@ import {
 import { collectLeasedNetworks, hasFormerOwnerTag, listOwnedRoutes } from './routes/ownership.ts';
 import { getStaleRouteWording } from './routes/route-findings.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
+import { assessSupersededSubnets, omitSupersededSubnets } from './vxlan/shared-mac-risks.ts';
 import {
   assessDeletedFdbRecords,
   assessRedirectedRoutes,
@@ -32,7 +33,8 @@ export function assessRisks(impact: PlanImpact): Risk[] {
     ...assessDeletedFdbRecords(impact),
     ...assessDeletedRoutes(impact),
     ...assessWrongCluster(impact),
-    ...assessLostReachability(impact),
+    ...assessLostReachability(omitSupersededSubnets(impact)),
+    ...assessSupersededSubnets(impact),
     ...assessRedirectedMembers(impact),
     ...assessUpMembersLosingRoute(impact),
     ...assessReplacedVtepMacs(impact),

@@ -44,6 +44,13 @@ import {
 import { checkConflictingRoute, checkRouteFolderSync } from '../routes/route-findings.ts';
 import { chooseRouteFolder, compareRoutes, type RouteComparison } from '../routes/routes.ts';
 import { buildDeleteSteps, buildDeviceStep, type StepPlan, toManualSteps } from '../step.ts';
+import {
+  findRecordedNextHops,
+  groupVtepsSharingMac,
+  type NodeVtep,
+  omitSupersededVteps,
+  rankNextHop,
+} from './shared-macs.ts';
 
 type TunnelTask = Pick<
   DevicePlanTask<TunnelBigIp>,
@@ -56,14 +63,6 @@ type TunnelTask = Pick<
   | 'adopt'
   | 'ignoreCisEntries'
 >;
-
-interface NodeVtep {
-  readonly mac: string;
-  /** The node's IP, with the route domain. */
-  readonly endpoint: string;
-  /** The node's pod subnet with the route domain, such as `10.244.23.0%2/24`. Null if the node has no IPv4 subnet. */
-  readonly network: string | null;
-}
 
 /** The steps for FDB records, ARP entries or routes. Upserts run before deletions, so that traffic always has a path. */
 type EntrySteps = Pick<RouteComparison, 'upserts' | 'deletions'>;
@@ -108,14 +107,17 @@ export function planTunnelEntries(
       ? []
       : checkForCisFdbAndArpEntries(device, tunnel.path, vteps, site, knowsAllNodes);
   const isFdbLeftToCis = cis || cisErrors.length > 0;
-  const records = isFdbLeftToCis ? NO_STEPS : compareFdbRecords(tunnel.path, device, vteps, site);
-  const fdbFindings = cis
-    ? []
-    : [...cisErrors, ...checkForeignFdbRecords(tunnel.path, device.fdb, vteps, site)];
-  const { arpEntries, routes, findings } = planNextHopsAndRoutes(
+  const { arpEntries, routes, findings, nextHopByNetwork } = planNextHopsAndRoutes(
     { ...task, bigip: { ...bigip, cis: isFdbLeftToCis } },
     vteps,
   );
+  const fdbVteps = omitSupersededVteps(vteps, nextHopByNetwork, device.fdb);
+  const records = isFdbLeftToCis
+    ? NO_STEPS
+    : compareFdbRecords(tunnel.path, device, fdbVteps, site);
+  const fdbFindings = cis
+    ? []
+    : [...cisErrors, ...checkForeignFdbRecords(tunnel.path, device.fdb, fdbVteps, site)];
 
   return {
     // A route depends on its ARP entry, and that on its FDB record. They are created in this dependency order, and deleted in
@@ -141,17 +143,18 @@ function listNodeVteps(nodes: readonly Lease[], routeDomain: number): NodeVtep[]
     if (usable === null) return [];
     const subnet = ipv4Subnet(lease);
     const network = subnet && formatRouteNetwork(subnet, routeDomain);
-    return [
-      { mac: usable.mac, endpoint: appendRouteDomain(usable.publicIP, routeDomain), network },
-    ];
+    const endpoint = appendRouteDomain(usable.publicIP, routeDomain);
+    return [{ lease, mac: usable.mac, endpoint, network }];
   });
 }
 
 function planNextHopsAndRoutes(task: TunnelTask, vteps: readonly NodeVtep[]) {
   const { bigip, device } = task;
   // Without a self IP on the tunnel, no next hop is in a connected network.
-  if (listTunnelSelfIps(device).length === 0)
-    return { arpEntries: NO_STEPS, routes: NO_ROUTE_STEPS, findings: [] };
+  if (listTunnelSelfIps(device).length === 0) {
+    const nextHopByNetwork = new Map<string, string>();
+    return { arpEntries: NO_STEPS, routes: NO_ROUTE_STEPS, findings: [], nextHopByNetwork };
+  }
 
   // A node may have taken the BIG-IP's own subnet. A route to that subnet would cover the next hops of all other nodes.
   const routableVteps = vteps.filter(
@@ -171,6 +174,7 @@ function planNextHopsAndRoutes(task: TunnelTask, vteps: readonly NodeVtep[]) {
   const pendingEndpoints = vteps.filter((vtep) => !isReady(vtep)).map(({ endpoint }) => endpoint);
 
   return {
+    nextHopByNetwork,
     arpEntries: compareArpEntries(task, macByNextHop, new Set(nextHopByNetwork.values())),
     routes: compareTunnelRoutes(task, vteps, nextHopByNetwork, macByNextHop),
     findings: [
@@ -282,8 +286,8 @@ function createWaitingForCisWarning({ name }: TunnelBigIp, endpoints: readonly s
 /**
  * Assigns each node an unused address in the BIG-IP's subnet, which serves as the next hop of the
  * route to that node. A node keeps the address in its existing route or ARP entry, unless another
- * object now uses it. A new node gets the lowest free address. All addresses include the route
- * domain.
+ * object now uses it. A new node gets the lowest free address, unless it shares its MAC (see
+ * `shared-macs.ts`). All addresses include the route domain.
  */
 function assignNextHops(
   { bigip, site, device }: Pick<DevicePlanInput<TunnelBigIp>, 'bigip' | 'site' | 'device'>,
@@ -319,11 +323,18 @@ function assignNextHops(
   const gatewayByNetwork = new Map(
     listOwnedRoutes(device, site).map(({ network, gateway }) => [network, gateway]),
   );
-  for (const { network } of vteps) tryAssign(network, gatewayByNetwork.get(network ?? ''));
+  const sharingGroups = bigip.cis ? [] : groupVtepsSharingMac(vteps);
+  const sharingVteps = new Set(sharingGroups.flat());
+  const uniqueVteps = vteps.filter((vtep) => !sharingVteps.has(vtep));
+  for (const { network } of uniqueVteps) tryAssign(network, gatewayByNetwork.get(network ?? ''));
+  const recordedNextHops = sharingGroups.flatMap((group) => [
+    ...findRecordedNextHops(group, device, site),
+  ]);
+  for (const [{ network }, nextHop] of recordedNextHops) tryAssign(network, nextHop);
   const addressByMac = new Map(
     ownedEntries.map(({ macAddress, ipAddress }) => [macAddress, ipAddress]),
   );
-  for (const { network, mac } of vteps) tryAssign(network, addressByMac.get(mac));
+  for (const { network, mac } of uniqueVteps) tryAssign(network, addressByMac.get(mac));
 
   const unavailableAddresses = new Set([
     ...assignedAddresses,
@@ -332,11 +343,20 @@ function assignNextHops(
     // The gateway of any existing route may be the next hop of a node that is still running.
     ...device.routes.flatMap(({ gateway }) => gateway ?? []),
   ]);
-  const freeAddresses = generateFreeAddresses(
-    subnet,
-    resolveDeviceNames(bigip).routeDomain,
-    unavailableAddresses,
-  );
+  const { routeDomain } = resolveDeviceNames(bigip);
+  for (const group of sharingGroups) {
+    for (const vtep of group.filter(needsNextHop)) {
+      const ranks = group.map(({ network }) => rankNextHop(nextHopByNetwork.get(network ?? '')));
+      const nextHop = findFreeAddressAbove(
+        Math.max(...ranks),
+        generateFreeAddresses(subnet, routeDomain, unavailableAddresses),
+      );
+      if (nextHop !== undefined) unavailableAddresses.add(nextHop);
+      tryAssign(vtep.network, nextHop);
+    }
+  }
+
+  const freeAddresses = generateFreeAddresses(subnet, routeDomain, unavailableAddresses);
   for (const vtep of vteps) {
     if (needsNextHop(vtep)) tryAssign(vtep.network, freeAddresses.next().value);
   }
@@ -356,6 +376,13 @@ function* generateFreeAddresses(
   for (let value = subnet.base + 1n; value < subnetRange(subnet).last; value++) {
     const address = appendRouteDomain(formatAddress(4, value), routeDomain);
     if (!unavailable.has(address)) yield address;
+  }
+  return undefined;
+}
+
+function findFreeAddressAbove(rank: number, freeAddresses: Iterable<string>): string | undefined {
+  for (const address of freeAddresses) {
+    if (rankNextHop(address) > rank) return address;
   }
   return undefined;
 }
