@@ -15,6 +15,7 @@ import { planAnnotations, planLeftoverAnnotations } from './nodes/annotations.ts
 import { planBigipNodes, planLeftoverBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkSiteAgainstCluster } from './nodes/cluster-checks.ts';
 import { checkForKubeSubnetManager, planNoChanges } from './nodes/subnet-manager.ts';
+import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ProviderFilter } from './options.ts';
 
 type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes'>;
@@ -87,7 +88,10 @@ function planKubernetesLeases(
 function planNodeAnnotations(site: Site, observed: ObservedState, options: LeaseOptions): Plan {
   // BIG-IPs with static routes do not need the annotations.
   const needsAnnotations = vxlanBigips(site).length > 0 || site.bigips.length === 0;
-  if (needsAnnotations) return planAnnotations(observed, site);
+  if (needsAnnotations) {
+    const plan = planAnnotations(observed, site);
+    return plan.changes.length === 0 ? plan : { ...plan, risks: assessVtepChanges(site, observed) };
+  }
   return planLeftoverAnnotations(
     observed,
     site,

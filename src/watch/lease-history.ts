@@ -13,6 +13,8 @@ const MAX_FORMER_ADDRESSES = 64;
  */
 export class LeaseHistory {
   events: LeaseEvents = { formerAddresses: new Map(), newSubnets: new Set() };
+  /** Counts the full lists that differed from the known leases. */
+  listCount = 0;
 
   /** Records an event. It is enough to pass the leases that the event concerns, as they were before and after it. */
   recordEvent(oldLeases: readonly Lease[], newLeases: readonly Lease[]): void {
@@ -41,6 +43,7 @@ export class LeaseHistory {
     const knownHolders = indexAddressesBySubnet(knownLeases);
     const listedHolders = indexAddressesBySubnet(listedLeases);
     if (isDeepStrictEqual(knownHolders, listedHolders)) return;
+    this.listCount++;
 
     const isUnchanged = (subnet: string) =>
       listedHolders.has(subnet) &&

@@ -20,6 +20,8 @@ const CONNECTION_TRUST_MS = 2_000;
 export class NodeFeed {
   /** Caches the cluster's Nodes by name. It is null until the first list arrives. */
   nodes: Map<string, KubeNode> | null = null;
+  /** Counts the full lists of the Nodes. */
+  listCount = 0;
   /** Aborting this controller ends the current watch, and starts a new one with a full list. */
   #restart = new AbortController();
   #isRestarting = false;
@@ -80,6 +82,7 @@ export class NodeFeed {
     if (event.kind !== 'lost') this.#lastEventAt = session.clock.monotonicMs();
     if (event.kind === 'all') {
       this.nodes ??= new Map();
+      this.listCount++;
       this.#isRestarting = false;
       session.lastRelistAt = session.clock.monotonicMs();
     }

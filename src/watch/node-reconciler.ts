@@ -2,9 +2,12 @@ import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.t
 import { advise, citeCommand } from '../model/advice.ts';
 import type { Change, Plan } from '../model/change.ts';
 import type { KubeNode } from '../model/kube-node.ts';
+import type { ObservedState } from '../model/state.ts';
 import { planApply } from '../plan/apply.ts';
 import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../plan/gate/gate.ts';
 import { groupBy } from '../util/group-by.ts';
+import { AnnotationGuard, describeWithheldAnnotations } from './annotation-guard.ts';
+import { withoutPoolMembers } from './bigip-poller.ts';
 import type { NodeFeed } from './node-feed.ts';
 import {
   combineRoundResults,
@@ -19,6 +22,7 @@ import type { ReconcileTask } from './writer.ts';
  * annotations of its Node. Otherwise it restores the Node objects that represent BIG-IPs.
  */
 export class NodeReconciler implements Reconciler {
+  readonly #guard: AnnotationGuard;
   #loggedMessages = new Set<string>();
   /** The monotonic time of the last lease change that has been copied to the Node annotations. */
   #lastProcessedLeaseChangeAt = 0;
@@ -26,7 +30,13 @@ export class NodeReconciler implements Reconciler {
   constructor(
     readonly session: WatchSession,
     readonly feed: NodeFeed,
-  ) {}
+  ) {
+    this.#guard = new AnnotationGuard(session);
+  }
+
+  getTimeUntilNextRoundMs(): number {
+    return this.#guard.remainingMs;
+  }
 
   async runRound(): Promise<RoundResult> {
     const { session, feed } = this;
@@ -37,20 +47,37 @@ export class NodeReconciler implements Reconciler {
     }
 
     this.session.metrics.nodes.set(nodes.size);
-    const observed = { ...session.observed, nodes: feed.toReadResult(nodes) };
+    // The pool members that other reconcilers have read may be old. `AnnotationGuard` reads them itself when they matter.
+    const bigips = new Map(
+      [...session.observed.bigips].map(([name, result]) => [name, withoutPoolMembers(result)]),
+    );
+    const observed = { ...session.observed, bigips, nodes: feed.toReadResult(nodes) };
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.logFindings(plan);
+    if (!storesSubnetsInKubernetes(site)) return this.annotateNodes(plan, observed, nodes);
+
     const decide = (changes: readonly Change[]) =>
       decideWrites({ ...plan, changes }, observed, { level: 'unattended' }).changes;
+    return this.restoreBigipNodes(isSelected(provider.name) ? plan.changes : [], decide);
+  }
 
-    if (storesSubnetsInKubernetes(site)) {
-      return this.restoreBigipNodes(isSelected(provider.name) ? plan.changes : [], decide);
-    }
+  /** @param nodes the cached Nodes by name, which receive the written annotations */
+  private async annotateNodes(
+    plan: Plan,
+    observed: ObservedState,
+    nodes: Map<string, KubeNode>,
+  ): Promise<RoundResult> {
+    const { session, feed } = this;
+    const listCount = session.leaseHistory.listCount + feed.listCount;
+    const risks = this.#guard.assess(observed, listCount, plan.changes.length > 0);
+    const guardedPlan = { ...plan, risks: [...plan.risks, ...risks] };
+    const { changes, withheld } = decideWrites(guardedPlan, observed, { level: 'unattended' });
 
-    const changes = decide(plan.changes);
     const { lastLeaseChangeAt } = session;
     const task = { changes, objection: null };
-    const { written, conditions } = await session.writer.runTask('the Node annotations', task);
+    const result = await session.writer.runTask('the Node annotations', task);
+    const { written } = result;
+    const conditions = [...result.conditions, ...describeWithheldAnnotations(withheld)];
     if (written === null) return { conditions, isDone: false };
 
     if (written.length > 0 && lastLeaseChangeAt !== this.#lastProcessedLeaseChangeAt) {

@@ -113,7 +113,7 @@ export class RoutedUnit {
   ): void {
     const { metrics, watched } = this.session;
     const labels = { bigip: this.name };
-    metrics.withheldChanges.set(labels, withheldCount);
+    this.session.withheldCounts.set(this.name, 'routes', withheldCount);
     const count = reach.find(({ bigip }) => bigip === this.name);
     if (count) metrics.unreachableNodes.set(labels, count.nodes - count.now);
 

@@ -13,6 +13,7 @@ import type { Condition } from './log.ts';
 import type { WatchMetrics } from './metrics.ts';
 import { NodeHistory } from './node-history.ts';
 import type { WatchedSite, WatchService } from './service.ts';
+import { WithheldCounts } from './withheld-counts.ts';
 import { WatchWriter } from './writer.ts';
 
 /** A reconciler runs at this interval if no event triggers it. */
@@ -53,6 +54,7 @@ export class WatchSession {
   leaseVersion = 0;
   readonly writer = new WatchWriter(this);
   readonly nodeHistory: NodeHistory;
+  readonly withheldCounts: WithheldCounts;
   /** Must be updated before the observed state, so that no plan sees a change of the leases without its origin. */
   readonly leaseHistory = new LeaseHistory();
   /** Aborting this controller wakes every reconciler that is waiting for a change of the observed state. */
@@ -80,6 +82,7 @@ export class WatchSession {
       pods: null,
     };
     this.nodeHistory = new NodeHistory(service.runtime.clock);
+    this.withheldCounts = new WithheldCounts(service.metrics.withheldChanges);
 
     service.conditions.reset();
     service.metrics.connected.reset();

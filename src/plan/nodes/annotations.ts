@@ -10,6 +10,7 @@ import {
   type ManagedAnnotation,
   parseVtepMacAsJson,
 } from '../../flannel/annotations.ts';
+import type { Lease } from '../../flannel/lease.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
@@ -37,11 +38,7 @@ export function planAnnotations(
   const { nodes } = observed;
   if (nodes.state !== 'read' || leases === null) return EMPTY_PLAN;
 
-  const { matched, findings } = matchNodesToLeases(filterManagedNodes(nodes.value, site), leases, {
-    bigips: site?.bigips ?? [],
-    publicIPsByNode: site?.kubernetes.nodes ?? {},
-    isPartial,
-  });
+  const { matched, findings } = matchManagedNodesToLeases(nodes.value, leases, site, isPartial);
   const outdatedNodes = matched
     .map(({ node, lease: { publicIP, mac } }) => ({
       node,
@@ -57,6 +54,20 @@ export function planAnnotations(
     outdatedNodes.map(({ node, changes }) => buildNodeChange(node, changes)),
     [...findings, ...(usesCisArpEntries ? checkStaleArpEntries(outdatedNodes) : [])],
   );
+}
+
+/** Pairs the Nodes that the site file does not ignore with their leases. */
+export function matchManagedNodesToLeases(
+  nodes: readonly KubeNode[],
+  leases: readonly Lease[],
+  site: Site | null,
+  isPartial = false,
+) {
+  return matchNodesToLeases(filterManagedNodes(nodes, site), leases, {
+    bigips: site?.bigips ?? [],
+    publicIPsByNode: site?.kubernetes.nodes ?? {},
+    isPartial,
+  });
 }
 
 /** Plans the annotations of all Nodes without a site file. Plans no changes if flanneld itself maintains the annotations. */

@@ -1,0 +1,123 @@
+// CIS builds a BIG-IP's FDB from the Node annotations. If etcd is restored from an old snapshot, its leases have outdated MACs, and
+// copying those to the Nodes cuts off every node. A pool member that is up shows that a Node's current annotations work.
+
+import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
+import { getObservedLeases } from '../../leases/leases.ts';
+import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import { toPlainAddress } from '../../model/bigip/addresses.ts';
+import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
+import type { PoolMember } from '../../model/bigip/objects.ts';
+import type { Risk } from '../../model/risk.ts';
+import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { parseAddress, type Subnet } from '../../net/address.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
+import { truncatedList } from '../../util/wording.ts';
+import { resolveDeviceNames } from '../bigip/desired.ts';
+import { ForwardingTable } from '../bigip/forwarding-table.ts';
+import { matchManagedNodesToLeases } from './annotations.ts';
+
+/** A Node whose annotations name another VTEP MAC or address than its lease does. */
+export interface VtepChange {
+  readonly nodeName: string;
+  /** The subnets of the Node's lease. */
+  readonly subnets: readonly Subnet[];
+  /** Without a `public-ip` annotation, CIS uses the Node's address. */
+  readonly annotated: { readonly mac: string; readonly publicIP: string | undefined };
+  readonly leased: { readonly mac: string; readonly publicIP: string };
+}
+
+/** Lists the Nodes whose annotated VTEP would be replaced. A Node without an annotated MAC has nothing to lose, and is omitted. */
+export function listVtepChanges(site: Site, observed: ObservedState): VtepChange[] {
+  const leases = getObservedLeases(observed, site) ?? [];
+  const subnetsByKey = new Map(leases.map(({ object, subnets }) => [object, subnets]));
+  const { matched } = matchManagedNodesToLeases(getKnownNodes(observed.nodes), leases, site);
+
+  return matched.flatMap(({ node: { name, annotations }, lease: { key, mac, publicIP } }) => {
+    const annotatedMac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase();
+    const annotatedIP = annotations[PUBLIC_IP];
+    if (!annotatedMac || (annotatedMac === mac && annotatedIP === publicIP)) return [];
+    return {
+      nodeName: name,
+      subnets: subnetsByKey.get(key) ?? [],
+      annotated: { mac: annotatedMac, publicIP: annotatedIP },
+      leased: { mac, publicIP },
+    };
+  });
+}
+
+/** Lists the BIG-IPs whose FDB CIS builds from the Node annotations. */
+export function listCisBigips(site: Site): TunnelBigIp[] {
+  return vxlanBigips(site).filter(({ cis }) => cis);
+}
+
+/** Reports the annotation changes that would cut off pool members that are up. A BIG-IP that was not read adds no risk. */
+export function assessVtepChanges(site: Site, observed: ObservedState): Risk[] {
+  const changes = listVtepChanges(site, observed);
+  return listCisBigips(site).flatMap((bigip) => {
+    const device = getObservedDevice(observed, bigip.name);
+    const nodeNames = device ? [...findLiveMemberPerNode(changes, bigip, device).keys()] : [];
+    return nodeNames.length > 0 ? [createVtepInUseRisk(bigip.name, nodeNames)] : [];
+  });
+}
+
+export function createVtepInUseRisk(bigipName: string, nodeNames: readonly string[]): Risk {
+  const objects = nodeNames.toSorted();
+  const message = `The annotations of ${truncatedList(objects)} would get another VTEP MAC or address, although ${bigipName} has pool members that are up through the current one. If the leases are outdated, for example because etcd was restored, CIS would cut off those members.`;
+  return { id: 'members-redirected', place: 'nodes', objects, message };
+}
+
+/**
+ * For each Node, finds a pool member that is up and that the BIG-IP reaches through the Node's annotated VTEP.
+ *
+ * @returns the members by Node name, from as few pools as their order allows
+ */
+export function findLiveMemberPerNode(
+  changes: readonly VtepChange[],
+  bigip: TunnelBigIp,
+  device: DeviceState,
+): ReadonlyMap<string, PoolMember> {
+  const endpointByMac = new Map(device.fdb.map(({ mac, endpoint }) => [mac, endpoint]));
+  const changesOfUsedVteps = changes.filter(({ annotated, leased }) => {
+    const endpoint = toPlainAddress(endpointByMac.get(annotated.mac) ?? '');
+    const isInFdb = endpoint !== '' && endpoint === (annotated.publicIP ?? endpoint);
+    return isInFdb && (annotated.mac !== leased.mac || endpoint !== leased.publicIP);
+  });
+  if (changesOfUsedVteps.length === 0) return new Map();
+
+  const { routeDomain } = resolveDeviceNames(bigip);
+  const scopedDevice = scopeToRouteDomain(device, routeDomain);
+  const findChange = createChangeLookupByMember(changesOfUsedVteps, scopedDevice, routeDomain);
+  const memberByNode = new Map<string, PoolMember>();
+  for (const member of scopedDevice.members) {
+    const change = member.monitored === 'up' ? findChange(member) : undefined;
+    if (change && !memberByNode.has(change.nodeName)) memberByNode.set(change.nodeName, member);
+  }
+  return memberByNode;
+}
+
+/**
+ * Creates a function that finds the Node to whose annotated MAC a member's traffic goes. The ARP entries take precedence over the
+ * subnets, because an outdated lease can also have an outdated subnet.
+ */
+function createChangeLookupByMember(
+  changes: readonly VtepChange[],
+  device: DeviceState,
+  routeDomain: number,
+): (member: PoolMember) => VtepChange | undefined {
+  const table = new ForwardingTable(device, routeDomain);
+  const macByAddress = new Map(
+    device.arp.map(({ ipAddress, macAddress }) => [toPlainAddress(ipAddress), macAddress]),
+  );
+  const changeByMac = new Map(changes.map((change) => [change.annotated.mac, change]));
+  const findChangeBySubnet = createLeaseLookupByAddress(changes);
+
+  return ({ address }) => {
+    const parsed = parseAddress(toPlainAddress(address));
+    const entry = parsed && table.lookup(parsed);
+    const gateway = entry?.kind === 'route' ? entry.object.gateway : null;
+    const mac = macByAddress.get(toPlainAddress(gateway ?? address));
+    if (mac !== undefined) return changeByMac.get(mac);
+    // A gateway without a static ARP entry is outside the tunnel.
+    return gateway === null ? findChangeBySubnet(address) : undefined;
+  };
+}
