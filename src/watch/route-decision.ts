@@ -1,18 +1,18 @@
 /** Plans the routes, FDB records and ARP entries of an HA group for `watch`, and interprets the gate's decision. Nothing here does I/O. */
 import { needsRecheck } from '../engine/recheck.ts';
+import { resolveSite } from '../leases/resolve-site.ts';
 import { isAddressInSubnet, toPlainSubnet } from '../model/bigip/addresses.ts';
-import { scopeToRouteDomain } from '../model/bigip/device-state.ts';
 import { isCisRoute, type PoolMember } from '../model/bigip/objects.ts';
 import { filterDeviceChanges, isDeviceChange, type Plan } from '../model/change.ts';
 import { LIVE_TRAFFIC_RISKS, type RiskId } from '../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { planApply } from '../plan/apply.ts';
-import { resolveDeviceNames } from '../plan/bigip/desired.ts';
 import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findNetworksWithPoolMembers } from '../plan/bigip/routes/route-steps.ts';
 import { mapChangesToSubnets } from '../plan/gate/change-subnets.ts';
 import type { WriteDecision } from '../plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../plan/options.ts';
+import { scopeToSite } from '../site/route-domain.ts';
 import { routedBigips, type Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 
@@ -116,10 +116,8 @@ export function listSiteMembers(
   site: Site,
   observed: ObservedState,
 ): readonly PoolMember[] {
-  const bigip = site.bigips.find(({ name }) => name === bigipName);
   const device = getObservedDevice(observed, bigipName);
-  if (bigip === undefined || device === null) return [];
-  return scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain).members;
+  return device ? scopeToSite(device, resolveSite(site, observed), bigipName).members : [];
 }
 
 /** Lists the pools that have a member in one of the subnets. */

@@ -1,6 +1,7 @@
 /** Finds stale routes, which lead to subnets that no node has, and tracks when `watch --prune-after` may delete them. */
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { resolveRouteDomain } from '../leases/resolve-site.ts';
 import { isAddressInSubnet, parseRouteDomain } from '../model/bigip/addresses.ts';
 import type { Named, StaticRoute } from '../model/bigip/objects.ts';
 import type { KubeNode } from '../model/kube-node.ts';
@@ -24,7 +25,7 @@ export function listStaleRoutes(
   const leases = getObservedLeases(observed, site);
   if (bigip === undefined || device === null || leases === null) return null;
 
-  const { routeDomain } = resolveDeviceNames(bigip);
+  const { routeDomain } = resolveDeviceNames(resolveRouteDomain(bigip, device));
   const leasedNetworks = collectLeasedNetworks(filterPodLeases(leases, site), routeDomain);
   // A route outside the cluster CIDR or the route domain may belong to another site with the same name.
   const isInCluster = (network: string) =>

@@ -1,17 +1,18 @@
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { resolveSite } from '../leases/resolve-site.ts';
 import { isAddressInSubnet, parseRouteDestination } from '../model/bigip/addresses.ts';
-import { type DeviceState, scopeToRouteDomain } from '../model/bigip/device-state.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { formatSubnet } from '../net/address.ts';
-import { resolveDeviceNames } from '../plan/bigip/desired.ts';
 import { createRouteLookup } from '../plan/bigip/route-moves.ts';
 import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findNetworksWithPoolMembers, findPodSubnet } from '../plan/bigip/routes/route-steps.ts';
 import { findSubnetsBehindWiderRoutes } from '../plan/bigip/wider-routes.ts';
 import type { SubnetFact } from '../plan/gate/approval.ts';
+import { scopeToSite } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
 import type { NodeHistory } from './node-history.ts';
 import { listNodeAddresses } from './stale-routes.ts';
@@ -72,7 +73,8 @@ export class SubnetFacts {
    * startup count, so that the route of one new node does not take all other nodes off the wider route.
    */
   private findSubnetsBesideRoutedOnes(device: DeviceState, observed: ObservedState): SubnetFact[] {
-    const { bigipName: place, site } = this;
+    const { bigipName: place } = this;
+    const site = resolveSite(this.site, observed);
     const bigip = site.bigips.find(({ name }) => name === place);
     const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
     if (bigip === undefined) return [];
@@ -80,7 +82,7 @@ export class SubnetFacts {
     const networks = listOwnedRoutes(device, site)
       .map(({ network }) => network)
       .filter((network) => this.#routedAtStart?.has(network));
-    const { members } = scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain);
+    const { members } = scopeToSite(device, site, place);
     const networksWithMembers = [...findNetworksWithPoolMembers(members, new Set(networks))];
     const coversRoutedMembers = ({ network: destination }: StaticRoute) =>
       networksWithMembers.some(

@@ -174,7 +174,7 @@ export class SourceEvidence {
   private compareRoutesWithLeases(): ComparedRoute[] {
     const { site } = this.input;
     const device = this.scopedDevice;
-    const { findTarget } = createRouteLookup(device);
+    const { findTarget, findMac } = createRouteLookup(device);
     const formerAddresses = this.cluster.leaseEvents?.formerAddresses ?? new Map();
     const traceBySubnet = new Map(this.traces.map((trace) => [formatSubnet(trace.subnet), trace]));
     const knownSubnets = new Set([...traceBySubnet.keys(), ...formerAddresses.keys()]);
@@ -191,8 +191,11 @@ export class SourceEvidence {
       const trace = traceBySubnet.get(podSubnet);
       const compared = { podSubnet, subnets: [destination] };
       if (target === null) return [{ ...compared, status: 'dead' }];
-      if (trace && this.leadsToNode(target, trace)) return [{ ...compared, status: 'agrees' }];
-      const isOutdated = formerAddresses.get(podSubnet)?.has(target);
+
+      const leadsToNode = trace !== undefined && this.leadsToNode(target, trace);
+      const mac = findMac(route);
+      if (leadsToNode && !isOtherMac(mac, trace.lease)) return [{ ...compared, status: 'agrees' }];
+      const isOutdated = formerAddresses.get(podSubnet)?.has(leadsToNode && mac ? mac : target);
       return [{ ...compared, status: isOutdated ? 'outdated' : 'contradicted' }];
     });
   }
@@ -208,6 +211,12 @@ export class SourceEvidence {
     ];
     return declared.includes(target) || listNodeAddresses(lease).includes(target);
   }
+}
+
+/** Two clusters can share a node address, but their nodes have different VTEP MACs. */
+function isOtherMac(mac: string | null, { value }: Lease): boolean {
+  const leasedMac = typeof value === 'string' ? null : value.vtepMAC;
+  return mac !== null && leasedMac !== null && mac !== leasedMac;
 }
 
 function listNodeAddresses(lease: Lease): string[] {

@@ -4,6 +4,7 @@
 import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import { resolveRouteDomain } from '../../leases/resolve-site.ts';
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
@@ -84,7 +85,7 @@ export function findLiveMemberPerNode(
   });
   if (changesOfUsedVteps.length === 0) return new Map();
 
-  const { routeDomain } = resolveDeviceNames(bigip);
+  const { routeDomain } = resolveDeviceNames(resolveRouteDomain(bigip, device));
   const scopedDevice = scopeToRouteDomain(device, routeDomain);
   const findChange = createChangeLookupByMember(changesOfUsedVteps, scopedDevice, routeDomain);
   const memberByNode = new Map<string, PoolMember>();
