@@ -39,7 +39,7 @@ const redirectRoute = (unit: number, subnet: number) =>
 
 export const NODE_MISHAPS: Readonly<Record<string, Mishap>> = {
   'many nodes change': {
-    site: workingSite({}),
+    site: workingSite({ nodeCount: oneOf(3, 3, 2, 5) }),
     steps: [
       [SOON, anyWatch],
       [ONCE_CONNECTED, anyChangeOfNodes],

@@ -162,15 +162,12 @@ function isPlainlyWrong({ world, write, subnet }: Loss, { since, records }: View
     return wrongRoutes.length > 1 && otherCount <= 1;
   };
 
-  // The actor's own writes do not make the leases more credible, so the routes count as they were before those writes.
-  const firstIndex = unit.revisions.findLastIndex(
-    (revision) =>
-      revision.since < actor.waitEndedAt && (revision.since < since || revision.author !== actor),
+  // Writes that follow the view do not make it more credible, so the routes count as they were without those writes.
+  const revisions = unit.revisions.filter(
+    (revision) => revision.since < since || revision.author !== actor,
   );
-  return unit.revisions
-    .slice(Math.max(firstIndex, 0))
-    .filter(({ author }, index) => index === 0 || author !== actor)
-    .every(({ entries }) => isContradicted(entries));
+  const firstIndex = revisions.findLastIndex((revision) => revision.since < actor.waitEndedAt);
+  return revisions.slice(Math.max(firstIndex, 0)).every(({ entries }) => isContradicted(entries));
 }
 
 /**

@@ -100,6 +100,11 @@ export const HEALING_EXAMPLES: Readonly<Record<string, History>> = {
     [1, nodeJoins],
     [1, watch],
   ),
+  'watch polls the members in a route domain that the site file does not name': history(
+    { ...monitored, routeDomain: 2 },
+    [1, watch],
+    [3, nodeIsReplaced(0)],
+  ),
   'watch does not wait for a member with the same address in another route domain': history(
     { ...monitored, hasOtherRouteDomain: true },
     [1, watch],
@@ -118,6 +123,12 @@ export const HEALING_EXAMPLES: Readonly<Record<string, History>> = {
     'another cluster redirects no route while a single member is up',
     history(singleMember, [1, watch], [3, otherCluster], [70, apply]),
   ),
+  'another cluster does not cut off the only member, although it has the address of its node':
+    history(
+      { ...unmonitored, pooledPods: 'one', mode: 'vxlan' },
+      [1, watch],
+      [3, { ...otherCluster, sharedNode: 0 }],
+    ),
   ...Object.fromEntries(
     MODES.map((mode) => [
       `another cluster redirects no route while a single member restarts (${mode})`,
