@@ -189,6 +189,12 @@ function endangersMember(loss: Loss, { records, source }: View): boolean {
 function findWiderRouteEvidence(loss: Loss): string | null {
   const { world, write, subnet } = loss;
   const memberState = getSteadyMemberState(loss);
+  // Allowance: the pod fell back to the wider route only after the actor had read the BIG-IP, and creations are not checked one by one.
+  const hopAtRead = findNextHop(getEntriesAt(write.unit, write.actor.waitEndedAt), loss.pod);
+  const hasFallenBack =
+    hopAtRead?.address !== POD_ROUTER &&
+    wasChangedByOthers(write.unit, write.actor, write.actor.waitEndedAt);
+  if (write.before === undefined && hasFallenBack) return null;
   if (memberState === 'up') return 'its member was up behind a wider route';
   // Allowance: only a monitor shows whether a routing protocol has a route to a pod.
   if (world.options.widerRoute === 'bgp') return null;
