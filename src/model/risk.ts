@@ -46,7 +46,7 @@ export interface Risk {
   /** Describes the possible disruption in complete sentences. It is only displayed, and never compared. */
   readonly message: string;
   /** True if only deleting the objects is risky. A route that overlaps them may still be created or updated. */
-  readonly isOfDeletionOnly?: true;
+  readonly appliesOnlyToDeletion?: true;
   /** For a risk that the leases come from a wrong source: why that has not been ruled out. Absent if no evidence can end the risk. */
   readonly suspicion?: Suspicion;
 }
@@ -59,7 +59,7 @@ export interface Suspicion {
     | 'members-in-use'
     /** The cluster lists pods, but none of them is a pool member. */
     | 'other-pods'
-    /** No route matches a Node, and no pool member is down for lack of a route. */
+    /** No route matches a Node, and no pool member is down for lack of a path. */
     | 'nothing-to-repair';
   /** The pool members that are in use. The list is empty for the other reasons. */
   readonly members: readonly PoolMember[];

@@ -111,6 +111,8 @@ export interface ObservedState {
    * `doctor` and the pool monitor of `watch` request them.
    */
   readonly serviceSlices?: readonly ServiceSlice[] | string;
+  /** True if the EndpointSlices could not be read for a reason that may pass, unlike a missing permission or API. */
+  readonly hasPodReadFailed?: true;
   /** The external gateways of OVN-Kubernetes. A string explains why they could not be read. Absent if not requested. */
   readonly waysOut?: ExternalGateways | string;
   /** A warning that the cluster may use an unsupported CNI plugin. Absent if nothing suggests that. */

@@ -7,6 +7,7 @@ import { stepsToChanges } from '../plan/bigip/step.ts';
 import { decideWrites } from '../plan/gate/gate.ts';
 import { DeviceError } from '../providers/bigip/errors.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
+import { groupBy } from '../util/group-by.ts';
 import type { Condition } from './log.ts';
 import { getPoolReadPeriodMs } from './pools/read-period.ts';
 import {
@@ -165,8 +166,14 @@ export class BigipPoller implements Reconciler {
         this.#members = await this.provider.readPoolMembers();
         return;
       }
-      const otherMembers = knownMembers.filter(({ pool }) => !poolPaths.includes(pool));
-      this.#members = [...otherMembers, ...(await this.provider.readPoolMembers(poolPaths))];
+      // The pools keep their order. Otherwise, a message that lists members would change with each poll, and be logged again.
+      const membersByPool = new Map(groupBy(knownMembers, ({ pool }) => pool));
+      const rereadMembers = groupBy(
+        await this.provider.readPoolMembers(poolPaths),
+        ({ pool }) => pool,
+      );
+      for (const pool of poolPaths) membersByPool.set(pool, rereadMembers.get(pool) ?? []);
+      this.#members = [...membersByPool.values()].flat();
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       this.#members = error.message;

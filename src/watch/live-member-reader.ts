@@ -7,6 +7,8 @@ import { attemptRead, RESYNC_INTERVAL_MS, type WatchSession } from './session.ts
 const FIRST_READ_TIMEOUT_MS = 5_000;
 /** The interval for polling the pools whose members make `watch` withhold an annotation. */
 const POLL_INTERVAL_MS = 4_000;
+/** Members that were up still count during an outage of this length, such as a restart of the BIG-IP's REST service. */
+const OUTAGE_TOLERANCE_MS = 60_000;
 
 /**
  * Reads a BIG-IP with its pools for `AnnotationGuard`, and polls the members that are up. It reads in the background and apart from
@@ -17,6 +19,7 @@ export class LiveMemberReader {
   #isReading = false;
   #nextReadAt = Number.NEGATIVE_INFINITY;
   #lastReadAt = Number.NEGATIVE_INFINITY;
+  #failsSince: number | null = null;
   /** An unexpected error of a background read, which the next call of `readIfDue` throws. */
   #failure: { readonly error: unknown } | null = null;
 
@@ -72,7 +75,11 @@ export class LiveMemberReader {
     if (liveMembers.length > 0 && (await this.areStillUp(liveMembers))) return;
     if (this.hasSessionEnded) return;
     const result = await attemptRead(this.provider);
-    this.state = result.state === 'read' ? result.value.device : 'unreadable';
+    const now = this.session.clock.monotonicMs();
+    this.#failsSince = result.state === 'read' ? null : (this.#failsSince ?? now);
+    if (result.state === 'read') this.state = result.value.device;
+    else if (liveMembers.length === 0 || now - (this.#failsSince ?? now) >= OUTAGE_TOLERANCE_MS)
+      this.state = 'unreadable';
   }
 
   private async areStillUp(members: readonly PoolMember[]): Promise<boolean> {

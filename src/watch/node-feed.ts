@@ -45,17 +45,17 @@ export class NodeFeed {
   }
 
   /**
-   * Checks that the cached Nodes still say the right thing about some pod subnets. A connection can go silent without an error, for
+   * Checks that the cached Nodes still match the API server for some pod subnets. A connection can go silent without an error, for
    * example behind a load balancer. If the cache is outdated, the watch is restarted.
    *
    * @param subnets the pod subnets, or parts of them, in CIDR notation
-   * @returns false if the cache is outdated, or if the Nodes could not be read again
+   * @returns false if the cache is outdated, or if the Nodes could not be read again and no event explains the changes
    */
   async isCurrent(subnets: ReadonlySet<string>): Promise<boolean> {
     if (this.#isRestarting) return false;
     if (this.session.clock.monotonicMs() - this.#lastEventAt < CONNECTION_TRUST_MS) return true;
     const listed = await attemptRead(this.provider);
-    if (listed.state !== 'read') return false;
+    if (listed.state !== 'read') return this.haveChangedInEvents(subnets);
 
     const indexHolders = (nodes: Iterable<KubeNode>) => {
       const holders = indexAddressesBySubnet(this.toLeases([...nodes]));
@@ -74,6 +74,12 @@ export class NodeFeed {
 
   toReadResult(nodes: ReadonlyMap<string, KubeNode>): ObservedState['nodes'] {
     return { state: 'read', at: this.provider.at, value: [...nodes.values()] };
+  }
+
+  private haveChangedInEvents(subnets: ReadonlySet<string>): boolean {
+    const { formerAddresses, newSubnets } = this.session.leaseHistory.events;
+    const changedSubnets = new Set([...formerAddresses.keys(), ...newSubnets]);
+    return selectOverlappingSubnets(subnets, changedSubnets).size === subnets.size;
   }
 
   private handleEvent(event: NodeWatchEvent): void {

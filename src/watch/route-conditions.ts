@@ -57,7 +57,7 @@ export function describeWithheldChanges(
   const { id, place } = risk;
   const withheld = { risk: id, place, objects };
   const logFields = { risk: id, place };
-  if (!WRONG_CLUSTER_RISKS.includes(id) || risk.isOfDeletionOnly) {
+  if (!WRONG_CLUSTER_RISKS.includes(id) || risk.appliesOnlyToDeletion) {
     return {
       about: CONDITION_KEYS.withheld(place),
       message: `Withholding ${getWithheldChangesLabel(id)} on ${place}`,
@@ -93,9 +93,10 @@ function describeSuspicion(suspicion: Suspicion | undefined): string[] {
     'not-read': 'watch decides again when it can read the pools and the EndpointSlices.',
     'members-in-use':
       'watch waits until the pool members behind the current routes are down or have left their pools.',
-    'other-pods': 'None of the pods that the cluster lists in its EndpointSlices is a pool member.',
+    'other-pods':
+      'None of the pods that the cluster lists in its EndpointSlices is a pool member. watch waits until one is.',
     'nothing-to-repair':
-      'watch waits until a pool member on one of these Nodes is down for lack of a route.',
+      'watch waits until a pool member on one of these Nodes is down because no route leads to its Node.',
   };
   return suspicion ? [descriptions[suspicion.reason]] : [];
 }

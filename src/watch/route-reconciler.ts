@@ -143,7 +143,9 @@ export class RouteReconciler implements Reconciler {
 
   private decide(units: readonly RoutedUnit[], observed: ObservedState): RouteDecision {
     const bigipNames = units.map(({ name }) => name);
-    const plan = this.planWithCache(bigipNames, { ...observed, ...this.#evidencePoller.pods });
+    const applyPlan = this.planWithCache(bigipNames, { ...observed, ...this.#evidencePoller.pods });
+    const rivalRisks = units.flatMap((unit) => unit.assessRivalSite(applyPlan));
+    const plan = { ...applyPlan, risks: [...applyPlan.risks, ...rivalRisks] };
     const facts = plan.risks.length > 0 ? units.flatMap((unit) => unit.facts.list(observed)) : [];
     const decision = decideWrites(plan, observed, { level: 'unattended', facts });
     return { ...decision, observed, leaseVersion: this.session.leaseVersion };

@@ -1,5 +1,6 @@
 import type { Plan } from '../model/change.ts';
-import type { ObservedState, WriteResult } from '../model/state.ts';
+import type { Risk } from '../model/risk.ts';
+import { getObservedDevice, type ObservedState, type WriteResult } from '../model/state.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { groupHaUnits } from '../plan/bigip/ha-pair.ts';
 import type { WriteDecision } from '../plan/gate/gate.ts';
@@ -33,6 +34,8 @@ export class RoutedUnit {
   /** The destinations of the stale routes that were already logged. */
   #loggedStaleNetworks: ReadonlySet<string> = new Set();
   #hasLoggedCisRoutes = false;
+  /** True if another client keeps replacing all of the site's routes, as a second site with the same name would. */
+  #hasRival = false;
 
   constructor(
     readonly session: WatchSession,
@@ -60,6 +63,22 @@ export class RoutedUnit {
     this.#failedStandbys = [...neededPeers].filter((peer) =>
       findWriteError(results.filter(({ change }) => change.place === peer)),
     );
+  }
+
+  /**
+   * Keeps two sites with one name from taking turns while the pool members of both are down. The risk ends when a route matches a Node
+   * again.
+   */
+  assessRivalSite({ findings }: Plan): Risk[] {
+    const { name: place } = this;
+    if (getObservedDevice(this.session.observed, place) === null) return [];
+    const matchesNoRoute = findings.some(
+      (finding) => finding.rule === 'other-cluster' && finding.place === place,
+    );
+    this.#hasRival =
+      matchesNoRoute && (this.#hasRival || this.#restores.listRepeatedlyRestored().length > 0);
+    const message = `Another client keeps replacing the routes on ${place}.`;
+    return this.#hasRival ? [{ id: 'other-cluster', place, objects: [], message }] : [];
   }
 
   /** Lists the BIG-IP's current problems. Also updates its metrics and its poll interval from the latest plan. */

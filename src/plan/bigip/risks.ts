@@ -120,7 +120,7 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
     const risks: BigipRisk[] = [];
     const addRisk = (id: Risk['id'], concerned: readonly StaticRoute[], message: string) => {
       const objects = concerned.map(({ network }) => toPlainSubnet(network));
-      risks.push({ id, objects, message, isOfDeletionOnly: true });
+      risks.push({ id, objects, message, appliesOnlyToDeletion: true });
     };
 
     // Another site may still be using this site's former name.

@@ -3,6 +3,7 @@
 // seen, the pool members behind the routes, and the pods that the cluster lists.
 
 import type { Lease } from '../../flannel/lease.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import {
   isAddressInSubnet,
@@ -31,13 +32,18 @@ import { findPodSubnet } from './routes/route-steps.ts';
 
 type EvidenceInput = Pick<DevicePlanInput, 'bigip' | 'site' | 'device' | 'poolsUnknownBecause'>;
 
-type ClusterEvidence = Pick<ObservedState, 'leaseEvents' | 'pods' | 'serviceSlices'>;
+type ClusterEvidence = Pick<
+  ObservedState,
+  'leaseEvents' | 'pods' | 'serviceSlices' | 'hasPodReadFailed'
+>;
 
 /** One of the site's routes, compared with the leases. */
 interface ComparedRoute {
   /** The pod subnet that the route serves, in CIDR notation. For a stale route, this is its destination. */
   readonly podSubnet: string;
+  /** The route's destination, as its only element. */
   readonly subnets: readonly Subnet[];
+  readonly isLeased: boolean;
   /**
    * `agrees`: the route leads to the node that has the subnet. `outdated`: it leads to a node that had the subnet before an event.
    * `contradicted`: the leases give the subnet to another node or to none. `dead`: the route leads nowhere.
@@ -87,6 +93,15 @@ export class SourceEvidence {
     return this.#explainedSubnets.has(podSubnet);
   }
 
+  /** Lists the pod subnets whose node has left in an event, and whose route never led to that node. */
+  listSubnetsLeftByOtherNode(): string[] {
+    const formerAddresses = this.cluster.leaseEvents?.formerAddresses;
+    return this.routes
+      .filter(({ status, isLeased }) => status === 'contradicted' && !isLeased)
+      .map(({ podSubnet }) => podSubnet)
+      .filter((subnet) => formerAddresses?.has(subnet));
+  }
+
   /** Lists the addresses that nodes had before an event changed or ended their lease. */
   listFormerNodeAddresses(): ReadonlySet<string> {
     const addressSets = this.cluster.leaseEvents?.formerAddresses.values() ?? [];
@@ -97,29 +112,33 @@ export class SourceEvidence {
   findSuspicion(family: Family): Suspicion | null {
     if (this.input.poolsUnknownBecause !== undefined) return { reason: 'not-read', members: [] };
 
-    const findContradictedRoute = createLeaseLookupByAddress(
-      this.routes.filter(
-        ({ status, podSubnet }) =>
-          status === 'contradicted' && !this.isExplainedByEvents(podSubnet),
-      ),
+    const contradictedRoutes = this.routes.filter(
+      ({ status, podSubnet }) => status === 'contradicted' && !this.isExplainedByEvents(podSubnet),
     );
+    const findContradictedRoute = createLeaseLookupByAddress(contradictedRoutes);
     const members = this.listMembers(family).filter(
       ({ address, monitored, isForcedOffline }) =>
         monitored !== 'down' && !isForcedOffline && findContradictedRoute(address),
     );
     if (members.length > 0) return { reason: 'members-in-use', members };
-    return this.hasDownMemberIn(this.traces, family) ? this.checkPodsAreMembers() : null;
+
+    // CIS removes a pod that restarts from its pool, so a source that agrees with no route is checked even without such a member.
+    const subnets = [
+      ...this.traces.map(({ subnet }) => subnet),
+      ...contradictedRoutes.flatMap((route) => route.subnets),
+    ];
+    const mayBeOtherOutage = !this.isSourceConfirmed || this.hasDownMemberIn(subnets, family);
+    const readsNodes = storesSubnetsInKubernetes(this.input.site);
+    return readsNodes && mayBeOtherOutage ? this.checkPodsAreMembers() : null;
   }
 
   /** Returns whether a pool member is down in a pod subnet to which the BIG-IP has no path, so that following the leases would repair it. */
   hasMemberDownForLackOfPath(family: Family): boolean {
-    return this.hasDownMemberIn(
-      this.traces.filter((trace) => !isReached(trace)),
-      family,
-    );
+    const unreachedSubnets = this.traces.flatMap((trace) => (isReached(trace) ? [] : trace.subnet));
+    return this.hasDownMemberIn(unreachedSubnets, family);
   }
 
-  /** Members that are down while the cluster lists only other pods are an outage of the cluster that the routes really serve. */
+  /** If the cluster has pods but none is a pool member, the pools belong to another cluster, whose members may only be restarting. */
   private checkPodsAreMembers(): Suspicion | null {
     const podAddresses = listPodAddresses(this.cluster);
     if (podAddresses === null) return { reason: 'not-read', members: [] };
@@ -136,9 +155,9 @@ export class SourceEvidence {
       : { reason: 'other-pods', members: [] };
   }
 
-  private hasDownMemberIn(traces: readonly Reachability[], family: Family): boolean {
+  private hasDownMemberIn(subnets: readonly Subnet[], family: Family): boolean {
     const findSubnet = createLeaseLookupByAddress(
-      traces.map(({ subnet }) => ({ subnets: [clearHostBits(subnet)] })),
+      subnets.map((subnet) => ({ subnets: [clearHostBits(subnet)] })),
     );
     return this.listMembers(family).some(
       ({ address, monitored }) => monitored === 'down' && findSubnet(address),
@@ -151,14 +170,22 @@ export class SourceEvidence {
     );
   }
 
-  /** Lists the subnets that an event has leased, and that have no route which the events leave unexplained. */
+  /**
+   * Lists the subnets that an event has leased. If the source contradicts the route of one of its other nodes, a new node may not
+   * take over an existing route either.
+   */
   private listSubnetsLeasedByEvents(): string[] {
     const { newSubnets = [], formerAddresses } = this.cluster.leaseEvents ?? {};
     const routedSubnets = new Set(this.routes.map(({ podSubnet }) => podSubnet));
-    const reusedSubnets = [...(formerAddresses?.keys() ?? [])].filter(
-      (subnet) => !routedSubnets.has(subnet),
+    const hasNoRoute = (subnet: string) => !routedSubnets.has(subnet);
+    const contradictsOtherNode = this.routes.some(
+      ({ status, podSubnet, isLeased }) =>
+        status === 'contradicted' && isLeased && !this.isNewSubnet(podSubnet),
     );
-    return [...newSubnets, ...reusedSubnets];
+    return [
+      ...[...newSubnets].filter((subnet) => hasNoRoute(subnet) || !contradictsOtherNode),
+      ...[...(formerAddresses?.keys() ?? [])].filter(hasNoRoute),
+    ];
   }
 
   private get scopedDevice(): DeviceState {
@@ -189,7 +216,7 @@ export class SourceEvidence {
       const podSubnet = findPodSubnet(route.network, knownSubnets);
       const target = findTarget(route);
       const trace = traceBySubnet.get(podSubnet);
-      const compared = { podSubnet, subnets: [destination] };
+      const compared = { podSubnet, subnets: [destination], isLeased: trace !== undefined };
       if (target === null) return [{ ...compared, status: 'dead' }];
 
       const leadsToNode = trace !== undefined && this.leadsToNode(target, trace);
@@ -225,8 +252,10 @@ function listNodeAddresses(lease: Lease): string[] {
   );
 }
 
-/** Lists the addresses of the pods behind Services. The list is empty if they are unavailable, and null if `watch` has yet to read them. */
-function listPodAddresses({ pods, serviceSlices }: ClusterEvidence): readonly string[] | null {
+/** Lists the addresses of the pods behind Services. The list is empty if they can never be read, and null if they were not read this time. */
+function listPodAddresses(cluster: ClusterEvidence): readonly string[] | null {
+  const { pods, serviceSlices, hasPodReadFailed } = cluster;
+  if (hasPodReadFailed) return null;
   if (serviceSlices === undefined)
     return pods === null ? null : getKnownPods(pods).map(({ ip }) => ip);
   if (typeof serviceSlices === 'string') return [];

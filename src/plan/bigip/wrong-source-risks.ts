@@ -70,16 +70,20 @@ export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
     const isRouted = (subnet: string) => routedSubnets.has(subnet);
     const redirected = listCountedSubnets(redirections).filter(isRouted);
     const contradicted = listCountedSubnets(bypassingRoutes).filter(isRouted);
-    const count = new Set([...redirected, ...contradicted]).size;
-    // The routes that `watch` has written for new nodes follow the same source, so they do not speak for it.
-    const total = [...routedSubnets].filter((subnet) => !evidence?.isNewSubnet(subnet)).length;
+    const abandoned = (evidence?.listSubnetsLeftByOtherNode() ?? []).filter(isRouted);
+    const countedSubnets = new Set([...redirected, ...contradicted, ...abandoned]);
+    const count = countedSubnets.size;
+    // `watch` wrote the routes of new nodes from the same source, so those routes must not outvote the others.
+    const total = [...routedSubnets].filter(
+      (subnet) => countedSubnets.has(subnet) || !evidence?.isNewSubnet(subnet),
+    ).length;
     if (redirected.length === 0 || count < 2 || count * 2 <= total) return [];
 
     const bypassNote =
       contradicted.length > 0
         ? ` The routes to ${truncatedList(contradicted)} bypass the tunnel, and also lead to nodes that do not have those subnets.`
         : '';
-    const message = `${bigip.name} would point ${redirected.length} of its ${routedSubnets.size} routes at different nodes: ${truncatedList(redirected)}.${bypassNote} If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
+    const message = `${bigip.name} would point ${redirected.length} of its ${total} routes at different nodes: ${truncatedList(redirected)}.${bypassNote} If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
     const objects = listCountedSubnets(impact.moves.filter(isInFamily));
     return keepWhileSuspected({ id: 'most-routes-redirected', objects, message }, impact, family);
   });
@@ -132,7 +136,7 @@ export function assessDeletedFdbRecords(impact: PlanImpact): BigipRisk[] {
     (record) => !listSubnets(record).some((subnet) => remainingSubnets.has(subnet)),
   );
   if (isMajority(staleRecords))
-    risks.push({ ...risk, objects: listObjects(staleRecords), isOfDeletionOnly: true });
+    risks.push({ ...risk, objects: listObjects(staleRecords), appliesOnlyToDeletion: true });
   return risks;
 }
 

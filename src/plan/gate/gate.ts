@@ -132,7 +132,7 @@ function withholdChangesToObjectsAtRisk(
       objects.has(change.object) ||
       listSubnets(change).some((subnet) => subnetsAtRisk.has(subnet));
     const isAtRisk = (change: Change) =>
-      concernsObject(change) && (change.action === 'delete' || !risk.isOfDeletionOnly);
+      concernsObject(change) && (change.action === 'delete' || !risk.appliesOnlyToDeletion);
 
     // The HA peer serves the same pods, so members that are up on one unit also speak against a redirection on the other. Any risk
     // speaks against a deletion, which ConfigSync may copy. Creating an object is safe, unless it is a more-specific route.

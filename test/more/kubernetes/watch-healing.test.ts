@@ -42,8 +42,10 @@ function readdressNode(name: number, addressNumber: number, subnet: number): Nod
 }
 
 async function untilMorePoolReads(watch: Watch, device: BigIpSimulator): Promise<void> {
-  const count = countPoolReads(device);
-  await watch.until('more reads of the pools', () => countPoolReads(device) > count + 2);
+  for (let read = 1; read <= 3; read++) {
+    const count = countPoolReads(device);
+    await watch.until('another read of the pools', () => countPoolReads(device) > count);
+  }
 }
 
 /** Lets ten seconds pass at most, and expects that to be enough for a route to change. */
@@ -109,7 +111,7 @@ describe('if no route matches a Node', () => {
     await replaceNodes(server, ALL_NEW_NODES);
     const watch = await startWatch(site, '--interval=1h');
     expect(await watch.untilLogged('"risk":"other-cluster"')).toMatchObject({
-      reason: expect.stringContaining('is down for lack of a route'),
+      reason: expect.stringContaining('is down because no route leads to its Node'),
     });
 
     setMemberState(device, 77, 'down');
@@ -160,6 +162,46 @@ it.each([
   await watch.untilLogged('None of the pods that the cluster lists');
   await untilMorePoolReads(watch, device);
   expect(listGateways(device)).toEqual(OLD_GATEWAYS);
+});
+
+it('does not follow another cluster whose own Node is deleted, so that fewer routes differ', async () => {
+  const { device, site, server } = await createSiteWithMembers('unchecked');
+  await replaceNodes(server, TWO_NEW_NODES);
+  const watch = await startWatch(site);
+  await watch.untilLogged('"risk":"most-routes-redirected"');
+
+  server.store.remove('node-162');
+
+  await watch.untilLogged('has stale routes');
+  await untilMorePoolReads(watch, device);
+  expect(listGateways(device)).toEqual(OLD_GATEWAYS);
+});
+
+it('stops taking the routes back from another site with the same name', async () => {
+  const { device, site } = await createSiteWithMembers('down');
+  const rival = await createSite([device], ALL_NEW_NODES);
+  const watch = await startWatch(site, '--interval=5s');
+  await watch.untilMetric('ready 1');
+
+  for (let round = 1; round <= 3; round++) {
+    expect(await rival.site.run(['apply', '--confirm', 'site-b'])).toEndWith(0);
+    await watch.untilMetric(`routes_written_total{bigip="bigip-1"} ${round * 3}`);
+  }
+  expect(await rival.site.run(['apply', '--confirm', 'site-b'])).toEndWith(0);
+
+  await watch.untilLogged('"risk":"other-cluster"');
+  expect(findGateway(device, 77)).toBe('10.1.10.163');
+});
+
+it('logs a withheld redirect once, although it polls one of the pools', async () => {
+  const { device, site, server } = await createSiteWithMembers('up');
+  await replaceNodes(server, ALL_NEW_NODES);
+  const watch = await startWatch(site);
+  await watch.untilLogged('"risk":"members-redirected"');
+
+  await untilMorePoolReads(watch, device);
+
+  expect(watch.listRecords('"risk":"members-redirected"')).toHaveLength(1);
 });
 
 it('follows new addresses at once if its routes lie beside those of CIS', async () => {
