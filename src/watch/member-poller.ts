@@ -3,8 +3,8 @@ import type { WriteDecision } from '../plan/gate/gate.ts';
 import {
   listPoolsInSubnets,
   listSiteMembers,
-  listSubnetsAwaitingNewNextHop,
   listSubnetsWithheldForPoolMembers,
+  listSubnetsWithheldOnlyBy,
   listSuspicions,
   pickLivePoolPerSubnet,
 } from './route-decision.ts';
@@ -15,12 +15,14 @@ import type { WatchSession } from './session.ts';
 export const MEMBER_POLL_INTERVAL_MS = 4_000;
 /** The poll interval is at least this long for each polled pool, which limits the load on the BIG-IP. */
 const MEMBER_POLL_MS_PER_POOL = 500;
+/** Members that are up through a wider route or a routing protocol are polled this many times less often. */
+const OTHER_PATH_SLOWDOWN = 5;
 
 /** Reads the pool members behind the routes that `watch` wants to change on an HA group, and polls them while such a change is withheld. */
 export class MemberPoller {
   /** The pod subnets whose route changes are currently withheld because of their pool members. */
   #withheldSubnets: ReadonlySet<string> = new Set();
-  /** The pod subnets whose change of next hop is withheld until their pool members are down. Their pools are polled every few seconds. */
+  /** The pod subnets whose change is withheld until their pool members are down, and whose pools are polled. */
   #polledSubnets: readonly string[] = [];
   #intervalMs = MEMBER_POLL_INTERVAL_MS;
   #lastReadAt = Number.NEGATIVE_INFINITY;
@@ -35,7 +37,13 @@ export class MemberPoller {
   /** Schedules polls of the pools whose members made the safety gate withhold a route change. */
   schedule(units: readonly RoutedUnit[], decision: WriteDecision): void {
     this.#withheldSubnets = new Set(listSubnetsWithheldForPoolMembers(decision));
-    this.#polledSubnets = listSubnetsAwaitingNewNextHop(decision);
+    // The pods behind a redirection have probably moved, so their members should go down soon. Another path may work for months.
+    const redirectedSubnets = listSubnetsWithheldOnlyBy(decision, ['members-redirected']);
+    const slowdown = redirectedSubnets.length > 0 ? 1 : OTHER_PATH_SLOWDOWN;
+    this.#polledSubnets =
+      redirectedSubnets.length > 0
+        ? redirectedSubnets
+        : listSubnetsWithheldOnlyBy(decision, ['wider-route-in-use', 'dynamic-route-overridden']);
     const needsPools = this.#withheldSubnets.size > 0 || listSuspicions(decision).length > 0;
     for (const { poller } of units) poller.isPoolPollNeeded = needsPools;
     if (this.#polledSubnets.length === 0) return;
@@ -44,7 +52,7 @@ export class MemberPoller {
       (unit) => new Set(this.pickPoolPerPolledSubnet(unit).values()).size,
     );
     const intervalForPoolsMs = Math.max(...poolCounts) * MEMBER_POLL_MS_PER_POOL;
-    this.#intervalMs = Math.max(MEMBER_POLL_INTERVAL_MS, intervalForPoolsMs);
+    this.#intervalMs = slowdown * Math.max(MEMBER_POLL_INTERVAL_MS, intervalForPoolsMs);
   }
 
   stop(): void {

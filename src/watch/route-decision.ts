@@ -65,15 +65,14 @@ export function listSubnetsWithheldForPoolMembers(decision: WriteDecision): stri
   return listWithheldSubnets(decision, LIVE_TRAFFIC_RISKS);
 }
 
-/**
- * Lists the pod subnets whose change of next hop is withheld only because their pool members are still up. The pods have probably moved, so
- * those members should go down soon.
- */
-export function listSubnetsAwaitingNewNextHop(decision: WriteDecision): string[] {
-  const otherHolds = decision.withheld.filter(({ risk }) => risk.id !== 'members-redirected');
+/** Lists the pod subnets whose changes are withheld by these risks, and by no other. */
+export function listSubnetsWithheldOnlyBy(
+  decision: WriteDecision,
+  riskIds: readonly RiskId[],
+): string[] {
+  const otherHolds = decision.withheld.filter(({ risk }) => !riskIds.includes(risk.id));
   const heldOtherwise = new Set(otherHolds.flatMap(({ objects }) => objects));
-  const subnets = listWithheldSubnets(decision, ['members-redirected']);
-  return subnets.filter((subnet) => !heldOtherwise.has(subnet));
+  return listWithheldSubnets(decision, riskIds).filter((subnet) => !heldOtherwise.has(subnet));
 }
 
 function listWithheldSubnets({ withheld }: WriteDecision, riskIds: readonly RiskId[]): string[] {

@@ -1,6 +1,7 @@
 // The guards that count routes. Most clusters use the same cluster CIDR, so the leases of another cluster or of an old snapshot
 // produce a plausible plan, which only its scale gives away. Each guard holds for as long as `SourceEvidence` supports it.
 
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
 import type { FdbRecord, StaticRoute } from '../../model/bigip/objects.ts';
 import { addressToString, type Family, formatSubnet } from '../../net/address.ts';
@@ -21,7 +22,8 @@ import { findPodSubnet } from './routes/route-steps.ts';
 export function assessWrongCluster(impact: PlanImpact): BigipRisk[] {
   const { bigip, site, findings, before, moves, evidence } = impact;
   if (!findings.some(({ rule }) => rule === 'other-cluster')) return [];
-  const message = `The Nodes may belong to another cluster. In that case, ${bigip.name} would no longer reach the pods of site ${site.name}.`;
+  const source = storesSubnetsInKubernetes(site) ? 'Nodes' : 'leases';
+  const message = `The ${source} may belong to another cluster. In that case, ${bigip.name} would no longer reach the pods of site ${site.name}.`;
   const risk = { id: 'other-cluster', objects: [], message } as const;
   if (evidence === undefined) return [risk];
   if (evidence.hasOutdatedRoute) return [];

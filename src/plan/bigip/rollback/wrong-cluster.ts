@@ -14,8 +14,8 @@ import { listOwnedRoutes } from '../routes/ownership.ts';
 import type { DeviceStep } from '../step.ts';
 
 /**
- * Warns if a rollback deletes routes, and the gateways of the site's routes suggest that the Nodes were read from another cluster.
- * With the wrong Nodes, every route looks unused, so no other check sees a risk in deleting it.
+ * Warns if a rollback deletes routes, and the gateways of the site's routes suggest that the leases were read from another cluster.
+ * With the wrong leases, every route looks unused, so no other check sees a risk in deleting it.
  */
 export function checkRollbackForWrongCluster(
   input: DevicePlanInput,
@@ -23,8 +23,7 @@ export function checkRollbackForWrongCluster(
   observed: Pick<ObservedState, 'nodes'>,
 ): Finding[] {
   const { site, leases } = input;
-  const hasNodes =
-    storesSubnetsInKubernetes(site) && filterPodLeases(leases ?? [], site).length > 0;
+  const hasNodes = filterPodLeases(leases ?? [], site).length > 0;
   const deletesRoutes = steps.some(
     ({ target, action }) => target === 'route' && action === 'delete',
   );
@@ -33,8 +32,11 @@ export function checkRollbackForWrongCluster(
   const evidence = describeRoutesContradictingNodes(input, observed);
   if (evidence === null) return [];
 
-  const message = `The Nodes may belong to another cluster. ${evidence}`;
-  const fix = 'Check the kubeconfig and its context, or the node list.';
+  const readsNodes = storesSubnetsInKubernetes(site);
+  const message = `The ${readsNodes ? 'Nodes' : 'leases'} may belong to another cluster. ${evidence}`;
+  const fix = readsNodes
+    ? 'Check the kubeconfig and its context, or the node list.'
+    : 'Check the endpoints and the prefix of etcd.';
   return [liveWarning('other-cluster', undefined, message, fix)];
 }
 
@@ -52,7 +54,8 @@ function describeRoutesContradictingNodes(
   const targets = routes.flatMap((route) => findTarget(route) ?? []);
 
   const nodeAddresses = collectKnownNodeAddresses(input, observed);
-  if (targets.length > 0 && !targets.some((target) => nodeAddresses.has(target))) {
+  const matchesNoNode = targets.length > 0 && !targets.some((target) => nodeAddresses.has(target));
+  if (matchesNoNode && storesSubnetsInKubernetes(site)) {
     return `None of the routes that ${bigip.name} has for site ${site.name} leads to one of these Nodes.`;
   }
 
@@ -67,6 +70,6 @@ function describeRoutesContradictingNodes(
   };
   const count = routes.filter(leadsToOtherNode).length;
   return count >= 2 && count * 2 > routes.length
-    ? `On ${bigip.name}, most routes of site ${site.name} have a gateway other than the Node that owns the destination subnet.`
+    ? `On ${bigip.name}, most routes of site ${site.name} have a gateway other than the node that owns the destination subnet.`
     : null;
 }

@@ -18,6 +18,11 @@ export const COMMAND_EXAMPLES: Readonly<Record<string, History>> = {
     1,
     { type: 'restore', run: 'neighbour', approval: '--yes' },
   ]),
+  'restore deletes no routes while etcd is that of another cluster': history(
+    { leases: 'etcd', members: 'unmonitored' },
+    [1, { type: 'store-serves-other-cluster' }],
+    [1, { type: 'restore', run: 'latest', approval: '--yes' }],
+  ),
   'restore needs a confirmation while the API server is down': history(
     {},
     [1, nodeJoins],

@@ -1,5 +1,5 @@
 import type { History, NodeChange } from '../history.ts';
-import { apply, history, nodeJoins, watch } from './shorthand.ts';
+import { apply, editRoute, history, nodeJoins, watch } from './shorthand.ts';
 
 const monitored = { members: 'monitored' } as const;
 const unmonitored = { members: 'unmonitored' } as const;
@@ -122,6 +122,11 @@ export const HEALING_EXAMPLES: Readonly<Record<string, History>> = {
   ...inEverySetup(
     'another cluster redirects no route while a single member is up',
     history(singleMember, [1, watch], [3, otherCluster], [70, apply]),
+  ),
+  'watch restores a deleted route under a wider route once its members are down': history(
+    { ...monitored, widerRoute: 'summary' },
+    [1, editRoute(0, 'deleted')],
+    [1, watch],
   ),
   'another cluster does not cut off the only member, although it has the address of its node':
     history(
