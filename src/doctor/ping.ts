@@ -1,8 +1,8 @@
+import { advise, citeCommand } from '../model/advice.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../model/errors.ts';
 import { addressToString, formatSubnet, parseAddress } from '../net/address.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
-import { suggestSelfIpEdit } from '../site/snippets.ts';
 import { didYouMean } from '../util/suggest.ts';
 import { withFullStop } from '../util/wording.ts';
 import type { Diagnosis } from './diagnose.ts';
@@ -61,7 +61,7 @@ function createBigipDestination(bigip: TunnelBigIp): PingDestination {
   if (selfIP === null) {
     throw new CliError(`Cannot ping ${name}, because the site file sets no selfIP for it.`, {
       exit: EXIT.invalid,
-      fix: suggestSelfIpEdit(bigip),
+      fix: advise`Set selfIP to the self IP on the BIG-IP's tunnel. To find it, run ${citeCommand('diff')}, or ${citeCommand('diff', '--tmsh')} without REST access.`,
     });
   }
   return { name, selfIP: addressToString(selfIP), publicIP: addressToString(publicIP) };

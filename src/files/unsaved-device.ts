@@ -54,8 +54,8 @@ export function readUnsavedMarker(file: string): UnsavedRun | null {
   const marker = parseJsonObject(readFileIfExists(file) ?? '') as Partial<UnsavedRun> & {
     kind?: unknown;
   };
-  const { kind, begun = '', records = [] } = marker ?? {};
-  return kind === 'UnsavedDevice' ? { begun, records } : null;
+  const { kind, begun = '', records = [], selfIps } = marker ?? {};
+  return kind === 'UnsavedDevice' ? { begun, records, ...(selfIps && { selfIps }) } : null;
 }
 
 /**

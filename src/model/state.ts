@@ -7,7 +7,7 @@ import type { DecodedSnapshot, StoreApi } from '../flannel/snapshot.ts';
 import type { BackupDocument } from '../generated/documents.ts';
 import type { RollbackRecord } from './backup.ts';
 import type { DeviceState } from './bigip/device-state.ts';
-import type { FdbRecord, Named, StaticRoute } from './bigip/objects.ts';
+import type { FdbRecord, Named, SelfIp, StaticRoute } from './bigip/objects.ts';
 import type { Change } from './change.ts';
 import type { CliError } from './errors.ts';
 import type { Finding } from './finding.ts';
@@ -196,6 +196,8 @@ export interface UnsavedRun {
   readonly begun: string;
   /** The FDB records of a tunnel that the run deleted. They must be added to the tunnel that replaces it. */
   readonly records: readonly FdbRecord[];
+  /** The self IPs of a tunnel that the run deleted, whose port lockdown must be kept. Absent if there are none. */
+  readonly selfIps?: readonly SelfIp[];
 }
 
 /** The results of pings that were sent from a BIG-IP. */

@@ -169,9 +169,12 @@ export function suggestVtepMacEdit({ entry, management }: TunnelBigIp, mac: stri
   return suggestSiteEdit({ vtepMAC: management ? MAC_FROM_DEVICE : mac }, entry.name);
 }
 
-/** Returns a sentence that tells the user to set a BIG-IP's `selfIP` to the second address of the BIG-IP's subnet. */
-export function suggestSelfIpEdit({ entry, ipv4 }: TunnelBigIp): string {
-  return suggestSiteEdit({ selfIP: addressToString(defaultTunnelSelfIP(ipv4.subnet)) }, entry.name);
+/** Returns a sentence that tells the user to set a BIG-IP's `selfIP`, by default to the second address of the BIG-IP's subnet. */
+export function suggestSelfIpEdit(
+  { entry, ipv4 }: TunnelBigIp,
+  selfIP = addressToString(defaultTunnelSelfIP(ipv4.subnet)),
+): string {
+  return suggestSiteEdit({ selfIP }, entry.name);
 }
 
 /** Returns a sentence that tells the user to set a pod subnet's next hop under `gateways`. The IP is a placeholder. */

@@ -1,6 +1,6 @@
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { type DeviceState, listTunnelSelfIps } from '../../model/bigip/device-state.ts';
 import type { Plan } from '../../model/change.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { ObservedBigip, ReadResult } from '../../model/state.ts';
@@ -115,7 +115,13 @@ function passRemainingTunnelChecks(
   if (bigip.ipv4.selfIP === null) {
     results.skipIfNoResult('bigip-self-ip', `The site file sets no selfIP for ${name}`, name);
   }
-  results.pass('bigip-self-ip', `${name}: the tunnel has the expected self IP`, name);
+  const isOpen = listTunnelSelfIps(device).some(({ allowService }) => allowService === 'all');
+  const lockdownNote = isOpen ? '. Pods can connect to all of its ports (allow-service all)' : '';
+  results.pass(
+    'bigip-self-ip',
+    `${name}: the tunnel has the expected self IP${lockdownNote}`,
+    name,
+  );
 
   if (fdb.length === 0) {
     results.skipIfNoResult(

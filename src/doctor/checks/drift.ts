@@ -13,7 +13,6 @@ import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckDetails, CheckId } from '../check.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
-import { changesOnlyPortLockdown } from '../paths/path-doubts.ts';
 import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
 
 /** Maps each kind of BIG-IP object to the check that reports its drift. Null means `bigip-tunnel` in VXLAN mode, and otherwise `bigip-routes`. */
@@ -46,7 +45,7 @@ export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext)
       change.action === 'update'
     )
       return 'at-risk';
-    return isTunnelVerified || changesOnlyPortLockdown(change) ? 'harmless' : 'lost';
+    return isTunnelVerified ? 'harmless' : 'lost';
   };
 
   for (const [id, checkChanges] of groupChangesByCheck(drift, 'bigip-tunnel')) {

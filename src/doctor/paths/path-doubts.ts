@@ -3,7 +3,6 @@
  * therefore means one of two things: there is another path, or the path broke moments ago. A ping tells them apart.
  */
 import type { DeviceState } from '../../model/bigip/device-state.ts';
-import type { DeviceChange } from '../../model/change.ts';
 import { buildDesiredDevice } from '../../plan/bigip/desired.ts';
 import { isReached, type Reachability } from '../../plan/bigip/reachability.ts';
 import { planVtep } from '../../plan/bigip/vxlan/vtep.ts';
@@ -40,13 +39,5 @@ export function createMonitorDoubtFinder(
 function hasWrongTunnelSettings(bigip: BigIp, device: DeviceState, site: Site): boolean {
   if (bigip.mode !== 'vxlan' || isUnallocatedSubnet(bigip.ipv4.subnet)) return false;
   const { steps } = planVtep(buildDesiredDevice(bigip, site.network.config), device);
-  return !steps.every(changesOnlyPortLockdown);
-}
-
-/** Returns whether a change affects only a self IP's port lockdown. That setting limits connections to the BIG-IP itself, and not traffic to pods. */
-export function changesOnlyPortLockdown({
-  action,
-  after,
-}: Pick<DeviceChange, 'action' | 'after'>): boolean {
-  return action === 'update' && Object.keys(after ?? {}).every((field) => field === 'allowService');
+  return steps.length > 0;
 }

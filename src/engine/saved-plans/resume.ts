@@ -8,7 +8,13 @@
 import type { SitePlanDocument } from '../../generated/documents.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
-import { type Change, filterDeviceChanges, mergePlans, type Plan } from '../../model/change.ts';
+import {
+  type Change,
+  filterDeviceChanges,
+  isDeviceChange,
+  mergePlans,
+  type Plan,
+} from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import { isBlocking } from '../../model/finding.ts';
 import { isRiskCoveredBy, type Risk, toSavedRisks } from '../../model/risk.ts';
@@ -161,7 +167,10 @@ function requireNoChangeToRouteInUse(changes: readonly Change[], { findings }: P
 function listDifferingObjects(first: readonly Change[], second: readonly Change[]): string[] {
   const indexByContent = (changes: readonly Change[]) =>
     new Map(
-      changes.filter(isNotConfigSave).map((change) => [fingerprintChangeContent(change), change]),
+      changes
+        .filter(isNotConfigSave)
+        .flatMap(omitPortLockdown)
+        .map((change) => [fingerprintChangeContent(change), change]),
     );
   const firstByContent = indexByContent(first);
   const secondByContent = indexByContent(second);
@@ -170,6 +179,17 @@ function listDifferingObjects(first: readonly Change[], second: readonly Change[
     ([content]) => !firstByContent.has(content) || !secondByContent.has(content),
   );
   return [...new Set(unmatchedChanges.map(([, change]) => describeObject(change)))];
+}
+
+/**
+ * Removes the port lockdown from the change of a self IP, and drops a change that sets nothing else. Releases up to 0.6 planned to
+ * close the ports. Their saved plans are still applied as they were reviewed, although a new plan keeps the ports open.
+ */
+function omitPortLockdown(change: Change): Change[] {
+  if (!isDeviceChange(change, 'self-ip')) return [change];
+  const fields = change.fields.filter(({ field }) => field !== 'allowService');
+  // `fields` repeats the values of `before` and `after`.
+  return fields.length === 0 ? [] : [{ ...change, fields, before: null, after: null }];
 }
 
 /** Hashes what a change writes. The revisions on which the write is conditional and its dependencies (`needs`) are omitted. */

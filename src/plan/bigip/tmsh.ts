@@ -81,6 +81,8 @@ function renderOptions(kind: ResourceKind, attributes: Attributes): string {
       if (name === 'blackhole') return name;
       const text = String(value);
       const option = getExternalAttributeName(kind, name, 'tmshName');
+      const isServiceList = name === 'allowService' && !['all', 'default', 'none'].includes(text);
+      if (isServiceList) return `${option} replace-all-with { ${text} }`;
       return `${option} ${/[\s"]/.test(text) ? JSON.stringify(text) : text}`;
     })
     .join(' ');

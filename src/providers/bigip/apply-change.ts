@@ -283,8 +283,16 @@ function toRestBody(kind: ResourceKind, attributes: Attributes): RestObject {
       .filter(([, value]) => value !== null)
       .map(([name, value]) => [getExternalAttributeName(kind, name, 'restName'), value]),
   );
-  // iControl REST expects an empty list where tmsh has `allow-service none`.
-  return body['allowService'] === 'none' ? { ...body, allowService: [] } : body;
+  const { allowService } = attributes;
+  return typeof allowService === 'string'
+    ? { ...body, allowService: toRestAllowService(allowService) }
+    : body;
+}
+
+/** iControl REST expects `all` as a string, and any other port lockdown as a list, which is empty for `none`. */
+function toRestAllowService(lockdown: string): string | string[] {
+  if (lockdown === 'all') return lockdown;
+  return lockdown === 'none' ? [] : lockdown.split(' ');
 }
 
 function conflictError(

@@ -4,6 +4,7 @@ import {
   writeUnsavedMarker,
 } from '../../files/unsaved-device.ts';
 import { buildRollbackRecord, type RollbackRecord } from '../../model/backup.ts';
+import { listTunnelSelfIps } from '../../model/bigip/device-state.ts';
 import {
   mergeFdbRecords,
   type Named,
@@ -115,12 +116,17 @@ export class BigipProvider implements Provider<ObservedBigip> {
     const { unsavedStateFile } = this;
     if (objectChanges.length > 0 && unsavedStateFile !== null) {
       const { partition, tunnel } = this.access.names;
-      const recordsToRestore = recreatesTunnel(objectChanges) ? (before?.device.fdb ?? []) : [];
+      const deviceLosingTunnel = recreatesTunnel(objectChanges) ? before?.device : undefined;
+      const selfIps = [
+        ...(deviceLosingTunnel ? listTunnelSelfIps(deviceLosingTunnel) : []),
+        ...(before?.unsaved?.selfIps ?? []),
+      ];
       await writeUnsavedMarker(unsavedStateFile, {
         url: this.at,
         tunnel: `/${partition}/${tunnel}`,
         begun: before?.unsaved?.begun ?? now.toISOString(),
-        records: mergeFdbRecords(recordsToRestore, before?.unsaved?.records ?? []),
+        records: mergeFdbRecords(deviceLosingTunnel?.fdb ?? [], before?.unsaved?.records ?? []),
+        ...(selfIps.length > 0 && { selfIps }),
       });
     }
     return buildRollbackRecord(this, objectChanges, now);

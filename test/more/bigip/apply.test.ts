@@ -211,6 +211,44 @@ Plan: 0 to add, 3 to change, 0 to remove.
     expect(await site.run(['diff'])).toEndWith(0);
   });
 
+  it.each([['all'], [['default']], [['default', 'tcp:443']]])(
+    'keeps the port lockdown %j when it updates, recreates, removes and restores the self IP',
+    async (allowService) => {
+      const bigip = await startConfiguredDevice({ address: '10.244.100.10/24', allowService });
+      const site = new BigIpSite([bigip]);
+      const expectLockdown = () =>
+        expect(
+          bigip.list('net/self').find(({ vlan }) => vlan === '/Common/fl-tunnel'),
+        ).toMatchObject({ allowService });
+      const runAndRollBack = async (args: readonly string[], afterRun = () => {}) => {
+        const result = await site.run([...args, '--only', 'bigip-1', '--confirm', 'site-a']);
+        expect(result).toEndWith(0);
+        afterRun();
+        const [, file = ''] = /restore (\S+)/.exec(result.stdout) ?? [];
+        expect(await site.run(['restore', file, '--confirm', 'site-a'])).toEndWith(0);
+        expectLockdown();
+      };
+
+      await runAndRollBack(['apply'], expectLockdown);
+      await runAndRollBack(['remove', 'bigip-1']);
+      configureVxlanManually(bigip, { key: 2, allowService });
+      await runAndRollBack(['apply', '--replace'], expectLockdown);
+    },
+  );
+
+  it('keeps the port lockdown if the run that recreates the tunnel is interrupted', async () => {
+    const bigip = await startConfiguredDevice({ key: 2, allowService: 'all' });
+    const site = new BigIpSite([bigip]);
+    bigip.fail({ method: 'POST', path: 'net/tunnels/tunnel', answer: '403-page' });
+    expect(await applyBigipsOnly(site, '--replace')).toEndWith(1);
+    expect(bigip.list('net/self')).toHaveLength(1);
+
+    expect(await applyBigipsOnly(site)).toEndWith(0);
+    expect(bigip.list('net/self').find(({ vlan }) => vlan === '/Common/fl-tunnel')).toMatchObject({
+      allowService: 'all',
+    });
+  });
+
   it('reuses a tunnel with other names once the site file has the suggested names', async () => {
     const bigip = await device();
     const inCommon = { partition: 'Common' };

@@ -83,13 +83,57 @@ net tunnels tunnel fl-tunnel {
     profile fl-vxlan
 }
 net self 10.244.100.10/16 {
-    address 10.244.100.10/16
+    address 10.244.100.10/24
     allow-service all
     traffic-group traffic-group-local-only
     vlan fl-tunnel
 }
 `);
-    expect(stdout).toContain('\nmodify net self 10.244.100.10/16 allow-service none\nsave');
+    expect(stdout).toContain('\nmodify net self 10.244.100.10/16 address 10.244.100.10/16\nsave');
+  });
+
+  describe('for a tunnel with a working self IP', () => {
+    const LISTING = readFileSync('test/data/cases/tmsh-working-self-ip.txt', 'utf8');
+    const diff = (selfIpLine: string, input = LISTING) => {
+      const text = readFileSync('examples/site.yaml', 'utf8').replace(/selfIP:.*/, selfIpLine);
+      return new BigIpSite([], { 'flannel-bigip.yaml': text }).run(['diff', '--tmsh'], { input });
+    };
+
+    it.each(['', 'selfIP: 10.244.100.1'])(
+      'proposes that self IP, and does not suggest deleting it, if the site file has %j',
+      async (selfIpLine) => {
+        const { stdout, stderr } = await diff(selfIpLine);
+        expect(stdout + stderr).toMatch(/already has the self IP .*10\.244\.100\.10\b/);
+        expect(stdout + stderr).toContain('selfIP: 10.244.100.10');
+        expect(stdout + stderr).not.toMatch(/delete net self 10\.244\.100\.10|Do not change/);
+      },
+    );
+
+    it('has nothing to do once the site file declares it', async () => {
+      expect(await diff('selfIP: 10.244.100.10')).toEndWith(0);
+    });
+
+    it.each(['10.244.101.10', '10.244.100.0', '10.244.100.255'])(
+      'does not propose %s, which the site file would reject',
+      async (address) => {
+        const { stdout, stderr } = await diff('', LISTING.replaceAll('10.244.100.10', address));
+        expect(stdout + stderr).toMatch(/selfIP: 10\.244\.100\.1\b/);
+      },
+    );
+
+    it.each([
+      ['all', 'all'],
+      ['{\n default\n tcp:443\n }', 'replace-all-with { default tcp:443 }'],
+    ])('recreates it with allow-service %j, also in the rollback', async (listed, printed) => {
+      const input = LISTING.replace('flooding-type none', 'flooding-type multipoint').replace(
+        'vlan flannel_vxlan',
+        `$&\n    allow-service ${listed}`,
+      );
+      const { stdout } = await diff('selfIP: 10.244.100.10', input);
+      const command = `create net self 10.244.100.10 address 10.244.100.10/16 vlan /Common/flannel_vxlan allow-service ${printed} `;
+      expect(stdout).toContain(`\n${command}`);
+      expect(stdout).toContain(`\n# ${command}`);
+    });
   });
 
   describe('for a manually created tunnel', () => {

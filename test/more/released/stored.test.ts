@@ -135,7 +135,11 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
 
     expect(changes.map(({ object, after }) => [object, after])).toEqual([
       ['node-151', expect.objectContaining({ 'flannel.alpha.coreos.com/public-ip': '10.1.10.99' })],
-      ['/Common/10.244.100.10', { allowService: 'all' }],
+      // Releases up to 0.6 also managed the port lockdown.
+      [
+        '/Common/10.244.100.10',
+        Number(release) <= 0.6 ? { allowService: 'all' } : { address: '10.244.100.10/15' },
+      ],
       ['sys config', null],
     ]);
     for (const name of files) {

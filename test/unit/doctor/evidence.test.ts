@@ -335,11 +335,18 @@ describe('a tunnel that differs from the site file', () => {
     expect(findFirstFailure(checks)?.advice).toContain('Run CIS with --flannel-name');
   });
 
+  it('passes with an open port lockdown, and mentions it', () => {
+    const { checks } = diagnoseSite({ bigip: withOpenSelfIp() });
+    expect(checks.filter(({ id }) => id === 'bigip-self-ip')).toMatchObject([
+      { status: 'pass', message: expect.stringContaining('allow-service all') },
+    ]);
+  });
+
   it('is a warning while it works, and is not reported without a site file', () => {
-    const diagnosis = diagnoseSite({ bigip: withOpenSelfIp() });
+    const diagnosis = diagnoseSite({ bigip: withOtherPort });
     expect([idsOf(diagnosis.checks, 'fail'), idsOf(diagnosis.checks, 'warn')]).toEqual([
       [],
-      ['bigip-self-ip'],
+      ['bigip-tunnel'],
     ]);
     expect(idsOf(withoutSiteFile(diagnosis).checks, 'warn')).toEqual([]);
   });

@@ -36,6 +36,7 @@ export function planTunnelBigip(task: DevicePlanTask<TunnelBigIp>): StepPlan {
   const vtep = planVtep(desired, device, {
     disableConfigsync,
     lostRecords: unsaved?.records ?? [],
+    lostSelfIps: unsaved?.selfIps ?? [],
   });
   const blockingRoutes = findRoutesBlockingTunnelSetup(site, device, desired, vtep);
 

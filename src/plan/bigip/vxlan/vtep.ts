@@ -1,10 +1,5 @@
 import { advise, citeCommand } from '../../../model/advice.ts';
-import {
-  parseBigipSubnet,
-  parseRouteDomain,
-  toPlainAddress,
-} from '../../../model/bigip/addresses.ts';
-import type { Attributes } from '../../../model/bigip/attributes.ts';
+import { parseRouteDomain, toPlainAddress } from '../../../model/bigip/addresses.ts';
 import {
   type DeviceState,
   listTunnelSelfIps,
@@ -13,21 +8,16 @@ import {
 import {
   type FdbRecord,
   mergeFdbRecords,
-  type Named,
   type SelfIp,
   sortFloatingFirst,
   TUNNEL_CONFIGSYNC_VARIABLE,
-  type Tunnel,
 } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
-import { subnetContains } from '../../../net/address.ts';
-import type { TunnelBigIp } from '../../../site/site.ts';
-import { suggestRouteDomainEdit, suggestSelfIpEdit } from '../../../site/snippets.ts';
+import { suggestRouteDomainEdit } from '../../../site/snippets.ts';
 import { capitalizeSentence, pluralize } from '../../../util/wording.ts';
 import {
   type DesiredDevice,
   deriveNamesFromTunnel,
-  findSelfIpOnTunnel,
   formatNameOverrides,
   hasSameKeyAndLocalAddress,
   stripMask,
@@ -38,12 +28,14 @@ import {
   buildDeleteSteps,
   buildDeviceStep,
   type DeviceStep,
+  planAttributeUpdate,
   toManualSteps,
 } from '../step.ts';
 import {
   planAddingTunnelToRouteDomain,
   planRemovingTunnelFromRouteDomain,
 } from './route-domain.ts';
+import { checkSelfIps, planSelfIp } from './tunnel-self-ip.ts';
 
 /** The steps that give a BIG-IP its VXLAN profile, its tunnel and the tunnel's self IP. */
 export interface VtepPlan {
@@ -61,9 +53,11 @@ interface VtepOptions {
   readonly disableConfigsync?: boolean;
   /** The FDB records that an interrupted run deleted together with the old tunnel. */
   readonly lostRecords?: readonly FdbRecord[];
+  /** The self IPs that an interrupted run deleted together with the old tunnel. */
+  readonly lostSelfIps?: readonly SelfIp[];
 }
 
-/** Plans the VXLAN profile, tunnel and self IP of a BIG-IP. If the tunnel has to be recreated, its FDB records are restored afterwards. */
+/** Plans the VXLAN profile, tunnel and self IP of a BIG-IP. If the tunnel has to be recreated, it keeps its FDB records and port lockdown. */
 export function planVtep(
   desired: DesiredDevice,
   device: DeviceState,
@@ -74,6 +68,10 @@ export function planVtep(
   const records = mergeFdbRecords(device.fdb, options.lostRecords ?? []);
   const teardownSteps = isRecreated ? planTunnelTeardown(device) : [];
   const afterTeardown = simulateChanges(device, toManualSteps(teardownSteps));
+  const deletedSelfIps = [
+    ...(isRecreated ? listTunnelSelfIps(device) : []),
+    ...(options.lostSelfIps ?? []),
+  ];
 
   const steps = [
     ...planDisablingTunnelSync(device, options),
@@ -81,7 +79,7 @@ export function planVtep(
     ...planProfile(desired, device),
     ...(afterTeardown.tunnel === null ? [buildCreateStep('tunnel', desired.tunnel)] : []),
     ...planAddingTunnelToRouteDomain(afterTeardown, desired.tunnel.path, desired.names.routeDomain),
-    ...planSelfIp(desired, afterTeardown),
+    ...planSelfIp(desired, afterTeardown, deletedSelfIps),
     ...planFdbReplacement(desired.tunnel.path, afterTeardown.fdb, records),
   ];
   const findings = [
@@ -157,39 +155,6 @@ function planProfile(
   return planAttributeUpdate('profile', current, desired, ['port', 'flooding']);
 }
 
-function planSelfIp(
-  { selfIp: desired, requiredSubnet }: DesiredDevice,
-  device: DeviceState,
-): DeviceStep[] {
-  if (desired === null) return [];
-  const current = findSelfIpOnTunnel(desired, device);
-  if (current === undefined) return [buildCreateStep('self-ip', desired)];
-
-  const currentSubnet = parseBigipSubnet(current.address);
-  const isMaskSufficient =
-    currentSubnet !== null &&
-    requiredSubnet !== null &&
-    subnetContains(currentSubnet, requiredSubnet);
-  const managedFields: (keyof SelfIp)[] = isMaskSufficient ? [] : ['address'];
-  // An administrator may have set the port lockdown to `default` so that the self IP responds to pings.
-  if (current.allowService !== 'default') managedFields.push('allowService');
-  managedFields.push('trafficGroup');
-  return planAttributeUpdate('self-ip', current, desired, managedFields);
-}
-
-function planAttributeUpdate<T extends object>(
-  target: 'profile' | 'self-ip',
-  current: Named<T>,
-  desired: T,
-  fields: readonly (keyof T & string)[],
-): DeviceStep[] {
-  const changedFields = fields.filter((field) => current[field] !== desired[field]);
-  if (changedFields.length === 0) return [];
-  const pickChanged = (object: T) =>
-    Object.fromEntries(changedFields.map((field) => [field, object[field]])) as Attributes;
-  return [buildDeviceStep(target, current.path, pickChanged(current), pickChanged(desired))];
-}
-
 function checkTunnelSyncIsDisabled(device: DeviceState, isRecreated: boolean): Finding[] {
   if (device.configsync !== true || device.peers.length === 0) return [];
   const peers = device.peers.map(({ hostname }) => hostname).join(', ');
@@ -243,60 +208,6 @@ function checkConflictingTunnel({ tunnel, names }: DesiredDevice, device: Device
     : capitalizeSentence(removalAdvice);
   // A BIG-IP rejects a second tunnel with the same key and local address (CIS issue 804).
   return [liveError('tunnel-twin', conflict.path, message, fix)];
-}
-
-function checkSelfIps(
-  { bigip, selfIp: desired, tunnel }: DesiredDevice,
-  device: DeviceState,
-  isRecreated: boolean,
-): Finding[] {
-  if (desired === null) return [createMissingSelfIpWarning(bigip, tunnel)];
-
-  const conflict = device.selfIps.find(
-    ({ vlan, path, address }) =>
-      vlan !== tunnel.path &&
-      (path === desired.path || stripMask(address) === stripMask(desired.address)),
-  );
-  const declaredSelfIp = findSelfIpOnTunnel(desired, device);
-  const undeclaredSelfIps = sortFloatingFirst(listTunnelSelfIps(device)).filter(
-    (selfIp) => selfIp !== declaredSelfIp && !(isRecreated && selfIp.path === desired.path),
-  );
-  return [
-    ...(conflict
-      ? [createSelfIpConflictError(conflict, toPlainAddress(desired.address), tunnel)]
-      : []),
-    ...undeclaredSelfIps.map((selfIp) => reportUndeclaredSelfIp(selfIp, isRecreated)),
-  ];
-}
-
-function createSelfIpConflictError(
-  conflict: Named<SelfIp>,
-  desiredAddress: string,
-  tunnel: Named<Tunnel>,
-): Finding {
-  const message = `The self IP ${desiredAddress} cannot be created on ${tunnel.path}, because ${conflict.path} (${conflict.address}) already exists on ${conflict.vlan}.`;
-  const fix = `Choose a different selfIP in the site file. Alternatively, delete the existing self IP if nothing uses ${conflict.vlan}.`;
-  // A self IP belongs to exactly one VLAN or tunnel (F5's reference for `net self`).
-  return liveError('self-ip-elsewhere', conflict.path, message, fix);
-}
-
-function createMissingSelfIpWarning(bigip: TunnelBigIp, tunnel: Named<Tunnel>): Finding {
-  const message = `The site file declares no selfIP for the tunnel ${tunnel.path}. Without a self IP, the BIG-IP cannot send traffic through the tunnel to pods.`;
-  return liveWarning('self-ip-undeclared', undefined, message, suggestSelfIpEdit(bigip));
-}
-
-function reportUndeclaredSelfIp(selfIp: Named<SelfIp>, isTunnelRecreated: boolean): Finding {
-  const message = `The tunnel has the self IP ${selfIp.path} (${selfIp.address}), which is not in the site file.`;
-  if (isTunnelRecreated) {
-    const fix = 'Delete the self IP first, because it will not be recreated with the tunnel.';
-    return liveError('self-ip-undeclared', selfIp.path, message, fix);
-  }
-  const fix = 'If nothing else needs the self IP, run these commands on the BIG-IP:';
-  const steps = buildDeleteSteps('self-ip', [selfIp]);
-  return {
-    ...liveWarning('self-ip-undeclared', selfIp.path, message, fix),
-    byHand: toManualSteps(steps),
-  };
 }
 
 /** Warns if the tunnel's local address is not a self IP, because the BIG-IP then receives no VXLAN packets from nodes. */

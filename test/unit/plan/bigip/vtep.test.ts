@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { resolveRouteDomain } from '../../../../src/leases/resolve-site.ts';
-import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
+import { type DeviceState, listTunnelSelfIps } from '../../../../src/model/bigip/device-state.ts';
 import { planVtepRemoval } from '../../../../src/plan/bigip/removal-plan.ts';
 import { checkDeclarativeOnboarding } from '../../../../src/plan/bigip/routes/onboarding.ts';
 import { planVtep } from '../../../../src/plan/bigip/vxlan/vtep.ts';
@@ -92,6 +92,30 @@ describe('the plan for a VXLAN tunnel', () => {
         expect(planVtep(DESIRED, resumed, { lostRecords: records }).steps).toEqual([]);
       }),
     );
+  });
+
+  it('keeps the port lockdown of an existing self IP, even after an interruption', () => {
+    fc.assert(
+      fc.property(STATES, fc.nat(12), (state, cut) => {
+        const lostSelfIps = listTunnelSelfIps(state);
+        const halfway = stateAfter(state, planVtep(DESIRED, state).steps.slice(0, cut));
+        const resumed = stateAfter(halfway, planVtep(DESIRED, halfway, { lostSelfIps }).steps);
+        expect(listTunnelSelfIps(resumed).map(({ allowService }) => allowService)).toEqual([
+          lostSelfIps[0]?.allowService ?? 'none',
+        ]);
+      }),
+    );
+  });
+
+  it('does not recreate a tunnel whose working self IP is not in the site file', () => {
+    const desired = { ...DESIRED, selfIp: null, tunnel: { ...DESIRED.tunnel, key: 2 } };
+    expect(planVtep(desired, IN_SYNC_DEVICE).findings).toMatchObject([
+      {
+        rule: 'self-ip-undeclared',
+        severity: 'error',
+        fix: expect.stringContaining('selfIP: 10.244.100.10'),
+      },
+    ]);
   });
 
   it('creates objects after their dependencies, and deletes them before', () => {
