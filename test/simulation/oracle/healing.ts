@@ -6,13 +6,14 @@
  * that has ended when the time limit begins.
  */
 import { getPodSubnet, listPodAddresses } from '../world/addresses.ts';
-import { findEntry, reachesPod } from '../world/forwarding.ts';
+import { type Entries, findEntry, reachesPod } from '../world/forwarding.ts';
 import { type Member, MONITOR_DOWN_DELAY_MS } from '../world/monitors.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { Actor } from './actor.ts';
 import { areLeasesRight, compareRoutes, needsApply } from './drift.ts';
 import { isWiderRouteBypassed } from './wider-routes.ts';
+import { getEntriesAt } from './windows.ts';
 
 export const POLL_INTERVAL_MS = 60_000;
 
@@ -20,6 +21,9 @@ const HEALING_LIMIT_MS = MONITOR_DOWN_DELAY_MS + 30_000;
 
 /** The next poll, and the writes that follow it, have ended after this time. */
 const NEXT_POLL_LIMIT_MS = POLL_INTERVAL_MS + 10_000;
+
+/** `watch` plans again within this time after a write. */
+const NEXT_ROUND_LIMIT_MS = 3_000;
 
 /** Describes a pool member that should be reachable by now and is not, or returns null. */
 export function checkHealing(world: World, watch: Actor, lastEventAt: number): string | null {
@@ -48,7 +52,10 @@ function isLostWithoutExcuse(
   const isLost =
     world.cluster.findHost(subnet) && !reachesPod(unit.entries, address, world.cluster);
   if (!isLost || needsApply(world, unit.entries, subnet)) return false;
-  return state !== 'unchecked' || !needsMonitor(world, unit, watch, subnet);
+  if (state !== 'unchecked') return true;
+  // One repair can end the excuse for the next, which then needs a moment too.
+  const versions = [getEntriesAt(unit, world.now - NEXT_ROUND_LIMIT_MS), unit.entries];
+  return !versions.some((entries) => needsMonitor(world, unit, entries, watch, subnet));
 }
 
 /** Returns when a unit was last away, or was last changed by someone else while `watch` ran. Only a poll reveals either. */
@@ -59,8 +66,14 @@ function getLastUnseenChangeTime(unit: Unit, watch: Actor): number {
 }
 
 /** Excuse: a member has no monitor, and nothing else tells whether the BIG-IP or the leases are wrong about it. */
-function needsMonitor(world: World, unit: Unit, watch: Actor, subnet: string): boolean {
-  const { entries, monitors } = unit;
+function needsMonitor(
+  world: World,
+  unit: Unit,
+  entries: Entries,
+  watch: Actor,
+  subnet: string,
+): boolean {
+  const { monitors } = unit;
   const { confirmed, contradicted } = compareRoutes(entries, world.cluster.records, subnet);
   const hasMember = (other: string) =>
     listPodAddresses(other).some((pod) => monitors.members.has(pod));

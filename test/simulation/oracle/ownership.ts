@@ -1,5 +1,5 @@
 /** Invariant 3: another owner's object is never changed unasked. */
-import { isWholeSubnet } from '../world/addresses.ts';
+import { getPodSubnet, isWholeSubnet } from '../world/addresses.ts';
 import { type Entry, isSameEntry } from '../world/forwarding.ts';
 import type { Actor, EntryWrite } from './actor.ts';
 import { isOwned } from './drift.ts';
@@ -30,6 +30,13 @@ export function checkOwnership(
     (other) => other.unit === unit && isSameEntry(other.after, before),
   );
   if (actor.name === 'restore' && wasRestored) return null;
+
+  // Allowance: an interrupted adoption has overridden a manual route, and the node has moved since. The rollback gives that route the
+  // gateway of the temporary routes, because deleting them would otherwise cut off the node.
+  const overridesRoute = (entry: Entry) =>
+    isOwned(entry) && getPodSubnet(entry.match) === before.match && entry.target === after?.target;
+  const routes = unit.entries.filter(({ kind }) => kind === 'route');
+  if (actor.name === 'restore' && routes.some(overridesRoute)) return null;
 
   // Allowance: the entry was still the site's at the last check that can precede a write.
   const checkedEntry = getEntriesAt(unit, actor.getLastCheckTime(unit)).find(

@@ -147,7 +147,7 @@ function findEvidence(loss: Loss): string | null {
  * Allowance (docs/continuous-reconciliation.md): a few wrong leases among right ones look like nodes that have moved, so only a
  * member that is up protects their routes. The same holds for the only lease in etcd.
  */
-function isPlainlyWrong({ world, write, subnet }: Loss, { since, records }: View): boolean {
+function isPlainlyWrong({ world, write, subnet }: Loss, { since, records, source }: View): boolean {
   const { actor, unit } = write;
   const leases = records ?? [];
   const isStale = !findLease(leases, subnet);
@@ -162,10 +162,12 @@ function isPlainlyWrong({ world, write, subnet }: Loss, { since, records }: View
     return wrongRoutes.length > 1 && otherCount <= 1;
   };
 
-  // Writes that follow the view do not make it more credible, so the routes count as they were without those writes.
-  const revisions = unit.revisions.filter(
-    (revision) => revision.since < since || revision.author !== actor,
-  );
+  // Writes that follow a false view do not make it more credible, so the routes count as they were without those writes.
+  const revisions = unit.revisions
+    .slice(0, -1)
+    .filter(
+      (revision) => source === 'truth' || revision.since < since || revision.author !== actor,
+    );
   const firstIndex = revisions.findLastIndex((revision) => revision.since < actor.waitEndedAt);
   return revisions.slice(Math.max(firstIndex, 0)).every(({ entries }) => isContradicted(entries));
 }

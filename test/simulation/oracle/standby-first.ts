@@ -132,13 +132,15 @@ function isWithheldOnStandby(world: World, standby: Unit, write: EntryWrite): bo
   };
 
   if (before !== undefined) {
-    const activeEntries = getEntriesAt(unit, actor.waitEndedAt);
+    const activeVersions = [actor.waitEndedAt, write.at].map((time) => getEntriesAt(unit, time));
+    const differsFromActive = (pod: string) =>
+      activeVersions.some(
+        (entries) =>
+          !isDeepStrictEqual(findNextHop(standby.entries, pod), findNextHop(entries, pod)),
+      );
     const lagsBehind = (subnet: string) =>
       views.some(({ records }) => !followsLease(standby.entries, records ?? [], subnet)) &&
-      listPodAddresses(subnet).some(
-        (pod) =>
-          !isDeepStrictEqual(findNextHop(standby.entries, pod), findNextHop(activeEntries, pod)),
-      );
+      listPodAddresses(subnet).some(differsFromActive);
     return !pods.some((pod) => hasSteadyState(pod, 'up')) && world.cluster.subnets.some(lagsBehind);
   }
 
@@ -159,17 +161,21 @@ function isWithheldOnStandby(world: World, standby: Unit, write: EntryWrite): bo
 
 /**
  * Allowance (docs/ha-pairs.md): only `apply --prune` changes a route that bypasses the tunnel. If the standby unit has such a route
- * where the active unit has a stale route through the tunnel, the standby unit has no such deletion to make.
+ * where the active unit has a stale route through the tunnel, the standby unit has no such deletion to make. The same holds for
+ * the FDB record of that route, which is unused on the standby unit, and is deleted there apart from pruning.
  */
 function isLeftoverOnStandby(
-  { options }: World,
+  { options, cluster }: World,
   { entries }: Unit,
   { before, after }: EntryWrite,
 ): boolean {
-  if (options.mode !== 'vxlan' || before?.kind !== 'route' || after !== undefined) return false;
+  if (options.mode !== 'vxlan' || before === undefined || after !== undefined) return false;
   const bypassesTunnel = (route: Entry) => resolveRoute(entries, route)?.mac === null;
-  const route = listSiteRoutes(entries).find(({ match }) => match === before.match);
-  return route !== undefined && bypassesTunnel(route) && !bypassesTunnel(before);
+  const isBypassed = (subnet: string) =>
+    listSiteRoutes(entries).some((route) => route.match === subnet && bypassesTunnel(route));
+  if (before.kind === 'route') return isBypassed(before.match) && !bypassesTunnel(before);
+  const machine = cluster.machines.find(({ record }) => record.mac === before.match);
+  return machine?.record.subnets.some(isBypassed) ?? false;
 }
 
 /**
