@@ -14,6 +14,7 @@ const COMMAND_BUILDERS = new Set(['citeCommand']);
 /** Maps the beginning of an allowed text to the reason why it cannot be simulated. */
 const EXEMPTIONS = {
   'First remove ... from the site file': 'edits a file',
+  'Remove ... from the site file': 'edits a file',
   'Before you roll back, stop `watch`': 'edits a file',
   'Compare the subnet with --cluster-cidr': 'edits a file',
   'Choose a different selfIP': 'on another VLAN, whose traffic the model does not see',

@@ -5,22 +5,19 @@ import {
   subnetRange,
   subnetSize,
 } from '../net/address.ts';
+import type { Lease } from './lease.ts';
 import {
   type AllocationRange,
   countAllocatableSubnets,
   type NetworkConfig,
   rangeAddresses,
 } from './network-config.ts';
-import type { StoredLease } from './snapshot.ts';
 
 /**
  * Returns whether a node keeps its subnets when flanneld restarts with the given network config. This mirrors
  * flannel's `isSubnetConfigCompat`.
  */
-export function keepsSubnetOnRestart(
-  { subnets }: StoredLease,
-  { ipv4, ipv6 }: NetworkConfig,
-): boolean {
+export function keepsSubnetOnRestart({ subnets }: Lease, { ipv4, ipv6 }: NetworkConfig): boolean {
   return [ipv4, ipv6].every(
     (range) => range === null || isAllocatableSubnet(findByFamily(range.family, subnets), range),
   );

@@ -8,7 +8,7 @@
 import { overlapsAllocationRange } from '../flannel/allocation.ts';
 import { DEFAULT_VNI } from '../flannel/backends.ts';
 import { parseLenientSubnet } from '../flannel/lenient-cidr.ts';
-import { getRangeBoundKeys } from '../flannel/network-config.ts';
+import { type AllocationRange, getRangeBoundKeys } from '../flannel/network-config.ts';
 import type { DecodedSnapshot } from '../flannel/snapshot.ts';
 import type { BigipDocument, EtcdDocument } from '../generated/documents.ts';
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
@@ -90,6 +90,8 @@ export interface InitFacts {
   readonly etcd: EtcdDocument;
   /** flannel's config and leases in etcd. Null if etcd was not read. */
   readonly etcdState: DecodedSnapshot | null;
+  /** True if every Node was matched with a lease in etcd, so that no other reservation belongs to a node. */
+  readonly areNodeLeasesKnown?: boolean;
   /** The Kubernetes cluster that stores the pod subnets. Null if flannel stores its leases in etcd. */
   readonly cluster: DiscoveredCluster | null;
   /**
@@ -344,7 +346,9 @@ function buildFlannelConfig(answers: Answers, facts: InitFacts): FlannelDocument
     ...buildNumericField('VNI', flagAnswers.get('vni')),
     ...buildNumericField('Port', flagAnswers.get('port') ?? (answers.get('port') || undefined)),
   };
-  return { ...setKeysAfter(baseConfig, overrides, 'Network'), Backend: backend };
+  const config = setKeysAfter(baseConfig, overrides, 'Network');
+  // Without `Backend`, flannel uses the udp backend, but it rejects an empty one.
+  return Object.keys(backend).length === 0 ? config : { ...config, Backend: backend };
 }
 
 /**
@@ -408,11 +412,8 @@ function setAllocationRange(draft: SiteDraft, family: 4 | 6, facts: InitFacts): 
   const isAllocatedByFlannel = draft.kubernetes === undefined;
   const needsNarrowing =
     isAllocatedByFlannel && bigipSubnets.some((subnet) => overlapsAllocationRange(subnet, range));
-  const nodeSubnets = () =>
-    listLeasedSubnets(filterNodeLeases(facts.etcdState?.leases ?? [], []), family);
-  const narrowed = needsNarrowing
-    ? proposeAllocationRange(range, bigipSubnets, nodeSubnets())
-    : null;
+  const leases = facts.etcdState?.leases ?? [];
+  const narrowed = needsNarrowing ? narrowAllocationRange(range, bigipSubnets, leases) : null;
 
   const flagNames =
     family === 4 ? ['subnet-min', 'subnet-max'] : ['ipv6-subnet-min', 'ipv6-subnet-max'];
@@ -427,6 +428,22 @@ function setAllocationRange(draft: SiteDraft, family: 4 | 6, facts: InitFacts): 
   const anchorKey = family === 4 ? 'Network' : 'IPv6Network';
   const network = draft.network as FlannelDocument;
   return { ...draft, network: setKeysAfter(network, Object.fromEntries(bounds), anchorKey) };
+}
+
+/** Proposes a range without the BIG-IPs' subnets. If possible, it also includes other reservations, because they may belong to nodes. */
+function narrowAllocationRange(
+  range: AllocationRange,
+  bigipSubnets: readonly Subnet[],
+  leases: DecodedSnapshot['leases'],
+) {
+  const nodeSubnets = listLeasedSubnets(filterNodeLeases(leases, []), range.family);
+  const otherSubnets = listLeasedSubnets(leases, range.family).filter(
+    (subnet) => !bigipSubnets.some((bigipSubnet) => sameSubnet(subnet, bigipSubnet)),
+  );
+  return (
+    proposeAllocationRange(range, bigipSubnets, [...nodeSubnets, ...otherSubnets]) ??
+    proposeAllocationRange(range, bigipSubnets, nodeSubnets)
+  );
 }
 
 /** Lists the subnets that a draft reserves for its BIG-IPs in one address family. */

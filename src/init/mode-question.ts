@@ -8,6 +8,7 @@ import {
   type Answers,
   findDiscoveredBigip,
   findExistingTunnel,
+  getAnsweredManagementUrl,
   type InitFacts,
   isStaticRoutesSelected,
 } from './answers.ts';
@@ -52,6 +53,12 @@ function recommendMode(index: number, answers: Answers, facts: InitFacts): Recom
   }
 
   const coverage = countNodesOnBigipNetworks(index, answers, facts);
+  const hasRestAccess = getAnsweredManagementUrl(index, answers) !== '';
+  if (!hasRestAccess && facts.cluster === null) {
+    const note =
+      'Without REST access, a tunnel needs less upkeep, because static routes must be entered in tmsh for each new node.';
+    return { initial: 'vxlan', isGuess: true, note };
+  }
   if (coverage === null) {
     const note =
       "Static routes are recommended if the BIG-IP has a self IP in the nodes' network. Otherwise, choose the tunnel.";

@@ -4,6 +4,7 @@ import type { ObservedBigip, ObservedState, ReadResult } from '../model/state.ts
 import { assessConfigRisks } from '../plan/etcd/risks.ts';
 import { parseManagementUrl } from '../site/read-management.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from './answers.ts';
+import { keepRangeAroundEnclosedSubnets } from './enclosed-subnets.ts';
 import { buildImportNotes } from './import-live.ts';
 import type { InitOptions } from './options.ts';
 import type { SiteNotes } from './render-site.ts';
@@ -25,8 +26,9 @@ export interface NewSite {
  * prompt of `init`.
  */
 export function buildNewSite(answers: Answers, facts: InitFacts, flags: InitOptions): NewSite {
-  const draft = disableConfigManagementIfUnneeded(buildSiteDraft(answers, facts), facts);
-  const warnings = listNewSiteWarnings(draft, answers, facts, flags);
+  const answeredDraft = disableConfigManagementIfUnneeded(buildSiteDraft(answers, facts), facts);
+  const { draft, warnings: rangeWarnings } = keepRangeAroundEnclosedSubnets(answeredDraft, facts);
+  const warnings = [...listNewSiteWarnings(draft, answers, facts, flags), ...rangeWarnings];
   const notes = buildImportNotes(draft, facts.etcdState);
   return { draft, notes, observed: buildObservedState(draft, facts), warnings };
 }

@@ -64,6 +64,9 @@ const CIS_QUESTION: Question = {
   ],
 };
 
+const NO_FREE_SUBNET_WARNING =
+  'No subnet is free for this BIG-IP, because every subnet of the cluster CIDR is in use. Pass a larger --network with the current --subnet-len, or use static routes, which need no subnet.';
+
 /** The prompt for each field of a BIG-IP entry, in the order in which the fields are asked for. */
 const FIELD_PROMPTS = {
   name: 'name',
@@ -273,10 +276,13 @@ function* generateFieldQuestion(
 
   const routedPrompt = isRouted ? STATIC_ROUTES_FIELD_PROMPTS[field] : undefined;
   const isOptionalIpv6 = isRouted && field === 'publicIPv6';
+  const initial = tunnelValue ?? suggestion;
+  const isNetworkFull = /subnet/i.test(field) && !initial && !facts.flagAnswers.has(id);
   yield {
     id,
     message: `${bigip.name ?? `BIG-IP ${index + 1}`}: ${routedPrompt ?? FIELD_PROMPTS[field]}:`,
-    initial: tunnelValue ?? suggestion,
+    initial,
+    ...(isNetworkFull && { warning: NO_FREE_SUBNET_WARNING }),
     isOptional: /^selfIP/.test(field) || isOptionalIpv6,
     ...(isOptionalIpv6 && { enterHint: 'none' }),
   };

@@ -86,6 +86,7 @@ function addSectionComments(root: unknown, notes: SiteNotes, draft: SiteDraft): 
       ? ["flannel's network config, with the same keys that flannel uses.", ...notes.network]
       : [],
     bigips: [],
+    ignore: [],
   };
 
   for (const { key } of listPairs(root)) {

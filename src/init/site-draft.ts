@@ -37,6 +37,7 @@ export interface SiteDraft {
   /** flannel's network config, or a list of cluster CIDRs for other CNI plugins. */
   readonly network: FlannelDocument | readonly string[];
   readonly bigips: readonly BigipDocument[];
+  readonly ignore?: SiteDocument['ignore'];
 }
 
 /** A BIG-IP entry with only the fields that have been entered so far. */
@@ -77,6 +78,7 @@ export function draftToDocument(draft: SiteDraft): object {
     ...connectionSections,
     network,
     ...(bigips.length > 0 ? { bigips } : {}),
+    ...(draft.ignore && { ignore: draft.ignore }),
   };
 }
 

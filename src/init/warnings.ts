@@ -1,3 +1,4 @@
+import { describeFullRange, listFullRanges, suggestMoreSubnets } from '../leases/free-subnets.ts';
 import { isCisRoute } from '../model/bigip/objects.ts';
 import { managesNetworkConfig, selectsCluster } from '../site/site.ts';
 import type { Answers, InitFacts } from './answers.ts';
@@ -5,7 +6,7 @@ import { listPodRoutesViaNodes } from './existing-path.ts';
 import { listNodeLeases } from './node-addresses.ts';
 import type { InitOptions } from './options.ts';
 import { isVxlanPortUnknown } from './questions.ts';
-import type { SiteDraft } from './site-draft.ts';
+import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
 import { listUnusedOptionWarnings } from './unused-options.ts';
 
 const UNMANAGED_ANNOTATIONS_WARNING =
@@ -38,8 +39,18 @@ export function listNewSiteWarnings(
     ...(needsAnnotations && !hasKubeconfig ? [UNMANAGED_ANNOTATIONS_WARNING] : []),
     ...(isPortAssumed ? [ASSUMED_PORT_WARNING] : []),
     ...(isRangeChanged && !managesNetworkConfig(draft) ? [UNMANAGED_RANGE_WARNING] : []),
+    ...listFullRangeWarnings(draft, facts),
     ...listCisRouteWarnings(draft, facts),
   ];
+}
+
+function listFullRangeWarnings(draft: SiteDraft, { etcdState }: InitFacts): readonly string[] {
+  const config = parseDraftNetworkConfig(draft);
+  if (etcdState === null || config === null) return [];
+  const { leases } = etcdState;
+  return listFullRanges(leases, config).map(
+    (range) => `${describeFullRange(range)} ${suggestMoreSubnets(range, leases)}`,
+  );
 }
 
 /** Returns a warning if CIS already maintains the routes to the nodes, because `apply` would take those routes over. */

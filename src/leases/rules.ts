@@ -1,6 +1,6 @@
 /** The rules that check flannel's leases in etcd: individually, against each other, and against the site file. */
 
-import { countFreeSubnets, keepsSubnetOnRestart } from '../flannel/allocation.ts';
+import { keepsSubnetOnRestart } from '../flannel/allocation.ts';
 import { describeLimitExceededByLease } from '../flannel/exceeded-limits.ts';
 import { isNodeLease, isReadableLease, type LeaseValue, leasePublicIPs } from '../flannel/lease.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
@@ -333,20 +333,6 @@ export function checkNodesFitConfig(store: DecodedSnapshot, site: Site): Finding
 function formatPublicIpNote(lease: StoredLease): string {
   const publicIP = findByFamily(4, leasePublicIPs(lease));
   return publicIP === null ? '' : ` (${addressToString(publicIP)})`;
-}
-
-/** Warns if less than a tenth of an allocation range is free for new nodes. */
-export function checkFreeSubnetCount(store: DecodedSnapshot, config: NetworkConfig): Finding[] {
-  return [config.ipv4, config.ipv6].flatMap((range): Finding[] => {
-    if (range === null) return [];
-    const leasedSubnets = store.leases.flatMap((lease) => lease.subnets);
-    const { free, total } = countFreeSubnets(range, leasedSubnets);
-    if (free * 10n >= total) return [];
-
-    const message = `The IPv${range.family} allocation range is nearly exhausted: ${free} of ${total} subnets are free.`;
-    const fix = 'Widen the allocation range before you add nodes.';
-    return [liveWarning('range-nearly-exhausted', undefined, message, fix)];
-  });
 }
 
 /** Finds the permanent leases (reservations) that flannel can read and that belong to no BIG-IP in the site file. */

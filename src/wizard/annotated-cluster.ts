@@ -6,7 +6,8 @@ import path from 'node:path';
 import type { Answers } from '../init/answers.ts';
 import type { InitOptions } from '../init/options.ts';
 import type { KubernetesDocument } from '../init/site-draft.ts';
-import { CliError, formatErrorWithFix } from '../model/errors.ts';
+import { CliError, EXIT, formatErrorWithFix } from '../model/errors.ts';
+import type { KubeNode } from '../model/kube-node.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { writeWrapped } from '../output/terminal/write-wrapped.ts';
 import type { WizardProviders } from './context.ts';
@@ -18,6 +19,7 @@ export class AnnotatedClusterResolver {
    * Caches the result for each kubeconfig path, because `init` recomputes all prompts after each input.
    */
   readonly #sections = new Map<string | undefined, Promise<KubernetesDocument | undefined>>();
+  readonly #nodes = new Map<string | undefined, Promise<readonly KubeNode[]>>();
 
   constructor(
     readonly flags: InitOptions,
@@ -28,7 +30,7 @@ export class AnnotatedClusterResolver {
 
   /** Returns the `kubernetes` section of the site file, or undefined if the user has named no cluster. */
   async getSection(answers: Answers): Promise<KubernetesDocument | undefined> {
-    const enteredPath = this.flags.kubeconfig || answers.get('kubeconfig') || undefined;
+    const enteredPath = this.getEnteredPath(answers);
     if (enteredPath === undefined && this.flags.context === undefined) return undefined;
 
     const section = this.#sections.get(enteredPath) ?? this.buildSection(enteredPath);
@@ -36,10 +38,37 @@ export class AnnotatedClusterResolver {
     return section;
   }
 
+  /** Reads the Nodes of the cluster that the user has named. The list is empty if there is no such cluster, or if the read fails. */
+  async readNodes(answers: Answers): Promise<readonly KubeNode[]> {
+    if ((await this.getSection(answers)) === undefined) return [];
+    const enteredPath = this.getEnteredPath(answers);
+    const nodes = this.#nodes.get(enteredPath) ?? this.readNodesOrWarn(enteredPath);
+    this.#nodes.set(enteredPath, nodes);
+    return nodes;
+  }
+
   /** Returns the error from loading a kubeconfig that was entered at the prompt, or null if it loads. */
   async validateKubeconfig(enteredPath: string): Promise<string | null> {
     const loaded = enteredPath === '' ? null : await this.loadKubeconfig(enteredPath);
     return loaded instanceof CliError ? formatErrorWithFix(loaded) : null;
+  }
+
+  private getEnteredPath(answers: Answers): string | undefined {
+    return this.flags.kubeconfig || answers.get('kubeconfig') || undefined;
+  }
+
+  private async readNodesOrWarn(kubeconfig: string | undefined): Promise<readonly KubeNode[]> {
+    // `buildSection` has already warned about a kubeconfig that cannot be loaded.
+    if ((await this.loadKubeconfig(kubeconfig)) instanceof CliError) return [];
+    const { flags, runtime, providers } = this;
+    try {
+      return (await providers.openCluster({ ...flags, kubeconfig }, runtime)?.read()) ?? [];
+    } catch (error) {
+      if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
+      const warning = `warning: Cannot check whether the leases without TTL belong to Nodes. ${formatErrorWithFix(error)}`;
+      writeWrapped(runtime.stderr, warning, runtime.env);
+      return [];
+    }
   }
 
   private async buildSection(

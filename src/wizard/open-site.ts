@@ -9,6 +9,7 @@ import {
   doFlagsRequestNewSiteFile,
   type InitOptions,
 } from '../init/options.ts';
+import { assignReservationsToNodes } from '../init/reservation-owners.ts';
 import type { SiteDraft } from '../init/site-draft.ts';
 import { CliError, formatErrorWithFix } from '../model/errors.ts';
 import type { ObservedState } from '../model/state.ts';
@@ -142,7 +143,8 @@ async function openSiteFile(
     ? { cni, kubernetes, network: null, nodes, observed: observed ?? {} }
     : null;
 
-  const facts = { name, etcd, existing, etcdState, cluster };
+  const leaseFacts = assignReservationsToNodes(etcdState, nodes, existing.annotatedCluster?.nodes);
+  const facts = { name, etcd, existing, ...leaseFacts, cluster };
   return { file, text, facts, answers: convertSiteFileToAnswers(existing, flags) };
 }
 

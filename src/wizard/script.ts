@@ -2,6 +2,7 @@
 // and the BIG-IPs.
 
 import path from 'node:path';
+import { isNodeLease } from '../flannel/lease.ts';
 import {
   acceptDefaultForLiveImport,
   addInferredNetworkWarning,
@@ -19,6 +20,11 @@ import {
 } from '../init/options.ts';
 import type { Question } from '../init/question.ts';
 import { findNextSiteQuestion } from '../init/questions.ts';
+import {
+  assignReservationsToNodes,
+  flagAmbiguousReservation,
+  validateSelectedReservations,
+} from '../init/reservation-owners.ts';
 import { findUnlikelyPublicIPWarning, validateAnswer } from '../init/validate-answer.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
@@ -129,14 +135,17 @@ class InitScript implements InterviewScript {
 
     const facts = await this.gatherFacts(answers);
     const siteQuestion = findNextSiteQuestion(answers, facts);
-    if (siteQuestion !== null) return this.adaptSiteQuestion(siteQuestion, answers, facts);
+    if (siteQuestion !== null) {
+      const adapted = this.adaptSiteQuestion(siteQuestion, answers, facts);
+      return flagAmbiguousReservation(adapted, answers, facts, this.isInteractive);
+    }
 
     if (answers.has('write')) return null;
     return this.buildConfirmation(buildNewSite(answers, facts, this.flags));
   }
 
   async validate(question: Question, input: string, answers: Answers): Promise<string | null> {
-    if (question.id === 'kubeconfig') return this.#annotatedCluster.validateKubeconfig(input);
+    if (question.id === 'kubeconfig') return this.validateKubeconfig(input, answers);
     if (ETCD_CONNECTION_QUESTIONS.some((id) => id === question.id)) {
       return this.#etcd.validate(question, input);
     }
@@ -181,7 +190,16 @@ class InitScript implements InterviewScript {
     const { etcd, etcdState } = await this.#etcd.discover(answers);
     await this.#clusterReader.warnIfEtcdHasNoNodes(etcdState);
     const annotatedCluster = await this.#annotatedCluster.getSection(answers);
-    return { ...facts, etcd, etcdState, annotatedCluster };
+    const hasReservations = etcdState?.leases.some((lease) => !isNodeLease(lease));
+    const nodes = hasReservations ? await this.#annotatedCluster.readNodes(answers) : [];
+    return { ...facts, etcd, ...assignReservationsToNodes(etcdState, nodes), annotatedCluster };
+  }
+
+  private async validateKubeconfig(input: string, answers: Answers): Promise<string | null> {
+    const loadError = await this.#annotatedCluster.validateKubeconfig(input);
+    if (loadError !== null) return loadError;
+    const facts = await this.gatherFacts(new Map(answers).set('kubeconfig', input));
+    return validateSelectedReservations(answers, facts);
   }
 
   private async findNextEtcdQuestion(answers: Answers): Promise<Question | null> {

@@ -79,7 +79,7 @@ export function checkEtcd(
   for (const change of changes) {
     if (change.kind === 'lease') reportLeaseDrift(change, plan, results);
   }
-  checkRangeExhaustion(keys, unmatched, results);
+  checkRangeExhaustion(keys, unmatched, context);
 
   const reportedKeys = new Set([...changes, ...taken.nodes].map(({ object }) => object));
   const findings = plan.findings.filter(

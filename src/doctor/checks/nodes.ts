@@ -32,6 +32,12 @@ export function checkNodesAgainstEtcd(
   { site, cisVersion, results }: CheckContext,
   evidence: NodeEvidence,
 ): void {
+  const noLeasesFinding = plan.findings.find(({ rule }) => rule === 'no-node-leases');
+  if (noLeasesFinding) {
+    reportFlanneldNotStarted(noLeasesFinding, results);
+    return;
+  }
+
   const needsAnnotations = vxlanBigips(site).length > 0;
   const localIP = localNode?.publicIP ?? '';
   const localNodeName = nodes.find(({ internalIPs }) => internalIPs.includes(localIP))?.name;
@@ -59,6 +65,15 @@ export function checkNodesAgainstEtcd(
 
   checkAnnotations(plan, cisVersion, results);
   checkNodesIgnoredByCis(nodes, cisVersion, results);
+}
+
+/** Reports once, instead of for each Node, that no node has a lease. A check of etcd has usually failed for the same reason. */
+function reportFlanneldNotStarted(finding: Finding, results: CheckResults): void {
+  const reason = 'No node has a lease yet';
+  const cause = results.findFailure(['etcd-store', 'etcd-config', 'etcd-leases']);
+  if (cause) results.skip('nodes-lease', reason, cause);
+  else results.reportFinding('nodes-lease', { ...finding, severity: 'error' }, {});
+  results.skip(['nodes-annotations', 'nodes-cis'], reason, cause ?? 'nodes-lease');
 }
 
 function reportNodeFinding(

@@ -1,26 +1,39 @@
 import { countFreeSubnets, overlapsAllocationRange } from '../../flannel/allocation.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
+import {
+  describeFullRange,
+  listFullRanges,
+  suggestMoreSubnets,
+} from '../../leases/free-subnets.ts';
 import { formatLeaseArgument } from '../../leases/rules.ts';
 import { formatLeasePublicIP } from '../../plan/nodes/match-nodes.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckResults } from '../check.ts';
+import type { CheckContext } from '../check.ts';
 import { createFlanneldRestartFix } from '../remediation.ts';
 import type { UnmatchedNodes } from '../unmatched-nodes.ts';
 
-/** Reports Nodes that cannot get a subnet because flannel's allocation range is full, and suggests removing orphaned leases. */
+/** Fails if flannel's allocation range is full. If Nodes are waiting for a subnet, it suggests removing orphaned leases. */
 export function checkRangeExhaustion(
   { config, leases }: DecodedSnapshot,
   { nodesWithoutLease, leasesInOtherNetwork, orphanedLeases }: UnmatchedNodes,
-  results: CheckResults,
+  { results, isSiteDerived }: CheckContext,
 ): void {
-  const range = config?.ipv4;
-  if (!range || nodesWithoutLease.length === 0 || leasesInOtherNetwork.length > 0) return;
-  const usedSubnets = leases.flatMap(({ subnets }) => subnets);
-  const { free, total } = countFreeSubnets(range, usedSubnets);
-  if (free > 0n) return;
+  const [range] = config ? listFullRanges(leases, config) : [];
+  if (range === undefined) return;
 
   const rule = 'range-nearly-exhausted';
+  const nextStep = isSiteDerived
+    ? 'Make the change in the network config in etcd, then restart flanneld on each node.'
+    : `Make the change in the site file, then run \`${results.formatCommand('apply')}\`.`;
+  const advice = `${suggestMoreSubnets(range, leases)} ${nextStep}`;
+  // If leases are in another network than the Nodes, a Node without a matching lease may hold one of them.
+  if (nodesWithoutLease.length === 0 || leasesInOtherNetwork.length > 0) {
+    const message = describeFullRange(range);
+    results.fail('etcd-range', { rule, message, advice, traffic: { state: 'at-risk' } });
+    return;
+  }
+
   const nodeNames = nodesWithoutLease.map(({ name }) => name);
   const message = `flannel's allocation range is full, so no subnet is available for ${truncatedList(nodeNames)}.`;
   const removableLeases = leases.filter(
@@ -29,11 +42,11 @@ export function checkRangeExhaustion(
       lease.subnets.some((subnet) => overlapsAllocationRange(subnet, range)),
   );
   if (removableLeases.length === 0) {
-    const advice = `Widen the allocation range in the site file, then run \`${results.formatCommand('apply')}\`.`;
     results.fail('etcd-range', { rule, message, subjects: nodeNames, advice });
     return;
   }
 
+  const { total } = countFreeSubnets(range, []);
   const forceFlag = removableLeases.some(isNodeLease) ? ' --force' : '';
   const leaseArguments = removableLeases.map(formatLeaseArgument).join(' ');
   const removeCommand = results.formatCommand(`remove ${leaseArguments}${forceFlag}`);

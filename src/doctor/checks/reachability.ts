@@ -6,12 +6,13 @@ import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import { isDefaultRoute, parseBigipSubnet } from '../../model/bigip/addresses.ts';
 import { type DeviceState, listRoutingProtocols } from '../../model/bigip/device-state.ts';
+import { getObjectName } from '../../model/bigip/full-paths.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
 import type { DeviceChange } from '../../model/change.ts';
 import { findByFamily, sameSubnet } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { isReached } from '../../plan/bigip/reachability.ts';
-import { recommendCisRestart } from '../../plan/nodes/cis.ts';
+import { recommendCisRestart, recommendCisStart } from '../../plan/nodes/cis.ts';
 import type { BigIp } from '../../site/site.ts';
 import { selectsCluster } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
@@ -339,6 +340,12 @@ function suggestCisFix(
     return { advice: isNewTunnel ? `${advice}\n${alternative}` : advice };
   }
 
-  const { remediation, advice } = recommendCisRestart(device.tunnel?.path ?? '', context);
+  const tunnel = device.tunnel?.path ?? '';
+  const hasCisWritten =
+    !isNewTunnel || device.arp.some(({ path }) => getObjectName(path).startsWith('k8s-'));
+  const startAdvice = hasCisWritten ? null : recommendCisStart(tunnel, context);
+  if (startAdvice !== null) return { advice: `${startAdvice}\n${alternative}` };
+
+  const { remediation, advice } = recommendCisRestart(tunnel, context);
   return { remediation, advice: [advice, alternative].filter(Boolean).join('\n') };
 }

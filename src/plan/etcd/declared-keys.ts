@@ -22,8 +22,8 @@ import {
   matchesReservation,
 } from '../../leases/bigip-lease.ts';
 import { checkLeasesForConflicts } from '../../leases/conflicts.ts';
+import { checkFreeSubnetCount } from '../../leases/free-subnets.ts';
 import {
-  checkFreeSubnetCount,
   checkLeases,
   checkNodeConflictsWithBigips,
   checkNodesFitConfig,
@@ -37,7 +37,7 @@ import { advise, citeCommand } from '../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
-import type { ObservedEtcd, ObservedState } from '../../model/state.ts';
+import { getKnownNodes, type ObservedEtcd, type ObservedState } from '../../model/state.ts';
 import {
   type BigIp,
   managesNetworkConfig,
@@ -46,6 +46,7 @@ import {
   vxlanBigips,
 } from '../../site/site.ts';
 import { createLeaseLookupByNode, formatLeasePublicIP } from '../nodes/match-nodes.ts';
+import { checkBigipsAreNotNodes, findNodeReservations } from '../nodes/node-reservations.ts';
 import type { ApplyOptions } from '../options.ts';
 import {
   buildConfigChange,
@@ -103,13 +104,18 @@ export function planConfigAndReservations(
   const changes = [...orderedChanges, ...rewrites];
 
   const podLeases = filterPodLeases(store.leases, site);
+  const nodes = getKnownNodes(options.nodes);
+  const nodeReservations = findNodeReservations(store.leases, nodes, site.kubernetes.nodes);
+  // A Node's reservation is at risk even if the site file declares it as a BIG-IP.
+  const leasesAtRisk = [...new Set([...podLeases, ...nodeReservations.keys()])];
   const configAffectsNodes =
     configChange !== undefined && !onlyRevertsVniToRunningValue(configChange, store.leases);
   const configRisks = configAffectsNodes
-    ? assessConfigRisks(store, site.network.config, podLeases)
+    ? assessConfigRisks(store, site.network.config, leasesAtRisk)
     : [];
   const findings = [
     ...checkEtcdAfterChanges(site, store, changes, undeclared, podLeases, bigipsNeedingOldLease),
+    ...checkBigipsAreNotNodes(site.bigips, nodeReservations),
     ...checkFlanneldRestartNeeded(configChange, store, configRisks),
     ...checkNewNetwork(configChange, store),
     ...(configChange ? checkNodesUseSameEtcdStore(store, otherStore, site) : []),
@@ -218,7 +224,7 @@ function checkEtcdAfterChanges(
     ...leaseFindings,
     ...checkPlannedDuplicates(changes, store),
     ...checkNodesFitConfig(store, site),
-    ...checkFreeSubnetCount(store, site.network.config),
+    ...checkFreeSubnetCount(store.leases, site.network.config),
     ...undeclared
       .filter(({ stored }) => !changedKeys.has(stored.key))
       .map((lease) => reportReservationNotInSiteFile(lease, podLeases, bigipsNeedingOldLease)),

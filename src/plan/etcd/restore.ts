@@ -1,9 +1,8 @@
-import { overlapsAllocationRange } from '../../flannel/allocation.ts';
+import { keepsSubnetOnRestart, overlapsAllocationRange } from '../../flannel/allocation.ts';
 import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import type { DecodedSnapshot, StoredLease } from '../../flannel/snapshot.ts';
-import { filterNodeLeases } from '../../leases/bigip-lease.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
@@ -43,7 +42,7 @@ export function planEtcdRestore(
   const configAfter = backup.config ?? store.config;
   const risks =
     configChange && configAfter !== null
-      ? assessConfigRisks(store, configAfter, filterNodeLeases(store.leases, []))
+      ? assessConfigRisks(store, configAfter, listPossibleNodeLeases(backup, store, configAfter))
       : [];
   const warnings = [
     ...checkReservationsNotInBackup(backup, store, configAfter),
@@ -55,6 +54,25 @@ export function planEtcdRestore(
     risks,
     findings: [...plan.findings, ...warnings.map(assignFindingToEtcd)],
   };
+}
+
+/**
+ * Lists the leases of running nodes, and the reservations that may belong to nodes: those that are newer than the backup, and that
+ * the restored config would exclude from the allocation range. A BIG-IP's reservation is normally outside both ranges.
+ */
+function listPossibleNodeLeases(
+  backup: DecodedSnapshot,
+  { leases, config }: DecodedSnapshot,
+  configAfter: NetworkConfig,
+): StoredLease[] {
+  const backupNames = new Set(backup.leases.map(({ name }) => name));
+  const isNewlyExcluded = (lease: StoredLease) =>
+    config !== null &&
+    keepsSubnetOnRestart(lease, config) &&
+    !keepsSubnetOnRestart(lease, configAfter);
+  return leases.filter(
+    (lease) => isNodeLease(lease) || (!backupNames.has(lease.name) && isNewlyExcluded(lease)),
+  );
 }
 
 function planConfigRestore(backup: DecodedSnapshot, store: DecodedSnapshot): KeyPlan {

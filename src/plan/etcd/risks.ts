@@ -1,5 +1,6 @@
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
+import type { Lease } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
 import type { EtcdChange } from '../../model/change.ts';
@@ -10,7 +11,7 @@ import { pluralize, truncatedList } from '../../util/wording.ts';
 export function assessConfigRisks(
   store: DecodedSnapshot,
   desired: NetworkConfig,
-  nodeLeases: readonly StoredLease[],
+  nodeLeases: readonly Lease[],
 ): Risk[] {
   if (nodeLeases.length === 0) return [];
   const current = store.config;

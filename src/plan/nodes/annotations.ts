@@ -11,6 +11,7 @@ import {
   parseVtepMacAsJson,
 } from '../../flannel/annotations.ts';
 import type { Lease } from '../../flannel/lease.ts';
+import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
@@ -38,6 +39,12 @@ export function planAnnotations(
   const { nodes } = observed;
   if (nodes.state !== 'read' || leases === null) return EMPTY_PLAN;
 
+  if (!isPartial && isWaitingForFlanneld(nodes.value, leases, site)) {
+    const message = 'The Nodes cannot be annotated yet, because no node has a lease in etcd.';
+    const fix = advise`Once etcd has the network config, start flanneld on the nodes. Then run ${citeCommand('apply')} again.`;
+    return buildNodesPlan([], [liveWarning('no-node-leases', undefined, message, fix)]);
+  }
+
   const { matched, findings } = matchManagedNodesToLeases(nodes.value, leases, site, isPartial);
   const outdatedNodes = matched
     .map(({ node, lease: { publicIP, mac } }) => ({
@@ -53,6 +60,23 @@ export function planAnnotations(
   return buildNodesPlan(
     outdatedNodes.map(({ node, changes }) => buildNodeChange(node, changes)),
     [...findings, ...(usesCisArpEntries ? checkStaleArpEntries(outdatedNodes) : [])],
+  );
+}
+
+/**
+ * Returns whether flanneld has not yet run on any Node. If a Node already has a VTEP MAC, an etcd without leases has instead lost its
+ * data, or is the wrong one.
+ */
+function isWaitingForFlanneld(
+  nodes: readonly KubeNode[],
+  leases: readonly Lease[],
+  site: Site | null,
+): boolean {
+  const managedNodes = filterManagedNodes(nodes, site);
+  return (
+    managedNodes.length > 0 &&
+    filterPodLeases(leases, { bigips: site?.bigips ?? [] }).length === 0 &&
+    managedNodes.every(({ annotations }) => annotations[BACKEND_DATA] === undefined)
   );
 }
 

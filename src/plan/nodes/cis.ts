@@ -63,6 +63,13 @@ export function listCisDeploymentsUsingTunnel(
   return deployments.filter((cis) => cis.tunnel?.replace(/^(?!\/)/, '/Common/') === tunnel);
 }
 
+/** Recommends starting CIS for a tunnel to which CIS has written nothing. Returns null if the cluster is known to have a CIS Deployment. */
+export function recommendCisStart(tunnel: string, { cisCalls }: KnownCis): string | null {
+  const advice = `Start CIS with --flannel-name=${tunnel} and --pool-member-type=cluster, and expose a Service through it.`;
+  if (typeof cisCalls !== 'string') return cisCalls.length === 0 ? advice : null;
+  return `${advice} If CIS is already running, check its arguments and its log. To find its Deployment, run:\n  ${FIND_CIS_COMMAND}`;
+}
+
 /**
  * Recommends restarting the CIS that manages a tunnel, so that it recomputes its FDB records and ARP entries. A
  * running CIS recomputes them only when pods start or stop, not when an annotation changes, and it restores entries

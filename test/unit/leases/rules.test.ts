@@ -40,6 +40,8 @@ const smallSite = buildSite({ network: smallNetwork });
 const DUAL_NODE = '10.244.20.0-24&fd00:10:244:20::-64';
 const v6Data = { PublicIPv6: 'fd00:10:1::20', BackendV6Data: { VtepMAC: '0a:00:00:00:00:21' } };
 const full = Array.from({ length: 10 }, (_, i) => node(90 + i));
+const mediumNetwork = { ...NETWORK, SubnetMin: '10.244.80.0' };
+const almostFull = Array.from({ length: 19 }, (_, i) => node(80 + i));
 
 const CASES: readonly LiveCase[] = [
   [
@@ -108,10 +110,17 @@ const CASES: readonly LiveCase[] = [
   ],
   [
     'range-nearly-exhausted',
-    'warning at -: The IPv4 allocation range is nearly exhausted: 0 of 10 subnets are free. Widen the allocation range before you add nodes.',
+    'warning at -: The IPv4 allocation range of 10 subnets is full, so a new node cannot get a subnet. Widen the allocation range before you add nodes.',
     { config: smallNetwork, leases: full },
     { config: smallNetwork, leases: full.slice(1) },
     smallSite,
+  ],
+  [
+    'range-nearly-exhausted',
+    'warning at -: The IPv4 allocation range is nearly exhausted: 1 of 20 subnets are free. Widen the allocation range before you add nodes.',
+    { config: mediumNetwork, leases: almostFull },
+    { config: mediumNetwork, leases: almostFull.slice(1) },
+    buildSite({ network: mediumNetwork }),
   ],
   [
     'undeclared-reservation',
@@ -253,6 +262,7 @@ describe('the rules for leases in etcd', () => {
       'newer-lease',
       'target-differs',
       'store-in-use',
+      'no-node-leases',
       'node-without-lease',
       'node-ambiguous',
       'lease-without-node',

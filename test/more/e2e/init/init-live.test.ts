@@ -44,7 +44,9 @@ describe('init with an etcd that serves both v2 and v3', () => {
     const added = await init(`/${api}`, ...BIGIP);
 
     expect(live).toEndWith(0, {
-      stderr: expect.stringMatching(/^warning: Node annotations for CIS are not managed.*\n$/),
+      stderr: expect.stringMatching(
+        /^warning: Assuming that 10.1.10.245 is a BIG-IP.*\nwarning: Node annotations for CIS are not managed.*\n$/,
+      ),
     });
     expect(added).toEndWith(0);
     expect(parse(live.stdout)).toMatchObject({

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { runWithPromptsInProcess } from '../../../support/cli/built-cli.ts';
 import { temporaryFolder } from '../../../support/cli/process.ts';
-import { DOWN, ENTER, INTERRUPT, type PromptResponse } from '../../../support/cli/prompts.ts';
+import { DOWN, ENTER, INTERRUPT, type PromptResponse, UP } from '../../../support/cli/prompts.ts';
 import { createEtcdTestClient } from '../../../support/etcd/test-client.ts';
 import { useEtcd } from '../../../support/etcd/use-etcd.ts';
 import { getTestCertificates } from '../../../support/network/certificates.ts';
@@ -32,7 +32,7 @@ const NEW_SITE: readonly PromptResponse[] = [
   ['Cluster CIDR (pod network): (10.244.0.0/16)', ENTER],
   ['Which BIG-IP do you want to add?', ENTER],
   ['BIG-IP 1: management address', ENTER],
-  ['BIG-IP 1: mode:', `${DOWN}${ENTER}`],
+  ['BIG-IP 1: mode:', ENTER],
   ['BIG-IP 1: name: (bigip-1)', `f5-a${ENTER}`],
   ['f5-a: underlay self IP', `10.1.10.245${ENTER}`],
   ['f5-a: VTEP MAC', `00:0c:29:2e:db:2e${ENTER}`],
@@ -91,7 +91,7 @@ describe('init at a terminal', () => {
   it('suggests diff --tmsh for a BIG-IP without a management URL', async () => {
     const { screen } = await runWithPromptsInProcess(['init'], temporaryFolder(), [
       ...NEW_SITE.slice(0, 6),
-      ['BIG-IP 1: mode:', ENTER],
+      ['BIG-IP 1: mode:', `${UP}${ENTER}`],
       ['BIG-IP 1: name: (bigip-1)', ENTER],
       ["bigip-1: self IP in the nodes' network:", `10.1.10.245${ENTER}`],
       ['Add another BIG-IP?', ENTER],
@@ -210,7 +210,8 @@ describe('init at a terminal', () => {
       ['BIG-IP 1: management address', `127.0.0.1:${port}/mgmt${ENTER}`],
       ['Use a URL such as https://10.1.1.245', `${CLEAR}127.0.0.1:${port}${ENTER}`],
       [`No BIG-IP responds at ${url}. Press Enter again to use this value anyway.`, ENTER],
-      ...NEW_SITE.slice(6, 9),
+      ['BIG-IP 1: mode:', `${DOWN}${ENTER}`],
+      ...NEW_SITE.slice(7, 9),
       ...NEW_SITE.slice(10),
     ]);
 
@@ -269,7 +270,7 @@ describe('init at a terminal, extending a site file', () => {
     [existingSitePrompt, ENTER],
     ['Which BIG-IP do you want to add?', ENTER],
     ['BIG-IP 2: management address', ENTER],
-    ['BIG-IP 2: mode:', `${DOWN}${ENTER}`],
+    ['BIG-IP 2: mode:', ENTER],
     ['BIG-IP 2: name: (bigip-2)', ENTER],
     ['bigip-2: underlay self IP', `10.1.10.245${ENTER}`],
     ['10.1.10.245 is', `${CLEAR}10.1.10.246${ENTER}`],
@@ -421,7 +422,7 @@ describe('init at a terminal, for a running cluster', () => {
         [network, ENTER],
         ['Which BIG-IP do you want to add?', `${DOWN}${ENTER}`],
         ['BIG-IP 1: management address', ENTER],
-        ['mode:', `${DOWN}${ENTER}`],
+        ['mode:', ENTER],
         ['BIG-IP 1: name:', ENTER],
         ['bigip-1: underlay self IP', `10.1.10.151${ENTER}`],
         [

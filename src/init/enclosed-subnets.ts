@@ -1,0 +1,47 @@
+// In a manual setup, flannel may have allocated node subnets on both sides of a BIG-IP's subnet. No allocation range can then exclude
+// that subnet without taking a subnet from a running node. `init` keeps the range, and has the site file ignore the rule against it.
+
+import { overlapsAllocationRange } from '../flannel/allocation.ts';
+import { getRangeBoundKeys } from '../flannel/network-config.ts';
+import { formatSubnet, type Subnet, sameSubnet } from '../net/address.ts';
+import { type InitFacts, listDraftBigipSubnets, listLeasedSubnets } from './answers.ts';
+import { importNetworkConfig } from './import-live.ts';
+import { type FlannelDocument, parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
+
+/**
+ * Ignores the rule `range-includes-bigip` in a new site file if its range is the one in etcd, and every BIG-IP subnet in that range
+ * already has a lease.
+ */
+export function keepRangeAroundEnclosedSubnets(
+  draft: SiteDraft,
+  { etcdState, existing }: InitFacts,
+): { readonly draft: SiteDraft; readonly warnings: readonly string[] } {
+  const unchanged = { draft, warnings: [] };
+  const config = parseDraftNetworkConfig(draft);
+  const liveNetwork = etcdState && importNetworkConfig(etcdState)?.network;
+  if (existing || config === null || !liveNetwork) return unchanged;
+
+  const enclosedSubnets: Subnet[] = [];
+  for (const range of [config.ipv4, config.ipv6].filter((candidate) => candidate !== null)) {
+    const subnets = listDraftBigipSubnets(draft, range.family).filter((subnet) =>
+      overlapsAllocationRange(subnet, range),
+    );
+    const leasedSubnets = listLeasedSubnets(etcdState.leases, range.family);
+    const isLiveRange = getRangeBoundKeys(range.family).every(
+      (key) => (draft.network as FlannelDocument)[key] === liveNetwork[key],
+    );
+    const isTakenOver = (subnet: Subnet) =>
+      isLiveRange && leasedSubnets.some((leased) => sameSubnet(leased, subnet));
+    if (!subnets.every(isTakenOver)) return unchanged;
+    enclosedSubnets.push(...subnets);
+  }
+  if (enclosedSubnets.length === 0) return unchanged;
+
+  const subnetList = enclosedSubnets.map(formatSubnet).join(' and ');
+  const reason = `A range without ${subnetList} would take subnets from running nodes.`;
+  const warning = `${reason} The site file therefore keeps the allocation range, and ignores the rule range-includes-bigip. flannel does not allocate a subnet while its lease exists, so do not delete a BIG-IP's lease.`;
+  return {
+    draft: { ...draft, ignore: [{ rule: 'range-includes-bigip', reason }] },
+    warnings: [warning],
+  };
+}

@@ -1,0 +1,46 @@
+/**
+ * A lease without TTL (a reservation) can belong to a BIG-IP or to a node (flannel, Documentation/reservations.md). etcd does not
+ * record which, so only the Kubernetes Nodes can tell them apart.
+ */
+import { isNodeLease, type Lease } from '../../flannel/lease.ts';
+import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import { isMachineNode } from '../../leases/from-nodes.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
+import type { BigIp } from '../../site/site.ts';
+import { createLeaseLookupByNode, formatLeasePublicIP } from './match-nodes.ts';
+
+/**
+ * Finds the reservations that belong to Nodes. The placeholder Node from F5's guide does not count, because it stands for a BIG-IP.
+ *
+ * @param publicIPsByNode the public IPs from the site file, by Node name
+ * @returns the name of the Node for each such reservation
+ */
+export function findNodeReservations(
+  leases: readonly Lease[],
+  nodes: readonly KubeNode[],
+  publicIPsByNode: Readonly<Record<string, string>> = {},
+): ReadonlyMap<Lease, string> {
+  const findLeases = createLeaseLookupByNode(leases, publicIPsByNode);
+  return new Map(
+    nodes.filter(isMachineNode).flatMap((node) =>
+      findLeases(node)
+        .filter((lease) => !isNodeLease(lease))
+        .map((lease) => [lease, node.name] as const),
+    ),
+  );
+}
+
+/** Warns about each BIG-IP in the site file whose lease is in fact the reservation of a Node. */
+export function checkBigipsAreNotNodes(
+  bigips: readonly BigIp[],
+  nodeReservations: ReadonlyMap<Lease, string>,
+): Finding[] {
+  return [...nodeReservations].flatMap(([lease, nodeName]) => {
+    const bigip = findBigipForLease(lease, bigips);
+    if (bigip === undefined) return [];
+    const message = `The site file declares lease ${lease.name} (${formatLeasePublicIP(lease)}) as the BIG-IP ${bigip.name}, but the lease belongs to Node ${nodeName}.`;
+    const fix = `Remove ${bigip.name} from the site file, and keep the Node's subnet in the allocation range.`;
+    return [liveWarning('public-ip-of-node', lease.object, message, fix)];
+  });
+}
