@@ -32,7 +32,7 @@ export interface FillProviders {
   /** Creates the error for a BIG-IP that has no management URL. */
   createNoManagementUrlError(name: string, alternative: string): CliError;
   /** Parses tmsh output into a device state. Returns null if the output does not include the tunnel. */
-  parseTmshOutput(text: string, names: DeviceNames): Promise<DeviceState | null>;
+  parseTmshOutput(text: string, names: DeviceNames, publicIP?: string): Promise<DeviceState | null>;
   /**
    * Asks the user about a BIG-IP's certificate, if neither a CA nor a stored fingerprint can verify it. Returns the
    * fingerprint that the user accepted, otherwise null.
@@ -218,7 +218,9 @@ async function readFromTmshFile(
       fix: `Run these commands on the BIG-IP, and pass their complete output:\n  tmsh list net tunnels tunnel; tmsh list net self; tmsh show net tunnels tunnel ${names.tunnel} all-properties`,
     });
   try {
-    const device = await providers.parseTmshOutput(await readTextInput(tmshFile, runtime), names);
+    const text = await readTextInput(tmshFile, runtime);
+    const publicIP = findStringValue(entry.node, 'publicIP') ?? undefined;
+    const device = await providers.parseTmshOutput(text, names, publicIP);
     if (device === null) throw createInputError(`does not contain the tunnel ${names.tunnel}.`);
     return { ...entry, fills: computeFieldUpdates(entry.node, device), error: null };
   } catch (error) {

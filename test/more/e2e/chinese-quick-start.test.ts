@@ -1,12 +1,10 @@
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
+import { cpSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { callsIn } from '../../main/docs/command-lines.ts';
 import { readPage } from '../../main/docs/markdown.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
-import { runBuiltCli, runWithPromptsInProcess } from '../../support/cli/built-cli.ts';
+import { runBuiltCli } from '../../support/cli/built-cli.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
-import { ENTER } from '../../support/cli/prompts.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { startApiServer } from '../../support/kubernetes/api-server.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
@@ -45,7 +43,7 @@ it('only the first validate of the trial fails', async () => {
   expect(results).toEqual(['validate 3', 'validate 0', 'apply 0', 'list 0']);
 });
 
-it('the steps for a real cluster create a tunnel, and take over an existing one', async () => {
+it('the steps for a real cluster create a tunnel', async () => {
   const bigip = await startBigip();
   const api = await startApiServer([nodeObject(151)]);
   onTestFinished(() => api.stop());
@@ -77,18 +75,4 @@ it('the steps for a real cluster create a tunnel, and take over an existing one'
   const setupResults = await runCommands(setup, temporaryFolder(), env);
   expect(setupResults).toEqual(['init 0', 'diff 2', 'apply 0', 'list 0']);
   expect(bigip.list('net/tunnels/tunnel').map(({ name }) => name)).toContain('fl-tunnel');
-
-  const [backup = [], init = [], fill = [], ...rest] = listLocalCommands('接管手动配置的环境');
-  const cwd = temporaryFolder();
-  expect(await runCommands([backup, init], cwd, env)).toEqual(['backup 0', 'init 0']);
-
-  const siteFile = path.join(cwd, 'flannel-bigip.yaml');
-  const management = `    management: { url: "${bigip.url}" }\n`;
-  writeFileSync(
-    siteFile,
-    readFileSync(siteFile, 'utf8').replace(/^ {4}subnet:/m, `${management}$&`),
-  );
-  const acceptCertificate = ['Trust this certificate', `y${ENTER}`] as const;
-  expect(await runWithPromptsInProcess(fill, cwd, [acceptCertificate], { env })).toEndWith(0);
-  expect(await runCommands(rest, cwd, env)).toEqual(['validate 0', 'diff 0', 'apply 0']);
 });

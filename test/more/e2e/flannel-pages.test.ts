@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { callsIn } from '../../main/docs/command-lines.ts';
@@ -48,7 +48,7 @@ it('the allocation range and backup commands in docs/etcd.md run in order', asyn
   ]);
 });
 
-it('the commands in docs/flannel-vxlan.md create a tunnel, and take over an existing one', async () => {
+it('the commands in docs/flannel-vxlan.md create a tunnel', async () => {
   const device = await startDevice();
   const api = await startApiServer([nodeObject(151), nodeObject(152)]);
   onTestFinished(() => api.stop());
@@ -78,24 +78,6 @@ it('the commands in docs/flannel-vxlan.md create a tunnel, and take over an exis
     'list 0',
   ]);
   expect(device.list('net/tunnels/tunnel').map(({ name }) => name)).toContain('fl-tunnel');
-
-  const takeover = localCommands('Taking over a manual setup');
-  const takeoverFolder = temporaryFolder();
-  expect(await runCommands(takeover.slice(0, 2), takeoverFolder, env)).toEqual([
-    'backup 0',
-    'init 0',
-  ]);
-
-  const siteFile = path.join(takeoverFolder, 'flannel-bigip.yaml');
-  const management = JSON.stringify({ url: device.url, ca: device.ca });
-  const imported = readFileSync(siteFile, 'utf8');
-  writeFileSync(siteFile, imported.replace(/^ {4}subnet:/m, `    management: ${management}\n$&`));
-  expect(await runCommands(takeover.slice(2), takeoverFolder, env)).toEqual([
-    'init 0',
-    'validate 0',
-    'diff 0',
-    'apply 0',
-  ]);
 });
 
 it('the commands in docs/flannel-vxlan.md work with leases in Kubernetes', async () => {

@@ -1,5 +1,6 @@
 import type { NetworkConfig } from '../../../flannel/network-config.ts';
 import { resolveRouteDomain } from '../../../leases/resolve-site.ts';
+import { toPlainAddress } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { getObjectName } from '../../../model/bigip/full-paths.ts';
 import { CliError } from '../../../model/errors.ts';
@@ -75,7 +76,8 @@ export async function readDeviceFromListing(
 
 /**
  * Reads a BIG-IP's state from pasted tmsh output: the objects from `list`, the tunnel's MAC from
- * `show`, or both. It uses the tunnel in `names`, or else the only tunnel in the text.
+ * `show`, or both. It uses the tunnel in `names`, or else the only tunnel in the text, or else the only
+ * one whose local address is `publicIP`.
  *
  * @returns null if the text contains no such tunnel
  * @throws InvalidListingError
@@ -83,6 +85,7 @@ export async function readDeviceFromListing(
 export async function readDeviceFromPastedOutput(
   text: string,
   names: DeviceNames,
+  publicIP?: string,
 ): Promise<DeviceState | null> {
   const shownTunnels = parseShowTunnelsOutput(text);
   // The output of `show` contains no braces.
@@ -91,8 +94,11 @@ export async function readDeviceFromPastedOutput(
   const listing = { ...parsed, lines: [] };
 
   const withSiteFileNames = await readListingWithKnownNames(listing, names);
-  const soleOtherTunnel =
-    withSiteFileNames.otherTunnels.length === 1 ? withSiteFileNames.otherTunnels[0] : undefined;
+  const { otherTunnels } = withSiteFileNames;
+  const candidates = otherTunnels.filter(
+    ({ localAddress }) => otherTunnels.length === 1 || toPlainAddress(localAddress) === publicIP,
+  );
+  const soleOtherTunnel = candidates.length === 1 ? candidates[0] : undefined;
   const derivedNames =
     !withSiteFileNames.tunnel && soleOtherTunnel ? deriveNamesFromTunnel(soleOtherTunnel) : null;
   const device =
