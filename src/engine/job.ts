@@ -1,4 +1,5 @@
 import type { Plan } from '../model/change.ts';
+import type { ExitCode } from '../model/errors.ts';
 import type { ObservedState, WriteResult } from '../model/state.ts';
 
 /** Defines how one command plans its changes and words its result. `executeJob` and `showPlan` do the reading, prompting and writing. */
@@ -28,4 +29,6 @@ export interface Job {
   loadCommandFormatter?(): Promise<(words: string) => string>;
   /** Called after each successful write, before the next write starts. */
   onChangeWritten?(result: WriteResult): void;
+  /** Called after a successful run, to clean up and print closing notes. It may return an exit code other than 0. */
+  finish?(): Promise<ExitCode>;
 }

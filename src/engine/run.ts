@@ -8,6 +8,7 @@ import { writeDocument } from '../output/formats/json-yaml.ts';
 import { computeNetChanges } from '../output/plan/net-changes.ts';
 import { type RunReport, runReportToJson } from '../output/plan/plan-json.ts';
 import { formatPlan, formatPlanHeading, type PlanTextOptions } from '../output/plan/plan-text.ts';
+import { printToleratedErrors } from '../output/plan/tolerated-errors.ts';
 import { canPrompt, type Runtime, writeLine } from '../output/runtime.ts';
 import { doStdoutAndStderrShareDestination } from '../output/shared-destination.ts';
 import { reportDeclined } from '../output/terminal/ask.ts';
@@ -107,15 +108,21 @@ export async function executeJob(
     backups: [],
   };
 
+  let exitCode: ExitCode;
   try {
     report.plan = job.plan(observed);
-    return await new JobRun(job, providers, options, runtime, report).run();
+    exitCode = await new JobRun(job, providers, options, runtime, report).run();
   } finally {
     // The JSON report is printed even if the run failed.
     if (options.output === 'json') {
       await writeDocument(runtime.stdout, 'json', runReportToJson(report, options.unchanged));
     }
   }
+  if (exitCode !== EXIT.done || report.outcome === 'declined') return exitCode;
+
+  const finalExitCode = (await job.finish?.()) ?? EXIT.done;
+  printToleratedErrors(report.plan.findings, options.output, runtime);
+  return finalExitCode;
 }
 
 /** One execution of a planned job. It records its progress in `report`. */

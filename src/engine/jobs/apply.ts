@@ -52,26 +52,31 @@ export async function applySite(
       changedBigips.add(change.about);
       if (includesTunnelCreation({ changes: [change] })) bigipsWithNewTunnel.add(change.place);
     },
+    async finish() {
+      const leaseProviderName = getLeaseProviderName(site);
+      const leasesToUpdate = bigipsWithStaleMac.filter((name) => bigipsWithNewTunnel.has(name));
+      if (leasesToUpdate.length > 0 && !only(leaseProviderName)) {
+        warnAboutStaleMacs(
+          leasesToUpdate,
+          leaseProviderName,
+          await loadCommandFormatter(),
+          runtime,
+        );
+        return EXIT.found;
+      }
+      if (options.dryRun) return EXIT.done;
+
+      if (planOptions.adopt && changedBigips.size > 0) {
+        printSiteRenameReminder(planOptions.adopt, runtime);
+      }
+      if (shouldShowNextStep(runtime, options.output)) {
+        const [words, reason] = chooseStepAfterApply(site, changedBigips);
+        printNextStep(runtime, options.output, (await loadCommandFormatter())(words), reason);
+      }
+      return EXIT.done;
+    },
   } as const satisfies Job;
-  const exitCode = await withProviders(access, runtime, (providers) =>
+  return withProviders(access, runtime, (providers) =>
     executeJob(restrictToSavedPlan?.(job) ?? job, providers, options),
   );
-
-  const leaseProviderName = getLeaseProviderName(site);
-  const leasesToUpdate = bigipsWithStaleMac.filter((name) => bigipsWithNewTunnel.has(name));
-  if (exitCode === EXIT.done && leasesToUpdate.length > 0 && !only(leaseProviderName)) {
-    warnAboutStaleMacs(leasesToUpdate, leaseProviderName, await loadCommandFormatter(), runtime);
-    return EXIT.found;
-  }
-
-  if (exitCode === EXIT.done && !options.dryRun) {
-    if (planOptions.adopt && changedBigips.size > 0) {
-      printSiteRenameReminder(planOptions.adopt, runtime);
-    }
-    if (shouldShowNextStep(runtime, options.output)) {
-      const [words, reason] = chooseStepAfterApply(site, changedBigips);
-      printNextStep(runtime, options.output, (await loadCommandFormatter())(words), reason);
-    }
-  }
-  return exitCode;
 }

@@ -112,14 +112,16 @@ export function retireEtcdStore(
     },
   };
 
-  return withEtcd({ ...access, api: store }, runtime, async (providers, etcd) => {
-    const exitCode = await executeJob(job, providers, options);
-    if (exitCode !== EXIT.done || options.dryRun) return exitCode;
-    await etcd.removeFolders();
-    if (store === 'v2' && options.output === 'table') {
-      writeWrapped(runtime.stdout, ETCD_3_6_UPGRADE_NOTE, runtime.env);
-    }
-    return exitCode;
+  return withEtcd({ ...access, api: store }, runtime, (providers, etcd) => {
+    const finish = async () => {
+      if (options.dryRun) return EXIT.done;
+      await etcd.removeFolders();
+      if (store === 'v2' && options.output === 'table') {
+        writeWrapped(runtime.stdout, ETCD_3_6_UPGRADE_NOTE, runtime.env);
+      }
+      return EXIT.done;
+    };
+    return executeJob({ ...job, finish }, providers, options);
   });
 }
 

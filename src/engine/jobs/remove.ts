@@ -53,16 +53,16 @@ export async function removeBigipsAndLeases(
       allowsMissingTargets = true;
       return qualifyAdvice(planRemoval(targets, observed, site, only, force));
     },
+    async finish() {
+      if (!options.dryRun && options.output === 'table') {
+        printEmptyFolderNote(removals, latestState, runtime);
+        suggestDeletingBigipsFromSiteFile(namedBigips, siteFile, runtime);
+      }
+      return EXIT.done;
+    },
   } as const satisfies Job;
 
-  const exitCode = await withProviders(access, runtime, (providers) =>
-    executeJob(job, providers, options),
-  );
-  if (exitCode === EXIT.done && !options.dryRun && options.output === 'table') {
-    printEmptyFolderNote(removals, latestState, runtime);
-    suggestDeletingBigipsFromSiteFile(namedBigips, siteFile, runtime);
-  }
-  return exitCode;
+  return withProviders(access, runtime, (providers) => executeJob(job, providers, options));
 }
 
 /** Explains how to delete the objects of a BIG-IP that is no longer in the site file. */

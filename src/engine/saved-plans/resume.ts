@@ -1,9 +1,9 @@
 // Decides whether a saved plan for BIG-IPs or Nodes may be applied, and what remains of it.
 //
-// A new plan is made. If it has the same changes, the saved plan is still valid. If the saved plan is partly applied, the new
-// plan may differ for harmless reasons: for example, a BIG-IP with unsaved changes is not pruned. The hashes in the saved plan's
-// `inputs` are then compared instead. Nodes that have joined are tolerated if they only add changes, which are left for the next
-// plan.
+// A new plan is made. If it has the same changes, and the BIG-IPs have the same self IPs, the saved plan is still valid. If the saved
+// plan is partly applied, the new plan may differ for harmless reasons: for example, a BIG-IP with unsaved changes is not pruned. The
+// hashes in the saved plan's `inputs` are then compared instead. Nodes that have joined are tolerated if they only add changes, which
+// are left for the next plan.
 
 import type { SitePlanDocument } from '../../generated/documents.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
@@ -33,7 +33,7 @@ import { fingerprintValue } from './fingerprint.ts';
 import { isNotConfigSave, measureSavedPlanProgress } from './progress.ts';
 import { getSavedChanges } from './site-plan.ts';
 import { requireNoConflictingBigipObjects } from './started-plan.ts';
-import { describePlanDependency, listModifiedValues } from './value-ids.ts';
+import { describePlanDependency, formatValueId, listModifiedValues } from './value-ids.ts';
 
 /** The risks of creating a route, which can take traffic away from a less specific route or from a routing protocol. */
 const NEW_ROUTE_RISKS: readonly Risk['id'][] = [
@@ -83,6 +83,7 @@ export function resumeSitePlan(
   }
 
   requireNoChangeToRouteInUse(remaining, currentPlan);
+  if (remaining.length > 0) requireSameSelfIps(saved, site, observed);
 
   const differences = listDifferingObjects(remaining, currentPlan.changes);
   if (differences.length === 0) return { ...currentPlan, changes: remaining };
@@ -151,6 +152,18 @@ function requireSameDevicesAndClusters(saved: SitePlanDocument, observed: Observ
   throw createStalePlanError(
     `${describePlanDependency(id)} changed from ${saved.targets[id] ?? 'unknown'} to ${current[id] ?? 'unknown'}`,
   );
+}
+
+/** Rejects a saved plan if a BIG-IP's self IPs differ from the recorded ones, even if a new plan would have the same changes. */
+function requireSameSelfIps(saved: SitePlanDocument, site: Site, observed: ObservedState): void {
+  const currentInputs = fingerprintInputs(site, observed, getSavedChanges(saved));
+  const modifiedIds = site.bigips
+    .map(({ name }) => formatValueId('bigip-self-ips', name))
+    .filter(
+      (id) => id in saved.inputs && id in currentInputs && saved.inputs[id] !== currentInputs[id],
+    );
+  if (modifiedIds.length > 0)
+    throw createValuesChangedError(modifiedIds.map(describePlanDependency));
 }
 
 /** Rejects a saved plan that deletes the route to a removed node, if pool members behind that route are now up. */

@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { fingerprintValue } from '../../../src/engine/saved-plans/fingerprint.ts';
 import type { DeviceChange } from '../../../src/model/change.ts';
 import type { BigIpOptions, BigIpSimulator } from '../../support/bigip/device.ts';
+import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
 import {
   BigIpSite,
   bigipSiteYaml,
@@ -433,6 +434,40 @@ describe('a plan file', () => {
     expect(listRoutes(device)).toEqual(CALICO_ROUTES);
   });
 
+  it('is rejected if a self IP changed, although a new plan would have the same changes', async () => {
+    const { device, site } = await saveCalicoPlan();
+    const [selfIp] = device.list('net/self');
+    device.put('net/self', { ...selfIp, address: '10.1.10.9/24' });
+    await expectStalePlan(site, 'because the self IPs of bigip-1 changed');
+  });
+
+  it.each(['0.5', '0.6'])(
+    'still closes the ports of a self IP if release %s planned that',
+    async (release) => {
+      const device = await startDevice();
+      configureVxlanManually(device, { allowService: 'all' });
+      const site = new BigIpSite([device]);
+      expect(await site.run([...SAVE, '--only', 'bigip'])).toEndWith(0);
+      const { checksum: _, ...plan } = JSON.parse(readFile(site, 'plan.json'));
+      const releasedText = readFileSync(`test/data/released/${release}/site-plan.json`, 'utf8');
+      const { changes, inputs } = JSON.parse(
+        releasedText.replaceAll('/Common/10.244.100.10', '/Common/overlay'),
+      );
+      const content = { ...plan, changes, inputs };
+      writeFile(
+        site,
+        'plan.json',
+        JSON.stringify({ ...content, checksum: fingerprintValue(content) }),
+      );
+
+      expect(await site.run(APPLY)).toEndWith(0, { stdout: ['all -> none'] });
+      expect(listWriteRequests(device)).toEqual([
+        'PATCH net/self/~Common~overlay',
+        'POST sys/config',
+      ]);
+    },
+  );
+
   it('is rejected if it was edited or truncated, but not if it was reformatted', async () => {
     const { device, site } = await saveCalicoPlan();
     const text = readFile(site, 'plan.json');
@@ -554,5 +589,27 @@ bigips:
     expect(await site.run([...APPLY, '--confirm', 'site-b'])).toEndWith(0);
     expect(api.store.get('bigip-1')).toMatchObject({ spec: { podCIDR: '10.244.101.0/24' } });
     expect(await site.run(APPLY)).toEndWith(0, { stdout: ['No changes.'] });
+  });
+});
+
+describe('a run that continues although the BIG-IP lacks the declared self IP', () => {
+  const LAST_LINE = 'The run continued despite 1 error in the plan (local-address-no-self-ip).';
+  const getLastLine = (text: string) => text.trimEnd().split('\n').at(-1);
+
+  it('says so in its last line, with or without a saved plan, changes or JSON output', async () => {
+    const device = await startDevice({ underlay: '10.1.10.9/24' });
+    const site = createCalicoSite([device]);
+    await site.run(SAVE);
+
+    for (const args of [['apply', '--dry-run'], APPLY, ['apply', '--yes']]) {
+      const result = await site.run(args);
+      expect(result).toEndWith(0, { stderr: '' });
+      expect(getLastLine(result.stdout)).toBe(LAST_LINE);
+    }
+    expect(listRoutes(device)).toEqual(CALICO_ROUTES);
+
+    const { stdout, stderr } = await site.run(['apply', '--yes', '-o', 'json']);
+    expect(JSON.parse(stdout).problems).toMatchObject([{ severity: 'error' }]);
+    expect(getLastLine(stderr)).toBe(LAST_LINE);
   });
 });
