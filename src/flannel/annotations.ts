@@ -1,4 +1,5 @@
 import { parseJsonObject } from '../util/json-object.ts';
+import { parseBackendData } from './lease.ts';
 
 /** The prefix of the Node annotations that flannel's Kubernetes subnet manager writes and CIS reads. */
 export const FLANNEL_ANNOTATION_PREFIX = 'flannel.alpha.coreos.com/';
@@ -99,4 +100,22 @@ export function diffFlannelAnnotations(
     before: annotations[annotation] ?? null,
     after: desired[annotation],
   }));
+}
+
+/**
+ * Lists the annotations of a BIG-IP's Node that must change for flanneld to read the given IP and VTEP MAC. CIS does not need this
+ * Node's `backend-data`, so any spelling that flanneld understands is correct.
+ */
+export function diffBigipNodeAnnotations(
+  annotations: Readonly<Record<string, string>>,
+  publicIP: string,
+  mac: string,
+): ReturnType<typeof diffFlannelAnnotations> {
+  const { vtepMAC, vni } = parseBackendData(annotations[BACKEND_DATA] ?? '');
+  return diffFlannelAnnotations(annotations, publicIP, mac).flatMap((change) => {
+    if (change.annotation !== BACKEND_DATA) return change;
+    // An existing VNI is kept, because Windows nodes ignore a VTEP without one.
+    const after = JSON.stringify({ VtepMAC: mac, VNI: vni ?? undefined });
+    return vtepMAC === mac ? [] : { ...change, after };
+  });
 }

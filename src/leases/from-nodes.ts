@@ -102,10 +102,11 @@ export function isMachineNode({ kubelet, isReady }: KubeNode): boolean {
 
 /**
  * Returns whether a Node is a placeholder for a device such as a BIG-IP, as in F5's setup guide. Unlike a real machine,
- * it runs neither a kubelet nor flanneld.
+ * it runs neither a kubelet nor flanneld. Its annotations may be copied from flanneld's, but it then still has no address.
  */
 function isPlaceholderNode(node: KubeNode): boolean {
-  return !isMachineNode(node) && detectAnnotationWriter(node.annotations) !== 'flanneld';
+  if (isMachineNode(node)) return false;
+  return node.internalIPs.length === 0 || detectAnnotationWriter(node.annotations) !== 'flanneld';
 }
 
 /** Returns whether a Node is a virtual kubelet. Its pods run in another system, and routes cannot reach them. */

@@ -7,7 +7,7 @@ import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import type { Finding } from '../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { clearHostBits, parseAddress } from '../net/address.ts';
+import { clearHostBits, containsAddress, parseAddress, subnetContains } from '../net/address.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
 import { planBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkNodesRunVxlan } from './nodes/node-backend.ts';
@@ -62,7 +62,7 @@ function findErrorsBlockingBigipLeases(site: Site, observed: ObservedState): rea
 
 /**
  * Replaces a BIG-IP's addresses from the site file with those of its existing tunnel and lease. Returns null if there is no
- * tunnel, or if neither a lease nor a self IP shows the subnet.
+ * tunnel, or if neither a lease nor a self IP shows a usable subnet.
  */
 function applyCurrentTunnelSettings(
   bigip: TunnelBigIp,
@@ -86,5 +86,12 @@ function applyCurrentTunnelSettings(
   const subnet =
     (reservation && ipv4Subnet(reservation)) ??
     (selfIP && clearHostBits({ ...bigip.ipv4.subnet, base: selfIP.value }));
-  return subnet && { ...current, ipv4: { ...current.ipv4, subnet, selfIP } };
+  if (subnet === null) return null;
+
+  // Outside the pod network, a tunnel works only without CIS, and with a self IP in its own subnet. Otherwise, planning for this
+  // subnet would give the self IP a wrong netmask.
+  const worksOutside = !bigip.cis && selfIP !== null && containsAddress(subnet, selfIP.value);
+  const podNetwork = site.network.config.ipv4?.network;
+  if (podNetwork && !subnetContains(podNetwork, subnet) && !worksOutside) return null;
+  return { ...current, ipv4: { ...current.ipv4, subnet, selfIP } };
 }

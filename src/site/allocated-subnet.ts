@@ -69,7 +69,7 @@ export function resolveAllocatedSubnets(
     const node = findBigipNode(bigip, nodes.value);
     const subnet = node
       ? parseIpv4PodSubnet(node)
-      : inferPreviousSubnet(currentSelfIPs, nodes.value);
+      : inferPreviousSubnet(currentSelfIPs, nodes.value, site);
     if (subnet === null) return bigip;
 
     // Prefer the tunnel's current self IP to the default one, because a route may already use the default address as its next hop.
@@ -85,12 +85,15 @@ export function resolveAllocatedSubnets(
  * Recovers a BIG-IP's pod subnet from its tunnel self IP, after the Node that represented the BIG-IP was deleted. The BIG-IP's
  * routes and next hops still depend on that subnet.
  *
- * @returns null if there is no self IP, or if the subnet now belongs to another Node
+ * @returns null if there is no self IP in the pod network, or if the subnet now belongs to another Node
  */
 function inferPreviousSubnet(
-  [selfIP]: readonly Address[],
+  selfIPs: readonly Address[],
   nodes: readonly KubeNode[],
+  { network }: Site,
 ): Subnet | null {
+  const podNetwork = network.config.ipv4?.network;
+  const selfIP = selfIPs.find(({ value }) => podNetwork && containsAddress(podNetwork, value));
   if (selfIP === undefined) return null;
   const nodeSubnets = nodes
     .map((node) => parseIpv4PodSubnet(node))

@@ -1,8 +1,10 @@
-import type { Plan } from '../../model/change.ts';
+import { FLANNEL_ANNOTATION_PREFIX } from '../../flannel/annotations.ts';
+import type { FieldChange } from '../../flannel/compare-config.ts';
+import type { Change, Plan } from '../../model/change.ts';
 import { getCisBehavior } from '../../plan/nodes/cis.ts';
 import { vxlanBigips } from '../../site/site.ts';
 import type { CheckContext } from '../check.ts';
-import { suggestApply } from '../remediation.ts';
+import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
 
 /** Checks the Node object that represents each VXLAN-mode BIG-IP when flannel stores its leases in Kubernetes. */
 export function checkBigipNodes(
@@ -30,6 +32,7 @@ export function checkBigipNodes(
     results.fail('nodes-annotations', {
       message,
       subjects: [name],
+      ...(isMissing ? {} : formatExpectedAndFound(listMismatches(changes))),
       traffic: { state: 'lost' },
       ...fix,
     });
@@ -44,4 +47,20 @@ export function checkBigipNodes(
         'Upgrade CIS. Alternatively, set cis: false for the BIG-IP in the site file, so that flannel-bigip manages the FDB records.',
     });
   }
+}
+
+/** Lists the fields in which a BIG-IP's Node differs from the desired one. A Node with the wrong podCIDR is deleted and recreated. */
+function listMismatches(changes: readonly Change[]): readonly FieldChange[] {
+  const deletion = changes.find(({ action }) => action === 'delete');
+  const desiredFields = changes
+    .filter((change) => change !== deletion)
+    .flatMap(({ fields }) => fields);
+  if (deletion?.kind !== 'node') return desiredFields;
+
+  const findCurrentValue = (name: string) =>
+    deletion.fields.find(({ field }) => field === name)?.before ??
+    deletion.before?.[`${FLANNEL_ANNOTATION_PREFIX}${name}`];
+  return desiredFields
+    .map((change) => ({ ...change, before: findCurrentValue(change.field) }))
+    .filter(({ before, after }) => before !== after);
 }

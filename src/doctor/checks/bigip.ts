@@ -4,11 +4,18 @@ import { type DeviceState, listTunnelSelfIps } from '../../model/bigip/device-st
 import type { Plan } from '../../model/change.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { ObservedBigip, ReadResult } from '../../model/state.ts';
+import { subnetContains } from '../../net/address.ts';
 import { listObjectsDeletedByOnboarding } from '../../plan/bigip/routes/onboarding.ts';
 import { listTunnelRoutes } from '../../plan/bigip/routes/ownership.ts';
 import { checkNodesRunVxlan } from '../../plan/nodes/node-backend.ts';
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
-import { type BigIp, hasPodRoutes, type RoutedBigIp, type TunnelBigIp } from '../../site/site.ts';
+import {
+  type BigIp,
+  hasPodRoutes,
+  type RoutedBigIp,
+  type Site,
+  type TunnelBigIp,
+} from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckId, CheckResults } from '../check.ts';
 import { analyzePaths, type PathAnalysis } from '../paths/path-analysis.ts';
@@ -52,13 +59,9 @@ export function checkTunnelBigip(
   const checkIds = hasPodRoutes(bigip) ? TUNNEL_WITH_ROUTES_CHECKS : TUNNEL_CHECKS;
   const analysis = checkConnectionAndAnalyzePaths(bigip, input, checkIds, context);
   if (analysis === null) return;
-  if (isUnallocatedSubnet(bigip.ipv4.subnet)) {
-    results.skip(
-      checkIds,
-      `${name} has not been allocated a subnet yet`,
-      'nodes-annotations',
-      name,
-    );
+  const subnetProblem = describeUnusableSubnet(bigip, context.site);
+  if (subnetProblem !== null) {
+    results.skip(checkIds, subnetProblem, 'nodes-annotations', name);
     return;
   }
 
@@ -94,6 +97,14 @@ export function checkTunnelBigip(
   }
   checkTunnelSnat(bigip, device, context);
   passRemainingTunnelChecks(bigip, tunnel.path, analysis, context);
+}
+
+/** Explains why the tunnel's settings cannot be derived from the subnet of the BIG-IP's Node. Returns null if they can. */
+function describeUnusableSubnet({ name, ipv4 }: TunnelBigIp, { network }: Site): string | null {
+  if (isUnallocatedSubnet(ipv4.subnet)) return `${name} has not been allocated a subnet yet`;
+  const podNetwork = network.config.ipv4?.network;
+  const isOutside = podNetwork && !subnetContains(podNetwork, ipv4.subnet);
+  return isOutside ? `The subnet of ${name} is outside the pod network` : null;
 }
 
 /** Records a pass for each tunnel check that has no result yet. A check is skipped instead if the BIG-IP has no objects of its kind. */

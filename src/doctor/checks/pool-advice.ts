@@ -1,6 +1,8 @@
 /** Builds the advice for pool members that are down although no other check has found a cause. */
+
+import { getObservedDevice } from '../../model/state.ts';
 import { formatFlannelDeviceName } from '../../plan/host/pinned-device.ts';
-import { type Site, vxlanBigips } from '../../site/site.ts';
+import { vxlanBigips } from '../../site/site.ts';
 import { suggestIgnorePoolsEdit } from '../../site/snippets.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';
@@ -18,8 +20,9 @@ export function suggestFixForDownMembers(
   bigipName: string,
   members: readonly EvaluatedMember[],
   health: ClusterHealth,
-  { site, cisCalls }: CheckContext,
+  context: CheckContext,
 ): string[] {
+  const { cisCalls } = context;
   const podMembers = members.filter(({ kind }) => kind === 'pod');
   const selectMembers = (...states: readonly EvaluatedMember['endpoint'][]) =>
     podMembers.filter(({ endpoint }) => states.includes(endpoint));
@@ -45,7 +48,7 @@ export function suggestFixForDownMembers(
     );
   }
   if (unexplained.length > 0) {
-    paragraphs.push(suggestMonitorTroubleshooting(bigipName, unexplained, health, site));
+    paragraphs.push(suggestMonitorTroubleshooting(bigipName, unexplained, health, context));
   }
   if (podMembers.length < members.length) paragraphs.push(NODE_MEMBER_ADVICE);
   return paragraphs;
@@ -55,7 +58,7 @@ function suggestMonitorTroubleshooting(
   bigipName: string,
   members: readonly EvaluatedMember[],
   { nodes }: ClusterHealth,
-  site: Site,
+  { site, observed }: CheckContext,
 ): string {
   const upNodes = new Set(nodes.filter(({ state }) => state === 'up').map(({ node }) => node));
   if (members.every(({ node }) => node !== null && upNodes.has(node))) {
@@ -64,6 +67,12 @@ function suggestMonitorTroubleshooting(
 
   const podAdvice = 'On the affected nodes, check that the pods respond on the monitored port.';
   if (!vxlanBigips(site).some(({ name }) => name === bigipName)) return podAdvice;
+
+  // If the nodes have the wrong MAC for the tunnel, no pod can reply.
+  const device = getObservedDevice(observed, bigipName);
+  if (upNodes.size === 0 && device?.tunnel && device.mac === null) {
+    return `The tunnel's MAC was not read, and may differ from the one that the nodes use. Run doctor as a BIG-IP Administrator. Alternatively, compare the VtepMAC in the lease or Node of ${bigipName} with the output of this command:\n  tmsh show net tunnels tunnel ${device.tunnel.path} all-properties\n${podAdvice}`;
+  }
 
   // Some kernels and drivers compute wrong TCP checksums in a tunnel. Pings are unaffected, because their checksum is not offloaded.
   const deviceName = formatFlannelDeviceName('ipv4', site.network.config.vxlan.vni);

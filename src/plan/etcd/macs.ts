@@ -4,7 +4,7 @@
  * A BIG-IP chooses the MAC when it creates a tunnel. A plan that creates a tunnel therefore writes the lease with the
  * placeholder `device`, which is replaced during `apply` once the MAC can be read.
  */
-import { BACKEND_DATA, diffFlannelAnnotations } from '../../flannel/annotations.ts';
+import { BACKEND_DATA, diffBigipNodeAnnotations } from '../../flannel/annotations.ts';
 import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import {
@@ -233,7 +233,11 @@ function alignNodesWithTunnelMacs(
   });
 
   const nodeChanges = bigipNodes.flatMap(({ tunnel, node }): Change[] => {
-    const annotationChanges = diffFlannelAnnotations(node.annotations, tunnel.publicIP, tunnel.mac);
+    const annotationChanges = diffBigipNodeAnnotations(
+      node.annotations,
+      tunnel.publicIP,
+      tunnel.mac,
+    );
     if (annotationChanges.length === 0) return [];
     return [
       {

@@ -46,6 +46,13 @@ export function reportUnknownTunnelMac({ name }: TunnelBigIp): Finding {
   return liveError('tunnel-missing', name, message, fix);
 }
 
+/** Creates the error for a MAC that was read from a BIG-IP or its Node, and that the site file would reject as `vtepMAC`. */
+export function reportUnusableTunnelMac({ name }: TunnelBigIp, mac: string): Finding {
+  const message = `The VTEP MAC ${mac} of ${name} is not a valid unicast MAC, so nodes cannot send traffic to it.`;
+  const fix = advise`Check the tunnel's MAC on the BIG-IP. Then run ${citeCommand('apply')} with access to the BIG-IP.`;
+  return { ...liveError('vtep-mac-unusable', name, message, fix), leavesOut: true };
+}
+
 /** The `providerID` patterns of clouds whose controller deletes any Node that has no matching machine. */
 const NODE_DELETING_PROVIDERS = [
   /^(alicloud|aws|azure|civo|digitalocean|equinixmetal|exoscale|external-cloudstack|gce|harvester):/,
@@ -62,13 +69,11 @@ const NODE_PRESERVING_PROVIDERS = /^(k3s|rke2|kind|metal3):/;
  * Checks that a BIG-IP can have a Node with its name and subnet. Returns the error that prevents it, or null.
  *
  * @param bigipNode the BIG-IP's existing Node, if any
- * @param isAutoAllocated true if the site file lets Kubernetes allocate the BIG-IP's subnet
  */
 export function checkBigipNodeAllowed(
   { name, ipv4, entry }: TunnelBigIp,
   nodes: readonly KubeNode[],
   bigipNode: KubeNode | undefined,
-  isAutoAllocated: boolean,
   { clusterCidr = null }: ObservedState,
 ): Finding | null {
   const toError = (
@@ -98,6 +103,7 @@ export function checkBigipNodeAllowed(
 
   if (isUnallocatedSubnet(ipv4.subnet)) return null;
   const subnet = formatSubnet(ipv4.subnet);
+  const isAutoAllocated = entry.subnet === undefined;
   // A Node's podCIDR is immutable, so a Node that already has the unusable subnet must be deleted.
   const currentSubnet = bigipNode && parseIpv4PodSubnet(bigipNode);
   const mustDeleteNode =

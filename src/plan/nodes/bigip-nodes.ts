@@ -5,10 +5,11 @@
 
 import {
   BACKEND_DATA,
+  diffBigipNodeAnnotations,
   diffFlannelAnnotations,
   FLANNEL_ANNOTATION_PREFIX,
-  parseVtepMacAsJson,
 } from '../../flannel/annotations.ts';
+import { parseBackendData } from '../../flannel/lease.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
 import { liveWarning } from '../../model/finding.ts';
@@ -16,6 +17,7 @@ import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import type { Risk } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { addressToString, formatSubnet, sameSubnet } from '../../net/address.ts';
+import { isAssignableMac } from '../../net/mac.ts';
 import {
   findBigipNode,
   isUnallocatedSubnet,
@@ -36,9 +38,11 @@ import {
   checkUnknownCloudProvider,
   reportSharedTunnelMac,
   reportUnknownTunnelMac,
+  reportUnusableTunnelMac,
   warnIfClusterCidrUnreadable,
   warnNodeNeverReady,
 } from './bigip-node-findings.ts';
+import { checkAllocatedSubnet } from './bigip-node-subnet.ts';
 import { checkTunnelMatchesCluster } from './cluster-checks.ts';
 import { checkNodesRunVxlan } from './node-backend.ts';
 
@@ -57,16 +61,10 @@ export function planBigipNodes(
   const nodes = observed.nodes.value;
   const site = resolveAllocatedSubnets(declaredSite, observed);
   const declaredBigips = vxlanBigips(declaredSite);
-  const autoAllocatedNames = new Set(
-    declaredBigips.filter(({ ipv4 }) => isUnallocatedSubnet(ipv4.subnet)).map(({ name }) => name),
-  );
 
   const plans = vxlanBigips(site).map((bigip) => {
     const { name } = bigip;
-    const plan = planBigipNode(bigip, site, nodes, observed, {
-      isTunnelPending: pendingTunnels.has(name),
-      isAutoAllocated: autoAllocatedNames.has(name),
-    });
+    const plan = planBigipNode(bigip, site, nodes, observed, pendingTunnels.has(name));
     return { ...plan, findings: plan.findings.map((finding) => ({ ...finding, about: name })) };
   });
   const changes = plans.flatMap((plan) => plan.changes);
@@ -91,18 +89,21 @@ function planBigipNode(
   site: Site,
   nodes: readonly KubeNode[],
   observed: ObservedState,
-  options: { readonly isTunnelPending: boolean; readonly isAutoAllocated: boolean },
+  isTunnelPending: boolean,
 ): Plan {
   const node = findBigipNode(bigip, nodes);
   const error =
     checkNodesRunVxlan(bigip, site, observed) ??
     checkTunnelMatchesCluster(bigip, nodes, site, observed) ??
-    checkBigipNodeAllowed(bigip, nodes, node, options.isAutoAllocated, observed) ??
+    checkAllocatedSubnet(bigip, node, nodes, site) ??
+    checkBigipNodeAllowed(bigip, nodes, node, observed) ??
     checkDirectRoutingBypass(bigip, nodes, site, observed);
   if (error !== null) return { ...EMPTY_PLAN, findings: [error] };
 
-  const mac = options.isTunnelPending ? MAC_FROM_DEVICE : findTunnelMac(bigip, node, observed);
+  const mac = isTunnelPending ? MAC_FROM_DEVICE : findTunnelMac(bigip, node, observed);
   if (mac === null) return { ...EMPTY_PLAN, findings: [reportUnknownTunnelMac(bigip)] };
+  if (mac !== MAC_FROM_DEVICE && !isAssignableMac(mac))
+    return { ...EMPTY_PLAN, findings: [reportUnusableTunnelMac(bigip, mac)] };
   const otherNode = findOtherNodeWithMac(mac, node?.name ?? bigip.name, nodes);
   if (otherNode) return { ...EMPTY_PLAN, findings: [reportSharedTunnelMac(bigip, mac, otherNode)] };
 
@@ -111,7 +112,11 @@ function planBigipNode(
     ...(mac === MAC_FROM_DEVICE ? { awaits: bigip.name } : {}),
   };
   if (node !== undefined && hasDesiredSubnet(bigip, node)) {
-    const annotationChanges = diffFlannelAnnotations(node.annotations, formatPublicIP(bigip), mac);
+    const annotationChanges = diffBigipNodeAnnotations(
+      node.annotations,
+      formatPublicIP(bigip),
+      mac,
+    );
     const changes =
       annotationChanges.length === 0
         ? []
@@ -235,7 +240,7 @@ export function findOtherNodeWithMac(
 ): string | undefined {
   return nodes.find(
     ({ name, annotations }) =>
-      name !== ownName && parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '') === mac,
+      name !== ownName && parseBackendData(annotations[BACKEND_DATA] ?? '').vtepMAC === mac,
   )?.name;
 }
 
@@ -250,5 +255,5 @@ function findTunnelMac(
   observed: ObservedState,
 ): string | null {
   const mac = getObservedDevice(observed, name)?.mac ?? ipv4.vtepMAC;
-  return mac ?? parseVtepMacAsJson(node?.annotations[BACKEND_DATA] ?? '');
+  return mac ?? parseBackendData(node?.annotations[BACKEND_DATA] ?? '').vtepMAC;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { buildFlannelAnnotations } from '../../../../src/flannel/annotations.ts';
+import { BACKEND_DATA, buildFlannelAnnotations } from '../../../../src/flannel/annotations.ts';
 import type { KubeNode } from '../../../../src/model/kube-node.ts';
 import { completeChangeWithMac } from '../../../../src/plan/etcd/macs.ts';
 import { planBigipNodes } from '../../../../src/plan/nodes/bigip-nodes.ts';
@@ -61,6 +61,7 @@ function plan(
     messages: findings.map(({ message }) => message).join(),
     fixes: findings.map(({ fix }) => fix),
     risks,
+    fields: changes.flatMap(({ fields }) => fields),
   };
 }
 
@@ -124,6 +125,52 @@ describe('the placeholder Node of a BIG-IP', () => {
     const labels = { 'topology.kubernetes.io/region': 'bigip' };
     const annotations = buildFlannelAnnotations('10.1.10.245', UNCONFIGURED_DEVICE.mac ?? MAC);
     expect(plan([machine(11), buildManualNode({ labels, annotations })]).changes).toEqual([]);
+  });
+
+  const withBackendData = (text: string) =>
+    buildManualNode({
+      annotations: { ...buildFlannelAnnotations('10.1.10.245', MAC), [BACKEND_DATA]: text },
+      isReady: false,
+    });
+
+  it.each([
+    `{"VNI":1,"VtepMAC":"${MAC}"}`,
+    `{ "vtepmac": "${MAC.toUpperCase()}" }`,
+    `{"VtepMAC":"${MAC.replaceAll(':', '-')}"}`,
+  ])('is not changed if flanneld reads the right MAC from %s', (text) => {
+    expect(plan([machine(11), withBackendData(text)])).toMatchObject({ changes: [], rules: [] });
+  });
+
+  it('keeps its VNI when its MAC is updated', () => {
+    const node = withBackendData('{"VNI":4096,"VtepMAC":"02:00:00:00:00:01"}');
+    expect(plan([machine(11), node]).fields).toMatchObject([
+      { after: `{"VtepMAC":"${MAC}","VNI":4096}` },
+    ]);
+  });
+
+  it('is an error if its MAC is one that the site file would reject', () => {
+    const node = withBackendData('{"VtepMAC":"01:00:5e:00:00:01"}');
+    const fields = { vtepMAC: undefined, management: { url: 'https://bigip' } };
+    expect(plan([machine(11), node], fields).rules).toEqual(['error vtep-mac-unusable']);
+  });
+
+  it.each([
+    ['10.9.50.0/24', ['error bigip-outside-network']],
+    ['10.244.50.0/31', ['error bigip-subnet-length']],
+    // Kubernetes allocates the first subnet like any other, and it works.
+    ['10.244.0.0/24', []],
+  ])('with the podCIDR %s has the findings %j', (podCIDR, rules) => {
+    const node = buildManualNode({ podCIDR, podCIDRs: [podCIDR] });
+    expect(plan([machine(11), node]).rules).toEqual(rules);
+  });
+
+  it("is not blamed if the nodes are outside the site file's pod network too", () => {
+    const { fixes } = plan(
+      [machine(11), buildManualNode()],
+      {},
+      { Network: '10.42.0.0/16', Backend: { Type: 'vxlan' } },
+    );
+    expect(fixes).toEqual([expect.stringContaining('Set network.Network')]);
   });
 
   it('is recreated if it has no podCIDR, because flanneld misses one that is added later', () => {
