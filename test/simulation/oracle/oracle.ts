@@ -18,6 +18,9 @@ import { describeSavedPlan, findPlanObjection, type SavedPlan } from './saved-pl
 import { checkStandbyFirst, checkUndeclaredPeer } from './standby-first.ts';
 import type { Invariant, Violation } from './violation.ts';
 
+/** `watch` notices a changed site file, and has listed the leases again, within this time. */
+const RELOAD_DURATION_MS = 3_000;
+
 export class Oracle {
   violation: Violation | null = null;
   readonly #writes: EntryWrite[] = [];
@@ -26,6 +29,7 @@ export class Oracle {
   #eventCount = 0;
   #lastEventAt = 0;
   #stateLostAt = Number.NEGATIVE_INFINITY;
+  #siteFileChangedAt = Number.NEGATIVE_INFINITY;
   #canWatchBackUp = true;
   /** Explains why the running `apply --plan` must write nothing, or is null if it may write. */
   #planObjection: string | null = null;
@@ -55,7 +59,11 @@ export class Oracle {
     if (type === 'state-folder-is-lost' || type === 'watch-is-evicted')
       this.#stateLostAt = this.world.now;
     if (type === 'backup-folder-is-unwritable') this.#canWatchBackUp = false;
-    this.#awaitReactions(listExpectedReactions(this.world, event));
+    if (type === 'site-file-changes') this.#siteFileChangedAt = this.world.now;
+    // While `watch` reloads the site file, it finds a move in a list, as it does at startup. Only a new node is then followed at once.
+    const isReloading = this.world.now < this.#siteFileChangedAt + RELOAD_DURATION_MS;
+    if (!isReloading || type === 'node-joins' || type === 'node-returns')
+      this.#awaitReactions(listExpectedReactions(this.world, event));
     // Allowance: any other event may make the plan valid again before the command has read everything.
     if (!['apply --plan', 'command-is-repeated'].includes(type)) this.#planObjection = null;
   }
