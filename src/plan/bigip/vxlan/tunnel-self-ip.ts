@@ -111,7 +111,7 @@ function reportMissingSelfIpKey(
   const fix = suggestSelfIpEdit(bigip, address);
   if (isTunnelRecreated) {
     const message = `${problem} Its self IP ${address} would be deleted with the tunnel, and not recreated.`;
-    return liveError('self-ip-undeclared', workingSelfIp.path, message, fix);
+    return liveWarning('self-ip-undeclared', workingSelfIp.path, message, fix);
   }
   const message = `${problem} The tunnel already has the self IP ${address}, which is left unchanged.`;
   return liveWarning('self-ip-undeclared', undefined, message, fix);

@@ -107,12 +107,13 @@ describe('the plan for a VXLAN tunnel', () => {
     );
   });
 
-  it('does not recreate a tunnel whose working self IP is not in the site file', () => {
+  it('warns before it recreates a tunnel whose working self IP is not in the site file', () => {
     const desired = { ...DESIRED, selfIp: null, tunnel: { ...DESIRED.tunnel, key: 2 } };
     expect(planVtep(desired, IN_SYNC_DEVICE).findings).toMatchObject([
       {
         rule: 'self-ip-undeclared',
-        severity: 'error',
+        severity: 'warning',
+        message: expect.stringContaining('would be deleted with the tunnel'),
         fix: expect.stringContaining('selfIP: 10.244.100.10'),
       },
     ]);
