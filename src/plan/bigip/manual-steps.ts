@@ -11,7 +11,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { isFloating, type Named, type SelfIp } from '../../model/bigip/objects.ts';
 import type { Finding, ManualStep } from '../../model/finding.ts';
 import { groupBy } from '../../util/group-by.ts';
-import { pluralize, truncatedList } from '../../util/wording.ts';
+import { truncatedList } from '../../util/wording.ts';
 import type { Reachability } from './reachability.ts';
 import { simulateChanges } from './simulate.ts';
 import { renderTmshCommands } from './tmsh.ts';
@@ -25,9 +25,6 @@ interface SimulationContext {
   /** False if no cluster node was found, in which case the effect of a command on pods cannot be simulated. */
   readonly knowsNodes: boolean;
 }
-
-/** Limits the tmsh commands in one fix, because CIS may have created thousands of routes. */
-const MAX_COMMANDS_SHOWN = 10;
 
 /**
  * Adds tmsh commands to the fix of each finding that has manual steps. The fix says whether the commands are safe now or only after
@@ -60,7 +57,7 @@ export function addTmshCommandsToFixes(
   return findings.map((finding) => {
     const { byHand: manualSteps, fix = 'Run these commands on the BIG-IP:' } = finding;
     if (manualSteps === undefined) return finding;
-    const instructions = advise`${fix}\n${formatCommands(manualSteps)}`;
+    const instructions = advise`${fix}\n${formatTmshCommandLines(manualSteps)}`;
     if (listDependentsOfSteps(manualSteps, dependentsBefore).length === 0)
       return { ...finding, fix: instructions };
 
@@ -91,14 +88,10 @@ function listDependentsOfSteps(
   return [...new Set(affected)];
 }
 
-function formatCommands(steps: readonly ManualStep[]): string {
-  const commands = renderTmshCommands(steps).make.map((command) => `tmsh ${command}`);
-  const shownCommands = commands.slice(0, -1).slice(0, MAX_COMMANDS_SHOWN);
-  const omittedCount = commands.length - 1 - MAX_COMMANDS_SHOWN;
-  const omissionNote =
-    omittedCount > 0 ? [`# Repeat for ${pluralize(omittedCount, 'more object')}.`] : [];
-  const saveCommand = commands.slice(-1);
-  return [...shownCommands, ...omissionNote, ...saveCommand].map((line) => `  ${line}`).join('\n');
+/** Formats the tmsh commands for manual steps as indented lines. None is omitted, because users paste them as they are. */
+export function formatTmshCommandLines(steps: readonly ManualStep[]): string {
+  const { make: commands } = renderTmshCommands(steps);
+  return commands.map((command) => `  tmsh ${command}`).join('\n');
 }
 
 /** Simulates manual steps, and finds the nodes, gateways and floating self IPs that depend on each changed object. */

@@ -18,8 +18,9 @@ import type { Subnet } from '../../net/address.ts';
 import type { Site } from '../../site/site.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import { type DesiredDevice, findSelfIpOnTunnel } from './desired.ts';
+import { formatTmshCommandLines } from './manual-steps.ts';
 import { isOwnedArpEntry, listOwnedRoutes } from './routes/ownership.ts';
-import { buildDeleteSteps, getObjectAttributes } from './step.ts';
+import { buildDeleteSteps, getObjectAttributes, toManualSteps } from './step.ts';
 import { planRemovingTunnelFromRouteDomain } from './vxlan/route-domain.ts';
 import { planFdbReplacement } from './vxlan/vtep.ts';
 
@@ -110,9 +111,9 @@ function checkTunnelIsUnused(
   if (example === undefined) return memberErrors;
 
   const count = `${entries.length} ARP ${entries.length === 1 ? 'entry' : 'entries'}`;
-  const names = truncatedList(entries.map(({ path }) => getObjectName(path)));
+  const commands = formatTmshCommandLines(toManualSteps(buildDeleteSteps('arp-entry', entries)));
   const reason = `CIS has ${count} for pods behind the tunnel, such as ${getObjectName(example.path)}.`;
-  const fix = `Remove the Services that CIS exposes, and stop CIS. Then delete any remaining ARP entries:\n  tmsh delete net arp ${names}`;
+  const fix = `Remove the Services that CIS exposes, and stop CIS. Then delete any remaining ARP entries:\n${commands}`;
   return [createTunnelInUseError(reason, fix, tunnelPath), ...memberErrors];
 }
 

@@ -61,6 +61,20 @@ describe('remove of a BIG-IP', () => {
     expect(readBigipLeaseValue(site)).not.toBe(null);
   });
 
+  it('prints a complete command for every ARP entry of CIS', async () => {
+    const { bigip, site } = await applied();
+    const addresses = Array.from({ length: 12 }, (_, index) => `10.244.23.${10 + index}`);
+    for (const ipAddress of addresses) {
+      const name = `k8s-${ipAddress}`;
+      bigip.put('net/arp', { partition: 'Common', name, ipAddress, macAddress: NODE_1.mac });
+    }
+    const { stderr } = await remove(site);
+    expect(stderr.match(/tmsh .*/g)).toEqual([
+      ...addresses.map((address) => `tmsh delete net arp k8s-${address}`),
+      'tmsh save sys config',
+    ]);
+  });
+
   it('keeps a shared profile, and requires --force for a tunnel that differs from the site file', async () => {
     const bigip = await device();
     configureVxlanManually(bigip, { key: 7 });
