@@ -241,7 +241,8 @@ export class CheckResults {
     if (!this.hasResult(id, subjects)) this.add(id, 'skip', { message, subjects });
   }
 
-  private hasResult(id: CheckId, [subject]: readonly string[]): boolean {
+  /** Returns whether the check has a result for the first of the subjects, or any result if there are no subjects. */
+  hasResult(id: CheckId, [subject]: readonly string[]): boolean {
     return this.#results.some(
       (result) => result.id === id && (subject === undefined || result.subjects.includes(subject)),
     );

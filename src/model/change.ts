@@ -120,6 +120,12 @@ export interface ReachabilityCount {
   readonly failoverState?: string | null;
   /** True if the BIG-IP will reach the remaining nodes as soon as CIS writes their FDB records. */
   readonly awaitsCis?: boolean;
+  /** The nodes that are unreachable both before and after the plan, for a reason that no finding gives. Absent if there are none. */
+  readonly unexplained?: {
+    readonly nodes: readonly string[];
+    /** The first object that is missing for the first node, as a lower-case noun phrase. */
+    readonly missing: string;
+  };
   /**
    * The full paths of less specific routes, such as one for the whole pod network, that currently reach nodes. Absent if there are
    * none.

@@ -33,6 +33,7 @@ import { checkNodeReachability } from './reachability.ts';
 import { reportRouteOwner, reportWiderRoutes } from './route-owner.ts';
 import { checkStaticRouteSnat, checkTunnelSnat } from './snat.ts';
 import { describeSourceAddresses } from './source-addresses.ts';
+import { reportStaleArpEntries } from './stale-arp-entries.ts';
 
 const TUNNEL_CHECKS = ['bigip-tunnel', 'bigip-self-ip', 'bigip-fdb', 'bigip-arp'] as const;
 const TUNNEL_WITH_ROUTES_CHECKS = [...TUNNEL_CHECKS, 'bigip-routes'] as const;
@@ -92,6 +93,7 @@ export function checkTunnelBigip(
     checkNodeReachability(analysis, explainedPaths, { ...context, leases });
     reportWiderRoutes(analysis, context);
     reportRouteArpAndFdbDrift(analysis, context);
+    reportStaleArpEntries(analysis, context);
     checkCisTunnelFlag(bigip, analysis, context);
     reportFdbRecordsWithoutLease(name, device, leases, results);
   }

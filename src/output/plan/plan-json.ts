@@ -53,7 +53,7 @@ export function runReportToJson(
       ...buildLegacyFindingFields(object),
     })),
     dangers: listRiskMessages(plan.risks),
-    reach: (plan.reach ?? []).map(({ awaitsCis: _, ...count }) => count),
+    reach: (plan.reach ?? []).map(({ awaitsCis: _, unexplained: __, ...count }) => count),
     backups: backups.map(({ file }) => file),
     ...buildLegacyReportFields({ outcome, observed, plan, writeResults, backups }),
   };

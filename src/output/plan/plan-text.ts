@@ -160,6 +160,7 @@ function formatReachability(
     verified,
     failoverState,
     awaitsCis,
+    unexplained,
     widerRoutes,
     routingProtocols,
     uncountedNodes,
@@ -176,7 +177,9 @@ function formatReachability(
   const summary = hasReturnPath
     ? `${current} ${evidence}${projection}.`
     : `routes to ${current}${projection}. The return path is not configured (see the warning above).`;
-  const cisNote = awaitsCis ? ' CIS has not created the FDB records for the nodes yet.' : '';
+  const causeNote = awaitsCis
+    ? ' CIS has not created the FDB records for the nodes yet.'
+    : describeUnexplainedNodes(commandName === 'remove' ? undefined : unexplained);
   const widerRouteNote = widerRoutes
     ? ` Traffic currently uses the existing ${widerRoutes.length === 1 ? 'route' : 'routes'} ${widerRoutes.join(', ')}.`
     : '';
@@ -186,8 +189,15 @@ function formatReachability(
   const uncountedNote = uncountedNodes
     ? ` Not counted: ${truncatedList(uncountedNodes)} (these nodes are ignored, or have no pod subnet to route to).`
     : '';
-  const notes = `${cisNote}${widerRouteNote}${protocolNote}${uncountedNote}`;
+  const notes = `${causeNote}${widerRouteNote}${protocolNote}${uncountedNote}`;
   return escapeUnprintable(`${bigip}${state}: ${summary}${notes}`);
+}
+
+function describeUnexplainedNodes(unexplained: ReachabilityCount['unexplained']): string {
+  if (unexplained === undefined) return '';
+  const { nodes, missing } = unexplained;
+  const subject = nodes.length === 1 ? 'The BIG-IP' : `For ${nodes[0]}, the BIG-IP`;
+  return ` Not reachable: ${truncatedList(nodes)}. ${subject} is missing ${missing}.`;
 }
 
 /**

@@ -28,6 +28,7 @@ import { simulateChanges } from './simulate.ts';
 import { SourceEvidence } from './source-evidence.ts';
 import { type DeviceStep, stepsToChanges } from './step.ts';
 import { assessWiderRouteTakeovers } from './takeovers.ts';
+import { findUnexplainedUnreachableNodes } from './unexplained-nodes.ts';
 import { assessRisksOfUnreadState } from './unknown-risks.ts';
 import { planTunnelBigip } from './vxlan/tunnel-bigip.ts';
 import { findSubnetsBehindWiderRoutes } from './wider-routes.ts';
@@ -217,18 +218,17 @@ function buildPlanWithRisks(
   const isVerified = (trace: Reachability) =>
     isReached(trace) && monitorResults.get(trace) === 'up';
   const verified = countNodesWhoseTracesAllMatch(isVerified, tracesNow, misrouted);
+  const tracesAfter = filterTracesByBigipAddressFamilies(input, reachabilityAfter);
+  const unexplained = findUnexplainedUnreachableNodes(tracesNow, tracesAfter, findings);
   const reach = {
     bigip: bigip.name,
     nodes: nodes.filter((lease) => isNodeLease(lease) && hasPods(lease)).length,
     now: countNodesWhoseTracesAllMatch(isReached, tracesNow, misrouted),
-    afterwards: countNodesWhoseTracesAllMatch(
-      isReached,
-      filterTracesByBigipAddressFamilies(input, reachabilityAfter),
-      misrouted,
-    ),
+    afterwards: countNodesWhoseTracesAllMatch(isReached, tracesAfter, misrouted),
     ...(verified > 0 ? { verified } : {}),
     failoverState: before.failoverState,
     ...(isAwaitingCis(bigip, after, reachabilityAfter) ? { awaitsCis: true } : {}),
+    ...(unexplained ? { unexplained } : {}),
     ...(widerRoutes.length > 0 ? { widerRoutes } : {}),
     ...(routingProtocols ? { routingProtocols } : {}),
   };

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
 import {
   BigIpSite,
+  bigipSiteYaml,
   bigipStoreJson,
   DEFAULT_TEST_NODES,
   TUNNEL_MACS,
@@ -53,6 +54,38 @@ describe('doctor with a simulated BIG-IP', () => {
       ...ids,
     ]);
     expect([...bigip.tokens]).toEqual([]);
+  });
+
+  it('does not pass the ARP entries while both they and the FDB record predate a reboot', async () => {
+    const bigip = await device({ isAnswering: () => false });
+    const oldMac = '02:00:00:00:00:09';
+    const records = { [oldMac]: '10.1.10.151', [NODE_2.mac]: '10.1.10.152' };
+    configureVxlanManually(bigip, { records, arp: { '10.244.23.5': oldMac } });
+    const site = new BigIpSite([bigip], WITH_LEASE);
+
+    const { stdout } = await site.run(['doctor', '--only', 'etcd,bigip', '-o', 'json']);
+    const checks: { id: string }[] = JSON.parse(stdout).checks;
+    expect(checks.filter(({ id }) => id === 'bigip-arp')).toMatchObject([
+      {
+        status: 'warn',
+        message: expect.stringContaining(`10.244.23.5 (${oldMac} instead of ${NODE_1.mac})`),
+      },
+    ]);
+    expect(await failed(site)).toEqual([2, 'bigip-fdb']);
+  });
+
+  it('passes a stale ARP entry that a route overrides, and names it', async () => {
+    const bigip = await device();
+    configureVxlanManually(bigip, { records: RECORDS, arp: { '10.244.23.5': OTHER_MAC } });
+    const siteFile = `${bigipSiteYaml([bigip])}    podRoutes: true\n`;
+    const site = new BigIpSite([bigip], { ...WITH_LEASE, 'flannel-bigip.yaml': siteFile });
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+
+    const { stdout } = await site.run(['doctor', '--only', 'etcd,bigip', '-o', 'json']);
+    const checks: { id: string }[] = JSON.parse(stdout).checks;
+    expect(checks.filter(({ id }) => id === 'bigip-arp')).toMatchObject([
+      { status: 'pass', message: expect.stringContaining('for 10.244.23.5 are stale, but') },
+    ]);
   });
 
   it('finds a lease with another MAC than the tunnel, and a missing lease', async () => {
@@ -110,4 +143,28 @@ describe('doctor with a simulated BIG-IP', () => {
     configureVxlanManually(bigip, { records: RECORDS });
     expect(await failed(new BigIpSite([bigip], WITH_LEASE))).toEqual([0]);
   });
+});
+
+describe('diff after a node has rebooted', () => {
+  const OLD_MAC = '02:00:00:00:00:09';
+
+  it.each([
+    [
+      'FDB record',
+      { [OLD_MAC]: '10.1.10.151', [NODE_2.mac]: '10.1.10.152' },
+      `an FDB record for ${NODE_1.mac}`,
+    ],
+    ['ARP entry', RECORDS, `an ARP entry that maps 10.244.23.5 to ${NODE_1.mac}`],
+  ])(
+    'names the unreachable node and the %s that CIS has not updated',
+    async (_, records, missing) => {
+      const bigip = await device();
+      configureVxlanManually(bigip, { records, arp: { '10.244.23.5': OLD_MAC } });
+      expect(await new BigIpSite([bigip], WITH_LEASE).run(['diff'])).toEndWith(0, {
+        stdout: [
+          `1/2 nodes routed. Not reachable: 10.244.23.0-24. The BIG-IP is missing ${missing}.`,
+        ],
+      });
+    },
+  );
 });

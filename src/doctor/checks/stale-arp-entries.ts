@@ -1,0 +1,47 @@
+import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import { toPlainAddress } from '../../model/bigip/addresses.ts';
+import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
+import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
+import { isReached } from '../../plan/bigip/reachability.ts';
+import { truncatedList } from '../../util/wording.ts';
+import type { CheckContext } from '../check.ts';
+import type { PathAnalysis } from '../paths/path-analysis.ts';
+
+/**
+ * Reports the ARP entries whose MAC is not the VTEP MAC of their node, unless the ARP check already has a result. A packet trace
+ * stops at the first missing object, so it does not reach these entries while a node's FDB record is outdated too.
+ */
+export function reportStaleArpEntries(analysis: PathAnalysis, { results }: CheckContext): void {
+  const { name } = analysis.bigip;
+  const entries = listStaleArpEntries(analysis);
+  if (entries.length === 0 || results.hasResult('bigip-arp', [name])) return;
+
+  const harmfulEntries = entries.filter(({ path }) => !isReached(path));
+  if (harmfulEntries.length === 0) {
+    const addresses = truncatedList(entries.map(({ address }) => address));
+    const message = `${name}: the ARP entries for ${addresses} are stale, but traffic to the pods does not use them`;
+    results.pass('bigip-arp', message, name);
+    return;
+  }
+
+  const descriptions = harmfulEntries.map(
+    ({ address, mac, nodeMac }) => `${address} (${mac} instead of ${nodeMac})`,
+  );
+  const message = `${name} has ARP entries without the current VTEP MAC of their node: ${truncatedList(descriptions)}.`;
+  results.warn('bigip-arp', { message, subjects: [name] });
+}
+
+function listStaleArpEntries({ bigip, device, paths }: PathAnalysis) {
+  const findPath = createLeaseLookupByAddress(
+    paths.map((path) => ({ path, subnets: [path.subnet] })),
+  );
+  const { arp } = scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain);
+  return arp.flatMap(({ ipAddress, macAddress: mac }) => {
+    const address = toPlainAddress(ipAddress);
+    const path = findPath(address)?.path;
+    if (path === undefined || typeof path.lease.value === 'string') return [];
+    const { vtepMAC, vtepMACv6 } = path.lease.value;
+    const nodeMac = path.subnet.family === 6 ? vtepMACv6 : vtepMAC;
+    return nodeMac === null || nodeMac === mac ? [] : { address, mac, nodeMac, path };
+  });
+}
