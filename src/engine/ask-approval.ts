@@ -15,6 +15,8 @@ export interface ApprovalFlags {
 export interface ApprovalRequest {
   /** The plan's risks. If there are any, `--yes` is not enough, and the user must confirm with the site's name. */
   readonly risks: readonly Risk[];
+  /** The plan's warnings that the prompt repeats. They do not make `--yes` insufficient. */
+  readonly warnings: readonly string[];
   /** The first line of the plan, which the prompt repeats. */
   readonly heading: string;
   /** The text that the user must type or pass to `--confirm`: the site's name, or the etcd prefix without a site file. */
@@ -36,7 +38,7 @@ export function skipsPrompt({ yes, confirm, dryRun }: ApprovalFlags): boolean {
  * @throws CliError (exit 64) if the flags are insufficient or wrong, or prompting is impossible
  */
 export async function obtainApproval(
-  { risks, heading, confirmation, isPlanVisible }: ApprovalRequest,
+  { risks, warnings, heading, confirmation, isPlanVisible }: ApprovalRequest,
   { yes, confirm, dryRun }: ApprovalFlags,
   runtime: Runtime,
 ): Promise<Approval | null> {
@@ -46,8 +48,9 @@ export async function obtainApproval(
   }
   if (confirm !== undefined) return { level: 'confirm' };
 
+  const introduction = [heading, ...warnings].join('\n');
   if (risks.length === 0) {
-    const question = `${heading}\nApply these changes?`;
+    const question = `${introduction}\nApply these changes?`;
     const isApproved =
       yes || dryRun || (await askConfirmation(runtime, question, 'Pass --yes to confirm.'));
     return isApproved ? { level: 'yes' } : null;
@@ -61,7 +64,7 @@ export async function obtainApproval(
     throw new CliError(message, { exit: EXIT.usage, fix: confirmHint });
   }
 
-  const warning = `${heading}\nThe plan contains a disruptive change. ${impact}\nType ${confirmation} to continue:`;
+  const warning = `${introduction}\nThe plan contains a disruptive change. ${impact}\nType ${confirmation} to continue:`;
   const isConfirmed =
     dryRun || (await askTypedConfirmation(runtime, warning, confirmation, confirmHint));
   return isConfirmed ? { level: 'confirm' } : null;

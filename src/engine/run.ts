@@ -17,6 +17,7 @@ import { writeWrapped } from '../output/terminal/write-wrapped.ts';
 import { describeRequiredRestarts } from '../plan/etcd/restart.ts';
 import type { Approval } from '../plan/gate/approval.ts';
 import { decideWrites, previewWriteOrder, type WriteDecision } from '../plan/gate/gate.ts';
+import { listPromptWarnings } from '../plan/lease-warnings.ts';
 import { pluralize } from '../util/wording.ts';
 import {
   type ApprovalFlags,
@@ -187,6 +188,7 @@ class JobRun {
       risks: this.decideAllowedWrites(plan, observed, { level: 'yes' }).withheld.map(
         ({ risk }) => risk,
       ),
+      warnings: listPromptWarnings(plan.findings),
       heading: formatPlanHeading(observed, textOptions),
       confirmation: textOptions.confirmation,
       isPlanVisible: this.isPlanVisibleWithErrors(),
