@@ -1,15 +1,27 @@
 import { applySite } from '../engine/jobs/apply.ts';
 import { requireSupportedCluster, withProviders } from '../engine/providers.ts';
 import { executeJob } from '../engine/run.ts';
+import { listRecordedBigips } from '../engine/saved-plans/value-ids.ts';
 import type { SitePlanDocument } from '../generated/documents.ts';
 import { type ExitCode, usageError } from '../model/errors.ts';
+import { type Runtime, writeLine } from '../output/runtime.ts';
 import { type ApplyOptions, DEFAULT_APPLY_OPTIONS } from '../plan/options.ts';
+import { escapeUnprintable } from '../util/printable.ts';
 import { type CommandContext, defineCommand, type ParsedFlags } from './command.ts';
-import { requireConnectableTarget } from './connect/bigips.ts';
+import {
+  hasBigipCredentials,
+  NO_CREDENTIALS_REASON,
+  requireConnectableTarget,
+} from './connect/bigips.ts';
 import { prepareNodesOnlyJob } from './connect/nodes-only-job.ts';
 import { openSiteProviders, parseProviderFilter, resolveEtcdAccess } from './connect/providers.ts';
 import { createAdviceFlagAppender } from './connect/qualify-advice.ts';
-import { loadOptionalSite, loadSite } from './connect/site-file.ts';
+import {
+  type LoadedSite,
+  loadOptionalSite,
+  loadSite,
+  throwMissingSiteFile,
+} from './connect/site-file.ts';
 import { COMMAND_DESCRIPTIONS } from './descriptions.ts';
 import {
   ADOPT_OPTION_TYPE,
@@ -162,15 +174,33 @@ async function runSavedPlan(
   }
 
   const { loadSavedPlan } = await import('../engine/saved-plans/plan-file.ts');
+  const { changesOnlyEtcd } = await import('../engine/saved-plans/etcd-only-site-plan.ts');
   const savedPlan = await loadSavedPlan(file, runtime);
+  const loaded = await loadOptionalSite(flags, runtime);
   if (savedPlan.kind === 'SitePlan') {
-    return runSitePlan(savedPlan, flags, { runtime, loadCommandFormatter });
+    const canReadBigips = loaded !== null && hasBigipCredentials(flags, runtime);
+    if (canReadBigips || !changesOnlyEtcd(savedPlan)) {
+      const context = { runtime, loadCommandFormatter };
+      return runSitePlan(savedPlan, loaded ?? throwMissingSiteFile(runtime), flags, context);
+    }
+    const reason = loaded === null ? 'there is no site file' : NO_CREDENTIALS_REASON;
+    warnAboutUncheckedBigips(savedPlan, reason, runtime);
   }
 
   const { applyEtcdPlan } = await import('../engine/saved-plans/apply-etcd-plan.ts');
-  const loaded = await loadOptionalSite(flags, runtime);
   const access = await resolveEtcdAccess(flags, loaded, runtime);
-  return applyEtcdPlan(savedPlan, access, flags, { runtime, loadCommandFormatter });
+  const site = loaded?.site ?? null;
+  return applyEtcdPlan(savedPlan, site, access, flags, { runtime, loadCommandFormatter });
+}
+
+function warnAboutUncheckedBigips(
+  { targets }: SitePlanDocument,
+  reason: string,
+  { stderr }: Runtime,
+): void {
+  const names = listRecordedBigips(targets).join(', ');
+  const warning = `warning: Not checking ${names} for changes since the plan was saved, because ${reason}.`;
+  writeLine(stderr, escapeUnprintable(warning));
 }
 
 /**
@@ -179,13 +209,13 @@ async function runSavedPlan(
  */
 async function runSitePlan(
   savedPlan: SitePlanDocument,
+  loaded: LoadedSite,
   flags: ParsedFlags<typeof OPTIONS>,
   { runtime, loadCommandFormatter }: CommandContext,
 ): Promise<ExitCode> {
   const { createJobRestrictionToSavedPlan } = await import(
     '../engine/saved-plans/site-plan-job.ts'
   );
-  const loaded = await loadSite(flags, runtime);
   const { site } = loaded;
   const restrictToSavedPlan = createJobRestrictionToSavedPlan(savedPlan, site);
 

@@ -1,26 +1,40 @@
-import type { EtcdPlanDocument } from '../../generated/documents.ts';
+import type { PlanDocument } from '../../generated/documents.ts';
 import type { ExitCode } from '../../model/errors.ts';
 import { unwrapReadResult } from '../../model/state.ts';
 import type { EtcdProviderOptions } from '../../providers/etcd/provider.ts';
+import type { Site } from '../../site/site.ts';
 import type { Job } from '../job.ts';
 import type { JobContext } from '../jobs/context.ts';
 import { executeJob, type RunOptions } from '../run.ts';
 import { withEtcd } from '../with-etcd.ts';
+import { resumeWithEtcdAlone } from './etcd-only-site-plan.ts';
 import { planRemainingChanges } from './etcd-plan.ts';
+import { requireUnchangedSiteFile } from './resume.ts';
 
-/** Applies the remaining changes of a saved plan that changes only etcd. */
+/**
+ * Applies the remaining changes of a saved plan that changes only etcd, and reads nothing else.
+ *
+ * @throws CliError (exit 1) if the plan is a `SitePlan`, and was not created from the given site file
+ */
 export function applyEtcdPlan(
-  saved: EtcdPlanDocument,
+  saved: PlanDocument,
+  site: Site | null,
   access: EtcdProviderOptions,
   options: RunOptions,
   { runtime, loadCommandFormatter }: Pick<JobContext, 'runtime' | 'loadCommandFormatter'>,
 ): Promise<ExitCode> {
+  if (saved.kind === 'SitePlan' && site !== null) requireUnchangedSiteFile(saved, site);
   const job: Job = {
     siteName: saved.site,
     summaryVerb: 'Applied',
     isReviewed: true,
     loadCommandFormatter,
-    plan: (observed) => planRemainingChanges(saved, unwrapReadResult(observed.etcd).keys.snapshot),
+    plan(observed) {
+      const { snapshot } = unwrapReadResult(observed.etcd).keys;
+      return saved.kind === 'Plan'
+        ? planRemainingChanges(saved, snapshot)
+        : resumeWithEtcdAlone(saved, site, observed);
+    },
   };
   return withEtcd(access, runtime, (providers) => executeJob(job, providers, options));
 }

@@ -1,5 +1,6 @@
 // The values that a saved plan depends on, apart from the objects that it changes.
 
+import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import type { Change } from '../../model/change.ts';
@@ -73,22 +74,9 @@ export function fingerprintInputs(
   observed: ObservedState,
   changes: readonly Change[],
 ): ValuesById {
-  const changedObjects = new Set(changes.map(({ place, object }) => `${place} ${object}`));
-  const isChanged = (providerName: string, object: string) =>
-    changedObjects.has(`${providerName} ${object}`);
-  const inputs: ValuesById = {};
-
-  for (const lease of filterPodLeases(getObservedLeases(observed, site) ?? [], site)) {
-    if (isChanged('etcd', lease.object) || isChanged('nodes', lease.object)) continue;
-    const { subnets, addresses, secondaryAddresses, value } = lease;
-    const fingerprint = fingerprintValue({ subnets, addresses, secondaryAddresses, value });
-    inputs[formatValueId('node-addresses', lease.name)] = fingerprint;
-  }
-
-  const config = observed.etcd.state === 'read' ? observed.etcd.value.keys.snapshot.config : null;
-  if (config !== null && !isChanged('etcd', config.key)) {
-    inputs[formatValueId('network-config')] = fingerprintValue(config.value);
-  }
+  const isChanged = createChangedObjectPredicate(changes);
+  const podLeases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
+  const inputs = fingerprintLeasesAndConfig(podLeases, observed, changes);
 
   for (const { name } of site.bigips) {
     const device = getObservedDevice(observed, name);
@@ -103,4 +91,31 @@ export function fingerprintInputs(
     }
   }
   return inputs;
+}
+
+/** Hashes the inputs of a plan that do not come from a BIG-IP. */
+export function fingerprintLeasesAndConfig(
+  podLeases: readonly Lease[],
+  observed: ObservedState,
+  changes: readonly Change[],
+): ValuesById {
+  const isChanged = createChangedObjectPredicate(changes);
+  const inputs: ValuesById = {};
+  for (const lease of podLeases) {
+    if (isChanged('etcd', lease.object) || isChanged('nodes', lease.object)) continue;
+    const { subnets, addresses, secondaryAddresses, value } = lease;
+    const fingerprint = fingerprintValue({ subnets, addresses, secondaryAddresses, value });
+    inputs[formatValueId('node-addresses', lease.name)] = fingerprint;
+  }
+
+  const config = observed.etcd.state === 'read' ? observed.etcd.value.keys.snapshot.config : null;
+  if (config !== null && !isChanged('etcd', config.key)) {
+    inputs[formatValueId('network-config')] = fingerprintValue(config.value);
+  }
+  return inputs;
+}
+
+function createChangedObjectPredicate(changes: readonly Change[]) {
+  const changedObjects = new Set(changes.map(({ place, object }) => `${place} ${object}`));
+  return (providerName: string, object: string) => changedObjects.has(`${providerName} ${object}`);
 }

@@ -11,7 +11,7 @@ import {
 import type { EtcdPlanDocument } from '../../generated/documents.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
-import { renderFindingFix } from '../../model/finding.ts';
+import { isBlocking, renderFindingFix } from '../../model/finding.ts';
 import { listRiskMessages, toSavedRisks } from '../../model/risk.ts';
 import { createValuesChangedError } from './errors.ts';
 import { summarizePlan } from './summary.ts';
@@ -27,6 +27,11 @@ interface PlanOrigin {
 /** Converts a plan that changes only etcd to the format of a saved plan file. */
 export function buildEtcdPlanDocument(plan: Plan, origin: PlanOrigin): EtcdPlanDocument {
   const { snapshot } = origin;
+  // This plan has no BIG-IP changes, so a change keeps its `needs` only if a blocking error on that BIG-IP must hold it back.
+  const blockedProviders = new Set(plan.findings.filter(isBlocking).map(({ place }) => place));
+  const changes = plan.changes.map(({ needs = [], ...change }) =>
+    needs.some((name) => blockedProviders.has(name)) ? { ...change, needs } : change,
+  );
   return {
     apiVersion: 'flannel-bigip/v1',
     kind: 'Plan',
@@ -38,9 +43,8 @@ export function buildEtcdPlanDocument(plan: Plan, origin: PlanOrigin): EtcdPlanD
     clusterId: snapshot.clusterId,
     revision: snapshot.revision,
     summary: summarizePlan(plan),
-    // `needs` names the BIG-IPs that must be written first. It is dropped because this plan has no BIG-IP changes. The cast is
-    // necessary because the type generated from the schema is narrower than `Change`.
-    changes: plan.changes.map(({ needs: _, ...change }) => change) as EtcdPlanDocument['changes'],
+    // The cast is necessary because the type generated from the schema is narrower than `Change`.
+    changes: changes as EtcdPlanDocument['changes'],
     problems: plan.findings.map(renderFindingFix),
     dangers: listRiskMessages(plan.risks),
     nodeCount: plan.nodeCount,

@@ -145,7 +145,11 @@ function planSavedChangesOnly(
   return { ...currentPlan, changes, risks, reach };
 }
 
-function requireSameDevicesAndClusters(saved: SitePlanDocument, observed: ObservedState): void {
+/** @throws CliError (exit 1) if a BIG-IP, the etcd cluster or the API server is not the one that the plan records */
+export function requireSameDevicesAndClusters(
+  saved: SitePlanDocument,
+  observed: ObservedState,
+): void {
   const current = recordTargetIdentities(observed, getSavedChanges(saved));
   const [id] = listModifiedValues(saved.targets, current);
   if (id === undefined) return;

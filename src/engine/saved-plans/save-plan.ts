@@ -2,6 +2,7 @@ import path from 'node:path';
 import { writePrivateJson } from '../../files/private-file.ts';
 import type { PlanDocument } from '../../generated/documents.ts';
 import type { Plan } from '../../model/change.ts';
+import { isBlocking } from '../../model/finding.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Runtime } from '../../output/runtime.ts';
 import { buildEtcdPlanDocument } from './etcd-plan.ts';
@@ -32,7 +33,9 @@ function buildPlanDocument(plan: Plan, origin: SitePlanOrigin, now: Date): PlanD
   const { etcd } = observed;
   const selectsEtcd = flags.only?.split(',').includes('etcd') ?? true;
   const changesOnlyEtcd = plan.changes.every(({ place }) => place === 'etcd');
-  if (etcd.state !== 'read' || !selectsEtcd || !changesOnlyEtcd || dependsOnBigip(plan, observed)) {
+  // Only a `Plan` can store a blocking error.
+  const recordsBigips = dependsOnBigip(plan, observed) && !plan.findings.some(isBlocking);
+  if (etcd.state !== 'read' || !selectsEtcd || !changesOnlyEtcd || recordsBigips) {
     return buildSitePlanDocument(plan, origin, now);
   }
 

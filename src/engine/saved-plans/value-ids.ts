@@ -51,6 +51,19 @@ function parseValueId(id: string): { readonly kind: ValueKind; readonly name: st
   return { kind: kind as ValueKind, name: id.slice(kind.length + 1) };
 }
 
+/** Returns the values that do not come from a BIG-IP. */
+export function omitBigipValues(values: ValuesById): ValuesById {
+  return Object.fromEntries(Object.entries(values).filter(([id]) => !id.startsWith('bigip-')));
+}
+
+/** Lists the BIG-IPs whose identity is among a plan's `targets`. */
+export function listRecordedBigips(targets: ValuesById): string[] {
+  return Object.keys(targets).flatMap((id) => {
+    const parsed = parseValueId(id);
+    return parsed?.kind === 'bigip-hostname' ? parsed.name : [];
+  });
+}
+
 /** Describes a value for a message, such as "the self IPs of bigip-1". */
 export function describePlanDependency(id: string): string {
   const parsed = parseValueId(id);
