@@ -9,6 +9,7 @@ import { requireBigipCredentials } from './connect/bigips.ts';
 import { parseAge, parseDuration } from './connect/duration.ts';
 import { getKubeconfigFromEnvironment } from './connect/nodes.ts';
 import { openSiteProviders, parseProviderFilter } from './connect/providers.ts';
+import { findSubstituteContext } from './connect/site-context.ts';
 import { loadSite } from './connect/site-file.ts';
 import { COMMAND_DESCRIPTIONS } from './descriptions.ts';
 import {
@@ -124,19 +125,19 @@ export const watchCommand = defineCommand({
 
       // If the site file selects no cluster, `watch` honours KUBECONFIG, because systemd units select
       // the cluster that way. Other commands ignore it, so that they cannot change the wrong cluster.
-      const fallbackKubeconfig = selectsCluster(site.kubernetes)
-        ? undefined
-        : getKubeconfigFromEnvironment(runtime);
+      // It also accepts that file's only context in place of the site's, but then checks the cluster before it writes.
+      const substituteContext = await findSubstituteContext(flags, site, runtime);
+      const fallbackKubeconfig =
+        selectsCluster(site.kubernetes) && substituteContext === null
+          ? undefined
+          : getKubeconfigFromEnvironment(runtime);
       const connectionFlags = { ...flags, kubeconfig: flags.kubeconfig ?? fallbackKubeconfig };
       // A dry run writes no lease, so it does not need the tunnel's MAC address, which a read-only BIG-IP account cannot read.
       const overrides = flags.dryRun ? ({ isMacOptional: true } as const) : {};
-      const access = await openSiteProviders(
-        connectionFlags,
-        loaded,
-        only,
-        serviceRuntime,
-        overrides,
-      );
+      const access = await openSiteProviders(connectionFlags, loaded, only, serviceRuntime, {
+        ...overrides,
+        isService: true,
+      });
       if (site.kubernetes.nodeList !== undefined) {
         throw usageError(
           '`watch` requires cluster access, because a node list file does not show changes to Nodes.',
@@ -147,7 +148,7 @@ export const watchCommand = defineCommand({
       // Creating the client now reports an invalid kubeconfig once, at startup.
       await getKubernetesProvider(access)?.client();
       const haveCredentialsChanged = createCredentialChangeCheck(access, flags);
-      return { site, only, access, isSiteFileUnchanged, haveCredentialsChanged };
+      return { site, only, access, substituteContext, isSiteFileUnchanged, haveCredentialsChanged };
     };
 
     const page = createWatchPage(formatCommand, runtime.clock);

@@ -30,7 +30,13 @@ type ProviderRole = 'write' | 'read' | 'look';
 /** A provider with its role in this run, or the reason why the provider is skipped. */
 export type ProviderSlot<P> =
   | { readonly provider: P; readonly role: ProviderRole }
-  | { readonly skipped: string; readonly provider?: undefined; readonly role?: undefined };
+  | {
+      readonly skipped: string;
+      readonly provider?: undefined;
+      readonly role?: undefined;
+      /** Set if the Nodes are skipped because of this kubeconfig. `files` is a list as in KUBECONFIG. */
+      readonly unusableKubeconfig?: { readonly files: string; readonly error: CliError };
+    };
 
 export const EXCLUDED_PROVIDER = { skipped: 'Excluded by --only' };
 
@@ -78,6 +84,11 @@ export function getKubernetesProvider({
 }: Pick<ProviderAccess, 'nodes'>): KubernetesProvider | null {
   const provider = getRequiredProvider(nodes);
   return provider?.isFile ? null : provider;
+}
+
+/** Returns the kubeconfig because of which the Nodes are skipped, with its error, or undefined. */
+export function getUnusableKubeconfig({ nodes }: Pick<ProviderAccess, 'nodes'>) {
+  return 'skipped' in nodes ? nodes.unusableKubeconfig : undefined;
 }
 
 /** Reads a command's providers in parallel, looks them up for writing, and closes them. */

@@ -3,6 +3,7 @@ import path from 'node:path';
 import {
   getKubernetesProvider,
   getRequiredProvider,
+  getUnusableKubeconfig,
   type ProviderAccess,
 } from '../engine/providers.ts';
 import { readTextInput } from '../files/text-file.ts';
@@ -34,7 +35,7 @@ export function createCredentialChangeCheck(
 ): WatchedSite['haveCredentialsChanged'] {
   const { tls, passwordFile } = getRequiredProvider(access.etcd)?.access.connection ?? {};
   const kubeconfigs = splitKubeconfigPaths(
-    getKubernetesProvider(access)?.access.kubeconfig ?? '',
+    getKubernetesProvider(access)?.access.kubeconfig ?? getUnusableKubeconfig(access)?.files ?? '',
     '/',
   );
   const files = [

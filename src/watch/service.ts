@@ -15,6 +15,8 @@ export interface WatchedSite {
   readonly site: Site;
   readonly only: ProviderFilter;
   readonly access: ProviderAccess;
+  /** The context of `KUBECONFIG` that is used although `kubernetes.context` names another one. */
+  readonly substituteContext?: string | null;
   isSiteFileUnchanged(): Promise<boolean>;
   /** Returns whether a certificate, password file or kubeconfig has changed since the site was loaded. */
   haveCredentialsChanged(): boolean;

@@ -1,5 +1,9 @@
 import { setMaxListeners } from 'node:events';
-import { getRequiredProvider, type ProviderSet } from '../engine/providers.ts';
+import {
+  getRequiredProvider,
+  getUnusableKubeconfig,
+  type ProviderSet,
+} from '../engine/providers.ts';
 import { CliError } from '../model/errors.ts';
 import {
   markOutdated,
@@ -8,6 +12,7 @@ import {
   type ReadResult,
 } from '../model/state.ts';
 import type { Clock } from '../util/clock.ts';
+import { ClusterSelection } from './cluster-selection.ts';
 import { LeaseHistory } from './lease-history.ts';
 import type { Condition } from './log.ts';
 import type { WatchMetrics } from './metrics.ts';
@@ -53,6 +58,7 @@ export class WatchSession {
   /** Increases whenever etcd or the Nodes change, or their connection is lost or restored. */
   leaseVersion = 0;
   readonly writer = new WatchWriter(this);
+  readonly clusterSelection = new ClusterSelection(this);
   readonly nodeHistory: NodeHistory;
   readonly withheldCounts: WithheldCounts;
   /** Must be updated before the observed state, so that no plan sees a change of the leases without its origin. */
@@ -183,9 +189,11 @@ export class WatchSession {
     return !this.#connectionErrors.has(source);
   }
 
-  /** True if a connection is failing and a certificate, password file or kubeconfig has changed, so that reconnecting may succeed. */
+  /** True if a connection is failing or has no usable kubeconfig, and a certificate, password file or kubeconfig has changed since. */
   get shouldReloadCredentials(): boolean {
-    return this.#connectionErrors.size > 0 && this.watched.haveCredentialsChanged();
+    const isFailing =
+      this.#connectionErrors.size > 0 || getUnusableKubeconfig(this.watched.access) !== undefined;
+    return isFailing && this.watched.haveCredentialsChanged();
   }
 
   isAwaitingFirstRead(bigipName: string): boolean {

@@ -182,6 +182,7 @@ async function runSession(
     };
     const leaseReconcilers = isSelected('etcd') ? [new LeaseReconciler(session, refreshBigip)] : [];
     const reconcilers = [
+      { runRound: async () => ({ conditions: session.clusterSelection.report(), isDone: true }) },
       ...(clusterSupport ? [clusterSupport] : []),
       ...nodeReconcilers,
       ...leaseReconcilers,

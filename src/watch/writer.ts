@@ -9,6 +9,7 @@ import type { ObservedState, WriteResult } from '../model/state.ts';
 import type { ApprovedChanges } from '../plan/gate/gate.ts';
 import { groupBy } from '../util/group-by.ts';
 import { capitalizeSentence } from '../util/wording.ts';
+import type { ClusterSelection } from './cluster-selection.ts';
 import type { Condition } from './log.ts';
 import { countAppliedChange } from './metrics.ts';
 import type { WatchedSite, WatchService } from './service.ts';
@@ -48,6 +49,7 @@ interface WriterContext {
   readonly service: WatchService;
   readonly abortController: AbortController;
   readonly observed: ObservedState;
+  readonly clusterSelection: ClusterSelection;
 }
 
 /** Performs the writes of a session's reconcilers, and records them in the log, in the metrics and on the status page. */
@@ -60,10 +62,10 @@ export class WatchWriter {
 
   constructor(readonly session: WriterContext) {}
 
-  /** True during a dry run, and while the pause file exists. */
+  /** True during a dry run, while the pause file exists, and while the Nodes may belong to another site's cluster. */
   get areWritesDisabled(): boolean {
-    const { service } = this.session;
-    return checkPauseFile(service) || service.dryRun === true;
+    const { service, clusterSelection } = this.session;
+    return checkPauseFile(service) || service.dryRun === true || clusterSelection.preventsWrites();
   }
 
   /**
@@ -114,7 +116,7 @@ export class WatchWriter {
     return outcome.written;
   }
 
-  /** Returns false during a dry run or pause, or if the site file has changed. A changed site file also ends the session, so that it is reloaded. */
+  /** Returns false while writes are disabled, or if the site file has changed. A changed site file also ends the session, so that it is reloaded. */
   private async mayWrite({ isShuttingDown }: WatchWriteOptions): Promise<boolean> {
     if (this.areWritesDisabled) return false;
     if (isShuttingDown || (await this.session.watched.isSiteFileUnchanged())) return true;

@@ -22,7 +22,7 @@ import type { KUBERNETES_OPTIONS } from '../options.ts';
 import { parseDuration } from './duration.ts';
 import type { LoadedSite } from './site-file.ts';
 
-type KubernetesFlags = Partial<ParsedFlags<typeof KUBERNETES_OPTIONS>> & {
+export type KubernetesFlags = Partial<ParsedFlags<typeof KUBERNETES_OPTIONS>> & {
   readonly timeout?: string | undefined;
   readonly only?: string | undefined;
 };
@@ -51,8 +51,7 @@ export function openNodesForAnnotations(
 ): ProviderSlot<KubernetesProvider> {
   if (role === null) return EXCLUDED_PROVIDER;
 
-  const isExplicitlySelected =
-    role === 'write' && flags.only?.split(',').includes('nodes') === true;
+  const isExplicitlySelected = role === 'write' && namesNodesInOnlyFlag(flags);
   const access = resolveClusterAccess(flags, loaded, runtime, isExplicitlySelected);
   if (access !== null) {
     // If the Nodes are optional (`look`), a credential plugin gets no terminal, so that it cannot prompt for a
@@ -79,6 +78,10 @@ export function openNodesForAnnotations(
     'No kubeconfig is set.',
     'Pass --kubeconfig, or set kubernetes.kubeconfig in the site file.',
   );
+}
+
+export function namesNodesInOnlyFlag({ only }: KubernetesFlags): boolean {
+  return only?.split(',').includes('nodes') === true;
 }
 
 /** Returns the list of paths in `KUBECONFIG`, or undefined if the variable is unset or empty. */
@@ -147,7 +150,7 @@ function describeMissingDefaultKubeconfig(
   { cwd, env }: Runtime,
 ): readonly [cause: string, fix: string] {
   return [
-    `the kubeconfig ${findDefaultKubeconfig(cwd, env).list} does not exist`,
+    `the site file sets kubernetes.context, but the kubeconfig ${findDefaultKubeconfig(cwd, env).list} does not exist`,
     `Set KUBECONFIG to a kubeconfig with the context ${JSON.stringify(context)}`,
   ];
 }

@@ -1,18 +1,24 @@
-import { EXCLUDED_PROVIDER, NO_PROVIDERS, type ProviderAccess } from '../../engine/providers.ts';
+import {
+  EXCLUDED_PROVIDER,
+  getUnusableKubeconfig,
+  NO_PROVIDERS,
+  type ProviderAccess,
+} from '../../engine/providers.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { type CliError, usageError } from '../../model/errors.ts';
+import { type CliError, formatErrorWithFix, usageError } from '../../model/errors.ts';
 import { type Runtime, writeLine } from '../../output/runtime.ts';
 import type { ProviderFilter } from '../../plan/options.ts';
 import { EtcdProvider, type EtcdProviderOptions } from '../../providers/etcd/provider.ts';
 import { hasPodRoutes, RESERVED_PROVIDER_NAMES, type Site, vxlanBigips } from '../../site/site.ts';
-import { escapeUnprintable } from '../../util/printable.ts';
+import { escapeUnprintable, escapeUnprintableLines } from '../../util/printable.ts';
 import { didYouMean } from '../../util/suggest.ts';
 import type { ParsedFlags } from '../command.ts';
 import type { BIGIP_OPTIONS, KUBERNETES_OPTIONS } from '../options.ts';
 import { openSiteBigips } from './bigips.ts';
 import { type EtcdFlags, resolveEtcdConnection } from './etcd-connection.ts';
 import { openNodesAsLeaseSource, openNodesForAnnotations } from './nodes.ts';
+import { skipNodesWithoutUsableKubeconfig } from './site-context.ts';
 import type { LoadedSite } from './site-file.ts';
 
 export type ConnectionFlags = EtcdFlags &
@@ -83,6 +89,8 @@ interface ProviderOverrides {
   readonly pods?: 'all';
   /** If set, reading a BIG-IP succeeds even if the account may not read the MAC address of its tunnel. */
   readonly isMacOptional?: true;
+  /** Set by `watch`. */
+  readonly isService?: true;
   /** Sets whether the Nodes are written, read, or read only if possible. It applies only if the pod subnets are stored in Kubernetes. */
   readonly nodesRole?: ProviderAccess['nodes']['role'];
 }
@@ -127,10 +135,25 @@ export async function openSiteProviders(
     ? { provider: await openEtcd(), role: etcdRole }
     : EXCLUDED_PROVIDER;
 
-  const nodes = openNodesForAnnotations(flags, loaded, chooseNodesAccessLevel(only), runtime);
+  const { isService = false } = overrides;
+  const nodes = await skipNodesWithoutUsableKubeconfig(
+    openNodesForAnnotations(flags, loaded, chooseNodesAccessLevel(only), runtime),
+    flags,
+    isService,
+  );
+  // `watch` and `doctor` report skipped Nodes themselves.
+  if (!isService && overrides.host === undefined) warnAboutUnusableKubeconfig(nodes, runtime);
+
   const getLeaseSource = (providerName: string) =>
     chooseRole((name) => name === providerName) === 'read' ? 'etcd' : null;
   return { etcd, nodes, host, bigips, getLeaseSource };
+}
+
+function warnAboutUnusableKubeconfig(nodes: ProviderAccess['nodes'], { stderr }: Runtime): void {
+  const error = getUnusableKubeconfig({ nodes })?.error;
+  if (error === undefined) return;
+  const warning = `warning: Skipping the Node annotations. ${formatErrorWithFix(error)}`;
+  writeLine(stderr, escapeUnprintableLines(warning));
 }
 
 /**

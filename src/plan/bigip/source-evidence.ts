@@ -219,25 +219,28 @@ export class SourceEvidence {
       const compared = { podSubnet, subnets: [destination], isLeased: trace !== undefined };
       if (target === null) return [{ ...compared, status: 'dead' }];
 
-      const leadsToNode = trace !== undefined && this.leadsToNode(target, trace);
+      const leadsToNode = trace !== undefined && isNextHopOfNode(target, trace, this.input);
       const mac = findMac(route);
       if (leadsToNode && !isOtherMac(mac, trace.lease)) return [{ ...compared, status: 'agrees' }];
       const isOutdated = formerAddresses.get(podSubnet)?.has(leadsToNode && mac ? mac : target);
       return [{ ...compared, status: isOutdated ? 'outdated' : 'contradicted' }];
     });
   }
+}
 
-  /** Returns whether a route's target is an address that the lease or the site file gives for the subnet's node. */
-  private leadsToNode(target: string, { lease, subnet }: Reachability): boolean {
-    const { bigip, site } = this.input;
-    const subnetGateway =
-      bigip.mode === 'static-routes' ? bigip.gateways.get(formatSubnet(subnet)) : undefined;
-    const declared = [
-      subnetGateway && addressToString(subnetGateway),
-      site.kubernetes.nodes?.[lease.object],
-    ];
-    return declared.includes(target) || listNodeAddresses(lease).includes(target);
-  }
+/** Returns whether a route's target is an address that the lease or the site file gives for the subnet's node. */
+export function isNextHopOfNode(
+  target: string,
+  { lease, subnet }: Pick<Reachability, 'lease' | 'subnet'>,
+  { bigip, site }: Pick<EvidenceInput, 'bigip' | 'site'>,
+): boolean {
+  const subnetGateway =
+    bigip.mode === 'static-routes' ? bigip.gateways.get(formatSubnet(subnet)) : undefined;
+  const declared = [
+    subnetGateway && addressToString(subnetGateway),
+    site.kubernetes.nodes?.[lease.object],
+  ];
+  return declared.includes(target) || listNodeAddresses(lease).includes(target);
 }
 
 /** Two clusters can share a node address, but their nodes have different VTEP MACs. */

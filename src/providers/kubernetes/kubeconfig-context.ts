@@ -16,6 +16,9 @@ interface RecordedContext {
   readonly isKubeconfigFromFlag: boolean;
 }
 
+/** The error for a kubeconfig that does not have the context in `kubernetes.context`. */
+export class MissingSiteContextError extends CliError {}
+
 /**
  * Chooses among the contexts of a kubeconfig. Returns undefined to use its current context.
  *
@@ -37,6 +40,18 @@ export function chooseContext(
   throw missingSiteFileContextError(recordedContext.name, kubeconfig, names);
 }
 
+/** Adds to an error about kubectl's default kubeconfig why that file was read. Returns any other error unchanged. */
+export function explainDefaultKubeconfig(
+  error: unknown,
+  { kubeconfig, recordedContext }: ContextSelection,
+): unknown {
+  const isDefault = kubeconfig !== null && recordedContext?.isKubeconfigFromFlag === false;
+  if (!isDefault || !(error instanceof CliError) || error instanceof MissingSiteContextError)
+    return error;
+  const message = `${error.message} The default kubeconfig is used because the site file sets kubernetes.context without kubernetes.kubeconfig.`;
+  return new CliError(message, { exit: error.exit, fix: error.advice, cause: error });
+}
+
 function unknownContextError(context: string, names: readonly string[]): CliError {
   return new CliError(`The kubeconfig has no context named ${JSON.stringify(context)}.`, {
     exit: EXIT.usage,
@@ -52,7 +67,7 @@ function missingSiteFileContextError(
   kubeconfig: string,
   names: readonly string[],
 ): CliError {
-  const message = `The site file requires the context ${JSON.stringify(context)}, but the kubeconfig ${kubeconfig} has no context with that name.`;
+  const message = `The site file requires the context ${JSON.stringify(context)} (kubernetes.context), but the kubeconfig ${kubeconfig} has no context with that name.`;
   const fixLines = [
     "Pass --kubeconfig with a kubeconfig for the site's cluster.",
     ...(names.length > 0
@@ -62,5 +77,5 @@ function missingSiteFileContextError(
         ]
       : []),
   ];
-  return new CliError(message, { exit: EXIT.usage, fix: fixLines.join('\n') });
+  return new MissingSiteContextError(message, { exit: EXIT.usage, fix: fixLines.join('\n') });
 }

@@ -43,6 +43,12 @@ export function loadKubeconfigFiles(list: string): KubeconfigFile[] {
   });
 }
 
+/** Lists the distinct contexts of the files in a KUBECONFIG-style list. It throws like `loadKubeconfigFiles`. */
+export function listContextNames(list: string): string[] {
+  const contexts = loadKubeconfigFiles(list).flatMap(({ config }) => config.getContexts());
+  return [...new Set(contexts.map(({ name }) => name))];
+}
+
 /** Merges the clusters, users and contexts of several kubeconfig files. If a name occurs twice, the first file wins. */
 export function mergeKubeconfigFiles(
   files: readonly KubeconfigFile[],

@@ -6,7 +6,11 @@ import { readFileText } from '../../files/text-file.ts';
 import { CliError, EXIT } from '../../model/errors.ts';
 import { findEnvironmentProxy } from '../../net/proxy-env.ts';
 import { type CredentialPluginRuntime, PluginCredentials } from './credential-plugin.ts';
-import { type ContextSelection, chooseContext } from './kubeconfig-context.ts';
+import {
+  type ContextSelection,
+  chooseContext,
+  explainDefaultKubeconfig,
+} from './kubeconfig-context.ts';
 import { buildImpersonationHeaders } from './kubeconfig-document.ts';
 import {
   findContextSources,
@@ -43,6 +47,14 @@ export interface LoadedKubeconfig {
  *   it is invalid, or exit 64 if it does not have the requested context
  */
 export function loadKubeconfig(access: KubeAccess): LoadedKubeconfig {
+  try {
+    return loadSelectedContext(access);
+  } catch (error) {
+    throw explainDefaultKubeconfig(error, access);
+  }
+}
+
+function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
   const { kubeconfig, env } = access;
   const files = kubeconfig === null ? [] : loadKubeconfigFiles(kubeconfig);
   const merged = buildMergedConfig(files, access);

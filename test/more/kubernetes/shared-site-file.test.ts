@@ -5,10 +5,10 @@ import { parse } from 'yaml';
 import { resolveEtcdConnection } from '../../../src/commands/connect/etcd-connection.ts';
 import type { Runtime } from '../../../src/output/runtime.ts';
 import type { BigIpSimulator } from '../../support/bigip/device.ts';
-import { BigIpSite, bigipStoreJson } from '../../support/bigip/site.ts';
+import { BigIpSite, bigipStoreJson, listWriteRequests } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
-import { useWatch } from '../../support/cli/watch.ts';
+import { type RunningWatch, useWatch } from '../../support/cli/watch.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode, nodeObject } from '../../support/kubernetes/nodes.ts';
 import { startPod } from '../../support/kubernetes/pod.ts';
@@ -108,19 +108,26 @@ describe('a site file with only a context', () => {
     const KUBECONFIG = ['/nowhere', ...files.map(({ kubeconfig }) => kubeconfig)].join(':');
     expect(await diff({ HOME, KUBECONFIG })).toEndWith(2, { stdout: [SITE_SUBNET] });
     expect(await diff({ HOME, KUBECONFIG: '/nowhere' })).toEndWith(64, {
-      stderr: ['/nowhere does not exist', 'Set KUBECONFIG'],
+      stderr: ['kubernetes.context', '/nowhere does not exist', 'Set KUBECONFIG'],
     });
     expect(otherApi.requests).toEqual([]);
   });
 
   it('rejects a default kubeconfig without that context, until --context selects one', async () => {
     const { HOME, kubeconfig } = createHome({ mine: otherApi });
-    const stderr = ['requires the context "prod"', 'kubectl config rename-context NAME prod'];
+    const stderr = [
+      'requires the context "prod" (kubernetes.context)',
+      'kubectl config rename-context NAME prod',
+    ];
     expect(await diff({ HOME })).toEndWith(64, { stderr });
-    for (const command of ['list', 'watch']) {
-      expect(await site.run([command], { env: { KUBECONFIG: kubeconfig } })).toEndWith(64, {
-        stderr,
-      });
+    const twoContexts = createHome({ mine: otherApi, yours: otherApi }).kubeconfig;
+    for (const [command, env] of [
+      ['list', { KUBECONFIG: kubeconfig }],
+      ['apply', { KUBECONFIG: kubeconfig }],
+      ['watch', { KUBECONFIG: twoContexts }],
+      ['watch', { HOME }],
+    ] as const) {
+      expect(await site.run([command], { env })).toEndWith(64, { stderr });
     }
     expect(otherApi.requests).toEqual([]);
     expect(await diff({ HOME }, '--context', 'mine')).toEndWith(2, { stdout: [OTHER_SUBNET] });
@@ -172,6 +179,86 @@ describe('a site file with only a context', () => {
   });
 });
 
+describe('watch with a KUBECONFIG whose only context has another name', () => {
+  const NOT_WRITING = 'Not writing, because the Nodes may belong to another cluster';
+  const applyThroughSiteContext = async () =>
+    expect(
+      await site.run(['apply', '--yes'], { env: { HOME: createHome({ prod: api }).HOME } }),
+    ).toEndWith(0);
+  const watchThrough = (server: ApiServer, ...flags: readonly string[]) =>
+    startWatch(['watch', ...flags], {
+      cwd: site.folder,
+      env: { ...site.env, KUBECONFIG: server.kubeconfig('admin') },
+    });
+
+  /** Expects that `watch` reports the mismatch, and makes no write during the next 12 seconds. */
+  async function expectNoWrites(watch: RunningWatch): Promise<void> {
+    const earlierWrites = listWriteRequests(bigip);
+    await waitUntil('the error', () => watch.stderr().includes(NOT_WRITING));
+    const endsAt = watch.clock.monotonicMs() + 12_000;
+    await watch.clock.advanceUntil('12 seconds', () => watch.clock.monotonicMs() > endsAt);
+    await watch.stop();
+    expect(listWriteRequests(bigip)).toEqual(earlierWrites);
+  }
+
+  it('warns and writes if a Node matches a route, also after that Node has left', async () => {
+    await init();
+    await applyThroughSiteContext();
+    api.store.create(leaseNode(152, 61));
+    const watch = watchThrough(api);
+    await waitUntil('the second route', () => listRoutes().length === 2);
+    expect(watch.stderr()).toMatch(/warn +Using .*the only context.*kubernetes\.context/);
+
+    api.store.remove('node-151');
+    api.store.remove('node-152');
+    api.store.create(leaseNode(153, 62));
+    await watch.clock.advanceUntil('the third route', () => listRoutes().length === 3);
+    expect(watch.stderr()).not.toContain(NOT_WRITING);
+  });
+
+  it('writes nothing to a BIG-IP without routes', async () => {
+    await init();
+    await expectNoWrites(watchThrough(otherApi));
+  });
+
+  it("does not follow another cluster, even if that cluster's pool members are down", async () => {
+    await init();
+    await applyThroughSiteContext();
+    const members = ['10.244.23.5', '10.244.99.5'].map((address) => ({
+      name: `${address}:80`,
+      address,
+      state: 'down',
+    }));
+    bigip.put('ltm/pool', { name: 'web', partition: 'Common', monitor: '/Common/tcp', members });
+    await expectNoWrites(watchThrough(otherApi, '--prune-after', '2s'));
+
+    // The guards that count routes would not have held, as a kubeconfig that the user has chosen shows.
+    const watch = watchThrough(otherApi, '--kubeconfig', otherApi.kubeconfig('admin'));
+    await watch.clock.advanceUntil('the route', () => listRoutes().includes(OTHER_SUBNET));
+  });
+
+  it("does not count another cluster's route on the same BIG-IP as a match", async () => {
+    await init();
+    await applyThroughSiteContext();
+    bigip.put('net/route', { name: 'staging', network: OTHER_SUBNET, gw: '10.1.10.159' });
+    await expectNoWrites(watchThrough(otherApi));
+  });
+
+  it("restores the BIG-IP's Node in VXLAN mode only in the cluster that the tunnel serves", async () => {
+    const text = readSiteText().replace(/etcd: .*/, 'subnetManager: kubernetes');
+    const withoutRange = text.replace(/ {2}Subnet.*\n/g, '');
+    writeFileSync(siteFile(), `${withoutRange}    cis: false\nkubernetes: { context: prod }\n`);
+    const flags = ['--kubeconfig', api.kubeconfig('admin')];
+    expect(await site.run(['apply', '--yes', ...flags])).toEndWith(0);
+    await expectNoWrites(watchThrough(otherApi));
+    expect(otherApi.requests.filter(({ verb }) => verb === 'create')).toEqual([]);
+
+    api.store.remove('bigip-1');
+    const watch = watchThrough(api);
+    await waitUntil('the Node', () => watch.stderr().includes('Created bigip-1'));
+  });
+});
+
 describe('other site files', () => {
   it('ignore the default kubeconfig if they have no context', async () => {
     await init();
@@ -201,14 +288,56 @@ describe('a site with leases in etcd and only a context', () => {
     expect(await diff({ HOME })).toEndWith(2, { stdout: ['node-151'] });
   });
 
-  it('fails instead of skipping the Nodes if there is no kubeconfig', async () => {
-    expect(await diff({})).toEndWith(1, { stderr: ['.kube/config does not exist'] });
+  it.each([
+    ['is missing', () => temporaryFolder(), '.kube/config does not exist'],
+    ['has another context', () => createHome({ mine: otherApi }).HOME, 'has no context with'],
+  ])('warns and skips the Nodes if the kubeconfig %s', async (_, createFolder, cause) => {
+    const env = { HOME: createFolder() };
+    const stderr = ['warning: Skipping the Node annotations', cause, 'kubernetes.context'];
+    expect(await site.run(['apply', '--yes'], { env })).toEndWith(0, { stderr });
+    expect(await diff(env)).toEndWith(0, { stderr });
+    expect((await site.run(['doctor'], { env })).stdout).toContain('kubernetes.context');
+    expect(otherApi.requests).toEqual([]);
   });
 
   it('names the missing kubeconfig and the context with --only nodes', async () => {
     expect(await diff({}, '--only', 'nodes')).toEndWith(64, {
-      stderr: ['.kube/config does not exist', 'with the context "prod"'],
+      stderr: ['kubernetes.context', '.kube/config does not exist', 'with the context "prod"'],
     });
+  });
+
+  const isAnnotated = (server: ApiServer, name: string) =>
+    JSON.stringify(server.store.get(name).metadata).includes('VtepMAC');
+  const hasLease = () =>
+    readFileSync(path.join(site.folder, 'store.json'), 'utf8').includes('10.244.100.0');
+
+  it('lets watch restore the lease without a kubeconfig, and annotate once there is one', async () => {
+    expect(await site.run(['apply', '--only', 'bigip', '--yes'])).toEndWith(0);
+    const KUBECONFIG = path.join(temporaryFolder(), 'config');
+    const watch = startWatch(['watch'], { cwd: site.folder, env: { ...site.env, KUBECONFIG } });
+    await watch.clock.advanceUntil('the lease', hasLease);
+    expect(watch.stderr()).toMatch(/warn +Continuing without the Nodes.*kubernetes\.context/);
+
+    copyFileSync(api.kubeconfig('admin'), KUBECONFIG);
+    await watch.clock.advanceUntil('the annotations', () => isAnnotated(api, 'node-151'));
+  });
+
+  it('keeps watch running if --kubeconfig has only other contexts', async () => {
+    const { kubeconfig } = createHome({ mine: otherApi, yours: otherApi });
+    expect(await diff({}, '--kubeconfig', kubeconfig)).toEndWith(64);
+    const args = ['watch', '--kubeconfig', kubeconfig];
+    const watch = startWatch(args, { cwd: site.folder, env: site.env });
+    await waitUntil('the warning', () => watch.stderr().includes('Continuing without the Nodes'));
+    expect(otherApi.requests).toEqual([]);
+  });
+
+  it('lets watch annotate only the Nodes with a lease through another context', async () => {
+    api.store.create(nodeObject(159));
+    const env = { ...site.env, KUBECONFIG: api.kubeconfig('admin') };
+    const watch = startWatch(['watch'], { cwd: site.folder, env });
+    await waitUntil('the annotations', () => isAnnotated(api, 'node-151'));
+    expect(watch.stderr()).toMatch(/warn +Using .*the only context.*kubernetes\.context/);
+    expect(isAnnotated(api, 'node-159')).toBe(false);
   });
 });
 
