@@ -73,7 +73,10 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
       outcome: 'applied',
       site: 'site-a',
       changes: [{ action: 'delete', object: LEASE_KEY, after: null, status: 'done' }],
-      problems: [{ rule: 'still-declared', place: 'etcd', object: LEASE_KEY, key: LEASE_KEY }],
+      problems: [
+        { rule: 'bigip-lease-removed' },
+        { rule: 'still-declared', place: 'etcd', object: LEASE_KEY, key: LEASE_KEY },
+      ],
       backups: [expect.stringContaining('backups')],
     });
   });
