@@ -2,10 +2,11 @@
 // this file evaluates the routes, pings and monitors again for each node.
 import { isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import { filterPodLeases } from '../leases/bigip-lease.ts';
-import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { getKnownNodes } from '../model/state.ts';
 import { addressToString } from '../net/address.ts';
 import { findNodeNamesByLease } from '../plan/nodes/node-names.ts';
+import { getLeasesForReachability } from '../plan/nodes/node-reservations.ts';
 import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import { type Check, type CheckId, isCheckApplicable, isSkippedWithoutCause } from './check.ts';
@@ -69,7 +70,7 @@ type EvidenceFinder = (lease: Lease) => LinkEvidence;
 /** Determines the state of every node, every BIG-IP, and the link between each pair of them. */
 export function buildTopology(diagnosis: Diagnosis): Topology {
   const { site, observed } = diagnosis;
-  const leases = getObservedLeases(observed, site) ?? [];
+  const leases = getLeasesForReachability(observed, site) ?? [];
   const nodeLeases = filterPodLeases(leases, site).filter(isNodeLease);
   const nodeNames = storesSubnetsInKubernetes(site)
     ? new Map(nodeLeases.map(({ object, name }) => [object, name]))

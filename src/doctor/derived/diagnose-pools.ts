@@ -1,5 +1,5 @@
-import { getObservedLeases } from '../../leases/leases.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
+import { getLeasesForReachability } from '../../plan/nodes/node-reservations.ts';
 import { pluralize } from '../../util/wording.ts';
 import { type CheckId, CheckResults, type Observations } from '../check.ts';
 import { type Diagnosis, runBigipToPodChecks } from '../diagnose.ts';
@@ -29,7 +29,7 @@ export function diagnosePoolsOnly(
   }
   results.skip('bigip-routes', message, undefined, ...observed.bigips.keys());
 
-  const leases = getObservedLeases(observed, site);
+  const leases = getLeasesForReachability(observed, site);
   const pathsByBigip = assessPodPaths(observations, leases ?? []);
   const context = { ...observations, results, leases, pathsByBigip };
   runBigipToPodChecks(null, leases && { ...context, leases }, context);

@@ -136,7 +136,7 @@ function evaluatePathAfterLostPings(trace: Reachability): PodPath {
   return { lease, subnet, reaches: 'none', viaObjects: [], missing, state: 'missing' };
 }
 
-/** Returns whether a path leads to a running node, as opposed to a lease that never expires or a node on which flanneld has not started. */
+/** Returns whether a path leads to a running node, as opposed to a reservation that matches no Node, or a node on which flanneld has not started. */
 export function isPathToRunningNode({ lease }: Pick<PodPath, 'lease'>): boolean {
   return isNodeLease(lease) && isReadableLease(lease);
 }

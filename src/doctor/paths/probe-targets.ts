@@ -1,7 +1,7 @@
 import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { isVxlan } from '../../flannel/network-config.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
-import { getObservedLeases, listServedSubnets } from '../../leases/leases.ts';
+import { listServedSubnets } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import {
   isAddressInSubnet,
@@ -20,6 +20,7 @@ import {
 } from '../../net/address.ts';
 import { type Reachability, traceReachability } from '../../plan/bigip/reachability.ts';
 import { listIsolatedPods } from '../../plan/nodes/isolated-namespaces.ts';
+import { getLeasesForReachability } from '../../plan/nodes/node-reservations.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
 import { hasPodRoutes, type Site } from '../../site/site.ts';
 import { groupBy } from '../../util/group-by.ts';
@@ -70,7 +71,7 @@ export function selectProbeTargets(
   if (bigip === undefined) return [];
 
   const device = scopeToSite(unscopedDevice, site, bigipName);
-  const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
+  const leases = filterPodLeases(getLeasesForReachability(observed, site) ?? [], site);
   const findLease = createLeaseLookupByAddress(leases);
   const servedSubnets = listServedSubnets(leases, bigip);
 
@@ -166,7 +167,7 @@ function findHealthyMemberToConfirm(
 
 /**
  * Returns the IPv4 addresses of flannel's interfaces on a node, for use as ping targets. Returns
- * none for a reservation (a lease that never expires), because its owner may not be a node.
+ * none for a reservation (a lease that never expires) that matches no Node, because its owner may not be a node.
  */
 function findFlannelInterfaces(
   lease: Lease,

@@ -22,6 +22,7 @@ import type { ObservedState } from '../../model/state.ts';
 import { buildDevicePlanInput, buildPlanFromSteps } from '../../plan/bigip/plan-device.ts';
 import { buildDeviceStep } from '../../plan/bigip/step.ts';
 import { computeEffectiveSite } from '../../plan/effective-site.ts';
+import { getLeasesForReachability } from '../../plan/nodes/node-reservations.ts';
 import type { Site } from '../../site/site.ts';
 import { fingerprintInputs, fingerprintSite, recordTargetIdentities } from './dependencies.ts';
 import {
@@ -231,6 +232,7 @@ function simulateDeviceChanges(
   const requestedSite = flags.adopt ? { ...declaredSite, formerName: flags.adopt } : declaredSite;
   const { site } = computeEffectiveSite(requestedSite, observed);
   const leases = getObservedLeases(observed, site);
+  const tracedLeases = getLeasesForReachability(observed, site);
 
   const plans = site.bigips.flatMap((bigip) => {
     const input = buildDevicePlanInput(observed, bigip, site, leases);
@@ -239,7 +241,7 @@ function simulateDeviceChanges(
       .filter(isNotConfigSave)
       .map(({ target, object, before, after }) => buildDeviceStep(target, object, before, after));
     return buildPlanFromSteps(
-      input,
+      { ...input, tracedLeases },
       steps,
       findings.filter(({ place }) => place === bigip.name),
     );

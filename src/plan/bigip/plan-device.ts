@@ -8,6 +8,7 @@ import { type Finding, isBlocking } from '../../model/finding.ts';
 import { getKnownPods } from '../../model/pod.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { type BigIp, hasAddressFamily, type Site } from '../../site/site.ts';
+import { getLeasesForReachability } from '../nodes/node-reservations.ts';
 import { findNodesWithUnreachablePods } from '../nodes/pods.ts';
 import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from '../options.ts';
 import { addTmshCommandsToFixes } from './manual-steps.ts';
@@ -57,7 +58,8 @@ interface Simulation extends Pick<Plan, 'changes' | 'findings'> {
 /** Plans the changes for one BIG-IP, and simulates them to find any nodes that would become unreachable. */
 export function planBigip(observedInput: DevicePlanInput, observed: ObservedState): DevicePlan {
   const { device, findings: nameCollisions } = disownRoutesOfSameNamedSite(observedInput, observed);
-  const input = { ...observedInput, device };
+  const tracedLeases = getLeasesForReachability(observed, observedInput.site, observedInput.leases);
+  const input = { ...observedInput, device, tracedLeases };
   const reachabilityNow = traceAllPodSubnets(device, input);
   const evidence = input.isFromTmsh
     ? undefined
@@ -172,11 +174,15 @@ function labelFindingsWithBigip(bigip: BigIp, findings: readonly Finding[]): Fin
  * site file, so that deleting their routes is reported as a risk.
  */
 function traceAllPodSubnets(device: DeviceState, input: DevicePlanInput): readonly Reachability[] {
-  const nodes = filterPodLeases(input.leases ?? [], input.site);
+  const nodes = listTracedPodLeases(input);
   const subnets = nodes.flatMap((lease) => lease.subnets.map((subnet) => ({ lease, subnet })));
   const { bigip, site, device: observedDevice } = input;
   const provenPaths = findPathsProvenByMonitors(nodes, observedDevice, bigip, site);
   return traceReachability(nodes, device, bigip, site, subnets, provenPaths);
+}
+
+function listTracedPodLeases({ tracedLeases, leases, site }: DevicePlanInput): Lease[] {
+  return filterPodLeases(tracedLeases ?? leases ?? [], site);
 }
 
 function filterTracesByBigipAddressFamilies(
@@ -203,7 +209,7 @@ function buildPlanWithRisks(
   evidence?: SourceEvidence,
 ): Plan {
   const { bigip, site, leases, device: before } = input;
-  const nodes = filterPodLeases(leases ?? [], site);
+  const nodes = listTracedPodLeases(input);
 
   const misrouted = findNodesWithUnreachablePods(nodes, site, input.pods ?? []);
   const hasPods = (lease: Lease) => lease.subnets.length > 0 || misrouted.has(lease.object);

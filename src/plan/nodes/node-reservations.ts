@@ -3,11 +3,13 @@
  * record which, so only the Kubernetes Nodes can tell them apart.
  */
 import { isNodeLease, type Lease } from '../../flannel/lease.ts';
-import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import { filterPodLeases, findBigipForLease } from '../../leases/bigip-lease.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
+import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
-import type { BigIp } from '../../site/site.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import type { BigIp, Site } from '../../site/site.ts';
 import { createLeaseLookupByNode, formatLeasePublicIP } from './match-nodes.ts';
 
 /**
@@ -28,6 +30,26 @@ export function findNodeReservations(
         .filter((lease) => !isNodeLease(lease))
         .map((lease) => [lease, node.name] as const),
     ),
+  );
+}
+
+/**
+ * Returns the site's leases for tracing paths and counting nodes, or null if they were not read. The reservation of a Node is marked as
+ * a node lease, because its pods must be reachable too. Do not plan changes to etcd with the result, which hides that a lease has no TTL.
+ */
+export function getLeasesForReachability(
+  observed: ObservedState,
+  site: Site,
+  leases = getObservedLeases(observed, site),
+): readonly Lease[] | null {
+  if (leases === null || storesSubnetsInKubernetes(site)) return leases;
+  const podLeases = filterPodLeases(leases, site);
+  if (podLeases.every(isNodeLease)) return leases;
+
+  const nodes = getKnownNodes(observed.nodes);
+  const nodeReservations = findNodeReservations(podLeases, nodes, site.kubernetes.nodes);
+  return leases.map((lease) =>
+    nodeReservations.has(lease) ? { ...lease, holder: 'node' } : lease,
   );
 }
 
