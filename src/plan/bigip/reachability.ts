@@ -257,8 +257,10 @@ class PacketTracer {
     );
     if (!unreachablePod) return { ...trace, reaches: 'listed' };
 
-    const text = `an ARP entry that maps ${unreachablePod} to ${mac}`;
-    const isNew = !this.#arpEntryByAddress.has(unreachablePod);
+    const staleEntry = this.#arpEntryByAddress.get(unreachablePod);
+    const staleNote = staleEntry ? ` (the entry has ${staleEntry.macAddress})` : '';
+    const text = `an ARP entry that maps ${unreachablePod} to ${mac}${staleNote}`;
+    const isNew = staleEntry === undefined;
     return { ...trace, reaches: 'some', missing: { target: 'arp-entry', text, isNew } };
   }
 

@@ -74,6 +74,15 @@ describe('doctor with a simulated BIG-IP', () => {
     expect(await failed(site)).toEqual([2, 'bigip-fdb']);
   });
 
+  it('shows both MACs of an ARP entry from before a reboot', async () => {
+    const bigip = await device();
+    configureVxlanManually(bigip, { records: RECORDS, arp: { '10.244.23.5': OTHER_MAC } });
+    const site = new BigIpSite([bigip], WITH_LEASE);
+    expect(await site.run(['doctor', '--only', 'etcd,bigip', '-o', 'json'])).toEndWith(2, {
+      stdout: [`maps 10.244.23.5 to ${NODE_1.mac} (the entry has ${OTHER_MAC})`],
+    });
+  });
+
   it('passes a stale ARP entry that a route overrides, and names it', async () => {
     const bigip = await device();
     configureVxlanManually(bigip, { records: RECORDS, arp: { '10.244.23.5': OTHER_MAC } });
@@ -154,7 +163,11 @@ describe('diff after a node has rebooted', () => {
       { [OLD_MAC]: '10.1.10.151', [NODE_2.mac]: '10.1.10.152' },
       `an FDB record for ${NODE_1.mac}`,
     ],
-    ['ARP entry', RECORDS, `an ARP entry that maps 10.244.23.5 to ${NODE_1.mac}`],
+    [
+      'ARP entry',
+      RECORDS,
+      `an ARP entry that maps 10.244.23.5 to ${NODE_1.mac} (the entry has ${OLD_MAC})`,
+    ],
   ])(
     'names the unreachable node and the %s that CIS has not updated',
     async (_, records, missing) => {
