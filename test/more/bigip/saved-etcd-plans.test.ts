@@ -63,6 +63,21 @@ describe('a plan from --only etcd,bigip that changes only etcd', () => {
     expect(device.requests.length).toBeGreaterThan(requestCount);
   });
 
+  it('does not need the BIG-IP if it changes only the network config', async () => {
+    const device = await startDevice();
+    configureVxlanManually(device);
+    const store = bigipStoreJson({ '10.244.100.0': MAC }).replace('244.99', '244.89');
+    const site = new BigIpSite([device], { 'store.json': store });
+    expect(await site.run(SAVE)).toEndWith(2);
+
+    const requestCount = device.requests.length;
+    expect(await site.run(APPLY)).toEndWith(0, {
+      stderr: [expect.not.stringContaining(NOT_CHECKED)],
+    });
+    expect(readStore(site.folder)).toContain('10.244.99.0');
+    expect(device.requests).toHaveLength(requestCount);
+  });
+
   const newNode = { number: 153, subnet: '10.244.70.0', mac: '86:a8:e1:95:5e:01' };
   it.each([
     ['its lease was written', bigipStoreJson({ '10.244.100.0': OTHER_MAC }), '10.244.100.0-24'],
