@@ -1,8 +1,8 @@
 // Adds BIG-IPs to an existing site file by editing its text, which preserves comments and formatting.
 
 import { getRangeBoundKeys } from '../flannel/network-config.ts';
-import type { BigipDocument, SiteDocument } from '../generated/documents.ts';
-import { formatBigipEntryLines } from '../site/snippets.ts';
+import type { SiteDocument } from '../generated/documents.ts';
+import { formatListItemLines } from '../site/snippets.ts';
 import { applyTextEdits, editNetworkFields, type TextEdit } from '../site/text-edits.ts';
 import { findLastEntry, type SourceNode, toPlainValue } from '../syntax/ast.ts';
 import { findSiteRoot } from '../validate/document.ts';
@@ -20,11 +20,11 @@ export function convertSiteDocumentToDraft(root: SourceNode): SiteDraft {
   const cluster = hasLeasesInKubernetes
     ? { cni, kubernetes }
     : { annotatedCluster: site.kubernetes };
-  return { name, etcd, network, bigips, ...cluster };
+  return { name, etcd, network, bigips, ...cluster, ...(site.ignore && { ignore: site.ignore }) };
 }
 
 /**
- * Edits the text of a site file to match a draft. It appends the new BIG-IPs, narrows flannel's `SubnetMin` and `SubnetMax`
+ * Edits the text of a site file to match a draft. It appends the new BIG-IPs and `ignore` entries, narrows flannel's `SubnetMin` and `SubnetMax`
  * to exclude their subnets, and adds the kubeconfig or context if the file has neither.
  *
  * @returns null if the file's formatting prevents a safe automatic edit
@@ -37,11 +37,13 @@ export function addBigipsToSiteText(
   const root = findSiteRoot(text, fileName);
   if (root === null) return null;
   const current = convertSiteDocumentToDraft(root);
-  const editedText = applyTextEdits(text, [
+  const textWithBigips = applyTextEdits(text, [
     ...editAllocationRange(current, desired, root, text),
     ...editKubernetesSection(current, desired, root, text),
-    ...appendBigips(desired.bigips.slice(current.bigips.length), root, text),
+    ...appendListItems('bigips', desired.bigips.slice(current.bigips.length), root, text),
   ]);
+  const newIgnores = desired.ignore?.slice(current.ignore?.length) ?? [];
+  const editedText = appendIgnoreEntries(newIgnores, textWithBigips, fileName);
 
   // Parse the result again to verify that the edits had the intended effect.
   const editedRoot = findSiteRoot(editedText, fileName);
@@ -52,9 +54,16 @@ export function addBigipsToSiteText(
   return isCorrect ? editedText : null;
 }
 
-function serializeSectionsThatInitEdits({ network, bigips, annotatedCluster }: SiteDraft): string {
+/** This is a separate pass, because both new BIG-IPs and a new `ignore` list may belong at the end of the text. */
+function appendIgnoreEntries(entries: readonly object[], text: string, fileName: string): string {
+  const root = entries.length > 0 ? findSiteRoot(text, fileName) : null;
+  return root ? applyTextEdits(text, appendListItems('ignore', entries, root, text)) : text;
+}
+
+function serializeSectionsThatInitEdits(draft: SiteDraft): string {
+  const { network, bigips, annotatedCluster, ignore } = draft;
   const { kubeconfig, context } = annotatedCluster ?? {};
-  return JSON.stringify([Object.entries(network).toSorted(), bigips, kubeconfig, context]);
+  return JSON.stringify([Object.entries(network).toSorted(), bigips, kubeconfig, context, ignore]);
 }
 
 function editAllocationRange(
@@ -122,38 +131,39 @@ function prependFields(
   return insertAt(start, pairs.join(''));
 }
 
-/** Appends entries to the `bigips` list, in the style (flow or block) that the file already uses. */
-function appendBigips(
-  bigips: readonly BigipDocument[],
+/** Appends items to a top-level list, in the style (flow or block) that the file already uses. */
+function appendListItems(
+  key: 'bigips' | 'ignore',
+  items: readonly object[],
   root: SourceNode,
   text: string,
 ): TextEdit[] {
-  const list = findLastEntry(root, 'bigips')?.value;
+  const list = findLastEntry(root, key)?.value;
   const lastItem = list?.kind === 'array' ? list.items.at(-1) : undefined;
-  const jsonItems = bigips.map((bigip) => JSON.stringify(bigip));
+  const jsonItems = items.map((item) => JSON.stringify(item));
   if (list && lastItem && isFlowStyle(list, text)) {
     const [spacing = ''] = /\s*$/.exec(text.slice(0, lastItem.span.start)) ?? [];
-    const items = jsonItems.map((item) => `,${spacing || ' '}${item}`);
-    return insertAt(lastItem.span.end, items.join(''));
+    const additions = jsonItems.map((item) => `,${spacing || ' '}${item}`);
+    return insertAt(lastItem.span.end, additions.join(''));
   }
 
-  const emptyKeyLineEnd = findEndOfEmptyBigipsLine(root, text);
+  const emptyKeyLineEnd = findEndOfEmptyKeyLine(key, root, text);
   if (emptyKeyLineEnd !== null) {
-    return insertAt(emptyKeyLineEnd, formatBlockItems(bigips, '  ', text));
+    return insertAt(emptyKeyLineEnd, formatBlockItems(items, '  ', text));
   }
   if (list && !lastItem) return [{ span: list.span, text: `[${jsonItems.join(', ')}]` }];
   if (isFlowStyle(root, text)) {
-    return insertAt(findEndOfLastValue(root, text), `, "bigips": [${jsonItems.join(', ')}]`);
+    return insertAt(findEndOfLastValue(root, text), `, "${key}": [${jsonItems.join(', ')}]`);
   }
-  if (lastItem) return appendToBlockList(bigips, lastItem, text);
+  if (lastItem) return appendToBlockList(items, lastItem, text);
 
   const lineBreak = detectLineBreak(text);
-  const heading = `${lineBreak}${lineBreak}bigips:`;
-  return insertAt(text.trimEnd().length, heading + formatBlockItems(bigips, '  ', text));
+  const heading = `${lineBreak}${lineBreak}${key}:`;
+  return insertAt(text.trimEnd().length, heading + formatBlockItems(items, '  ', text));
 }
 
 function appendToBlockList(
-  bigips: readonly BigipDocument[],
+  items: readonly object[],
   lastItem: SourceNode,
   text: string,
 ): TextEdit[] {
@@ -165,18 +175,18 @@ function appendToBlockList(
   // Comments that are indented further than the dash belong to the last item, so insert below them.
   const end = findEndOfLastValue(lastItem, text);
   const [trailer = ''] = new RegExp(`^.*(\n${indent}[ \\t]+#.*)*`).exec(text.slice(end)) ?? [];
-  return insertAt(end + trailer.trimEnd().length, formatBlockItems(bigips, indent, text));
+  return insertAt(end + trailer.trimEnd().length, formatBlockItems(items, indent, text));
 }
 
-function formatBlockItems(bigips: readonly BigipDocument[], indent: string, text: string): string {
+function formatBlockItems(items: readonly object[], indent: string, text: string): string {
   const lineBreak = detectLineBreak(text);
-  const lines = bigips.flatMap(formatBigipEntryLines);
+  const lines = items.flatMap(formatListItemLines);
   return lines.map((line) => `${lineBreak}${indent}${line}`).join('');
 }
 
-/** Returns the offset at which a block-style `bigips:` line without a value ends, or null if there is none. */
-function findEndOfEmptyBigipsLine(root: SourceNode, text: string): number | null {
-  const entry = findLastEntry(root, 'bigips');
+/** Returns the offset at which the line of a block-style key without a value ends, or null if there is none. */
+function findEndOfEmptyKeyLine(key: string, root: SourceNode, text: string): number | null {
+  const entry = findLastEntry(root, key);
   if (entry?.value.kind !== 'null' || isFlowStyle(root, text)) return null;
   const { end } = entry.keySpan;
   return end + text.slice(end).search(/\r?\n|$/);

@@ -41,7 +41,10 @@ export function keepRangeAroundEnclosedSubnets(
   const reason = `A range without ${subnetList} would take subnets from running nodes.`;
   const warning = `${reason} The site file therefore keeps the allocation range, and ignores the rule range-includes-bigip. flannel does not allocate a subnet while its lease exists, so do not delete a BIG-IP's lease.`;
   return {
-    draft: { ...draft, ignore: [{ rule: 'range-includes-bigip', reason }] },
+    draft: {
+      ...draft,
+      ignore: [...(draft.ignore ?? []), { rule: 'range-includes-bigip', reason }],
+    },
     warnings: [warning],
   };
 }

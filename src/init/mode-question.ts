@@ -13,6 +13,7 @@ import {
   isStaticRoutesSelected,
 } from './answers.ts';
 import { listPodRoutesViaNodes } from './existing-path.ts';
+import { findUnmanageableTunnelWarning } from './existing-tunnels.ts';
 import { listNodeIpv4Addresses, listNodeLeases } from './node-addresses.ts';
 import type { Question } from './question.ts';
 import { findSelfIpInNodeNetwork } from './suggest-self-ip.ts';
@@ -51,6 +52,8 @@ function recommendMode(index: number, answers: Answers, facts: InitFacts): Recom
     const note = `The BIG-IP's tunnel ${tunnel.names.tunnel} is already connected to the pod network.`;
     return { initial: 'vxlan', note };
   }
+  const tunnelWarning = findUnmanageableTunnelWarning(index, answers, facts);
+  if (tunnelWarning !== null) return { initial: 'vxlan', isGuess: true, warning: tunnelWarning };
 
   const coverage = countNodesOnBigipNetworks(index, answers, facts);
   const hasRestAccess = getAnsweredManagementUrl(index, answers) !== '';

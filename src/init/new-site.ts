@@ -5,6 +5,7 @@ import { assessConfigRisks } from '../plan/etcd/risks.ts';
 import { parseManagementUrl } from '../site/read-management.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from './answers.ts';
 import { keepRangeAroundEnclosedSubnets } from './enclosed-subnets.ts';
+import { keepReservedTunnelNames } from './existing-tunnels.ts';
 import { buildImportNotes } from './import-live.ts';
 import type { InitOptions } from './options.ts';
 import type { SiteNotes } from './render-site.ts';
@@ -27,8 +28,17 @@ export interface NewSite {
  */
 export function buildNewSite(answers: Answers, facts: InitFacts, flags: InitOptions): NewSite {
   const answeredDraft = disableConfigManagementIfUnneeded(buildSiteDraft(answers, facts), facts);
-  const { draft, warnings: rangeWarnings } = keepRangeAroundEnclosedSubnets(answeredDraft, facts);
-  const warnings = [...listNewSiteWarnings(draft, answers, facts, flags), ...rangeWarnings];
+  const withRange = keepRangeAroundEnclosedSubnets(answeredDraft, facts);
+  const { draft, warnings: nameWarnings } = keepReservedTunnelNames(
+    withRange.draft,
+    answers,
+    facts,
+  );
+  const warnings = [
+    ...listNewSiteWarnings(draft, answers, facts, flags),
+    ...withRange.warnings,
+    ...nameWarnings,
+  ];
   const notes = buildImportNotes(draft, facts.etcdState);
   return { draft, notes, observed: buildObservedState(draft, facts), warnings };
 }

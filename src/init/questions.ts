@@ -223,6 +223,8 @@ function countExistingBigips({ existing }: InitFacts): number {
 function buildBigipSelectionQuestion(index: number, answers: Answers, facts: InitFacts): Question {
   const draft = buildSiteDraft(answers, facts);
   const declaredSubnets = draft.bigips.map(({ subnet }) => subnet);
+  // Unless the Nodes rule it out, a reservation may belong to a node.
+  const label = facts.areNodeLeasesKnown ? 'The BIG-IP with the reserved subnet' : 'The lease for';
   const reservationChoices = listImportableReservations(draft, facts).flatMap(
     ({ subnet, publicIP, vtepMAC }) =>
       subnet === undefined || declaredSubnets.includes(subnet)
@@ -230,7 +232,7 @@ function buildBigipSelectionQuestion(index: number, answers: Answers, facts: Ini
         : [
             {
               value: subnet,
-              name: `The BIG-IP with the reserved subnet ${subnet} (IP ${publicIP}, MAC ${vtepMAC})`,
+              name: `${label} ${subnet} (IP ${publicIP}, MAC ${vtepMAC})`,
             },
           ],
   );

@@ -3,6 +3,7 @@ import { isCisRoute } from '../model/bigip/objects.ts';
 import { managesNetworkConfig, selectsCluster } from '../site/site.ts';
 import type { Answers, InitFacts } from './answers.ts';
 import { listPodRoutesViaNodes } from './existing-path.ts';
+import { findUnmanageableTunnelWarning } from './existing-tunnels.ts';
 import { listNodeLeases } from './node-addresses.ts';
 import type { InitOptions } from './options.ts';
 import { isVxlanPortUnknown } from './questions.ts';
@@ -41,7 +42,21 @@ export function listNewSiteWarnings(
     ...(isRangeChanged && !managesNetworkConfig(draft) ? [UNMANAGED_RANGE_WARNING] : []),
     ...listFullRangeWarnings(draft, facts),
     ...listCisRouteWarnings(draft, facts),
+    ...listUnmanageableTunnelWarnings(draft, answers, facts),
   ];
+}
+
+/** Covers the BIG-IPs that were imported from a lease. For the others, the prompt for the mode shows the warning. */
+function listUnmanageableTunnelWarnings(
+  { bigips }: SiteDraft,
+  answers: Answers,
+  facts: InitFacts,
+): readonly string[] {
+  return bigips.flatMap((_, index) => {
+    const isNew = index >= (facts.existing?.bigips.length ?? 0);
+    const isImported = isNew && !answers.has(`bigips.${index}.mode`);
+    return isImported ? (findUnmanageableTunnelWarning(index, answers, facts) ?? []) : [];
+  });
 }
 
 function listFullRangeWarnings(draft: SiteDraft, { etcdState }: InitFacts): readonly string[] {

@@ -17,6 +17,7 @@ import { capitalizeSentence } from '../util/wording.ts';
 import { defaultTunnelSelfIP } from './allocated-subnet.ts';
 import { VXLAN_ONLY_KEYS } from './read-bigip.ts';
 import { stripUrlCredentials } from './read-management.ts';
+import { isReservedTunnelName, RESERVED_NAME_IGNORE_YAML } from './rules/management.ts';
 import {
   type BigIp,
   MAC_FROM_DEVICE,
@@ -26,9 +27,9 @@ import {
   vxlanBigips,
 } from './site.ts';
 
-/** Formats a BIG-IP as the lines of a YAML list item, for the `bigips` list of a site file. */
-export function formatBigipEntryLines(bigip: BigipDocument): readonly string[] {
-  return formatYaml([bigip], 'block').split('\n');
+/** Formats an entry of a site file's list, such as a BIG-IP, as the lines of a YAML list item. */
+export function formatListItemLines(item: object): readonly string[] {
+  return formatYaml([item], 'block').split('\n');
 }
 
 /** Formats the `kubernetes.nodes` section of a site file as YAML lines. */
@@ -190,6 +191,15 @@ export function suggestRouteDomainEdit({ entry }: BigIp, address: string): strin
 /** Returns a sentence that tells the user to set `management.partition` for a BIG-IP. */
 export function suggestPartitionEdit({ entry }: BigIp, partition: string): string {
   return suggestBigipSectionEdit({ partition }, 'management', entry);
+}
+
+/**
+ * Completes a fix that tells the user to name an existing tunnel in the site file. If that name would make the file invalid, the fix
+ * also gets the `ignore` entry that allows it.
+ */
+export function addReservedNameAdvice(fix: string, tunnelName: string | undefined): string {
+  if (!isReservedTunnelName(tunnelName)) return fix;
+  return `${fix}\nThe name ${tunnelName} starts with "k8s", so it also needs this entry at the top level of the site file:\n  ${RESERVED_NAME_IGNORE_YAML}`;
 }
 
 /** Besides `name` and `publicIP`, these keys differ between the two devices of an HA pair. */

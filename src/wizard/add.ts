@@ -9,7 +9,7 @@ import { formatUnifiedDiff } from '../output/formats/unified-diff.ts';
 import { reviewNewSiteFile, suggestDiff } from '../output/init/new-site-file.ts';
 import { type Runtime, writeLine } from '../output/runtime.ts';
 import { detectStyle, escapeUnprintable } from '../output/terminal/style.ts';
-import { formatBigipEntryLines } from '../site/snippets.ts';
+import { formatListItemLines } from '../site/snippets.ts';
 import type { WizardContext } from './context.ts';
 import { runResumableInterview } from './continuation.ts';
 import { GO_BACK } from './interview.ts';
@@ -66,7 +66,7 @@ function renderExtendedFile({ draft }: NewSite, { file, text, facts }: OpenedSit
   const newText = addBigipsToSiteText(text, file, draft);
   if (newText !== null) return newText;
 
-  const newLines = draft.bigips.slice(facts.existing.bigips.length).flatMap(formatBigipEntryLines);
+  const newLines = draft.bigips.slice(facts.existing.bigips.length).flatMap(formatListItemLines);
   throw new CliError(`Cannot edit ${file} automatically because of its formatting.`, {
     fix: `Exclude any BIG-IP subnet from flannel's allocation range, and add these lines under bigips:\n${newLines.map((line) => `  ${line}`).join('\n')}`,
   });

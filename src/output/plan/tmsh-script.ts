@@ -6,6 +6,7 @@ import type { ObservedState } from '../../model/state.ts';
 import { formatNameOverrides, resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { renderTmshCommands } from '../../plan/bigip/tmsh.ts';
 import type { BigIp, DeviceNames } from '../../site/site.ts';
+import { addReservedNameAdvice } from '../../site/snippets.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
 import { type Runtime, writeLine } from '../runtime.ts';
 
@@ -87,9 +88,10 @@ export function suggestDetectedObjectNames(
   const { routeDomain: _, ...objectNames } = detectedNames ?? declaredNames;
   const overrides = formatNameOverrides(objectNames, declaredNames);
   if (overrides === '') return [];
-  return [
-    `Detected the tunnel ${detectedNames?.tunnel} by its key and local address. Add its names to this BIG-IP in the site file:\n  management: { ${overrides} }`,
-  ];
+  const { tunnel } = objectNames;
+  const note = `Detected the tunnel ${tunnel} by its key and local address. Add its names to this BIG-IP in the site file:\n  management: { ${overrides} }`;
+  // A site file that already names the tunnel has any `ignore` entry that it needs.
+  return [tunnel === declaredNames.tunnel ? note : addReservedNameAdvice(note, tunnel)];
 }
 
 /**

@@ -92,20 +92,31 @@ export function hasSameKeyAndLocalAddress(tunnel: Tunnel, { key, localAddress }:
   return tunnel.key === key && tunnel.localAddress === localAddress;
 }
 
+/** Explains in one sentence why a site file cannot manage an existing tunnel. Returns null if it can. */
+export function describeUnmanageableTunnel({ path, profile }: Named<Tunnel>): string | null {
+  const [, partition, ...tunnelSegments] = path.split('/');
+  const [, profilePartition, ...profileSegments] = profile.split('/');
+  const explain = (cause: string) =>
+    `flannel-bigip cannot manage the tunnel ${path}, because ${cause}.`;
+
+  if (tunnelSegments.length > 1) return explain('it is in a subfolder');
+  if (profileSegments.length > 1) return explain(`its profile ${profile} is in a subfolder`);
+  if (profilePartition !== partition)
+    return explain(`its profile ${profile} is in another partition`);
+  return null;
+}
+
 /**
  * Derives the partition, tunnel and profile names with which a site file can manage an existing tunnel.
  *
- * @returns null if the tunnel and its profile are not directly in the same partition, or if the tunnel's name starts with `k8s`,
- *   because CIS deletes such objects
+ * @returns null if the tunnel and its profile are not directly in the same partition
  */
-export function deriveNamesFromTunnel({
-  path,
-  profile: profilePath,
-}: Named<Tunnel>): Omit<DeviceNames, 'routeDomain'> | null {
-  const [, partition = '', tunnel = '', ...tunnelSubpath] = path.split('/');
-  const [, profilePartition, profile = '', ...profileSubpath] = profilePath.split('/');
-  const isInSubfolder = tunnelSubpath.length + profileSubpath.length > 0;
-  if (isInSubfolder || profilePartition !== partition || tunnel.startsWith('k8s')) return null;
+export function deriveNamesFromTunnel(
+  existing: Named<Tunnel>,
+): Omit<DeviceNames, 'routeDomain'> | null {
+  if (describeUnmanageableTunnel(existing) !== null) return null;
+  const [, partition = '', tunnel = ''] = existing.path.split('/');
+  const [, , profile = ''] = existing.profile.split('/');
   return { partition, tunnel, profile };
 }
 

@@ -13,13 +13,19 @@ function checkMacIsAvailable({ management, name, ipv4 }: TunnelBigIp, path: stri
   return [fileError('device-without-management', `${path}/vtepMAC`, message, fix)];
 }
 
-/**
- * Rejects a tunnel name that starts with `k8s`, because Container Ingress Services (CIS) deletes every FDB object with such a name
- * (CIS issue 1508; CIS 2.4.0 release notes).
- */
+/** Container Ingress Services (CIS) tries to delete every FDB object whose name starts with `k8s` (CIS issue 1508; CIS 2.4.0 release notes). */
+export function isReservedTunnelName(name: string | undefined): boolean {
+  return name?.startsWith('k8s') ?? false;
+}
+
+/** The key that a site file needs in order to use an existing tunnel with a reserved name, as one line of YAML. */
+export const RESERVED_NAME_IGNORE_YAML =
+  'ignore: [{ rule: tunnel-name-reserved, reason: The tunnel already exists }]';
+
 function checkTunnelName({ names: { tunnel } }: TunnelBigIp, path: string): FileFinding[] {
-  if (!tunnel?.startsWith('k8s')) return [];
+  if (!isReservedTunnelName(tunnel)) return [];
   const message = `The tunnel name ${tunnel} starts with "k8s". CIS deletes objects with such names.`;
   const tunnelPath = `${path}/management/tunnel`;
-  return [fileError('tunnel-name-reserved', tunnelPath, message, 'Choose another tunnel name.')];
+  const fix = `Choose another tunnel name. To keep an existing tunnel, add ${RESERVED_NAME_IGNORE_YAML} to the site file.`;
+  return [fileError('tunnel-name-reserved', tunnelPath, message, fix)];
 }

@@ -79,6 +79,24 @@ describe('a BIG-IP that is added to a site file', () => {
     expect(added).toContain('name: bigip-2');
   });
 
+  it.each([
+    ['no ignore list', ''],
+    ['a block list', 'ignore:\n  - { rule: vxlan-port, reason: Set manually }\n'],
+    ['a flow list', 'ignore: [{ rule: vxlan-port, reason: Set manually }]\n'],
+  ])('brings its ignore entry into a file with %s', (_, tail) => {
+    const text = `${narrowed(HEAD)}bigips:\n${FIRST}${tail}`;
+    const root = findSiteRoot(text, 'site.yaml');
+    if (root === null) throw new Error('this is no site');
+    const draft = convertSiteDocumentToDraft(root);
+    const management = { ...SECOND.management, tunnel: 'k8s-tunnel' };
+    const added = addBigipsToSiteText(text, 'site.yaml', {
+      ...draft,
+      bigips: [...draft.bigips, { ...SECOND, management }],
+      ignore: [...(draft.ignore ?? []), { rule: 'tunnel-name-reserved', reason: 'It exists' }],
+    });
+    expect(checkDocument(added ?? '', 'site.yaml').site?.bigips).toHaveLength(2);
+  });
+
   it('preserves CRLF line endings', () => {
     const windows = (text: string) => text.replaceAll('\n', '\r\n');
     const text = `${HEAD}bigips:\n${FIRST}`;

@@ -13,11 +13,12 @@ import {
   TUNNEL_CONFIGSYNC_VARIABLE,
 } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
-import { suggestRouteDomainEdit } from '../../../site/snippets.ts';
+import { addReservedNameAdvice, suggestRouteDomainEdit } from '../../../site/snippets.ts';
 import { capitalizeSentence, pluralize } from '../../../util/wording.ts';
 import {
   type DesiredDevice,
   deriveNamesFromTunnel,
+  describeUnmanageableTunnel,
   formatNameOverrides,
   hasSameKeyAndLocalAddress,
   stripMask,
@@ -204,8 +205,11 @@ function checkConflictingTunnel({ tunnel, names }: DesiredDevice, device: Device
       : 'delete the existing tunnel first.';
   const namesForReuse = deriveNamesFromTunnel(conflict);
   const fix = namesForReuse
-    ? `To reuse the existing tunnel, set ${formatNameOverrides(namesForReuse, names)} under management in the site file. To create a new tunnel instead, ${removalAdvice}`
-    : capitalizeSentence(removalAdvice);
+    ? addReservedNameAdvice(
+        `To reuse the existing tunnel, set ${formatNameOverrides(namesForReuse, names)} under management in the site file. To create a new tunnel instead, ${removalAdvice}`,
+        namesForReuse.tunnel,
+      )
+    : `${describeUnmanageableTunnel(conflict)} ${capitalizeSentence(removalAdvice)}`;
   // A BIG-IP rejects a second tunnel with the same key and local address (CIS issue 804).
   return [liveError('tunnel-twin', conflict.path, message, fix)];
 }

@@ -3,15 +3,18 @@ import { resolveRouteDomain } from '../../../leases/resolve-site.ts';
 import { toPlainAddress } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { getObjectName } from '../../../model/bigip/full-paths.ts';
-import { CliError } from '../../../model/errors.ts';
+import { CliError, EXIT } from '../../../model/errors.ts';
 import {
   buildDesiredDevice,
   deriveNamesFromTunnel,
+  describeUnmanageableTunnel,
   formatNameOverrides,
   hasSameKeyAndLocalAddress,
   resolveDeviceNames,
 } from '../../../plan/bigip/desired.ts';
+import { isReservedTunnelName } from '../../../site/rules/management.ts';
 import type { BigIp, DeviceNames } from '../../../site/site.ts';
+import { addReservedNameAdvice } from '../../../site/snippets.ts';
 import { readDevice } from '../read-device.ts';
 import { createListingClient } from './as-rest.ts';
 import { EMPTY_LISTING, parseTmshListing, type TmshListing } from './parse.ts';
@@ -66,11 +69,11 @@ export async function readDeviceFromListing(
   if (matchesByPath.size <= 1) return match;
 
   const paths = [...matchesByPath.keys()].join(' and ');
+  const fix = `Add the tunnel's name to ${bigip.name} in the site file:\n  management: { tunnel: NAME }`;
+  const reservedName = [...matchesByPath.keys()].map(getObjectName).find(isReservedTunnelName);
   throw new CliError(
     `Cannot tell which tunnel belongs to ${bigip.name}. ${paths} both have the key ${desired.key} and the local address ${desired.localAddress}.`,
-    {
-      fix: `Add the tunnel's name to ${bigip.name} in the site file:\n  management: { tunnel: NAME }`,
-    },
+    { fix: addReservedNameAdvice(fix, reservedName) },
   );
 }
 
@@ -81,6 +84,7 @@ export async function readDeviceFromListing(
  *
  * @returns null if the text contains no such tunnel
  * @throws InvalidListingError
+ * @throws CliError (exit 3) if a site file cannot manage the tunnel
  */
 export async function readDeviceFromPastedOutput(
   text: string,
@@ -110,8 +114,14 @@ export async function readDeviceFromPastedOutput(
   const shownTunnel =
     shownTunnels.find(({ name }) => getObjectName(name ?? '') === tunnelName) ??
     (shownTunnels.length === 1 ? shownTunnels[0] : undefined);
-  if (device.tunnel === null && shownTunnel === undefined) return null;
-  return { ...device, mac: shownTunnel?.mac ?? null };
+  if (device.tunnel || shownTunnel) return { ...device, mac: shownTunnel?.mac ?? null };
+
+  const obstacle = soleOtherTunnel && describeUnmanageableTunnel(soleOtherTunnel);
+  if (!obstacle) return null;
+  throw new CliError(obstacle, {
+    exit: EXIT.invalid,
+    fix: 'Set publicIP, vtepMAC and selfIP in the site file manually, and do not run the commands that `diff --tmsh` prints.',
+  });
 }
 
 function readListingWithKnownNames(listing: TmshListing, names: DeviceNames): Promise<DeviceState> {

@@ -360,10 +360,7 @@ describe('init at a terminal, for a running cluster', () => {
           '',
         ],
         [network, ENTER],
-        [
-          '❯ The BIG-IP with the reserved subnet 10.244.100.0/24 (IP 10.1.10.245, MAC 00:0c:29:2e:db:2e)',
-          ENTER,
-        ],
+        ['❯ The lease for 10.244.100.0/24 (IP 10.1.10.245, MAC 00:0c:29:2e:db:2e)', ENTER],
         ['BIG-IP 1: management address', ENTER],
         ['BIG-IP 1: name:', ENTER],
         ['bigip-1: overlay self IP', `10.244.100.10${ENTER}`],
