@@ -6,7 +6,11 @@ export default defineConfig({
     include: ['test/**/*.test.ts'],
     globalSetup: ['test/support/vitest/global-setup.ts'],
     setupFiles: ['test/support/vitest/to-end-with.ts'],
-    reporters: ['default', './test/support/vitest/summary-reporter.ts'],
+    reporters: [
+      'default',
+      './test/support/vitest/summary-reporter.ts',
+      './test/support/vitest/duration-recorder.ts',
+    ],
     sequence: { sequencer: SlowFirstSequencer },
     // This only ends a test that hangs. With four workers on two cores, some tests need nearly 30 seconds.
     testTimeout: 60_000,

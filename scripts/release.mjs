@@ -31,16 +31,16 @@ const releaseTime = determineReleaseTime();
 const run = (command, ...args) =>
   runProgram(command, args, { SOURCE_DATE_EPOCH: String(releaseTime) });
 
-const INSTALL_INSTRUCTIONS = `The executable needs nothing else of what is here:
+const INSTALL_INSTRUCTIONS = `The executable is self-contained, and does not need Node.js. To install only the executable, run:
 
     install -m 755 usr/bin/${name} /usr/local/bin/
 
-With man pages, completions of shells and the systemd unit, as root:
+To also install the man pages, the shell completions and the systemd unit, run as root:
 
     cp -r usr /
 
-The unit's own lines say how to set it up. THIRD-PARTY-LICENSES.txt in usr/share/doc/${name} has the
-licences of what is inside.
+The comments at the top of ${name}-watch.service explain how to set up the service. The licences of
+the bundled software are in usr/share/doc/${name}/THIRD-PARTY-LICENSES.txt.
 `;
 
 /** Returns the README with its relative links pointing to the documentation folder in the tarball. */

@@ -1,32 +1,32 @@
 // Installs the external programs that `npm test` needs.
-// With `--all` it also installs those for all other tests and for `npm run release`, including Helm and Kubernetes.
+// With `--all` it also installs those for all other tests and for the release, including Helm and Kubernetes.
 // With `--check FILE..` it installs nothing, and fails if the given test files need a missing program.
 import { spawnSync } from 'node:child_process';
 import { installCondaPrograms } from './conda-programs.mjs';
 
 /** Each row lists a program, its Debian package, and the path prefixes (below test/) of the tests that need it. */
 const PROGRAMS = [
-  ['etcd', 'etcd-server', 'main', 'more'],
-  ['etcdctl', 'etcd-client', 'main', 'more'],
-  ['openssl', 'openssl', 'main', 'more'],
-  ['ip', 'iproute2', 'main', 'more'],
-  ['git', 'git', 'main/docs/links', 'more/package'],
-  ['script', 'bsdutils', 'more'],
+  ['etcd', 'etcd-server', 'main', 'more', 'release'],
+  ['etcdctl', 'etcd-client', 'main', 'more', 'release'],
+  ['openssl', 'openssl', 'main', 'more', 'release'],
+  ['ip', 'iproute2', 'main', 'more', 'release'],
+  ['git', 'git', 'main/docs/links', 'more/package', 'release'],
+  ['script', 'bsdutils', 'more', 'release'],
   ['zsh', 'zsh', 'more/e2e/completion', 'more/e2e/readme'],
   ['fish', 'fish', 'more/e2e/completion'],
   ['xmllint', 'libxml2-utils', 'more/e2e/doctor', 'more/e2e/validate-reports'],
   ['chromium', 'chromium', 'more/e2e/doctor/doctor-browser', 'more/e2e/watch-page'],
   ['kubectl', 'kubernetes-client', 'more/kubernetes'],
   ['promtool', 'prometheus', 'more/kubernetes/alerts'],
-  ['systemd-analyze', 'systemd', 'more/kubernetes', 'more/linux', 'more/package'],
+  ['systemd-analyze', 'systemd', 'more/kubernetes', 'more/linux', 'release'],
   ['ping', 'iputils-ping', 'more/lab', 'more/linux', 'more/released'],
   ['iptables', 'iptables', 'more/lab', 'more/linux'],
   ['nft', 'nftables', 'more/lab'],
   ['sysctl', 'procps', 'more/lab'],
   ['jq', 'jq', 'more/lab'],
-  ['man', 'man-db', 'more/package'],
-  ['rpmbuild', 'rpm', 'more/package'],
-  ['pre-commit', 'pre-commit', 'more/package'],
+  ['man', 'man-db', 'release'],
+  ['rpmbuild', 'rpm', 'release'],
+  ['pre-commit', 'pre-commit', 'release'],
 ];
 
 const isMainTest = (testPrefix) => testPrefix.startsWith('main');

@@ -1,5 +1,5 @@
 // Builds flannel-bigip once, and then runs the checks and the tests in parallel.
-// With `--all` it also builds the release, and runs the tests in test/more and test/simulation.
+// With `--all` it also runs the tests in test/more and test/simulation. `npm run test:release` runs those in test/release.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
@@ -8,14 +8,11 @@ import { root } from './root.mjs';
 
 const VITEST = 'node_modules/vitest/vitest.mjs';
 
-/** Runs Node.js scripts one after another, and returns false as soon as one fails. */
-async function runInOrder(...commandLines) {
-  for (const args of commandLines) {
-    const child = spawn(process.execPath, args, { cwd: root, stdio: 'inherit' });
-    const [status] = await once(child, 'close');
-    if (status !== 0) return false;
-  }
-  return true;
+/** Runs a Node.js script, and returns whether it succeeded. */
+async function runScript(...args) {
+  const child = spawn(process.execPath, args, { cwd: root, stdio: 'inherit' });
+  const [status] = await once(child, 'close');
+  return status === 0;
 }
 
 /** Runs a script of package.json. Its output is shown only if it fails, so that it does not mix with that of the tests. */
@@ -33,11 +30,10 @@ async function runCheck(name) {
   return status === 0;
 }
 
-const runMainTests = () => runInOrder([VITEST, 'run', 'test/unit', 'test/main']);
+const runMainTests = () => runScript(VITEST, 'run', 'test/unit', 'test/main');
 
 // There are more workers than cores, because many tests in test/more wait for servers.
-const runAllTests = () =>
-  runInOrder(['scripts/package.mjs'], ['scripts/release.mjs'], [VITEST, 'run', '--maxWorkers=4']);
+const runAllTests = () => runScript(VITEST, 'run', '--exclude=test/release/**', '--maxWorkers=4');
 
 const options = process.argv.slice(2).join(' ');
 if (!['', '--all'].includes(options)) {
@@ -45,7 +41,7 @@ if (!['', '--all'].includes(options)) {
   process.exit(64);
 }
 
-if (!(await runInOrder(['scripts/build.mjs']))) process.exit(1);
+if (!(await runScript('scripts/build.mjs'))) process.exit(1);
 
 const CHECKS = ['check:types', 'check:lint'];
 const [haveTestsPassed, ...checkResults] = await Promise.all([

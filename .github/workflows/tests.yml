@@ -1,4 +1,4 @@
-# Runs the steps of .ci/run in parallel jobs. After a change, check this file with `actionlint`.
+# Runs the steps of .ci/run in parallel jobs, and tests the release. After a change, check this file with `actionlint`.
 name: tests
 on: [push, pull_request]
 
@@ -38,7 +38,22 @@ jobs:
       # Only root may create network namespaces. sudo resets PATH and removes CI.
       - run: sudo env "PATH=$PATH" npm ci --ignore-scripts
       - run: sudo env "PATH=$PATH" npm run test:setup -- --all
-      - run: sudo env "PATH=$PATH" npm run release
-      - run: sudo env "PATH=$PATH" CI=true npx vitest run --maxWorkers=4 --shard="$SHARD"
+      - run: sudo env "PATH=$PATH" npm run build
+      - run: sudo env "PATH=$PATH" CI=true npx vitest run --exclude='test/release/**' --maxWorkers=4 --shard="$SHARD"
         env:
           SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
+
+  release:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ${{ env.NODE_VERSION }}
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: sudo env "PATH=$PATH" npm ci --ignore-scripts
+      - run: sudo env "PATH=$PATH" npm run test:setup -- --all
+      - run: sudo env "PATH=$PATH" CI=true npm run test:release

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { cpSync, readdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -7,6 +8,7 @@ import { runWithPromptsInProcess } from '../../support/cli/built-cli.ts';
 import { EXECUTABLE, temporaryFolder } from '../../support/cli/process.ts';
 import type { PromptResponse } from '../../support/cli/prompts.ts';
 import { openTerminalWithCommand } from '../../support/cli/terminal.ts';
+import { packNpmTarball } from '../../support/npm-tarball.ts';
 
 const RESPONSES_BY_COMMAND: Readonly<Record<string, readonly PromptResponse[]>> = {
   apply: [['Apply these changes?', 'y\r']],
@@ -38,6 +40,29 @@ it("the README's flannel example runs in order and leaves no drift", async () =>
     ['list', 0],
     ['diff', 0],
   ]);
+});
+
+it("the README's flannel example runs from the npm tarball, installed outside the checkout", async () => {
+  const prefix = temporaryFolder();
+  const installArgs = ['install', '--global', '--prefix', prefix, '--offline', packNpmTarball()];
+  execFileSync('npm', installArgs, { cwd: prefix, stdio: 'pipe' });
+
+  const installedPackage = path.join(prefix, 'lib/node_modules/flannel-bigip');
+  const home = temporaryFolder();
+  const env = {
+    HOME: home,
+    TMPDIR: home,
+    XDG_STATE_HOME: path.join(home, 'state'),
+    PATH: [path.join(prefix, 'bin'), process.env['PATH']].join(path.delimiter),
+  };
+  const terminal = openTerminalWithCommand(['sh', '-c', EXAMPLE], installedPackage, { env });
+
+  let offset = await terminal.waitForText('Apply these changes?');
+  terminal.sendKeys('y\r');
+  offset = await terminal.waitForText('Applied and verified: 2 changes.', offset);
+  // Only `list` prints the BIG-IP's MAC address after the changes are applied.
+  await terminal.waitForText('00:0c:29:2e:db:2e', offset);
+  expect(await terminal.ended).toMatchObject({ code: 0 });
 });
 
 it("the README's commands have no comments, which interactive zsh passes as arguments", () => {

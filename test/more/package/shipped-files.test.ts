@@ -1,4 +1,4 @@
-// release.test.ts covers the Debian and RPM packages and the archives: it builds them from a
+// test/release/release.test.ts covers the Debian and RPM packages and the archives: it builds them from a
 // checkout with the same stray files, and expects the bytes of a clean build.
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync } from 'node:fs';

@@ -13,9 +13,9 @@ import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { globSync } from 'tinyglobby';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import packageJson from '../../../package.json' with { type: 'json' };
-import { linksOf, readPage } from '../../main/docs/markdown.ts';
-import { temporaryFolder } from '../../support/cli/process.ts';
+import packageJson from '../../package.json' with { type: 'json' };
+import { linksOf, readPage } from '../main/docs/markdown.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
 
 const UNIT = 'flannel-bigip-watch.service';
 const folder = temporaryFolder();

@@ -1,26 +1,21 @@
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import packageJson from '../../../package.json' with { type: 'json' };
-import { unsavedMarkerPath } from '../../../src/files/unsaved-device.ts';
-import { configureVxlanManually } from '../../support/bigip/manual-setup.ts';
-import { BigIpSite, bigipSiteYaml } from '../../support/bigip/site.ts';
-import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
-import {
-  type CliRunOptions,
-  runCli,
-  startCli,
-  temporaryFolder,
-} from '../../support/cli/process.ts';
-import { openTerminalWithCommand } from '../../support/cli/terminal.ts';
-import type { Etcd } from '../../support/etcd/server.ts';
-import { useEtcd } from '../../support/etcd/use-etcd.ts';
-import { startApiServer } from '../../support/kubernetes/api-server.ts';
-import { nodeObject } from '../../support/kubernetes/nodes.ts';
-import { getTestCertificates, type KeyPair } from '../../support/network/certificates.ts';
-import { startTunnelProxy } from '../../support/network/proxy.ts';
-import { DEFAULT_SITE_YAML } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
+import packageJson from '../../package.json' with { type: 'json' };
+import { unsavedMarkerPath } from '../../src/files/unsaved-device.ts';
+import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
+import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
+import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { type CliRunOptions, runCli, startCli, temporaryFolder } from '../support/cli/process.ts';
+import { openTerminalWithCommand } from '../support/cli/terminal.ts';
+import type { Etcd } from '../support/etcd/server.ts';
+import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { getTestCertificates, type KeyPair } from '../support/network/certificates.ts';
+import { startTunnelProxy } from '../support/network/proxy.ts';
+import { DEFAULT_SITE_YAML } from '../support/sites.ts';
+import { waitUntil } from '../support/wait.ts';
 
 const PROGRAM = path.resolve('dist/flannel-bigip');
 const EXAMPLE = path.resolve('examples/site.yaml');

@@ -11,10 +11,10 @@ import {
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import packageJson from '../../../package.json' with { type: 'json' };
-import { linksOf, readPage } from '../../main/docs/markdown.ts';
-import { temporaryFolder } from '../../support/cli/process.ts';
-import { plantKubeconfigs } from '../../support/stray-kubeconfigs.ts';
+import packageJson from '../../package.json' with { type: 'json' };
+import { linksOf, readPage } from '../main/docs/markdown.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import { plantKubeconfigs } from '../support/stray-kubeconfigs.ts';
 
 const { version } = packageJson;
 const folder = temporaryFolder();

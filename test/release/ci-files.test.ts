@@ -3,9 +3,10 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { parse } from 'yaml';
-import { temporaryFolder } from '../../support/cli/process.ts';
-import { cleanEnvironment } from '../../support/etcd/server.ts';
-import { DEFAULT_SITE_YAML } from '../../support/sites.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import { cleanEnvironment } from '../support/etcd/server.ts';
+import { packNpmTarball } from '../support/npm-tarball.ts';
+import { DEFAULT_SITE_YAML } from '../support/sites.ts';
 
 interface Step {
   readonly name: string;
@@ -40,14 +41,7 @@ const INSTALL_ENV = {
 
 let tarball: string;
 beforeAll(() => {
-  const target = temporaryFolder();
-  const text = execFileSync(
-    'npm',
-    ['pack', '--json', '--ignore-scripts', '--pack-destination', target],
-    { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] },
-  );
-  const [pack] = JSON.parse(text) as { filename: string }[];
-  tarball = path.join(target, pack?.filename ?? '');
+  tarball = packNpmTarball();
 });
 
 /** Clones the repository, because GitHub's runner has only the committed files. */

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import packageJson from '../../../package.json' with { type: 'json' };
-import { temporaryFolder } from '../../support/cli/process.ts';
+import packageJson from '../../package.json' with { type: 'json' };
+import { temporaryFolder } from '../support/cli/process.ts';
 
 const UNIT = 'flannel-bigip-watch.service';
 // Made by `npm run release`.
