@@ -52,9 +52,15 @@ function recommendMode(index: number, answers: Answers, facts: InitFacts): Recom
     const note = `The BIG-IP's tunnel ${tunnel.names.tunnel} is already connected to the pod network.`;
     return { initial: 'vxlan', note };
   }
-  const tunnelWarning = findUnmanageableTunnelWarning(index, answers, facts);
-  if (tunnelWarning !== null) return { initial: 'vxlan', isGuess: true, warning: tunnelWarning };
 
+  const recommendation = recommendModeByNetwork(index, answers, facts);
+  const tunnelWarning = findUnmanageableTunnelWarning(index, answers, facts);
+  if (tunnelWarning === null) return recommendation;
+  const warning = [tunnelWarning, recommendation.warning].filter(Boolean).join(' ');
+  return { ...recommendation, isSettled: false, warning };
+}
+
+function recommendModeByNetwork(index: number, answers: Answers, facts: InitFacts): Recommendation {
   const coverage = countNodesOnBigipNetworks(index, answers, facts);
   const hasRestAccess = getAnsweredManagementUrl(index, answers) !== '';
   if (!hasRestAccess && facts.cluster === null) {

@@ -256,10 +256,10 @@ describe.each([
 ])('the tunnel $tunnel, which a site file cannot manage', (paths, cause) => {
   const explanation = `cannot manage the tunnel ${paths.tunnel}, because ${cause}.`;
 
-  it('is named by init, which selects no mode by itself', async () => {
+  it('is named by init, with the way to keep it', async () => {
     const setup = await createManualSetup('10.244.61.0', paths);
-    expect(await setup.run('init', setup.bigipFlag, '--yes')).toEndWith(64, {
-      stderr: [explanation, 'mode=static-routes|vxlan', 'Nothing was written'],
+    expect(await setup.run('init', setup.bigipFlag, '--yes')).toEndWith(0, {
+      stderr: [explanation, 'To keep the tunnel'],
     });
   });
 
