@@ -10,6 +10,7 @@ const LAYERS = [
   ['init', 'list'],
   ['validate'],
   ['plan'],
+  ['traffic'],
   ['leases'],
   ['site'],
   ['cni'],

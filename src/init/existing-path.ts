@@ -14,6 +14,7 @@ import { getObjectName } from '../model/bigip/full-paths.ts';
 import type { Named, StaticRoute, Tunnel } from '../model/bigip/objects.ts';
 import { addressToString } from '../net/address.ts';
 import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
+import { Resolver } from '../traffic/resolver.ts';
 import { groupBy } from '../util/group-by.ts';
 
 export interface ExistingConnection {
@@ -156,15 +157,9 @@ function findLeaseOfBigip(leases: readonly Lease[], bigipAddresses: readonly str
   );
 }
 
-function listRoutesThroughTunnel({ routes, selfIps }: DeviceState, tunnel: Named<Tunnel>) {
-  const tunnelSelfIps = selfIps.filter(({ vlan }) => vlan === tunnel.path);
-  const isOnTunnel = (gateway: string) =>
-    tunnelSelfIps.some(
-      ({ address }) =>
-        parseRouteDomain(address) === parseRouteDomain(gateway) &&
-        isAddressInSubnet(gateway, parseBigipSubnet(address)),
-    );
-  return routes.filter(({ gateway }) => gateway !== null && isOnTunnel(gateway));
+function listRoutesThroughTunnel(device: DeviceState, tunnel: Named<Tunnel>) {
+  const resolver = new Resolver({ ...device, tunnel });
+  return device.routes.filter((route) => resolver.resolveRoute(route).isInTunnel);
 }
 
 /** Finds the route domain of the pool members that are in a node's pod subnet or have a node's address. */

@@ -1,4 +1,5 @@
 /** Finds stale routes, which lead to subnets that no node has, and tracks when `watch --prune-after` may delete them. */
+
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { resolveRouteDomain } from '../leases/resolve-site.ts';
@@ -10,9 +11,9 @@ import { addressToString } from '../net/address.ts';
 import { resolveDeviceNames } from '../plan/bigip/desired.ts';
 import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
 import { collectLeasedNetworks, listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
-import { resolveRouteNodeAddress } from '../plan/bigip/routes/route-findings.ts';
 import { findEnclosingNetwork } from '../plan/bigip/routes/route-steps.ts';
 import type { Site } from '../site/site.ts';
+import { Resolver } from '../traffic/resolver.ts';
 
 /** Lists the site's routes on a BIG-IP whose subnet has no lease. Returns null if the BIG-IP or the leases were not read. */
 export function listStaleRoutes(
@@ -66,9 +67,8 @@ export function listRoutesOfDepartedNodes(
       .filter((addresses) => !addresses.some((address) => leasedAddresses.has(address)))
       .flat(),
   );
-  return routes.filter(
-    (route) => !addressesWithoutLease.has(resolveRouteNodeAddress(route, device)),
-  );
+  const resolver = new Resolver(device);
+  return routes.filter((route) => !addressesWithoutLease.has(resolver.identifyNode(route)));
 }
 
 /** Lists the IPs in a Node's status and in its flannel `public-ip` annotations, which may belong to another interface. */

@@ -7,13 +7,13 @@ import type { StaticRoute } from '../model/bigip/objects.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { formatSubnet } from '../net/address.ts';
-import { createRouteLookup } from '../plan/bigip/route-moves.ts';
 import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findNetworksWithPoolMembers, findPodSubnet } from '../plan/bigip/routes/route-steps.ts';
 import { findSubnetsBehindWiderRoutes } from '../plan/bigip/wider-routes.ts';
 import type { SubnetFact } from '../plan/gate/approval.ts';
 import { scopeToSite } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
+import { Resolver } from '../traffic/resolver.ts';
 import type { NodeHistory } from './node-history.ts';
 import { listNodeAddresses } from './stale-routes.ts';
 
@@ -96,7 +96,7 @@ export class SubnetFacts {
   /** Finds the routes that are outdated for a reason that `watch` has observed: the Node changed its address, or the subnet moved to another Ready Node. */
   private explainOutdatedRoutes(device: DeviceState, nodes: readonly KubeNode[]): SubnetFact[] {
     const { bigipName: place, nodeHistory } = this;
-    const { findTarget, findMac } = createRouteLookup(device);
+    const resolver = new Resolver(device);
     const readyAddresses = new Set(
       nodes.filter(({ isReady }) => isReady).flatMap(listNodeAddresses),
     );
@@ -107,11 +107,11 @@ export class SubnetFacts {
     return listOwnedRoutes(device, this.site).flatMap((route): SubnetFact[] => {
       const subnet = findPodSubnet(route.network, nodeBySubnet);
       const node = nodeBySubnet.get(subnet);
-      const target = findTarget(route);
+      const { target, vtepMac } = resolver.resolveRoute(route);
       if (node === undefined || target === null) return [];
 
       const leadsToNode = listNodeAddresses(node).includes(target);
-      const outdatedAddress = leadsToNode ? findMac(route) : target;
+      const outdatedAddress = leadsToNode ? vtepMac : target;
       if (outdatedAddress !== null && nodeHistory.hadAddress(node, outdatedAddress))
         return [{ kind: 'node-readdressed', place, subnet }];
       if (leadsToNode) return [];

@@ -2,13 +2,14 @@
  * Reports how a BIG-IP differs from the site file. A difference is a failure only if it may lose packets, and otherwise a warning. Without
  * a site file, there is no desired state, so the warnings are omitted.
  */
+
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import type { ResourceKind } from '../../model/bigip/kinds.ts';
 import { splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
 import { type Change, type DeviceChange, isDeviceChange, type Plan } from '../../model/change.ts';
 import type { Finding } from '../../model/finding.ts';
-import { resolveRouteNodeAddress } from '../../plan/bigip/routes/route-findings.ts';
 import { findArpAndFdbDeletionsOfRoutes } from '../../plan/bigip/vxlan/entries-only.ts';
+import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckDetails, CheckId } from '../check.ts';
@@ -201,7 +202,8 @@ export function reportStaleRoutes(
   const areSubnetsInKubernetes = storesSubnetsInKubernetes(site);
   const paths = new Set(staleRoutes.map(({ object }) => object));
   const routes = device.routes.filter(({ path }) => paths.has(path));
-  const nodes = truncatedList(routes.map((route) => resolveRouteNodeAddress(route, device)));
+  const resolver = new Resolver(device);
+  const nodes = truncatedList(routes.map((route) => resolver.identifyNode(route)));
   const message = `${name} has stale routes to nodes that ${areSubnetsInKubernetes ? 'no longer exist in Kubernetes' : 'have no flannel lease'}: ${nodes}.`;
   const cause = results.findFailure(['nodes-lease']);
   if (cause) {

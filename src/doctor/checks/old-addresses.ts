@@ -1,4 +1,5 @@
 /** Reports pods whose address is outside the pod subnet of their node, typically because the node has returned with another subnet. */
+
 import { CNI_DRIVERS } from '../../cni/registry.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
@@ -18,9 +19,9 @@ import {
 import { getKnownPods, type Pod } from '../../model/pod.ts';
 import { getKnownNodes, getObservedDevice } from '../../model/state.ts';
 import { parseAddress } from '../../net/address.ts';
-import { resolveRouteNodeAddress } from '../../plan/bigip/routes/route-findings.ts';
 import { createLeaseLookupByNode } from '../../plan/nodes/match-nodes.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
+import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
@@ -127,8 +128,9 @@ function findMembersInFormerSubnets(
   const routesToNodes = site.bigips.flatMap(({ name }) => {
     const device = getObservedDevice(observed, name);
     if (device === null) return [];
+    const resolver = new Resolver(device);
     return scopeToSite(device, site, name).routes.flatMap((route) => {
-      const address = resolveRouteNodeAddress(route, device);
+      const address = resolver.identifyNode(route);
       const lease = findReturnedNode(address);
       const subnet = parseBigipSubnet(route.network);
       // A former pod subnet has the same prefix length as the current one. Any other route merely uses the node as a router.

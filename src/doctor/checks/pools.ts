@@ -5,11 +5,11 @@ import { parseRouteDomain, toPlainAddress } from '../../model/bigip/addresses.ts
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { parseAddress } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
-import { ForwardingTable } from '../../plan/bigip/forwarding-table.ts';
 import { findPublicIpVlan } from '../../plan/bigip/routes/connected-networks.ts';
 import { listOwnedRoutes } from '../../plan/bigip/routes/ownership.ts';
 import { getRouteDomain } from '../../site/route-domain.ts';
 import type { RoutedBigIp, Site } from '../../site/site.ts';
+import { ForwardingTable } from '../../traffic/forwarding-table.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckId } from '../check.ts';

@@ -1,13 +1,13 @@
 /** Reports pools whose members are this cluster's pods, but in a route domain that has no path to them. */
-import { isDefaultRoute, parseRouteDomain } from '../../model/bigip/addresses.ts';
+
+import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
-import { parseAddress } from '../../net/address.ts';
-import { ForwardingTable } from '../../plan/bigip/forwarding-table.ts';
 import { getRouteDomain } from '../../site/route-domain.ts';
+import { isDefaultEntry } from '../../traffic/forwarding-table.ts';
+import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { CheckContext } from '../check.ts';
-import { toCanonicalIP } from '../service-index.ts';
 import { suggestIgnoringPools } from './pool-advice.ts';
 import { formatPools, suggestMovingMembersToRouteDomain } from './pool-members.ts';
 
@@ -26,12 +26,15 @@ export function checkPoolsInWrongRouteDomain(
   const downMembers = wrongDomainMembers.filter(({ monitored }) => monitored === 'down');
   const membersByPool = groupBy(device.members, ({ pool }) => pool);
   const siteDomain = getRouteDomain(context.site, bigipName);
+  const resolver = new Resolver(device);
 
   for (const [domain, members] of groupBy(downMembers, ({ address }) =>
     parseRouteDomain(address),
   )) {
-    const table = new ForwardingTable(device, domain);
-    const unroutedMembers = members.filter((member) => !hasSpecificRoute(member, table));
+    const unroutedMembers = members.filter(({ address }) => {
+      const resolved = resolver.resolveAddress(address);
+      return resolved === null || isDefaultEntry(resolved.entry);
+    });
     const pools = [...groupBy(unroutedMembers, ({ pool }) => pool)]
       .filter(([pool, { length }]) => length === membersByPool.get(pool)?.length)
       .map(([pool]) => pool)
@@ -45,12 +48,4 @@ export function checkPoolsInWrongRouteDomain(
       traffic: { state: 'lost', nodes: [] },
     });
   }
-}
-
-/** Returns whether a self IP, or a route other than the default route, covers a member's address. */
-function hasSpecificRoute({ address }: PoolMember, table: ForwardingTable): boolean {
-  const ip = parseAddress(toCanonicalIP(address));
-  const entry = ip && table.lookup(ip);
-  if (!entry) return false;
-  return entry.kind === 'self-ip' || !isDefaultRoute(entry.object.network);
 }

@@ -101,9 +101,13 @@ export function listTunnelSelfIps({ tunnel, selfIps }: DeviceState): readonly Na
   return tunnel === null ? [] : selfIps.filter(({ vlan }) => vlan === tunnel.path);
 }
 
-/** Lists the static ARP entries that CIS maintains. Their names start with `k8s`. */
+/** Returns whether CIS maintains a static ARP entry. The names of its entries start with `k8s`. */
+export function isCisArpEntry({ path }: Named<ArpEntry>): boolean {
+  return getObjectName(path).startsWith('k8s');
+}
+
 export function listCisArpEntries(device: DeviceState): readonly Named<ArpEntry>[] {
-  return device.arp.filter(({ path }) => getObjectName(path).startsWith('k8s'));
+  return device.arp.filter(isCisArpEntry);
 }
 
 /**

@@ -3,7 +3,6 @@
 
 import type { Lease } from '../../flannel/lease.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
-import { isDefaultRoute } from '../../model/bigip/addresses.ts';
 import {
   type DeviceState,
   listRoutingProtocols,
@@ -11,9 +10,13 @@ import {
 } from '../../model/bigip/device-state.ts';
 import { clearHostBits, formatSubnet, type Subnet } from '../../net/address.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import {
+  type ForwardingEntry,
+  ForwardingTable,
+  isDefaultEntry,
+} from '../../traffic/forwarding-table.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { resolveDeviceNames } from './desired.ts';
-import { type ForwardingEntry, ForwardingTable } from './forwarding-table.ts';
 import {
   findSubnetsBehindWiderRoutes,
   selectWorkingWiderRoutes,
@@ -44,7 +47,7 @@ export function findPathsProvenByMonitors(
 
 /** Returns whether an address matches no static route other than the default route, so that a route from BGP or OSPF would win. */
 export function wouldLearnedRouteTakePrecedence(entry: ForwardingEntry | undefined): boolean {
-  return entry === undefined || (entry.kind === 'route' && isDefaultRoute(entry.object.network));
+  return entry === undefined || isDefaultEntry(entry);
 }
 
 /**

@@ -1,11 +1,11 @@
-// Simulates how a BIG-IP forwards packets to pods: longest prefix match, next hop, ARP entry and
-// FDB record. The planner compares the results before and after a plan, to find the nodes that the
-// plan would make unreachable.
+// Judges whether a BIG-IP's packets for each pod subnet arrive at the node that has its lease. The planner compares the results
+// before and after a plan, to find the nodes that the plan would make unreachable.
 
 import { type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { listServedSubnets } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import {
+  appendRouteDomain,
   isAddressInSubnet,
   isDefaultRoute,
   parseBigipSubnet,
@@ -14,8 +14,8 @@ import {
 } from '../../model/bigip/addresses.ts';
 import {
   type DeviceState,
+  isCisArpEntry,
   listCisArpEntries,
-  scopeToRouteDomain,
 } from '../../model/bigip/device-state.ts';
 import type { ResourceKind } from '../../model/bigip/kinds.ts';
 import type { ArpEntry, Named, StaticRoute } from '../../model/bigip/objects.ts';
@@ -30,11 +30,12 @@ import {
   sameAddress,
 } from '../../net/address.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import type { ForwardingEntry, ForwardingTable } from '../../traffic/forwarding-table.ts';
+import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { ownValue } from '../../util/json-object.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { resolveDeviceNames } from './desired.ts';
-import { type ForwardingEntry, ForwardingTable } from './forwarding-table.ts';
 import {
   findPathsProvenByMonitors,
   type ProvenPaths,
@@ -92,8 +93,7 @@ export function traceReachability(
   subnets = listServedSubnets(leases, bigip),
   provenPaths = findPathsProvenByMonitors(leases, device, bigip, site),
 ): readonly Reachability[] {
-  const table = new ForwardingTable(device, resolveDeviceNames(bigip).routeDomain);
-  const tracer = new PacketTracer(leases, device, table, bigip, site, provenPaths);
+  const tracer = new PacketTracer(leases, device, bigip, site, provenPaths);
   return subnets.map((destination) => ({
     ...destination,
     ...tracer.traceSubnet(destination.lease, clearHostBits(destination.subnet)),
@@ -125,9 +125,9 @@ function buildTraceKey({ lease, subnet }: Reachability): string {
 }
 
 class PacketTracer {
-  readonly #arpEntryByAddress: ReadonlyMap<string, Named<ArpEntry>>;
-  readonly #cisEntryPathByAddress: ReadonlyMap<string, string>;
-  readonly #endpointByMac: ReadonlyMap<string, string>;
+  readonly #resolver: Resolver;
+  readonly #routeDomain: number;
+  readonly #table: ForwardingTable;
   /** The pod IPs of each node, from the ARP entries of CIS and from the pool members that are not marked down. */
   readonly #podsByLease: ReadonlyMap<Lease | undefined, readonly string[]>;
   readonly #nodeAddresses: NodeAddressIndex;
@@ -136,22 +136,14 @@ class PacketTracer {
   constructor(
     readonly leases: readonly Lease[],
     readonly device: DeviceState,
-    readonly table: ForwardingTable,
     readonly bigip: BigIp,
     readonly site: Site,
     readonly provenPaths: ProvenPaths,
   ) {
     const { routeDomain } = resolveDeviceNames(bigip);
-    const scoped = scopeToRouteDomain(device, routeDomain);
-    this.#arpEntryByAddress = new Map(
-      scoped.arp.map((entry) => [toPlainAddress(entry.ipAddress), entry]),
-    );
-    this.#cisEntryPathByAddress = new Map(
-      listCisArpEntries(scoped).map((entry) => [toPlainAddress(entry.ipAddress), entry.path]),
-    );
-    this.#endpointByMac = new Map(
-      device.fdb.map(({ mac, endpoint }) => [mac, toPlainAddress(endpoint)]),
-    );
+    this.#resolver = new Resolver(device);
+    this.#routeDomain = routeDomain;
+    this.#table = this.#resolver.getTable(routeDomain);
 
     const activeMembers = device.members.filter(({ monitored }) => monitored !== 'down');
     // Another cluster may use the same pod addresses in another route domain.
@@ -168,7 +160,7 @@ class PacketTracer {
 
   /** Traces each part of a subnet that matches a different route or self IP, and reports the worst result. */
   traceSubnet(lease: Lease, subnet: Subnet): Trace {
-    const traces = this.table
+    const traces = this.#table
       .sampleAddresses(subnet)
       .map((address) => this.traceAddress(lease, subnet, address));
     const [worst] = ['none', 'some', 'listed', 'all'].flatMap(
@@ -185,7 +177,7 @@ class PacketTracer {
   }
 
   private traceAddress(lease: Lease, subnet: Subnet, address: Address): Trace {
-    const entry = this.table.lookup(address);
+    const entry = this.#table.lookup(address);
     const routingProtocols = this.provenPaths.protocolsBySubnet.get(formatSubnet(subnet));
     if (routingProtocols && wouldLearnedRouteTakePrecedence(entry)) {
       return { reaches: 'all', viaObjects: [], missing: null, routingProtocols };
@@ -244,7 +236,7 @@ class PacketTracer {
 
     const podsInSubnet = pods.filter((address) => isAddressInSubnet(address, subnet));
     const correctEntries = podsInSubnet.flatMap((address) => {
-      const entry = this.#arpEntryByAddress.get(address);
+      const entry = this.findArpEntry(address);
       return entry?.macAddress === mac ? entry.path : [];
     });
     const trace = {
@@ -253,15 +245,19 @@ class PacketTracer {
       podsWithArpEntry: correctEntries.length,
     };
     const unreachablePod = podsInSubnet.find(
-      (address) => this.#arpEntryByAddress.get(address)?.macAddress !== mac,
+      (address) => this.findArpEntry(address)?.macAddress !== mac,
     );
     if (!unreachablePod) return { ...trace, reaches: 'listed' };
 
-    const staleEntry = this.#arpEntryByAddress.get(unreachablePod);
+    const staleEntry = this.findArpEntry(unreachablePod);
     const staleNote = staleEntry ? ` (the entry has ${staleEntry.macAddress})` : '';
     const text = `an ARP entry that maps ${unreachablePod} to ${mac}${staleNote}`;
-    const isNew = staleEntry === undefined;
+    const isNew = staleEntry === null;
     return { ...trace, reaches: 'some', missing: { target: 'arp-entry', text, isNew } };
+  }
+
+  private findArpEntry(podAddress: string): Named<ArpEntry> | null {
+    return this.#resolver.findArpEntry(appendRouteDomain(podAddress, this.#routeDomain));
   }
 
   private traceViaGateway(
@@ -273,28 +269,23 @@ class PacketTracer {
     const viaObjects = [route.path];
     const nextHop = toPlainAddress(gateway);
     const address = parseAddress(nextHop);
-    const link = address && this.table.lookup(address);
-    const isConnected =
-      link?.kind === 'self-ip' || (link?.object.gateway === null && link.object.interface);
-    if (!address || !link || !isConnected) {
+    const { link, isInTunnel, arpEntry } = this.#resolver.resolveRoute(route);
+    if (address === null || link === null) {
       return buildUnreachableTrace('self-ip', `a self IP in the network of ${nextHop}`, viaObjects);
     }
 
-    const vlan = link.kind === 'self-ip' ? link.object.vlan : link.object.interface;
-    if (this.device.tunnel !== null && vlan === this.device.tunnel.path) {
-      const entry = this.#arpEntryByAddress.get(nextHop);
+    if (isInTunnel) {
       const text = `an ARP entry for ${nextHop}, the next hop of ${route.path}`;
-      const trace = entry
-        ? this.traceThroughTunnel(entry.macAddress, lease, [...viaObjects, entry.path])
+      const trace = arpEntry
+        ? this.traceThroughTunnel(arpEntry.macAddress, lease, [...viaObjects, arpEntry.path])
         : buildUnreachableTrace('arp-entry', text, viaObjects);
       return { ...trace, usesTunnel: true };
     }
 
     // For a pod with hostNetwork, CIS writes an ARP entry that maps the node's own address to its VTEP MAC.
-    const cisEntryPath = this.#cisEntryPathByAddress.get(nextHop);
-    if (cisEntryPath) {
-      const text = `a usable next hop (the ARP entry ${cisEntryPath} maps ${nextHop} to a VTEP MAC)`;
-      return buildUnreachableTrace('arp-entry', text, [...viaObjects, cisEntryPath]);
+    if (arpEntry && isCisArpEntry(arpEntry)) {
+      const text = `a usable next hop (the ARP entry ${arpEntry.path} maps ${nextHop} to a VTEP MAC)`;
+      return buildUnreachableTrace('arp-entry', text, [...viaObjects, arpEntry.path]);
     }
     if (this.isGatewayOfNode(address, link, route, lease, subnet))
       return { reaches: 'all', viaObjects, missing: null };
@@ -329,8 +320,8 @@ class PacketTracer {
       return buildUnreachableTrace('arp-entry', text, viaObjects);
     }
 
-    const endpoint = this.#endpointByMac.get(mac);
-    if (endpoint === undefined)
+    const endpoint = this.#resolver.findEndpoint(mac);
+    if (endpoint === null)
       return buildUnreachableTrace('fdb-record', `an FDB record for ${mac}`, viaObjects);
     // An unreadable lease does not show the node's address, so the FDB record is assumed to be correct.
     if (

@@ -2,27 +2,18 @@
 // from a snapshot, so a plan that matches them can still take traffic away from the node that runs the pods.
 
 import type { Lease } from '../../flannel/lease.ts';
-import {
-  isDefaultRoute,
-  parseBigipSubnet,
-  toPlainAddress,
-  toPlainSubnet,
-} from '../../model/bigip/addresses.ts';
-import {
-  type DeviceState,
-  listRoutingProtocols,
-  scopeToRouteDomain,
-} from '../../model/bigip/device-state.ts';
-import type { StaticRoute } from '../../model/bigip/objects.ts';
-import { type Address, addressToString, formatSubnet, parseAddress } from '../../net/address.ts';
+import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { listRoutingProtocols, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
+import type { PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
+import { addressToString, formatSubnet } from '../../net/address.ts';
+import { isDefaultEntry } from '../../traffic/forwarding-table.ts';
+import { type ResolvedAddress, Resolver } from '../../traffic/resolver.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { resolveDeviceNames } from './desired.ts';
-import { ForwardingTable } from './forwarding-table.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import { classifyNewRoutes } from './route-moves.ts';
 import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
 import { collectLeasedNetworks, formatOwnerTag } from './routes/ownership.ts';
-import { resolveRouteNodeAddress } from './routes/route-findings.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
 
 /**
@@ -36,14 +27,12 @@ export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
 
   const { routeDomain } = resolveDeviceNames(bigip);
   const podSubnets = collectLeasedNetworks(nodes, routeDomain);
-  const lookupBefore = createRouteAndNodeLookup(before, routeDomain);
-  const lookupAfter = createRouteAndNodeLookup(after, routeDomain);
+  const resolverBefore = new Resolver(before);
+  const resolverAfter = new Resolver(after);
   const redirected = scopeToRouteDomain(before, routeDomain).members.flatMap((member) => {
-    if (membersBehindWiderRoutes.has(member)) return [];
-    const address =
-      member.monitored === 'down' ? null : parseAddress(toPlainAddress(member.address));
-    const oldTarget = address && lookupBefore(address);
-    const newTarget = address && lookupAfter(address);
+    if (membersBehindWiderRoutes.has(member) || member.monitored === 'down') return [];
+    const oldTarget = findGatewayRoute(member, resolverBefore);
+    const newTarget = findGatewayRoute(member, resolverAfter);
     if (!oldTarget || !newTarget || isSameNode(oldTarget.node, newTarget.node)) return [];
     if (oldTarget.route.description === formatOwnerTag(site) && member.monitored === null)
       return [];
@@ -70,12 +59,14 @@ export function assessUpMembersLosingRoute(impact: PlanImpact): BigipRisk[] {
   if (!moves.some(({ from, to }) => from !== null && to === null)) return [];
 
   const { routeDomain } = resolveDeviceNames(bigip);
-  const lookupBefore = createRouteAndNodeLookup(before, routeDomain);
-  const hasPathAfter = createHasRouteOrArpEntryPredicate(after, routeDomain);
-  const abandoned = scopeToRouteDomain(before, routeDomain).members.filter((member) => {
-    const address = member.monitored === 'up' ? parseAddress(toPlainAddress(member.address)) : null;
-    return address !== null && lookupBefore(address) !== null && !hasPathAfter(address);
-  });
+  const resolverBefore = new Resolver(before);
+  const resolverAfter = new Resolver(after);
+  const abandoned = scopeToRouteDomain(before, routeDomain).members.filter(
+    (member) =>
+      member.monitored === 'up' &&
+      findGatewayRoute(member, resolverBefore) !== null &&
+      !hasOwnPath(resolverAfter.resolveAddress(member.address)),
+  );
 
   const reportedSubnets = new Set(lost.map(({ subnet }) => formatSubnet(subnet)));
   const subnets = [
@@ -89,19 +80,12 @@ export function assessUpMembersLosingRoute(impact: PlanImpact): BigipRisk[] {
   return [{ id: 'route-in-use', objects: subnets, message }];
 }
 
-/** Creates a function that tests whether a pod has a route other than the default route, or an ARP entry such as CIS writes. */
-function createHasRouteOrArpEntryPredicate(
-  device: DeviceState,
-  routeDomain: number,
-): (address: Address) => boolean {
-  const table = new ForwardingTable(device, routeDomain);
-  const arpAddresses = new Set(device.arp.map(({ ipAddress }) => toPlainAddress(ipAddress)));
-  return (address) => {
-    const entry = table.lookup(address);
-    if (!entry) return false;
-    if (entry.kind !== 'route') return arpAddresses.has(addressToString(address));
-    return !entry.object.blackhole && !isDefaultRoute(entry.object.network);
-  };
+/** Returns whether a pod has a route other than the default route, or an ARP entry such as CIS writes. */
+function hasOwnPath(resolved: ResolvedAddress | null): boolean {
+  if (resolved === null) return false;
+  const { entry, arpEntry } = resolved;
+  if (entry.kind === 'self-ip') return arpEntry !== null;
+  return !entry.object.blackhole && !isDefaultEntry(entry);
 }
 
 /** Reports pool members that are up although the plan replaces their node's VTEP MAC. A node drops packets for any MAC but its current one. */
@@ -154,23 +138,15 @@ export function createSameNodePredicate(
     a === b || (nodeByAddress.has(a) && nodeByAddress.get(a) === nodeByAddress.get(b));
 }
 
-/**
- * Creates a function that finds the route that matches a pod's address, and the IP of the node to which that route leads. The
- * function returns null unless a gateway route other than the default route matches.
- */
-function createRouteAndNodeLookup(device: DeviceState, routeDomain: number) {
-  const table = new ForwardingTable(device, routeDomain);
-  // Resolving a route searches the ARP entries, of which CIS has one per pod, so the result is cached.
-  const nodeByRoute = new Map<object, string>();
-  return (address: Address) => {
-    const entry = table.lookup(address);
-    if (entry?.kind !== 'route' || !entry.object.gateway) return null;
-    const route = entry.object;
-    if (isDefaultRoute(route.network)) return null;
-    const node = nodeByRoute.get(route) ?? resolveRouteNodeAddress(route, device);
-    nodeByRoute.set(route, node);
-    return { node, route };
-  };
+/** Returns a pool member's route and the node to which it leads. The result is null unless it is a gateway route other than the default route. */
+function findGatewayRoute(
+  { address }: PoolMember,
+  resolver: Resolver,
+): { readonly route: StaticRoute; readonly node: string } | null {
+  const entry = resolver.resolveAddress(address)?.entry;
+  if (entry?.kind !== 'route' || entry.object.gateway === null || isDefaultEntry(entry))
+    return null;
+  return { route: entry.object, node: resolver.identifyNode(entry.object) };
 }
 
 function chooseMoreSpecificRoute(first: StaticRoute, second: StaticRoute): StaticRoute {

@@ -4,10 +4,10 @@ import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
 import type { Risk } from '../../model/risk.ts';
 import { formatSubnet, parseAddress } from '../../net/address.ts';
 import { hasAddressFamily } from '../../site/site.ts';
+import { ForwardingTable } from '../../traffic/forwarding-table.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { resolveDeviceNames } from './desired.ts';
-import { ForwardingTable } from './forwarding-table.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import type { Reachability } from './reachability.ts';
 import {

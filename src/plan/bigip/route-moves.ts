@@ -1,14 +1,9 @@
 // Compares the node to which each route leads before and after a plan. The comparison uses only the BIG-IP's configuration, so it
 // also works while the leases or the pools are unreadable.
 
-import {
-  isAddressInSubnet,
-  parseBigipSubnet,
-  toPlainAddress,
-} from '../../model/bigip/addresses.ts';
-import { type DeviceState, listTunnelSelfIps } from '../../model/bigip/device-state.ts';
-import type { StaticRoute } from '../../model/bigip/objects.ts';
-import { ForwardingTable } from './forwarding-table.ts';
+import { parseBigipSubnet } from '../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { Resolver } from '../../traffic/resolver.ts';
 
 /** A change in where a network's traffic goes: its route is created or deleted, or gets another node or VTEP MAC as its target. */
 export interface RouteMove {
@@ -25,54 +20,18 @@ export interface RouteMove {
 /** Lists the networks whose route leads somewhere else after a plan. */
 export function listRouteMoves(before: DeviceState, after: DeviceState): RouteMove[] {
   const indexTargets = (device: DeviceState) => {
-    const { findTarget, findMac } = createRouteLookup(device);
-    return new Map(
-      device.routes.map((route) => [
-        route.network,
-        { node: findTarget(route), mac: findMac(route) },
-      ]),
-    );
+    const resolver = new Resolver(device);
+    return new Map(device.routes.map((route) => [route.network, resolver.resolveRoute(route)]));
   };
   const oldTargets = indexTargets(before);
   const newTargets = indexTargets(after);
 
   return [...new Set([...oldTargets.keys(), ...newTargets.keys()])].flatMap((network) => {
-    const { node: from = null, mac: oldMac = null } = oldTargets.get(network) ?? {};
-    const { node: to = null, mac: newMac = null } = newTargets.get(network) ?? {};
+    const { target: from = null, vtepMac: oldMac = null } = oldTargets.get(network) ?? {};
+    const { target: to = null, vtepMac: newMac = null } = newTargets.get(network) ?? {};
     const changesMac = from !== null && oldMac !== null && newMac !== null && oldMac !== newMac;
     return from === to && !changesMac ? [] : { network, from, to, isNew: !oldTargets.has(network) };
   });
-}
-
-/** Follows the routes of one BIG-IP through its ARP entries and FDB records. */
-interface RouteLookup {
-  /**
-   * Returns where a route leads: the address of a node or router, or the path of an interface or pool. The result is null for a
-   * blackhole, and for a route through the tunnel whose ARP entry or FDB record is missing.
-   */
-  readonly findTarget: (route: StaticRoute) => string | null;
-  /** Returns the VTEP MAC to which a route leads. The result is null unless the route goes through the tunnel. */
-  readonly findMac: (route: StaticRoute) => string | null;
-}
-
-export function createRouteLookup(device: DeviceState): RouteLookup {
-  const macByAddress = new Map(device.arp.map((entry) => [entry.ipAddress, entry.macAddress]));
-  const endpointByMac = new Map(device.fdb.map(({ mac, endpoint }) => [mac, endpoint]));
-  const tunnelNetworks = listTunnelSelfIps(device).map(({ address }) => parseBigipSubnet(address));
-
-  return {
-    findTarget: ({ gateway, interface: interfacePath, pool }) => {
-      if (gateway === null) return interfacePath ?? pool ?? null;
-      const isInTunnel = tunnelNetworks.some((network) => isAddressInSubnet(gateway, network));
-      if (!isInTunnel) return toPlainAddress(gateway);
-      const endpoint = endpointByMac.get(macByAddress.get(gateway) ?? '');
-      return endpoint === undefined ? null : toPlainAddress(endpoint);
-    },
-    findMac: ({ gateway }) => {
-      const mac = macByAddress.get(gateway ?? '');
-      return mac !== undefined && endpointByMac.has(mac) ? mac : null;
-    },
-  };
 }
 
 /** The networks for which a plan creates a route, grouped by how the BIG-IP forwarded their traffic before. */
@@ -93,8 +52,8 @@ export function classifyNewRoutes(
   const creations = moves.filter(({ isNew }) => isNew);
   if (creations.length === 0) return { covered, uncovered };
 
-  const table = new ForwardingTable(before, routeDomain);
-  const { findTarget } = createRouteLookup(before);
+  const resolver = new Resolver(before);
+  const table = resolver.getTable(routeDomain);
   // No traffic is diverted if the old route drops packets, or leads into the site's own tunnel and so to the same nodes.
   const harmlessTargets = [null, before.tunnel?.path];
   for (const { network, to } of creations) {
@@ -103,7 +62,8 @@ export function classifyNewRoutes(
     const entries = addresses.map((address) => table.lookup(address));
     const leadsElsewhere = entries.some(
       (entry) =>
-        entry?.kind === 'route' && ![...harmlessTargets, to].includes(findTarget(entry.object)),
+        entry?.kind === 'route' &&
+        ![...harmlessTargets, to].includes(resolver.resolveRoute(entry.object).target),
     );
     if (leadsElsewhere) covered.push(network);
     else if (entries.includes(undefined)) uncovered.push(network);

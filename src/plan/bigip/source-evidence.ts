@@ -22,10 +22,10 @@ import {
   formatSubnet,
   type Subnet,
 } from '../../net/address.ts';
+import { Resolver } from '../../traffic/resolver.ts';
 import type { DevicePlanInput } from '../options.ts';
 import { resolveDeviceNames } from './desired.ts';
 import { isReached, type Reachability } from './reachability.ts';
-import { createRouteLookup } from './route-moves.ts';
 import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
 import { listOwnedRoutes } from './routes/ownership.ts';
 import { findPodSubnet } from './routes/route-steps.ts';
@@ -201,7 +201,7 @@ export class SourceEvidence {
   private compareRoutesWithLeases(): ComparedRoute[] {
     const { site } = this.input;
     const device = this.scopedDevice;
-    const { findTarget, findMac } = createRouteLookup(device);
+    const resolver = new Resolver(device);
     const formerAddresses = this.cluster.leaseEvents?.formerAddresses ?? new Map();
     const traceBySubnet = new Map(this.traces.map((trace) => [formatSubnet(trace.subnet), trace]));
     const knownSubnets = new Set([...traceBySubnet.keys(), ...formerAddresses.keys()]);
@@ -214,13 +214,12 @@ export class SourceEvidence {
       if (destination === null || !isInPodNetwork) return [];
 
       const podSubnet = findPodSubnet(route.network, knownSubnets);
-      const target = findTarget(route);
+      const { target, vtepMac: mac } = resolver.resolveRoute(route);
       const trace = traceBySubnet.get(podSubnet);
       const compared = { podSubnet, subnets: [destination], isLeased: trace !== undefined };
       if (target === null) return [{ ...compared, status: 'dead' }];
 
       const leadsToNode = trace !== undefined && isNextHopOfNode(target, trace, this.input);
-      const mac = findMac(route);
       if (leadsToNode && !isOtherMac(mac, trace.lease)) return [{ ...compared, status: 'agrees' }];
       const isOutdated = formerAddresses.get(podSubnet)?.has(leadsToNode && mac ? mac : target);
       return [{ ...compared, status: isOutdated ? 'outdated' : 'contradicted' }];

@@ -13,10 +13,10 @@ import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import { addressToString, type Family, formatSubnet, parseAddress } from '../../net/address.ts';
 import type { BigIp } from '../../site/site.ts';
+import { type ForwardingEntry, ForwardingTable } from '../../traffic/forwarding-table.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { resolveDeviceNames } from './desired.ts';
-import { type ForwardingEntry, ForwardingTable } from './forwarding-table.ts';
 import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
 import { type CoveredSubnet, formatRouteWithNextHop } from './wider-routes.ts';
 

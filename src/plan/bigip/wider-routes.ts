@@ -14,9 +14,9 @@ import {
   type Subnet,
 } from '../../net/address.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import { ForwardingTable } from '../../traffic/forwarding-table.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { resolveDeviceNames } from './desired.ts';
-import { ForwardingTable } from './forwarding-table.ts';
 import { listOwnedRoutes } from './routes/ownership.ts';
 
 /** A pod subnet to which a BIG-IP currently forwards packets through a wider route. */

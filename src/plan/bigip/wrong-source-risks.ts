@@ -5,11 +5,12 @@ import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
 import type { FdbRecord, StaticRoute } from '../../model/bigip/objects.ts';
 import { addressToString, type Family, formatSubnet } from '../../net/address.ts';
+import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import { createSameNodePredicate } from './redirect-risks.ts';
-import { createRouteLookup, type RouteMove } from './route-moves.ts';
+import type { RouteMove } from './route-moves.ts';
 import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
 import {
   listOwnedFdbRecords,
@@ -105,7 +106,11 @@ export function assessDeletedFdbRecords(impact: PlanImpact): BigipRisk[] {
   const lostRecords = ownedRecords.filter(({ endpoint }) => !remainingEndpoints.has(endpoint));
   if (!isMajority(lostRecords) || tunnel === null) return [];
 
-  const routesByMac = groupBy(listOwnedRoutes(before, site), createRouteLookup(before).findMac);
+  const resolver = new Resolver(before);
+  const routesByMac = groupBy(
+    listOwnedRoutes(before, site),
+    (route) => resolver.resolveRoute(route).vtepMac,
+  );
   const getPodSubnet = createPodSubnetLookup(impact);
   const listSubnets = ({ mac }: FdbRecord) => (routesByMac.get(mac) ?? []).map(getPodSubnet);
   // The risk also covers the subnets that use the records, so that `watch` does not change their ARP entries.

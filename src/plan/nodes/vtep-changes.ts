@@ -5,16 +5,15 @@ import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annot
 import { getObservedLeases } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import { resolveRouteDomain } from '../../leases/resolve-site.ts';
-import { toPlainAddress } from '../../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import type { Risk } from '../../model/risk.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { parseAddress, type Subnet } from '../../net/address.ts';
+import type { Subnet } from '../../net/address.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
+import { Resolver } from '../../traffic/resolver.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { resolveDeviceNames } from '../bigip/desired.ts';
-import { ForwardingTable } from '../bigip/forwarding-table.ts';
 import { matchManagedNodesToLeases } from './annotations.ts';
 
 /** A Node whose annotations name another VTEP MAC or address than its lease does. */
@@ -77,19 +76,18 @@ export function findLiveMemberPerNode(
   bigip: TunnelBigIp,
   device: DeviceState,
 ): ReadonlyMap<string, PoolMember> {
-  const endpointByMac = new Map(device.fdb.map(({ mac, endpoint }) => [mac, endpoint]));
+  const resolver = new Resolver(device);
   const changesOfUsedVteps = changes.filter(({ annotated, leased }) => {
-    const endpoint = toPlainAddress(endpointByMac.get(annotated.mac) ?? '');
-    const isInFdb = endpoint !== '' && endpoint === (annotated.publicIP ?? endpoint);
+    const endpoint = resolver.findEndpoint(annotated.mac);
+    const isInFdb = endpoint !== null && endpoint === (annotated.publicIP ?? endpoint);
     return isInFdb && (annotated.mac !== leased.mac || endpoint !== leased.publicIP);
   });
   if (changesOfUsedVteps.length === 0) return new Map();
 
   const { routeDomain } = resolveDeviceNames(resolveRouteDomain(bigip, device));
-  const scopedDevice = scopeToRouteDomain(device, routeDomain);
-  const findChange = createChangeLookupByMember(changesOfUsedVteps, scopedDevice, routeDomain);
+  const findChange = createChangeLookupByMember(changesOfUsedVteps, resolver);
   const memberByNode = new Map<string, PoolMember>();
-  for (const member of scopedDevice.members) {
+  for (const member of scopeToRouteDomain(device, routeDomain).members) {
     const change = member.monitored === 'up' ? findChange(member) : undefined;
     if (change && !memberByNode.has(change.nodeName)) memberByNode.set(change.nodeName, member);
   }
@@ -102,22 +100,16 @@ export function findLiveMemberPerNode(
  */
 function createChangeLookupByMember(
   changes: readonly VtepChange[],
-  device: DeviceState,
-  routeDomain: number,
+  resolver: Resolver,
 ): (member: PoolMember) => VtepChange | undefined {
-  const table = new ForwardingTable(device, routeDomain);
-  const macByAddress = new Map(
-    device.arp.map(({ ipAddress, macAddress }) => [toPlainAddress(ipAddress), macAddress]),
-  );
   const changeByMac = new Map(changes.map((change) => [change.annotated.mac, change]));
   const findChangeBySubnet = createLeaseLookupByAddress(changes);
 
   return ({ address }) => {
-    const parsed = parseAddress(toPlainAddress(address));
-    const entry = parsed && table.lookup(parsed);
+    const entry = resolver.resolveAddress(address)?.entry;
     const gateway = entry?.kind === 'route' ? entry.object.gateway : null;
-    const mac = macByAddress.get(toPlainAddress(gateway ?? address));
-    if (mac !== undefined) return changeByMac.get(mac);
+    const arpEntry = resolver.findArpEntry(gateway ?? address);
+    if (arpEntry !== null) return changeByMac.get(arpEntry.macAddress);
     // A gateway without a static ARP entry is outside the tunnel.
     return gateway === null ? findChangeBySubnet(address) : undefined;
   };

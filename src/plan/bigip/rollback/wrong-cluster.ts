@@ -6,8 +6,8 @@ import type { StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import { parseAddress, sameAddress } from '../../../net/address.ts';
+import { Resolver } from '../../../traffic/resolver.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { createRouteLookup } from '../route-moves.ts';
 import { listLeaseNodeAddresses } from '../routes/connected-networks.ts';
 import { collectKnownNodeAddresses } from '../routes/name-collisions.ts';
 import { listOwnedRoutes } from '../routes/ownership.ts';
@@ -49,9 +49,9 @@ function describeRoutesContradictingNodes(
   observed: Pick<ObservedState, 'nodes'>,
 ): string | null {
   const { bigip, site, device, leases } = input;
-  const { findTarget } = createRouteLookup(device);
+  const resolver = new Resolver(device);
   const routes = listOwnedRoutes(device, site);
-  const targets = routes.flatMap((route) => findTarget(route) ?? []);
+  const targets = routes.flatMap((route) => resolver.resolveRoute(route).target ?? []);
 
   const nodeAddresses = collectKnownNodeAddresses(input, observed);
   const matchesNoNode = targets.length > 0 && !targets.some((target) => nodeAddresses.has(target));
@@ -61,7 +61,7 @@ function describeRoutesContradictingNodes(
 
   const findLease = createLeaseLookupByAddress(filterPodLeases(leases ?? [], site));
   const leadsToOtherNode = (route: StaticRoute) => {
-    const target = parseAddress(findTarget(route) ?? '');
+    const target = parseAddress(resolver.resolveRoute(route).target ?? '');
     const lease = findLease(toPlainAddress(route.network));
     if (target === null || lease === undefined) return false;
     return !listLeaseNodeAddresses(lease, target.family).some((address) =>

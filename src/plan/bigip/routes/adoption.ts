@@ -6,13 +6,13 @@ import { toPlainSubnet } from '../../../model/bigip/addresses.ts';
 import type { Change, Plan } from '../../../model/change.ts';
 import type { Finding } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
+import { Resolver } from '../../../traffic/resolver.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { resolveDeviceNames } from '../desired.ts';
 import { collectKnownNodeAddresses } from './name-collisions.ts';
 import { collectLeasedNetworks, isAdoptableRoute, listOwnedRoutes } from './ownership.ts';
-import { resolveRouteNodeAddress } from './route-findings.ts';
 import { type DeviceRoute, findEnclosingNetwork } from './route-steps.ts';
 
 const CHECK_THE_CLUSTER =
@@ -43,8 +43,8 @@ export function findRoutesOfOtherCluster(
   if (manualRoutes.length === 0 && temporaryRoutes.size === 0) return [];
 
   const nodeAddresses = collectKnownNodeAddresses(input, observed);
-  const leadsToNode = (route: DeviceRoute) =>
-    nodeAddresses.has(resolveRouteNodeAddress(route, device));
+  const resolver = new Resolver(device);
+  const leadsToNode = (route: DeviceRoute) => nodeAddresses.has(resolver.identifyNode(route));
   if (manualRoutes.some(leadsToNode)) return [];
 
   // After an interrupted `apply --adopt`, temporary routes may already send a subnet's traffic to this cluster's nodes. Adopting

@@ -9,6 +9,7 @@ import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import { addressToString, parseAddress } from '../../../net/address.ts';
 import type { Site } from '../../../site/site.ts';
+import { Resolver } from '../../../traffic/resolver.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { resolveDeviceNames } from '../desired.ts';
@@ -20,7 +21,7 @@ import {
   listOwnedRoutes,
   parseOwnerTag,
 } from './ownership.ts';
-import { getStaleRouteWording, resolveRouteNodeAddress } from './route-findings.ts';
+import { getStaleRouteWording } from './route-findings.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './route-steps.ts';
 
 /** A site for which a BIG-IP has routes, with the node addresses that those routes use. */
@@ -35,11 +36,12 @@ export function listSitesWithRoutes(device: DeviceState): readonly RoutedSite[] 
     device.routes,
     ({ description }) => parseOwnerTag(description) ?? '',
   );
+  const resolver = new Resolver(device);
   return [...routesBySite]
     .filter(([name]) => name !== '')
     .map(([name, routes]) => ({
       name,
-      nodes: routes.map((route) => resolveRouteNodeAddress(route, device)),
+      nodes: routes.map((route) => resolver.identifyNode(route)),
     }));
 }
 
@@ -121,9 +123,8 @@ function findRoutesServingUnknownNodes(
   if (routes.length === 0) return [];
   const { device } = input;
   const nodeAddresses = collectKnownNodeAddresses(input, observed);
-  const suspectRoutes = routes.filter(
-    (route) => !nodeAddresses.has(resolveRouteNodeAddress(route, device)),
-  );
+  const resolver = new Resolver(device);
+  const suspectRoutes = routes.filter((route) => !nodeAddresses.has(resolver.identifyNode(route)));
 
   const healthyMembers = device.members.filter(({ monitored }) => monitored === 'up');
   const networksInUse = findNetworksWithPoolMembers(

@@ -23,6 +23,7 @@ import { type Finding, liveError, liveWarning } from '../../../model/finding.ts'
 import { addressToString, type Subnet } from '../../../net/address.ts';
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { suggestCniEdit } from '../../../site/snippets.ts';
+import { Resolver } from '../../../traffic/resolver.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { adviseOnSharedSubnet } from '../../nodes/shared-subnet.ts';
@@ -109,20 +110,6 @@ export function checkRouteFolderSync(
 }
 
 /**
- * Returns the address of the node that a route leads to. For a route through the tunnel, that is the FDB endpoint of the next
- * hop's MAC. If that FDB record is missing, returns the route's network instead.
- */
-export function resolveRouteNodeAddress(
-  { network, gateway }: Pick<StaticRoute, 'network' | 'gateway'>,
-  { arp, fdb }: Pick<DeviceState, 'arp' | 'fdb'>,
-): string {
-  const entry = arp.find(({ ipAddress }) => ipAddress === gateway);
-  if (entry === undefined) return toPlainAddress(gateway ?? '');
-  const record = fdb.find(({ mac }) => mac === entry.macAddress);
-  return record ? toPlainAddress(record.endpoint) : network;
-}
-
-/**
  * Warns about each route that is deleted because its subnet has no lease. The node may have left, it may have returned with
  * another subnet, or only its flanneld may have stopped.
  */
@@ -136,10 +123,11 @@ export function createStaleRouteWarnings(
     filterPodLeases(leases ?? [], site),
     site,
   );
+  const resolver = new Resolver(device);
 
   return routes.map((route) => {
     const message = `No ${ownerOfSubnet} ${route.network}, so the route to that subnet is stale and will be deleted.`;
-    const nodeAddress = resolveRouteNodeAddress(route, device);
+    const nodeAddress = resolver.identifyNode(route);
     const lease = findReturnedNode(nodeAddress);
     const family = parseBigipSubnet(route.network)?.family;
     if (!lease?.subnets.some((subnet) => subnet.family === family)) {

@@ -3,9 +3,9 @@ import type { StoredKey } from '../../../../src/flannel/snapshot.ts';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../src/model/bigip/objects.ts';
 import { filterDeviceChanges } from '../../../../src/model/change.ts';
-import { createRouteLookup } from '../../../../src/plan/bigip/route-moves.ts';
 import { simulateChanges } from '../../../../src/plan/bigip/simulate.ts';
 import { decideWrites } from '../../../../src/plan/gate/gate.ts';
+import { Resolver } from '../../../../src/traffic/resolver.ts';
 import { planBigips } from '../../../../src/watch/route-decision.ts';
 import { read } from '../../doctor/observations.ts';
 import { BIGIP, buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';
@@ -38,7 +38,7 @@ const listWrites = (device: DeviceState, ...leases: StoredKey[]) =>
 const getEndpoint = ({ fdb }: DeviceState) => fdb.find(({ mac }) => mac === MAC)?.endpoint;
 const getRouteMac = (device: DeviceState, n: number) => {
   const route = device.routes.find(({ network }) => network === `10.244.${n}.0/24`);
-  return route && createRouteLookup(device).findMac(route);
+  return route && new Resolver(device).resolveRoute(route).vtepMac;
 };
 const withMember = (device: DeviceState, member: Partial<PoolMember>): DeviceState => ({
   ...device,

@@ -55,6 +55,20 @@ describe('a plan that redirects a pool member that is up', () => {
       'members-redirected 10.244.21.0/24',
     ]);
   });
+
+  it('is also a risk if both nodes have static ARP entries', () => {
+    const arp = [21, 121].map((host) => ({
+      path: `/Common/node-${host}`,
+      ipAddress: `10.1.10.${host}`,
+      macAddress: `52:54:00:00:00:${host.toString(16)}`,
+      description: null,
+    }));
+    expect(decide([buildDevice('up', { arp })], { level: 'yes' })).toMatchObject({ writes: [] });
+    expect(decide([buildDevice('up', { arp })], UNATTENDED)).toMatchObject({
+      writes: [ADDED],
+      withheld: ['members-redirected 10.244.21.0/24'],
+    });
+  });
 });
 
 describe('watch, if the pool members are down', () => {

@@ -1,18 +1,33 @@
-import { parseRouteDestination, parseRouteDomain } from '../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
-import type { Named, SelfIp, StaticRoute } from '../../model/bigip/objects.ts';
+import {
+  isDefaultRoute,
+  parseRouteDestination,
+  parseRouteDomain,
+} from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import type { Named, SelfIp, StaticRoute } from '../model/bigip/objects.ts';
 import {
   type Address,
   clearHostBits,
   formatSubnet,
   type Subnet,
   subnetRange,
-} from '../../net/address.ts';
+} from '../net/address.ts';
 
 /** An entry in a BIG-IP's forwarding table: a static route, or the connected network of a self IP. */
 export type ForwardingEntry =
   | { readonly kind: 'route'; readonly object: Named<StaticRoute> }
   | { readonly kind: 'self-ip'; readonly object: Named<SelfIp> };
+
+/** Returns the VLAN or tunnel on which an entry's addresses are directly connected, or undefined if they are not. */
+export function getInterfacePath(entry: ForwardingEntry): string | undefined {
+  if (entry.kind === 'self-ip') return entry.object.vlan;
+  return entry.object.gateway === null ? entry.object.interface : undefined;
+}
+
+/** Returns whether an entry is the default route, which says nothing about where an address really is. */
+export function isDefaultEntry(entry: ForwardingEntry): boolean {
+  return entry.kind === 'route' && isDefaultRoute(entry.object.network);
+}
 
 /** The routes and connected networks of one route domain, indexed for longest prefix matching. */
 export class ForwardingTable {
@@ -45,14 +60,17 @@ export class ForwardingTable {
   }
 
   /** Returns the route or connected network with the longest prefix that contains the address. */
-  lookup({ family, value }: Address): ForwardingEntry | undefined {
-    for (const length of this.#prefixLengths) {
-      if (length > (family === 4 ? 32 : 128)) continue;
-      const subnet = clearHostBits({ family, base: value, length });
-      const entry = this.#entryByNetwork.get(formatSubnet(subnet));
-      if (entry) return entry;
-    }
-    return undefined;
+  lookup(address: Address): ForwardingEntry | undefined {
+    return this.findLongestMatch(address, () => true);
+  }
+
+  /**
+   * Returns the self IP or interface route through which a gateway is directly connected. A BIG-IP does not reach one gateway through
+   * another (error 01070330). It is unconfirmed whether a BIG-IP resolves a gateway that a gateway route also covers. Assuming that it
+   * does makes the gate protect such a route.
+   */
+  findLink(gateway: Address): ForwardingEntry | undefined {
+    return this.findLongestMatch(gateway, (entry) => getInterfacePath(entry) !== undefined);
   }
 
   /** Returns one address from each part of a subnet that may match a different route or connected network. */
@@ -66,6 +84,19 @@ export class ForwardingTable {
       if (boundary.family === family && samples.at(-1)?.value !== boundary.value)
         samples.push(boundary);
     }
+  }
+
+  private findLongestMatch(
+    { family, value }: Address,
+    isEligible: (entry: ForwardingEntry) => boolean,
+  ): ForwardingEntry | undefined {
+    for (const length of this.#prefixLengths) {
+      if (length > (family === 4 ? 32 : 128)) continue;
+      const subnet = clearHostBits({ family, base: value, length });
+      const entry = this.#entryByNetwork.get(formatSubnet(subnet));
+      if (entry && isEligible(entry)) return entry;
+    }
+    return undefined;
   }
 
   /** Finds the first boundary at or after an address, by binary search. */
