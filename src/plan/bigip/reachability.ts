@@ -1,4 +1,4 @@
-// Judges whether a BIG-IP's packets for each pod subnet arrive at the node that has its lease. The planner compares the results
+// Evaluates whether a BIG-IP's packets for each pod subnet arrive at the node that has its lease. The planner compares the results
 // before and after a plan, to find the nodes that the plan would make unreachable.
 
 import { type Lease, leasePublicIPs } from '../../flannel/lease.ts';
