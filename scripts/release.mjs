@@ -31,16 +31,20 @@ const releaseTime = determineReleaseTime();
 const run = (command, ...args) =>
   runProgram(command, args, { SOURCE_DATE_EPOCH: String(releaseTime) });
 
-const INSTALL_INSTRUCTIONS = `The executable is self-contained, and does not need Node.js. To install only the executable, run:
+const INSTALL_INSTRUCTIONS = `The executable is self-contained, and does not need Node.js. To install or upgrade it, run one of
+these commands as root.
+
+Only the executable:
 
     install -m 755 usr/bin/${name} /usr/local/bin/
 
-To also install the man pages, the shell completions and the systemd unit, run as root:
+The executable, the man pages, the shell completions and the systemd service:
 
-    cp -r usr /
+    cp -r --remove-destination usr /
 
-The comments at the top of ${name}-watch.service explain how to set up the service. The licences of
-the bundled software are in usr/share/doc/${name}/THIRD-PARTY-LICENSES.txt.
+The comments at the top of usr/lib/systemd/system/${name}-watch.service explain how to set up
+the service. The licences of the bundled software are in
+usr/share/doc/${name}/THIRD-PARTY-LICENSES.txt.
 `;
 
 /** Returns the README with its relative links pointing to the documentation folder in the tarball. */
