@@ -37,7 +37,7 @@ export class ForwardingTable {
   /** The sorted addresses at which a route or connected network starts or ends. All addresses between two of them are forwarded alike. */
   readonly #boundaries: readonly Address[];
 
-  constructor({ routes, selfIps }: DeviceState, routeDomain: number) {
+  constructor({ routes, selfIps }: Pick<DeviceState, 'routes' | 'selfIps'>, routeDomain: number) {
     const boundaries: Address[] = [];
     const addEntry = (network: string, entry: ForwardingEntry) => {
       const subnet = parseRouteDestination(network);
@@ -66,8 +66,7 @@ export class ForwardingTable {
 
   /**
    * Returns the self IP or interface route through which a gateway is directly connected. A BIG-IP does not reach one gateway through
-   * another (error 01070330). It is unconfirmed whether a BIG-IP resolves a gateway that a gateway route also covers. Assuming that it
-   * does makes the gate protect such a route.
+   * another (error 01070330).
    */
   findLink(gateway: Address): ForwardingEntry | undefined {
     return this.findLongestMatch(gateway, (entry) => getInterfacePath(entry) !== undefined);

@@ -5,12 +5,15 @@ import { appendRouteDomain, parseRouteDomain, toPlainAddress } from '../model/bi
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { ArpEntry, Named, StaticRoute } from '../model/bigip/objects.ts';
 import { parseAddress } from '../net/address.ts';
+import { groupBy } from '../util/group-by.ts';
 import { type ForwardingEntry, ForwardingTable, getInterfacePath } from './forwarding-table.ts';
 
 /** How a packet leaves a BIG-IP. All addresses are without their route domain. */
 export interface Egress {
   /** The self IP or interface route through which the next hop is directly connected. Null if there is none. */
   readonly link: ForwardingEntry | null;
+  /** True if a more specific route than `link` covers the next hop. It is unconfirmed whether a BIG-IP then reaches the next hop. */
+  readonly isLinkShadowed: boolean;
   /** True if `link` is on the site's VXLAN tunnel. */
   readonly isInTunnel: boolean;
   /** The static ARP entry for the next hop. Outside the tunnel, the BIG-IP does not need one. */
@@ -24,7 +27,7 @@ export interface Egress {
   readonly target: string | null;
 }
 
-/** The way of a packet to one address. */
+/** The path of a packet to one address. */
 export interface ResolvedAddress extends Egress {
   /** The route or self IP with the longest prefix that contains the address. */
   readonly entry: ForwardingEntry;
@@ -32,6 +35,7 @@ export interface ResolvedAddress extends Egress {
 
 const NO_EGRESS: Egress = {
   link: null,
+  isLinkShadowed: false,
   isInTunnel: false,
   arpEntry: null,
   vtepMac: null,
@@ -43,6 +47,8 @@ export class Resolver {
   readonly #device: DeviceState;
   readonly #arpEntryByAddress: ReadonlyMap<string, Named<ArpEntry>>;
   readonly #endpointByMac: ReadonlyMap<string, string>;
+  readonly #routesByRouteDomain: ReadonlyMap<number, DeviceState['routes']>;
+  readonly #selfIpsByRouteDomain: ReadonlyMap<number, DeviceState['selfIps']>;
   readonly #tableByRouteDomain = new Map<number, ForwardingTable>();
   /** Many addresses share one route, so each gateway is resolved once. */
   readonly #egressByGateway = new Map<string, Egress>();
@@ -55,11 +61,20 @@ export class Resolver {
     this.#endpointByMac = new Map(
       device.fdb.map(({ mac, endpoint }) => [mac, toPlainAddress(endpoint)]),
     );
+    // A shared BIG-IP may have hundreds of route domains, so each table is built only from its own objects.
+    this.#routesByRouteDomain = groupBy(device.routes, ({ network }) => parseRouteDomain(network));
+    this.#selfIpsByRouteDomain = groupBy(device.selfIps, ({ address }) =>
+      parseRouteDomain(address),
+    );
   }
 
   getTable(routeDomain: number): ForwardingTable {
-    const table =
-      this.#tableByRouteDomain.get(routeDomain) ?? new ForwardingTable(this.#device, routeDomain);
+    const known = this.#tableByRouteDomain.get(routeDomain);
+    if (known) return known;
+
+    const routes = this.#routesByRouteDomain.get(routeDomain) ?? [];
+    const selfIps = this.#selfIpsByRouteDomain.get(routeDomain) ?? [];
+    const table = new ForwardingTable({ routes, selfIps }, routeDomain);
     this.#tableByRouteDomain.set(routeDomain, table);
     return table;
   }
@@ -83,8 +98,7 @@ export class Resolver {
   resolveRoute({ gateway, interface: interfacePath, pool }: StaticRoute): Egress {
     if (gateway === null) return { ...NO_EGRESS, target: interfacePath ?? pool ?? null };
 
-    const egress =
-      this.#egressByGateway.get(gateway) ?? this.resolveNextHop(gateway, this.findLink(gateway));
+    const egress = this.#egressByGateway.get(gateway) ?? this.resolveGateway(gateway);
     this.#egressByGateway.set(gateway, egress);
     return egress;
   }
@@ -107,9 +121,15 @@ export class Resolver {
     return this.#arpEntryByAddress.get(toArpKey(address)) ?? null;
   }
 
-  private findLink(nextHop: string): ForwardingEntry | null {
-    const parsed = parseAddress(toPlainAddress(nextHop));
-    return (parsed && this.getTable(parseRouteDomain(nextHop)).findLink(parsed)) ?? null;
+  private resolveGateway(gateway: string): Egress {
+    const address = parseAddress(toPlainAddress(gateway));
+    const table = this.getTable(parseRouteDomain(gateway));
+    const link = address && table.findLink(address);
+    if (!address || !link) return this.resolveNextHop(gateway, null);
+    return {
+      ...this.resolveNextHop(gateway, link),
+      isLinkShadowed: table.lookup(address) !== link,
+    };
   }
 
   private resolveNextHop(nextHop: string, link: ForwardingEntry | null): Egress {

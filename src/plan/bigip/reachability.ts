@@ -269,8 +269,8 @@ class PacketTracer {
     const viaObjects = [route.path];
     const nextHop = toPlainAddress(gateway);
     const address = parseAddress(nextHop);
-    const { link, isInTunnel, arpEntry } = this.#resolver.resolveRoute(route);
-    if (address === null || link === null) {
+    const { link, isLinkShadowed, isInTunnel, arpEntry } = this.#resolver.resolveRoute(route);
+    if (address === null || link === null || isLinkShadowed) {
       return buildUnreachableTrace('self-ip', `a self IP in the network of ${nextHop}`, viaObjects);
     }
 

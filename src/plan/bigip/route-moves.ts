@@ -3,6 +3,7 @@
 
 import { parseBigipSubnet } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
+import type { StaticRoute } from '../../model/bigip/objects.ts';
 import { Resolver } from '../../traffic/resolver.ts';
 
 /** A change in where a network's traffic goes: its route is created or deleted, or gets another node or VTEP MAC as its target. */
@@ -55,15 +56,16 @@ export function classifyNewRoutes(
   const resolver = new Resolver(before);
   const table = resolver.getTable(routeDomain);
   // No traffic is diverted if the old route drops packets, or leads into the site's own tunnel and so to the same nodes.
-  const harmlessTargets = [null, before.tunnel?.path];
+  // A missing ARP entry does not prove a drop, because the entries of other partitions are not read.
+  const divertsTraffic = (oldRoute: StaticRoute, newTarget: string | null) =>
+    !oldRoute.blackhole &&
+    ![before.tunnel?.path, newTarget].includes(resolver.resolveRoute(oldRoute).target);
   for (const { network, to } of creations) {
     const subnet = parseBigipSubnet(network);
     const addresses = subnet ? table.sampleAddresses(subnet) : [];
     const entries = addresses.map((address) => table.lookup(address));
     const leadsElsewhere = entries.some(
-      (entry) =>
-        entry?.kind === 'route' &&
-        ![...harmlessTargets, to].includes(resolver.resolveRoute(entry.object).target),
+      (entry) => entry?.kind === 'route' && divertsTraffic(entry.object, to),
     );
     if (leadsElsewhere) covered.push(network);
     else if (entries.includes(undefined)) uncovered.push(network);

@@ -50,6 +50,7 @@ describe('a route via a node address', () => {
     expect(createResolver({ routes, arp }).resolveAddress(POD)).toMatchObject({
       entry: { object: routes[0] },
       link: { object: UNDERLAY },
+      isLinkShadowed: false,
       isInTunnel: false,
       arpEntry: arp[0] ?? null,
       vtepMac: null,
@@ -90,10 +91,10 @@ describe('a route through the tunnel', () => {
     expect(resolver.resolveAddress(POD)).toMatchObject(TO_NODE);
   });
 
-  it('may have a next hop inside its own network', () => {
+  it('identifies its node, but is marked, if it covers its own next hop', () => {
     const routes = [route('10.244.21.0/24', '10.244.21.0')];
     const resolver = createResolver({ routes, arp: [arpEntry('10.244.21.0')] });
-    expect(resolver.resolveAddress(POD)).toMatchObject(TO_NODE);
+    expect(resolver.resolveAddress(POD)).toMatchObject({ ...TO_NODE, isLinkShadowed: true });
   });
 });
 
