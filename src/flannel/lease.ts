@@ -183,3 +183,8 @@ function decodeVxlanData(node: SourceNode | undefined): { mac: string | null; vn
     vni: vni === undefined ? null : Number(vni),
   };
 }
+
+/** Returns the IPv4 VTEP MAC of a lease, or null if the lease has none or is unreadable. */
+export function getLeaseVtepMac({ value }: Lease): string | null {
+  return typeof value === 'string' ? null : value.vtepMAC;
+}

@@ -13,7 +13,10 @@ import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getObjectName } from '../model/bigip/full-paths.ts';
 import type { Named, StaticRoute, Tunnel } from '../model/bigip/objects.ts';
 import { addressToString } from '../net/address.ts';
-import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
+import {
+  listLeaseNodeAddresses,
+  listLeaseNodeIps,
+} from '../plan/bigip/routes/connected-networks.ts';
 import { Resolver } from '../traffic/resolver.ts';
 import { groupBy } from '../util/group-by.ts';
 
@@ -101,12 +104,7 @@ export function listPodRoutesViaNodes(
   nodeLeases: readonly Lease[],
 ): readonly Named<StaticRoute>[] {
   const findLease = createLeaseLookupByAddress(nodeLeases);
-  const nodeAddresses = new Set(
-    nodeLeases
-      .flatMap((lease) => listLeaseNodeAddresses(lease, 4))
-      .concat(nodeLeases.flatMap((lease) => listLeaseNodeAddresses(lease, 6)))
-      .map(addressToString),
-  );
+  const nodeAddresses = new Set(nodeLeases.flatMap(listLeaseNodeIps));
   return routes.filter(
     ({ network, gateway }) =>
       nodeAddresses.has(toPlainAddress(gateway ?? '')) &&

@@ -1,5 +1,5 @@
 // Nodes send their replies to a BIG-IP according to its lease. These warnings concern changes to that lease whose effect on the
-// BIG-IP cannot be checked. They are no risks, because scripts make such changes with `--yes`, but the prompt repeats them.
+// BIG-IP cannot be checked. They are not risks, because scripts make such changes with `--yes`, but the prompt repeats them.
 
 import { isNodeLease, isReadableLease, type Lease } from '../flannel/lease.ts';
 import { findBigipForLease } from '../leases/bigip-lease.ts';

@@ -22,7 +22,7 @@ export interface Egress {
   readonly vtepMac: string | null;
   /**
    * The address of the node or router that receives the packet, or the path of the interface or pool that a route names instead of
-   * a gateway. Null if the BIG-IP drops the packet: at a blackhole route, or in the tunnel without an ARP entry or FDB record.
+   * a gateway. Null for a blackhole route, and in the tunnel if no ARP entry or FDB record is known.
    */
   readonly target: string | null;
 }
@@ -145,7 +145,7 @@ export class Resolver {
   }
 }
 
-/** Spells an address in one way, because `10.0.0.1%0` and `10.0.0.1` are the same address. */
+/** Normalizes an address, because `10.0.0.1%0` and `10.0.0.1` are the same address. */
 function toArpKey(address: string): string {
   return appendRouteDomain(toPlainAddress(address), parseRouteDomain(address));
 }

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Lease } from '../flannel/lease.ts';
+import { getLeaseVtepMac, type Lease } from '../flannel/lease.ts';
 import type { LeaseEvents } from '../model/state.ts';
-import { addressToString, formatSubnet } from '../net/address.ts';
-import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
+import { formatSubnet } from '../net/address.ts';
+import { listLeaseNodeIps } from '../plan/bigip/routes/connected-networks.ts';
 
 /** An autoscaling cluster reuses its subnets without end, so only this many former addresses are remembered for each. */
 const MAX_FORMER_ADDRESSES = 64;
@@ -59,9 +59,8 @@ export function indexAddressesBySubnet(
 ): ReadonlyMap<string, ReadonlySet<string>> {
   const addressesBySubnet = new Map<string, ReadonlySet<string>>();
   for (const lease of leases) {
-    const ips = [...listLeaseNodeAddresses(lease, 4), ...listLeaseNodeAddresses(lease, 6)];
-    const mac = typeof lease.value === 'string' ? null : lease.value.vtepMAC;
-    const addresses = [...ips.map(addressToString), ...(mac === null ? [] : [mac])];
+    const mac = getLeaseVtepMac(lease);
+    const addresses = [...listLeaseNodeIps(lease), ...(mac === null ? [] : [mac])];
     for (const subnet of lease.subnets.map(formatSubnet)) {
       const otherAddresses = addressesBySubnet.get(subnet) ?? [];
       addressesBySubnet.set(subnet, new Set([...otherAddresses, ...addresses]));

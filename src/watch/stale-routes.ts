@@ -7,9 +7,8 @@ import { isAddressInSubnet, parseRouteDomain } from '../model/bigip/addresses.ts
 import type { Named, StaticRoute } from '../model/bigip/objects.ts';
 import type { KubeNode } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { addressToString } from '../net/address.ts';
 import { resolveDeviceNames } from '../plan/bigip/desired.ts';
-import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
+import { listLeaseNodeIps } from '../plan/bigip/routes/connected-networks.ts';
 import { collectLeasedNetworks, listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findEnclosingNetwork } from '../plan/bigip/routes/route-steps.ts';
 import type { Site } from '../site/site.ts';
@@ -56,11 +55,8 @@ export function listRoutesOfDepartedNodes(
   if (storesSubnetsInKubernetes(site) || nodes.state === 'skipped') return routes;
   if (nodes.state !== 'read') return [];
 
-  const leaseAddresses = (getObservedLeases(observed, site) ?? []).flatMap((lease) => [
-    ...listLeaseNodeAddresses(lease, 4),
-    ...listLeaseNodeAddresses(lease, 6),
-  ]);
-  const leasedAddresses = new Set(leaseAddresses.map(addressToString));
+  const leases = getObservedLeases(observed, site) ?? [];
+  const leasedAddresses = new Set(leases.flatMap(listLeaseNodeIps));
   const addressesWithoutLease = new Set(
     nodes.value
       .map(listNodeAddresses)

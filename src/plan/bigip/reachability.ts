@@ -1,7 +1,7 @@
 // Evaluates whether a BIG-IP's packets for each pod subnet arrive at the node that has its lease. The planner compares the results
 // before and after a plan, to find the nodes that the plan would make unreachable.
 
-import { type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { listServedSubnets } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import {
@@ -41,7 +41,11 @@ import {
   type ProvenPaths,
   wouldLearnedRouteTakePrecedence,
 } from './proven-paths.ts';
-import { listLeaseNodeAddresses, NodeAddressIndex } from './routes/connected-networks.ts';
+import {
+  listLeaseNodeAddresses,
+  listLeaseNodeIps,
+  NodeAddressIndex,
+} from './routes/connected-networks.ts';
 import { formatOwnerTag } from './routes/ownership.ts';
 
 /** The result of tracing packets from a BIG-IP to one pod subnet of a node. */
@@ -222,7 +226,7 @@ class PacketTracer {
     subnet: Subnet,
     viaObjects: readonly string[],
   ): Trace {
-    const mac = typeof lease.value === 'string' ? null : lease.value.vtepMAC;
+    const mac = getLeaseVtepMac(lease);
     if (mac === null)
       return buildUnreachableTrace('arp-entry', `the VTEP MAC of ${lease.name}`, viaObjects);
     const tunnelTrace = this.traceThroughTunnel(mac, lease, viaObjects);
@@ -301,14 +305,7 @@ class PacketTracer {
 
   /** Returns the addresses of all nodes. They are collected on first use, because only a route with a wrong gateway needs them. */
   private listAllNodeAddresses(): ReadonlySet<string> {
-    this.#allNodeAddresses ??= new Set(
-      this.leases
-        .flatMap((lease) => [
-          ...listLeaseNodeAddresses(lease, 4),
-          ...listLeaseNodeAddresses(lease, 6),
-        ])
-        .map(addressToString),
-    );
+    this.#allNodeAddresses ??= new Set(this.leases.flatMap(listLeaseNodeIps));
     return this.#allNodeAddresses;
   }
 

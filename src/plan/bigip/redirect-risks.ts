@@ -5,14 +5,14 @@ import type { Lease } from '../../flannel/lease.ts';
 import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
 import { listRoutingProtocols, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
-import { addressToString, formatSubnet } from '../../net/address.ts';
+import { formatSubnet } from '../../net/address.ts';
 import { isDefaultEntry } from '../../traffic/forwarding-table.ts';
 import { type ResolvedAddress, Resolver } from '../../traffic/resolver.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { resolveDeviceNames } from './desired.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import { classifyNewRoutes } from './route-moves.ts';
-import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
+import { listLeaseNodeIps } from './routes/connected-networks.ts';
 import { collectLeasedNetworks, formatOwnerTag } from './routes/ownership.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
 
@@ -128,11 +128,7 @@ export function createSameNodePredicate(
   nodes: readonly Lease[],
 ): (a: string, b: string) => boolean {
   const nodeByAddress = new Map(
-    nodes.flatMap((lease) =>
-      ([4, 6] as const)
-        .flatMap((family) => listLeaseNodeAddresses(lease, family))
-        .map((address) => [addressToString(address), lease.object]),
-    ),
+    nodes.flatMap((lease) => listLeaseNodeIps(lease).map((ip) => [ip, lease.object])),
   );
   return (a, b) =>
     a === b || (nodeByAddress.has(a) && nodeByAddress.get(a) === nodeByAddress.get(b));

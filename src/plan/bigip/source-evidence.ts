@@ -2,7 +2,7 @@
 // the same after several nodes were replaced. This file weighs the evidence that tells the two apart: the events that `watch` has
 // seen, the pool members behind the routes, and the pods that the cluster lists.
 
-import type { Lease } from '../../flannel/lease.ts';
+import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import {
@@ -26,7 +26,7 @@ import { Resolver } from '../../traffic/resolver.ts';
 import type { DevicePlanInput } from '../options.ts';
 import { resolveDeviceNames } from './desired.ts';
 import { isReached, type Reachability } from './reachability.ts';
-import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
+import { listLeaseNodeIps } from './routes/connected-networks.ts';
 import { listOwnedRoutes } from './routes/ownership.ts';
 import { findPodSubnet } from './routes/route-steps.ts';
 
@@ -147,7 +147,7 @@ export class SourceEvidence {
     const listedPods = new Set(
       podAddresses.filter((ip) => podNetworks.some((network) => isAddressInSubnet(ip, network))),
     );
-    const isAnyMemberListed = [...this.listMembers(4), ...this.listMembers(6)].some(({ address }) =>
+    const isAnyMemberListed = this.scopedDevice.members.some(({ address }) =>
       listedPods.has(toPlainAddress(address)),
     );
     return listedPods.size === 0 || isAnyMemberListed
@@ -239,19 +239,13 @@ export function isNextHopOfNode(
     subnetGateway && addressToString(subnetGateway),
     site.kubernetes.nodes?.[lease.object],
   ];
-  return declared.includes(target) || listNodeAddresses(lease).includes(target);
+  return declared.includes(target) || listLeaseNodeIps(lease).includes(target);
 }
 
 /** Two clusters can share a node address, but their nodes have different VTEP MACs. */
-function isOtherMac(mac: string | null, { value }: Lease): boolean {
-  const leasedMac = typeof value === 'string' ? null : value.vtepMAC;
+function isOtherMac(mac: string | null, lease: Lease): boolean {
+  const leasedMac = getLeaseVtepMac(lease);
   return mac !== null && leasedMac !== null && mac !== leasedMac;
-}
-
-function listNodeAddresses(lease: Lease): string[] {
-  return [...listLeaseNodeAddresses(lease, 4), ...listLeaseNodeAddresses(lease, 6)].map(
-    addressToString,
-  );
 }
 
 /** Lists the addresses of the pods behind Services. The list is empty if they can never be read, and null if they were not read this time. */

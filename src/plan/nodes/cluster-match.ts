@@ -1,6 +1,6 @@
 // Decides whether Nodes with pod subnets belong to the cluster for which a site's BIG-IPs are already set up.
 
-import type { Lease } from '../../flannel/lease.ts';
+import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, isBigipLease } from '../../leases/bigip-lease.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
@@ -24,20 +24,19 @@ export function doesAnyNodeMatchSite(declaredSite: Site, observed: ObservedState
     const device = getObservedDevice(observed, bigip.name);
     const tunnelMac = bigip.mode === 'vxlan' ? (device?.mac ?? bigip.ipv4.vtepMAC) : null;
     const hasLease = leases.some(
-      (lease) => isBigipLease(lease, bigip) && tunnelMac !== null && getMac(lease) === tunnelMac,
+      (lease) =>
+        isBigipLease(lease, bigip) && tunnelMac !== null && getLeaseVtepMac(lease) === tunnelMac,
     );
     if (hasLease || device === null) return hasLease;
     return hasFdbRecordOfNode(device, podLeases) || hasRouteToNode(device, podLeases, bigip, site);
   });
 }
 
-function getMac({ value }: Lease): string | null {
-  return typeof value === 'string' ? null : value.vtepMAC;
-}
-
 function hasFdbRecordOfNode({ fdb }: DeviceState, leases: readonly Lease[]): boolean {
   const records = new Set(fdb.map(({ mac, endpoint }) => `${mac} ${toPlainAddress(endpoint)}`));
-  return leases.some((lease) => records.has(`${getMac(lease)} ${formatLeasePublicIP(lease)}`));
+  return leases.some((lease) =>
+    records.has(`${getLeaseVtepMac(lease)} ${formatLeasePublicIP(lease)}`),
+  );
 }
 
 /** Another cluster may share the BIG-IP, so routes without an owner tag count only while the site has no routes of its own. */

@@ -1,18 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { Resolver } from '../../../src/traffic/resolver.ts';
-import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { buildManualRoute, IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 
 const TUNNEL = IN_SYNC_DEVICE.tunnel?.path ?? '';
 const VTEP_MAC = '0a:00:00:00:00:21';
 const POD = '10.244.21.7';
 
-const route = (network: string, gateway: string | null, attributes = {}) => ({
-  path: `/Common/to-${network}`,
-  network,
-  gateway,
-  description: null,
-  ...attributes,
-});
 const selfIp = (address: string, vlan: string) => ({
   path: `/Common/self-${address}`,
   address,
@@ -40,7 +33,7 @@ function createResolver(objects: object) {
 }
 
 describe('a route via a node address', () => {
-  const routes = [route('10.244.21.0/24', '10.1.10.21')];
+  const routes = [buildManualRoute('10.244.21.0/24', '10.1.10.21')];
 
   it.each([
     ['no ARP entry', []],
@@ -59,14 +52,14 @@ describe('a route via a node address', () => {
   });
 
   it('has no link if only another gateway leads to the node', () => {
-    const remote = route('10.244.21.0/24', '10.9.9.21');
-    const resolver = createResolver({ routes: [remote, route('default', '10.1.10.1')] });
+    const remote = buildManualRoute('10.244.21.0/24', '10.9.9.21');
+    const resolver = createResolver({ routes: [remote, buildManualRoute('default', '10.1.10.1')] });
     expect(resolver.resolveRoute(remote)).toMatchObject({ link: null, target: '10.9.9.21' });
   });
 });
 
 describe('a route through the tunnel', () => {
-  const viaTunnel = route('10.244.21.0/24', '10.244.100.21');
+  const viaTunnel = buildManualRoute('10.244.21.0/24', '10.244.100.21');
   const complete = { routes: [viaTunnel], arp: [arpEntry('10.244.100.21')] };
   const TO_NODE = { isInTunnel: true, vtepMac: VTEP_MAC, target: '10.1.10.21' };
 
@@ -86,13 +79,13 @@ describe('a route through the tunnel', () => {
   });
 
   it('may reach its next hop through an interface route', () => {
-    const routes = [viaTunnel, route('10.244.100.0/24', null, { interface: TUNNEL })];
+    const routes = [viaTunnel, buildManualRoute('10.244.100.0/24', null, { interface: TUNNEL })];
     const resolver = createResolver({ ...complete, routes, selfIps: [UNDERLAY] });
     expect(resolver.resolveAddress(POD)).toMatchObject(TO_NODE);
   });
 
   it('identifies its node, but is marked, if it covers its own next hop', () => {
-    const routes = [route('10.244.21.0/24', '10.244.21.0')];
+    const routes = [buildManualRoute('10.244.21.0/24', '10.244.21.0')];
     const resolver = createResolver({ routes, arp: [arpEntry('10.244.21.0')] });
     expect(resolver.resolveAddress(POD)).toMatchObject({ ...TO_NODE, isLinkShadowed: true });
   });
@@ -115,7 +108,7 @@ describe('a route without a gateway', () => {
     [{ pool: '/Common/routers' }, '/Common/routers'],
     [{ interface: '/Common/external' }, '/Common/external'],
   ])('with %j leads to %s', (attributes, target) => {
-    const withoutGateway = route('10.244.21.0/24', null, attributes);
+    const withoutGateway = buildManualRoute('10.244.21.0/24', null, attributes);
     const resolver = createResolver({ routes: [withoutGateway] });
     expect(resolver.resolveRoute(withoutGateway).target).toBe(target);
   });
@@ -126,8 +119,8 @@ describe('route domains', () => {
     const resolver = createResolver({
       selfIps: [selfIp('10.244.100.10/16', TUNNEL), selfIp('10.244.100.10%2/16', '/Common/other')],
       routes: [
-        route('10.244.21.0/24', '10.244.100.21'),
-        route('10.244.21.0%2/24', '10.244.100.21%2'),
+        buildManualRoute('10.244.21.0/24', '10.244.100.21'),
+        buildManualRoute('10.244.21.0%2/24', '10.244.100.21%2'),
       ],
       arp: [arpEntry('10.244.100.21')],
     });

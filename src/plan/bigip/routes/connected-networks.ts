@@ -211,3 +211,9 @@ export function listLeaseNodeAddresses(lease: Lease, family: Family): readonly A
 function isInNodeStatus(address: Address, lease: Lease): boolean {
   return lease.addresses.some((statusAddress) => sameAddress(statusAddress, address));
 }
+
+/** Lists the IPv4 and IPv6 addresses of a lease's node as text. */
+export function listLeaseNodeIps(lease: Lease): string[] {
+  const addresses = [...listLeaseNodeAddresses(lease, 4), ...listLeaseNodeAddresses(lease, 6)];
+  return addresses.map(addressToString);
+}

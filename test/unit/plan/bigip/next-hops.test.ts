@@ -2,15 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { traceReachability } from '../../../../src/plan/bigip/reachability.ts';
 import { classifyNewRoutes } from '../../../../src/plan/bigip/route-moves.ts';
 import { buildSite, buildSnapshot, node } from '../../snapshots.ts';
-import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from './states.ts';
-
-const route = (network: string, gateway: string | null, attributes = {}) => ({
-  path: `/Common/to-${network}`,
-  network,
-  gateway,
-  description: null,
-  ...attributes,
-});
+import { buildManualRoute, IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from './states.ts';
 
 describe('a route to the right node', () => {
   const site = buildSite({
@@ -20,10 +12,10 @@ describe('a route to the right node', () => {
 
   it.each([
     ['all', 'no other route', []],
-    ['none', 'a blackhole', [route('10.1.10.21/32', null, { blackhole: true })]],
-    ['none', 'a route to a router', [route('10.1.10.21/32', '10.1.10.1')]],
+    ['none', 'a blackhole', [buildManualRoute('10.1.10.21/32', null, { blackhole: true })]],
+    ['none', 'a route to a router', [buildManualRoute('10.1.10.21/32', '10.1.10.1')]],
   ])('reaches %s of its pods if %s covers the next hop', (reaches, _, otherRoutes) => {
-    const routes = [route('10.244.21.0/24', '10.1.10.21'), ...otherRoutes];
+    const routes = [buildManualRoute('10.244.21.0/24', '10.1.10.21'), ...otherRoutes];
     const device = { ...UNCONFIGURED_DEVICE, routes };
     const traces = site.bigips.flatMap((bigip) => traceReachability(leases, device, bigip, site));
     expect(traces).toMatchObject([{ reaches }]);
@@ -35,17 +27,17 @@ describe('a new route under a wider route', () => {
   const tunnel = IN_SYNC_DEVICE.tunnel?.path;
 
   it.each([
-    [false, 'a blackhole', route('10.244.16.0/20', null, { blackhole: true })],
-    [false, "the site's tunnel", route('10.244.16.0/20', null, { interface: tunnel })],
-    [false, 'the same node', route('10.244.16.0/20', '10.1.10.21')],
-    [true, 'a router', route('10.244.16.0/20', '10.1.10.1')],
+    [false, 'a blackhole', buildManualRoute('10.244.16.0/20', null, { blackhole: true })],
+    [false, "the site's tunnel", buildManualRoute('10.244.16.0/20', null, { interface: tunnel })],
+    [false, 'the same node', buildManualRoute('10.244.16.0/20', '10.1.10.21')],
+    [true, 'a router', buildManualRoute('10.244.16.0/20', '10.1.10.1')],
     [
       true,
       'a gateway in the tunnel without a known ARP entry',
-      route('10.244.16.0/20', '10.250.0.1'),
+      buildManualRoute('10.244.16.0/20', '10.250.0.1'),
     ],
   ])('may divert traffic (%s) if the wider route leads to %s', (isCovered, _, widerRoute) => {
-    const routes = [widerRoute, route('10.250.0.0/24', null, { interface: tunnel })];
+    const routes = [widerRoute, buildManualRoute('10.250.0.0/24', null, { interface: tunnel })];
     const { covered } = classifyNewRoutes([move], { ...IN_SYNC_DEVICE, routes }, 0);
     expect(covered).toEqual(isCovered ? [move.network] : []);
   });

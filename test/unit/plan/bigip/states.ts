@@ -96,3 +96,8 @@ export function planFirstBigipRoutes(site: Site, device: DeviceState, leases: re
   const risks = listRiskMessages(assessRisks({ ...impact, wereLeasesRead: true }));
   return { ...planned, after, risks };
 }
+
+/** Builds a static route that belongs to no site. */
+export function buildManualRoute(network: string, gateway: string | null, attributes = {}) {
+  return { path: `/Common/to-${network}`, network, gateway, description: null, ...attributes };
+}
