@@ -2,8 +2,8 @@ import { showBigipObjects } from '../engine/jobs/list-bigips.ts';
 import { openForReading, type ProviderAccess } from '../engine/providers.ts';
 import { CliError, EXIT, type ExitCode } from '../model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
-import { resolveDeviceNames } from '../plan/bigip/desired.ts';
 import { buildTmshListCommand } from '../providers/bigip/tmsh/listing.ts';
+import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp, Site } from '../site/site.ts';
 import {
   type BigipFlags,

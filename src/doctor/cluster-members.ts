@@ -10,11 +10,11 @@ import type { PoolMember } from '../model/bigip/objects.ts';
 import { getKnownPods } from '../model/pod.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { addressToString } from '../net/address.ts';
-import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
-import { hasSiteOwnerTag } from '../plan/bigip/routes/ownership.ts';
 import { scopeToSite } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
-import { toCanonicalIP } from './service-index.ts';
+import { listLeaseNodeAddresses } from '../traffic/connected-networks.ts';
+import { toCanonicalIP } from '../traffic/service-index.ts';
+import { hasSiteOwnerTag } from '../traffic/site-objects.ts';
 
 /** A pool member whose address belongs to a pod or a node of this cluster. */
 export interface ClusterMember extends PoolMember {

@@ -6,12 +6,12 @@ import { isAddressInSubnet, parseRouteDomain } from '../model/bigip/addresses.ts
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { hasSiteOwnerTag, parseOwnerTag } from '../plan/bigip/routes/ownership.ts';
 import { getRouteDomain } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
+import { indexServices, type ServiceIndex, toCanonicalIP } from '../traffic/service-index.ts';
+import { hasSiteOwnerTag, parseOwnerTag } from '../traffic/site-objects.ts';
 import { groupBy } from '../util/group-by.ts';
 import { indexNodesByAddress, listClusterMembers } from './cluster-members.ts';
-import { indexServices, type ServiceIndex, toCanonicalIP } from './service-index.ts';
 
 export interface PoolDifference {
   /** The full path of the pool. */

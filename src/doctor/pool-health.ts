@@ -7,9 +7,9 @@ import type { Lease } from '../flannel/lease.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
+import { indexServices, type ServiceIndex, toCanonicalIP } from '../traffic/service-index.ts';
 import { groupBy } from '../util/group-by.ts';
 import { type ClusterMember, listClusterMembers } from './cluster-members.ts';
-import { indexServices, type ServiceIndex, toCanonicalIP } from './service-index.ts';
 
 /** `checking` means that the member has a monitor without a result yet. */
 export type MemberState = 'up' | 'down' | 'checking' | 'forced-offline' | 'unmonitored';

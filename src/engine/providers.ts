@@ -17,6 +17,7 @@ import type { EtcdProvider } from '../providers/etcd/provider.ts';
 import type { HostProvider } from '../providers/host/provider.ts';
 import type { NodeListProvider } from '../providers/kubernetes/node-list.ts';
 import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
+import { isMarkedDown } from '../traffic/member-state.ts';
 import { ownValue } from '../util/json-object.ts';
 import { rejectUnsupportedCluster } from './cluster-support.ts';
 
@@ -230,7 +231,7 @@ function listDownPodMembers(
 ): ReadonlySet<string> {
   const addresses = [...bigips.keys()]
     .flatMap((name) => getObservedDevice({ bigips }, name)?.members ?? [])
-    .filter(({ monitored }) => monitored === 'down')
+    .filter(isMarkedDown)
     .map(({ address }) => toPlainAddress(address));
   if (addresses.length === 0) return new Set();
   const findNode = createLeaseLookupByAddress(

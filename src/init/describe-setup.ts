@@ -4,7 +4,7 @@
 import type { NetworkConfig } from '../flannel/network-config.ts';
 import { type DeviceState, listCisArpEntries } from '../model/bigip/device-state.ts';
 import { CliError, EXIT } from '../model/errors.ts';
-import { parseOwnerTag } from '../plan/bigip/routes/ownership.ts';
+import { parseOwnerTag } from '../traffic/site-objects.ts';
 import {
   type Answers,
   buildSiteDraft,

@@ -11,8 +11,8 @@ import {
 import { getObjectName } from '../model/bigip/full-paths.ts';
 import { LOCAL_FOLDER, type Named, type Tunnel } from '../model/bigip/objects.ts';
 import { addressToString, type Family, findByFamily } from '../net/address.ts';
-import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
-import { parseOwnerTag } from '../plan/bigip/routes/ownership.ts';
+import { listLeaseNodeAddresses } from '../traffic/connected-networks.ts';
+import { parseOwnerTag } from '../traffic/site-objects.ts';
 import type { InitFacts } from './answers.ts';
 import type { ExistingConnection } from './existing-path.ts';
 import { listNodeLeases } from './node-addresses.ts';

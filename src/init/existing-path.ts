@@ -13,10 +13,8 @@ import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getObjectName } from '../model/bigip/full-paths.ts';
 import type { Named, StaticRoute, Tunnel } from '../model/bigip/objects.ts';
 import { addressToString } from '../net/address.ts';
-import {
-  listLeaseNodeAddresses,
-  listLeaseNodeIps,
-} from '../plan/bigip/routes/connected-networks.ts';
+import { listLeaseNodeAddresses, listLeaseNodeIps } from '../traffic/connected-networks.ts';
+import { provesPath } from '../traffic/member-state.ts';
 import { Resolver } from '../traffic/resolver.ts';
 import { groupBy } from '../util/group-by.ts';
 
@@ -170,7 +168,7 @@ function findRouteDomainOfMembers({ members }: DeviceState, nodeLeases: readonly
     ({ address }) => findLease(address) !== undefined || nodeAddresses.has(toPlainAddress(address)),
   );
   // Only pool members that are up count, because a member that is down may be in the wrong route domain.
-  const healthyMembers = clusterMembers.filter(({ monitored }) => monitored === 'up');
+  const healthyMembers = clusterMembers.filter(provesPath);
   return findCommonestRouteDomain(healthyMembers.map(({ address }) => address));
 }
 

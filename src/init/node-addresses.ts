@@ -3,7 +3,7 @@
 import type { Lease } from '../flannel/lease.ts';
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
 import { buildLeasesFromNodes } from '../leases/from-nodes.ts';
-import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
+import { listLeaseNodeAddresses } from '../traffic/connected-networks.ts';
 import type { DiscoveredCluster, InitFacts } from './answers.ts';
 import { validateDraft } from './site-draft.ts';
 

@@ -1,5 +1,5 @@
 import { addressToString } from '../net/address.ts';
-import { listLeaseNodeAddresses } from '../plan/bigip/routes/connected-networks.ts';
+import { listLeaseNodeAddresses } from '../traffic/connected-networks.ts';
 import type { InitFacts } from './answers.ts';
 import { listNodeLeases } from './node-addresses.ts';
 

@@ -18,4 +18,8 @@ export interface CisDeployment {
   readonly poolMemberType?: string | null;
   /** The value of `--node-label-selector`. Absent if CIS uses every Node, and in support bundles of release 0.5 and earlier. */
   readonly nodeSelector?: string;
+  /** The value of `--bigip-partition`. Absent if it is unknown, as in support bundles up to 0.6. */
+  readonly partition?: string;
+  /** The lower-case host name or IP address in `--bigip-url`. Absent if it is unknown, as when CIS reads it from a Secret. */
+  readonly bigipHost?: string;
 }

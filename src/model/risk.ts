@@ -74,12 +74,6 @@ export const LIVE_TRAFFIC_RISKS: readonly RiskId[] = [
   'dynamic-route-overridden',
 ];
 
-/** Returns whether a risk exists because pool members are up. Members without a monitor do not show that a path works. */
-export function restsOnLiveMembers({ id, suspicion }: Risk): boolean {
-  if (suspicion) return suspicion.members.some(({ monitored }) => monitored === 'up');
-  return LIVE_TRAFFIC_RISKS.includes(id) && id !== 'wider-route-unmonitored';
-}
-
 /** Lists the distinct messages of risks, for display and for the field `dangers` in JSON output and saved plans. */
 export function listRiskMessages(risks: readonly Risk[]): string[] {
   return [...new Set(risks.map(({ message }) => message))];

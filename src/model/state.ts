@@ -2,6 +2,7 @@
  * The observed state, and the `Provider` interface through which it is read and changed. Support bundles store the
  * observed state, so its property names must not change.
  */
+
 import type { LeaseValue } from '../flannel/lease.ts';
 import type { DecodedSnapshot, StoreApi } from '../flannel/snapshot.ts';
 import type { BackupDocument } from '../generated/documents.ts';
@@ -14,6 +15,7 @@ import type { Finding } from './finding.ts';
 import type { HostState, PacketDrops } from './host.ts';
 import type { KubeNode } from './kube-node.ts';
 import type { ExternalGateways, Pod, ServiceSlice } from './pod.ts';
+import type { KubeService } from './service.ts';
 
 /** The result of reading one provider. `at` and `address` are copied from the `Provider`. */
 export type ReadResult<T> =
@@ -111,6 +113,8 @@ export interface ObservedState {
    * `doctor` and the pool monitor of `watch` request them.
    */
   readonly serviceSlices?: readonly ServiceSlice[] | string;
+  /** All Services. They are read whenever `serviceSlices` are. A string explains why they could not be read. */
+  readonly services?: readonly KubeService[] | string;
   /** True if the EndpointSlices could not be read for a reason that may pass, unlike a missing permission or API. */
   readonly hasPodReadFailed?: true;
   /** The external gateways of OVN-Kubernetes. A string explains why they could not be read. Absent if not requested. */

@@ -1,5 +1,5 @@
 import { type DeviceState, scopeToRouteDomain } from '../model/bigip/device-state.ts';
-import { DEFAULT_DEVICE_NAMES, type Site } from './site.ts';
+import { DEFAULT_DEVICE_NAMES, type DeviceNames, type Site, type TunnelBigIp } from './site.ts';
 
 /**
  * Returns the route domain of a BIG-IP. The site file may omit it, so `site` must already include the settings that were read from
@@ -16,4 +16,9 @@ export function getRouteDomain(site: Site, bigipName: string): number {
  */
 export function scopeToSite(device: DeviceState, site: Site, bigipName: string): DeviceState {
   return scopeToRouteDomain(device, getRouteDomain(site, bigipName));
+}
+
+/** Returns the partition, route domain and object names of a BIG-IP, with defaults for those that the site file omits. */
+export function resolveDeviceNames({ names }: Pick<TunnelBigIp, 'names'>): DeviceNames {
+  return { ...DEFAULT_DEVICE_NAMES, ...names };
 }

@@ -163,13 +163,13 @@ export class BigipPoller implements Reconciler {
     const knownMembers = this.#members;
     try {
       if (poolPaths === undefined || typeof knownMembers === 'string') {
-        this.#members = await this.provider.readPoolMembers();
+        this.#members = (await this.provider.readAllPools()).members;
         return;
       }
       // The pools keep their order. Otherwise, a message that lists members would change with each poll, and be logged again.
       const membersByPool = new Map(groupBy(knownMembers, ({ pool }) => pool));
       const rereadMembers = groupBy(
-        await this.provider.readPoolMembers(poolPaths),
+        await this.provider.readMembersOfPools(poolPaths),
         ({ pool }) => pool,
       );
       for (const pool of poolPaths) membersByPool.set(pool, rereadMembers.get(pool) ?? []);

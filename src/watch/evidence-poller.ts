@@ -4,6 +4,7 @@ import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../model/state.ts';
 import type { WriteDecision } from '../plan/gate/gate.ts';
+import { provesPath } from '../traffic/member-state.ts';
 import { MEMBER_POLL_INTERVAL_MS } from './member-poller.ts';
 import { getPoolReadPeriodMs } from './pools/read-period.ts';
 import { listSuspicions } from './route-decision.ts';
@@ -51,7 +52,7 @@ export class EvidencePoller {
   schedule(decision: WriteDecision): void {
     const suspicions = listSuspicions(decision);
     this.#polledMembers = suspicions.flatMap(({ place, members }) => {
-      const member = members.find(({ monitored }) => monitored === 'up') ?? members[0];
+      const member = members.find(provesPath) ?? members[0];
       return member ? { bigipName: place, member } : [];
     });
     this.#needsFullReads = suspicions.some(

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { getLeaseVtepMac, type Lease } from '../flannel/lease.ts';
 import type { LeaseEvents } from '../model/state.ts';
 import { formatSubnet } from '../net/address.ts';
-import { listLeaseNodeIps } from '../plan/bigip/routes/connected-networks.ts';
+import { listLeaseNodeIps } from '../traffic/connected-networks.ts';
 
 /** An autoscaling cluster reuses its subnets without end, so only this many former addresses are remembered for each. */
 const MAX_FORMER_ADDRESSES = 64;

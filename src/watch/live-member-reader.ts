@@ -1,6 +1,7 @@
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
+import { provesPath } from '../traffic/member-state.ts';
 import { attemptRead, RESYNC_INTERVAL_MS, type WatchSession } from './session.ts';
 
 /** A BIG-IP counts as unreadable if its first read takes longer than this. */
@@ -85,11 +86,11 @@ export class LiveMemberReader {
   private async areStillUp(members: readonly PoolMember[]): Promise<boolean> {
     const { provider } = this;
     const pools = [...new Set(members.map(({ pool }) => pool))];
-    const read = () => provider.readPoolMembers(pools);
+    const read = () => provider.readMembersOfPools(pools);
     const result = await attemptRead({ at: provider.at, read });
     if (result.state !== 'read') return false;
 
-    const upMembers = result.value.filter(({ monitored }) => monitored === 'up');
+    const upMembers = result.value.filter(provesPath);
     const upAddresses = new Set(upMembers.map(({ address }) => address));
     return members.every(({ address }) => upAddresses.has(address));
   }

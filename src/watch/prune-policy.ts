@@ -1,4 +1,5 @@
 /** Decides which stale routes, FDB records and ARP entries `watch --prune-after` may delete. */
+
 import { filterNodeLeases, filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases } from '../leases/leases.ts';
 import { toPlainSubnet } from '../model/bigip/addresses.ts';
@@ -15,6 +16,7 @@ import {
   type WriteDecision,
 } from '../plan/gate/gate.ts';
 import type { Site } from '../site/site.ts';
+import { mayCarryTraffic } from '../traffic/member-state.ts';
 import { truncatedList } from '../util/wording.ts';
 import { planBigips } from './route-decision.ts';
 import { listRoutesOfDepartedNodes } from './stale-routes.ts';
@@ -112,7 +114,7 @@ function assessRoutesInUse(bigipName: string, input: PruneInput): Risk[] {
   const members = getObservedDevice(input.observed, bigipName)?.members ?? [];
   const routes = listRoutesDueForPruning(bigipName, input);
   const networksInUse = findNetworksWithPoolMembers(
-    members.filter(({ monitored }) => monitored !== 'down'),
+    members.filter(mayCarryTraffic),
     new Set(routes.map(({ network }) => network)),
   );
   const objects = routes.filter(({ network }) => networksInUse.has(network)).map(getRouteSubnet);

@@ -1,4 +1,5 @@
 /** Plans the routes, FDB records and ARP entries of an HA group for `watch`, and interprets the gate's decision. Nothing here does I/O. */
+
 import { needsRecheck } from '../engine/recheck.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import { isAddressInSubnet, toPlainSubnet } from '../model/bigip/addresses.ts';
@@ -7,13 +8,14 @@ import { filterDeviceChanges, isDeviceChange, type Plan } from '../model/change.
 import { LIVE_TRAFFIC_RISKS, type RiskId } from '../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { planApply } from '../plan/apply.ts';
-import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findNetworksWithPoolMembers } from '../plan/bigip/routes/route-steps.ts';
 import { mapChangesToSubnets } from '../plan/gate/change-subnets.ts';
 import type { WriteDecision } from '../plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../plan/options.ts';
 import { scopeToSite } from '../site/route-domain.ts';
 import { routedBigips, type Site } from '../site/site.ts';
+import { provesPath } from '../traffic/member-state.ts';
+import { listOwnedRoutes } from '../traffic/site-objects.ts';
 import { groupBy } from '../util/group-by.ts';
 
 /** Plans the changes for the named BIG-IPs. Unlike `apply`, it does not move routes between folders on an HA pair, or save the configuration. */
@@ -135,7 +137,7 @@ export function pickLivePoolPerSubnet(
 ): ReadonlyMap<string, string> {
   const poolBySubnet = new Map<string, string>();
   for (const [subnet, members] of groupMembersBySubnet(allMembers, subnets)) {
-    const pools = members.filter(({ monitored }) => monitored === 'up').map(({ pool }) => pool);
+    const pools = members.filter(provesPath).map(({ pool }) => pool);
     const [firstPool] = pools.toSorted();
     if (firstPool !== undefined) poolBySubnet.set(subnet, firstPool);
   }

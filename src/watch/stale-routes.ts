@@ -7,12 +7,12 @@ import { isAddressInSubnet, parseRouteDomain } from '../model/bigip/addresses.ts
 import type { Named, StaticRoute } from '../model/bigip/objects.ts';
 import type { KubeNode } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { resolveDeviceNames } from '../plan/bigip/desired.ts';
-import { listLeaseNodeIps } from '../plan/bigip/routes/connected-networks.ts';
-import { collectLeasedNetworks, listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findEnclosingNetwork } from '../plan/bigip/routes/route-steps.ts';
+import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
+import { listLeaseNodeIps } from '../traffic/connected-networks.ts';
 import { Resolver } from '../traffic/resolver.ts';
+import { collectLeasedNetworks, listOwnedRoutes } from '../traffic/site-objects.ts';
 
 /** Lists the site's routes on a BIG-IP whose subnet has no lease. Returns null if the BIG-IP or the leases were not read. */
 export function listStaleRoutes(

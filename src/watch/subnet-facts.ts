@@ -7,13 +7,13 @@ import type { StaticRoute } from '../model/bigip/objects.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { formatSubnet } from '../net/address.ts';
-import { listOwnedRoutes } from '../plan/bigip/routes/ownership.ts';
 import { findNetworksWithPoolMembers, findPodSubnet } from '../plan/bigip/routes/route-steps.ts';
 import { findSubnetsBehindWiderRoutes } from '../plan/bigip/wider-routes.ts';
 import type { SubnetFact } from '../plan/gate/approval.ts';
 import { scopeToSite } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
 import { Resolver } from '../traffic/resolver.ts';
+import { listOwnedRoutes } from '../traffic/site-objects.ts';
 import type { NodeHistory } from './node-history.ts';
 import { listNodeAddresses } from './stale-routes.ts';
 

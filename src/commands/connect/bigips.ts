@@ -7,10 +7,10 @@ import { CliError, EXIT, type ExitCode, usageError } from '../../model/errors.ts
 import { canPrompt, type Runtime } from '../../output/runtime.ts';
 import { askText, promptForPassword } from '../../output/terminal/ask.ts';
 import { escapeUnprintable } from '../../output/terminal/style.ts';
-import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import type { ProviderFilter } from '../../plan/options.ts';
 import type { DeviceAccess } from '../../providers/bigip/connection.ts';
 import { type BigipAccess, BigipProvider } from '../../providers/bigip/provider.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { type BigIp, type ManagementEndpoint, type Site, vxlanBigips } from '../../site/site.ts';
 import { didYouMean } from '../../util/suggest.ts';
 import { withFullStop } from '../../util/wording.ts';

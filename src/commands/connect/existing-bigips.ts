@@ -4,11 +4,11 @@ import { describeUntrustedCertificate } from '../../init/untrusted-certificate.t
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { CliError, EXIT, usageError } from '../../model/errors.ts';
 import type { Runtime } from '../../output/runtime.ts';
-import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { fetchServerCertificate } from '../../providers/bigip/connection.ts';
 import { DeviceError } from '../../providers/bigip/errors.ts';
 import { BigipProvider } from '../../providers/bigip/provider.ts';
 import { readManagementSection } from '../../site/read-management.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import {
   type BigIp,
   DEFAULT_DEVICE_NAMES,

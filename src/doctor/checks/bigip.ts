@@ -6,7 +6,6 @@ import type { Finding } from '../../model/finding.ts';
 import type { ObservedBigip, ReadResult } from '../../model/state.ts';
 import { subnetContains } from '../../net/address.ts';
 import { listObjectsDeletedByOnboarding } from '../../plan/bigip/routes/onboarding.ts';
-import { listTunnelRoutes } from '../../plan/bigip/routes/ownership.ts';
 import { checkNodesRunVxlan } from '../../plan/nodes/node-backend.ts';
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import {
@@ -16,6 +15,7 @@ import {
   type Site,
   type TunnelBigIp,
 } from '../../site/site.ts';
+import { listTunnelRoutes } from '../../traffic/site-objects.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckId, CheckResults } from '../check.ts';
 import { analyzePaths, type PathAnalysis } from '../paths/path-analysis.ts';

@@ -21,6 +21,7 @@ import { getKnownNodes, getObservedDevice } from '../../model/state.ts';
 import { parseAddress } from '../../net/address.ts';
 import { createLeaseLookupByNode } from '../../plan/nodes/match-nodes.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
+import { mayCarryTraffic, provesPath } from '../../traffic/member-state.ts';
 import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
@@ -62,8 +63,7 @@ export function checkOldPodAddresses(
       hasOneSubnetPerNode(site) &&
       pods.every(({ ip }) => site.network.pods.some((cidr) => isAddressInSubnet(ip, cidr)));
     const members = pods.flatMap(({ ip }) => membersByIP.get(ip) ?? []);
-    const mustRouteFirst =
-      unroutedNodes.has(lease.name) && members.some(({ monitored }) => monitored !== 'down');
+    const mustRouteFirst = unroutedNodes.has(lease.name) && members.some(mayCarryTraffic);
     const details = {
       message: describePodsOutsideNodeSubnet(node, lease, pods, isFormerSubnet),
       subjects: [node],
@@ -75,7 +75,7 @@ export function checkOldPodAddresses(
       continue;
     }
     // A member that is up relies on a stale route, which stops working when another node gets the former subnet.
-    const state = members.every(({ monitored }) => monitored === 'up') ? 'at-risk' : 'lost';
+    const state = members.every(provesPath) ? 'at-risk' : 'lost';
     // Members are assigned to nodes by subnet. If another node has the former subnet now, include that node too.
     const nodes = [...new Set([lease.name, ...members.flatMap((member) => member.node ?? [])])];
     results.fail('nodes-lease', { ...details, traffic: { state, nodes } });

@@ -1,8 +1,8 @@
+import { toCanonicalIP } from '../../traffic/service-index.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';
 import type { NodeEvidence } from '../node-evidence.ts';
-import { toCanonicalIP } from '../service-index.ts';
 
 /**
  * Reports pods whose Node object does not exist, because their reachability cannot be checked. It warns if a pool uses them. Call it after

@@ -4,7 +4,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { isCisRoute } from '../../model/bigip/objects.ts';
 import { type Finding, isBlocking, type RuleId } from '../../model/finding.ts';
 import { isReached } from '../../plan/bigip/reachability.ts';
-import { parseOwnerTag } from '../../plan/bigip/routes/ownership.ts';
+import { parseOwnerTag } from '../../traffic/site-objects.ts';
 import { pluralize } from '../../util/wording.ts';
 import type { CheckContext, CheckId, TrafficEvidence } from '../check.ts';
 import { createLookupOfPathsBrokenByFinding, type PathAnalysis } from '../paths/path-analysis.ts';

@@ -10,12 +10,13 @@ import { getObjectName } from '../../model/bigip/full-paths.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
 import type { DeviceChange } from '../../model/change.ts';
 import { findByFamily, sameSubnet } from '../../net/address.ts';
-import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { isReached } from '../../plan/bigip/reachability.ts';
 import { recommendCisRestart, recommendCisStart } from '../../plan/nodes/cis.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import { selectsCluster } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
+import { isMarkedDown } from '../../traffic/member-state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckContextWithLeases, CheckDetails, CheckId } from '../check.ts';
@@ -184,7 +185,7 @@ function createUntestedFallbackPathLookup(
   const findEntry = createLeaseLookupByAddress(
     paths.map((path) => ({ path, subnets: [path.subnet] })),
   );
-  const downMembers = device.members.filter(({ monitored }) => monitored === 'down');
+  const downMembers = device.members.filter(isMarkedDown);
   const pathsWithDownMember = new Set(downMembers.map(({ address }) => findEntry(address)?.path));
   const routeByPath = new Map(device.routes.map((route) => [route.path, route]));
   const protocols = listRoutingProtocols(device, resolveDeviceNames(bigip).routeDomain) ?? [];

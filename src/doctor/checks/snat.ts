@@ -8,6 +8,7 @@
 import {
   appendRouteDomain,
   isAddressInSubnet,
+  stripMask,
   toPlainAddress,
 } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
@@ -21,13 +22,12 @@ import {
 } from '../../model/bigip/objects.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { formatAddress, subnetRange } from '../../net/address.ts';
-import { resolveDeviceNames, stripMask } from '../../plan/bigip/desired.ts';
 import { findHaPeers } from '../../plan/bigip/ha-pair.ts';
 import {
   FREE_ADDRESS_PLACEHOLDER,
   suggestFloatingSelfIp,
 } from '../../plan/bigip/vxlan/floating-self-ip.ts';
-import { scopeToSite } from '../../site/route-domain.ts';
+import { resolveDeviceNames, scopeToSite } from '../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckDetails } from '../check.ts';

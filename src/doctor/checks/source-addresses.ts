@@ -1,12 +1,12 @@
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { parseAddress } from '../../net/address.ts';
-import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { createSourceAddressLookup } from '../../plan/bigip/takeovers.ts';
 import {
   findSubnetsBehindWiderRoutes,
   selectWorkingWiderRoutes,
 } from '../../plan/bigip/wider-routes.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { RoutedBigIp } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';

@@ -1,8 +1,8 @@
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
 import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
-import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import { isReached } from '../../plan/bigip/reachability.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';

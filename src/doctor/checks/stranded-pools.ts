@@ -5,6 +5,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import { getRouteDomain } from '../../site/route-domain.ts';
 import { isDefaultEntry } from '../../traffic/forwarding-table.ts';
+import { isMarkedDown } from '../../traffic/member-state.ts';
 import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { CheckContext } from '../check.ts';
@@ -23,7 +24,7 @@ export function checkPoolsInWrongRouteDomain(
   wrongDomainMembers: readonly PoolMember[],
   context: CheckContext,
 ): void {
-  const downMembers = wrongDomainMembers.filter(({ monitored }) => monitored === 'down');
+  const downMembers = wrongDomainMembers.filter(isMarkedDown);
   const membersByPool = groupBy(device.members, ({ pool }) => pool);
   const siteDomain = getRouteDomain(context.site, bigipName);
   const resolver = new Resolver(device);

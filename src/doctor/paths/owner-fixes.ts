@@ -8,10 +8,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../model/bigip/full-paths.ts';
 import { isCisRoute } from '../../model/bigip/objects.ts';
 import { addressToString } from '../../net/address.ts';
-import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
-import { listLeaseNodeAddresses } from '../../plan/bigip/routes/connected-networks.ts';
 import { GatewayFinder, isGatewayAddress } from '../../plan/bigip/routes/gateways.ts';
-import { formatRouteNetwork, isAdoptableRoute } from '../../plan/bigip/routes/ownership.ts';
 import {
   buildDeviceStep,
   type DeviceStep,
@@ -19,7 +16,10 @@ import {
   toManualSteps,
 } from '../../plan/bigip/step.ts';
 import { renderTmshCommands } from '../../plan/bigip/tmsh.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { RoutedBigIp, Site } from '../../site/site.ts';
+import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
+import { formatRouteNetwork, isAdoptableRoute } from '../../traffic/site-objects.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckDetails } from '../check.ts';
 import { createNonDisruptiveFix, formatCisLogsCommand } from '../remediation.ts';

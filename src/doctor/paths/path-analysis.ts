@@ -3,13 +3,13 @@
 import type { DeviceChange, Plan } from '../../model/change.ts';
 import { type Finding, isBlocking } from '../../model/finding.ts';
 import { formatSubnet } from '../../net/address.ts';
-import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
 import type { ProvenPaths } from '../../plan/bigip/proven-paths.ts';
 import { isReached, traceReachability } from '../../plan/bigip/reachability.ts';
-import { formatRouteNetwork } from '../../plan/bigip/routes/ownership.ts';
 import { simulateChanges } from '../../plan/bigip/simulate.ts';
 import { listCisDeploymentsUsingTunnel } from '../../plan/nodes/cis.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
+import { formatRouteNetwork } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { CheckContext } from '../check.ts';
 import { findPathOwner, type PathOwner } from './path-owner.ts';

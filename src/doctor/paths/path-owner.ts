@@ -2,9 +2,9 @@
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { listCisArpEntries, listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import { isCisRoute, type Named, type StaticRoute } from '../../model/bigip/objects.ts';
-import { resolveDeviceNames } from '../../plan/bigip/desired.ts';
-import { listOwnedRoutes, parseOwnerTag } from '../../plan/bigip/routes/ownership.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
+import { listOwnedRoutes, parseOwnerTag } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { Observations } from '../check.ts';
 import type { BigipPaths, PodPath } from './pod-paths.ts';

@@ -1,4 +1,5 @@
 /** Evaluates the path from a BIG-IP to each pod subnet. Results of monitors and pings take precedence over what the configuration predicts. */
+
 import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
@@ -9,9 +10,10 @@ import { addressToString, formatSubnet } from '../../net/address.ts';
 import { isReached, type Reachability, traceReachability } from '../../plan/bigip/reachability.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import { isMarkedDown, provesPath } from '../../traffic/member-state.ts';
+import { indexServices, toCanonicalIP } from '../../traffic/service-index.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
-import { indexServices, toCanonicalIP } from '../service-index.ts';
 import { type ProbeTarget, selectProbeTargets } from './probe-targets.ts';
 import { createProbeClassifier, type ProbeVerdict } from './probe-verdicts.ts';
 
@@ -75,9 +77,7 @@ function assessBigipPaths(
 
   const { members } = scopeToSite(device, site, bigip.name);
   const provenAddresses = new Set([
-    ...members
-      .filter(({ monitored }) => monitored === 'up')
-      .map(({ address }) => toPlainAddress(address)),
+    ...members.filter(provesPath).map(({ address }) => toPlainAddress(address)),
     ...Object.keys(pings.answers).filter((address) => pings.answers[address]),
     ...(pings.activeMembers ?? []),
   ]);
@@ -109,7 +109,7 @@ function assessBigipPaths(
 
 /** Omits the pool members that are down because their pods are not ready. Otherwise, they would make a working route look broken. */
 function omitUnreadyMembers(device: DeviceState, observed: ObservedState): DeviceState {
-  if (!device.members.some(({ monitored }) => monitored === 'down')) return device;
+  if (!device.members.some(isMarkedDown)) return device;
 
   const services = indexServices(observed);
   const members = device.members.filter(

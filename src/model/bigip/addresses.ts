@@ -46,3 +46,8 @@ export function isAddressInSubnet(address: string, network: Subnet | null): bool
 export function appendRouteDomain(address: string, routeDomain: number): string {
   return routeDomain === 0 ? address : `${address}%${routeDomain}`;
 }
+
+/** Removes the prefix length from an address and keeps the route domain: `10.0.0.1%2/24` becomes `10.0.0.1%2`. */
+export function stripMask(address: string): string {
+  return address.replace(/\/.*$/, '');
+}

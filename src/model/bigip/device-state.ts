@@ -6,6 +6,7 @@ import type {
   FdbRecord,
   Folder,
   Named,
+  Policy,
   PoolMember,
   RouteDomain,
   SelfIp,
@@ -31,13 +32,24 @@ interface SnatPool {
 }
 
 /** A virtual server that uses a SNAT pool or no SNAT. */
-interface VirtualServerWithoutAutomap extends Pick<VirtualServer, 'pool'> {
+interface VirtualServerWithoutAutomap extends Omit<VirtualServer, 'trafficGroup' | 'rules'> {
+  /** The full paths of the virtual server's iRules. Absent if it has none, and in support bundles up to 0.6. */
+  readonly rules?: readonly string[];
   /** The full path of the SNAT pool. Null if the virtual server has none. */
   readonly snatPool: string | null;
 }
 
+/** The result of reading all pools of a BIG-IP. */
+export interface PoolListing {
+  readonly members: readonly PoolMember[];
+  /** The full paths of the pools without members. Absent if there are none, and in support bundles up to 0.6. */
+  readonly emptyPools?: readonly string[];
+  /** The LTM policies that select a pool. Absent if the policies were not read, as in support bundles up to 0.6. */
+  readonly policies?: readonly Named<Policy>[];
+}
+
 /** The observed objects of one BIG-IP that are relevant to a site. */
-export interface DeviceState {
+export interface DeviceState extends PoolListing {
   /** The software version, such as `15.1.5`. Empty if unknown. */
   readonly version: string;
   readonly build: string;
@@ -65,7 +77,6 @@ export interface DeviceState {
   readonly routes: readonly Named<StaticRoute>[];
   /** The folders that may contain a site's routes. They are read only if the BIG-IP has an HA peer. */
   readonly folders: readonly Named<Folder>[];
-  readonly members: readonly PoolMember[];
   /** The virtual servers with SNAT automap. */
   readonly automap: readonly Named<VirtualServer>[];
   /** The virtual servers without SNAT automap, except forwarding ones. Absent if there are none, and in support bundles up to 0.5. */

@@ -97,6 +97,14 @@ export interface PoolMember {
   readonly isChecking?: true;
   /** Present if an administrator has forced the member offline, so that it gets no new connections. */
   readonly isForcedOffline?: true;
+  /** Present if the member is disabled (`session user-disabled`), but not forced offline. Absent in support bundles up to 0.6. */
+  readonly isDisabled?: true;
+}
+
+/** An LTM policy (`ltm policy`). */
+export interface Policy {
+  /** The full paths of the pools to which the policy's rules forward requests. */
+  readonly pools: readonly string[];
 }
 
 /** A virtual server (`ltm virtual`). */
@@ -107,6 +115,12 @@ export interface VirtualServer {
   readonly rules: readonly string[];
   /** The full path of the default pool. Null if an iRule or a policy selects the pool. */
   readonly pool: string | null;
+  /** The address and port in BIG-IP notation, such as `10.2.1.5:443`. Absent in support bundles up to 0.6. */
+  readonly destination?: string;
+  /** The full paths of the virtual server's LTM policies. Absent if it has none, and in support bundles up to 0.6. */
+  readonly policies?: readonly string[];
+  /** Present if the virtual server is disabled, so that it accepts no connections. */
+  readonly isDisabled?: true;
 }
 
 /** The traffic group of non-floating objects. */

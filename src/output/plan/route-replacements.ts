@@ -9,7 +9,7 @@ import type { Attributes } from '../../model/bigip/attributes.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
 import { type Change, type DeviceChange, isDeviceChange } from '../../model/change.ts';
 import { clearHostBits } from '../../net/address.ts';
-import { formatRouteNetwork, parseOwnerTag } from '../../plan/bigip/routes/ownership.ts';
+import { formatRouteNetwork, parseOwnerTag } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
-import { appendRouteDomain } from '../../model/bigip/addresses.ts';
+import { appendRouteDomain, stripMask } from '../../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../model/bigip/device-state.ts';
 import {
   LOCAL_TRAFFIC_GROUP,
@@ -10,7 +10,8 @@ import {
   type VxlanProfile,
 } from '../../model/bigip/objects.ts';
 import { formatAddress, type Subnet } from '../../net/address.ts';
-import { DEFAULT_DEVICE_NAMES, type DeviceNames, type TunnelBigIp } from '../../site/site.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
+import type { DeviceNames, TunnelBigIp } from '../../site/site.ts';
 
 /** The objects that make a BIG-IP a VTEP in flannel's VXLAN network, as in F5's guide for CIS with flannel. */
 export interface DesiredDevice {
@@ -22,11 +23,6 @@ export interface DesiredDevice {
   readonly selfIp: Named<SelfIp> | null;
   /** The subnet that the netmask of an existing self IP must cover. Null with CIS, which needs exactly the netmask of `selfIp`. */
   readonly requiredSubnet: Subnet | null;
-}
-
-/** Returns the partition, route domain and object names of a BIG-IP, with defaults for those that the site file omits. */
-export function resolveDeviceNames({ names }: Pick<TunnelBigIp, 'names'>): DeviceNames {
-  return { ...DEFAULT_DEVICE_NAMES, ...names };
 }
 
 /** Builds the full path of an object in the BIG-IP's configured partition, such as `/Common/NAME`. */
@@ -80,11 +76,6 @@ export function findSelfIpOnTunnel(
   return listTunnelSelfIps(device).find(
     ({ address }) => stripMask(address) === stripMask(desired.address),
   );
-}
-
-/** Removes the prefix length from an address and keeps the route domain: `10.0.0.1%2/24` becomes `10.0.0.1%2`. */
-export function stripMask(address: string): string {
-  return address.replace(/\/.*$/, '');
 }
 
 /** Returns whether two tunnels conflict. A BIG-IP accepts each combination of key and local address only once. */

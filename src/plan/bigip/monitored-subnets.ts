@@ -2,8 +2,8 @@ import type { Lease } from '../../flannel/lease.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import { clearHostBits } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
-import { resolveDeviceNames } from './desired.ts';
 import type { Reachability } from './reachability.ts';
 
 type MonitorResult = 'up' | 'down';

@@ -9,6 +9,7 @@ import {
   scopeToRouteDomain,
 } from '../../model/bigip/device-state.ts';
 import { clearHostBits, formatSubnet, type Subnet } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import {
   type ForwardingEntry,
@@ -16,7 +17,6 @@ import {
   isDefaultEntry,
 } from '../../traffic/forwarding-table.ts';
 import { groupBy } from '../../util/group-by.ts';
-import { resolveDeviceNames } from './desired.ts';
 import {
   findSubnetsBehindWiderRoutes,
   selectWorkingWiderRoutes,

@@ -29,24 +29,25 @@ import {
   type Subnet,
   sameAddress,
 } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import {
+  listLeaseNodeAddresses,
+  listLeaseNodeIps,
+  NodeAddressIndex,
+} from '../../traffic/connected-networks.ts';
 import type { ForwardingEntry, ForwardingTable } from '../../traffic/forwarding-table.ts';
+import { mayCarryTraffic } from '../../traffic/member-state.ts';
 import { Resolver } from '../../traffic/resolver.ts';
+import { formatOwnerTag } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { ownValue } from '../../util/json-object.ts';
 import { truncatedList } from '../../util/wording.ts';
-import { resolveDeviceNames } from './desired.ts';
 import {
   findPathsProvenByMonitors,
   type ProvenPaths,
   wouldLearnedRouteTakePrecedence,
 } from './proven-paths.ts';
-import {
-  listLeaseNodeAddresses,
-  listLeaseNodeIps,
-  NodeAddressIndex,
-} from './routes/connected-networks.ts';
-import { formatOwnerTag } from './routes/ownership.ts';
 
 /** The result of tracing packets from a BIG-IP to one pod subnet of a node. */
 export interface Reachability {
@@ -149,7 +150,7 @@ class PacketTracer {
     this.#routeDomain = routeDomain;
     this.#table = this.#resolver.getTable(routeDomain);
 
-    const activeMembers = device.members.filter(({ monitored }) => monitored !== 'down');
+    const activeMembers = device.members.filter(mayCarryTraffic);
     // Another cluster may use the same pod addresses in another route domain.
     const podAddresses = [
       ...activeMembers.map(({ address }) => address),

@@ -6,14 +6,15 @@ import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/big
 import { listRoutingProtocols, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
 import { formatSubnet } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
+import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
 import { isDefaultEntry } from '../../traffic/forwarding-table.ts';
+import { isMarkedDown, isUntested, provesPath } from '../../traffic/member-state.ts';
 import { type ResolvedAddress, Resolver } from '../../traffic/resolver.ts';
+import { collectLeasedNetworks, formatOwnerTag } from '../../traffic/site-objects.ts';
 import { truncatedList } from '../../util/wording.ts';
-import { resolveDeviceNames } from './desired.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import { classifyNewRoutes } from './route-moves.ts';
-import { listLeaseNodeIps } from './routes/connected-networks.ts';
-import { collectLeasedNetworks, formatOwnerTag } from './routes/ownership.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
 
 /**
@@ -30,12 +31,11 @@ export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
   const resolverBefore = new Resolver(before);
   const resolverAfter = new Resolver(after);
   const redirected = scopeToRouteDomain(before, routeDomain).members.flatMap((member) => {
-    if (membersBehindWiderRoutes.has(member) || member.monitored === 'down') return [];
+    if (membersBehindWiderRoutes.has(member) || isMarkedDown(member)) return [];
     const oldTarget = findGatewayRoute(member, resolverBefore);
     const newTarget = findGatewayRoute(member, resolverAfter);
     if (!oldTarget || !newTarget || isSameNode(oldTarget.node, newTarget.node)) return [];
-    if (oldTarget.route.description === formatOwnerTag(site) && member.monitored === null)
-      return [];
+    if (oldTarget.route.description === formatOwnerTag(site) && isUntested(member)) return [];
     // Either route may be a temporary /25 inside a /24. The risk is reported for the whole pod subnet.
     const route = chooseMoreSpecificRoute(oldTarget.route, newTarget.route);
     return {
@@ -63,7 +63,7 @@ export function assessUpMembersLosingRoute(impact: PlanImpact): BigipRisk[] {
   const resolverAfter = new Resolver(after);
   const abandoned = scopeToRouteDomain(before, routeDomain).members.filter(
     (member) =>
-      member.monitored === 'up' &&
+      provesPath(member) &&
       findGatewayRoute(member, resolverBefore) !== null &&
       !hasOwnPath(resolverAfter.resolveAddress(member.address)),
   );
@@ -94,7 +94,7 @@ export function assessReplacedVtepMacs({ bigip, before, moves }: PlanImpact): Bi
   if (networks.length === 0) return [];
 
   const networksInUse = findNetworksWithPoolMembers(
-    before.members.filter(({ monitored }) => monitored === 'up'),
+    before.members.filter(provesPath),
     new Set(networks),
   );
   const subnets = networks.filter((network) => networksInUse.has(network)).map(toPlainSubnet);
@@ -112,7 +112,7 @@ export function assessOverriddenRoutingProtocol({ bigip, before, moves }: PlanIm
 
   const { uncovered } = classifyNewRoutes(moves, before, routeDomain);
   const networksInUse = findNetworksWithPoolMembers(
-    before.members.filter(({ monitored }) => monitored === 'up'),
+    before.members.filter(provesPath),
     new Set(uncovered),
   );
   const subnets = uncovered.filter((network) => networksInUse.has(network)).map(toPlainSubnet);

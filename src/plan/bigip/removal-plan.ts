@@ -16,10 +16,10 @@ import type { Named, PoolMember, SelfIp, Tunnel } from '../../model/bigip/object
 import { type Finding, liveError } from '../../model/finding.ts';
 import type { Subnet } from '../../net/address.ts';
 import type { Site } from '../../site/site.ts';
+import { isOwnedArpEntry, listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import { type DesiredDevice, findSelfIpOnTunnel } from './desired.ts';
 import { formatTmshCommandLines } from './manual-steps.ts';
-import { isOwnedArpEntry, listOwnedRoutes } from './routes/ownership.ts';
 import { buildDeleteSteps, getObjectAttributes, toManualSteps } from './step.ts';
 import { planRemovingTunnelFromRouteDomain } from './vxlan/route-domain.ts';
 import { planFdbReplacement } from './vxlan/vtep.ts';

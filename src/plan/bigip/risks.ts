@@ -3,11 +3,17 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
 import type { Risk } from '../../model/risk.ts';
 import { formatSubnet, parseAddress } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { hasAddressFamily } from '../../site/site.ts';
 import { ForwardingTable } from '../../traffic/forwarding-table.ts';
+import { mayCarryTraffic } from '../../traffic/member-state.ts';
+import {
+  collectLeasedNetworks,
+  hasFormerOwnerTag,
+  listOwnedRoutes,
+} from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
-import { resolveDeviceNames } from './desired.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import type { Reachability } from './reachability.ts';
 import {
@@ -16,7 +22,6 @@ import {
   assessReplacedVtepMacs,
   assessUpMembersLosingRoute,
 } from './redirect-risks.ts';
-import { collectLeasedNetworks, hasFormerOwnerTag, listOwnedRoutes } from './routes/ownership.ts';
 import { getStaleRouteWording } from './routes/route-findings.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
 import { assessSupersededSubnets, omitSupersededSubnets } from './vxlan/shared-mac-risks.ts';
@@ -102,7 +107,7 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
     return findEnclosingNetwork({ network }, leasedNetworks) === null;
   };
 
-  const activeMembers = before.members.filter(({ monitored }) => monitored !== 'down');
+  const activeMembers = before.members.filter(mayCarryTraffic);
   const { ownerOfSubnets, ifInUse } = getStaleRouteWording(site);
   // Without the leases, it is unknown whether the subnets still have a node.
   const cause = wereLeasesRead ? `, because no ${ownerOfSubnets}` : '';

@@ -22,12 +22,12 @@ import {
   formatSubnet,
   type Subnet,
 } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
+import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
 import { Resolver } from '../../traffic/resolver.ts';
+import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../options.ts';
-import { resolveDeviceNames } from './desired.ts';
 import { isReached, type Reachability } from './reachability.ts';
-import { listLeaseNodeIps } from './routes/connected-networks.ts';
-import { listOwnedRoutes } from './routes/ownership.ts';
 import { findPodSubnet } from './routes/route-steps.ts';
 
 type EvidenceInput = Pick<DevicePlanInput, 'bigip' | 'site' | 'device' | 'poolsUnknownBecause'>;

@@ -12,12 +12,13 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import { addressToString, type Family, formatSubnet, parseAddress } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
+import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
 import { type ForwardingEntry, ForwardingTable } from '../../traffic/forwarding-table.ts';
+import { provesPath } from '../../traffic/member-state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
-import { resolveDeviceNames } from './desired.ts';
-import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
 import { type CoveredSubnet, formatRouteWithNextHop } from './wider-routes.ts';
 
 /** A pod subnet that a wider route serves now, and that the route or self IP `newEntry` would serve after the plan. */
@@ -86,9 +87,7 @@ function createTakeoverRisks(
   sourceChange: string,
 ): Risk[] {
   const subnetsByRisk = groupBy(liveSubnets, ({ members }): Risk['id'] =>
-    members.some(({ monitored }) => monitored === 'up')
-      ? 'wider-route-in-use'
-      : 'wider-route-unmonitored',
+    members.some(provesPath) ? 'wider-route-in-use' : 'wider-route-unmonitored',
   );
   return [...subnetsByRisk].map(([id, subnets]) => {
     const addresses = listDistinct(

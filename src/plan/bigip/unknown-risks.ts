@@ -5,9 +5,9 @@ import { toPlainSubnet } from '../../model/bigip/addresses.ts';
 import { listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import type { Change } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { DevicePlanInput } from '../options.ts';
-import { resolveDeviceNames } from './desired.ts';
 import { classifyNewRoutes, type RouteMove } from './route-moves.ts';
 
 /** Reports the changes on a BIG-IP whose risks cannot be assessed, because the leases or the pools are unknown. */

@@ -13,11 +13,11 @@ import {
   parseAddress,
   type Subnet,
 } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { ForwardingTable } from '../../traffic/forwarding-table.ts';
+import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
-import { resolveDeviceNames } from './desired.ts';
-import { listOwnedRoutes } from './routes/ownership.ts';
 
 /** A pod subnet to which a BIG-IP currently forwards packets through a wider route. */
 export interface CoveredSubnet {

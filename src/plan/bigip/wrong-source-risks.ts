@@ -5,18 +5,18 @@ import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
 import type { FdbRecord, StaticRoute } from '../../model/bigip/objects.ts';
 import { addressToString, type Family, formatSubnet } from '../../net/address.ts';
+import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
 import { Resolver } from '../../traffic/resolver.ts';
+import {
+  listOwnedFdbRecords,
+  listOwnedRoutes,
+  listRoutesBypassingTunnel,
+} from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import { createSameNodePredicate } from './redirect-risks.ts';
 import type { RouteMove } from './route-moves.ts';
-import { listLeaseNodeAddresses } from './routes/connected-networks.ts';
-import {
-  listOwnedFdbRecords,
-  listOwnedRoutes,
-  listRoutesBypassingTunnel,
-} from './routes/ownership.ts';
 import { findPodSubnet } from './routes/route-steps.ts';
 
 /** Reports a risk if no route matches a Node, so that the Nodes may belong to another cluster. */

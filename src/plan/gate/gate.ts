@@ -3,8 +3,9 @@
 
 import type { Change, Plan } from '../../model/change.ts';
 import { isBlocking } from '../../model/finding.ts';
-import { type Risk, restsOnLiveMembers } from '../../model/risk.ts';
+import { LIVE_TRAFFIC_RISKS, type Risk } from '../../model/risk.ts';
 import { listFailedProviders, type ObservedState } from '../../model/state.ts';
+import { provesPath } from '../../traffic/member-state.ts';
 import { listObservedHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '../bigip/ha-pair.ts';
 import { findEnclosingNetwork } from '../bigip/routes/route-steps.ts';
 import type { Approval, UnattendedApproval } from './approval.ts';
@@ -155,4 +156,10 @@ function withholdChangesToObjectsAtRisk(
     );
     return { risk, changes: withheld, objects: [...new Set(names)] };
   });
+}
+
+/** Returns whether a risk exists because pool members are up. Members without a monitor do not show that a path works. */
+function restsOnLiveMembers({ id, suspicion }: Risk): boolean {
+  if (suspicion) return suspicion.members.some(provesPath);
+  return LIVE_TRAFFIC_RISKS.includes(id) && id !== 'wider-route-unmonitored';
 }

@@ -10,7 +10,7 @@ import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { formatSubnet } from '../../net/address.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
-import { listOwnedRoutes, parseOwnerTag } from '../bigip/routes/ownership.ts';
+import { listOwnedRoutes, parseOwnerTag } from '../../traffic/site-objects.ts';
 import { isNextHopOfNode } from '../bigip/source-evidence.ts';
 import { formatLeasePublicIP } from './match-nodes.ts';
 

@@ -10,10 +10,11 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import type { Risk } from '../../model/risk.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import type { Subnet } from '../../net/address.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
+import { provesPath } from '../../traffic/member-state.ts';
 import { Resolver } from '../../traffic/resolver.ts';
 import { truncatedList } from '../../util/wording.ts';
-import { resolveDeviceNames } from '../bigip/desired.ts';
 import { matchManagedNodesToLeases } from './annotations.ts';
 
 /** A Node whose annotations name another VTEP MAC or address than its lease does. */
@@ -88,7 +89,7 @@ export function findLiveMemberPerNode(
   const findChange = createChangeLookupByMember(changesOfUsedVteps, resolver);
   const memberByNode = new Map<string, PoolMember>();
   for (const member of scopeToRouteDomain(device, routeDomain).members) {
-    const change = member.monitored === 'up' ? findChange(member) : undefined;
+    const change = provesPath(member) ? findChange(member) : undefined;
     if (change && !memberByNode.has(change.nodeName)) memberByNode.set(change.nodeName, member);
   }
   return memberByNode;

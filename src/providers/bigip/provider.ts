@@ -4,7 +4,7 @@ import {
   writeUnsavedMarker,
 } from '../../files/unsaved-device.ts';
 import { buildRollbackRecord, type RollbackRecord } from '../../model/backup.ts';
-import { listTunnelSelfIps } from '../../model/bigip/device-state.ts';
+import { listTunnelSelfIps, type PoolListing } from '../../model/bigip/device-state.ts';
 import {
   mergeFdbRecords,
   type Named,
@@ -148,15 +148,16 @@ export class BigipProvider implements Provider<ObservedBigip> {
     }
   }
 
-  /**
-   * Reads the members of the named pools, or of all pools.
-   *
-   * @throws DeviceError
-   */
-  async readPoolMembers(pools?: readonly string[]): Promise<PoolMember[]> {
-    const { readMembersOfPools, readPoolMembers } = await import('./read-device.ts');
-    const client = await this.connect();
-    return pools ? readMembersOfPools(client, pools) : readPoolMembers(client);
+  /** @throws DeviceError */
+  async readAllPools(): Promise<PoolListing> {
+    const { readPools } = await import('./read-device.ts');
+    return readPools(await this.connect());
+  }
+
+  /** @throws DeviceError */
+  async readMembersOfPools(pools: readonly string[]): Promise<PoolMember[]> {
+    const { readMembersOfPools } = await import('./read-device.ts');
+    return readMembersOfPools(await this.connect(), pools);
   }
 
   async verifyRoutes(routes: readonly Named<StaticRoute>[]): Promise<void> {

@@ -1,5 +1,5 @@
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
-import type { DeviceState, RouteDomains } from '../../model/bigip/device-state.ts';
+import type { DeviceState, PoolListing, RouteDomains } from '../../model/bigip/device-state.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
 import {
   DEFAULT_FLOATING_TRAFFIC_GROUP,
@@ -123,7 +123,7 @@ export async function readDevice(
     routeDomains,
     ...(usesRouteDomains ? { routeDomainVlans: allRouteDomains ?? [] } : {}),
     ...indexRoutingProtocolsByRouteDomain(allRouteDomains),
-    members: withPools ? await readPoolMembers(client) : [],
+    ...(withPools ? await readPools(client) : { members: [] }),
     ...(await readSnatSettings(client, virtualAddresses, snatAddresses)),
     mac: tunnel === null ? null : await readMacIfPermitted(client, tunnel.path, needsMac),
     ...(tunnel === null && needsMac ? await checkMacIsReadable(client, tunnelPath) : {}),
@@ -376,13 +376,13 @@ function parseVirtualServer(
   };
 }
 
-export async function readPoolMembers(client: DeviceReader): Promise<PoolMember[]> {
+export async function readPools(client: DeviceReader): Promise<PoolListing> {
   const membersByPool = await readCollection(client, POOLS_URL, (pool, defaultDomain) => {
     const path = getStringField(pool, 'fullPath') || getStringField(pool, 'name');
     const members = getCollectionItems((pool['membersReference'] ?? {}) as RestObject);
     return members.map((member) => parsePoolMember(member, path, defaultDomain));
   });
-  return membersByPool.flat();
+  return { members: membersByPool.flat() };
 }
 
 /** Reads the members of some pools, with one request for each. A pool that no longer exists has no members. */

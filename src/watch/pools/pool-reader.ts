@@ -85,9 +85,9 @@ export class PoolReader {
     this.#lastStartedAt = startedAt;
     this.#needsConfirmation = false;
 
-    const result = await attemptRead({ at: provider.at, read: () => provider.readPoolMembers() });
+    const result = await attemptRead({ at: provider.at, read: () => provider.readAllPools() });
     if (abortController.signal.aborted) return;
-    if (result.state === 'read') await this.evaluateAndLogMembers(result.value, bigips);
+    if (result.state === 'read') await this.evaluateAndLogMembers(result.value.members, bigips);
     else if (result.state === 'failed') this.recordFailure(result.why);
 
     const intervalMs = this.#needsConfirmation ? service.intervalMs / 2 : service.intervalMs;

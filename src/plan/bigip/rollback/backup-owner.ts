@@ -5,7 +5,7 @@ import type { RollbackEntry, RollbackRecord } from '../../../model/backup.ts';
 import type { Attributes } from '../../../model/bigip/attributes.ts';
 import { CliError } from '../../../model/errors.ts';
 import type { ObservedState } from '../../../model/state.ts';
-import { parseOwnerTag } from '../routes/ownership.ts';
+import { parseOwnerTag } from '../../../traffic/site-objects.ts';
 import { inferResourceKind } from './rollback.ts';
 
 /**

@@ -13,11 +13,11 @@ import {
 } from '../../../model/bigip/kinds.ts';
 import type { FdbRecord } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
+import { collectLeasedNetworks } from '../../../traffic/site-objects.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { resolveDeviceNames } from '../desired.ts';
-import { collectLeasedNetworks } from '../routes/ownership.ts';
 import { simulateChanges } from '../simulate.ts';
 import { buildDeviceStep, type DeviceStep, toManualSteps } from '../step.ts';
 import { planAddingTunnelToRouteDomain } from '../vxlan/route-domain.ts';

@@ -4,8 +4,8 @@
 import { parseBigipSubnet } from '../../../model/bigip/addresses.ts';
 import { type Attributes, applyAttributes } from '../../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
+import { parseOwnerTag } from '../../../traffic/site-objects.ts';
 import { groupBy } from '../../../util/group-by.ts';
-import { parseOwnerTag } from '../routes/ownership.ts';
 import { type DeviceRoute, splitNetworkInHalf } from '../routes/route-steps.ts';
 
 /** One write to a route, as recorded in a backup. */

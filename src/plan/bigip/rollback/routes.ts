@@ -5,8 +5,8 @@ import { hasNextHop, matchesAttributes } from '../../../model/bigip/attributes.t
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../../model/bigip/full-paths.ts';
 import { isCisRoute, LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
+import { formatOwnerTag } from '../../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { formatOwnerTag } from '../routes/ownership.ts';
 import {
   type DeviceRoute,
   findEnclosingNetwork,

@@ -6,11 +6,11 @@ import type { StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import { parseAddress, sameAddress } from '../../../net/address.ts';
+import { listLeaseNodeAddresses } from '../../../traffic/connected-networks.ts';
 import { Resolver } from '../../../traffic/resolver.ts';
+import { listOwnedRoutes } from '../../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { listLeaseNodeAddresses } from '../routes/connected-networks.ts';
 import { collectKnownNodeAddresses } from '../routes/name-collisions.ts';
-import { listOwnedRoutes } from '../routes/ownership.ts';
 import type { DeviceStep } from '../step.ts';
 
 /**

@@ -6,13 +6,17 @@ import { toPlainSubnet } from '../../../model/bigip/addresses.ts';
 import type { Change, Plan } from '../../../model/change.ts';
 import type { Finding } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { Resolver } from '../../../traffic/resolver.ts';
+import {
+  collectLeasedNetworks,
+  isAdoptableRoute,
+  listOwnedRoutes,
+} from '../../../traffic/site-objects.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { resolveDeviceNames } from '../desired.ts';
 import { collectKnownNodeAddresses } from './name-collisions.ts';
-import { collectLeasedNetworks, isAdoptableRoute, listOwnedRoutes } from './ownership.ts';
 import { type DeviceRoute, findEnclosingNetwork } from './route-steps.ts';
 
 const CHECK_THE_CLUSTER =

@@ -2,10 +2,10 @@ import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
 import type { Site } from '../../../site/site.ts';
+import { parseOwnerTag } from '../../../traffic/site-objects.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { ProviderFilter } from '../../options.ts';
-import { parseOwnerTag } from './ownership.ts';
 
 /**
  * Warns if no object on the BIG-IPs belongs to the site that `--adopt=NAME` names. This is not an

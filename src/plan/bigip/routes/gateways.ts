@@ -14,14 +14,14 @@ import {
 } from '../../../net/address.ts';
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { suggestGatewayEdit, suggestSiteEdit } from '../../../site/snippets.ts';
-import { ownValue } from '../../../util/json-object.ts';
-import { truncatedList } from '../../../util/wording.ts';
 import {
   listLeaseNodeAddresses,
   NODE_NETWORK_PREFIX_LENGTHS,
   NodeAddressIndex,
   selectAddressesInNetworks,
-} from './connected-networks.ts';
+} from '../../../traffic/connected-networks.ts';
+import { ownValue } from '../../../util/json-object.ts';
+import { truncatedList } from '../../../util/wording.ts';
 import type { OffLinkNode } from './off-link-nodes.ts';
 
 /**

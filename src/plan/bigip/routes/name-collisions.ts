@@ -8,19 +8,20 @@ import type { Named, StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import { addressToString, parseAddress } from '../../../net/address.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { Site } from '../../../site/site.ts';
+import { listLeaseNodeAddresses } from '../../../traffic/connected-networks.ts';
+import { provesPath } from '../../../traffic/member-state.ts';
 import { Resolver } from '../../../traffic/resolver.ts';
-import { groupBy } from '../../../util/group-by.ts';
-import type { DevicePlanInput } from '../../options.ts';
-import { resolveDeviceNames } from '../desired.ts';
-import { renderTmshCommands } from '../tmsh.ts';
-import { listLeaseNodeAddresses } from './connected-networks.ts';
 import {
   collectLeasedNetworks,
   isOwnedArpEntry,
   listOwnedRoutes,
   parseOwnerTag,
-} from './ownership.ts';
+} from '../../../traffic/site-objects.ts';
+import { groupBy } from '../../../util/group-by.ts';
+import type { DevicePlanInput } from '../../options.ts';
+import { renderTmshCommands } from '../tmsh.ts';
 import { getStaleRouteWording } from './route-findings.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './route-steps.ts';
 
@@ -126,7 +127,7 @@ function findRoutesServingUnknownNodes(
   const resolver = new Resolver(device);
   const suspectRoutes = routes.filter((route) => !nodeAddresses.has(resolver.identifyNode(route)));
 
-  const healthyMembers = device.members.filter(({ monitored }) => monitored === 'up');
+  const healthyMembers = device.members.filter(provesPath);
   const networksInUse = findNetworksWithPoolMembers(
     healthyMembers,
     new Set(suspectRoutes.map(({ network }) => network)),

@@ -22,15 +22,18 @@ import {
   type Subnet,
   subnetRange,
 } from '../../../net/address.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { type RoutedBigIp, routedBigips, type Site } from '../../../site/site.ts';
 import { suggestRouteDomainEdit, suggestSiteEdit } from '../../../site/snippets.ts';
+import {
+  listLeaseNodeAddresses,
+  NODE_NETWORK_PREFIX_LENGTHS,
+} from '../../../traffic/connected-networks.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { resolveDeviceNames } from '../desired.ts';
 import { findPathsProvenByMonitors } from '../proven-paths.ts';
 import { formatRouteWithNextHop } from '../wider-routes.ts';
-import { listLeaseNodeAddresses, NODE_NETWORK_PREFIX_LENGTHS } from './connected-networks.ts';
 import { suggestSecondaryInterfaces } from './secondary-interfaces.ts';
 
 /** A node that is outside all connected networks of a BIG-IP, and so cannot be the gateway of a route. */

@@ -4,9 +4,9 @@ import { advise, citeCommand } from '../../../model/advice.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { type BigIp, hasPodRoutes } from '../../../site/site.ts';
 import { suggestPartitionEdit } from '../../../site/snippets.ts';
-import { resolveDeviceNames } from '../desired.ts';
 
 /** Creates a BIG-IP folder that neither F5 Declarative Onboarding nor ConfigSync touches. */
 const CREATE_FOLDER_COMMAND =

@@ -24,12 +24,12 @@ import { addressToString, type Subnet } from '../../../net/address.ts';
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { suggestCniEdit } from '../../../site/snippets.ts';
 import { Resolver } from '../../../traffic/resolver.ts';
+import { formatOwnerTag, parseOwnerTag } from '../../../traffic/site-objects.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { adviseOnSharedSubnet } from '../../nodes/shared-subnet.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { buildDeleteSteps, buildDeviceStep, getObjectAttributes, toManualSteps } from '../step.ts';
-import { formatOwnerTag, parseOwnerTag } from './ownership.ts';
 
 const DISABLE_CIS_ROUTES_FIX =
   'Restart CIS without --static-routing-mode. Then run these commands on the BIG-IP:';

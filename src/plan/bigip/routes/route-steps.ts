@@ -22,6 +22,7 @@ import {
 } from '../../../model/bigip/objects.ts';
 import { clearHostBits, subnetRange } from '../../../net/address.ts';
 import type { Site } from '../../../site/site.ts';
+import { buildOwnedObjectName, formatRouteNetwork } from '../../../traffic/site-objects.ts';
 import {
   buildCreateStep,
   buildDeleteSteps,
@@ -29,7 +30,6 @@ import {
   type DeviceStep,
   getObjectAttributes,
 } from '../step.ts';
-import { buildOwnedObjectName, formatRouteNetwork } from './ownership.ts';
 
 export type DeviceRoute = Named<StaticRoute>;
 

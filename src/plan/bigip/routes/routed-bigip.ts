@@ -13,13 +13,13 @@ import {
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
 import { addressToString } from '../../../net/address.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { type RoutedBigIp, routedBigips, type Site } from '../../../site/site.ts';
+import { isOwnedArpEntry } from '../../../traffic/site-objects.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { DevicePlanInput, DevicePlanTask } from '../../options.ts';
-import { resolveDeviceNames } from '../desired.ts';
 import { buildDeleteSteps, type DeviceStep, type StepPlan } from '../step.ts';
 import { planTunnelTeardown } from '../vxlan/vtep.ts';
-import { isOwnedArpEntry } from './ownership.ts';
 import { checkStaticRoutesPrerequisites, createArpEntryForNodeIpError } from './route-findings.ts';
 import { planRoutes, type RoutesPlan } from './routes.ts';
 

@@ -11,6 +11,7 @@ import {
   isAddressInSubnet,
   parseBigipSubnet,
   parseRouteDomain,
+  stripMask,
   toPlainAddress,
 } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
@@ -24,15 +25,12 @@ import {
 } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import { addressToString, clearHostBits, parseAddress, type Subnet } from '../../../net/address.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { hasAddressFamily, type RoutedBigIp } from '../../../site/site.ts';
-import { groupBy } from '../../../util/group-by.ts';
-import { checkCniMatchesCluster } from '../../nodes/cluster-checks.ts';
-import type { DevicePlanInput } from '../../options.ts';
-import { resolveDeviceNames, stripMask } from '../desired.ts';
-import { buildDeleteSteps, type DeviceStep, type StepPlan } from '../step.ts';
-import { listConnectedNetworks, listLeaseNodeAddresses } from './connected-networks.ts';
-import { GatewayFinder, isGatewayAddress, isOffLinkNode } from './gateways.ts';
-import { type OffLinkNode, reportOffLinkNodes } from './off-link-nodes.ts';
+import {
+  listConnectedNetworks,
+  listLeaseNodeAddresses,
+} from '../../../traffic/connected-networks.ts';
 import {
   buildOwnedObjectName,
   collectLeasedNetworks,
@@ -41,7 +39,13 @@ import {
   isAdoptableRoute,
   listOwnedRoutes,
   listTunnelRoutes,
-} from './ownership.ts';
+} from '../../../traffic/site-objects.ts';
+import { groupBy } from '../../../util/group-by.ts';
+import { checkCniMatchesCluster } from '../../nodes/cluster-checks.ts';
+import type { DevicePlanInput } from '../../options.ts';
+import { buildDeleteSteps, type DeviceStep, type StepPlan } from '../step.ts';
+import { GatewayFinder, isGatewayAddress, isOffLinkNode } from './gateways.ts';
+import { type OffLinkNode, reportOffLinkNodes } from './off-link-nodes.ts';
 import {
   checkConflictingRoute,
   checkConflictingSelfIp,

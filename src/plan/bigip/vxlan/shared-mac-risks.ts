@@ -5,8 +5,9 @@ import { createLeaseLookupByAddress } from '../../../leases/pod-placement.ts';
 import { toPlainSubnet } from '../../../model/bigip/addresses.ts';
 import { scopeToRouteDomain } from '../../../model/bigip/device-state.ts';
 import { formatSubnet } from '../../../net/address.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
+import { isInService } from '../../../traffic/member-state.ts';
 import { toValidVxlanLease } from '../../nodes/match-nodes.ts';
-import { resolveDeviceNames } from '../desired.ts';
 import type { BigipRisk, PlanImpact } from '../plan-impact.ts';
 
 /** Reports the subnets that lose their FDB record to another lease while they have a member that is neither down nor forced offline. */
@@ -18,7 +19,7 @@ export function assessSupersededSubnets(impact: PlanImpact): BigipRisk[] {
   const findSuperseded = createLeaseLookupByAddress(superseded);
   const subnetsInUse = new Set(
     scopeToRouteDomain(before, resolveDeviceNames(bigip).routeDomain)
-      .members.filter(({ monitored, isForcedOffline }) => monitored !== 'down' && !isForcedOffline)
+      .members.filter(isInService)
       .flatMap(({ address }) => findSuperseded(address) ?? []),
   );
   return [...subnetsInUse].map(({ trace, successor }) => {

@@ -11,8 +11,8 @@ import { toPlainAddress } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { parseIpv4 } from '../../../net/address.ts';
 import type { Site } from '../../../site/site.ts';
+import { isOwnedArpEntry, listOwnedRoutes } from '../../../traffic/site-objects.ts';
 import { groupBy } from '../../../util/group-by.ts';
-import { isOwnedArpEntry, listOwnedRoutes } from '../routes/ownership.ts';
 
 export interface NodeVtep {
   readonly lease: Lease | StoredLease;

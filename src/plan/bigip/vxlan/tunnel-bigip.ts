@@ -7,15 +7,15 @@ import type { DeviceChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { hasPodRoutes, type Site, type TunnelBigIp } from '../../../site/site.ts';
 import { suggestRouteDomainEdit, suggestVtepMacEdit } from '../../../site/snippets.ts';
-import type { DevicePlanTask } from '../../options.ts';
-import { buildDesiredDevice, type DesiredDevice } from '../desired.ts';
 import {
   formatRouteNetwork,
   isOwnedArpEntry,
   listOwnedRoutes,
   listRoutesBypassingTunnel,
   listTunnelRoutes,
-} from '../routes/ownership.ts';
+} from '../../../traffic/site-objects.ts';
+import type { DevicePlanTask } from '../../options.ts';
+import { buildDesiredDevice, type DesiredDevice } from '../desired.ts';
 import { buildDeleteSteps, type StepPlan } from '../step.ts';
 import { checkAddingTunnelToRouteDomain } from './route-domain.ts';
 import { planTunnelEntries } from './tunnel-entries.ts';

@@ -10,6 +10,7 @@ import {
   isAddressInSubnet,
   parseBigipSubnet,
   parseRouteDomain,
+  stripMask,
 } from '../../../model/bigip/addresses.ts';
 import type { Attributes } from '../../../model/bigip/attributes.ts';
 import {
@@ -21,16 +22,8 @@ import {
 import type { FdbRecord } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { formatAddress, formatSubnet, type Subnet, subnetRange } from '../../../net/address.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { Site, TunnelBigIp } from '../../../site/site.ts';
-import { truncatedList } from '../../../util/wording.ts';
-import { toValidVxlanLease } from '../../nodes/match-nodes.ts';
-import type { DevicePlanInput, DevicePlanTask } from '../../options.ts';
-import {
-  buildPartitionPath,
-  type DesiredDevice,
-  resolveDeviceNames,
-  stripMask,
-} from '../desired.ts';
 import {
   buildOwnedObjectName,
   formatOwnerTag,
@@ -40,7 +33,11 @@ import {
   isOwnedArpEntry,
   listOwnedFdbRecords,
   listOwnedRoutes,
-} from '../routes/ownership.ts';
+} from '../../../traffic/site-objects.ts';
+import { truncatedList } from '../../../util/wording.ts';
+import { toValidVxlanLease } from '../../nodes/match-nodes.ts';
+import type { DevicePlanInput, DevicePlanTask } from '../../options.ts';
+import { buildPartitionPath, type DesiredDevice } from '../desired.ts';
 import { checkConflictingRoute, checkRouteFolderSync } from '../routes/route-findings.ts';
 import { chooseRouteFolder, compareRoutes, type RouteComparison } from '../routes/routes.ts';
 import { buildDeleteSteps, buildDeviceStep, type StepPlan, toManualSteps } from '../step.ts';

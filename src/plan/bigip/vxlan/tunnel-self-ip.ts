@@ -1,7 +1,7 @@
 // Plans and checks the self IP on a BIG-IP's tunnel. The site file has no setting for its port lockdown (`allow-service`), so a
 // new self IP gets `none`, and an existing one keeps what its administrator chose.
 
-import { parseBigipSubnet, toPlainAddress } from '../../../model/bigip/addresses.ts';
+import { parseBigipSubnet, stripMask, toPlainAddress } from '../../../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
 import {
   type Named,
@@ -13,7 +13,7 @@ import { type Finding, liveError, liveWarning } from '../../../model/finding.ts'
 import { subnetContains } from '../../../net/address.ts';
 import { suggestSelfIpEdit } from '../../../site/snippets.ts';
 import { findUsableTunnelSelfIp } from '../../../site/tunnel-self-ip.ts';
-import { type DesiredDevice, findSelfIpOnTunnel, stripMask } from '../desired.ts';
+import { type DesiredDevice, findSelfIpOnTunnel } from '../desired.ts';
 import {
   buildCreateStep,
   buildDeleteSteps,

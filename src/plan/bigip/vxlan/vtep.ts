@@ -1,5 +1,5 @@
 import { advise, citeCommand } from '../../../model/advice.ts';
-import { parseRouteDomain, toPlainAddress } from '../../../model/bigip/addresses.ts';
+import { parseRouteDomain, stripMask, toPlainAddress } from '../../../model/bigip/addresses.ts';
 import {
   type DeviceState,
   listTunnelSelfIps,
@@ -14,6 +14,7 @@ import {
 } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { addReservedNameAdvice, suggestRouteDomainEdit } from '../../../site/snippets.ts';
+import { mayCarryTraffic } from '../../../traffic/member-state.ts';
 import { capitalizeSentence, pluralize } from '../../../util/wording.ts';
 import {
   type DesiredDevice,
@@ -21,7 +22,6 @@ import {
   describeUnmanageableTunnel,
   formatNameOverrides,
   hasSameKeyAndLocalAddress,
-  stripMask,
 } from '../desired.ts';
 import { simulateChanges } from '../simulate.ts';
 import {
@@ -198,7 +198,7 @@ function checkConflictingTunnel({ tunnel, names }: DesiredDevice, device: Device
   const message = `The tunnel ${conflict.path} already uses key ${conflict.key} and local address ${conflict.localAddress}. A BIG-IP allows only one tunnel with this combination.`;
 
   const { members } = scopeToRouteDomain(device, parseRouteDomain(conflict.localAddress));
-  const activeMemberCount = members.filter(({ monitored }) => monitored !== 'down').length;
+  const activeMemberCount = members.filter(mayCarryTraffic).length;
   const removalAdvice =
     activeMemberCount > 0
       ? `delete the existing tunnel during a maintenance window, because ${pluralize(activeMemberCount, 'pool member')} may depend on it.`

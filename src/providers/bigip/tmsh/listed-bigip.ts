@@ -10,8 +10,8 @@ import {
   describeUnmanageableTunnel,
   formatNameOverrides,
   hasSameKeyAndLocalAddress,
-  resolveDeviceNames,
 } from '../../../plan/bigip/desired.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { isReservedTunnelName } from '../../../site/rules/management.ts';
 import type { BigIp, DeviceNames } from '../../../site/site.ts';
 import { addReservedNameAdvice } from '../../../site/snippets.ts';

@@ -6,7 +6,7 @@ import { getParentFolder } from '../../../model/bigip/full-paths.ts';
 import { RESOURCE_KINDS } from '../../../model/bigip/kinds.ts';
 import type { DeviceChange } from '../../../model/change.ts';
 import { CliError, EXIT } from '../../../model/errors.ts';
-import { resolveDeviceNames } from '../../../plan/bigip/desired.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { type BigIp, hasPodRoutes, type Site } from '../../../site/site.ts';
 import { InvalidListingError, ListingLimitError } from './object.ts';
 import { parseTmshListing, type TmshListing } from './parse.ts';

@@ -1,19 +1,19 @@
 // Identifies the objects that flannel-bigip created for a site. Several sites may share a BIG-IP, so each object has the site's
 // name in its own name and in its description (the "owner tag").
 
-import type { Lease } from '../../../flannel/lease.ts';
-import { appendRouteDomain, isAddressInSubnet } from '../../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../../model/bigip/device-state.ts';
-import { getObjectName } from '../../../model/bigip/full-paths.ts';
+import type { Lease } from '../flannel/lease.ts';
+import { appendRouteDomain, isAddressInSubnet } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import { getObjectName } from '../model/bigip/full-paths.ts';
 import {
   type ArpEntry,
   type FdbRecord,
   isCisRoute,
   type Named,
   type StaticRoute,
-} from '../../../model/bigip/objects.ts';
-import { formatSubnet, type Subnet } from '../../../net/address.ts';
-import type { Site } from '../../../site/site.ts';
+} from '../model/bigip/objects.ts';
+import { formatSubnet, type Subnet } from '../net/address.ts';
+import type { Site } from '../site/site.ts';
 
 /** The start of the description that marks a site's BIG-IP objects. Release 0.2 wrote only this text, without a site name. */
 const GENERIC_OWNER_TAG = 'flannel-bigip';

@@ -1,17 +1,18 @@
 // A BIG-IP accepts a route only if its gateway is in a directly connected network. This file finds those networks, and the node
 // addresses in them.
 
-import { type Lease, leasePublicIPs } from '../../../flannel/lease.ts';
-import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
+import { type Lease, leasePublicIPs } from '../flannel/lease.ts';
+import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import {
   appendRouteDomain,
   isAddressInSubnet,
   parseBigipSubnet,
   parseRouteDomain,
+  stripMask,
   toPlainAddress,
-} from '../../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../../model/bigip/device-state.ts';
-import type { SelfIp } from '../../../model/bigip/objects.ts';
+} from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import type { SelfIp } from '../model/bigip/objects.ts';
 import {
   type Address,
   type AddressRange,
@@ -21,9 +22,9 @@ import {
   formatSubnet,
   sameAddress,
   subnetRange,
-} from '../../../net/address.ts';
-import { type BigIp, listBigipPublicIPs, type Site } from '../../../site/site.ts';
-import { resolveDeviceNames, stripMask } from '../desired.ts';
+} from '../net/address.ts';
+import { resolveDeviceNames } from '../site/route-domain.ts';
+import { type BigIp, listBigipPublicIPs, type Site } from '../site/site.ts';
 
 interface ConnectedNetwork {
   /** The address of a self IP, or the network of an interface route (as used on Google Cloud), in BIG-IP notation. */

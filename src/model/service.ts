@@ -1,0 +1,23 @@
+/** The fields of a Kubernetes Service that tie it to a BIG-IP's pools. Support bundles store them under these names. */
+export interface KubeService {
+  /** The Service, as `NAMESPACE/NAME`. */
+  readonly name: string;
+  readonly ports: readonly KubeServicePort[];
+  /** The IP addresses in the Service's `status.loadBalancer` and `spec.externalIPs`. Absent if there are none. */
+  readonly loadBalancerIPs?: readonly string[];
+  /** Present with `externalTrafficPolicy: Local`, which closes the node ports on each node without a pod of the Service. */
+  readonly isTrafficPolicyLocal?: true;
+  /** The full path of the pool that the labels `cis.f5.com/as3-tenant`, `-app` and `-pool` name. Absent without those labels. */
+  readonly labelledPool?: string;
+}
+
+export interface KubeServicePort {
+  /** The name of the port. An unnamed port is an empty string. */
+  readonly name: string;
+  readonly protocol: 'TCP' | 'UDP' | 'SCTP';
+  readonly port: number;
+  /** The number or name of the port on which the pods listen. */
+  readonly targetPort: number | string;
+  /** Absent unless the Service opens a port on every node. */
+  readonly nodePort?: number;
+}

@@ -1,0 +1,54 @@
+// Interprets what a BIG-IP reports about a pool member. No code outside `traffic/` and the provider reads `monitored` itself.
+
+import type { PoolMember } from '../model/bigip/objects.ts';
+
+/**
+ * `checking`: the member has a monitor without a result yet. `disabled`: the member keeps its connections, but serves no new client. A
+ * disabled member whose monitor fails is `down`.
+ */
+export type MemberState = MonitorState | 'disabled';
+
+/** The state of a member if it were not disabled. */
+export type MonitorState = 'up' | 'down' | 'checking' | 'forced-offline' | 'unmonitored';
+
+export function getMemberState(member: PoolMember): MemberState {
+  return member.isDisabled && isInService(member) ? 'disabled' : getMonitorState(member);
+}
+
+export function getMonitorState({
+  monitored,
+  isChecking,
+  isForcedOffline,
+}: PoolMember): MonitorState {
+  if (isForcedOffline) return 'forced-offline';
+  return monitored ?? (isChecking ? 'checking' : 'unmonitored');
+}
+
+/** Returns whether a monitor gets replies from the member, which shows that a path to it exists. A disabled member counts too. */
+export function provesPath({ monitored }: PoolMember): boolean {
+  return monitored === 'up';
+}
+
+export function isMarkedDown({ monitored }: PoolMember): boolean {
+  return monitored === 'down';
+}
+
+/** Returns whether nothing shows if the member responds: it has no monitor, has no result yet, or is forced offline. */
+export function isUntested({ monitored }: PoolMember): boolean {
+  return monitored === null;
+}
+
+/** Returns whether the member may have connections. A member that is forced offline keeps those that it has. */
+export function mayCarryTraffic(member: PoolMember): boolean {
+  return !isMarkedDown(member);
+}
+
+/** Returns whether the member may get new connections. A disabled member still gets those of clients with a persistence record. */
+export function isInService(member: PoolMember): boolean {
+  return mayCarryTraffic(member) && !member.isForcedOffline;
+}
+
+/** Returns whether the BIG-IP selects the member for new clients. */
+export function isSelectable(member: PoolMember): boolean {
+  return isInService(member) && !member.isDisabled;
+}
