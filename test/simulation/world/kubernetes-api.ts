@@ -9,12 +9,13 @@ import type { View } from './lease-source.ts';
 
 const NODES_PATH = '/api/v1/nodes';
 const CALICO_API_PATH = '/apis/crd.projectcalico.org/v1';
-const EMPTY_COLLECTIONS = /\/(daemonsets|deployments|pods)$/;
+const LISTED_RESOURCES = ['daemonsets', 'deployments', 'endpointslices', 'pods', 'services'];
 
 export class KubernetesApi {
   /** Responses that never change, by path. */
   readonly fixedResponses = new Map<string, object>();
-  listSlices: () => object[] = () => [];
+  /** Lists the objects of the workload, by the name of their resource. */
+  readonly listers = new Map<string, () => object[]>();
   readonly #nodes = new NodeStore();
   readonly #affinities = new NodeStore();
   readonly #watchClosers = new Set<() => void>();
@@ -74,9 +75,9 @@ export class KubernetesApi {
     if (path.startsWith(`${NODES_PATH}/`)) return { status: 200, body: this.#handleNode(request) };
     const fixedResponse = this.fixedResponses.get(path);
     if (fixedResponse) return { status: 200, body: fixedResponse };
-    if (path.endsWith('/endpointslices'))
-      return { status: 200, body: { items: this.listSlices() } };
-    if (EMPTY_COLLECTIONS.test(path)) return { status: 200, body: { items: [] } };
+    const resource = path.slice(path.lastIndexOf('/') + 1);
+    if (LISTED_RESOURCES.includes(resource))
+      return { status: 200, body: { items: this.listers.get(resource)?.() ?? [] } };
     if (this.isCalico && path === CALICO_API_PATH) {
       return { status: 200, body: { resources: [{ name: 'blockaffinities' }] } };
     }

@@ -31,6 +31,13 @@ export class Workload {
     return pooledPods === 'one' ? pods.slice(0, 1) : pods;
   }
 
+  buildService(): object {
+    return {
+      metadata: { name: 'web', namespace: 'shop' },
+      spec: { type: 'ClusterIP', ports: [{ protocol: 'TCP', port: 80, targetPort: 80 }] },
+    };
+  }
+
   /** Builds one EndpointSlice for each address family. Another cluster has its pods at other addresses of the same subnets. */
   buildSlices({ source, records }: View): object[] {
     const nodes = source === 'truth' ? this.#listOccupiedNodes() : (records ?? []);

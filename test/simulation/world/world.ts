@@ -45,8 +45,7 @@ export class World {
       options.leases === 'etcd'
         ? new EtcdKeys(options.isDualStack)
         : new KubernetesApi(clock, options.leases === 'calico', options.isDualStack);
-    if (this.store instanceof KubernetesApi)
-      this.store.listSlices = () => workload.buildSlices(leaseSource.view);
+    if (this.store instanceof KubernetesApi) this.#publishWorkload(this.store);
     const indexes = options.units === 'pair' ? [0, 1] : [0];
     this.units = indexes.map((index) => new Unit(index, options, clock, cluster, workload));
     for (const unit of this.units) unit.peer = this.units.find((other) => other !== unit) ?? null;
@@ -77,6 +76,12 @@ export class World {
     this.faultsEndAt = Math.max(this.faultsEndAt, endsAt);
     if (unit) unit.faultsEndAt = Math.max(unit.faultsEndAt, endsAt);
     return seconds * 1000;
+  }
+
+  #publishWorkload({ listers }: KubernetesApi): void {
+    const { workload, leaseSource } = this;
+    listers.set('endpointslices', () => workload.buildSlices(leaseSource.view));
+    listers.set('services', () => [workload.buildService()]);
   }
 
   #createInitialRoutes(unit: Unit): void {
