@@ -117,7 +117,10 @@ export interface VirtualServer {
   readonly pool: string | null;
   /** The address and port in BIG-IP notation, such as `10.2.1.5:443`. Absent in support bundles up to 0.6. */
   readonly destination?: string;
-  /** The full paths of the virtual server's LTM policies. Absent if it has none, and in support bundles up to 0.6. */
+  /**
+   * The full paths of the virtual server's LTM policies. They are read only together with the pools, and only if some policy selects a
+   * pool. Absent if the virtual server has none, or if they were not read.
+   */
   readonly policies?: readonly string[];
   /** Present if the virtual server is disabled, so that it accepts no connections. */
   readonly isDisabled?: true;

@@ -6,7 +6,7 @@ import type { Clock } from '../../util/clock.ts';
 import { createDeviceAgent, type DeviceAccess } from './connection.ts';
 import { DeviceError, explainDeviceConnectionError } from './errors.ts';
 import { LoginHistory } from './login-history.ts';
-import { CollectionReader, PageTimeoutError } from './paging.ts';
+import { CollectionReader, type PageOptions, PageTimeoutError } from './paging.ts';
 import { DefaultRouteDomainCache } from './partitions.ts';
 import {
   classifyReply,
@@ -24,12 +24,10 @@ interface Release {
   readonly build: string;
 }
 
-interface RequestOptions {
+interface RequestOptions extends PageOptions {
   readonly body?: RestObject | undefined;
   /** Decides whether to retry if the BIG-IP does not recognize the URL. Without a retry, the request returns null. */
   readonly shouldRetryUnknownPath?: () => Promise<boolean>;
-  /** If true, a timeout throws `PageTimeoutError`, so that the caller can ask for a smaller page. */
-  readonly canRequestSmallerPage?: boolean;
 }
 
 /**
@@ -38,7 +36,7 @@ interface RequestOptions {
  */
 export type DeviceReader = Pick<
   DeviceClient,
-  'get' | 'list' | 'write' | 'version' | 'defaultRouteDomain' | 'sleep'
+  'get' | 'list' | 'listIfAvailable' | 'write' | 'version' | 'defaultRouteDomain' | 'sleep'
 >;
 
 const LOGIN_URL = '/mgmt/shared/authn/login';
@@ -99,8 +97,8 @@ export class DeviceClient {
   ) {
     this.host = new URL(access.url).host;
     this.#agent = createDeviceAgent(access);
-    this.#collections = new CollectionReader(access.url, (path, canRequestSmallerPage) =>
-      this.sendAuthenticated('GET', path, { canRequestSmallerPage }),
+    this.#collections = new CollectionReader(access.url, access.clock, (path, options) =>
+      this.sendAuthenticated('GET', path, options),
     );
   }
 
@@ -143,6 +141,11 @@ export class DeviceClient {
   /** Reads all objects of a collection, page by page. */
   async list(path: string): Promise<RestObject[]> {
     return this.#collections.readAll(path);
+  }
+
+  /** Reads a collection that the caller can do without. Returns null as soon as a request fails or is denied. */
+  async listIfAvailable(path: string): Promise<RestObject[] | null> {
+    return this.#collections.readAllIfAvailable(path);
   }
 
   /**
@@ -291,7 +294,7 @@ export class DeviceClient {
   private async sendWithRetries(
     method: Method,
     path: string,
-    { body, shouldRetryUnknownPath, canRequestSmallerPage }: RequestOptions,
+    { body, shouldRetryUnknownPath, canRequestSmallerPage, isOptional }: RequestOptions,
   ): Promise<RestObject | null> {
     const timeoutMs = this.chooseTimeout(path);
     const startedAt = this.access.clock.monotonicMs();
@@ -305,6 +308,7 @@ export class DeviceClient {
       if (outcome.kind === 'failed') throw outcome.error;
       throwIfRequestMustNotBeRepeated(outcome, isWrite(method, path), canRequestSmallerPage);
       if (this.#closing !== null) throw interruptedRequestError(outcome.error);
+      if (isOptional) throw outcome.error;
       if (shouldRetryUnknownPath && outcome.isUnknownPath && !(await shouldRetryUnknownPath())) {
         return null;
       }

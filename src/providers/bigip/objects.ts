@@ -26,6 +26,11 @@ export function getCollectionItems(body: RestObject | null): RestObject[] {
   return items.filter((item): item is RestObject => typeof item === 'object' && item !== null);
 }
 
+/** Returns the objects of a subcollection, such as a pool's `members`, from a reply to a request with `expandSubcollections`. */
+export function getSubcollectionItems(body: RestObject, name: string): RestObject[] {
+  return getCollectionItems((body[`${name}Reference`] ?? null) as RestObject | null);
+}
+
 /** Returns a string or number field as a string, or an empty string for any other value. */
 export function getStringField(body: RestObject, field: string): string {
   const value = body[field];

@@ -5,20 +5,26 @@
  * been skipped, so the page is discarded, and reading resumes at an earlier position.
  */
 
+import { EXIT } from '../../model/errors.ts';
 import { MAX_PAGES, TooManyPagesError } from '../../util/bounded-reply.ts';
+import type { Clock } from '../../util/clock.ts';
 import { DeviceError, explainDeviceConnectionError } from './errors.ts';
 import { getCollectionItems, getStringField } from './objects.ts';
 import type { RestObject } from './reply.ts';
-import { POOLS_URL } from './urls.ts';
+import { ATTACHED_POLICIES_URL, POLICIES_URL, POOLS_URL } from './urls.ts';
 
 const PAGE_SIZE = 500;
 
 /**
- * Pools are read with their members, which is slow. After timeouts, the page size shrinks towards the 10 to 30 pools
- * that F5's own tools request.
+ * These collections are read with their subcollections, such as the members of pools, which is slow. After timeouts, the
+ * page size shrinks towards the 10 to 30 objects that F5's own tools request.
  */
-const INITIAL_POOL_PAGE_SIZE = 100;
-const MIN_POOL_PAGE_SIZE = 10;
+const SLOW_COLLECTIONS = [POOLS_URL, POLICIES_URL, ATTACHED_POLICIES_URL];
+const INITIAL_SLOW_PAGE_SIZE = 100;
+const MIN_SLOW_PAGE_SIZE = 10;
+
+/** After a timeout, an optional collection is not requested for this long, so that it does not delay every poll of `watch`. */
+const OPTIONAL_READ_PAUSE_MS = 300_000;
 
 /** Reading a collection fails after this many consecutive pages that add no new object or return to the first page. */
 const MAX_PAGES_WITHOUT_PROGRESS = 10;
@@ -26,24 +32,34 @@ const MAX_PAGES_WITHOUT_PROGRESS = 10;
 /** Thrown if the request for a page of a collection timed out, so that the caller can request a smaller page. */
 export class PageTimeoutError extends Error {}
 
+export interface PageOptions {
+  /** If true, a timeout throws `PageTimeoutError`, so that the caller can ask for a smaller page. */
+  readonly canRequestSmallerPage?: boolean;
+  /** If true, the caller can do without the reply, so a failed request is not repeated. */
+  readonly isOptional?: boolean;
+}
+
 /**
  * Reads one page of an iControl REST collection. Returns null if the collection does not exist.
  *
  * @throws PageTimeoutError after a timeout, if `canRequestSmallerPage` is true
  */
-type PageRequest = (path: string, canRequestSmallerPage: boolean) => Promise<RestObject | null>;
+type PageRequest = (path: string, options: PageOptions) => Promise<RestObject | null>;
 
 interface Page {
   readonly objects: readonly RestObject[];
   readonly isLast: boolean;
 }
 
-/** Reads the collections of one BIG-IP, and remembers how many pools per page it can return without a timeout. */
+/** Reads the collections of one BIG-IP, and remembers how many objects per page it can return without a timeout. */
 export class CollectionReader {
-  #poolPageSize = INITIAL_POOL_PAGE_SIZE;
+  readonly #slowPageSizes = new Map(SLOW_COLLECTIONS.map((path) => [path, INITIAL_SLOW_PAGE_SIZE]));
+  /** The monotonic time until which each optional collection is not requested. */
+  readonly #pausedUntil = new Map<string, number>();
 
   constructor(
     private readonly deviceUrl: string,
+    private readonly clock: Clock,
     private readonly requestPage: PageRequest,
   ) {}
 
@@ -53,13 +69,16 @@ export class CollectionReader {
    *
    * @throws DeviceError if the list might be incomplete
    */
-  async readAll(path: string): Promise<RestObject[]> {
+  async readAll(path: string, isOptional = false): Promise<RestObject[]> {
     const objectsByPath = new Map<string, RestObject>();
     let offset = 0;
     let pagesWithoutProgress = 0;
 
     for (let pageCount = 0; pageCount < MAX_PAGES; pageCount++) {
-      const { objects, isLast } = await this.readPage(path, offset, pagesWithoutProgress > 0);
+      const { objects, isLast } = await this.readPage(path, offset, {
+        isRetry: pagesWithoutProgress > 0,
+        isOptional,
+      });
       const isContiguous = offset === 0 || startsWithAlreadyReadObject(objects, objectsByPath);
       const previousObjectCount = objectsByPath.size;
       const isRestart = offset === 0 && previousObjectCount > 0;
@@ -81,34 +100,60 @@ export class CollectionReader {
     throw explainDeviceConnectionError(this.deviceUrl, new TooManyPagesError());
   }
 
+  /** Reads a collection that the caller can do without. Returns null after the first failure. */
+  async readAllIfAvailable(path: string): Promise<RestObject[] | null> {
+    const pausedUntil = this.#pausedUntil.get(path);
+    if (pausedUntil !== undefined && this.clock.monotonicMs() < pausedUntil) return null;
+
+    try {
+      return await this.readAll(path, true);
+    } catch (error) {
+      if (!(error instanceof DeviceError) || error.exit === EXIT.interrupted) throw error;
+      if (error.kind === 'timeout') {
+        this.halvePageSize(path, this.getPageSize(path));
+        this.#pausedUntil.set(path, this.clock.monotonicMs() + OPTIONAL_READ_PAUSE_MS);
+      }
+      return null;
+    }
+  }
+
   /**
-   * Reads the page at an offset. After a timeout, a page of pools is requested again at half the size.
+   * Reads the page at an offset. After a timeout, a page of a slow collection that is not optional is requested again at half the size.
    *
    * @param isRetry if true, the page size is reduced by one. Some collections ignore paging. If such a collection had
    *   exactly one page of objects, every reply would look like a full page, and the read would never end.
    */
-  private async readPage(path: string, offset: number, isRetry: boolean): Promise<Page> {
+  private async readPage(
+    path: string,
+    offset: number,
+    { isRetry, isOptional }: { readonly isRetry: boolean; readonly isOptional: boolean },
+  ): Promise<Page> {
     for (;;) {
       const pageSize = this.getPageSize(path);
       const limit = isRetry ? pageSize - 1 : pageSize;
       const query = `${path.includes('?') ? '&' : '?'}$top=${limit}&$skip=${offset}`;
-      const canRequestSmallerPage = path === POOLS_URL && pageSize > MIN_POOL_PAGE_SIZE;
+      const canRequestSmallerPage =
+        !isOptional && this.#slowPageSizes.has(path) && pageSize > MIN_SLOW_PAGE_SIZE;
       try {
         const objects = getCollectionItems(
-          await this.requestPage(`${path}${query}`, canRequestSmallerPage),
+          await this.requestPage(`${path}${query}`, { canRequestSmallerPage, isOptional }),
         );
         return { objects, isLast: objects.length !== limit };
       } catch (error) {
         if (!(error instanceof PageTimeoutError)) throw error;
-        const halvedSize = Math.max(Math.floor(pageSize / 2), MIN_POOL_PAGE_SIZE);
-        // A concurrent read of the pools may already have chosen an even smaller page size.
-        this.#poolPageSize = Math.min(this.#poolPageSize, halvedSize);
+        this.halvePageSize(path, pageSize);
       }
     }
   }
 
   private getPageSize(path: string): number {
-    return path === POOLS_URL ? this.#poolPageSize : PAGE_SIZE;
+    return this.#slowPageSizes.get(path) ?? PAGE_SIZE;
+  }
+
+  private halvePageSize(path: string, failedSize: number): void {
+    const halvedSize = Math.max(Math.floor(failedSize / 2), MIN_SLOW_PAGE_SIZE);
+    // A concurrent read may already have chosen an even smaller page size.
+    this.#slowPageSizes.set(path, Math.min(this.getPageSize(path), halvedSize));
   }
 
   private incompleteListError(path: string): DeviceError {

@@ -150,13 +150,13 @@ export class BigipProvider implements Provider<ObservedBigip> {
 
   /** @throws DeviceError */
   async readAllPools(): Promise<PoolListing> {
-    const { readPools } = await import('./read-device.ts');
+    const { readPools } = await import('./read-pools.ts');
     return readPools(await this.connect());
   }
 
   /** @throws DeviceError */
   async readMembersOfPools(pools: readonly string[]): Promise<PoolMember[]> {
-    const { readMembersOfPools } = await import('./read-device.ts');
+    const { readMembersOfPools } = await import('./read-pools.ts');
     return readMembersOfPools(await this.connect(), pools);
   }
 

@@ -2,16 +2,12 @@ import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import type { DeviceState, PoolListing, RouteDomains } from '../../model/bigip/device-state.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
 import {
-  DEFAULT_FLOATING_TRAFFIC_GROUP,
   type FdbRecord,
   type Folder,
   LOCAL_FOLDER,
   type Named,
-  type PoolMember,
-  SNAT_RULE,
   TUNNEL_CONFIGSYNC_VARIABLE,
   type Tunnel,
-  type VirtualServer,
   type VxlanProfile,
 } from '../../model/bigip/objects.ts';
 import { isOlderRelease } from '../../model/bigip/release.ts';
@@ -21,7 +17,7 @@ import { isDeviceRejection } from './errors.ts';
 import {
   getCollectionItems,
   getStringField,
-  getStringListField,
+  getSubcollectionItems,
   parseRestAddress,
   parseRestArpEntry,
   parseRestFdbRecord,
@@ -31,7 +27,10 @@ import {
   parseRestSelfIp,
   parseRestTunnel,
 } from './objects.ts';
+import { parseWithDefaultRouteDomains, readCollection } from './read-collection.ts';
 import { checkMacIsReadable, readTunnelMac } from './read-mac.ts';
+import { readPools } from './read-pools.ts';
+import { parseRestVirtualAddress, readVirtualServers } from './read-virtual-servers.ts';
 import type { RestObject } from './reply.ts';
 import { indexRoutingProtocolsByRouteDomain, readRouteDomains } from './route-domains.ts';
 import {
@@ -41,12 +40,8 @@ import {
   extractPartition,
   fdbRecordsUrl,
   objectUrl,
-  POOLS_URL,
-  poolMembersUrl,
   SNAT_ADDRESSES_URL,
-  SNAT_POOLS_URL,
   VIRTUAL_ADDRESSES_URL,
-  VIRTUAL_SERVERS_URL,
 } from './urls.ts';
 
 /** Every BIG-IP has these tunnels by default. Neither uses VXLAN. */
@@ -55,7 +50,7 @@ const BUILT_IN_TUNNELS = ['/Common/http-tunnel', '/Common/socks-tunnel'];
 interface ReadDeviceOptions {
   /** If true, the read fails unless the tunnel's MAC is readable, which requires the Administrator role. */
   readonly needsMac: boolean;
-  /** Set to false to skip the pool members, of which there may be thousands. */
+  /** Set to false to skip the pools, which may have thousands of members, and the LTM policies. */
   readonly withPools?: boolean;
 }
 
@@ -83,7 +78,11 @@ export async function readDevice(
   const foreignArpEntries = arpEntries.filter(({ path }) => !path.startsWith(partitionPrefix));
   const folders = units.length > 1 ? await readFolders(client, names.partition) : [];
   const folderPaths = folders.map(({ path }) => path);
-  const virtualAddresses = await client.list(VIRTUAL_ADDRESSES_URL);
+  const virtualAddresses = await readCollection(
+    client,
+    VIRTUAL_ADDRESSES_URL,
+    parseRestVirtualAddress,
+  );
   const snatAddresses = await client.list(SNAT_ADDRESSES_URL);
   const selfIps = await readCollection(client, collectionUrl('self-ip'), parseRestSelfIp);
   const routeDomains = await readDefaultRouteDomains(client, [partitionPrefix, ...folderPaths]);
@@ -99,7 +98,7 @@ export async function readDevice(
     ...Object.values(routeDomains),
   ].some((id) => id !== 0);
 
-  return {
+  const device = {
     version,
     build,
     ...parseFailoverUnits(units),
@@ -114,7 +113,7 @@ export async function readDevice(
     fdb: tunnel === null ? [] : await readFdbRecords(client, tunnel.path),
     arp: arpEntries.filter(({ path }) => path.startsWith(partitionPrefix)),
     addressesInUse: [
-      ...(await parseWithDefaultRouteDomains(client, virtualAddresses, parseRestAddress)),
+      ...virtualAddresses.map(({ address }) => address),
       ...(await parseWithDefaultRouteDomains(client, snatAddresses, parseRestAddress)),
       ...foreignArpEntries.map(({ ipAddress }) => ipAddress),
     ],
@@ -123,33 +122,17 @@ export async function readDevice(
     routeDomains,
     ...(usesRouteDomains ? { routeDomainVlans: allRouteDomains ?? [] } : {}),
     ...indexRoutingProtocolsByRouteDomain(allRouteDomains),
-    ...(withPools ? await readPools(client) : { members: [] }),
-    ...(await readSnatSettings(client, virtualAddresses, snatAddresses)),
+  };
+
+  const pools: PoolListing = withPools ? await readPools(client) : { members: [] };
+  const withPolicies = (pools.policies ?? []).length > 0;
+  return {
+    ...device,
+    ...pools,
+    ...(await readVirtualServers(client, { virtualAddresses, snatAddresses, withPolicies })),
     mac: tunnel === null ? null : await readMacIfPermitted(client, tunnel.path, needsMac),
     ...(tunnel === null && needsMac ? await checkMacIsReadable(client, tunnelPath) : {}),
   };
-}
-
-async function readCollection<T>(
-  client: DeviceReader,
-  url: string,
-  parse: (body: RestObject, defaultDomain: number) => T,
-): Promise<T[]> {
-  return parseWithDefaultRouteDomains(client, await client.list(url), parse);
-}
-
-/** Parses each object with the default route domain of its partition. */
-async function parseWithDefaultRouteDomains<T>(
-  client: DeviceReader,
-  bodies: readonly RestObject[],
-  parse: (body: RestObject, defaultDomain: number) => T,
-): Promise<T[]> {
-  const objects: T[] = [];
-  for (const body of bodies) {
-    const partition = getStringField(body, 'partition') || 'Common';
-    objects.push(parse(body, await client.defaultRouteDomain(partition)));
-  }
-  return objects;
 }
 
 /** Reads the default route domain of each path's partition. Partitions that use 0 are omitted. */
@@ -194,8 +177,7 @@ async function readFailoverUnits(client: DeviceReader): Promise<RestObject[]> {
 }
 
 function listGroupMembers(deviceGroup: RestObject): string[] {
-  const members = (deviceGroup['devicesReference'] ?? null) as RestObject | null;
-  return getCollectionItems(members).map(getUnitName);
+  return getSubcollectionItems(deviceGroup, 'devices').map(getUnitName);
 }
 
 function parseFailoverUnits(
@@ -298,126 +280,4 @@ export async function readEndpointRouteDomain(
  */
 export function hasInlineFdbRecordsOnly(version: string): boolean {
   return isOlderRelease(version, 12, 1);
-}
-
-/** Reads the SNAT settings that determine the source address of client traffic to pods. */
-async function readSnatSettings(
-  client: DeviceReader,
-  virtualAddresses: readonly RestObject[],
-  snatAddresses: readonly RestObject[],
-): Promise<Pick<DeviceState, 'automap' | 'otherVirtuals' | 'snatPools'>> {
-  const virtualServers = await client.list(VIRTUAL_SERVERS_URL);
-
-  // Forwarding virtual servers are skipped because they have no pool.
-  const servers = virtualServers.filter((server) => !isForwarding(server));
-  const usesAutomap = (server: RestObject) => getSnatSetting(server)['type'] === 'automap';
-  const automap = servers
-    .filter(usesAutomap)
-    .map((server) => parseVirtualServer(server, virtualAddresses));
-  const otherVirtuals = servers
-    .filter((server) => !usesAutomap(server))
-    .map((server) => ({
-      path: getStringField(server, 'fullPath'),
-      pool: getStringField(server, 'pool') || null,
-      snatPool: getStringField(getSnatSetting(server), 'pool') || null,
-    }));
-
-  const poolSettings = virtualServers.map(getSnatSetting).filter(({ type }) => type === 'snat');
-  const usedPools = new Set(poolSettings.map(({ pool }) => pool));
-  // The iRule `SNAT_RULE` selects a SNAT pool at run time. No virtual server refers to such a pool, so it must be found
-  // by name.
-  const usesSnatRule = automap.some(({ rules }) => rules.includes(SNAT_RULE));
-  const pools = usedPools.size === 0 && !usesSnatRule ? [] : await client.list(SNAT_POOLS_URL);
-  // A member of a SNAT pool is a SNAT translation, which is usually but not always named after its address.
-  const addressByPath = new Map(
-    snatAddresses.map((body) => [
-      getStringField(body, 'fullPath'),
-      getStringField(body, 'address'),
-    ]),
-  );
-  const snatPools = pools
-    .map((pool) => ({
-      path: getStringField(pool, 'fullPath'),
-      addresses: getStringListField(pool, 'members').map(
-        (path) => addressByPath.get(path) || getObjectName(path),
-      ),
-    }))
-    .filter(
-      ({ path }) => usedPools.has(path) || (usesSnatRule && path.startsWith(`${SNAT_RULE}-`)),
-    );
-
-  return { automap, ...(otherVirtuals.length > 0 ? { otherVirtuals } : {}), snatPools };
-}
-
-function getSnatSetting(virtualServer: RestObject): RestObject {
-  return (virtualServer['sourceAddressTranslation'] ?? {}) as RestObject;
-}
-
-function isForwarding(virtualServer: RestObject): boolean {
-  return Boolean(virtualServer['ipForward'] || virtualServer['l2Forward']);
-}
-
-function parseVirtualServer(
-  body: RestObject,
-  virtualAddresses: readonly RestObject[],
-): Named<VirtualServer> {
-  // A destination is the path of a virtual address followed by a port: `/Common/10.1.20.5:443`.
-  const destination = getStringField(body, 'destination');
-  const virtualAddress = virtualAddresses.find((address) => {
-    const path = getStringField(address, 'fullPath');
-    return destination.startsWith(path) && /^[:.]\w+$/.test(destination.slice(path.length));
-  });
-  return {
-    path: getStringField(body, 'fullPath'),
-    trafficGroup:
-      getStringField(virtualAddress ?? {}, 'trafficGroup') || DEFAULT_FLOATING_TRAFFIC_GROUP,
-    rules: getStringListField(body, 'rules'),
-    pool: getStringField(body, 'pool') || null,
-  };
-}
-
-export async function readPools(client: DeviceReader): Promise<PoolListing> {
-  const membersByPool = await readCollection(client, POOLS_URL, (pool, defaultDomain) => {
-    const path = getStringField(pool, 'fullPath') || getStringField(pool, 'name');
-    const members = getCollectionItems((pool['membersReference'] ?? {}) as RestObject);
-    return members.map((member) => parsePoolMember(member, path, defaultDomain));
-  });
-  return { members: membersByPool.flat() };
-}
-
-/** Reads the members of some pools, with one request for each. A pool that no longer exists has no members. */
-export async function readMembersOfPools(
-  client: DeviceReader,
-  pools: readonly string[],
-): Promise<PoolMember[]> {
-  const members: PoolMember[] = [];
-  for (const pool of pools) {
-    const defaultDomain = await client.defaultRouteDomain(extractPartition(pool));
-    const bodies = await client.list(poolMembersUrl(pool));
-    members.push(...bodies.map((member) => parsePoolMember(member, pool, defaultDomain)));
-  }
-  return members;
-}
-
-function parsePoolMember(member: RestObject, pool: string, defaultDomain: number): PoolMember {
-  const state = getStringField(member, 'state');
-  const port = parseMemberPort(getStringField(member, 'name'));
-  return {
-    pool,
-    address: parseRestAddress(member, defaultDomain),
-    monitored: state === 'up' || state === 'down' ? state : null,
-    ...(port === null ? {} : { port }),
-    ...(state === 'checking' ? { isChecking: true } : {}),
-    ...(state === 'user-down' ? { isForcedOffline: true } : {}),
-  };
-}
-
-/**
- * Extracts the port from a member's name, such as `10.244.1.5%2:8080`, `web1:8080` or `fd00::5.8080`. Returns null for port 0,
- * which stands for any port.
- */
-function parseMemberPort(name: string): number | null {
-  const isIpv6 = name.indexOf(':') !== name.lastIndexOf(':');
-  const [, digits] = (isIpv6 ? /\.(\d{1,5})$/ : /:(\d{1,5})$/).exec(name) ?? [];
-  return Number(digits) || null;
 }

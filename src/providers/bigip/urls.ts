@@ -14,7 +14,10 @@ export const DEVICE_GROUPS_URL = `${TM_URL}/cm/device-group?expandSubcollections
 export const PARTITIONS_URL = `${TM_URL}/auth/partition?$select=name,fullPath,defaultRouteDomain`;
 export const ROUTE_DOMAINS_URL = `${TM_URL}/net/route-domain?$select=name,fullPath,id,vlans,routingProtocol`;
 export const POOLS_URL = `${TM_URL}/ltm/pool?expandSubcollections=true`;
-export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,pool,rules,ipForward,l2Forward,sourceAddressTranslation`;
+export const POLICIES_URL = `${TM_URL}/ltm/policy?expandSubcollections=true`;
+export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,disabled,pool,rules,ipForward,l2Forward,sourceAddressTranslation`;
+/** Lists the LTM policies of each virtual server. `$select` keeps the other subcollection, the profiles, out of the reply. */
+export const ATTACHED_POLICIES_URL = `${TM_URL}/ltm/virtual?expandSubcollections=true&$select=fullPath,policiesReference/items/fullPath`;
 export const SNAT_POOLS_URL = `${TM_URL}/ltm/snatpool`;
 /** Virtual addresses and SNAT translation addresses are read because, like self IPs, they are in use by the BIG-IP. */
 export const VIRTUAL_ADDRESSES_URL = `${TM_URL}/ltm/virtual-address?$select=fullPath,address,partition,trafficGroup`;

@@ -62,6 +62,7 @@ const KINDS: Readonly<Record<string, CollectionSchema>> = {
   'cm/device': { type: 'device', fields: [] },
   'cm/device-group': { type: 'device group', fields: [] },
   'ltm/node': { type: 'Node', fields: ['address'] },
+  'ltm/policy': { type: 'Policy', fields: [] },
   'ltm/pool': { type: 'Pool', fields: ['members'] },
   // The text of an iRule is stored, but not parsed.
   'ltm/rule': { type: 'iRule', fields: ['apiAnonymous'] },

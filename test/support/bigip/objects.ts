@@ -4,8 +4,9 @@ import {
   type SimulatorConfiguration,
 } from './configuration.ts';
 import { findCollectionSchema, NEXT_HOP_FIELDS } from './kinds.ts';
+import { describeListedObject } from './listing.ts';
 import { isTmosAtLeast } from './parsing.ts';
-import { describePoolMembers, toMemberCollection } from './pool-members.ts';
+import { describePoolMembers, toSubcollection } from './pool-members.ts';
 import {
   BACKEND_TIMEOUT,
   okResponse,
@@ -86,24 +87,15 @@ export class ObjectHandler {
 
   #listMembers(pool: string, query: URLSearchParams): SimulatorResponse {
     const members = describePoolMembers(this.#getOrThrow('ltm/pool', pool));
-    return okResponse(toMemberCollection(selectPage(members, query)));
+    return okResponse(toSubcollection(selectPage(members, query)));
   }
 
   #list(collection: string, query: URLSearchParams): SimulatorResponse {
     const items = selectPage(this.configuration.all(collection), query);
     if (items.length > MAX_ITEMS_PER_RESPONSE) return BACKEND_TIMEOUT;
-    const selected = query.get('$select')?.split(',');
-    const isExpanded = query.get('expandSubcollections') === 'true';
-    const shown = items.map(({ members, ...item }) => {
-      if (selected) return Object.fromEntries(selected.map((name) => [name, item[name]]));
-      if (collection !== 'ltm/pool') return { ...item, members };
-      if (!isExpanded) return item;
-      return {
-        ...item,
-        membersReference: toMemberCollection(describePoolMembers({ ...item, members })),
-      };
+    return okResponse({
+      items: items.map((item) => describeListedObject(collection, item, query)),
     });
-    return okResponse({ items: shown });
   }
 
   /**

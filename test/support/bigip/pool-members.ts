@@ -35,7 +35,7 @@ export function describePoolMembers({
   });
 }
 
-/** A BIG-IP omits `items` from the members of an empty pool. */
-export function toMemberCollection(members: readonly JsonFields[]): JsonFields {
-  return members.length === 0 ? {} : { items: members };
+/** A BIG-IP omits `items` from an empty subcollection, such as the members of an empty pool. */
+export function toSubcollection(items: readonly JsonFields[]): JsonFields {
+  return items.length === 0 ? {} : { items };
 }

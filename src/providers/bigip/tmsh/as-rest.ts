@@ -43,6 +43,8 @@ export function createListingClient(
       const path = url.replace(/\?.*$/, '');
       return objects.filter(({ kind }) => buildCollectionUrl(kind) === path).map(toRestObject);
     },
+    // Only LTM policies are read this way, and they are not taken from a listing.
+    listIfAvailable: async () => null,
     // `readDevice` calls `write` only to POST the shell command that shows the tunnel's MAC, so reply with the pasted
     // text.
     async write() {

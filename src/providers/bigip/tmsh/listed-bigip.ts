@@ -125,5 +125,8 @@ export async function readDeviceFromPastedOutput(
 }
 
 function readListingWithKnownNames(listing: TmshListing, names: DeviceNames): Promise<DeviceState> {
-  return readDevice(createListingClient(listing, names.routeDomain), names, { needsMac: false });
+  return readDevice(createListingClient(listing, names.routeDomain), names, {
+    needsMac: false,
+    withPools: false,
+  });
 }

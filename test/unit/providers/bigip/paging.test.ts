@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { HttpRequest, Transport } from '../../../../src/model/transport.ts';
 import { DeviceClient } from '../../../../src/providers/bigip/client.ts';
-import { collectionUrl, POOLS_URL } from '../../../../src/providers/bigip/urls.ts';
+import { collectionUrl, POLICIES_URL, POOLS_URL } from '../../../../src/providers/bigip/urls.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 
 const ROUTES_URL = collectionUrl('route');
@@ -40,7 +40,7 @@ function connect(respond: Responder) {
     const [objects] = await Promise.all([client.list(path), clock.advance(600_000)]);
     return objects.map(({ fullPath }) => fullPath);
   }
-  return { client, listNames, pageSizes };
+  return { client, clock, listNames, pageSizes };
 }
 
 describe.each([
@@ -135,5 +135,34 @@ describe('the page size', () => {
     const { listNames, pageSizes } = connect(() => (pageSizes.length < 3 ? 503 : names));
     expect(await listNames(POOLS_URL)).toEqual(names);
     expect(pageSizes).toEqual([100, 100, 100]);
+  });
+});
+
+describe('a list of policies', () => {
+  it('is read in pages of 100', async () => {
+    const names = createNames(150);
+    const { client, pageSizes } = connect((skip, top) => names.slice(skip, skip + top));
+    expect(await client.listIfAvailable(POLICIES_URL)).toHaveLength(150);
+    expect(pageSizes).toEqual([100, 100]);
+  });
+
+  it('is given up after one timeout, and requested again five minutes later in smaller pages', async () => {
+    const { client, clock, pageSizes } = connect((_, top) => (top > 50 ? 'hang' : ['policy']));
+    const [policies] = await Promise.all([
+      client.listIfAvailable(POLICIES_URL),
+      clock.advance(10_000),
+    ]);
+    expect(policies).toBeNull();
+    expect(await client.listIfAvailable(POLICIES_URL)).toBeNull();
+
+    await clock.advance(300_000);
+    expect(await client.listIfAvailable(POLICIES_URL)).toHaveLength(1);
+    expect(pageSizes).toEqual([100, 50]);
+  });
+
+  it('is requested again at once after the BIG-IP was busy', async () => {
+    const { client, pageSizes } = connect(() => (pageSizes.length === 1 ? 503 : ['policy']));
+    expect(await client.listIfAvailable(POLICIES_URL)).toBeNull();
+    expect(await client.listIfAvailable(POLICIES_URL)).toHaveLength(1);
   });
 });

@@ -1,0 +1,93 @@
+import type { PoolListing } from '../../model/bigip/device-state.ts';
+import type { Named, Policy, PoolMember } from '../../model/bigip/objects.ts';
+import type { DeviceReader } from './client.ts';
+import { getStringField, getSubcollectionItems, parseRestAddress } from './objects.ts';
+import { readCollection } from './read-collection.ts';
+import type { RestObject } from './reply.ts';
+import { extractPartition, POLICIES_URL, POOLS_URL, poolMembersUrl } from './urls.ts';
+
+/** The fields of an LTM policy's `forward` action that name a pool for the request. */
+const POOL_FIELDS_OF_ACTION = ['pool', 'fallbackPool'];
+
+/**
+ * Reads all pools, and the LTM policies that select them. If the policies cannot be read, the result omits them.
+ *
+ * @throws DeviceError if the pools cannot be read
+ */
+export async function readPools(client: DeviceReader): Promise<PoolListing> {
+  const pools = await readCollection(client, POOLS_URL, parsePool);
+  const emptyPools = pools.filter(({ members }) => members.length === 0).map(({ path }) => path);
+  // A BIG-IP rejects a policy that names a missing pool, so without pools no policy selects one.
+  const policies = pools.length === 0 ? [] : await readPoolPolicies(client);
+  return {
+    members: pools.flatMap(({ members }) => members),
+    ...(emptyPools.length > 0 ? { emptyPools } : {}),
+    ...(policies === null ? {} : { policies }),
+  };
+}
+
+function parsePool(pool: RestObject, defaultDomain: number) {
+  const path = getStringField(pool, 'fullPath') || getStringField(pool, 'name');
+  const members = getSubcollectionItems(pool, 'members');
+  return { path, members: members.map((member) => parsePoolMember(member, path, defaultDomain)) };
+}
+
+/** Reads the LTM policies that select a pool, or returns null on failure. Drafts are omitted, because no virtual server can use one. */
+async function readPoolPolicies(client: DeviceReader): Promise<Named<Policy>[] | null> {
+  const policies = await client.listIfAvailable(POLICIES_URL);
+  if (policies === null) return null;
+
+  return policies
+    .filter((policy) => getStringField(policy, 'status') !== 'draft')
+    .map(parsePolicy)
+    .filter(({ pools }) => pools.length > 0);
+}
+
+function parsePolicy(policy: RestObject): Named<Policy> {
+  const pools = getSubcollectionItems(policy, 'rules')
+    .flatMap((rule) => getSubcollectionItems(rule, 'actions'))
+    .flatMap((action) => POOL_FIELDS_OF_ACTION.map((field) => getStringField(action, field)))
+    .filter((pool) => pool !== '');
+  return { path: getStringField(policy, 'fullPath'), pools: [...new Set(pools)] };
+}
+
+/** Reads the members of some pools, with one request for each. A pool that no longer exists has no members. */
+export async function readMembersOfPools(
+  client: DeviceReader,
+  pools: readonly string[],
+): Promise<PoolMember[]> {
+  const members: PoolMember[] = [];
+  for (const pool of pools) {
+    const defaultDomain = await client.defaultRouteDomain(extractPartition(pool));
+    const bodies = await client.list(poolMembersUrl(pool));
+    members.push(...bodies.map((member) => parsePoolMember(member, pool, defaultDomain)));
+  }
+  return members;
+}
+
+function parsePoolMember(member: RestObject, pool: string, defaultDomain: number): PoolMember {
+  const state = getStringField(member, 'state');
+  const isForcedOffline = state === 'user-down';
+  // A member that is forced offline has the same `session` as a disabled one.
+  const isDisabled = getStringField(member, 'session') === 'user-disabled' && !isForcedOffline;
+  const port = parseMemberPort(getStringField(member, 'name'));
+  return {
+    pool,
+    address: parseRestAddress(member, defaultDomain),
+    monitored: state === 'up' || state === 'down' ? state : null,
+    ...(port === null ? {} : { port }),
+    ...(state === 'checking' ? { isChecking: true } : {}),
+    ...(isForcedOffline ? { isForcedOffline } : {}),
+    ...(isDisabled ? { isDisabled } : {}),
+  };
+}
+
+/**
+ * Extracts the port from a member's name, such as `10.244.1.5%2:8080`, `web1:8080` or `fd00::5.8080`. Returns null for port 0,
+ * which stands for any port.
+ */
+function parseMemberPort(name: string): number | null {
+  const isIpv6 = name.indexOf(':') !== name.lastIndexOf(':');
+  const [, digits] = (isIpv6 ? /\.(\d{1,5})$/ : /:(\d{1,5})$/).exec(name) ?? [];
+  return Number(digits) || null;
+}

@@ -1,0 +1,148 @@
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { getObjectName } from '../../model/bigip/full-paths.ts';
+import { DEFAULT_FLOATING_TRAFFIC_GROUP, SNAT_RULE } from '../../model/bigip/objects.ts';
+import type { DeviceReader } from './client.ts';
+import {
+  getStringField,
+  getStringListField,
+  getSubcollectionItems,
+  parseRestAddress,
+} from './objects.ts';
+import type { RestObject } from './reply.ts';
+import { ATTACHED_POLICIES_URL, SNAT_POOLS_URL, VIRTUAL_SERVERS_URL } from './urls.ts';
+
+/** A virtual address (`ltm virtual-address`). Its name is usually but not always its IP address. */
+interface VirtualAddress {
+  readonly path: string;
+  readonly address: string;
+  readonly trafficGroup: string;
+}
+
+interface VirtualServerInputs {
+  readonly virtualAddresses: readonly VirtualAddress[];
+  readonly snatAddresses: readonly RestObject[];
+  /** Whether to read the LTM policies of each virtual server, which takes a second list. */
+  readonly withPolicies: boolean;
+}
+
+export function parseRestVirtualAddress(body: RestObject, defaultDomain: number): VirtualAddress {
+  return {
+    path: getStringField(body, 'fullPath'),
+    address: parseRestAddress(body, defaultDomain),
+    trafficGroup: getStringField(body, 'trafficGroup'),
+  };
+}
+
+/** Reads the virtual servers, and the SNAT settings that determine the source address of their traffic to pods. */
+export async function readVirtualServers(
+  client: DeviceReader,
+  { virtualAddresses, snatAddresses, withPolicies }: VirtualServerInputs,
+): Promise<Pick<DeviceState, 'automap' | 'otherVirtuals' | 'snatPools'>> {
+  const allServers = await client.list(VIRTUAL_SERVERS_URL);
+  // Forwarding virtual servers are skipped because they have no pool.
+  const servers = allServers.filter((server) => !isForwarding(server));
+
+  const addressByPath = new Map(virtualAddresses.map((address) => [address.path, address]));
+  const needsPolicies = withPolicies && servers.length > 0;
+  const policiesByServer = needsPolicies ? await readAttachedPolicies(client) : new Map();
+  const parse = (server: RestObject) => parseVirtualServer(server, addressByPath, policiesByServer);
+
+  const automap = servers.filter(usesAutomap).map(parse);
+  const otherVirtuals = servers
+    .filter((server) => !usesAutomap(server))
+    .map((server) => {
+      const { trafficGroup: _, rules, ...fields } = parse(server);
+      const snatPool = getStringField(getSnatSetting(server), 'pool') || null;
+      return { ...fields, ...(rules.length > 0 ? { rules } : {}), snatPool };
+    });
+
+  const usesSnatRule = automap.some(({ rules }) => rules.includes(SNAT_RULE));
+  const snatPools = await readSnatPools(client, allServers, snatAddresses, usesSnatRule);
+  return { automap, ...(otherVirtuals.length > 0 ? { otherVirtuals } : {}), snatPools };
+}
+
+/** Maps the full path of each virtual server to those of its LTM policies. The map is empty if the request fails. */
+async function readAttachedPolicies(client: DeviceReader): Promise<Map<string, string[]>> {
+  const servers = (await client.listIfAvailable(ATTACHED_POLICIES_URL)) ?? [];
+  const getPath = (body: RestObject) => getStringField(body, 'fullPath');
+  return new Map(
+    servers.map((server) => [
+      getPath(server),
+      getSubcollectionItems(server, 'policies').map(getPath),
+    ]),
+  );
+}
+
+function parseVirtualServer(
+  body: RestObject,
+  addressByPath: ReadonlyMap<string, VirtualAddress>,
+  policiesByServer: ReadonlyMap<string, readonly string[]>,
+) {
+  const path = getStringField(body, 'fullPath');
+  const policies = policiesByServer.get(path) ?? [];
+
+  // A destination is the path of a virtual address followed by a port: `/Common/10.1.20.5:443` or `/Common/fd00::5.443`.
+  const [, addressPath = '', port] =
+    /^(.+)[:.](\w+)$/.exec(getStringField(body, 'destination')) ?? [];
+  const virtualAddress = addressByPath.get(addressPath);
+  const address = virtualAddress?.address || getObjectName(addressPath);
+  const portSeparator = address.includes(':') ? '.' : ':';
+
+  return {
+    path,
+    trafficGroup: virtualAddress?.trafficGroup || DEFAULT_FLOATING_TRAFFIC_GROUP,
+    rules: getStringListField(body, 'rules'),
+    pool: getStringField(body, 'pool') || null,
+    ...(port === undefined ? {} : { destination: `${address}${portSeparator}${port}` }),
+    ...(policies.length > 0 ? { policies } : {}),
+    ...(body['disabled'] === true ? { isDisabled: true as const } : {}),
+  };
+}
+
+/**
+ * Reads the SNAT pools that virtual servers use.
+ *
+ * @param usesSnatRule whether a virtual server has the iRule `SNAT_RULE`, which selects a SNAT pool at run time. No virtual
+ *   server refers to such a pool, so it must be found by name.
+ */
+async function readSnatPools(
+  client: DeviceReader,
+  servers: readonly RestObject[],
+  snatAddresses: readonly RestObject[],
+  usesSnatRule: boolean,
+): Promise<DeviceState['snatPools']> {
+  const poolSettings = servers.map(getSnatSetting).filter(({ type }) => type === 'snat');
+  const usedPools = new Set(poolSettings.map(({ pool }) => pool));
+  if (usedPools.size === 0 && !usesSnatRule) return [];
+
+  const pools = await client.list(SNAT_POOLS_URL);
+  // A member of a SNAT pool is a SNAT translation, which is usually but not always named after its address.
+  const addressByPath = new Map(
+    snatAddresses.map((body) => [
+      getStringField(body, 'fullPath'),
+      getStringField(body, 'address'),
+    ]),
+  );
+  return pools
+    .map((pool) => ({
+      path: getStringField(pool, 'fullPath'),
+      addresses: getStringListField(pool, 'members').map(
+        (path) => addressByPath.get(path) || getObjectName(path),
+      ),
+    }))
+    .filter(
+      ({ path }) => usedPools.has(path) || (usesSnatRule && path.startsWith(`${SNAT_RULE}-`)),
+    );
+}
+
+function getSnatSetting(server: RestObject): RestObject {
+  return (server['sourceAddressTranslation'] ?? {}) as RestObject;
+}
+
+function usesAutomap(server: RestObject): boolean {
+  return getSnatSetting(server)['type'] === 'automap';
+}
+
+function isForwarding(server: RestObject): boolean {
+  return Boolean(server['ipForward'] || server['l2Forward']);
+}

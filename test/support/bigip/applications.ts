@@ -1,0 +1,67 @@
+/** Adds pools, LTM policies and virtual servers to a BIG-IP simulator. Objects are named by their full path, such as `/k8s/Shared/web`. */
+import type { BigIpSimulator, JsonFields } from './types.ts';
+
+type Device = Pick<BigIpSimulator, 'put'>;
+
+interface TestMember {
+  readonly address: string;
+  readonly port?: number;
+  /** By default, the member has no monitor. `user-down` means forced offline. */
+  readonly state?: 'up' | 'down' | 'checking' | 'user-down';
+  readonly isDisabled?: boolean;
+}
+
+interface TestVirtualServer {
+  /** The address and port in BIG-IP notation. */
+  readonly destination?: string;
+  readonly pool?: string;
+  readonly policies?: readonly string[];
+  readonly rules?: readonly string[];
+  readonly snat?: 'automap' | 'none';
+  readonly isDisabled?: boolean;
+}
+
+export function putPool(device: Device, path: string, members: readonly TestMember[] = []): void {
+  device.put('ltm/pool', {
+    ...splitFullPath(path),
+    members: members.map(({ isDisabled, ...member }) =>
+      isDisabled ? { ...member, session: 'user-disabled' } : member,
+    ),
+  });
+}
+
+/** Adds an LTM policy with one forwarding rule for each pool. A policy in a folder named `Drafts` is a draft. */
+export function putPolicy(device: Device, path: string, pools: readonly string[]): void {
+  device.put('ltm/policy', {
+    ...splitFullPath(path),
+    status: path.includes('/Drafts/') ? 'draft' : 'published',
+    rules: pools.map((pool) => ({
+      actions: [{ forward: true, select: true, request: true, pool }],
+    })),
+  });
+}
+
+export function putVirtualServer(
+  device: Device,
+  path: string,
+  {
+    destination = '192.0.2.80:443',
+    snat = 'automap',
+    isDisabled,
+    ...fields
+  }: TestVirtualServer = {},
+): void {
+  const name = splitFullPath(path);
+  device.put('ltm/virtual', {
+    ...name,
+    ...fields,
+    destination: `/${name['partition']}/${destination}`,
+    sourceAddressTranslation: { type: snat },
+    ...(isDisabled ? { disabled: true } : { enabled: true }),
+  });
+}
+
+function splitFullPath(path: string): JsonFields {
+  const [, partition, ...rest] = path.split('/');
+  return { partition, subPath: rest.slice(0, -1).join('/'), name: rest.at(-1) };
+}
