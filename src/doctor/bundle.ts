@@ -7,6 +7,7 @@ import type { Finding } from '../model/finding.ts';
 import type { HostState } from '../model/host.ts';
 import type { KubeNode } from '../model/kube-node.ts';
 import type { ExternalGateways, Pod, ServiceSlice } from '../model/pod.ts';
+import type { KubeService } from '../model/service.ts';
 import type {
   BigipPingResults,
   NetworkConfigLocation,
@@ -53,6 +54,8 @@ export interface SupportBundleRecord {
   readonly orphanedPods?: readonly Pod[];
   /** Holds the EndpointSlices, or the reason why they were not read. Bundles from flannel-bigip 0.4 and earlier omit this field. */
   readonly serviceSlices?: readonly ServiceSlice[] | string;
+  /** Holds the Services, or the reason why they were not read. Bundles from flannel-bigip 0.6 and earlier omit this field. */
+  readonly services?: readonly KubeService[] | string;
   /** Holds the OVN-Kubernetes external gateways, or the reason why they were not read. */
   readonly waysOut?: ExternalGateways | string;
   /** Holds the network config from flannel's ConfigMap, if it was read. Bundles from flannel-bigip 0.4 and earlier omit this field. */
@@ -111,6 +114,7 @@ export function createBundleRecord(
     ...(observed.pods ? { pods: observed.pods } : {}),
     ...(observed.orphanedPods?.length ? { orphanedPods: observed.orphanedPods } : {}),
     ...(observed.serviceSlices ? { serviceSlices: observed.serviceSlices } : {}),
+    ...(observed.services ? { services: observed.services } : {}),
     ...(observed.waysOut === undefined ? {} : { waysOut: observed.waysOut }),
     ...(observed.flannelConfig ? { flannelConfig: observed.flannelConfig } : {}),
     ...(observed.clusterWarning ? { clusterWarning: observed.clusterWarning } : {}),
@@ -193,6 +197,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     ...(pods === undefined ? {} : { pods }),
     ...(record.orphanedPods ? { orphanedPods: record.orphanedPods } : {}),
     serviceSlices: record.serviceSlices ?? 'the support bundle does not include them',
+    services: record.services ?? 'the support bundle does not include them',
     ...(waysOut === undefined ? {} : { waysOut }),
     ...(flannelConfig === undefined ? {} : { flannelConfig }),
     ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),

@@ -70,6 +70,7 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
     const {
       pods,
       orphanedPods,
+      services,
       waysOut: externalGateways,
       flannelConfig,
     } = await this.readCniEvidence();
@@ -78,6 +79,7 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
     return {
       pods,
       ...(orphanedPods === undefined ? {} : { orphanedPods }),
+      ...(services === undefined ? {} : { services }),
       ...(externalGateways === undefined ? {} : { waysOut: externalGateways }),
       ...(hasFlannelConfig ? { flannelConfig } : {}),
     };

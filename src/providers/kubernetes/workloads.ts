@@ -71,7 +71,37 @@ export function extractCisDeployments({ metadata, spec }: V1Deployment): CisDepl
       makesRoutes: findFlagValue(args, 'static-routing-mode') === 'true',
       poolMemberType: findFlagValue(args, 'pool-member-type'),
       ...readNodeSelector(container),
+      ...readBigipTarget(container, args),
     }));
+}
+
+/** Reads the BIG-IP and the partition that CIS manages. A value that depends on an unknown variable is omitted. */
+function readBigipTarget(
+  { env = [] }: V1Container,
+  args: readonly string[],
+): Pick<CisDeployment, 'partition' | 'bigipHost'> {
+  const variables = new Map(env.map(({ name, value }) => [name, value]));
+  const findExpandedValue = (flag: string) => {
+    const value = findFlagValue(args, flag);
+    if (value === null || value === 'true') return '';
+    return value.replace(/\$\((\w+)\)/g, (reference, name) => variables.get(name) ?? reference);
+  };
+
+  const partition = findExpandedValue('bigip-partition');
+  const bigipHost = extractHost(findExpandedValue('bigip-url'));
+  return {
+    ...(/^[\w.-]+$/.test(partition) ? { partition } : {}),
+    ...(bigipHost === null ? {} : { bigipHost }),
+  };
+}
+
+/** Extracts the host name or IP address from a URL whose scheme is optional. Returns null if the URL has no valid host. */
+function extractHost(url: string): string | null {
+  // The credentials are cut off at the last `@`, because a password may contain characters that would end the host.
+  const address = url.slice(url.lastIndexOf('@') + 1).replace(/^\w+:\/\//, '');
+  const [, ipv6, nameOrIpv4] =
+    /^(?:\[([\da-f:.]+)\]|([\w.-]+))(?::[^:/]+)?(?:\/|$)/i.exec(address) ?? [];
+  return (ipv6 ?? nameOrIpv4)?.toLowerCase() ?? null;
 }
 
 /** Reads `--node-label-selector`. The command line is not split into words for this flag, because a selector can contain spaces. */

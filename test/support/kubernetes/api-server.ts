@@ -59,8 +59,10 @@ export interface ApiServer {
    * them.
    */
   readonly configMaps: Map<string, Readonly<Record<string, string>>>;
-  /** Other objects that administrators may list, by path, e.g. `/apis/discovery.k8s.io/v1/endpointslices`. */
+  /** Other objects that administrators may list, by path, e.g. `/apis/discovery.k8s.io/v1/endpointslices` or `/api/v1/services`. */
   readonly lists: Map<string, readonly object[]>;
+  /** The HTTP status with which every request for one of these paths fails, such as 403 for a missing permission. */
+  readonly listFailures: Map<string, number>;
   readonly url: string;
   readonly store: NodeStore;
   readonly requests: readonly ApiRequest[];
@@ -94,6 +96,7 @@ class FakeApiServer implements ApiServer {
   readonly deployments: V1Deployment[] = [];
   readonly configMaps = new Map<string, Readonly<Record<string, string>>>();
   readonly lists = new Map<string, readonly object[]>();
+  readonly listFailures = new Map<string, number>();
   readonly requests: ApiRequest[] = [];
   readonly methods = new Set<string>();
   readonly #certificates = getTestCertificates();
@@ -175,6 +178,9 @@ class FakeApiServer implements ApiServer {
     try {
       const user = resolveImpersonation(authenticate(request, this.#tokens), request);
       const url = new URL(request.url ?? '', this.url);
+      const failureStatus = this.listFailures.get(url.pathname);
+      if (failureStatus !== undefined) throw new ApiStatusError(failureStatus, 'injected');
+
       const [, configMap] =
         /^\/api\/v1\/namespaces\/(.+\/configmaps\/.+)$/.exec(url.pathname) ?? [];
       if (configMap !== undefined) {

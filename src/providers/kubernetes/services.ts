@@ -1,0 +1,39 @@
+import type { V1Service, V1ServicePort } from '@kubernetes/client-node';
+import type { KubeService, KubeServicePort } from '../../model/service.ts';
+
+export const SERVICES_PATH = '/api/v1/services';
+
+/** With these labels, a Service tells CIS which pool of an AS3 declaration gets its endpoints. Their values form the pool's full path. */
+const AS3_POOL_LABELS = ['cis.f5.com/as3-tenant', 'cis.f5.com/as3-app', 'cis.f5.com/as3-pool'];
+
+/** Extracts the fields that flannel-bigip uses from a Service. Returns null for an ExternalName Service, which is only a DNS alias. */
+export function parseKubeService({ metadata, spec, status }: V1Service): KubeService | null {
+  if (spec?.type === 'ExternalName') return null;
+
+  const ingressIPs = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip || []);
+  const loadBalancerIPs = [...new Set([...ingressIPs, ...(spec?.externalIPs ?? [])])];
+  const poolPathParts = AS3_POOL_LABELS.map((label) => metadata?.labels?.[label]);
+  return {
+    name: `${metadata?.namespace ?? 'default'}/${metadata?.name}`,
+    ports: (spec?.ports ?? []).map(parseServicePort),
+    ...(loadBalancerIPs.length > 0 ? { loadBalancerIPs } : {}),
+    ...(spec?.externalTrafficPolicy === 'Local' ? { isTrafficPolicyLocal: true } : {}),
+    ...(poolPathParts.every(Boolean) ? { labelledPool: `/${poolPathParts.join('/')}` } : {}),
+  };
+}
+
+function parseServicePort({
+  name,
+  protocol,
+  port,
+  targetPort,
+  nodePort,
+}: V1ServicePort): KubeServicePort {
+  return {
+    name: name ?? '',
+    protocol: protocol === 'UDP' || protocol === 'SCTP' ? protocol : 'TCP',
+    port,
+    targetPort: targetPort || port,
+    ...(nodePort ? { nodePort } : {}),
+  };
+}
