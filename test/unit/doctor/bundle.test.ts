@@ -60,3 +60,25 @@ it("a support bundle stores flannel's network config, which shows the VXLAN port
   const bundle = carried({ ...seen, observed: { ...seen.observed, flannelConfig } });
   expect(decodeObservedState(bundle).flannelConfig).toBe(flannelConfig);
 });
+
+it('a support bundle stores Services, empty pools and LTM policies', () => {
+  const services = [{ name: 'shop/web', ports: [], labelledPool: '/shop/front/web' }];
+  const pools = {
+    emptyPools: ['/k8s/web'],
+    policies: [{ path: '/k8s/shop', pools: ['/k8s/web'] }],
+  };
+  const seen = diagnoseSite({ bigip: read({ ...device(), ...pools }) });
+  const decoded = decodeObservedState(
+    carried({ ...seen, observed: { ...seen.observed, services } }),
+  );
+
+  expect(decoded.services).toEqual(services);
+  expect(decoded.bigips.get('bigip-1')).toMatchObject({ value: { device: pools } });
+});
+
+it('a support bundle without Services does not claim that the cluster has none', () => {
+  const seen = diagnoseSite({});
+  const { services: _, ...observed } = seen.observed;
+  const { services } = decodeObservedState(carried({ ...seen, observed }));
+  expect(services).toBe('the support bundle does not include them');
+});
