@@ -17,6 +17,10 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list]
+  # Services tie pools, node ports and load balancer addresses to applications.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -1,5 +1,5 @@
-# A read-only service account for the network team. It can read only Nodes, pod subnets, EndpointSlices,
-# namespaces and external gateway policies. Use reader.conf.tmpl to generate its kubeconfig
+# A read-only service account for the network team. It can read only Nodes, pod subnets, EndpointSlices, Services,
+# Deployments, namespaces and external gateway policies. Use reader.conf.tmpl to generate its kubeconfig
 # (docs/prerequisites.md, "Kubernetes permissions").
 apiVersion: v1
 kind: ServiceAccount
@@ -26,12 +26,21 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list]
+  # Services tie pools, node ports and load balancer addresses to applications.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list]
   # For OVN-Kubernetes: verifies the return path by checking which namespaces use the BIG-IP as their external gateway.
   - apiGroups: [k8s.ovn.org]
     resources: [adminpolicybasedexternalroutes]
     verbs: [list]
   - apiGroups: [""]
     resources: [namespaces]
+    verbs: [list]
+  # Needed to find Container Ingress Services (CIS). This rule reveals the arguments and literal environment variables
+  # of all Deployments. If you remove it, doctor cannot check the settings of CIS.
+  - apiGroups: [apps]
+    resources: [deployments]
     verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

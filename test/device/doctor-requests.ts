@@ -1,9 +1,10 @@
 /**
  * Records the GET requests of `doctor --bigip`. The command runs against a simulator, because some
- * requests are sent only to an HA pair, or only if a virtual server has a SNAT pool. The simulator
+ * requests are sent only to an HA pair, or only if the device has a SNAT pool or an LTM policy. The simulator
  * gets the same test objects as the lab BIG-IP, so the recorded URLs are valid on both.
  */
 import { CliError, EXIT } from '../../src/model/errors.ts';
+import { putPolicy } from '../support/bigip/applications.ts';
 import type { TestContext } from './assumption.ts';
 import { SuiteClient } from './client.ts';
 import {
@@ -56,6 +57,7 @@ export function recordDoctorRequests(labContext: TestContext): Promise<string[]>
       }
       const sourceAddressTranslation = { type: 'snat', pool: '/Common/snat' };
       simulator.put('ltm/virtual', { name: 'web', sourceAddressTranslation });
+      putPolicy(simulator, '/Common/web', [`/${PARTITION}/web`]);
 
       const setupRequestCount = simulator.requests.length;
       await runDoctor(context);

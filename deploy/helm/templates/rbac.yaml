@@ -21,6 +21,10 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list]
+  # Services tie pools, node ports and load balancer addresses to applications.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list]
   # `doctor` reads the arguments of Container Ingress Services (CIS).
   - apiGroups: [apps]
     resources: [deployments]

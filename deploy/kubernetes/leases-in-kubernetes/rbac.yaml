@@ -25,6 +25,10 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list]
+  # Services tie pools, node ports and load balancer addresses to applications.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list]
   # The remaining rules are for doctor, diff and apply in the pod.
   # For OVN-Kubernetes (OpenShift): the return path depends on which namespaces use the BIG-IP as their external gateway.
   - apiGroups: [k8s.ovn.org]

@@ -67,24 +67,32 @@ it('no manifest has a field that Kubernetes does not have', () => {
   ).toEqual(['Pod.spec.containers[0].nam', 'Pod.spec.containers[0].args']);
 });
 
-/** Where pods run, and which way their answers take. */
-const POD_RESOURCES = ['endpointslices', 'adminpolicybasedexternalroutes', 'namespaces'];
+/** These resources show the pods, their Services, their return path, and the settings of CIS. */
+const LISTED_RESOURCES = [
+  'endpointslices',
+  'services',
+  'adminpolicybasedexternalroutes',
+  'namespaces',
+  'deployments',
+];
 
 const SUBNETS = ['nodes', 'ciliumnodes', 'blockaffinities'].map((resource) => [
   resource,
   ROLES['reader'],
 ]);
 
-const PLANNING = [...SUBNETS, ...POD_RESOURCES.map((resource) => [resource, ['list']])];
-const DIAGNOSIS = [
-  ['deployments', ['list']],
+const COMMON_PERMISSIONS = [
+  ...SUBNETS,
+  ...LISTED_RESOURCES.map((resource) => [resource, ['list']]),
+];
+const FLANNEL_PERMISSIONS = [
   ['daemonsets', ['list']],
   ['configmaps', ['get']],
 ];
 
 it.each([
-  ['watch', built, [...PLANNING, ...DIAGNOSIS]],
-  ['the network team', reader, PLANNING],
+  ['watch', built, [...COMMON_PERMISSIONS, ...FLANNEL_PERMISSIONS]],
+  ['the network team', reader, COMMON_PERMISSIONS],
 ])(
   'the service account for %s can read only what its commands need',
   (_, documents, expectedPermissions) => {

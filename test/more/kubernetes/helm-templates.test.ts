@@ -157,7 +157,12 @@ function defineTemplateTests(): void {
     const summaries = rules.map(({ resources, verbs, resourceNames = '' }) =>
       `${resources} ${verbs} ${verbs.includes('patch') ? resourceNames : ''}`.trim(),
     );
-    const commonRules = ['nodes get,list,watch', 'endpointslices list', 'deployments list'];
+    const commonRules = [
+      'nodes get,list,watch',
+      'endpointslices list',
+      'services list',
+      'deployments list',
+    ];
     expect(summaries).toEqual([...commonRules, ...extraRules]);
   });
 }

@@ -2,6 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { KubernetesProvider } from '../../../src/providers/kubernetes/provider.ts';
+import { systemClock } from '../../../src/system-clock.ts';
 import { LabCluster } from '../../lab/kubernetes/cluster.ts';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
@@ -10,6 +12,7 @@ import { temporaryFolder } from '../../support/cli/process.ts';
 import { useWatch } from '../../support/cli/watch.ts';
 import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
+import { serviceOf } from '../../support/kubernetes/services.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { siteFileHeader } from '../../support/sites.ts';
@@ -309,6 +312,7 @@ describe('blocks of Calico in a real Kubernetes', requirePrograms('kube-apiserve
       rules.filter((rule) => !rule.resources.includes(resource));
     await cluster.allow('reader', rules);
     await cluster.allow('reader-without-pods', rulesWithout('endpointslices'));
+    await cluster.allow('reader-without-services', rulesWithout('services'));
     await cluster.allow('stranger', rulesWithout('blockaffinities'));
     // The API server lets users see its APIs only some time after its start.
     const isServed = async () => {
@@ -362,6 +366,36 @@ bigips:
       stdout: ['cni: calico'],
       stderr: ['were not read: no permission to list endpointslices'],
     });
+  });
+
+  it('have Services that the reader may list, unlike an account with the older permissions', async () => {
+    await cluster.must(
+      'admin',
+      'POST',
+      '/api/v1/namespaces/shop/services',
+      serviceOf('web', { type: 'NodePort' }),
+    );
+    const createProvider = (user: string) =>
+      new KubernetesProvider({
+        ...{ kubeconfig: cluster.kubeconfig(user), env: {}, stderr: process.stderr },
+        ...{ lendTerminal: null, timeout: 10_000, clock: systemClock },
+      });
+
+    const port = {
+      name: '',
+      protocol: 'TCP',
+      port: 80,
+      targetPort: 8080,
+      nodePort: expect.any(Number),
+    };
+    const { services } = await createProvider('reader').readServiceSlices([]);
+    expect(services).toContainEqual({ name: 'shop/web', ports: [port] });
+    expect(await createProvider('reader').listCisDeployments()).toEqual([]);
+
+    const denied = await createProvider('reader-without-services').readServiceSlices([]);
+    expect(denied.services).toContain('no permission to list services');
+    expect(denied.serviceSlices).toHaveLength(1);
+    expect(denied).not.toHaveProperty('hasPodReadFailed');
   });
 
   it('get a route each, and watch follows a block to its new node', async () => {
