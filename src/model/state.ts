@@ -10,6 +10,7 @@ import type { RollbackRecord } from './backup.ts';
 import type { DeviceState } from './bigip/device-state.ts';
 import type { FdbRecord, Named, SelfIp, StaticRoute } from './bigip/objects.ts';
 import type { Change } from './change.ts';
+import type { CisDeployment } from './cis.ts';
 import type { CliError } from './errors.ts';
 import type { Finding } from './finding.ts';
 import type { HostState, PacketDrops } from './host.ts';
@@ -115,6 +116,8 @@ export interface ObservedState {
   readonly serviceSlices?: readonly ServiceSlice[] | string;
   /** All Services. They are read whenever `serviceSlices` are. A string explains why they could not be read. */
   readonly services?: readonly KubeService[] | string;
+  /** The cluster's CIS Deployments. Absent if they were not requested or could not be read. */
+  readonly cisDeployments?: readonly CisDeployment[];
   /** True if the EndpointSlices could not be read for a reason that may pass, unlike a missing permission or API. */
   readonly hasPodReadFailed?: true;
   /** The external gateways of OVN-Kubernetes. A string explains why they could not be read. Absent if not requested. */

@@ -1,4 +1,5 @@
 import { advise, citeCommand } from '../model/advice.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { Risk } from '../model/risk.ts';
 import type { ObservedState } from '../model/state.ts';
 import type { Withholding } from '../plan/gate/gate.ts';
@@ -10,10 +11,22 @@ import {
   type VtepChange,
 } from '../plan/nodes/vtep-changes.ts';
 import type { TunnelBigIp } from '../site/site.ts';
+import type { BigipPoller } from './bigip-poller.ts';
 import { ListedVtepChanges } from './listed-vtep-changes.ts';
-import { LiveMemberReader } from './live-member-reader.ts';
 import type { Condition } from './log.ts';
-import type { WatchSession } from './session.ts';
+import { MEMBER_POLL_INTERVAL_MS, type ReadTimes } from './pools/pool-reader.ts';
+import { attemptRead, RESYNC_INTERVAL_MS, type WatchSession } from './session.ts';
+
+/** A BIG-IP counts as unreadable if its first read takes longer than this. */
+const FIRST_READ_TIMEOUT_MS = 5_000;
+/** Members that were up still count during an outage of this length, such as a restart of the BIG-IP's REST service. */
+const OUTAGE_TOLERANCE_MS = 60_000;
+
+/** A BIG-IP with all its pools, from a read that started after the differences were found. */
+interface Evidence {
+  device: DeviceState | 'pending' | 'unreadable';
+  failsSince: number | null;
+}
 
 /**
  * Assesses the risks of the annotation changes that `watch` found in a full list of the leases or Nodes. All other changes have no
@@ -21,14 +34,13 @@ import type { WatchSession } from './session.ts';
  */
 export class AnnotationGuard {
   readonly #listedChanges = new ListedVtepChanges();
-  /** The readers by BIG-IP name. They are replaced when a list reveals a new difference, so that no older read decides about it. */
-  readonly #readers = new Map<string, LiveMemberReader>();
+  /** The evidence by BIG-IP name. It is discarded when a list reveals a new difference, so that no older read decides about it. */
+  readonly #evidence = new Map<string, Evidence>();
 
-  constructor(readonly session: WatchSession) {}
-
-  get remainingMs(): number {
-    return Math.min(...[...this.#readers.values()].map(({ remainingMs }) => remainingMs));
-  }
+  constructor(
+    readonly session: WatchSession,
+    readonly pollers: readonly BigipPoller[],
+  ) {}
 
   /**
    * Returns the risks without waiting for a BIG-IP. Call it in every round.
@@ -44,7 +56,10 @@ export class AnnotationGuard {
       listCount,
       observed.leaseEvents,
     );
-    if (hasNewChange || listed.length === 0) this.#readers.clear();
+    if (hasNewChange || listed.length === 0) {
+      this.#evidence.clear();
+      for (const { pools } of this.pollers) pools.schedule('annotations', null);
+    }
 
     return listCisBigips(site).flatMap((bigip) => {
       const risk = listed.length > 0 ? this.assessOnBigip(listed, bigip) : null;
@@ -55,25 +70,60 @@ export class AnnotationGuard {
   }
 
   private assessOnBigip(changes: readonly VtepChange[], bigip: TunnelBigIp): Risk | null {
-    const reader = this.getReader(bigip.name);
-    if (reader === null) return null;
+    const { name } = bigip;
+    const poller = this.pollers.find((candidate) => candidate.name === name);
+    if (this.session.isConnected(name) && !this.#evidence.has(name))
+      this.#evidence.set(name, { device: 'pending', failsSince: null });
+    const evidence = this.#evidence.get(name);
+    // The BIG-IP is skipped, or was already unreachable when the differences were found.
+    if (poller === undefined || evidence === undefined) return null;
 
-    const { state } = reader;
+    const { device } = evidence;
     const memberByNode =
-      typeof state === 'string' ? null : findLiveMemberPerNode(changes, bigip, state);
-    reader.readIfDue([...(memberByNode?.values() ?? [])]);
+      typeof device === 'string' ? null : findLiveMemberPerNode(changes, bigip, device);
+    const read = () => this.readEvidence(poller, evidence, Boolean(memberByNode?.size));
+    if (memberByNode?.size) {
+      // Once a member is no longer up, all pools are read, because another member on its node may have come up meanwhile.
+      poller.pools.observe(
+        'annotations',
+        [...memberByNode.values()],
+        MEMBER_POLL_INTERVAL_MS,
+        read,
+      );
+      return createVtepInUseRisk(name, [...memberByNode.keys()]);
+    }
 
-    if (state === 'pending') return createPendingReadRisk(bigip.name, changes);
-    return memberByNode?.size ? createVtepInUseRisk(bigip.name, [...memberByNode.keys()]) : null;
+    const getDueAt = ({ endedAt }: ReadTimes) =>
+      device === 'pending' ? endedAt : endedAt + RESYNC_INTERVAL_MS;
+    poller.pools.schedule('annotations', { getDueAt, read });
+    return device === 'pending' ? createPendingReadRisk(name, changes) : null;
   }
 
-  /** Returns null for a BIG-IP that is skipped, or that was already unreachable when the differences were found. */
-  private getReader(bigipName: string): LiveMemberReader | null {
+  /** Reads the configuration apart from `BigipPoller`, whose lock a slow write may hold. */
+  private async readEvidence(
+    { provider, pools }: BigipPoller,
+    evidence: Evidence,
+    hasLiveMembers: boolean,
+  ): Promise<void> {
     const { session } = this;
-    const provider = session.watched.access.bigips.get(bigipName)?.provider;
-    if (provider && session.isConnected(bigipName) && !this.#readers.has(bigipName))
-      this.#readers.set(bigipName, new LiveMemberReader(session, provider));
-    return this.#readers.get(bigipName) ?? null;
+    const cancelTimer = session.clock.startTimer(FIRST_READ_TIMEOUT_MS, () => {
+      if (evidence.device !== 'pending') return;
+      evidence.device = 'unreadable';
+      session.updateObserved({});
+    });
+    const configuration = await attemptRead({ at: provider.at, read: () => provider.read(false) });
+    const listing = configuration.state === 'read' && !session.hasEnded && (await pools.readAll());
+    cancelTimer();
+
+    if (configuration.state === 'read' && listing && listing.state === 'read') {
+      evidence.device = { ...configuration.value.device, ...listing.value };
+      evidence.failsSince = null;
+      return;
+    }
+    const now = session.clock.monotonicMs();
+    evidence.failsSince ??= now;
+    if (!hasLiveMembers || now - evidence.failsSince >= OUTAGE_TOLERANCE_MS)
+      evidence.device = 'unreadable';
   }
 }
 

@@ -1,18 +1,15 @@
 import { advise, citeCommand } from '../model/advice.ts';
-import type { PoolMember } from '../model/bigip/objects.ts';
 import { EMPTY_PLAN } from '../model/change.ts';
-import { CliError } from '../model/errors.ts';
-import type { ObservedBigip, ReadResult } from '../model/state.ts';
+import { getObservedDevice, type ObservedBigip, type ReadResult } from '../model/state.ts';
 import { stepsToChanges } from '../plan/bigip/step.ts';
 import { decideWrites } from '../plan/gate/gate.ts';
 import { DeviceError } from '../providers/bigip/errors.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
-import { groupBy } from '../util/group-by.ts';
 import type { Condition } from './log.ts';
-import { getPoolReadPeriodMs } from './pools/read-period.ts';
+import { POOLS_NOT_REQUESTED } from './pools/pool-cache.ts';
+import { PoolReader } from './pools/pool-reader.ts';
 import {
   attemptRead,
-  RESYNC_INTERVAL_MS,
   RETRY_INTERVAL_MS,
   type Reconciler,
   type RoundResult,
@@ -21,26 +18,18 @@ import {
 
 const SAVE_INTERVAL_MS = 60_000;
 
-const POOLS_NOT_REQUESTED = 'watch reads the pools before it makes the change.';
-
 /**
  * Holds the session's connection to one BIG-IP. It polls the BIG-IP at every `--interval`, because a reboot or a recreated tunnel
  * produces no event, and saves its configuration after `watch` has changed it.
  */
 export class BigipPoller implements Reconciler {
   readonly name: string;
-  /** True while `watch` withholds a change because of pool members. Each poll of the BIG-IP then reads its pools too. */
-  isPoolPollNeeded = false;
+  readonly pools: PoolReader;
   /** The monotonic time at which the last read of the BIG-IP's configuration began. */
   lastReadAt = Number.NEGATIVE_INFINITY;
   /** The monotonic time at which the last poll ended, or `pollSoon` was called. The delay until the next poll starts then. */
   lastPollAt = Number.NEGATIVE_INFINITY;
   #pollIntervalMs: number;
-  #nextPoolPollAt = Number.NEGATIVE_INFINITY;
-  /** The last read of the BIG-IP's configuration, which excludes its pools. Null until the first read has finished. */
-  #configuration: ReadResult<ObservedBigip> | null = null;
-  /** The pool members as last read, or a sentence that explains why they are unknown. */
-  #members: readonly PoolMember[] | string = POOLS_NOT_REQUESTED;
   #lastSaveAt = Number.NEGATIVE_INFINITY;
   /** The errors from the last attempt to save the BIG-IP's configuration. They are reported until the next attempt. */
   #saveConditions: readonly Condition[] = [];
@@ -51,6 +40,7 @@ export class BigipPoller implements Reconciler {
     readonly provider: BigipProvider,
   ) {
     this.name = provider.name;
+    this.pools = new PoolReader(session, provider);
     this.#pollIntervalMs = session.service.intervalMs;
     session.service.unsavedChanges.load(provider, session.watched.site);
   }
@@ -81,17 +71,10 @@ export class BigipPoller implements Reconciler {
     return result;
   }
 
-  /** Reads the BIG-IP's configuration again, and retains the known pool members. After a failed read, it leaves the retry to the next poll. */
+  /** Reads the BIG-IP's configuration again. After a failed read, it leaves the retry to the next poll. */
   async rereadConfiguration(): Promise<void> {
-    if (this.#configuration?.state !== 'read') return;
-    await this.readConfiguration();
-    this.publishToSession();
-  }
-
-  /** Reads the pool members again. With `poolPaths`, only those pools are read, provided that an earlier read covered the rest. */
-  async rereadPools(poolPaths?: readonly string[]): Promise<void> {
-    await this.readPools(poolPaths);
-    this.publishToSession();
+    if (getObservedDevice(this.session.observed, this.name) === null) return;
+    this.publishToSession(await this.readConfiguration());
   }
 
   /** Saves any unsaved changes on the BIG-IP when the session ends, and logs a warning if that fails. */
@@ -120,27 +103,13 @@ export class BigipPoller implements Reconciler {
 
   private async poll(): Promise<void> {
     const { clock, service } = this.session;
-    await this.readConfiguration();
-    if (this.isPoolPollNeeded) await this.pollPools();
-    else this.#members = POOLS_NOT_REQUESTED;
-
+    const configuration = await this.readConfiguration();
     this.lastPollAt = clock.monotonicMs();
     this.#pollIntervalMs = Math.min(this.#pollIntervalMs * 2, service.intervalMs);
-    this.publishToSession();
+    this.publishToSession(configuration);
   }
 
-  /** Reads all pools to see whether a withheld change has become safe. Writes must wait for this read, so it runs at most once a minute. */
-  private async pollPools(): Promise<void> {
-    const { clock } = this.session;
-    const startedAt = clock.monotonicMs();
-    if (startedAt < this.#nextPoolPollAt) return;
-
-    await this.readPools();
-    const durationMs = clock.monotonicMs() - startedAt;
-    this.#nextPoolPollAt = startedAt + getPoolReadPeriodMs(RESYNC_INTERVAL_MS, durationMs);
-  }
-
-  private async readConfiguration(): Promise<void> {
+  private async readConfiguration(): Promise<ReadResult<ObservedBigip>> {
     const { session, provider, name } = this;
     this.lastReadAt = session.clock.monotonicMs();
     const result = await attemptRead({ at: provider.at, read: () => provider.read(false) });
@@ -150,49 +119,19 @@ export class BigipPoller implements Reconciler {
     // errors, keep the connection and its auth token, because a BIG-IP issues only a few tokens.
     if (errorKind === 'tls-untrusted') await provider.close();
 
-    this.#configuration = result;
     session.metrics.credentialsRejected.set({ bigip: name }, errorKind === 'refused-login' ? 1 : 0);
-    if (error === null) return;
-    this.#members = POOLS_NOT_REQUESTED;
-    session.metrics.unreachableNodes.remove({ bigip: name });
+    if (error !== null) session.metrics.unreachableNodes.remove({ bigip: name });
+    if (result.state !== 'read') return result;
+    return { ...result, value: { ...result.value, poolsUnknownBecause: POOLS_NOT_REQUESTED } };
   }
 
-  /** Reads the pool members. A failure does not mark the BIG-IP as disconnected, because most changes do not depend on pool members. */
-  private async readPools(poolPaths?: readonly string[]): Promise<void> {
-    if (this.#configuration?.state !== 'read') return;
-    const knownMembers = this.#members;
-    try {
-      if (poolPaths === undefined || typeof knownMembers === 'string') {
-        this.#members = (await this.provider.readAllPools()).members;
-        return;
-      }
-      // The pools keep their order. Otherwise, a message that lists members would change with each poll, and be logged again.
-      const membersByPool = new Map(groupBy(knownMembers, ({ pool }) => pool));
-      const rereadMembers = groupBy(
-        await this.provider.readMembersOfPools(poolPaths),
-        ({ pool }) => pool,
-      );
-      for (const pool of poolPaths) membersByPool.set(pool, rereadMembers.get(pool) ?? []);
-      this.#members = [...membersByPool.values()].flat();
-    } catch (error) {
-      if (!(error instanceof CliError)) throw error;
-      this.#members = error.message;
-    }
-  }
-
-  private publishToSession(): void {
+  private publishToSession(configuration: ReadResult<ObservedBigip>): void {
     const { session, name } = this;
-    const configuration = this.#configuration;
-    if (configuration === null) return;
-
-    const members = this.#members;
     session.recordConnectionStatus(
       name,
       configuration.state === 'failed' ? configuration.why : null,
     );
-    session.updateObserved({
-      bigips: new Map(session.observed.bigips).set(name, withPoolMembers(configuration, members)),
-    });
+    session.updateObserved({ bigips: new Map(session.observed.bigips).set(name, configuration) });
   }
 
   /** Saves the BIG-IP's configuration, so that the changes of `watch` survive a reboot. */
@@ -212,25 +151,6 @@ export class BigipPoller implements Reconciler {
       await session.writer.runTask(objectsLabel, task, { isShuttingDown })
     ).conditions;
   }
-}
-
-/** Returns the state of a BIG-IP as if its pools had not been read. */
-export function withoutPoolMembers(result: ReadResult<ObservedBigip>): ReadResult<ObservedBigip> {
-  return withPoolMembers(result, POOLS_NOT_REQUESTED);
-}
-
-/** @param members the pool members, or a sentence that explains why they are unknown */
-export function withPoolMembers(
-  result: ReadResult<ObservedBigip>,
-  members: readonly PoolMember[] | string,
-): ReadResult<ObservedBigip> {
-  if (result.state !== 'read') return result;
-  const { device, poolsUnknownBecause: _, ...value } = result.value;
-  const pools =
-    typeof members === 'string'
-      ? { device: { ...device, members: [] }, poolsUnknownBecause: members }
-      : { device: { ...device, members } };
-  return { ...result, value: { ...value, ...pools } };
 }
 
 /** Runs an operation while it has exclusive use of all the BIG-IPs. To avoid a deadlock, pass `pollers` in the order of the site file. */

@@ -7,7 +7,7 @@ import { planApply } from '../plan/apply.ts';
 import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../plan/gate/gate.ts';
 import { groupBy } from '../util/group-by.ts';
 import { AnnotationGuard, describeWithheldAnnotations } from './annotation-guard.ts';
-import { withoutPoolMembers } from './bigip-poller.ts';
+import type { BigipPoller } from './bigip-poller.ts';
 import type { NodeFeed } from './node-feed.ts';
 import {
   combineRoundResults,
@@ -30,12 +30,9 @@ export class NodeReconciler implements Reconciler {
   constructor(
     readonly session: WatchSession,
     readonly feed: NodeFeed,
+    pollers: readonly BigipPoller[],
   ) {
-    this.#guard = new AnnotationGuard(session);
-  }
-
-  getTimeUntilNextRoundMs(): number {
-    return this.#guard.remainingMs;
+    this.#guard = new AnnotationGuard(session, pollers);
   }
 
   async runRound(): Promise<RoundResult> {
@@ -47,11 +44,7 @@ export class NodeReconciler implements Reconciler {
     }
 
     this.session.metrics.nodes.set(nodes.size);
-    // The pool members that other reconcilers have read may be old. `AnnotationGuard` reads them itself when they matter.
-    const bigips = new Map(
-      [...session.observed.bigips].map(([name, result]) => [name, withoutPoolMembers(result)]),
-    );
-    const observed = { ...session.observed, bigips, nodes: feed.toReadResult(nodes) };
+    const observed = { ...session.observed, nodes: feed.toReadResult(nodes) };
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.logFindings(plan);
     if (!storesSubnetsInKubernetes(site)) return this.annotateNodes(plan, observed, nodes);

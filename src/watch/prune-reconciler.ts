@@ -3,10 +3,12 @@ import { createRecheck } from '../engine/recheck.ts';
 import { BackupFolderError } from '../files/backup.ts';
 import { type Advice, advise, citeCommand } from '../model/advice.ts';
 import { toPlainSubnet } from '../model/bigip/addresses.ts';
-import type { ObservedState, WriteResult } from '../model/state.ts';
+import { getObservedDevice, type ObservedState, type WriteResult } from '../model/state.ts';
 import { runExclusivelyOnAll } from './bigip-poller.ts';
 import type { ClusterSupportMonitor } from './cluster-support.ts';
 import type { Condition } from './log.ts';
+import { addPools } from './pools/pool-cache.ts';
+import type { SliceReader } from './pools/slice-reader.ts';
 import { decidePruning, type PruneObjection } from './prune-policy.ts';
 import { suggestApplyIfMostRoutesAreStale } from './route-conditions.ts';
 import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
@@ -43,6 +45,7 @@ export class PruneReconciler implements Reconciler {
     readonly session: WatchSession,
     readonly units: readonly RoutedUnit[],
     readonly clusterSupport: ClusterSupportMonitor | null,
+    readonly slices: SliceReader,
     readonly pruneAfterMs: number,
   ) {
     // A round can take long, and a node that returns briefly in the meantime must still reset its timer.
@@ -168,11 +171,14 @@ export class PruneReconciler implements Reconciler {
   private async readCurrentState(units: readonly RoutedUnit[]): Promise<ObservedState> {
     const { session } = this;
     await Promise.all(
-      units.map(async ({ poller }) => {
+      units.map(async ({ name, poller, pools }) => {
         await poller.rereadConfiguration();
-        await poller.rereadPools();
+        if (getObservedDevice(session.observed, name) !== null) await pools.readAll();
       }),
     );
+    const poolsByBigip = units.map(({ name, pools }) => [name, pools.latest] as const);
+    await this.slices.read();
+    const slices = this.slices.latest.hasFailed ? {} : this.slices.latest.state;
 
     const kubernetes = getKubernetesProvider(session.watched.access);
     const etcdProvider = getRequiredProvider(session.watched.access.etcd);
@@ -180,7 +186,7 @@ export class PruneReconciler implements Reconciler {
       kubernetes ? attemptRead(kubernetes) : session.observed.nodes,
       etcdProvider ? attemptRead(etcdProvider) : session.observed.etcd,
     ]);
-    return { ...session.observed, nodes, etcd };
+    return { ...addPools(session.observed, poolsByBigip), ...slices, nodes, etcd };
   }
 
   /** Restarts the pruning timer of each subnet whose node has returned according to `current`, although no watch event has shown that yet. */

@@ -5,7 +5,7 @@ import { resolveSite } from '../leases/resolve-site.ts';
 import { isAddressInSubnet, toPlainSubnet } from '../model/bigip/addresses.ts';
 import { isCisRoute, type PoolMember } from '../model/bigip/objects.ts';
 import { filterDeviceChanges, isDeviceChange, type Plan } from '../model/change.ts';
-import { LIVE_TRAFFIC_RISKS, type RiskId } from '../model/risk.ts';
+import type { RiskId } from '../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { planApply } from '../plan/apply.ts';
 import { findNetworksWithPoolMembers } from '../plan/bigip/routes/route-steps.ts';
@@ -14,7 +14,6 @@ import type { WriteDecision } from '../plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../plan/options.ts';
 import { scopeToSite } from '../site/route-domain.ts';
 import { routedBigips, type Site } from '../site/site.ts';
-import { provesPath } from '../traffic/member-state.ts';
 import { listOwnedRoutes } from '../traffic/site-objects.ts';
 import { groupBy } from '../util/group-by.ts';
 
@@ -47,7 +46,7 @@ export function areRoutesMaintainedByCis(
   return hasCisRoute && devices.every((device) => listOwnedRoutes(device, site).length === 0);
 }
 
-/** Lists the pod subnets whose route changes are withheld until the BIG-IP's pools have been read. */
+/** Lists the pod subnets whose route changes are withheld until the BIG-IP's pools or the EndpointSlices have been read. */
 export function listSubnetsAwaitingPoolRead(decision: WriteDecision): string[] {
   const awaitingRead = decision.withheld.filter(
     ({ risk }) => risk.id === 'pools-unknown' || risk.suspicion?.reason === 'not-read',
@@ -55,16 +54,11 @@ export function listSubnetsAwaitingPoolRead(decision: WriteDecision): string[] {
   return [...new Set(awaitingRead.flatMap(({ objects }) => objects))];
 }
 
-/** Lists the reasons for which the guards that count routes withhold changes, each with its BIG-IP. */
+/** Lists the suspicions of the risks that withhold changes, each with its risk and BIG-IP. */
 export function listSuspicions({ withheld }: WriteDecision) {
-  return withheld.flatMap(({ risk: { place, suspicion } }) =>
-    suspicion ? { ...suspicion, place } : [],
+  return withheld.flatMap(({ risk: { id, place, suspicion } }) =>
+    suspicion ? { ...suspicion, riskId: id, place } : [],
   );
-}
-
-/** Lists the pod subnets whose route changes are withheld because they would divert the traffic of pool members. */
-export function listSubnetsWithheldForPoolMembers(decision: WriteDecision): string[] {
-  return listWithheldSubnets(decision, LIVE_TRAFFIC_RISKS);
 }
 
 /** Lists the pod subnets whose changes are withheld by these risks, and by no other. */
@@ -77,7 +71,11 @@ export function listSubnetsWithheldOnlyBy(
   return listWithheldSubnets(decision, riskIds).filter((subnet) => !heldOtherwise.has(subnet));
 }
 
-function listWithheldSubnets({ withheld }: WriteDecision, riskIds: readonly RiskId[]): string[] {
+/** Lists the pod subnets whose changes are withheld by one of these risks. */
+export function listWithheldSubnets(
+  { withheld }: WriteDecision,
+  riskIds: readonly RiskId[],
+): string[] {
   const relevant = withheld.filter(({ risk }) => riskIds.includes(risk.id));
   return [...new Set(relevant.flatMap(({ objects }) => objects))];
 }
@@ -111,43 +109,17 @@ export function onlyAddsSameRoutesToEachBigip(
   return addsSameRoutes && requested.every(({ action }) => action === 'create');
 }
 
-/** Lists the known pool members in the site's route domain on a BIG-IP. Another route domain may use the same addresses. */
-export function listSiteMembers(
+/** Finds a BIG-IP's pool members in each of the subnets. Only the site's route domain counts, because another may use the same addresses. */
+export function groupSiteMembersBySubnet(
   bigipName: string,
   site: Site,
   observed: ObservedState,
-): readonly PoolMember[] {
-  const device = getObservedDevice(observed, bigipName);
-  return device ? scopeToSite(device, resolveSite(site, observed), bigipName).members : [];
-}
-
-/** Lists the pools that have a member in one of the subnets. */
-export function listPoolsInSubnets(
-  members: readonly PoolMember[],
-  subnets: readonly string[],
-): string[] {
-  const membersInSubnets = [...groupMembersBySubnet(members, subnets).values()].flat();
-  return [...new Set(membersInSubnets.map(({ pool }) => pool))];
-}
-
-/** Maps each subnet to one pool that has a member up there. Polling that pool is enough to show that the subnet still gets traffic. */
-export function pickLivePoolPerSubnet(
-  allMembers: readonly PoolMember[],
-  subnets: readonly string[],
-): ReadonlyMap<string, string> {
-  const poolBySubnet = new Map<string, string>();
-  for (const [subnet, members] of groupMembersBySubnet(allMembers, subnets)) {
-    const pools = members.filter(provesPath).map(({ pool }) => pool);
-    const [firstPool] = pools.toSorted();
-    if (firstPool !== undefined) poolBySubnet.set(subnet, firstPool);
-  }
-  return poolBySubnet;
-}
-
-function groupMembersBySubnet(
-  members: readonly PoolMember[],
   subnets: readonly string[],
 ): ReadonlyMap<string, readonly PoolMember[]> {
+  const device = getObservedDevice(observed, bigipName);
+  if (device === null || subnets.length === 0) return new Map();
+
+  const { members } = scopeToSite(device, resolveSite(site, observed), bigipName);
   const candidates = new Set(subnets);
   const membersBySubnet = groupBy(members, (member) => {
     const address = toPlainSubnet(member.address);

@@ -5,21 +5,20 @@ import { EMPTY_PLAN, identifyWrite, type Plan } from '../model/change.ts';
 import { markOutdated, type ObservedState } from '../model/state.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import { decideWrites, type WriteDecision } from '../plan/gate/gate.ts';
-import { runExclusivelyOnAll, withoutPoolMembers } from './bigip-poller.ts';
+import { runExclusivelyOnAll } from './bigip-poller.ts';
 import type { ClusterSupportMonitor } from './cluster-support.ts';
-import { EvidencePoller } from './evidence-poller.ts';
-import { MemberPoller } from './member-poller.ts';
 import type { NodeFeed } from './node-feed.ts';
+import type { SliceReader } from './pools/slice-reader.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import { describeWithheldChanges } from './route-conditions.ts';
 import {
   areRoutesMaintainedByCis,
   listSubnetsAwaitingPoolRead,
   listSubnetsWithAlteredObjects,
-  listSuspicions,
   onlyAddsSameRoutesToEachBigip,
   planBigips,
 } from './route-decision.ts';
+import { RouteEvidence } from './route-evidence.ts';
 import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
 import type { Reconciler, RoundResult, WatchSession } from './session.ts';
 import { listPodSubnets } from './subnet-facts.ts';
@@ -42,8 +41,7 @@ interface Attempt {
  */
 export class RouteReconciler implements Reconciler {
   readonly #backoff: RetryBackoff;
-  readonly #memberPoller: MemberPoller;
-  readonly #evidencePoller: EvidencePoller;
+  readonly #evidence: RouteEvidence;
   /** The pod subnets as of the previous round. Null until the leases are read. */
   #knownSubnets: ReadonlySet<string> | null = null;
   /** When the Nodes were last listed or a connection was restored (`session.lastRelistAt`), as seen in the previous round. */
@@ -57,16 +55,16 @@ export class RouteReconciler implements Reconciler {
     readonly allUnits: readonly RoutedUnit[],
     readonly clusterSupport: ClusterSupportMonitor | null,
     readonly nodeFeed: NodeFeed | null,
+    slices: SliceReader,
   ) {
     this.#backoff = new RetryBackoff(session.clock);
-    this.#memberPoller = new MemberPoller(session);
-    this.#evidencePoller = new EvidencePoller(session);
+    this.#evidence = new RouteEvidence(session, slices);
   }
 
   async runRound(): Promise<RoundResult> {
     const units = this.findHaGroup();
     if (units[0] !== this.unit) {
-      this.cancelPendingWork();
+      this.#backoff.reset();
       return { conditions: [], isDone: true };
     }
     const pollers = units.map(({ poller }) => poller);
@@ -74,17 +72,7 @@ export class RouteReconciler implements Reconciler {
   }
 
   getTimeUntilNextRoundMs(): number {
-    return Math.min(
-      this.#backoff.remainingMs,
-      this.#memberPoller.remainingMs,
-      this.#evidencePoller.remainingMs,
-    );
-  }
-
-  private cancelPendingWork(): void {
-    this.#backoff.reset();
-    this.#memberPoller.stop();
-    this.#evidencePoller.stop();
+    return this.#backoff.remainingMs;
   }
 
   private findHaGroup(): readonly RoutedUnit[] {
@@ -100,17 +88,14 @@ export class RouteReconciler implements Reconciler {
     )
       return this.monitorCisRoutes(units);
 
-    if (this.#memberPoller.remainingMs <= 0) await this.#memberPoller.poll(units);
-    if (this.#evidencePoller.remainingMs <= 0) await this.#evidencePoller.poll(units);
     const mayHaveNewSubnets = this.detectNewSubnetsSinceLastCall();
 
-    const decisionOnCachedState = this.decide(units, session.getStateForPlanning());
+    const decisionOnCachedState = this.decide(units, this.#evidence.getCachedState(units));
     const { decision, didWrite } = await this.attemptPendingWork(units, decisionOnCachedState);
     // A new subnet may belong to a returning node, whose route may have been deleted since the BIG-IP was last read.
     if (didWrite || mayHaveNewSubnets) await rereadConfigurations(units);
 
-    this.#memberPoller.schedule(units, decision);
-    this.#evidencePoller.schedule(decision);
+    this.#evidence.schedulePolls(units, decision, decision.observed);
     const { plan, withheld, changes } = decision;
     return {
       conditions: [
@@ -127,8 +112,7 @@ export class RouteReconciler implements Reconciler {
    * of them.
    */
   private monitorCisRoutes(units: readonly RoutedUnit[]): RoundResult {
-    this.cancelPendingWork();
-    for (const { poller } of units) poller.isPoolPollNeeded = false;
+    this.#backoff.reset();
 
     const observed = this.session.getStateForPlanning();
     const plan = this.planWithCache(
@@ -143,7 +127,7 @@ export class RouteReconciler implements Reconciler {
 
   private decide(units: readonly RoutedUnit[], observed: ObservedState): RouteDecision {
     const bigipNames = units.map(({ name }) => name);
-    const applyPlan = this.planWithCache(bigipNames, { ...observed, ...this.#evidencePoller.pods });
+    const applyPlan = this.planWithCache(bigipNames, observed);
     const rivalRisks = units.flatMap((unit) => unit.assessRivalSite(applyPlan));
     const plan = { ...applyPlan, risks: [...applyPlan.risks, ...rivalRisks] };
     const facts = plan.risks.length > 0 ? units.flatMap((unit) => unit.facts.list(observed)) : [];
@@ -262,14 +246,7 @@ export class RouteReconciler implements Reconciler {
     if (!isFromEvent || !onlyAddsSameRoutesToEachBigip(cachedDecision, bigipNames))
       await rereadConfigurations(units);
 
-    const observed = session.getStateForPlanning();
-    const withoutPools = this.decide(units, copyWithoutPoolMembers(observed));
-    const subnets = listSubnetsAwaitingPoolRead(withoutPools);
-    if (subnets.length === 0) return withoutPools;
-
-    if (listSuspicions(withoutPools).length > 0) await this.#evidencePoller.readAll(units);
-    else await this.#memberPoller.readPools(units, subnets);
-    return this.decide(units, session.getStateForPlanning());
+    return this.#evidence.decideOnFreshReads(units, (observed) => this.decide(units, observed));
   }
 
   /** @returns whether a write was attempted */
@@ -283,7 +260,11 @@ export class RouteReconciler implements Reconciler {
       leaseVersion,
       () => session.leaseVersion,
       () =>
-        this.decide(units, { ...session.getStateForPlanning(), bigips: observed.bigips }).changes,
+        this.decide(units, {
+          ...observed,
+          ...session.getStateForPlanning(),
+          bigips: observed.bigips,
+        }).changes,
     );
     const taskKey = CONDITION_KEYS.routes(this.unit.name);
     const options = { observed, recheck };
@@ -300,11 +281,4 @@ function toAttemptWithoutWrites(decision: RouteDecision): Attempt {
 
 async function rereadConfigurations(units: readonly RoutedUnit[]): Promise<void> {
   await Promise.all(units.map(({ poller }) => poller.rereadConfiguration()));
-}
-
-function copyWithoutPoolMembers(observed: ObservedState): ObservedState {
-  const bigips = [...observed.bigips].map(
-    ([name, result]) => [name, withoutPoolMembers(result)] as const,
-  );
-  return { ...observed, bigips: new Map(bigips) };
 }

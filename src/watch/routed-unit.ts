@@ -6,6 +6,7 @@ import { groupHaUnits } from '../plan/bigip/ha-pair.ts';
 import type { WriteDecision } from '../plan/gate/gate.ts';
 import type { BigipPoller } from './bigip-poller.ts';
 import type { Condition } from './log.ts';
+import type { PoolReader } from './pools/pool-reader.ts';
 import { RestoreHistory } from './restore-history.ts';
 import {
   describeMissingCisRoutes,
@@ -23,6 +24,7 @@ import { describeTaskFailure, findWriteError } from './writer.ts';
 /** One BIG-IP whose routes `watch` reconciles. It holds what must be remembered between rounds, and reports the BIG-IP's problems. */
 export class RoutedUnit {
   readonly name: string;
+  readonly pools: PoolReader;
   readonly facts: SubnetFacts;
   readonly #restores: RestoreHistory;
   /** The results of the last attempt to write to this BIG-IP. */
@@ -42,6 +44,7 @@ export class RoutedUnit {
     readonly poller: BigipPoller,
   ) {
     this.name = poller.name;
+    this.pools = poller.pools;
     this.facts = new SubnetFacts(this.name, session.watched.site, session.nodeHistory);
     this.#restores = new RestoreHistory(session.clock);
     session.metrics.routeWrites.inc({ bigip: this.name }, 0);

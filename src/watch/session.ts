@@ -50,6 +50,7 @@ const PENDING_RESULT = { state: 'pending', why: 'The first read has not finished
  * that they share, and wakes them when it changes.
  */
 export class WatchSession {
+  /** Has no pools, so that no decision can use old ones by accident. They come from `PoolReader`. */
   observed: ObservedState;
   /** Holds the monotonic time at which a lease or the network config last changed. */
   lastLeaseChangeAt = 0;
@@ -107,6 +108,10 @@ export class WatchSession {
 
   get metrics(): WatchMetrics {
     return this.service.metrics;
+  }
+
+  get hasEnded(): boolean {
+    return this.abortController.signal.aborted;
   }
 
   /** Merges an update into the observed state and wakes all reconcilers. An empty update only wakes them. */

@@ -23,6 +23,7 @@ import { createWatchMetrics } from './metrics.ts';
 import { NodeFeed } from './node-feed.ts';
 import { NodeReconciler } from './node-reconciler.ts';
 import { PoolMonitor } from './pools/pool-monitor.ts';
+import { SliceReader } from './pools/slice-reader.ts';
 import { PruneReconciler } from './prune-reconciler.ts';
 import { RestoreHistory } from './restore-history.ts';
 import { RouteReconciler } from './route-reconciler.ts';
@@ -166,14 +167,15 @@ async function runSession(
 
     const kubernetes = getKubernetesProvider(access);
     const nodeFeed = kubernetes && new NodeFeed(session, kubernetes);
-    const nodeReconcilers = nodeFeed ? [new NodeReconciler(session, nodeFeed)] : [];
     // Leases in etcd prove that the CNI plugin is flannel, so only other clusters need to be checked for an unsupported plugin.
     const clusterSupport =
       kubernetes && storesSubnetsInKubernetes(watched.site)
         ? new ClusterSupportMonitor(session, kubernetes)
         : null;
     const pollers = createBigipPollers(session);
-    const poolMonitor = new PoolMonitor(session, pollers);
+    const nodeReconcilers = nodeFeed ? [new NodeReconciler(session, nodeFeed, pollers)] : [];
+    const slices = new SliceReader(session);
+    const poolMonitor = new PoolMonitor(session, pollers, slices);
     const refreshBigip = async (bigipName: string) => {
       const poller = pollers.find(({ name }) => name === bigipName);
       // A BIG-IP that is unreachable or has not responded yet must not delay the restore of its lease.
@@ -187,7 +189,7 @@ async function runSession(
       ...nodeReconcilers,
       ...leaseReconcilers,
       ...pollers,
-      ...createRouteReconcilers(session, pollers, clusterSupport, nodeFeed),
+      ...createRouteReconcilers(session, pollers, clusterSupport, nodeFeed, slices),
     ];
 
     reportFirstConnections(session, pollers);
@@ -197,6 +199,7 @@ async function runSession(
       endSessionOnFileChange(session),
       followEtcd(session),
       poolMonitor.run(),
+      ...pollers.map(({ pools }) => pools.run()),
       nodeFeed?.run(),
       ...reconcilers.map((reconciler) => session.reconcile(reconciler)),
       session
@@ -265,6 +268,7 @@ function createRouteReconcilers(
   pollers: readonly BigipPoller[],
   clusterSupport: ClusterSupportMonitor | null,
   nodeFeed: NodeFeed | null,
+  slices: SliceReader,
 ): Reconciler[] {
   const routedNames = session.watched.site.bigips.filter(hasPodRoutes).map(({ name }) => name);
   const units = pollers
@@ -272,10 +276,12 @@ function createRouteReconcilers(
     .map((poller) => new RoutedUnit(session, poller));
   const { pruneAfterMs } = session.service;
   return [
-    ...units.map((unit) => new RouteReconciler(session, unit, units, clusterSupport, nodeFeed)),
+    ...units.map(
+      (unit) => new RouteReconciler(session, unit, units, clusterSupport, nodeFeed, slices),
+    ),
     ...(pruneAfterMs === undefined
       ? []
-      : [new PruneReconciler(session, units, clusterSupport, pruneAfterMs)]),
+      : [new PruneReconciler(session, units, clusterSupport, slices, pruneAfterMs)]),
   ];
 }
 

@@ -1,140 +1,155 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { PoolListing } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
-import type { CliError } from '../../model/errors.ts';
-import { getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { type BigipPoller, withPoolMembers } from '../bigip-poller.ts';
-import { attemptRead, type WatchSession } from '../session.ts';
-import { logOutageChanges } from './outage-log.ts';
-import { hasClusterPools, type Outage, type PoolStatus, summarizePools } from './pool-status.ts';
-import { getPoolReadPeriodMs } from './read-period.ts';
-import type { SliceReader } from './slice-reader.ts';
+import type { ReadResult } from '../../model/state.ts';
+import type { BigipProvider } from '../../providers/bigip/provider.ts';
+import { groupBy } from '../../util/group-by.ts';
+import { attemptRead, RESYNC_INTERVAL_MS, type WatchSession } from '../session.ts';
+import { POOLS_NOT_REQUESTED, PoolCache } from './pool-cache.ts';
 
-/** A read of the pools stays valid for this many read intervals, so that one or two failed reads do not clear a firing alert. */
-const PERIODS_UNTIL_OUTDATED = 3;
+/** The interval for polling the pool members that hold back a change. */
+export const MEMBER_POLL_INTERVAL_MS = 4_000;
 
-/** A read of the pools stays valid for at least this long, so that an alert keeps firing while writes and saves delay the next read. */
-const MIN_RESULT_LIFETIME_MS = 180_000;
+/** The interval between reads of all pools is at least this many times a read's duration, so a BIG-IP spends at most 5% of its time on them. */
+const PERIOD_PER_READ_DURATION = 20;
 
-/** The result of one successful read of a BIG-IP's pools. */
-interface PoolReading {
-  readonly members: readonly PoolMember[];
-  /** Undefined if no pool has a member in this cluster. */
-  readonly serviceSlices: ObservedState['serviceSlices'];
-  readonly status: PoolStatus;
-  /** The monotonic time at which this reading is too old for the metrics and the status page. */
-  readonly expiresAt: number;
+/** Each purpose has at most one poll scheduled. Polls for different purposes never wait for each other. */
+type Purpose = 'monitor' | 'annotations' | 'routes' | 'guard-members' | 'guard-evidence';
+
+/** The monotonic times of a read. */
+export interface ReadTimes {
+  readonly startedAt: number;
+  readonly endedAt: number;
 }
 
-/** Reads all pools of one BIG-IP periodically, and logs outages. It takes no lock on the BIG-IP, so it cannot delay a write. */
+interface Poll {
+  /** @param previous the previous poll for the same purpose, or else the last read of all pools */
+  getDueAt(previous: ReadTimes): number;
+  read(): Promise<unknown>;
+}
+
+interface ScheduleEntry {
+  poll: Poll | null;
+  previous: ReadTimes | 'running';
+}
+
+/**
+ * Makes all reads of one BIG-IP's pools. A write rests on a read that its reconciler starts and awaits. Polls run in the background and
+ * take no lock on the BIG-IP, so they cannot delay a write.
+ */
 export class PoolReader {
-  readonly name: string;
-  /** Null before the first successful read, and after the latest result has expired. */
-  reading: PoolReading | null = null;
-  /** The outages that the last successful read found. They are retained after `reading` expires, so that the next read can log recoveries. */
-  #outages: readonly Outage[] = [];
-  #lastOutcome: 'none' | 'read' | 'failed' = 'none';
-  #lastStartedAt = Number.NEGATIVE_INFINITY;
-  #periodMs = 0;
-  #needsConfirmation = false;
+  readonly #cache = new PoolCache();
+  readonly #schedule = new Map<Purpose, ScheduleEntry>();
+  #lastFullRead: ReadTimes = { startedAt: 0, endedAt: 0 };
+  #wakeUp = new AbortController();
 
   constructor(
     readonly session: WatchSession,
-    readonly poller: BigipPoller,
-    readonly sliceReader: SliceReader,
+    readonly provider: BigipProvider,
   ) {
-    this.name = poller.name;
-    session.metrics.lastPoolRead.set({ bigip: this.name }, 0);
+    session.onObservedChange(() => {
+      // Any pool may change while the BIG-IP is unreachable.
+      if (!session.isConnected(provider.name))
+        this.#cache.recordFailure(this.#cache.startRead(), POOLS_NOT_REQUESTED);
+      this.#wakeUp.abort();
+    });
   }
 
-  /** True if a node or pool is known to be down, or if the first read of the pools has not finished. */
-  get mayHaveOutage(): boolean {
-    return this.#lastOutcome === 'none' || this.#outages.length > 0;
+  /** The pools as last read, or a sentence that explains why they are unknown. */
+  get latest(): PoolListing | string {
+    return this.#cache.pools;
   }
 
-  /** Reads the pools whenever that is due, until the session ends. */
-  run(): Promise<void> {
-    const round = async () => {
-      if (this.getTimeUntilReadMs() <= 0) await this.read();
-      return true;
-    };
-    return this.session.repeat(round, () => this.getTimeUntilReadMs());
-  }
-
-  private getTimeUntilReadMs(): number {
-    const { session, poller } = this;
-    const { etcd, nodes } = session.observed;
-    // Pool members cannot be mapped to nodes until the leases and Nodes have been read.
-    const isAwaitingNodes =
-      (etcd.state === 'pending' && session.isConnected('etcd')) ||
-      (nodes.state === 'pending' && session.isConnected('kubernetes'));
-    // Read the pools only after a successful poll. On an unreachable BIG-IP the read would time out, and the next read would then wait 20
-    // times that long.
-    const isReachable =
-      getObservedDevice(session.observed, this.name) !== null &&
-      (this.#needsConfirmation || poller.lastPollAt > this.#lastStartedAt);
-    if (isAwaitingNodes || !isReachable) return Number.POSITIVE_INFINITY;
-    return this.#lastStartedAt + this.#periodMs - session.clock.monotonicMs();
-  }
-
-  private async read(): Promise<void> {
-    const { session } = this;
-    const { clock, service, abortController } = session;
-    const { provider } = this.poller;
-    // Capture the BIG-IP's configuration now. Evaluating the members needs it, and the BIG-IP can become unreachable during the read.
-    const { bigips } = session.observed;
+  /** Starts a read of all pools. A failure does not mark the BIG-IP as disconnected, because most changes do not depend on pools. */
+  async readAll(): Promise<ReadResult<PoolListing>> {
+    const { clock } = this.session;
     const startedAt = clock.monotonicMs();
-    this.#lastStartedAt = startedAt;
-    this.#needsConfirmation = false;
-
-    const result = await attemptRead({ at: provider.at, read: () => provider.readAllPools() });
-    if (abortController.signal.aborted) return;
-    if (result.state === 'read') await this.evaluateAndLogMembers(result.value.members, bigips);
-    else if (result.state === 'failed') this.recordFailure(result.why);
-
-    const intervalMs = this.#needsConfirmation ? service.intervalMs / 2 : service.intervalMs;
-    this.#periodMs = getPoolReadPeriodMs(intervalMs, clock.monotonicMs() - startedAt);
-    session.updateObserved({});
-  }
-
-  private async evaluateAndLogMembers(
-    members: readonly PoolMember[],
-    bigips: ObservedState['bigips'],
-  ): Promise<void> {
-    const { session, name } = this;
-    const { clock, service, watched, abortController } = session;
-    const ownResults = [...bigips]
-      .filter(([bigipName]) => bigipName === name)
-      .map(([, result]) => [name, withPoolMembers(result, members)] as const);
-    const observed = { ...session.observed, bigips: new Map(ownResults) };
-    const needsSlices = hasClusterPools(name, watched.site, observed);
-    const serviceSlices = needsSlices ? await this.sliceReader.read() : undefined;
-    if (abortController.signal.aborted) return;
-
-    const withSlices = serviceSlices === undefined ? observed : { ...observed, serviceSlices };
-    const status = summarizePools(name, watched.site, withSlices, this.#outages);
-    const log = service.conditions.log.bind(service.conditions);
-    if (this.#lastOutcome === 'failed')
-      log('info', `The pools of ${name} are readable again`, { source: name });
-    logOutageChanges(log, name, this.#outages, status);
-
-    const now = clock.monotonicMs();
-    const periodMs = getPoolReadPeriodMs(service.intervalMs, now - this.#lastStartedAt);
-    const expiresAt = now + Math.max(PERIODS_UNTIL_OUTDATED * periodMs, MIN_RESULT_LIFETIME_MS);
-    this.reading = { members, serviceSlices, status, expiresAt };
-    this.#outages = status.outages;
-    this.#lastOutcome = 'read';
-    this.#needsConfirmation = status.outages.some(
-      ({ kind, confirmedCount }) => kind !== 'unready-pool' && confirmedCount === 0,
+    const result = await this.read(
+      () => this.provider.readAllPools(),
+      (readId, listing) => this.#cache.recordAll(readId, listing),
     );
-    session.metrics.lastPoolRead.set({ bigip: name }, clock.now().getTime() / 1000);
+    this.#lastFullRead = { startedAt, endedAt: clock.monotonicMs() };
+    return result;
   }
 
-  /** Logs the first of consecutive failures to read the pools. A failure affects neither `/readyz` nor the BIG-IP's connection status. */
-  private recordFailure({ message: reason, fix }: CliError): void {
-    const { name } = this;
-    if (this.#lastOutcome !== 'failed') {
-      const fields = { source: name, reason, fix };
-      this.session.service.conditions.log('warn', `Failed to read the pools of ${name}`, fields);
-    }
-    this.#lastOutcome = 'failed';
+  /** Starts a read of the pools to which some members belong. */
+  readPoolsOf(members: readonly PoolMember[]): Promise<ReadResult<PoolMember[]>> {
+    const pools = [...new Set(members.map(({ pool }) => pool))];
+    return this.read(
+      () => this.provider.readMembersOfPools(pools),
+      (readId, current) => this.#cache.recordPools(readId, pools, current),
+    );
   }
+
+  /** Replaces or cancels the poll for a purpose. A poll runs once and then wakes the reconcilers, which request the next one. */
+  schedule(purpose: Purpose, poll: Poll | null): void {
+    const entry = this.#schedule.get(purpose) ?? { poll, previous: this.#lastFullRead };
+    if (poll === null) this.#schedule.delete(purpose);
+    else this.#schedule.set(purpose, Object.assign(entry, { poll }));
+    this.#wakeUp.abort();
+  }
+
+  /** Schedules a poll of some members. `onChange` gets those that have changed, have left or are unreadable, and reads what else matters. */
+  observe(
+    purpose: Purpose,
+    members: readonly PoolMember[],
+    intervalMs: number,
+    onChange: (changedMembers: readonly PoolMember[]) => Promise<unknown>,
+  ): void {
+    const read = async () => {
+      const result = await this.readPoolsOf(members);
+      const current = result.state === 'read' ? result.value : [];
+      const byAddress = groupBy(current, ({ address }) => address);
+      const changed = members.filter(
+        (member) =>
+          !byAddress.get(member.address)?.some((other) => isDeepStrictEqual(other, member)),
+      );
+      if (changed.length > 0 && !this.session.hasEnded) await onChange(changed);
+    };
+    const getDueAt = ({ endedAt }: ReadTimes) => endedAt + intervalMs;
+    this.schedule(purpose, members.length > 0 ? { getDueAt, read } : null);
+  }
+
+  /** Runs the polls until the session ends. It does not wait for a poll in progress, which would delay the next session's writes. */
+  run(): Promise<void> {
+    return new Promise((resolve, reject) => this.startPollsWhenDue(reject).then(resolve, reject));
+  }
+
+  private async startPollsWhenDue(onError: (error: unknown) => void): Promise<void> {
+    const { session } = this;
+    while (!session.hasEnded) {
+      this.#wakeUp = new AbortController();
+      const delays = [RESYNC_INTERVAL_MS];
+      for (const entry of this.#schedule.values()) {
+        if (entry.poll === null || entry.previous === 'running') continue;
+        const delayMs = entry.poll.getDueAt(entry.previous) - session.clock.monotonicMs();
+        if (delayMs > 0) delays.push(delayMs);
+        else this.runPoll(entry).catch(onError);
+      }
+      await session.clock.sleep(Math.min(...delays), this.#wakeUp.signal);
+    }
+  }
+
+  private async runPoll(entry: ScheduleEntry): Promise<void> {
+    const { clock } = this.session;
+    const startedAt = clock.monotonicMs();
+    entry.previous = 'running';
+    await entry.poll?.read();
+    entry.poll = null;
+    entry.previous = { startedAt, endedAt: clock.monotonicMs() };
+    this.session.updateObserved({});
+  }
+
+  private async read<T>(read: () => Promise<T>, record: (readId: number, value: T) => void) {
+    const readId = this.#cache.startRead();
+    const result = await attemptRead({ at: this.provider.at, read });
+    if (result.state === 'read') record(readId, result.value);
+    if (result.state === 'failed') this.#cache.recordFailure(readId, result.why.message);
+    return result;
+  }
+}
+
+/** Returns the time from the start of one read of all pools to the start of the next. A slow read stretches the interval. */
+export function getPoolReadPeriodMs(intervalMs: number, readDurationMs: number): number {
+  return Math.max(intervalMs, readDurationMs * PERIOD_PER_READ_DURATION);
 }

@@ -1,47 +1,55 @@
 import { getKubernetesProvider } from '../../engine/providers.ts';
-import type { ObservedState } from '../../model/state.ts';
-import type { WatchSession } from '../session.ts';
+import type { CisDeployment } from '../../model/cis.ts';
+import { getKnownNodes, type ObservedState, type ReadResult } from '../../model/state.ts';
+import { attemptRead, type WatchSession } from '../session.ts';
 
-type ServiceSlices = NonNullable<ObservedState['serviceSlices']>;
-
-/** BIG-IPs whose pools are read within this time of each other, such as an HA pair, share one read of the EndpointSlices. */
+/** BIG-IPs whose pools are polled within this time of each other, such as an HA pair, share one read of the EndpointSlices. */
 const SHARED_READ_WINDOW_MS = 2_000;
+const DEPLOYMENT_READ_INTERVAL_MS = 600_000;
 
-/** Reads the cluster's EndpointSlices, with which pool members are compared. */
+export type SliceState = Pick<ObservedState, 'serviceSlices' | 'services' | 'cisDeployments'>;
+
+export const NOT_CONNECTED: SliceState = { serviceSlices: 'watch is not connected to Kubernetes' };
+
+/** Makes all reads of the cluster's EndpointSlices, Services and CIS Deployments, which show whose pools a BIG-IP has. */
 export class SliceReader {
-  #latestRead: { readonly startedAt: number; readonly slices: Promise<ServiceSlices> } | null =
-    null;
-  #hasLoggedFailure = false;
+  /** The finished read that started last. `hasFailed` stands for a failure that may pass, unlike a missing permission. */
+  latest = { state: NOT_CONNECTED, startedAt: Number.NEGATIVE_INFINITY, hasFailed: false };
+  #sharedRead = { state: Promise.resolve(NOT_CONNECTED), expiresAt: Number.NEGATIVE_INFINITY };
+  #deployments: Promise<ReadResult<readonly CisDeployment[]>> | null = null;
+  #deploymentsExpireAt = Number.NEGATIVE_INFINITY;
 
   constructor(readonly session: WatchSession) {}
 
-  /** Returns the EndpointSlices, or a phrase that explains why they could not be read. */
-  read(): Promise<ServiceSlices> {
+  /** Starts a read, unless another poll has just started one. No write may rest on the result. */
+  poll(): Promise<SliceState> {
     const now = this.session.clock.monotonicMs();
-    if (this.#latestRead === null || now - this.#latestRead.startedAt >= SHARED_READ_WINDOW_MS)
-      this.#latestRead = { startedAt: now, slices: this.readFromCluster() };
-    return this.#latestRead.slices;
+    if (now >= this.#sharedRead.expiresAt && !this.session.hasEnded)
+      this.#sharedRead = { state: this.read(), expiresAt: now + SHARED_READ_WINDOW_MS };
+    return this.#sharedRead.state;
   }
 
-  private async readFromCluster(): Promise<ServiceSlices> {
-    const { session } = this;
-    const kubernetes = getKubernetesProvider(session.watched.access);
-    const { nodes } = session.getStateForDisplay();
-    if (!kubernetes || nodes.state !== 'read') return 'watch is not connected to Kubernetes';
+  /** Starts a read. Unreadable Deployments are omitted silently, because not every setup grants the permission. */
+  async read(): Promise<SliceState> {
+    const { watched, observed, clock } = this.session;
+    const kubernetes = getKubernetesProvider(watched.access);
+    if (kubernetes === null) return NOT_CONNECTED;
 
-    const { serviceSlices = [] } = await kubernetes.readServiceSlices(nodes.value);
-    const hasFailed = typeof serviceSlices === 'string';
-    if (hasFailed && !this.#hasLoggedFailure && !session.abortController.signal.aborted) {
-      session.service.conditions.log(
-        'warn',
-        'Cannot compare pool members with the pods of their Services',
-        {
-          source: 'kubernetes',
-          reason: `Cannot read EndpointSlices: ${serviceSlices}. watch cannot report stale or missing pool members, and may mistake pods that are not ready for a network outage.`,
-        },
-      );
+    const startedAt = clock.monotonicMs();
+    if (startedAt >= this.#deploymentsExpireAt) {
+      this.#deploymentsExpireAt = startedAt + DEPLOYMENT_READ_INTERVAL_MS;
+      const read = () => kubernetes.listCisDeployments();
+      this.#deployments = attemptRead({ at: kubernetes.at, read });
     }
-    this.#hasLoggedFailure = hasFailed;
-    return serviceSlices;
+    const [{ pods: _, orphanedPods: __, hasPodReadFailed, ...slices }, deployments] =
+      await Promise.all([
+        kubernetes.readServiceSlices(getKnownNodes(observed.nodes)),
+        this.#deployments,
+      ]);
+    const state =
+      deployments?.state === 'read' ? { ...slices, cisDeployments: deployments.value } : slices;
+    if (startedAt >= this.latest.startedAt)
+      this.latest = { state, startedAt, hasFailed: hasPodReadFailed === true };
+    return state;
   }
 }

@@ -1,0 +1,81 @@
+import type { PoolListing } from '../../model/bigip/device-state.ts';
+import type { PoolMember } from '../../model/bigip/objects.ts';
+import type { ObservedState } from '../../model/state.ts';
+import { groupBy } from '../../util/group-by.ts';
+
+export const POOLS_NOT_REQUESTED = 'watch reads the pools before it makes the change.';
+
+/**
+ * The pools of one BIG-IP as last read. Reads may overlap, so each is numbered when it starts, and no result replaces that of a read
+ * that started later.
+ */
+export class PoolCache {
+  #readCount = 0;
+  #all: { readId: number; listing: PoolListing } = { readId: 0, listing: { members: [] } };
+  #failure = { readId: 0, reason: POOLS_NOT_REQUESTED };
+  /** The latest read of each pool that was read individually. */
+  readonly #singlePools = new Map<string, { readId: number; members: readonly PoolMember[] }>();
+
+  /** The pools, or a sentence that explains why they are unknown. After a failure, only a read of all pools makes them known again. */
+  get pools(): PoolListing | string {
+    const { readId, listing } = this.#all;
+    if (this.#failure.readId >= readId) return this.#failure.reason;
+    if (this.#singlePools.size === 0) return listing;
+
+    // The pools keep their order. Otherwise, a message that lists members would change with each poll, and be logged again.
+    const membersByPool = new Map<string, readonly PoolMember[]>([
+      ...groupBy(listing.members, ({ pool }) => pool),
+      ...(listing.emptyPools ?? []).map((pool) => [pool, []] as const),
+      ...[...this.#singlePools].map(([pool, { members }]) => [pool, members] as const),
+    ]);
+    const emptyPools = [...membersByPool.keys()].filter((pool) => !membersByPool.get(pool)?.length);
+    return { ...listing, members: [...membersByPool.values()].flat(), emptyPools };
+  }
+
+  /** Returns the `readId` with which the result of the read must be recorded. */
+  startRead(): number {
+    return ++this.#readCount;
+  }
+
+  recordAll(readId: number, listing: PoolListing): void {
+    if (readId < this.#all.readId) return;
+    this.#all = { readId, listing };
+    for (const [pool, read] of this.#singlePools)
+      if (read.readId < readId) this.#singlePools.delete(pool);
+  }
+
+  recordPools(readId: number, pools: readonly string[], members: readonly PoolMember[]): void {
+    const membersByPool = groupBy(members, ({ pool }) => pool);
+    for (const pool of pools) {
+      if (readId > (this.#singlePools.get(pool) ?? this.#all).readId)
+        this.#singlePools.set(pool, { readId, members: membersByPool.get(pool) ?? [] });
+    }
+  }
+
+  recordFailure(readId: number, reason: string): void {
+    if (readId > this.#failure.readId) this.#failure = { readId, reason };
+  }
+}
+
+/**
+ * Adds pools to the session's observed state, which has none.
+ *
+ * @param poolsByBigip the pools of some BIG-IPs, or sentences that explain why they are unknown
+ */
+export function addPools(
+  observed: ObservedState,
+  poolsByBigip: Iterable<readonly [string, PoolListing | string]>,
+): ObservedState {
+  const bigips = new Map(observed.bigips);
+  for (const [name, pools] of poolsByBigip) {
+    const result = bigips.get(name);
+    if (result?.state !== 'read') continue;
+    const { poolsUnknownBecause: _, ...bigip } = result.value;
+    const value =
+      typeof pools === 'string'
+        ? { ...bigip, poolsUnknownBecause: pools }
+        : { ...bigip, device: { ...bigip.device, ...pools } };
+    bigips.set(name, { ...result, value });
+  }
+  return { ...observed, bigips };
+}

@@ -1,0 +1,142 @@
+import type { PoolListing } from '../../model/bigip/device-state.ts';
+import type { CliError } from '../../model/errors.ts';
+import { getObservedDevice } from '../../model/state.ts';
+import type { BigipPoller } from '../bigip-poller.ts';
+import type { WatchSession } from '../session.ts';
+import { logOutageChanges } from './outage-log.ts';
+import { addPools } from './pool-cache.ts';
+import { getPoolReadPeriodMs, type ReadTimes } from './pool-reader.ts';
+import { type PoolStatus, summarizePools } from './pool-status.ts';
+import { NOT_CONNECTED, type SliceReader, type SliceState } from './slice-reader.ts';
+
+/** A read of the pools stays valid for this many read intervals, so that one or two failed reads do not clear a firing alert. */
+const PERIODS_UNTIL_OUTDATED = 3;
+
+/** A read of the pools stays valid for at least this long, so that an alert keeps firing while writes and saves delay the next read. */
+const MIN_RESULT_LIFETIME_MS = 180_000;
+
+/** The result of one successful periodic read of a BIG-IP's pools. */
+interface PoolReading {
+  readonly listing: PoolListing;
+  /** Null if the BIG-IP has no pool. */
+  readonly slices: SliceState | null;
+  readonly status: PoolStatus;
+  /** The monotonic time at which this reading is too old for the metrics and the status page. */
+  readonly expiresAt: number;
+}
+
+/**
+ * Evaluates the periodic read of one BIG-IP's pools, and logs outages. It ignores the reads for withheld changes, which follow each other
+ * too quickly to confirm an outage.
+ */
+export class PoolReporter {
+  readonly name: string;
+  /** Null before the first successful read, and after the latest result has expired. */
+  reading: PoolReading | null = null;
+  /** The status of the last successful read. It is retained after `reading` expires, so that the next read can log recoveries. */
+  #lastStatus: PoolStatus | null = null;
+  #lastOutcome: 'none' | 'read' | 'failed' = 'none';
+  #needsConfirmation = false;
+
+  /** @param warnings is shared by all BIG-IPs, so that a problem of the cluster is logged once */
+  constructor(
+    readonly session: WatchSession,
+    readonly poller: BigipPoller,
+    readonly sliceReader: SliceReader,
+    readonly warnings: { areSlicesUnreadable: boolean },
+  ) {
+    this.name = poller.name;
+    session.metrics.lastPoolRead.set({ bigip: this.name }, 0);
+  }
+
+  /** True if a node or pool is known to be down, or if the first read of the pools has not finished. */
+  get mayHaveOutage(): boolean {
+    return this.#lastOutcome === 'none' || Boolean(this.#lastStatus?.outages.length);
+  }
+
+  scheduleRead(): void {
+    const getDueAt = (previous: ReadTimes) => this.getReadDueAt(previous);
+    this.poller.pools.schedule('monitor', { getDueAt, read: () => this.read() });
+  }
+
+  private getReadDueAt({ startedAt, endedAt }: ReadTimes): number {
+    const { session, poller } = this;
+    const isFirstRead = this.#lastOutcome === 'none';
+    const { etcd, nodes } = session.observed;
+    // Pool members cannot be mapped to nodes until the leases and Nodes have been read.
+    const isAwaitingNodes =
+      (etcd.state === 'pending' && session.isConnected('etcd')) ||
+      (nodes.state === 'pending' && session.isConnected('kubernetes'));
+    // Read the pools only after a successful poll. On an unreachable BIG-IP the read would time out, and the next read would then wait 20
+    // times that long.
+    const isReachable =
+      getObservedDevice(session.observed, this.name) !== null &&
+      (isFirstRead || this.#needsConfirmation || poller.lastPollAt > startedAt);
+    if (isAwaitingNodes || !isReachable) return Number.POSITIVE_INFINITY;
+
+    const intervalMs = session.service.intervalMs / (this.#needsConfirmation ? 2 : 1);
+    return isFirstRead ? endedAt : startedAt + getPoolReadPeriodMs(intervalMs, endedAt - startedAt);
+  }
+
+  private async read(): Promise<void> {
+    const { session, name } = this;
+    const { clock, service, watched } = session;
+    const startedAt = clock.monotonicMs();
+    // Capture the BIG-IP's configuration now. Evaluating the members needs it, and the BIG-IP can become unreachable during the read.
+    const bigips = new Map([...session.observed.bigips].filter(([other]) => other === name));
+    this.#needsConfirmation = false;
+
+    const result = await this.poller.pools.readAll();
+    if (result.state === 'failed' && !session.hasEnded) this.recordFailure(result.why);
+    if (result.state !== 'read') return;
+
+    const listing = result.value;
+    const observed = addPools({ ...session.observed, bigips }, [[name, listing]]);
+    const hasPools = listing.members.length > 0 || Boolean(listing.emptyPools?.length);
+    const isConnected = session.getStateForDisplay().nodes.state === 'read';
+    const slices = hasPools ? await (isConnected ? this.sliceReader.poll() : NOT_CONNECTED) : null;
+    if (session.hasEnded) return;
+
+    const previousOutages = this.#lastStatus?.outages ?? [];
+    const withSlices = { ...observed, ...slices };
+    const status = summarizePools(name, watched.site, withSlices, previousOutages);
+    if (slices && status.pools.length > 0) this.warnIfUnreadable(slices);
+    const log = service.conditions.log.bind(service.conditions);
+    if (this.#lastOutcome === 'failed')
+      log('info', `The pools of ${name} are readable again`, { source: name });
+    logOutageChanges(log, name, previousOutages, status);
+
+    const now = clock.monotonicMs();
+    const periodMs = getPoolReadPeriodMs(service.intervalMs, now - startedAt);
+    const expiresAt = now + Math.max(PERIODS_UNTIL_OUTDATED * periodMs, MIN_RESULT_LIFETIME_MS);
+    this.reading = { listing, slices, status, expiresAt };
+    this.#lastStatus = status;
+    this.#lastOutcome = 'read';
+    this.#needsConfirmation = status.outages.some(
+      ({ kind, confirmedCount }) => kind !== 'unready-pool' && confirmedCount === 0,
+    );
+    session.metrics.lastPoolRead.set({ bigip: name }, clock.now().getTime() / 1000);
+  }
+
+  private warnIfUnreadable(slices: SliceState): void {
+    if (slices === NOT_CONNECTED) return;
+    const { serviceSlices } = slices;
+    const hasFailed = typeof serviceSlices === 'string';
+    if (hasFailed && !this.warnings.areSlicesUnreadable) {
+      const message = 'Cannot compare pool members with the pods of their Services';
+      const reason = `Cannot read EndpointSlices: ${serviceSlices}. watch cannot report stale or missing pool members, and may mistake pods that are not ready for a network outage.`;
+      this.session.service.conditions.log('warn', message, { source: 'kubernetes', reason });
+    }
+    this.warnings.areSlicesUnreadable = hasFailed;
+  }
+
+  /** Logs the first of consecutive failures to read the pools. A failure affects neither `/readyz` nor the BIG-IP's connection status. */
+  private recordFailure({ message: reason, fix }: CliError): void {
+    const { name } = this;
+    if (this.#lastOutcome !== 'failed') {
+      const fields = { source: name, reason, fix };
+      this.session.service.conditions.log('warn', `Failed to read the pools of ${name}`, fields);
+    }
+    this.#lastOutcome = 'failed';
+  }
+}
