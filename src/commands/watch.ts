@@ -3,7 +3,7 @@ import { EXIT, usageError } from '../model/errors.ts';
 import { canPrompt } from '../output/runtime.ts';
 import { selectsCluster } from '../site/site.ts';
 import { createCredentialChangeCheck, createSiteFileCheck } from '../watch/file-changes.ts';
-import { createWarningStream, withConnectionFlagsInCommands } from '../watch/service-log.ts';
+import { createWarningStream, withConnectionFlagsInCommands } from '../watch/status/service-log.ts';
 import { defineCommand } from './command.ts';
 import { requireBigipCredentials } from './connect/bigips.ts';
 import { parseAge, parseDuration } from './connect/duration.ts';

@@ -6,8 +6,8 @@ import type { ProviderFilter } from '../plan/options.ts';
 import type { LoginHistory } from '../providers/bigip/login-history.ts';
 import type { Site } from '../site/site.ts';
 import type { ConditionTracker } from './log.ts';
-import type { WatchMetrics } from './metrics.ts';
 import type { RestoreHistory } from './restore-history.ts';
+import type { WatchMetrics } from './status/metrics.ts';
 import type { UnsavedChanges } from './unsaved-changes.ts';
 
 /** A loaded site file, with the providers that `watch` uses to reconcile it. */

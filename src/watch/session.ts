@@ -12,13 +12,13 @@ import {
   type ReadResult,
 } from '../model/state.ts';
 import type { Clock } from '../util/clock.ts';
-import { ClusterSelection } from './cluster-selection.ts';
-import { LeaseHistory } from './lease-history.ts';
+import { LeaseHistory } from './leases/lease-history.ts';
 import type { Condition } from './log.ts';
-import type { WatchMetrics } from './metrics.ts';
-import { NodeHistory } from './node-history.ts';
+import { ClusterSelection } from './nodes/cluster-selection.ts';
+import { NodeHistory } from './nodes/node-history.ts';
 import type { WatchedSite, WatchService } from './service.ts';
-import { WithheldCounts } from './withheld-counts.ts';
+import type { WatchMetrics } from './status/metrics.ts';
+import { WithheldCounts } from './status/withheld-counts.ts';
 import { WatchWriter } from './writer.ts';
 
 /** A reconciler runs at this interval if no event triggers it. */

@@ -14,8 +14,8 @@ import { scopeToSite } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
 import { Resolver } from '../traffic/resolver.ts';
 import { listOwnedRoutes } from '../traffic/site-objects.ts';
-import type { NodeHistory } from './node-history.ts';
-import { listNodeAddresses } from './stale-routes.ts';
+import type { NodeHistory } from './nodes/node-history.ts';
+import { listNodeAddresses } from './routes/stale-routes.ts';
 
 /**
  * Tracks the history of the pod subnets for one BIG-IP, such as a node's change of address. The safety gate normally withholds risky

@@ -9,10 +9,10 @@ import type { ObservedState, WriteResult } from '../model/state.ts';
 import type { ApprovedChanges } from '../plan/gate/gate.ts';
 import { groupBy } from '../util/group-by.ts';
 import { capitalizeSentence } from '../util/wording.ts';
-import type { ClusterSelection } from './cluster-selection.ts';
 import type { Condition } from './log.ts';
-import { countAppliedChange } from './metrics.ts';
+import type { ClusterSelection } from './nodes/cluster-selection.ts';
 import type { WatchedSite, WatchService } from './service.ts';
+import { countAppliedChange } from './status/metrics.ts';
 
 const MAX_RECENT_RESTORES = 6;
 

@@ -5,7 +5,7 @@ import { diffLeaseListings } from '../../src/list/list-changes.ts';
 import { formatListChangesAsJsonLines } from '../../src/output/list/lease-events.ts';
 import { cutoverToJson } from '../../src/output/migrate/cutover.ts';
 import { pinResultsToJson } from '../../src/output/node/pin.ts';
-import { createWatchMetrics } from '../../src/watch/metrics.ts';
+import { createWatchMetrics } from '../../src/watch/status/metrics.ts';
 import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
 import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';

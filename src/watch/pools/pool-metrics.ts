@@ -1,6 +1,6 @@
 import type { MemberState } from '../../doctor/pool-health.ts';
 import { groupBy } from '../../util/group-by.ts';
-import type { WatchMetrics } from '../metrics.ts';
+import type { WatchMetrics } from '../status/metrics.ts';
 import type { PoolStatus } from './pool-status.ts';
 
 const MEMBER_STATES: readonly MemberState[] = [

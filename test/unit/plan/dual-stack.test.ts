@@ -5,7 +5,7 @@ import type { ObservedState } from '../../../src/model/state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import { decideWrites } from '../../../src/plan/gate/gate.ts';
 import { parseKubeNode } from '../../../src/providers/kubernetes/client.ts';
-import { planBigips } from '../../../src/watch/route-decision.ts';
+import { planBigips } from '../../../src/watch/routes/route-decision.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
 import { diagnoseSite, NOT_READ, read } from '../doctor/observations.ts';
 import { buildEtcdOnlyState, buildSite, buildSnapshot, NETWORK, node } from '../snapshots.ts';

@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 import { advise, citeCommand } from '../../../src/model/advice.ts';
 import { ConditionTracker, createWatchLogger } from '../../../src/watch/log.ts';
-import { withConnectionFlagsInCommands } from '../../../src/watch/service-log.ts';
+import { withConnectionFlagsInCommands } from '../../../src/watch/status/service-log.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 const TIME = '2026-03-01T08:35:19.000Z';

@@ -7,7 +7,7 @@ import type { ObservedState } from '../../../src/model/state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import { simulateChanges } from '../../../src/plan/bigip/simulate.ts';
 import type { Site } from '../../../src/site/site.ts';
-import { createLeaseTasks } from '../../../src/watch/lease-policy.ts';
+import { createLeaseTasks } from '../../../src/watch/leases/lease-policy.ts';
 import { describePlanErrors } from '../../../src/watch/route-conditions.ts';
 import { kubeNode, NOT_READ, read } from '../doctor/observations.ts';
 import { IN_SYNC_DEVICE, stateAfter, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';

@@ -6,7 +6,7 @@ import { filterDeviceChanges } from '../../../../src/model/change.ts';
 import { simulateChanges } from '../../../../src/plan/bigip/simulate.ts';
 import { decideWrites } from '../../../../src/plan/gate/gate.ts';
 import { Resolver } from '../../../../src/traffic/resolver.ts';
-import { planBigips } from '../../../../src/watch/route-decision.ts';
+import { planBigips } from '../../../../src/watch/routes/route-decision.ts';
 import { read } from '../../doctor/observations.ts';
 import { BIGIP, buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';
 import { IN_SYNC_DEVICE } from './states.ts';

@@ -9,7 +9,10 @@ import {
 } from '../../../../src/plan/bigip/plan-device.ts';
 import { buildDeleteSteps } from '../../../../src/plan/bigip/step.ts';
 import { parseKubeNode } from '../../../../src/providers/kubernetes/client.ts';
-import { listSubnetsAwaitingPoolRead, planBigips } from '../../../../src/watch/route-decision.ts';
+import {
+  listSubnetsAwaitingPoolRead,
+  planBigips,
+} from '../../../../src/watch/routes/route-decision.ts';
 import { leaseNode } from '../../../support/kubernetes/nodes.ts';
 import { siteFileHeader } from '../../../support/sites.ts';
 import { NOT_READ, read } from '../../doctor/observations.ts';

@@ -2,7 +2,7 @@ import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import type { Change } from '../../../../src/model/change.ts';
 import type { Risk } from '../../../../src/model/risk.ts';
 import type { ObservedState } from '../../../../src/model/state.ts';
-import { planBigips } from '../../../../src/watch/route-decision.ts';
+import { planBigips } from '../../../../src/watch/routes/route-decision.ts';
 import { NOT_READ, read } from '../../doctor/observations.ts';
 import { buildSite, buildSnapshot, node } from '../../snapshots.ts';
 import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';

@@ -1,0 +1,165 @@
+import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { advise, citeCommand } from '../../model/advice.ts';
+import type { Change, Plan } from '../../model/change.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
+import type { ObservedState } from '../../model/state.ts';
+import { planApply } from '../../plan/apply.ts';
+import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../../plan/gate/gate.ts';
+import { groupBy } from '../../util/group-by.ts';
+import type { BigipPoller } from '../bigip-poller.ts';
+import {
+  combineRoundResults,
+  type Reconciler,
+  type RoundResult,
+  type WatchSession,
+} from '../session.ts';
+import type { ReconcileTask } from '../writer.ts';
+import { AnnotationGuard, describeWithheldAnnotations } from './annotation-guard.ts';
+import type { NodeFeed } from './node-feed.ts';
+
+/**
+ * Reconciles Kubernetes Nodes. If flannel stores its leases in etcd, it copies each lease to the
+ * annotations of its Node. Otherwise it restores the Node objects that represent BIG-IPs.
+ */
+export class NodeReconciler implements Reconciler {
+  readonly #guard: AnnotationGuard;
+  #loggedMessages = new Set<string>();
+  /** The monotonic time of the last lease change that has been copied to the Node annotations. */
+  #lastProcessedLeaseChangeAt = 0;
+
+  constructor(
+    readonly session: WatchSession,
+    readonly feed: NodeFeed,
+    pollers: readonly BigipPoller[],
+  ) {
+    this.#guard = new AnnotationGuard(session, pollers);
+  }
+
+  async runRound(): Promise<RoundResult> {
+    const { session, feed } = this;
+    const { site, only: isSelected } = session.watched;
+    const { nodes, provider } = feed;
+    if (nodes === null || getObservedLeases(session.observed, site) === null) {
+      return { conditions: [], isDone: true };
+    }
+
+    this.session.metrics.nodes.set(nodes.size);
+    const observed = { ...session.observed, nodes: feed.toReadResult(nodes) };
+    const plan = planApply(site, observed, (name) => name === provider.name);
+    this.logFindings(plan);
+    if (!storesSubnetsInKubernetes(site)) return this.annotateNodes(plan, observed, nodes);
+
+    const decide = (changes: readonly Change[]) =>
+      decideWrites({ ...plan, changes }, observed, { level: 'unattended' }).changes;
+    return this.restoreBigipNodes(isSelected(provider.name) ? plan.changes : [], decide);
+  }
+
+  /** @param nodes the cached Nodes by name, which receive the written annotations */
+  private async annotateNodes(
+    plan: Plan,
+    observed: ObservedState,
+    nodes: Map<string, KubeNode>,
+  ): Promise<RoundResult> {
+    const { session, feed } = this;
+    const listCount = session.leaseHistory.listCount + feed.listCount;
+    const risks = this.#guard.assess(observed, listCount, plan.changes.length > 0);
+    const guardedPlan = { ...plan, risks: [...plan.risks, ...risks] };
+    const { changes, withheld } = decideWrites(guardedPlan, observed, { level: 'unattended' });
+
+    const { lastLeaseChangeAt } = session;
+    const task = { changes, objection: null };
+    const result = await session.writer.runTask('the Node annotations', task);
+    const { written } = result;
+    const conditions = [...result.conditions, ...describeWithheldAnnotations(withheld)];
+    if (written === null) return { conditions, isDone: false };
+
+    if (written.length > 0 && lastLeaseChangeAt !== this.#lastProcessedLeaseChangeAt) {
+      this.session.metrics.annotationDelay.observe(
+        (this.session.clock.monotonicMs() - lastLeaseChangeAt) / 1000,
+      );
+    }
+    this.#lastProcessedLeaseChangeAt = lastLeaseChangeAt;
+    this.session.metrics.annotationFailures.inc(changes.length - written.length);
+
+    // Update the cache immediately, because the watch event for each write arrives later.
+    for (const { change } of written) {
+      const node = nodes.get(change.object);
+      if (!node) continue;
+      const annotations = { ...node.annotations, ...(change.after as KubeNode['annotations']) };
+      nodes.set(change.object, { ...node, annotations });
+    }
+    return { conditions, isDone: written.length === changes.length };
+  }
+
+  private async restoreBigipNodes(
+    changes: readonly Change[],
+    decide: (changes: readonly Change[]) => ApprovedChanges,
+  ): Promise<RoundResult> {
+    const { watched, service } = this.session;
+    const changesByBigip = groupBy(changes, ({ about }) => about ?? '');
+    for (const { name } of watched.site.bigips) {
+      const isInSync = !changesByBigip.has(name) && !this.session.isAwaitingFirstRead(name);
+      if (isInSync) service.leaseRestores.resume(name);
+    }
+
+    const results: RoundResult[] = [];
+    for (const [bigipName, nodeChanges] of changesByBigip) {
+      // The BIG-IP must be read first, because its self IP shows which subnet its Node had.
+      if (this.session.isAwaitingFirstRead(bigipName)) continue;
+      results.push(await this.restoreBigipNode(bigipName, nodeChanges, decide(nodeChanges)));
+    }
+    return combineRoundResults(results);
+  }
+
+  private async restoreBigipNode(
+    bigipName: string,
+    plannedChanges: readonly Change[],
+    changes: ApprovedChanges,
+  ): Promise<RoundResult> {
+    const { session } = this;
+    const blocker = this.findRestoreBlocker(bigipName, plannedChanges, changes);
+    const task =
+      blocker === null ? { changes, objection: null } : { changes: NO_CHANGES, ...blocker };
+    const { written, conditions } = await session.writer.runTask(`the Node of ${bigipName}`, task);
+
+    const writtenActions = (written ?? []).map(({ change }) => change.action);
+    if (writtenActions.includes('create')) session.service.leaseRestores.record(bigipName);
+    return { conditions, isDone: blocker !== null || writtenActions.length > 0 };
+  }
+
+  /** Explains why `watch` must not restore the Node of a BIG-IP, and what the user can do. Returns null if it may be restored. */
+  private findRestoreBlocker(
+    bigipName: string,
+    plannedChanges: readonly Change[],
+    changes: ApprovedChanges,
+  ): Omit<ReconcileTask, 'changes'> | null {
+    // Giving the Node another pod subnet would also require changes on the BIG-IP, so the safety gate does not approve it.
+    if (changes.length < plannedChanges.length) {
+      const objection = "The BIG-IP's Node needs a different pod subnet than it had before.";
+      return { objection, fix: advise`Run ${citeCommand('apply')}.` };
+    }
+
+    const wasDeleted = changes.some(({ action }) => action === 'create');
+    if (!wasDeleted || !this.session.service.leaseRestores.suspendIfRepeatedlyRestored(bigipName))
+      return null;
+    const objection = 'The Node was deleted three times in ten minutes.';
+    return {
+      objection,
+      fix: 'Find and stop the client that deletes the Node, then send SIGHUP to watch.',
+    };
+  }
+
+  /** Counts the plan's findings in the metrics, and logs those that the previous round did not have. */
+  private logFindings({ findings }: Plan): void {
+    this.session.metrics.findings.reset();
+    for (const { rule, severity, message, fix } of findings) {
+      this.session.metrics.findings.inc({ rule });
+      if (this.#loggedMessages.has(message)) continue;
+
+      const level = severity === 'error' ? 'error' : 'warn';
+      this.session.service.conditions.log(level, message, { rule, fix });
+      if (rule === 'stale-arp-entry') this.session.metrics.staleArpEntries.inc();
+    }
+    this.#loggedMessages = new Set(findings.map(({ message }) => message));
+  }
+}

@@ -1,0 +1,131 @@
+/** Plans the routes, FDB records and ARP entries of an HA group for `watch`, and interprets the gate's decision. Nothing here does I/O. */
+
+import { needsRecheck } from '../../engine/recheck.ts';
+import { resolveSite } from '../../leases/resolve-site.ts';
+import { isAddressInSubnet, toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { isCisRoute, type PoolMember } from '../../model/bigip/objects.ts';
+import { filterDeviceChanges, isDeviceChange, type Plan } from '../../model/change.ts';
+import type { RiskId } from '../../model/risk.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { planApply } from '../../plan/apply.ts';
+import { findNetworksWithPoolMembers } from '../../plan/bigip/routes/route-steps.ts';
+import { mapChangesToSubnets } from '../../plan/gate/change-subnets.ts';
+import type { WriteDecision } from '../../plan/gate/gate.ts';
+import { DEFAULT_APPLY_OPTIONS } from '../../plan/options.ts';
+import { scopeToSite } from '../../site/route-domain.ts';
+import { routedBigips, type Site } from '../../site/site.ts';
+import { listOwnedRoutes } from '../../traffic/site-objects.ts';
+import { groupBy } from '../../util/group-by.ts';
+
+/** Plans the changes for the named BIG-IPs. Unlike `apply`, it does not move routes between folders on an HA pair, or save the configuration. */
+export function planBigips(
+  bigipNames: readonly string[],
+  site: Site,
+  observed: ObservedState,
+): Plan {
+  const options = { ...DEFAULT_APPLY_OPTIONS, writesPeersTogether: false };
+  const plan = planApply(site, observed, (name) => bigipNames.includes(name), options);
+  const changes = plan.changes.filter((change) => !isDeviceChange(change, 'saved-config'));
+  return { ...plan, changes };
+}
+
+/** Returns whether an HA group has static routes to this cluster's pods that CIS created, and none that flannel-bigip manages for this site. */
+export function areRoutesMaintainedByCis(
+  units: readonly { readonly name: string }[],
+  site: Site,
+  observed: ObservedState,
+): boolean {
+  const devices = routedBigips(site)
+    .filter((bigip) => units.some(({ name }) => name === bigip.name))
+    .flatMap(({ name }) => getObservedDevice(observed, name) ?? []);
+  const isInCluster = (network: string) =>
+    site.network.pods.some((cidr) => isAddressInSubnet(network, cidr));
+  const hasCisRoute = devices.some(({ routes }) =>
+    routes.some((route) => isCisRoute(route) && isInCluster(route.network)),
+  );
+  return hasCisRoute && devices.every((device) => listOwnedRoutes(device, site).length === 0);
+}
+
+/** Lists the pod subnets whose route changes are withheld until the BIG-IP's pools or the EndpointSlices have been read. */
+export function listSubnetsAwaitingPoolRead(decision: WriteDecision): string[] {
+  const awaitingRead = decision.withheld.filter(
+    ({ risk }) => risk.id === 'pools-unknown' || risk.suspicion?.reason === 'not-read',
+  );
+  return [...new Set(awaitingRead.flatMap(({ objects }) => objects))];
+}
+
+/** Lists the suspicions of the risks that withhold changes, each with its risk and BIG-IP. */
+export function listSuspicions({ withheld }: WriteDecision) {
+  return withheld.flatMap(({ risk: { id, place, suspicion } }) =>
+    suspicion ? { ...suspicion, riskId: id, place } : [],
+  );
+}
+
+/** Lists the pod subnets whose changes are withheld by these risks, and by no other. */
+export function listSubnetsWithheldOnlyBy(
+  decision: WriteDecision,
+  riskIds: readonly RiskId[],
+): string[] {
+  const otherHolds = decision.withheld.filter(({ risk }) => !riskIds.includes(risk.id));
+  const heldOtherwise = new Set(otherHolds.flatMap(({ objects }) => objects));
+  return listWithheldSubnets(decision, riskIds).filter((subnet) => !heldOtherwise.has(subnet));
+}
+
+/** Lists the pod subnets whose changes are withheld by one of these risks. */
+export function listWithheldSubnets(
+  { withheld }: WriteDecision,
+  riskIds: readonly RiskId[],
+): string[] {
+  const relevant = withheld.filter(({ risk }) => riskIds.includes(risk.id));
+  return [...new Set(relevant.flatMap(({ objects }) => objects))];
+}
+
+/** Lists the pod subnets for which the approved changes update or delete a route, ARP entry or FDB record. */
+export function listSubnetsWithAlteredObjects(
+  { plan, changes }: WriteDecision,
+  observed: ObservedState,
+): ReadonlySet<string> {
+  const alterations = changes.filter(needsRecheck);
+  if (alterations.length === 0) return new Set();
+  const subnetsByChange = mapChangesToSubnets(plan.changes, observed);
+  return new Set(alterations.flatMap((change) => subnetsByChange.get(change) ?? []));
+}
+
+/** Returns whether the changes only create objects, and create the same routes on every BIG-IP. That is the case when a node joins. */
+export function onlyAddsSameRoutesToEachBigip(
+  { changes, withheld }: WriteDecision,
+  bigipNames: readonly string[],
+): boolean {
+  const awaitingPools = withheld.filter(({ risk }) => risk.id === 'pools-unknown');
+  const requested = [...changes, ...awaitingPools.flatMap((withholding) => withholding.changes)];
+  const routesByBigip = bigipNames.map((name) =>
+    filterDeviceChanges(requested, name)
+      .filter(({ target }) => target === 'route')
+      .map(({ after }) => toPlainSubnet(String(after?.['network'])))
+      .toSorted()
+      .join(),
+  );
+  const addsSameRoutes = new Set(routesByBigip).size === 1 && routesByBigip[0] !== '';
+  return addsSameRoutes && requested.every(({ action }) => action === 'create');
+}
+
+/** Finds a BIG-IP's pool members in each of the subnets. Only the site's route domain counts, because another may use the same addresses. */
+export function groupSiteMembersBySubnet(
+  bigipName: string,
+  site: Site,
+  observed: ObservedState,
+  subnets: readonly string[],
+): ReadonlyMap<string, readonly PoolMember[]> {
+  const device = getObservedDevice(observed, bigipName);
+  if (device === null || subnets.length === 0) return new Map();
+
+  const { members } = scopeToSite(device, resolveSite(site, observed), bigipName);
+  const candidates = new Set(subnets);
+  const membersBySubnet = groupBy(members, (member) => {
+    const address = toPlainSubnet(member.address);
+    const [subnet] = findNetworksWithPoolMembers([{ ...member, address }], candidates);
+    return subnet ?? '';
+  });
+  membersBySubnet.delete('');
+  return membersBySubnet;
+}

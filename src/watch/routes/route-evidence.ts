@@ -1,0 +1,182 @@
+import type { PoolMember } from '../../model/bigip/objects.ts';
+import { LIVE_TRAFFIC_RISKS } from '../../model/risk.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import type { WriteDecision } from '../../plan/gate/gate.ts';
+import { isUntested, provesPath } from '../../traffic/member-state.ts';
+import { addPools } from '../pools/pool-cache.ts';
+import {
+  getPoolReadPeriodMs,
+  MEMBER_POLL_INTERVAL_MS,
+  type ReadTimes,
+} from '../pools/pool-reader.ts';
+import type { SliceReader } from '../pools/slice-reader.ts';
+import { RESYNC_INTERVAL_MS, type WatchSession } from '../session.ts';
+import {
+  groupSiteMembersBySubnet,
+  listSubnetsAwaitingPoolRead,
+  listSubnetsWithheldOnlyBy,
+  listSuspicions,
+  listWithheldSubnets,
+} from './route-decision.ts';
+import type { RoutedUnit } from './routed-unit.ts';
+
+/** The interval for polling pool members is at least this long for each polled pool, which limits the load on the BIG-IP. */
+const MEMBER_POLL_MS_PER_POOL = 500;
+/** Members that are up through a wider route or a routing protocol are polled this many times less often. */
+const OTHER_PATH_SLOWDOWN = 5;
+/** The shortest interval for reading all pools and EndpointSlices. It lets `watch` notice within 10 seconds that a guard has ended. */
+const FULL_READ_INTERVAL_MS = 8_000;
+/** After reads of the EndpointSlices have failed for this long, the gate decides without them, so that a repair does not wait for ever. */
+const SLICE_READ_PATIENCE_MS = 10_000;
+
+/** Supplies the pools and EndpointSlices for the route decisions of an HA group, and has them polled while they hold back a change. */
+export class RouteEvidence {
+  /** What the last decision on fresh state needed. Later rounds get the latest read of the same, and so reach the same decision. */
+  #needs: 'nothing' | 'pools' | 'pools-and-slices' = 'nothing';
+  #decidedAt = 0;
+  #isHoldingBackChange = false;
+  /** The pod subnets whose route changes are currently withheld because of their pool members. */
+  #withheldSubnets: ReadonlySet<string> = new Set();
+  #slicesFailSince: number | null = null;
+
+  constructor(
+    readonly session: WatchSession,
+    readonly slices: SliceReader,
+  ) {}
+
+  /** Returns a state that shows whether there is work to do. Its pools may be old, so no write may rest on it. */
+  getCachedState(units: readonly RoutedUnit[]): ObservedState {
+    const wasPolled = units.some(({ poller }) => poller.lastPollAt > this.#decidedAt);
+    if (wasPolled && !this.#isHoldingBackChange) this.#needs = 'nothing';
+    if (this.#needs !== 'pools-and-slices') this.#slicesFailSince = null;
+    return this.getState(units);
+  }
+
+  /** Decides without pools, and then again with as much as the gate asks for. Everything that it passes to `decide` is read anew. */
+  async decideOnFreshReads<Decision extends WriteDecision>(
+    units: readonly RoutedUnit[],
+    decide: (observed: ObservedState) => Decision,
+  ): Promise<Decision> {
+    this.#needs = 'nothing';
+    let decision = decide(this.getState(units));
+    const subnets = listSubnetsAwaitingPoolRead(decision);
+    if (subnets.length === 0) return decision;
+
+    // These reads take the place of the next poll of all pools.
+    for (const { pools } of units) pools.schedule('guard-evidence', null);
+    const readableUnits = this.selectReadable(units);
+    const readAllPools = () => Promise.all(readableUnits.map(({ pools }) => pools.readAll()));
+    const needsSlices = listSuspicions(decision).length > 0;
+    // It is known which pools have members in a subnet only while a change to that subnet is withheld.
+    const readsAllPools =
+      needsSlices ||
+      subnets.some((subnet) => !this.#withheldSubnets.has(subnet)) ||
+      readableUnits.some(({ pools }) => typeof pools.latest === 'string');
+    if (readsAllPools) await readAllPools();
+    else await Promise.all(readableUnits.map((unit) => this.readPoolsInSubnets(unit, subnets)));
+
+    this.#needs = 'pools';
+    if (!needsSlices) decision = decide(this.getState(units));
+    if (listSuspicions(decision).some(({ reason }) => needsSlices || reason === 'not-read')) {
+      if (!readsAllPools) await readAllPools();
+      await this.slices.read();
+      this.#needs = 'pools-and-slices';
+      decision = decide(this.getState(units));
+    }
+    this.#decidedAt = this.session.clock.monotonicMs();
+    this.session.updateObserved({});
+    return decision;
+  }
+
+  /** Schedules the polls that notice when a withheld change becomes safe. A failed read is not polled, because the reconciler retries it. */
+  schedulePolls(units: readonly RoutedUnit[], decision: WriteDecision, observed: ObservedState) {
+    this.#withheldSubnets = new Set(listWithheldSubnets(decision, LIVE_TRAFFIC_RISKS));
+    this.#isHoldingBackChange =
+      this.#withheldSubnets.size > 0 ||
+      listSuspicions(decision).length > 0 ||
+      (this.#needs === 'pools-and-slices' && decision.withheld.length > 0);
+    for (const unit of this.selectReadable(units)) {
+      this.pollMembersBehindRoutes(unit, decision, observed);
+      this.pollEvidenceOfGuards(unit, decision);
+    }
+  }
+
+  /** In each subnet, one member that is up shows that the subnet still gets traffic. If it changes, the subnet's other pools are read. */
+  private pollMembersBehindRoutes(
+    unit: RoutedUnit,
+    decision: WriteDecision,
+    observed: ObservedState,
+  ): void {
+    // The pods behind a redirection have probably moved, so their members should go down soon. Another path may work for months.
+    const redirectedSubnets = listSubnetsWithheldOnlyBy(decision, ['members-redirected']);
+    const slowdown = redirectedSubnets.length > 0 ? 1 : OTHER_PATH_SLOWDOWN;
+    const subnets =
+      redirectedSubnets.length > 0
+        ? redirectedSubnets
+        : listSubnetsWithheldOnlyBy(decision, ['wider-route-in-use', 'dynamic-route-overridden']);
+
+    const { site } = this.session.watched;
+    const subnetByMember = new Map<PoolMember, string>();
+    for (const [subnet, members] of groupSiteMembersBySubnet(unit.name, site, observed, subnets)) {
+      const [member] = members.filter(provesPath).toSorted((a, b) => a.pool.localeCompare(b.pool));
+      if (member) subnetByMember.set(member, subnet);
+    }
+
+    const members = [...subnetByMember.keys()];
+    const poolCount = new Set(members.map(({ pool }) => pool)).size;
+    const intervalMs = Math.max(MEMBER_POLL_INTERVAL_MS, poolCount * MEMBER_POLL_MS_PER_POOL);
+    unit.pools.observe('routes', members, slowdown * intervalMs, (changedMembers) => {
+      const changedSubnets = changedMembers.flatMap((member) => subnetByMember.get(member) ?? []);
+      return this.readPoolsInSubnets(unit, changedSubnets);
+    });
+  }
+
+  /** While a pool member keeps a guard in force, it is enough to poll that member. Without a monitor result, any pool or pod may decide. */
+  private pollEvidenceOfGuards({ name, pools }: RoutedUnit, decision: WriteDecision): void {
+    const suspicions = listSuspicions(decision).filter(
+      ({ riskId, reason }) => reason !== 'not-read' && !LIVE_TRAFFIC_RISKS.includes(riskId),
+    );
+    const read = () => pools.readAll().then(() => this.slices.poll());
+    const polledMembers = suspicions
+      .filter(({ place }) => place === name)
+      .flatMap(({ members }) => members.find(provesPath) ?? members.slice(0, 1));
+    pools.observe('guard-members', polledMembers, MEMBER_POLL_INTERVAL_MS, read);
+
+    const getDueAt = ({ startedAt, endedAt }: ReadTimes) =>
+      Math.min(
+        startedAt + getPoolReadPeriodMs(FULL_READ_INTERVAL_MS, endedAt - startedAt),
+        endedAt + RESYNC_INTERVAL_MS,
+      );
+    const hasSlices = typeof this.slices.latest.state.serviceSlices === 'object';
+    const needsFullReads = suspicions.some(({ members }) =>
+      members.every((member) => hasSlices && isUntested(member)),
+    );
+    pools.schedule('guard-evidence', needsFullReads ? { getDueAt, read } : null);
+  }
+
+  private async readPoolsInSubnets(unit: RoutedUnit, subnets: readonly string[]): Promise<unknown> {
+    const { name, pools } = unit;
+    if (typeof pools.latest === 'string') return pools.readAll();
+    const observed = addPools(this.session.observed, [[name, pools.latest]]);
+    const members = groupSiteMembersBySubnet(name, this.session.watched.site, observed, subnets);
+    return pools.readPoolsOf([...members.values()].flat());
+  }
+
+  private selectReadable(units: readonly RoutedUnit[]): readonly RoutedUnit[] {
+    return units.filter(({ name }) => getObservedDevice(this.session.observed, name) !== null);
+  }
+
+  private getState(units: readonly RoutedUnit[]): ObservedState {
+    const observed = this.session.getStateForPlanning();
+    if (this.#needs === 'nothing') return observed;
+    const poolsByBigip = units.map(({ name, pools }) => [name, pools.latest] as const);
+    const withPools = addPools(observed, poolsByBigip);
+    if (this.#needs === 'pools') return withPools;
+
+    const { state, startedAt, hasFailed } = this.slices.latest;
+    const failsSince = this.#slicesFailSince ?? startedAt;
+    this.#slicesFailSince = hasFailed ? failsSince : null;
+    const isWorthWaiting = hasFailed && startedAt - failsSince < SLICE_READ_PATIENCE_MS;
+    return isWorthWaiting ? withPools : { ...withPools, ...state };
+  }
+}

@@ -1,0 +1,188 @@
+import type { Plan } from '../../model/change.ts';
+import type { Risk } from '../../model/risk.ts';
+import { getObservedDevice, type ObservedState, type WriteResult } from '../../model/state.ts';
+import { CONDITION_KEYS } from '../../model/watch-status.ts';
+import { groupHaUnits } from '../../plan/bigip/ha-pair.ts';
+import type { WriteDecision } from '../../plan/gate/gate.ts';
+import type { BigipPoller } from '../bigip-poller.ts';
+import type { Condition } from '../log.ts';
+import type { PoolReader } from '../pools/pool-reader.ts';
+import { RestoreHistory } from '../restore-history.ts';
+import {
+  describeMissingCisRoutes,
+  describePlanErrors,
+  describeRevertedObjects,
+  describeStaleRoutes,
+  describeTunnelBypass,
+  listStaleNetworks,
+} from '../route-conditions.ts';
+import type { WatchSession } from '../session.ts';
+import { SubnetFacts } from '../subnet-facts.ts';
+import { describeTaskFailure, findWriteError } from '../writer.ts';
+import { listStaleRoutes } from './stale-routes.ts';
+
+/** One BIG-IP whose routes `watch` reconciles. It holds what must be remembered between rounds, and reports the BIG-IP's problems. */
+export class RoutedUnit {
+  readonly name: string;
+  readonly pools: PoolReader;
+  readonly facts: SubnetFacts;
+  readonly #restores: RestoreHistory;
+  /** The results of the last attempt to write to this BIG-IP. */
+  #writeResults: readonly WriteResult[] = [];
+  /** The standby peers on which the last write failed. This BIG-IP was then skipped, because standby units are written first. */
+  #failedStandbys: readonly string[] = [];
+  /** Describes the FDB records that CIS has yet to write, or is null if there are none. */
+  #waitingForCisMessage: string | null = null;
+  /** The destinations of the stale routes that were already logged. */
+  #loggedStaleNetworks: ReadonlySet<string> = new Set();
+  #hasLoggedCisRoutes = false;
+  /** True if another client keeps replacing all of the site's routes, as a second site with the same name would. */
+  #hasRival = false;
+
+  constructor(
+    readonly session: WatchSession,
+    readonly poller: BigipPoller,
+  ) {
+    this.name = poller.name;
+    this.pools = poller.pools;
+    this.facts = new SubnetFacts(this.name, session.watched.site, session.nodeHistory);
+    this.#restores = new RestoreHistory(session.clock);
+    session.metrics.routeWrites.inc({ bigip: this.name }, 0);
+    // Update on every event rather than once per round. A slow BIG-IP can delay the first round, so that a node that joined in the meantime
+    // would seem to have existed at startup.
+    session.onObservedChange(() => this.facts.update(session.observed));
+  }
+
+  /** Records the outcome of an attempt to write to this BIG-IP's HA group. Call it with empty lists once nothing is left to write. */
+  recordWrites({ changes }: Pick<Plan, 'changes'>, results: readonly WriteResult[]): void {
+    this.#writeResults = results.filter(({ change }) => change.place === this.name);
+    for (const { change, status } of this.#writeResults) {
+      if (status === 'done') this.#restores.record(change.object, change.after);
+    }
+
+    const neededPeers = new Set(
+      changes.filter(({ place }) => place === this.name).flatMap(({ needs = [] }) => needs),
+    );
+    this.#failedStandbys = [...neededPeers].filter((peer) =>
+      findWriteError(results.filter(({ change }) => change.place === peer)),
+    );
+  }
+
+  /**
+   * Keeps two sites with one name from taking turns while the pool members of both are down. The risk ends when a route matches a Node
+   * again.
+   */
+  assessRivalSite({ findings }: Plan): Risk[] {
+    const { name: place } = this;
+    if (getObservedDevice(this.session.observed, place) === null) return [];
+    const matchesNoRoute = findings.some(
+      (finding) => finding.rule === 'other-cluster' && finding.place === place,
+    );
+    this.#hasRival =
+      matchesNoRoute && (this.#hasRival || this.#restores.listRepeatedlyRestored().length > 0);
+    const message = `Another client keeps replacing the routes on ${place}.`;
+    return this.#hasRival ? [{ id: 'other-cluster', place, objects: [], message }] : [];
+  }
+
+  /** Lists the BIG-IP's current problems. Also updates its metrics and its poll interval from the latest plan. */
+  report({ plan, withheld }: WriteDecision, observed: ObservedState): Condition[] {
+    const { name } = this;
+    this.pollWhileWaitingForCis(plan);
+
+    const planErrors = describePlanErrors(name, plan);
+    const standbyDelay =
+      this.#failedStandbys.length > 0 &&
+      `The changes must be written to the standby unit ${this.#failedStandbys.join(', ')} first, and that write failed.`;
+    const objection = [planErrors.objection, standbyDelay].filter(Boolean).join(' ') || null;
+    const writeError = findWriteError(this.#writeResults);
+    const revertedObjects = this.#restores.listRepeatedlyRestored();
+    const tunnelBypass = describeTunnelBypass(name, plan, this.session.watched.site, observed);
+
+    const withheldChanges = new Set(withheld.flatMap(({ changes }) => changes));
+    const withheldCount = [...withheldChanges].filter(({ place }) => place === name).length;
+    this.updateMetrics(
+      plan,
+      observed,
+      withheldCount + (tunnelBypass?.withheld?.objects.length ?? 0),
+    );
+    return [
+      ...this.reportStaleRoutes(plan, observed),
+      ...(tunnelBypass ? [tunnelBypass] : []),
+      ...describeTaskFailure(CONDITION_KEYS.routes(name), { ...planErrors, objection }, writeError),
+      ...(revertedObjects.length > 0 ? [describeRevertedObjects(name, revertedObjects)] : []),
+    ];
+  }
+
+  /**
+   * Replaces `report` during `--dry-run` if CIS maintains the routes. It updates the metrics, and reports no problem other than missing
+   * routes.
+   */
+  reportCisRoutes(plan: Plan, observed: ObservedState): Condition[] {
+    const { name, session } = this;
+    if (!this.#hasLoggedCisRoutes) {
+      const message = `Monitoring the routes that CIS maintains on ${name}`;
+      session.service.conditions.log('info', message, { source: name });
+    }
+    this.#hasLoggedCisRoutes = true;
+    this.updateMetrics(plan, observed, 0);
+    return describeMissingCisRoutes(name, plan);
+  }
+
+  private updateMetrics(
+    { reach = [] }: Plan,
+    observed: ObservedState,
+    withheldCount: number,
+  ): void {
+    const { metrics, watched } = this.session;
+    const labels = { bigip: this.name };
+    this.session.withheldCounts.set(this.name, 'routes', withheldCount);
+    const count = reach.find(({ bigip }) => bigip === this.name);
+    if (count) metrics.unreachableNodes.set(labels, count.nodes - count.now);
+
+    const staleRoutes = listStaleRoutes(this.name, watched.site, observed);
+    if (staleRoutes === null) metrics.staleRoutes.remove(labels);
+    else metrics.staleRoutes.set(labels, staleRoutes.length);
+  }
+
+  /** Polls the BIG-IP more often while `watch` waits for CIS to write a node's new MAC address, which usually takes only seconds. */
+  private pollWhileWaitingForCis({ findings }: Plan): void {
+    const finding = findings.find(
+      ({ rule, place }) => rule === 'next-hop-waits' && place === this.name,
+    );
+    const message = finding?.message ?? null;
+    if (message !== null && message !== this.#waitingForCisMessage) this.poller.pollSoon();
+    this.#waitingForCisMessage = message;
+  }
+
+  /** Logs each stale route once, and returns the full list as a condition for the status page and `/readyz`. */
+  private reportStaleRoutes(plan: Plan, observed: ObservedState): Condition[] {
+    const { watched, service } = this.session;
+    const context = {
+      site: watched.site,
+      plan,
+      isPruningEnabled: service.pruneAfterMs !== undefined,
+    };
+    const networks = listStaleNetworks(this.name, plan, observed);
+
+    const newNetworks = networks.filter((network) => !this.#loggedStaleNetworks.has(network));
+    if (newNetworks.length > 0) {
+      const { message, reason, fix } = describeStaleRoutes(this.name, newNetworks, context);
+      service.conditions.log('warn', message, { reason, fix });
+    }
+    if (observed.bigips.get(this.name)?.state === 'read')
+      this.#loggedStaleNetworks = new Set(networks);
+    return networks.length > 0 ? [describeStaleRoutes(this.name, networks, context)] : [];
+  }
+}
+
+/** Divides BIG-IPs into HA groups, according to what was last read. */
+export function groupRoutedUnits(
+  units: readonly RoutedUnit[],
+  observed: ObservedState,
+): RoutedUnit[][] {
+  const groups = groupHaUnits(
+    units.map(({ name }) => name),
+    observed,
+  );
+  return groups.map((names) => units.filter(({ name }) => names.includes(name)));
+}

@@ -1,0 +1,192 @@
+/** The Prometheus metrics that `watch --listen` exposes. */
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { type Change, isDeviceChange } from '../../model/change.ts';
+
+export type WatchMetrics = ReturnType<typeof createWatchMetrics>;
+
+/** Creates the metrics for one run of `watch`, in a registry of their own. */
+export function createWatchMetrics() {
+  const registry = new Registry();
+  const metricOptions = <const L extends string>(
+    name: string,
+    help: string,
+    ...labelNames: L[]
+  ) => ({ name: `flannel_bigip_${name}`, help, labelNames, registers: [registry] });
+
+  return {
+    registry,
+    ready: new Gauge(
+      metricOptions('ready', 'Whether watch is ready (1) or not (0), as reported by /readyz.'),
+    ),
+    annotatedNodes: new Counter(
+      metricOptions('nodes_annotated_total', 'Number of writes to Kubernetes Nodes.'),
+    ),
+    restoredLeases: new Counter(
+      metricOptions(
+        'leases_restored_total',
+        'Number of times that the subnet lease of a BIG-IP was restored.',
+        'bigip',
+      ),
+    ),
+    bigipWrites: new Counter(
+      metricOptions(
+        'fdb_writes_total',
+        'Number of writes to a BIG-IP: routes, FDB records, ARP entries and saves of its configuration.',
+        'bigip',
+      ),
+    ),
+    routeWrites: new Counter(
+      metricOptions(
+        'routes_written_total',
+        'Number of routes that were created, updated or deleted on a BIG-IP.',
+        'bigip',
+      ),
+    ),
+    withheldChanges: new Gauge(
+      metricOptions(
+        'withheld_changes',
+        'Number of changes to a BIG-IP that are withheld because they could disrupt traffic.',
+        'bigip',
+      ),
+    ),
+    isPruningBlocked: new Gauge(
+      metricOptions(
+        'pruning_blocked',
+        'Whether the deletion of stale routes by --prune-after is blocked (1) or not (0).',
+        'bigip',
+      ),
+    ),
+    dryRunChanges: new Counter(
+      metricOptions(
+        'dry_run_changes_total',
+        'Number of changes that were skipped because of --dry-run.',
+        'place',
+      ),
+    ),
+    connected: new Gauge(
+      metricOptions(
+        'connected',
+        'Whether etcd, the Kubernetes API or a BIG-IP is reachable (1) or not (0).',
+        'source',
+      ),
+    ),
+    credentialsRejected: new Gauge(
+      metricOptions(
+        'login_refused',
+        'Whether the BIG-IP rejects the credentials (1) or not (0).',
+        'bigip',
+      ),
+    ),
+    unreachableNodes: new Gauge(
+      metricOptions(
+        'nodes_not_reached',
+        'Number of nodes to whose pods the BIG-IP has no correct route, FDB record or ARP entry. The metric does not show whether packets arrive.',
+        'bigip',
+      ),
+    ),
+    staleRoutes: new Gauge(
+      metricOptions(
+        'stale_routes',
+        "Number of the site's routes on the BIG-IP whose pod subnet belongs to no node.",
+        'bigip',
+      ),
+    ),
+    lastPoolRead: new Gauge(
+      metricOptions(
+        'pools_last_read_timestamp_seconds',
+        "Unix time of the last successful read of the BIG-IP's pools, or 0 if there was none.",
+        'bigip',
+      ),
+    ),
+    /** These gauges describe the latest read of each BIG-IP's pools. A BIG-IP has no series if its last successful read is too old. */
+    pools: {
+      members: new Gauge(
+        metricOptions(
+          'pool_members',
+          "Number of a pool's members in this cluster, by the state of their health monitor.",
+          'bigip',
+          'pool',
+          'state',
+        ),
+      ),
+      staleMembers: new Gauge(
+        metricOptions(
+          'pool_stale_members',
+          "Number of a pool's member addresses that belong to no pod of a Service.",
+          'bigip',
+          'pool',
+        ),
+      ),
+      missingMembers: new Gauge(
+        metricOptions(
+          'pool_missing_members',
+          "Number of ready pods of a pool's Service that are missing from the pool.",
+          'bigip',
+          'pool',
+        ),
+      ),
+      isPoolDown: new Gauge(
+        metricOptions(
+          'pool_down',
+          'Whether two consecutive reads found all members of a pool down (1) or not (0). It is 0 if the pool is down because its pods are not ready.',
+          'bigip',
+          'pool',
+        ),
+      ),
+      downNodes: new Gauge(
+        metricOptions(
+          'nodes_down',
+          'Number of nodes on which two consecutive reads found all monitored pool members down.',
+          'bigip',
+        ),
+      ),
+      downNodeMembers: new Gauge(
+        metricOptions(
+          'node_down_members',
+          'Number of pool members that are down on a node whose monitored members are all down. Pods that are not ready do not count.',
+          'bigip',
+          'node',
+        ),
+      ),
+    },
+    annotationFailures: new Counter(
+      metricOptions('annotate_failures_total', 'Number of failed writes of Node annotations.'),
+    ),
+    staleArpEntries: new Counter(
+      metricOptions(
+        'stale_arp_total',
+        'Number of times that a Ready Node changed its VTEP MAC, which leaves stale ARP entries until Container Ingress Services (CIS) restarts.',
+      ),
+    ),
+    unrestoredLeases: new Gauge(
+      metricOptions(
+        'leases_left',
+        'Number of BIG-IP leases that differ from the site file and cannot be restored automatically.',
+      ),
+    ),
+    nodes: new Gauge(metricOptions('nodes', 'Number of Kubernetes Nodes.')),
+    findings: new Gauge(
+      metricOptions(
+        'problems',
+        'Number of current errors and warnings about Nodes and their pod subnets, by rule.',
+        'rule',
+      ),
+    ),
+    annotationDelay: new Histogram({
+      ...metricOptions(
+        'lease_to_annotation_seconds',
+        'Time in seconds from the change of a subnet lease to the update of its Node annotations.',
+      ),
+      buckets: [0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30],
+    }),
+  };
+}
+
+/** Increments the metric that corresponds to a change that `watch` has written. */
+export function countAppliedChange(metrics: WatchMetrics, change: Change): void {
+  const labels = { bigip: change.about ?? '' };
+  if (change.kind === 'node') metrics.annotatedNodes.inc();
+  else if (change.kind === 'lease') metrics.restoredLeases.inc(labels);
+  else metrics.bigipWrites.inc(labels);
+  if (isDeviceChange(change, 'route')) metrics.routeWrites.inc(labels);
+}

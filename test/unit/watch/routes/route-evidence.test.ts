@@ -1,0 +1,167 @@
+import { expect, it, onTestFinished } from 'vitest';
+import type { PoolMember } from '../../../../src/model/bigip/objects.ts';
+import { EMPTY_PLAN } from '../../../../src/model/change.ts';
+import { CliError } from '../../../../src/model/errors.ts';
+import type { Risk } from '../../../../src/model/risk.ts';
+import { getObservedDevice, type ObservedState } from '../../../../src/model/state.ts';
+import { NO_CHANGES } from '../../../../src/plan/gate/gate.ts';
+import type { BigipProvider } from '../../../../src/providers/bigip/provider.ts';
+import { ConditionTracker } from '../../../../src/watch/log.ts';
+import { PoolReader } from '../../../../src/watch/pools/pool-reader.ts';
+import { SliceReader } from '../../../../src/watch/pools/slice-reader.ts';
+import { RouteEvidence } from '../../../../src/watch/routes/route-evidence.ts';
+import type { RoutedUnit } from '../../../../src/watch/routes/routed-unit.ts';
+import { WatchSession } from '../../../../src/watch/session.ts';
+import { createWatchMetrics } from '../../../../src/watch/status/metrics.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
+import { buildDevice, planSituation } from '../../plan/gate/situation.ts';
+
+const SUBNET = '10.244.21.0/24';
+const MEMBER: PoolMember = { pool: '/Common/web', address: '10.244.21.7', monitored: null };
+const LISTING = { members: [MEMBER], emptyPools: ['/Common/empty'], policies: [] };
+
+type Verdict = Pick<Risk, 'id' | 'suspicion'>;
+
+const MONTHS_LONG: Verdict = { id: 'wider-route-unmonitored' };
+const UNMONITORED_GUARD: Verdict = {
+  id: 'most-routes-redirected',
+  suspicion: { reason: 'members-in-use', members: [MEMBER] },
+};
+
+/** Stands for a gate that asks for the pools, then for the EndpointSlices, and then withholds a change. */
+function decide(observed: ObservedState, verdict: Verdict) {
+  const bigip = observed.bigips.get('bigip-1');
+  const lacksPools = bigip?.state !== 'read' || bigip.value.poolsUnknownBecause !== undefined;
+  const notRead: Verdict = { id: verdict.id, suspicion: { reason: 'not-read', members: [] } };
+  const withPools = observed.serviceSlices === undefined ? notRead : verdict;
+  const cause: Verdict = lacksPools ? { id: 'pools-unknown' } : withPools;
+  const risk = { ...cause, place: 'bigip-1', objects: [SUBNET], message: '' };
+  const withheld = [{ risk, changes: [], objects: [SUBNET] }];
+  return { plan: EMPTY_PLAN, changes: NO_CHANGES, withheld, observed };
+}
+
+function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
+  const clock = new FakeClock();
+  const reads: string[] = [];
+  const record = async <T>(name: string, result: T) => {
+    reads.push(name);
+    if (result instanceof Error) throw result;
+    return result;
+  };
+  const cluster = {
+    slices: { serviceSlices: [], services: [] } as object,
+    deployments: [] as [] | Error,
+  };
+  const kubernetes = {
+    readServiceSlices: () => record('slices', cluster.slices),
+    listCisDeployments: () => record('deployments', cluster.deployments),
+  };
+  const bigip = {
+    name: 'bigip-1',
+    readAllPools: () => record('all pools', LISTING),
+    readMembersOfPools: () => record('one pool', [MEMBER]),
+  };
+
+  const device = buildDevice('up', { members: [] });
+  const { site, observed } = planSituation([device], { poolsUnknownBecause: 'Not read.' });
+  const skipped = { provider: null, skipped: '' };
+  const nodes = hasKubernetes ? { provider: kubernetes, role: 'read' } : skipped;
+  const watched = { site, access: { etcd: skipped, nodes, bigips: new Map() } };
+  const conditions = new ConditionTracker(() => undefined, clock);
+  const service = { runtime: { clock }, conditions, metrics: createWatchMetrics() };
+  const controller = new AbortController();
+  const session = new WatchSession(watched as never, {} as never, service as never, controller);
+  session.updateObserved(observed);
+  onTestFinished(() => controller.abort());
+
+  const pools = new PoolReader(session, bigip as unknown as BigipProvider);
+  void pools.run();
+  const unit = { name: 'bigip-1', pools, poller: { lastPollAt: 0 } };
+  const units = [unit as unknown as RoutedUnit];
+  const evidence = new RouteEvidence(session, new SliceReader(session));
+  const decideOnCache = () => decide(evidence.getCachedState(units), verdict);
+
+  async function decideAndPoll() {
+    const decision = await evidence.decideOnFreshReads(units, (state) => decide(state, verdict));
+    evidence.schedulePolls(units, decision, decision.observed);
+    return decision;
+  }
+
+  /** Runs a round of the reconciler every second. */
+  async function runRounds(seconds: number): Promise<void> {
+    for (let second = 0; second < seconds; second++) {
+      await clock.advance(1_000);
+      unit.poller.lastPollAt = clock.monotonicMs();
+      const decision = decideOnCache();
+      evidence.schedulePolls(units, decision, decision.observed);
+    }
+  }
+  return { clock, cluster, reads, decideAndPoll, decideOnCache, runRounds };
+}
+
+it('reads the pools and then the EndpointSlices in one decision, if any risk asks for them', async () => {
+  const { reads, decideAndPoll } = startEvidence(MONTHS_LONG);
+  const { withheld, observed } = await decideAndPoll();
+
+  expect(reads).toEqual(['all pools', 'deployments', 'slices']);
+  expect(withheld[0]?.risk.suspicion).toBeUndefined();
+  expect(getObservedDevice(observed, 'bigip-1')).toMatchObject(LISTING);
+  expect(observed).toMatchObject({ serviceSlices: [], services: [], cisDeployments: [] });
+});
+
+it('reads all pools and EndpointSlices again for each decision, and Deployments every ten minutes', async () => {
+  const { clock, reads, decideAndPoll } = startEvidence(MONTHS_LONG);
+  await decideAndPoll();
+  reads.length = 0;
+  await decideAndPoll();
+  expect(reads).toEqual(['one pool', 'all pools', 'slices']);
+
+  await clock.advance(600_000);
+  await decideAndPoll();
+  expect(reads).toContain('deployments');
+});
+
+it('keeps the decision for a risk that may last for months, without polling', async () => {
+  const { reads, decideAndPoll, decideOnCache, runRounds } = startEvidence(MONTHS_LONG);
+  const { withheld } = await decideAndPoll();
+  reads.length = 0;
+
+  await runRounds(120);
+  expect(decideOnCache().withheld).toEqual(withheld);
+  expect(reads).toEqual([]);
+});
+
+it('polls the EndpointSlices while members without a monitor keep a guard in force', async () => {
+  const { cluster, decideAndPoll, decideOnCache, runRounds } = startEvidence(UNMONITORED_GUARD);
+  await decideAndPoll();
+
+  for (const serviceSlices of [['first'], ['second']]) {
+    cluster.slices = { serviceSlices };
+    await runRounds(8);
+    expect(decideOnCache().observed.serviceSlices).toEqual(serviceSlices);
+  }
+});
+
+it('decides without the EndpointSlices after their reads have failed for ten seconds', async () => {
+  const { clock, cluster, decideAndPoll } = startEvidence(MONTHS_LONG);
+  cluster.slices = { serviceSlices: 'timeout', hasPodReadFailed: true };
+  expect((await decideAndPoll()).observed.serviceSlices).toBeUndefined();
+
+  await clock.advance(10_000);
+  const { observed } = await decideAndPoll();
+  expect(observed.serviceSlices).toBe('timeout');
+  expect(observed.hasPodReadFailed).toBeUndefined();
+});
+
+it('gives the planner a reason instead of EndpointSlices if watch has no access to Kubernetes', async () => {
+  const { observed } = await startEvidence(MONTHS_LONG, { hasKubernetes: false }).decideAndPoll();
+  expect(observed.serviceSlices).toBe('watch is not connected to Kubernetes');
+});
+
+it('omits CIS Deployments that it may not list', async () => {
+  const { cluster, decideAndPoll } = startEvidence(MONTHS_LONG);
+  cluster.deployments = new CliError('Forbidden.');
+  const { observed } = await decideAndPoll();
+  expect(observed.serviceSlices).toEqual([]);
+  expect(observed).not.toHaveProperty('cisDeployments');
+});
