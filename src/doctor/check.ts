@@ -4,7 +4,7 @@ import type { PingResult } from '../model/host.ts';
 import type { BigipPingResults, ObservedState, ReadResult } from '../model/state.ts';
 import type { KnownCis } from '../plan/nodes/cis.ts';
 import type { Site } from '../site/site.ts';
-import type { BigipPaths } from './paths/pod-paths.ts';
+import { hasHealthyPodMember, type SiteTraffic } from './site-traffic.ts';
 
 /** The groups of checks, in report order. JUnit output uses them as suite names, so do not rename them. `sections.ts` has the report headings. */
 export const CHECK_SECTIONS = ['site', 'etcd', 'host', 'bigip', 'back', 'packets'] as const;
@@ -92,6 +92,15 @@ export interface TrafficEvidence {
   readonly state: 'verified' | 'unverified' | 'lost' | 'at-risk';
   /** Names the nodes to which `state` applies, by the names of their leases. Absent if `state` applies to every node. */
   readonly nodes?: readonly string[];
+}
+
+/** Says how a problem with these nodes affects traffic: `lost` on nodes without a healthy pool member, or only `at-risk` if every node has one. */
+export function assessImpactOnNodes(
+  trafficByBigip: SiteTraffic,
+  nodes: readonly string[],
+): TrafficEvidence {
+  const lostNodes = nodes.filter((node) => !hasHealthyPodMember(trafficByBigip, node));
+  return lostNodes.length > 0 ? { state: 'lost', nodes: lostNodes } : { state: 'at-risk', nodes };
 }
 
 /** One result of a `doctor` check. A check can have several results, such as one for each BIG-IP. */
@@ -445,8 +454,7 @@ export interface CheckContext extends Observations {
   readonly results: CheckResults;
   /** Null if the leases could not be read. */
   readonly leases: readonly Lease[] | null;
-  /** Holds the evaluated paths from each BIG-IP to the pod subnets, by BIG-IP name. BIG-IPs that were not read are absent. */
-  readonly pathsByBigip: ReadonlyMap<string, BigipPaths>;
+  readonly trafficByBigip: SiteTraffic;
 }
 
 export interface CheckContextWithLeases extends CheckContext {

@@ -2,6 +2,7 @@
  * With `--node-label-selector`, CIS creates pool members only for pods on the Nodes that match the selector. A BIG-IP needs no
  * path to the other Nodes. This file finds those Nodes, and the value of `kubernetes.ignoreNodes` that excludes them.
  */
+
 import { filterManagedNodes, isMachineNode } from '../leases/from-nodes.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { advise } from '../model/advice.ts';
@@ -13,7 +14,7 @@ import type { Site } from '../site/site.ts';
 import { suggestSiteEdit } from '../site/snippets.ts';
 import { truncatedList } from '../util/wording.ts';
 import type { Observations } from './check.ts';
-import { listClusterMembers } from './cluster-members.ts';
+import { listClusterMembers, modelSiteTraffic } from './site-traffic.ts';
 
 export const HOSTNAME_LABEL = 'kubernetes.io/hostname';
 
@@ -45,9 +46,8 @@ function findNodesUnusedByCis({ site, observed, cisCalls }: SelectorInput): Node
   const matchers = cisSelectors.map(parseLabelSelector);
   const isUsedByCis = ({ labels }: KubeNode) =>
     matchers.some((matches) => matches?.(labels) ?? true);
-  const leases = getObservedLeases(observed, site) ?? [];
-  const members = site.bigips.flatMap(({ name }) =>
-    listClusterMembers(name, site, observed, leases),
+  const members = listClusterMembers(
+    modelSiteTraffic({ site, observed, cisCalls }, getObservedLeases(observed, site)),
   );
   const nodesWithPodMembers = new Set(
     members.filter(({ kind }) => kind === 'pod').map(({ node }) => node),

@@ -3,6 +3,7 @@ import { getObservedLeases } from '../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { getObservedDevice } from '../model/state.ts';
+import { describeMissingObject } from '../plan/bigip/path-wording.ts';
 import type { BigIp } from '../site/site.ts';
 import type { Check, CheckId } from './check.ts';
 import { CHECK_ID_BY_RESOURCE_KIND } from './checks/drift.ts';
@@ -54,7 +55,7 @@ export function findCausesOfLoss(
 function explainLostPing(
   bigip: BigIp,
   address: string,
-  { site, observed, checks, pathsByBigip }: Diagnosis,
+  { site, observed, checks, trafficByBigip }: Diagnosis,
 ): Check | null {
   const { name } = bigip;
   const device = getObservedDevice(observed, name);
@@ -73,7 +74,7 @@ function explainLostPing(
     };
   }
 
-  const trace = pathsByBigip
+  const trace = trafficByBigip
     .get(name)
     ?.paths.find(
       (path) => path.lease.name === lease.name && isAddressInSubnet(address, path.subnet),
@@ -94,6 +95,6 @@ function explainLostPing(
   if (rootCause) return rootCause;
 
   const { remediation, advice } = related ?? {};
-  const message = `${name} cannot reach ${address} on ${lease.name}, because it is missing ${trace.missing.text}.`;
+  const message = `${name} cannot reach ${address} on ${lease.name}, because it is missing ${describeMissingObject(trace)}.`;
   return { ...failure, id, message, remediation, advice };
 }

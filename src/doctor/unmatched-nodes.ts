@@ -9,8 +9,9 @@ import { suggestSiteEdit } from '../site/snippets.ts';
 import { ownValue } from '../util/json-object.ts';
 import { truncatedList } from '../util/wording.ts';
 import type { CheckResults } from './check.ts';
-import type { NodeEvidence } from './node-evidence.ts';
+import { assessImpactOnNodes } from './check.ts';
 import { createFlanneldRestartFix } from './remediation.ts';
+import { hasHealthyPodMember, type SiteTraffic } from './site-traffic.ts';
 
 /** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. */
 export interface UnmatchedNodes {
@@ -109,7 +110,7 @@ function guessNetworkPrefix(ip: string): string {
 export function reportAddressMismatch(
   { nodesWithoutLease, leasesInOtherNetwork }: UnmatchedNodes,
   needsAnnotations: boolean,
-  evidence: NodeEvidence,
+  trafficByBigip: SiteTraffic,
   results: CheckResults,
 ): ReadonlySet<string> {
   if (leasesInOtherNetwork.length === 0) return new Set();
@@ -129,7 +130,7 @@ export function reportAddressMismatch(
     // A shared lease points to one node at a time, so a pool member that is up proves nothing about the other nodes.
     const traffic = isLeaseShared
       ? ({ state: 'lost', nodes: [...leaseNames, ...names] } as const)
-      : evidence.assessTrafficImpact(leaseNames);
+      : assessImpactOnNodes(trafficByBigip, leaseNames);
     results.fail('nodes-lease', { ...details, traffic });
   } else {
     results.warn('nodes-lease', details);
@@ -155,14 +156,14 @@ function guessNodeAddresses(nodes: readonly KubeNode[], leaseIPs: readonly strin
 /** Reports nodes whose IP has changed, for example through DHCP. flanneld publishes the old IP until it restarts. */
 export function reportChangedNodeAddresses(
   { changedAddresses }: UnmatchedNodes,
-  evidence: NodeEvidence,
+  trafficByBigip: SiteTraffic,
   results: CheckResults,
 ): void {
   for (const { node, lease, publicIP } of changedAddresses) {
     const { name, internalIPs } = node;
     const difference = `${name} has the IP ${internalIPs.join(' and ')}, but its flannel lease still has ${publicIP}.`;
     const siteEdit = suggestSiteEdit({ [name]: publicIP }, 'kubernetes.nodes');
-    if (evidence.hasHealthyPodMember(lease.name)) {
+    if (hasHealthyPodMember(trafficByBigip, lease.name)) {
       results.warn('nodes-lease', {
         message: `${difference} The node probably has both IPs, because monitors show that its pods are reachable.`,
         subjects: [name],

@@ -1,12 +1,12 @@
 /** A broken path is not a failure if no pool uses it. For example, NodePort pools need no route to pods. A waiver downgrades such failures. */
 
-import type { Lease } from '../flannel/lease.ts';
 import type { RuleId } from '../model/finding.ts';
-import { vxlanBigips } from '../site/site.ts';
+import { hasOnlyNodeMembers } from '../traffic/pools.ts';
+import type { Traffic } from '../traffic/traffic.ts';
 import { withFullStop } from '../util/wording.ts';
 import type { CheckId, CheckReviser, Observations } from './check.ts';
-import { hasOnlyNodeMembers, listClusterMembers } from './cluster-members.ts';
-import { type BigipPaths, reachesEveryNode } from './paths/pod-paths.ts';
+import { reachesEveryNode } from './paths/pod-paths.ts';
+import type { SiteTraffic } from './site-traffic.ts';
 
 /** These checks matter only if traffic goes through the VXLAN tunnel. */
 const TUNNEL_CHECKS: readonly CheckId[] = [
@@ -50,15 +50,11 @@ interface Waiver {
  */
 export function createUnusedPathDowngrader(
   observations: Observations,
-  leases: readonly Lease[] | null,
-  pathsByBigip: ReadonlyMap<string, BigipPaths>,
+  trafficByBigip: SiteTraffic,
 ): CheckReviser {
   const { site, isSiteDerived } = observations;
   const waiverByBigip = new Map(
-    site.bigips.map(({ name }) => [
-      name,
-      findWaiverForUnusedPath(name, pathsByBigip.get(name), leases, observations),
-    ]),
+    site.bigips.map(({ name }) => [name, findWaiverForUnusedPath(trafficByBigip.get(name))]),
   );
 
   return (check) => {
@@ -92,22 +88,15 @@ export function createUnusedPathDowngrader(
   };
 }
 
-function findWaiverForUnusedPath(
-  bigipName: string,
-  bigipPaths: BigipPaths | undefined,
-  leases: readonly Lease[] | null,
-  { site, observed }: Observations,
-): Waiver | null {
-  if (hasOnlyNodeMembers(listClusterMembers(bigipName, site, observed, leases ?? []))) {
+function findWaiverForUnusedPath(traffic: Traffic | undefined): Waiver | null {
+  if (traffic === undefined) return null;
+  if (hasOnlyNodeMembers(traffic.clusterMembers)) {
     return { ids: POD_PATH_CHECKS, reason: 'the pools hold only node addresses' };
   }
 
-  const isInVxlanMode = vxlanBigips(site).some(({ name }) => name === bigipName);
   const bypassesTunnel =
-    bigipPaths !== undefined &&
-    reachesEveryNode(bigipPaths) &&
-    !bigipPaths.paths.some(({ usesTunnel }) => usesTunnel);
-  return isInVxlanMode && bypassesTunnel
+    reachesEveryNode(traffic) && !traffic.paths.some(({ usesTunnel }) => usesTunnel);
+  return traffic.bigip.mode === 'vxlan' && bypassesTunnel
     ? { ids: TUNNEL_CHECKS, reason: 'the pods are reached without the tunnel' }
     : null;
 }

@@ -1,15 +1,7 @@
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
-import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
-import { toPlainAddress } from '../model/bigip/addresses.ts';
 import { CliError, EXIT } from '../model/errors.ts';
-import { type CniName, type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
-import {
-  getKnownNodes,
-  getObservedDevice,
-  type ObservedState,
-  type Provider,
-  type ReadResult,
-} from '../model/state.ts';
+import type { CniName } from '../model/kube-node.ts';
+import type { ObservedState, Provider, ReadResult } from '../model/state.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { showWhileWaiting } from '../output/terminal/progress.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
@@ -17,8 +9,8 @@ import type { EtcdProvider } from '../providers/etcd/provider.ts';
 import type { HostProvider } from '../providers/host/provider.ts';
 import type { NodeListProvider } from '../providers/kubernetes/node-list.ts';
 import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
-import { isMarkedDown } from '../traffic/member-state.ts';
 import { ownValue } from '../util/json-object.ts';
+import { readClusterDetails } from './cluster-details.ts';
 import { rejectUnsupportedCluster } from './cluster-support.ts';
 
 /**
@@ -133,22 +125,17 @@ export class ProviderSet {
       : initialNodesResult;
 
     const cluster = getRequiredProvider(nodes);
-    // The guards that count routes ask whether a pool member that is down is one of this cluster's pods.
-    const downMembers = listDownPodMembers(new Map(bigipResults), getKnownNodes(nodesResult));
-    const clusterDetails =
-      nodesResult.state === 'read' && cluster
-        ? await this.waitWithProgress(
-            cluster,
-            cluster.readClusterDetails(nodesResult.value, downMembers),
-          )
-        : {};
+    const state = { etcd: etcdResult, nodes: nodesResult, bigips: new Map(bigipResults) };
+    const clusterDetails = cluster
+      ? await this.waitWithProgress(cluster, readClusterDetails(cluster, state))
+      : {};
 
     const isOptionalEtcdRead = etcd.role === 'look' && etcdResult.state === 'read';
     const observed: ObservedState = {
       etcd: isOptionalEtcdRead ? { ...etcdResult, role: 'look' } : etcdResult,
       nodes: nodesResult,
       host: hostResult,
-      bigips: new Map(bigipResults),
+      bigips: state.bigips,
       ...clusterDetails,
     };
 
@@ -222,22 +209,6 @@ export class ProviderSet {
     const slots: ProviderSlot<Provider>[] = [etcd, nodes, host, ...bigips.values()];
     await Promise.all(slots.map(({ provider }) => provider?.close?.()));
   }
-}
-
-/** Lists the addresses of the pool members that are down and lie in the pod subnet of a Node. */
-function listDownPodMembers(
-  bigips: ObservedState['bigips'],
-  nodes: readonly KubeNode[],
-): ReadonlySet<string> {
-  const addresses = [...bigips.keys()]
-    .flatMap((name) => getObservedDevice({ bigips }, name)?.members ?? [])
-    .filter(isMarkedDown)
-    .map(({ address }) => toPlainAddress(address));
-  if (addresses.length === 0) return new Set();
-  const findNode = createLeaseLookupByAddress(
-    nodes.map((node) => ({ subnets: parsePodSubnets(node) })),
-  );
-  return new Set(addresses.filter(findNode));
 }
 
 /** Describes a provider for progress messages: by its current task, or else by its label or address. */

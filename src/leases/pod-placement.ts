@@ -1,4 +1,5 @@
 /** Compares pod IPs with the pod subnets of nodes, to verify that one route per subnet would reach each pod. */
+
 import type { Lease } from '../flannel/lease.ts';
 import { toPlainAddress } from '../model/bigip/addresses.ts';
 import type { Pod } from '../model/pod.ts';
@@ -8,6 +9,7 @@ import {
   containsAddress,
   formatSubnet,
   parseAddress,
+  type Subnet,
 } from '../net/address.ts';
 import { groupBy } from '../util/group-by.ts';
 
@@ -49,6 +51,17 @@ export function createLeaseLookupByAddress<L extends Pick<Lease, 'subnets'>>(
       .map((length) => clearHostBits({ family, base, length }));
     return enclosingSubnets.map((subnet) => leasesBySubnet.get(formatSubnet(subnet))).find(Boolean);
   };
+}
+
+/** Returns a function that finds the item whose subnet contains an address, by longest prefix match. */
+export function createSubnetLookup<T>(
+  items: readonly T[],
+  getSubnet: (item: T) => Subnet,
+): (address: string) => T | undefined {
+  const findEntry = createLeaseLookupByAddress(
+    items.map((item) => ({ item, subnets: [clearHostBits(getSubnet(item))] })),
+  );
+  return (address) => findEntry(address)?.item;
 }
 
 /** Classifies pods by whether their IP is in a subnet of their own node, of another node, or of no node. */

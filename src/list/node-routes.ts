@@ -1,15 +1,18 @@
 import type { Lease } from '../flannel/lease.ts';
-import { filterPodLeases } from '../leases/bigip-lease.ts';
-import { getObservedLeases, listServedSubnets } from '../leases/leases.ts';
+import { listServedSubnets } from '../leases/leases.ts';
 import { parseRouteDestination, toPlainAddress } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
 import type { ObservedState } from '../model/state.ts';
+import { getObservedDevice } from '../model/state.ts';
 import { addressToString, formatSubnet, parseAddress, type Subnet } from '../net/address.ts';
-import { summarizeMonitors } from '../plan/bigip/monitored-subnets.ts';
-import { isReached, traceReachability } from '../plan/bigip/reachability.ts';
 import { GatewayFinder, isGatewayAddress } from '../plan/bigip/routes/gateways.ts';
+import { viewCluster } from '../plan/nodes/node-reservations.ts';
 import { type RoutedBigIp, routedBigips, type Site } from '../site/site.ts';
+import type { ClusterView } from '../traffic/cluster-view.ts';
+import type { PathState } from '../traffic/path-state.ts';
+import { isReached } from '../traffic/reachability.ts';
+import { Traffic } from '../traffic/traffic.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { ListedLease } from './lease-list.ts';
 
@@ -21,7 +24,7 @@ export interface ListedRoute {
   readonly nextHop: string | null;
   /** The node address that `apply` would use as the gateway. Null if none can be chosen. */
   readonly expectedNextHop: string | null;
-  /** `routed` means that the route is correct. It becomes `reachable` or `down` if pool monitors have a result for the subnet. */
+  /** The state of the path in the traffic model. `wrong` and `missing` describe a route that does not lead to the node. */
   readonly state: 'reachable' | 'routed' | 'down' | 'wrong' | 'missing' | 'unknown';
 }
 
@@ -35,6 +38,13 @@ interface CurrentRoute extends Pick<ListedRoute, 'nextHop' | 'state'> {
   readonly subnet: Subnet;
 }
 
+const LISTED_STATES: Readonly<Record<PathState, ListedRoute['state']>> = {
+  verified: 'reachable',
+  routed: 'routed',
+  down: 'down',
+  unknown: 'unknown',
+};
+
 const UNKNOWN_NETWORKING = { selfIps: [], routes: [], tunnel: null, otherTunnels: [] };
 
 /** Adds the routes of each BIG-IP in static-routes mode to the rows of `list`. */
@@ -43,10 +53,9 @@ export function addRoutesToRows(
   observed: ObservedState,
   site: Site,
 ): readonly RoutedLease[] {
-  const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
+  const cluster = viewCluster(observed, site);
   const routes = routedBigips(site).flatMap((bigip) => {
-    const result = observed.bigips.get(bigip.name);
-    return listRoutes(leases, result?.state === 'read' ? result.value.device : null, bigip, site);
+    return listRoutes(cluster, getObservedDevice(observed, bigip.name), bigip);
   });
 
   // Two Nodes may have the same subnet, so the routes are indexed by both lease and subnet.
@@ -63,13 +72,13 @@ export function addRoutesToRows(
 
 /** @param device null if the BIG-IP was not read */
 function listRoutes(
-  leases: readonly Lease[],
+  cluster: ClusterView,
   device: DeviceState | null,
   bigip: RoutedBigIp,
-  site: Site,
 ): { readonly lease: Lease; readonly route: ListedRoute }[] {
+  const { leases, site } = cluster;
   const currentRoutes: readonly CurrentRoute[] = device
-    ? findCurrentRoutes(leases, device, bigip, site)
+    ? renderPaths(new Traffic(bigip, device, cluster))
     : listServedSubnets(leases, bigip).map((served) => ({
         ...served,
         nextHop: null,
@@ -87,25 +96,19 @@ function listRoutes(
   });
 }
 
-function findCurrentRoutes(
-  leases: readonly Lease[],
-  device: DeviceState,
-  bigip: RoutedBigIp,
-  site: Site,
-): CurrentRoute[] {
-  const traces = traceReachability(leases, device, bigip, site);
-  const monitorResults = summarizeMonitors(traces, device, bigip);
+function renderPaths({ device, paths }: Traffic): CurrentRoute[] {
   const routesByPath = new Map(device.routes.map((route) => [route.path, route]));
 
-  return traces.map((trace): CurrentRoute => {
-    const { lease, subnet, viaObjects } = trace;
-    const usedRoutes = viaObjects.flatMap((path) => routesByPath.get(path) ?? []);
-    if (isReached(trace)) {
-      const state = ({ up: 'reachable', down: 'down', none: 'routed' } as const)[
-        monitorResults.get(trace) ?? 'none'
-      ];
-      return { lease, subnet, nextHop: describeNextHop(usedRoutes[0]), state };
-    }
+  return paths.map((path): CurrentRoute => {
+    const { lease, subnet, viaObjects } = path;
+    const usedRoutes = viaObjects.flatMap((object) => routesByPath.get(object) ?? []);
+    if (isReached(path))
+      return {
+        lease,
+        subnet,
+        nextHop: describeNextHop(usedRoutes[0]),
+        state: LISTED_STATES[path.state],
+      };
 
     // If several routes match the subnet, the most specific one is shown, because it takes precedence.
     const [mostSpecificRoute] = usedRoutes

@@ -22,6 +22,8 @@ export interface ServiceSlice {
   readonly ready: readonly string[];
   /** The IPs of pods that are starting, failing their readiness probe, or terminating. */
   readonly notReady: readonly string[];
+  /** The name of each pod's Node, by pod IP. Absent in support bundles up to 0.6. */
+  readonly nodeByIP?: Readonly<Record<string, string>>;
 }
 
 /** An OVN-Kubernetes external gateway: the next hops for the egress traffic of some namespaces. */

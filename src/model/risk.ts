@@ -17,6 +17,8 @@ export type RiskId =
   | 'wider-route-in-use'
   | 'wider-route-unmonitored'
   | 'dynamic-route-overridden'
+  | 'unknown-path-in-use'
+  | 'foreign-members-diverted'
   // In etcd and on Nodes:
   | 'node-subnets-change'
   | 'tunnel-settings-change'
@@ -47,7 +49,9 @@ export interface Risk {
   readonly message: string;
   /** True if only deleting the objects is risky. A route that overlaps them may still be created or updated. */
   readonly appliesOnlyToDeletion?: true;
-  /** For a risk that the leases come from a wrong source: why that has not been ruled out. Absent if no evidence can end the risk. */
+  /** True if the risk exists only until `watch` has tried to read the pools. */
+  readonly awaitsPoolRead?: true;
+  /** Why a wrong source of the leases, or a foreign pool member, has not been ruled out. Absent if no evidence can end the risk. */
   readonly suspicion?: Suspicion;
 }
 
@@ -72,6 +76,8 @@ export const LIVE_TRAFFIC_RISKS: readonly RiskId[] = [
   'wider-route-in-use',
   'wider-route-unmonitored',
   'dynamic-route-overridden',
+  'unknown-path-in-use',
+  'foreign-members-diverted',
 ];
 
 /** Lists the distinct messages of risks, for display and for the field `dangers` in JSON output and saved plans. */

@@ -191,6 +191,8 @@ export interface ObservedBigip {
    * pools.
    */
   readonly poolsUnknownBecause?: string;
+  /** True if the pools are unknown only because `watch` has yet to request them, and not because their read failed. */
+  readonly arePoolsPending?: true;
   /** True if the device was parsed from pasted tmsh output, which has no pools. */
   readonly isFromTmsh?: true;
   /** An earlier run that changed the BIG-IP without saving its configuration. Null if there is none. */

@@ -76,8 +76,12 @@ export async function diagnoseLive(
       const state = await addEndpointSlices(providers, await providers.read());
       const placedState = derivation?.unroutable ? treatPodIpsAsNodeSubnets(state) : state;
       const observed = skipHostUnlessNode(placedState, site, isNodeAccordingToUser);
-      const pings = await pingPodsFromBigips(providers, observed, site, pingOptions.targets);
       const cisCalls = await readCisDeployments(providers, observed);
+      const pings = await pingPodsFromBigips(
+        providers,
+        { site, observed, cisCalls },
+        pingOptions.targets,
+      );
       const takenAt = runtime.clock.now().toISOString();
       const observations = { site, findings, observed, pings, cisCalls, takenAt, cisVersion };
 

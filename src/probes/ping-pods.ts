@@ -1,25 +1,23 @@
+import type { Observations } from '../doctor/check.ts';
+import { selectFollowUpPings, selectInitialPings } from '../doctor/paths/ping-rounds.ts';
 import {
   type ProbeTarget,
-  selectInitialPings,
   selectPoolsForStatistics,
   selectProbeTargets,
 } from '../doctor/paths/probe-targets.ts';
-import {
-  createProbeClassifier,
-  isReachableVerdict,
-  selectFollowUpPings,
-} from '../doctor/paths/probe-verdicts.ts';
+import { modelSiteTraffic } from '../doctor/site-traffic.ts';
 import type { ProviderSet } from '../engine/providers.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
 import { CliError } from '../model/errors.ts';
-import { type BigipPingResults, getObservedDevice, type ObservedState } from '../model/state.ts';
+import type { BigipPingResults } from '../model/state.ts';
 import { parseAddress } from '../net/address.ts';
+import { getLeasesForReachability } from '../plan/nodes/node-reservations.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
 import { measureFilterDrops } from '../providers/host/packet-filter.ts';
 import type { TraceTarget } from '../providers/host/trace.ts';
 import { getRouteDomain } from '../site/route-domain.ts';
-import { hasAddressFamily, type Site } from '../site/site.ts';
+import { hasAddressFamily } from '../site/site.ts';
 import { withoutFullStop } from '../util/wording.ts';
 
 /**
@@ -35,7 +33,8 @@ interface BigipProbe {
   readonly routeDomain: number;
   /** Lists the pod IPs that the user named. */
   readonly requestedIPs: readonly string[];
-  readonly targets: readonly ProbeTarget[];
+  /** Selects the addresses to ping on each node, with the evidence that these pings add to the monitors. */
+  selectTargets(pings?: BigipPingResults): readonly ProbeTarget[];
 }
 
 /**
@@ -45,26 +44,30 @@ interface BigipProbe {
  */
 export async function pingPodsFromBigips(
   providers: ProviderSet,
-  observed: ObservedState,
-  unresolvedSite: Site,
+  observations: Pick<Observations, 'site' | 'observed' | 'cisCalls'>,
   requestedTargets: readonly TraceTarget[] = [],
 ): Promise<Map<string, BigipPingResults>> {
   const { bigips, host } = providers.access;
-  const site = resolveSite(unresolvedSite, observed);
+  const { observed } = observations;
+  const site = resolveSite(observations.site, observed);
+  const trafficByBigip = modelSiteTraffic(
+    { ...observations, site },
+    getLeasesForReachability(observed, site),
+  );
   const requestedPodIPs = requestedTargets
     .filter(({ publicIP }) => publicIP === null)
     .map(({ selfIP }) => selfIP);
   const probes = [...bigips].flatMap(([name, { provider }]): BigipProbe[] => {
-    const device = getObservedDevice(observed, name);
-    const bigip = site.bigips.find((candidate) => candidate.name === name);
-    if (device === null || provider === undefined || bigip === undefined) return [];
+    const traffic = trafficByBigip.get(name);
+    if (traffic === undefined || provider === undefined) return [];
 
     const routeDomain = getRouteDomain(site, name);
     const requestedIPs = requestedPodIPs.filter((ip) =>
-      hasAddressFamily(bigip, parseAddress(ip)?.family ?? 4),
+      hasAddressFamily(traffic.bigip, parseAddress(ip)?.family ?? 4),
     );
-    const targets = selectProbeTargets(name, device, observed, site);
-    return [{ name, provider, routeDomain, requestedIPs, targets }];
+    const selectTargets = (pings?: BigipPingResults) =>
+      selectProbeTargets(pings ? traffic.withPings(pings) : traffic, observed);
+    return [{ name, provider, routeDomain, requestedIPs, selectTargets }];
   });
 
   const pendingResults = probes.map(async (probe) => {
@@ -79,7 +82,7 @@ export async function pingPodsFromBigips(
   // The BIG-IPs take turns, because the packet filter's counters do not distinguish between senders.
   for (const probe of probes) {
     const pings = resultsByBigip.get(probe.name);
-    if (pings === undefined || !isLocalPodUnreachable(localPodIP, probe.targets, pings)) continue;
+    if (pings === undefined || !isLocalPodUnreachable(localPodIP, probe, pings)) continue;
     resultsByBigip.set(probe.name, await addLocalFilterDrops(probe, localPodIP, pings));
   }
   return resultsByBigip;
@@ -88,9 +91,10 @@ export async function pingPodsFromBigips(
 async function measureTrafficAndPingPods({
   provider,
   routeDomain,
-  targets,
+  selectTargets,
   requestedIPs,
 }: BigipProbe): Promise<BigipPingResults> {
+  const targets = selectTargets();
   const packetsByAddress = await provider.measureMemberTraffic(selectPoolsForStatistics(targets));
   const activeMembers = Object.keys(packetsByAddress)
     .filter((address) => parseRouteDomain(address) === routeDomain)
@@ -100,19 +104,22 @@ async function measureTrafficAndPingPods({
   const { answers, failure } = await provider.ping(initialIPs, routeDomain);
   const firstRound = { answers, failure, activeMembers, drops: null };
 
-  const secondRound = await provider.ping(selectFollowUpPings(targets, firstRound), routeDomain);
+  const followUpIPs = selectFollowUpPings(selectTargets(firstRound), firstRound);
+  const secondRound = await provider.ping(followUpIPs, routeDomain);
   return { ...firstRound, answers: { ...secondRound.answers, ...answers } };
 }
 
 /** Returns whether the local pod did not reply, and no other evidence shows that the BIG-IP reaches this node. */
 function isLocalPodUnreachable(
   localPodIP: string,
-  targets: readonly ProbeTarget[],
+  { selectTargets }: BigipProbe,
   pings: BigipPingResults,
 ): boolean {
-  const localTarget = targets.find(({ pods }) => pods.some(({ ip }) => ip === localPodIP));
-  if (!localTarget || pings.answers[localPodIP] !== false) return false;
-  return !isReachableVerdict(createProbeClassifier(targets, pings)(localTarget));
+  if (pings.answers[localPodIP] !== false) return false;
+  const localTarget = selectTargets(pings).find(({ pods }) =>
+    pods.some(({ ip }) => ip === localPodIP),
+  );
+  return localTarget?.evidence.proof === null;
 }
 
 /**

@@ -110,3 +110,8 @@ export class ForwardingTable {
     return low;
   }
 }
+
+/** Returns whether an address matches no static route other than the default route, so that a route from BGP or OSPF would win. */
+export function wouldLearnedRouteTakePrecedence(entry: ForwardingEntry | undefined): boolean {
+  return entry === undefined || isDefaultEntry(entry);
+}

@@ -1,7 +1,6 @@
 /** Finds the Service that a pool belongs to from the addresses of its members. Pool names differ between CIS modes and releases. */
 import { toPlainAddress } from '../model/bigip/addresses.ts';
 import type { ServiceSlice } from '../model/pod.ts';
-import type { ObservedState } from '../model/state.ts';
 import { addressToString, parseAddress } from '../net/address.ts';
 
 /**
@@ -16,14 +15,10 @@ interface ServicePort {
 /** The readiness and ports that one EndpointSlice lists for a pod. */
 interface Endpoint {
   readonly isReady: boolean;
+  readonly service: string;
+  readonly nodeByIP: ServiceSlice['nodeByIP'];
   /** The ports on which the Service sends traffic to the pod. Empty if they are unknown. */
   readonly targetPorts: readonly number[];
-}
-
-/** Indexes the cluster's EndpointSlices. Returns null unless all of them were read. */
-export function indexServices({ nodes, serviceSlices }: ObservedState): ServiceIndex | null {
-  const areSlicesRead = nodes.state === 'read' && typeof serviceSlices === 'object';
-  return areSlicesRead ? new ServiceIndex(serviceSlices) : null;
 }
 
 /** Converts an address in BIG-IP notation to the canonical form that EndpointSlices use. */
@@ -39,9 +34,9 @@ export class ServiceIndex {
 
   constructor(slices: readonly ServiceSlice[]) {
     const servicePortsByKey = new Map<string, ServicePort>();
-    for (const { service, ports, targetPorts = [], ready, notReady } of slices) {
-      this.addEndpoint({ isReady: true, targetPorts }, ready);
-      this.addEndpoint({ isReady: false, targetPorts }, notReady);
+    for (const { service, ports, targetPorts = [], ready, notReady, nodeByIP } of slices) {
+      this.addEndpoint({ isReady: true, service, targetPorts, nodeByIP }, ready);
+      this.addEndpoint({ isReady: false, service, targetPorts, nodeByIP }, notReady);
 
       const addresses = [...ready, ...notReady];
       // All addresses in a slice have the same family.
@@ -87,6 +82,19 @@ export class ServiceIndex {
       ({ targetPorts }) => port === undefined || targetPorts.includes(port),
     );
     return endpoints.length === 0 ? null : endpoints.some(({ isReady }) => isReady);
+  }
+
+  /** Returns the name of the Node that runs the pod with an address. A ready pod counts before one that is terminating. */
+  findNodeOfPod(address: string): string | undefined {
+    const endpoints = this.#endpointsByAddress.get(address) ?? [];
+    const endpoint = endpoints.find(({ isReady }) => isReady) ?? endpoints[0];
+    return endpoint?.nodeByIP?.[address];
+  }
+
+  /** Returns a Service that sends traffic to an address and port, such as those of a host-network pod. */
+  findServiceByTarget(address: string, port: number): string | undefined {
+    const endpoints = this.#endpointsByAddress.get(address) ?? [];
+    return endpoints.find(({ targetPorts }) => targetPorts.includes(port))?.service;
   }
 
   /** Lists the ports on which Services send traffic to a pod. The list is empty if they are unknown. */

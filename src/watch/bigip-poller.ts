@@ -122,7 +122,10 @@ export class BigipPoller implements Reconciler {
     session.metrics.credentialsRejected.set({ bigip: name }, errorKind === 'refused-login' ? 1 : 0);
     if (error !== null) session.metrics.unreachableNodes.remove({ bigip: name });
     if (result.state !== 'read') return result;
-    return { ...result, value: { ...result.value, poolsUnknownBecause: POOLS_NOT_REQUESTED } };
+    return {
+      ...result,
+      value: { ...result.value, poolsUnknownBecause: POOLS_NOT_REQUESTED, arePoolsPending: true },
+    };
   }
 
   private publishToSession(configuration: ReadResult<ObservedBigip>): void {

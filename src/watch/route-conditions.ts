@@ -92,11 +92,11 @@ function describeSuspicion(suspicion: Suspicion | undefined): string[] {
   const descriptions: Record<Suspicion['reason'], string> = {
     'not-read': 'watch decides again when it can read the pools and the EndpointSlices.',
     'members-in-use':
-      'watch waits until the pool members behind the current routes are down or have left their pools.',
+      'watch waits until the pool members behind the current routes are down, have left their pools, or are pods on the new nodes.',
     'other-pods':
       'None of the pods that the cluster lists in its EndpointSlices is a pool member. watch waits until one is.',
     'nothing-to-repair':
-      'watch waits until a pool member on one of these Nodes is down because no route leads to its Node.',
+      'watch waits until a pool member on one of these Nodes is cut off because no route leads to its Node.',
   };
   return suspicion ? [descriptions[suspicion.reason]] : [];
 }

@@ -1,19 +1,23 @@
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
-import { isAddressInSubnet, parseRouteDestination } from '../model/bigip/addresses.ts';
+import {
+  isAddressInSubnet,
+  parseRouteDestination,
+  toPlainSubnet,
+} from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { formatSubnet } from '../net/address.ts';
 import { findNetworksWithPoolMembers, findPodSubnet } from '../plan/bigip/routes/route-steps.ts';
-import { findSubnetsBehindWiderRoutes } from '../plan/bigip/wider-routes.ts';
 import type { SubnetFact } from '../plan/gate/approval.ts';
 import { scopeToSite } from '../site/route-domain.ts';
 import type { Site } from '../site/site.ts';
 import { Resolver } from '../traffic/resolver.ts';
 import { listOwnedRoutes } from '../traffic/site-objects.ts';
+import { findSubnetsBehindWiderRoutes } from '../traffic/wider-routes.ts';
 import type { NodeHistory } from './nodes/node-history.ts';
 import { listNodeAddresses } from './routes/stale-routes.ts';
 
@@ -29,6 +33,9 @@ export class SubnetFacts {
   #unroutedSinceStart: ReadonlySet<string> | null = null;
   /** The destinations of the site's routes when the BIG-IP was first read. Null until then. */
   #routedAtStart: ReadonlySet<string> | null = null;
+  /** The destinations, without a route domain, of all routes that the site has had since startup. */
+  readonly #routedEarlier = new Set<string>();
+  #lastSeenDevice: DeviceState | null = null;
 
   constructor(
     readonly bigipName: string,
@@ -36,12 +43,17 @@ export class SubnetFacts {
     readonly nodeHistory: NodeHistory,
   ) {}
 
-  /** Updates the set of subnets that have had no route since startup. Call this after every change of the observed state. */
+  /** Records which subnets have had a route since startup. Call this after every change of the observed state. */
   update(observed: ObservedState): void {
-    if (this.#unroutedSinceStart?.size === 0) return;
     const device = getObservedDevice(observed, this.bigipName);
+    if (device === this.#lastSeenDevice && this.#unroutedSinceStart?.size === 0) return;
+    this.#lastSeenDevice = device;
+
     const routes = device === null ? [] : listOwnedRoutes(device, this.site);
+    for (const { network } of routes) this.#routedEarlier.add(toPlainSubnet(network));
     if (device !== null) this.#routedAtStart ??= new Set(routes.map(({ network }) => network));
+    if (this.#unroutedSinceStart?.size === 0) return;
+
     const subnets = listPodSubnets(this.site, observed);
     if (subnets === null) return;
 
@@ -63,6 +75,9 @@ export class SubnetFacts {
     const hasNodeSubnets = storesSubnetsInKubernetes(this.site) && nodes.state === 'read';
     return [
       ...newSubnetFacts,
+      ...[...this.#routedEarlier].map(
+        (subnet) => ({ kind: 'routed-earlier', place, subnet }) as const,
+      ),
       ...(unroutedSinceStart.size > 0 ? this.findSubnetsBesideRoutedOnes(device, observed) : []),
       ...(hasNodeSubnets ? this.explainOutdatedRoutes(device, nodes.value) : []),
     ];

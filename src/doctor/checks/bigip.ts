@@ -18,6 +18,7 @@ import {
 import { listTunnelRoutes } from '../../traffic/site-objects.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckId, CheckResults } from '../check.ts';
+import { listNodeFacingVlans } from '../node-facing-vlans.ts';
 import { analyzePaths, type PathAnalysis } from '../paths/path-analysis.ts';
 import { suggestApply } from '../remediation.ts';
 import { checkCisTunnelFlag } from './cis.ts';
@@ -28,7 +29,6 @@ import {
   reportUnsavedConfig,
 } from './drift.ts';
 import { reportPlanFindings } from './plan-findings.ts';
-import { listNodeFacingVlans } from './pools.ts';
 import { checkNodeReachability } from './reachability.ts';
 import { reportRouteOwner, reportWiderRoutes } from './route-owner.ts';
 import { checkStaticRouteSnat, checkTunnelSnat } from './snat.ts';
@@ -58,7 +58,7 @@ export function checkTunnelBigip(
   const { leases, results } = context;
   const { name } = bigip;
   const checkIds = hasPodRoutes(bigip) ? TUNNEL_WITH_ROUTES_CHECKS : TUNNEL_CHECKS;
-  const analysis = checkConnectionAndAnalyzePaths(bigip, input, checkIds, context);
+  const analysis = checkConnectionAndAnalyzePaths(input, checkIds, context);
   if (analysis === null) return;
   const subnetProblem = describeUnusableSubnet(bigip, context.site);
   if (subnetProblem !== null) {
@@ -231,12 +231,7 @@ export function checkRoutedBigip(
 ): void {
   const { site, leases, results } = context;
   const plan = discardChangesIfWrongCluster(input.plan);
-  const analysis = checkConnectionAndAnalyzePaths(
-    bigip,
-    { ...input, plan },
-    STATIC_ROUTE_CHECKS,
-    context,
-  );
+  const analysis = checkConnectionAndAnalyzePaths({ ...input, plan }, STATIC_ROUTE_CHECKS, context);
   if (analysis === null) {
     const gatewayFindings = input.plan.findings.filter(
       ({ rule }) => rule === 'gateway-unreachable',
@@ -274,7 +269,7 @@ export function checkRoutedBigip(
 
   results.pass(
     'bigip-self-ip',
-    `${name}: ${describeSourceAddresses(bigip, device, vlans, context)}`,
+    `${name}: ${describeSourceAddresses(analysis.traffic, vlans)}`,
     name,
   );
 }
@@ -302,12 +297,11 @@ export function reportUncheckedDeclarativeOnboarding(
 
 /** Runs the `bigip-reachable` check and analyses the BIG-IP's paths. If the BIG-IP was not read, it skips the dependent checks and returns null. */
 function checkConnectionAndAnalyzePaths(
-  bigip: BigIp,
   { name, readResult, plan }: BigipCheckInput,
   modeCheckIds: readonly CheckId[],
   context: CheckContext,
 ): PathAnalysis | null {
-  const { results, pathsByBigip } = context;
+  const { results, trafficByBigip } = context;
   const dependentIds = [...modeCheckIds, ...TRAFFIC_CHECKS];
   if (!results.ensureReadOrReport('bigip-reachable', readResult, dependentIds, name)) return null;
 
@@ -317,8 +311,8 @@ function checkConnectionAndAnalyzePaths(
     `Connected to ${name} (${device.hostname}, version ${device.version})`,
     name,
   );
-  const bigipPaths = pathsByBigip.get(name);
-  return bigipPaths ? analyzePaths(bigip, bigipPaths, plan, context) : null;
+  const traffic = trafficByBigip.get(name);
+  return traffic ? analyzePaths(traffic, plan, context) : null;
 }
 
 /** Returns whether a finding says that the Nodes belong to another cluster or network. Checking routes to their subnets is then pointless. */

@@ -11,16 +11,15 @@ import { findPathOwner } from '../paths/path-owner.ts';
  * @param hasPendingBigipChanges true if `apply` must run before CIS stops maintaining its own routes or ARP entries
  */
 export function checkCisArguments(hasPendingBigipChanges: boolean, context: CheckContext): void {
-  const { site, cisCalls: deployments, pathsByBigip, results } = context;
+  const { cisCalls: deployments, trafficByBigip, results } = context;
   if (typeof deployments === 'string') {
     results.skip('nodes-cis', `Cannot read the CIS arguments: ${deployments}`);
     return;
   }
 
-  const isMaintainedByCis = site.bigips.some((bigip) => {
-    const bigipPaths = pathsByBigip.get(bigip.name);
-    return bigipPaths !== undefined && findPathOwner(bigip, bigipPaths, context) === 'cis';
-  });
+  const isMaintainedByCis = [...trafficByBigip.values()].some(
+    (traffic) => findPathOwner(traffic, context) === 'cis',
+  );
   for (const observedDeployment of deployments) {
     // If CIS is the one that maintains the routes, --static-routing-mode is not a conflict.
     const deployment = isMaintainedByCis

@@ -265,11 +265,11 @@ function reportConfigDrift(
 function isConfigDriftHarmless(
   fields: EtcdChange['fields'],
   { config }: DecodedSnapshot,
-  { site, pathsByBigip }: CheckContext,
+  { site, trafficByBigip }: CheckContext,
 ): boolean {
   const doesEveryPathWork = site.bigips.every(({ name }) => {
-    const bigipPaths = pathsByBigip.get(name);
-    return bigipPaths !== undefined && reachesEveryNode(bigipPaths);
+    const traffic = trafficByBigip.get(name);
+    return traffic !== undefined && reachesEveryNode(traffic);
   });
   if (config === null || site.bigips.length === 0 || !doesEveryPathWork) return false;
 

@@ -14,7 +14,7 @@ import { getCisBehavior } from '../../plan/nodes/cis.ts';
 import { vxlanBigips } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckDetails, CheckResults, TrafficEvidence } from '../check.ts';
-import type { NodeEvidence } from '../node-evidence.ts';
+import { assessImpactOnNodes } from '../check.ts';
 import { createFlanneldRestartFix, suggestApply } from '../remediation.ts';
 import {
   reportAddressMismatch,
@@ -29,8 +29,7 @@ export function checkNodesAgainstEtcd(
   api: StoreApi,
   plan: Plan,
   localNode: HostNode | null,
-  { site, cisVersion, results }: CheckContext,
-  evidence: NodeEvidence,
+  { site, cisVersion, trafficByBigip, results }: CheckContext,
 ): void {
   const noLeasesFinding = plan.findings.find(({ rule }) => rule === 'no-node-leases');
   if (noLeasesFinding) {
@@ -42,15 +41,20 @@ export function checkNodesAgainstEtcd(
   const localIP = localNode?.publicIP ?? '';
   const localNodeName = nodes.find(({ internalIPs }) => internalIPs.includes(localIP))?.name;
 
-  reportChangedNodeAddresses(unmatched, evidence, results);
-  const alreadyReported = reportAddressMismatch(unmatched, needsAnnotations, evidence, results);
+  reportChangedNodeAddresses(unmatched, trafficByBigip, results);
+  const alreadyReported = reportAddressMismatch(
+    unmatched,
+    needsAnnotations,
+    trafficByBigip,
+    results,
+  );
   const missingLeases = needsAnnotations
     ? []
     : unmatched.nodesWithoutLease.map(createMissingLeaseError);
   for (const finding of [...plan.findings, ...missingLeases]) {
     // `stale-arp-entry` warns about what would happen after `apply`, so it is not a current problem.
     if (finding.rule === 'stale-arp-entry' || alreadyReported.has(finding.object ?? '')) continue;
-    const traffic = evidence.assessTrafficImpact(finding.nodes ?? [finding.object ?? '']);
+    const traffic = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
     reportNodeFinding(finding, traffic, finding.object === localNodeName, api, results);
   }
 

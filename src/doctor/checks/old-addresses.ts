@@ -22,13 +22,15 @@ import { parseAddress } from '../../net/address.ts';
 import { createLeaseLookupByNode } from '../../plan/nodes/match-nodes.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
 import { mayCarryTraffic, provesPath } from '../../traffic/member-state.ts';
+import { isPathMissing } from '../../traffic/paths.ts';
+import type { Member } from '../../traffic/pools.ts';
 import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContextWithLeases, CheckDetails } from '../check.ts';
-import type { NodeEvidence } from '../node-evidence.ts';
 import { listPathNodes } from '../paths/pod-paths.ts';
+import { listClusterMembers } from '../site-traffic.ts';
 
 /** A pod whose IP is outside its node's pod subnet. `lease` is the node's current lease. `node` holds the node's IP if its name is unknown. */
 interface StrayPod extends Pick<Pod, 'node' | 'ip' | 'name'> {
@@ -42,19 +44,15 @@ const ROUTE_FIRST_ADVICE =
   'These pods may still serve traffic through the old route. First create the missing path to the new subnet, as the BIG-IP checks in this report describe. Then recreate the pods.';
 
 /** Reports each node whose pods have IPs outside its pod subnet. It is a failure if a pool uses one of those pods, and otherwise a warning. */
-export function checkOldPodAddresses(
-  context: CheckContextWithLeases,
-  evidence: NodeEvidence,
-): void {
-  const { site, observed, pathsByBigip, results } = context;
+export function checkOldPodAddresses(context: CheckContextWithLeases): void {
+  const { site, observed, trafficByBigip, results } = context;
+  const clusterMembers = listClusterMembers(trafficByBigip);
   const strayPods = Array.isArray(observed.pods)
     ? findPodsOutsideNodeSubnet(context)
-    : findMembersInFormerSubnets(context, evidence);
-  const membersByIP = groupBy(evidence.members, ({ address }) => toPlainAddress(address));
+    : findMembersInFormerSubnets(context, clusterMembers);
+  const membersByIP = groupBy(clusterMembers, ({ address }) => toPlainAddress(address));
   const unroutedNodes = new Set(
-    [...pathsByBigip.values()].flatMap(({ paths }) =>
-      listPathNodes(paths.filter(({ state }) => state === 'missing')),
-    ),
+    [...trafficByBigip.values()].flatMap(({ paths }) => listPathNodes(paths.filter(isPathMissing))),
   );
 
   for (const [lease, pods] of groupBy(strayPods, (pod) => pod.lease)) {
@@ -119,7 +117,7 @@ function findPodsOutsideNodeSubnet({ site, observed, leases }: CheckContextWithL
 /** Finds the pool members that are outside all pod subnets, but whose route points to a current node. It is the fallback if pods cannot be listed. */
 function findMembersInFormerSubnets(
   { site, observed, leases }: CheckContextWithLeases,
-  { members }: NodeEvidence,
+  members: readonly Member[],
 ): StrayPod[] {
   const unplacedMembers = members.filter(({ kind, node }) => kind === 'pod' && node === null);
   if (unplacedMembers.length === 0) return [];

@@ -2,16 +2,14 @@ import { toCanonicalIP } from '../../traffic/service-index.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';
-import type { NodeEvidence } from '../node-evidence.ts';
+import { listClusterMembers } from '../site-traffic.ts';
 
 /**
  * Reports pods whose Node object does not exist, because their reachability cannot be checked. It warns if a pool uses them. Call it after
  * the other `nodes-lease` checks, which record a pass only if there is no result yet.
  */
-export function reportOrphanedPods(
-  { observed, results }: CheckContext,
-  { members }: NodeEvidence,
-): void {
+export function reportOrphanedPods({ observed, trafficByBigip, results }: CheckContext): void {
+  const members = listClusterMembers(trafficByBigip);
   const memberIPs = new Set(members.map(({ address }) => toCanonicalIP(address)));
   const podsByUse = groupBy(observed.orphanedPods ?? [], ({ ip }) =>
     memberIPs.has(toCanonicalIP(ip)),

@@ -2,12 +2,10 @@ import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { isAddressInSubnet } from '../../model/bigip/addresses.ts';
 import type { PacketTrace } from '../../model/host.ts';
-import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { addressToString } from '../../net/address.ts';
 import { describeAssumedPort } from '../../plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
-import { scopeToSite } from '../../site/route-domain.ts';
-import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
+import { type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import {
   type CheckContextWithLeases,
   type CheckResults,
@@ -51,7 +49,7 @@ interface Destination {
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
 export function checkHostPings(
   node: HostNode,
-  { site, observed, leases, results }: CheckContextWithLeases,
+  { site, observed, leases, trafficByBigip, results }: CheckContextWithLeases,
 ): void {
   const { host } = node;
   const bigips = vxlanBigips(site);
@@ -61,7 +59,8 @@ export function checkHostPings(
       ({ to }) => ipv4.selfIP !== null && to === addressToString(ipv4.selfIP),
     );
     if (trace !== undefined) {
-      const monitorsLocalPods = hasHealthyLocalMember(name, node, observed, site);
+      const monitorsLocalPods =
+        trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
       reportPingResult(trace, { name, monitorsLocalPods, assumedPortNote }, node, results);
     } else if (ipv4.selfIP === null) {
       const message = `Cannot ping ${name}, because the site file sets no selfIP for it`;
@@ -79,21 +78,6 @@ export function checkHostPings(
   const hasSentPackets = host.traces?.some(({ pings }) => pings.some(({ sent }) => sent > 0));
   if (hasSentPackets)
     results.pass('linux-rp-filter', 'Reverse path filtering dropped no test packets');
-}
-
-/** Returns whether a BIG-IP monitor marks a pod on the local node as up. */
-function hasHealthyLocalMember(
-  bigipName: string,
-  { lease }: HostNode,
-  observed: ObservedState,
-  site: Site,
-): boolean {
-  const device = getObservedDevice(observed, bigipName);
-  const members = device ? scopeToSite(device, site, bigipName).members : [];
-  return members.some(
-    ({ monitored, address }) =>
-      monitored === 'up' && lease?.subnets.some((subnet) => isAddressInSubnet(address, subnet)),
-  );
 }
 
 /** Evaluates the pings from the local node to pods, which only `doctor ping` sends. */

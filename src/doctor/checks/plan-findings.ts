@@ -3,12 +3,13 @@
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { isCisRoute } from '../../model/bigip/objects.ts';
 import { type Finding, isBlocking, type RuleId } from '../../model/finding.ts';
-import { isReached } from '../../plan/bigip/reachability.ts';
+import type { SubnetPath } from '../../traffic/paths.ts';
+import { isReached } from '../../traffic/reachability.ts';
 import { parseOwnerTag } from '../../traffic/site-objects.ts';
 import { pluralize } from '../../util/wording.ts';
 import type { CheckContext, CheckId, TrafficEvidence } from '../check.ts';
 import { createLookupOfPathsBrokenByFinding, type PathAnalysis } from '../paths/path-analysis.ts';
-import { listPathNodes, type PodPath } from '../paths/pod-paths.ts';
+import { listPathNodes } from '../paths/pod-paths.ts';
 
 /** Findings of these rules are omitted here. `reportStaleRoutes` covers stale routes, and routes outside the cluster CIDR do not affect pods. */
 const OMITTED_ROUTE_RULES: readonly RuleId[] = [
@@ -54,12 +55,12 @@ export function reportPlanFindings(
   analysis: PathAnalysis,
   defaultId: CheckId,
   context: CheckContext,
-): ReadonlySet<PodPath> {
+): ReadonlySet<SubnetPath> {
   const { bigip, device, plan, paths, owner } = analysis;
   const isMaintainedByOther = bigip.mode === 'static-routes' && owner !== 'flannel-bigip';
   const listExplainedPaths = createLookupOfPathsBrokenByFinding(analysis);
   const isOnlyTakeoverObstacle = createTakeoverOnlyFindingPredicate(analysis);
-  const explainedPaths = new Set<PodPath>();
+  const explainedPaths = new Set<SubnetPath>();
 
   const evaluateRouteFinding = (finding: Finding): EvaluatedFinding | null => {
     if (isMaintainedByOther && isOnlyTakeoverObstacle(finding)) return null;
@@ -144,7 +145,7 @@ function createTakeoverOnlyFindingPredicate({
   const untaggedPaths = new Set(untaggedRoutes.map(({ path }) => path));
   const usesRouter =
     owner === 'dynamic-routing' ||
-    paths.some((path) => path.state === 'verified' && (path.widerRoute || !isReached(path)));
+    paths.some((path) => path.carriesPackets && (path.widerRoute || !isReached(path)));
 
   return (finding) => {
     if (finding.rule === 'network-taken') return untaggedPaths.has(finding.object ?? '');

@@ -1,4 +1,5 @@
 /** Checks that the Nodes have usable pod subnets, and names the Nodes that `doctor` does not check. */
+
 import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { findOmittedNodes, type OmissionReason } from '../../leases/node-coverage.ts';
@@ -6,13 +7,15 @@ import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import type { Plan } from '../../model/change.ts';
 import type { Finding, RuleId } from '../../model/finding.ts';
 import { parsePodSubnets } from '../../model/kube-node.ts';
+import { getKnownPods } from '../../model/pod.ts';
 import { getKnownNodes } from '../../model/state.ts';
 import { checkSiteAgainstCluster } from '../../plan/nodes/cluster-checks.ts';
 import type { Site } from '../../site/site.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContextWithLeases, CheckDetails, TrafficEvidence } from '../check.ts';
-import type { NodeEvidence } from '../node-evidence.ts';
+import { assessImpactOnNodes } from '../check.ts';
 import { LIST_FLANNEL_PODS_COMMAND } from '../remediation.ts';
+import { hasHealthyPodMember, listClusterMembers, needsNoPodPath } from '../site-traffic.ts';
 import { RULES_BREAKING_NODE_PORTS } from '../waivers.ts';
 import { checkOldPodAddresses } from './old-addresses.ts';
 
@@ -25,11 +28,7 @@ const RULES_WITH_UNCHANGED_SEVERITY: readonly RuleId[] = [
 ];
 
 /** Checks that the Nodes have usable pod subnets, in a cluster whose CNI plugin stores them in Kubernetes. */
-export function checkNodePodSubnets(
-  sitePlan: Plan,
-  context: CheckContextWithLeases,
-  evidence: NodeEvidence,
-): void {
+export function checkNodePodSubnets(sitePlan: Plan, context: CheckContextWithLeases): void {
   const { site, observed, results } = context;
   const findings = checkSiteAgainstCluster(site, observed).concat(observed.clusterWarning ?? []);
   const skippedNodeFindings = findings.filter(({ rule }) => rule === 'node-on-hybrid-overlay');
@@ -38,12 +37,12 @@ export function checkNodePodSubnets(
   const replacedFindings = cniFindings.filter(({ nodes }) => nodes !== undefined);
   for (const finding of findings) {
     if (skippedNodeFindings.includes(finding) || replacedFindings.includes(finding)) continue;
-    reportNodeSubnetFinding(finding, context, evidence);
+    reportNodeSubnetFinding(finding, context);
   }
   const isWrongCni = cniFindings.some(({ severity }) => severity === 'error');
-  if (!isWrongCni && !observed.clusterWarning) checkOldPodAddresses(context, evidence);
+  if (!isWrongCni && !observed.clusterWarning) checkOldPodAddresses(context);
 
-  checkUsableNodes(sitePlan, context, evidence);
+  checkUsableNodes(sitePlan, context);
 
   // Report the skipped Nodes last. Once `nodes-lease` has any result, it no longer records a pass for the other Nodes.
   for (const { rule, message, object } of skippedNodeFindings) {
@@ -51,42 +50,35 @@ export function checkNodePodSubnets(
   }
 }
 
-function checkUsableNodes(
-  sitePlan: Plan,
-  context: CheckContextWithLeases,
-  evidence: NodeEvidence,
-): void {
+function checkUsableNodes(sitePlan: Plan, context: CheckContextWithLeases): void {
   const { site, leases, results } = context;
   const podLeases = filterPodLeases(leases, site);
   const usableCount = podLeases.filter(isReadableLease).length;
   if (usableCount > 0) {
-    reportNodesWithoutFlannel(podLeases, sitePlan, context, evidence);
+    reportNodesWithoutFlannel(podLeases, sitePlan, context);
     const source =
       site.cni === 'flannel'
         ? "a podCIDR and flannel's annotations"
         : `pod subnets from ${site.cni}`;
     results.pass('nodes-lease', `${pluralize(usableCount, 'Node')} with ${source}`);
   } else {
-    const status = evidence.needsNoPodPath ? 'warn' : 'fail';
+    const status = needsNoPodPath(context.trafficByBigip, site) ? 'warn' : 'fail';
     results.add('nodes-lease', status, describeNoUsableNode(podLeases, site));
   }
 }
 
 /** Reports a problem with a Node's pod subnet. `doctor` turns most such warnings into failures, unless the pools show that traffic is unaffected. */
-function reportNodeSubnetFinding(
-  finding: Finding,
-  { results }: CheckContextWithLeases,
-  evidence: NodeEvidence,
-): void {
+function reportNodeSubnetFinding(finding: Finding, context: CheckContextWithLeases): void {
+  const { site, trafficByBigip, results } = context;
   const { rule, nodes, object } = finding;
   const isHarmless =
-    (evidence.needsNoPodPath && !RULES_BREAKING_NODE_PORTS.includes(rule)) ||
-    nodes?.every((node) => evidence.hasHealthyPodMember(node));
+    (needsNoPodPath(trafficByBigip, site) && !RULES_BREAKING_NODE_PORTS.includes(rule)) ||
+    nodes?.every((node) => hasHealthyPodMember(trafficByBigip, node));
   const isFailure =
     !isHarmless && (finding.severity === 'error' || !RULES_WITH_UNCHANGED_SEVERITY.includes(rule));
 
   const subjects = object ? [object] : [];
-  const traffic = isFailure && nodes ? { traffic: assessTrafficImpact(rule, nodes, evidence) } : {};
+  const traffic = isFailure && nodes ? { traffic: assessTrafficImpact(rule, nodes, context) } : {};
   const severity = isFailure ? 'error' : 'warning';
   results.reportFinding('nodes-lease', { ...finding, severity }, { subjects, ...traffic });
 }
@@ -94,19 +86,21 @@ function reportNodeSubnetFinding(
 function assessTrafficImpact(
   rule: RuleId,
   nodes: readonly string[],
-  evidence: NodeEvidence,
+  { observed, trafficByBigip }: CheckContextWithLeases,
 ): TrafficEvidence {
+  const hasPods = (name: string) =>
+    getKnownPods(observed.pods).some(({ node }) => node === name) ||
+    [...trafficByBigip.values()].some((traffic) => traffic.nodes.get(name)?.members.length);
   // A node without a subnet loses no traffic until a pod is scheduled on it.
-  const isEmpty = rule === 'node-without-subnet' && !nodes.some((node) => evidence.hasPods(node));
-  return isEmpty ? { state: 'at-risk', nodes } : evidence.assessTrafficImpact(nodes);
+  const isEmpty = rule === 'node-without-subnet' && !nodes.some(hasPods);
+  return isEmpty ? { state: 'at-risk', nodes } : assessImpactOnNodes(trafficByBigip, nodes);
 }
 
 /** Reports the Nodes that have a podCIDR but no flannel annotations, so that the path to their pods cannot be checked. */
 function reportNodesWithoutFlannel(
   podLeases: readonly Lease[],
   { findings }: Plan,
-  { results }: CheckContextWithLeases,
-  evidence: NodeEvidence,
+  { trafficByBigip, results }: CheckContextWithLeases,
 ): void {
   const names = podLeases
     .filter((lease) => isNodeLease(lease) && lease.subnets.length > 0 && !isReadableLease(lease))
@@ -120,10 +114,12 @@ function reportNodesWithoutFlannel(
     advice: `Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}\nIf these nodes do not run flannel, exclude them with a label selector in kubernetes.ignoreNodes.`,
   } as const;
   const nodesInPools = new Set(
-    evidence.members.filter(({ kind }) => kind === 'pod').map(({ node }) => node),
+    listClusterMembers(trafficByBigip)
+      .filter(({ kind }) => kind === 'pod')
+      .map(({ node }) => node),
   );
   const lostNodes = names.filter(
-    (name) => nodesInPools.has(name) && !evidence.hasHealthyPodMember(name),
+    (name) => nodesInPools.has(name) && !hasHealthyPodMember(trafficByBigip, name),
   );
   if (lostNodes.length > 0) {
     results.fail('nodes-lease', { ...details, traffic: { state: 'lost', nodes: lostNodes } });
@@ -158,10 +154,7 @@ function describeNoUsableNode(podLeases: readonly Lease[], { cni }: Site): Check
  * Reports the Nodes that `doctor` does not check, such as ignored ones. Call it after the other `nodes-lease` checks, which record a pass
  * only if there is no result yet.
  */
-export function reportUncheckedNodes(
-  context: CheckContextWithLeases,
-  evidence: NodeEvidence,
-): void {
+export function reportUncheckedNodes(context: CheckContextWithLeases): void {
   const { site, observed, isSiteDerived, results } = context;
   const omittedNodes = findOmittedNodes(getKnownNodes(observed.nodes), site);
   // Only these reasons for not checking a Node need a message here. The others are reported elsewhere.
@@ -188,7 +181,9 @@ export function reportUncheckedNodes(
       subnets: parsePodSubnets(node),
     })),
   );
-  const unplacedMembers = evidence.members.filter(({ node }) => node === null);
+  const unplacedMembers = listClusterMembers(context.trafficByBigip).filter(
+    ({ node }) => node === null,
+  );
   const usedNames = [
     ...new Set(unplacedMembers.flatMap(({ address }) => findIgnoredNode(address)?.name ?? [])),
   ];

@@ -1,12 +1,12 @@
 /** Builds the advice for pool members that are down although no other check has found a cause. */
 
-import { getObservedDevice } from '../../model/state.ts';
 import { formatFlannelDeviceName } from '../../plan/host/pinned-device.ts';
-import { vxlanBigips } from '../../site/site.ts';
 import { suggestIgnorePoolsEdit } from '../../site/snippets.ts';
+import { provesPath } from '../../traffic/member-state.ts';
+import type { Member } from '../../traffic/pools.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';
-import type { ClusterHealth, EvaluatedMember } from '../pool-health.ts';
 import { suggestCisTroubleshooting, WRONG_PORT_ADVICE } from './pool-members.ts';
 
 /** If more pools than this are down, the advice mentions `ignorePools` without listing the pools. */
@@ -17,14 +17,13 @@ const NODE_MEMBER_ADVICE =
 
 /** Returns one paragraph for each likely reason why the members are down. */
 export function suggestFixForDownMembers(
-  bigipName: string,
-  members: readonly EvaluatedMember[],
-  health: ClusterHealth,
+  members: readonly Member[],
+  traffic: Traffic,
   context: CheckContext,
 ): string[] {
   const { cisCalls } = context;
   const podMembers = members.filter(({ kind }) => kind === 'pod');
-  const selectMembers = (...states: readonly EvaluatedMember['endpoint'][]) =>
+  const selectMembers = (...states: readonly Member['endpoint'][]) =>
     podMembers.filter(({ endpoint }) => states.includes(endpoint));
   const stale = selectMembers('stale');
   const notReady = selectMembers('not-ready');
@@ -48,34 +47,29 @@ export function suggestFixForDownMembers(
     );
   }
   if (unexplained.length > 0) {
-    paragraphs.push(suggestMonitorTroubleshooting(bigipName, unexplained, health, context));
+    paragraphs.push(suggestMonitorTroubleshooting(unexplained, traffic));
   }
   if (podMembers.length < members.length) paragraphs.push(NODE_MEMBER_ADVICE);
   return paragraphs;
 }
 
-function suggestMonitorTroubleshooting(
-  bigipName: string,
-  members: readonly EvaluatedMember[],
-  { nodes }: ClusterHealth,
-  { site, observed }: CheckContext,
-): string {
-  const upNodes = new Set(nodes.filter(({ state }) => state === 'up').map(({ node }) => node));
-  if (members.every(({ node }) => node !== null && upNodes.has(node))) {
+function suggestMonitorTroubleshooting(members: readonly Member[], traffic: Traffic): string {
+  const { bigip, device, cluster, clusterMembers } = traffic;
+  if (members.every(({ node }) => node !== null && traffic.hasPodUpOn(node))) {
     return "Other pods on the same nodes are up. Check that these pods respond on the monitored port, that the pool's monitor expects their response, and that no NetworkPolicy blocks the BIG-IP.";
   }
 
   const podAdvice = 'On the affected nodes, check that the pods respond on the monitored port.';
-  if (!vxlanBigips(site).some(({ name }) => name === bigipName)) return podAdvice;
+  if (bigip.mode !== 'vxlan') return podAdvice;
 
   // If the nodes have the wrong MAC for the tunnel, no pod can reply.
-  const device = getObservedDevice(observed, bigipName);
-  if (upNodes.size === 0 && device?.tunnel && device.mac === null) {
-    return `The tunnel's MAC was not read, and may differ from the one that the nodes use. Run doctor as a BIG-IP Administrator. Alternatively, compare the VtepMAC in the lease or Node of ${bigipName} with the output of this command:\n  tmsh show net tunnels tunnel ${device.tunnel.path} all-properties\n${podAdvice}`;
+  const isAnyPodUp = clusterMembers.some((member) => member.kind === 'pod' && provesPath(member));
+  if (!isAnyPodUp && device.tunnel && device.mac === null) {
+    return `The tunnel's MAC was not read, and may differ from the one that the nodes use. Run doctor as a BIG-IP Administrator. Alternatively, compare the VtepMAC in the lease or Node of ${bigip.name} with the output of this command:\n  tmsh show net tunnels tunnel ${device.tunnel.path} all-properties\n${podAdvice}`;
   }
 
   // Some kernels and drivers compute wrong TCP checksums in a tunnel. Pings are unaffected, because their checksum is not offloaded.
-  const deviceName = formatFlannelDeviceName('ipv4', site.network.config.vxlan.vni);
+  const deviceName = formatFlannelDeviceName('ipv4', cluster.site.network.config.vxlan.vni);
   return `${podAdvice} If the pods respond there, and the BIG-IP can ping them, disable checksum offload on those nodes:\n  ethtool -K ${deviceName} tx-checksum-ip-generic off`;
 }
 
@@ -90,6 +84,6 @@ export function suggestIgnoringPools(
   return `A pool that is not in use can be ignored. ${suggestIgnorePoolsEdit(pools, site)}`;
 }
 
-function formatAddresses(members: readonly EvaluatedMember[]): string {
+function formatAddresses(members: readonly Member[]): string {
   return truncatedList([...new Set(members.map(({ address }) => address))]);
 }

@@ -2,11 +2,14 @@
 
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import type { KnownCis } from '../../plan/nodes/cis.ts';
-import { getRouteDomain } from '../../site/route-domain.ts';
+import { resolveDeviceNames } from '../../site/route-domain.ts';
+import type { PoolDifference } from '../../traffic/pool-differences.ts';
+import { listPoolDifferences } from '../../traffic/pool-differences.ts';
+import { hasOnlyNodeMembers } from '../../traffic/pools.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';
-import type { PoolComparison, PoolDifference } from '../pool-comparison.ts';
 import { formatCisLogsCommand } from '../remediation.ts';
 
 const CHECK_ID = 'bigip-pool-members';
@@ -30,25 +33,19 @@ const NO_POOLS: Outcome = {
     'Create a virtual server and a pool of pods, for example with CIS and `--pool-member-type=cluster`. flannel-bigip does not create pools.',
 };
 
-/** @param bigipNames the BIG-IPs that were read */
-export function checkPoolMembers(
-  bigipNames: readonly string[],
-  comparisons: ReadonlyMap<string, PoolComparison>,
-  context: CheckContext,
-): void {
-  if (bigipNames.length === 0) return;
-  if (comparisons.size === 0) {
-    reportUnreadEndpointSlices(bigipNames, context);
-    return;
+export function checkPoolMembers(context: CheckContext): void {
+  const { trafficByBigip, cisCalls, results } = context;
+  const outcomes: { readonly name: string; readonly outcome: Outcome }[] = [];
+  for (const [name, traffic] of trafficByBigip) {
+    const differences = listPoolDifferences(traffic);
+    if (differences === null) {
+      reportUnreadEndpointSlices([...trafficByBigip.keys()], context);
+      return;
+    }
+    for (const outcome of describePoolComparison(traffic, differences, cisCalls))
+      outcomes.push({ name, outcome });
   }
 
-  const { site, cisCalls, results } = context;
-  const outcomes = [...comparisons].flatMap(([name, comparison]) =>
-    describePoolComparison(comparison, getRouteDomain(site, name), cisCalls).map((outcome) => ({
-      name,
-      outcome,
-    })),
-  );
   for (const group of groupBy(outcomes, ({ outcome }) => outcome.message).values()) {
     const [first] = group;
     if (first === undefined) continue;
@@ -73,11 +70,14 @@ function reportUnreadEndpointSlices(
 }
 
 function describePoolComparison(
-  comparison: PoolComparison,
-  siteDomain: number,
+  traffic: Traffic,
+  differences: readonly PoolDifference[],
   cisDeployments: KnownCis['cisCalls'],
 ): Outcome[] {
-  const { differences, wrongDomainMembers } = comparison;
+  const siteDomain = resolveDeviceNames(traffic.bigip).routeDomain;
+  const wrongDomainMembers = traffic.pools
+    .flatMap(({ members, isIgnored }) => (isIgnored ? [] : members))
+    .filter(({ kind }) => kind === 'misplaced');
   const membersByDomain = groupBy(wrongDomainMembers, ({ address }) => parseRouteDomain(address));
   const warnings = [...membersByDomain].map(([domain, members]): Outcome => {
     const addresses = [...new Set(members.map(({ address }) => address))].sort();
@@ -95,18 +95,18 @@ function describePoolComparison(
       advice: suggestFixForDifferences(differences, cisDeployments),
     });
   }
-  return warnings.length > 0 ? warnings : [summarizeMatchingPools(comparison)];
+  return warnings.length > 0 ? warnings : [summarizeMatchingPools(traffic)];
 }
 
 export function suggestMovingMembersToRouteDomain(siteDomain: number): string {
   return `Create the members in route domain ${siteDomain}. If CIS manages them, check its \`--default-route-domain\` argument and the default route domain of its partition.`;
 }
 
-function summarizeMatchingPools({
-  poolCount,
-  nodePoolCount,
-  hasIgnoredPools,
-}: PoolComparison): Outcome {
+function summarizeMatchingPools({ pools, clusterPools }: Traffic): Outcome {
+  const nodePoolCount = clusterPools.filter(({ clusterMembers }) =>
+    hasOnlyNodeMembers(clusterMembers),
+  ).length;
+  const poolCount = clusterPools.length - nodePoolCount;
   const nodePools = `the members of ${pluralize(nodePoolCount, 'pool')} are nodes of this cluster`;
   const podPools = `the members of ${pluralize(poolCount, 'pool')} match the pods of a Service`;
   const summaries = [
@@ -114,7 +114,7 @@ function summarizeMatchingPools({
     ...(nodePoolCount > 0 ? [nodePools] : []),
   ];
   if (summaries.length > 0) return { status: 'pass', message: summaries.join(', and ') };
-  if (!hasIgnoredPools) return NO_POOLS;
+  if (!pools.some(({ isIgnored }) => isIgnored)) return NO_POOLS;
   return { status: 'skip', message: 'no pools of this cluster, apart from those in ignorePools' };
 }
 

@@ -1,27 +1,14 @@
-/** Reports what a BIG-IP's health monitors say about this cluster. `pool-health.ts` makes the decisions. */
-import { filterPodLeases } from '../../leases/bigip-lease.ts';
-import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
-import { parseRouteDomain, toPlainAddress } from '../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
-import { parseAddress } from '../../net/address.ts';
-import { getRouteDomain, resolveDeviceNames } from '../../site/route-domain.ts';
-import type { RoutedBigIp, Site } from '../../site/site.ts';
-import { findPublicIpVlan } from '../../traffic/connected-networks.ts';
-import { ForwardingTable } from '../../traffic/forwarding-table.ts';
-import { listOwnedRoutes } from '../../traffic/site-objects.ts';
+/** Reports what a BIG-IP's health monitors say about this cluster. The traffic model makes the decisions. */
+
+import { parseRouteDomain } from '../../model/bigip/addresses.ts';
+import { getRouteDomain } from '../../site/route-domain.ts';
+import { isMarkedDown, type MemberState, provesPath } from '../../traffic/member-state.ts';
+import type { NodePaths } from '../../traffic/paths.ts';
+import type { Member, Pool, PoolState } from '../../traffic/pools.ts';
+import { listDownNodes, type Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckId } from '../check.ts';
-import {
-  type ClusterHealth,
-  type EvaluatedMember,
-  evaluatePoolHealth,
-  listDownNodes,
-  type MemberState,
-  type NodeHealth,
-  type PoolHealth,
-  type PoolState,
-} from '../pool-health.ts';
 import { suggestFixForDownMembers, suggestIgnoringPools } from './pool-advice.ts';
 import { formatPools } from './pool-members.ts';
 
@@ -32,72 +19,67 @@ const PER_POD_CAUSES: readonly CheckId[] = ['linux-packet-filter', 'bigip-arp', 
 
 const OTHER_STATE_LABELS: readonly (readonly [MemberState, string])[] = [
   ['down', 'down'],
+  ['disabled', 'disabled'],
   ['forced-offline', 'forced offline'],
   ['checking', 'being checked'],
   ['unmonitored', 'without a monitor'],
 ];
 
 /** Reports the health of a BIG-IP's pools, including each pool and each node whose members are all down. */
-export function checkPoolMonitors(
-  bigipName: string,
-  device: DeviceState,
-  context: CheckContext,
-): void {
-  const { site, observed, leases } = context;
-  const health = evaluatePoolHealth(bigipName, site, observed, leases ?? []);
-  if (health.pools.length === 0) {
-    reportNoPools(bigipName, device, health, context);
+export function checkPoolMonitors(traffic: Traffic, context: CheckContext): void {
+  if (traffic.clusterPools.length === 0) {
+    reportNoPools(traffic, context);
     return;
   }
 
-  const downNodes = listDownNodes(health, site);
-  reportDownNodes(bigipName, downNodes, health, context);
-  reportDownPools(bigipName, downNodes, health, context);
-  reportPoolsNotServingCluster(bigipName, health, context);
-  reportPoolsWithoutMonitorResults(bigipName, health, context);
-  reportUpMembers(bigipName, health, context);
+  const downNodes = listDownNodes(traffic);
+  reportDownNodes(downNodes, traffic, context);
+  reportDownPools(downNodes, traffic, context);
+  reportPoolsNotServingCluster(traffic, context);
+  reportPoolsWithoutMonitorResults(traffic, context);
+  reportUpMembers(traffic, context);
 }
 
-function reportNoPools(
-  bigipName: string,
-  device: DeviceState,
-  health: ClusterHealth,
-  { site, leases, results }: CheckContext,
-): void {
-  const findLease = createLeaseLookupByAddress(filterPodLeases(leases ?? [], site));
+function reportNoPools(traffic: Traffic, { site, leases, results }: CheckContext): void {
+  const {
+    bigip: { name: bigipName },
+    device,
+    cluster,
+  } = traffic;
   const routeDomain = getRouteDomain(site, bigipName);
   const hasPodIPsInOtherDomain = device.members.some(
-    ({ address }) => parseRouteDomain(address) !== routeDomain && findLease(address) !== undefined,
+    ({ address }) =>
+      parseRouteDomain(address) !== routeDomain && cluster.findLease(address) !== undefined,
   );
   const scopeNote = hasPodIPsInOtherDomain
     ? ` in route domain ${routeDomain}. Pool members in other route domains are ignored`
     : '';
-  const message = `${bigipName}: no health monitors for pods${scopeNote}${describeIgnoredPools(health)}`;
+  const message = `${bigipName}: no health monitors for pods${scopeNote}${describeIgnoredPools(traffic)}`;
   if (leases === null) results.skipWithoutLeases(CHECK_ID, bigipName);
   else results.skip(CHECK_ID, message, undefined, bigipName);
 }
 
 /** Reports the nodes whose pods are all down. If their pools are down as a whole, `reportDownPools` names the nodes instead. */
 function reportDownNodes(
-  bigipName: string,
-  downNodes: readonly NodeHealth[],
-  health: ClusterHealth,
+  downNodes: readonly NodePaths[],
+  traffic: Traffic,
   context: CheckContext,
 ): void {
-  const downPools = new Set(listPoolNames(health, 'down'));
-  const reportedNodes = downNodes.filter(({ members }) =>
-    members.some(({ pool }) => !downPools.has(pool)),
+  const { name: bigipName } = traffic.bigip;
+  const downPools = new Set(listPoolNames(traffic, 'down'));
+  const reportedNodes = downNodes.filter(({ evidence }) =>
+    evidence.members.some(({ pool }) => !downPools.has(pool)),
   );
 
   const { results } = context;
-  const findCause = ({ node }: NodeHealth) => results.findPacketLossCause(bigipName, [node]);
+  const findCause = ({ node }: NodePaths) => results.findPacketLossCause(bigipName, [node]);
   for (const [cause, nodes] of groupBy(reportedNodes, findCause)) {
-    const members = nodes.flatMap((node) => node.members);
+    const members = nodes.flatMap(({ evidence }) => evidence.members);
     const nodeNames = nodes.map(({ node }) => node);
     const details = {
       message: `${bigipName} marks every pool member on ${truncatedList(nodeNames)} as down.`,
       subjects: [bigipName],
-      advice: suggestFixForDownMembers(bigipName, members, health, context).join('\n'),
+      advice: suggestFixForDownMembers(members, traffic, context).join('\n'),
     };
     // A single member that is down is only a warning, because the pod itself may be broken.
     if (members.length === 1 && !cause) results.warn(CHECK_ID, details);
@@ -107,19 +89,16 @@ function reportDownNodes(
 }
 
 function reportDownPools(
-  bigipName: string,
-  downNodes: readonly NodeHealth[],
-  health: ClusterHealth,
+  downNodes: readonly NodePaths[],
+  traffic: Traffic,
   context: CheckContext,
 ): void {
-  const downPools = health.pools.filter(({ state }) => state === 'down');
-  const upNodes = new Set(
-    health.nodes.filter(({ state }) => state === 'up').map(({ node }) => node),
-  );
-  const findCause = (pool: PoolHealth) => findCauseOfDownPool(bigipName, pool, upNodes, context);
+  const { name: bigipName } = traffic.bigip;
+  const downPools = traffic.clusterPools.filter(({ state }) => state === 'down');
+  const findCause = (pool: Pool) => findCauseOfDownPool(pool, traffic, context);
 
   for (const [cause, pools] of groupBy(downPools, findCause)) {
-    const poolNames = pools.map(({ pool }) => pool);
+    const poolNames = pools.map(({ path }) => path);
     const members = pools.flatMap(listDownMembers);
     const nodes = listNodeNames(members);
     const poolNodes = new Set(nodes);
@@ -127,7 +106,7 @@ function reportDownPools(
     const nodeNote =
       silentNodes.length > 0 ? ` No pod on ${truncatedList(silentNodes)} is up in any pool.` : '';
     const advice = [
-      ...suggestFixForDownMembers(bigipName, members, health, context),
+      ...suggestFixForDownMembers(members, traffic, context),
       suggestIgnoringPools(poolNames, context),
     ];
     const details = {
@@ -144,31 +123,27 @@ function reportDownPools(
  * explain a member with a node address.
  */
 function findCauseOfDownPool(
-  bigipName: string,
-  pool: PoolHealth,
-  upNodes: ReadonlySet<string>,
+  pool: Pool,
+  traffic: Traffic,
   { results }: CheckContext,
 ): CheckId | undefined {
   const members = listDownMembers(pool);
   if (members.some(({ kind, node }) => kind === 'node' || node === null)) return undefined;
 
   const nodes = listNodeNames(members);
-  const cause = results.findPacketLossCause(bigipName, nodes);
-  const isPathProven = nodes.some((node) => upNodes.has(node));
+  const cause = results.findPacketLossCause(traffic.bigip.name, nodes);
+  const isPathProven = nodes.some((node) => traffic.hasPodUpOn(node));
   return cause && isPathProven && !PER_POD_CAUSES.includes(cause) ? undefined : cause;
 }
 
 /**
- * Warns about pools that send no traffic to this cluster, because their pods are not ready, their members are forced offline, or only
+ * Warns about pools that send no traffic to this cluster, because their pods are not ready, their members are disabled or forced offline, or only
  * members outside the cluster are up.
  */
-function reportPoolsNotServingCluster(
-  bigipName: string,
-  health: ClusterHealth,
-  context: CheckContext,
-): void {
+function reportPoolsNotServingCluster(traffic: Traffic, context: CheckContext): void {
+  const { name: bigipName } = traffic.bigip;
   const warn = (state: PoolState, describe: (pools: string) => string, advice: string) => {
-    const pools = listPoolNames(health, state);
+    const pools = listPoolNames(traffic, state);
     if (pools.length === 0) return;
     context.results.warn(CHECK_ID, {
       message: describe(formatPools(pools)),
@@ -184,6 +159,11 @@ function reportPoolsNotServingCluster(
     'Check the application: the events, logs and readiness probes of its pods.',
   );
   warn(
+    'disabled',
+    (pools) => `${bigipName}: every available member of ${pools} in this cluster is disabled.`,
+    'These members serve no new clients. Enable them on the BIG-IP, or in the declaration that manages the pool.',
+  );
+  warn(
     'forced-offline',
     (pools) => `${bigipName}: every member of ${pools} in this cluster is forced offline.`,
     'These members get no new connections. Enable them on the BIG-IP, or in the declaration that manages the pool.',
@@ -196,18 +176,15 @@ function reportPoolsNotServingCluster(
   );
 }
 
-function reportPoolsWithoutMonitorResults(
-  bigipName: string,
-  health: ClusterHealth,
-  { results }: CheckContext,
-): void {
-  const checkingPools = listPoolNames(health, 'checking');
+function reportPoolsWithoutMonitorResults(traffic: Traffic, { results }: CheckContext): void {
+  const { name: bigipName } = traffic.bigip;
+  const checkingPools = listPoolNames(traffic, 'checking');
   if (checkingPools.length > 0) {
     const message = `${bigipName}: the health monitors of ${formatPools(checkingPools)} have no result yet`;
     results.reportInconclusive(CHECK_ID, message, bigipName);
   }
 
-  const unmonitoredPools = listPoolNames(health, 'unmonitored');
+  const unmonitoredPools = listPoolNames(traffic, 'unmonitored');
   if (unmonitoredPools.length > 0) {
     const message = `${bigipName}: no health monitors for members of ${formatPools(unmonitoredPools)}`;
     results.skip(CHECK_ID, message, undefined, bigipName);
@@ -215,35 +192,32 @@ function reportPoolsWithoutMonitorResults(
 }
 
 /** Records a pass that counts the members in each state. The members that are up verify the traffic to their nodes. */
-function reportUpMembers(
-  bigipName: string,
-  health: ClusterHealth,
-  { results }: CheckContext,
-): void {
-  const members = health.pools.flatMap((pool) => pool.members);
+function reportUpMembers(traffic: Traffic, { results }: CheckContext): void {
+  const { name: bigipName } = traffic.bigip;
+  const members = traffic.clusterMembers;
   const membersByState = groupBy(members, ({ state }) => state);
-  const upMembers = membersByState.get('up');
-  if (upMembers === undefined) return;
+  const upMembers = members.filter(provesPath);
+  if (upMembers.length === 0) return;
 
   const otherCounts = OTHER_STATE_LABELS.flatMap(([state, label]) => {
     const count = membersByState.get(state)?.length;
     return count === undefined ? [] : [`, ${count} ${label}`];
   });
-  const total = `${pluralize(members.length, 'member')} in ${pluralize(health.pools.length, 'pool')}`;
+  const total = `${pluralize(members.length, 'member')} in ${pluralize(traffic.clusterPools.length, 'pool')}`;
   // If any pool uses pod addresses, only pods can verify the path. A node port that responds does not.
   const usesPods = members.some(({ kind, state }) => kind === 'pod' && state !== 'forced-offline');
   const provingMembers = usesPods ? upMembers.filter(({ kind }) => kind === 'pod') : upMembers;
-  const traffic = { state: 'verified', nodes: listNodeNames(provingMembers) } as const;
+  const evidence = { state: 'verified', nodes: listNodeNames(provingMembers) } as const;
   results.add(CHECK_ID, 'pass', {
-    message: `${bigipName} has ${total}: ${upMembers.length} up${otherCounts.join('')}${describeDownNodePorts(health)}${describeIgnoredPools(health)}`,
+    message: `${bigipName} has ${total}: ${membersByState.get('up')?.length ?? 0} up${otherCounts.join('')}${describeDownNodePorts(traffic)}${describeIgnoredPools(traffic)}`,
     subjects: [bigipName],
-    traffic: provingMembers.length > 0 ? traffic : undefined,
+    traffic: provingMembers.length > 0 ? evidence : undefined,
   });
 }
 
 /** Names the nodes on which a working pool's node port is down. That is normal with `externalTrafficPolicy: Local`, which `doctor` does not read. */
-function describeDownNodePorts({ pools }: ClusterHealth): string {
-  const members = pools
+function describeDownNodePorts({ clusterPools }: Traffic): string {
+  const members = clusterPools
     .filter(({ state }) => state === 'up')
     .flatMap(listDownMembers)
     .filter(({ kind, endpoint }) => kind === 'node' && endpoint === 'unknown');
@@ -251,41 +225,19 @@ function describeDownNodePorts({ pools }: ClusterHealth): string {
   return `. Node ports are down on ${truncatedList(listNodeNames(members))}. Unless the Service has externalTrafficPolicy: Local, check kube-proxy and packet forwarding there`;
 }
 
-function describeIgnoredPools({ ignoredPools }: ClusterHealth): string {
+function describeIgnoredPools({ pools }: Traffic): string {
+  const ignoredPools = pools.filter(({ isIgnored }) => isIgnored).map(({ path }) => path);
   return ignoredPools.length === 0 ? '' : `. The site file ignores ${formatPools(ignoredPools)}`;
 }
 
-function listPoolNames({ pools }: ClusterHealth, state: PoolState): string[] {
-  return pools.filter((pool) => pool.state === state).map(({ pool }) => pool);
+function listPoolNames({ clusterPools }: Traffic, state: PoolState): string[] {
+  return clusterPools.filter((pool) => pool.state === state).map(({ path }) => path);
 }
 
-function listDownMembers({ members }: PoolHealth): EvaluatedMember[] {
-  return members.filter(({ state }) => state === 'down');
+function listDownMembers({ clusterMembers }: Pool): Member[] {
+  return clusterMembers.filter(isMarkedDown);
 }
 
-function listNodeNames(members: readonly EvaluatedMember[]): string[] {
+function listNodeNames(members: readonly Member[]): string[] {
   return [...new Set(members.flatMap(({ node }) => node ?? []))];
-}
-
-/** Lists the VLANs through which a BIG-IP in static-routes mode reaches nodes. The VLAN of the self IP in the site file comes first. */
-export function listNodeFacingVlans(
-  bigip: RoutedBigIp,
-  device: DeviceState,
-  site: Site,
-): readonly string[] {
-  const { routeDomain } = resolveDeviceNames(bigip);
-  const table = new ForwardingTable(device, routeDomain);
-  const routes = listOwnedRoutes(device, site).filter(
-    ({ network }) => parseRouteDomain(network) === routeDomain,
-  );
-  const gateways = new Set(routes.map(({ gateway }) => toPlainAddress(gateway ?? '')));
-  const gatewayVlans = [...gateways].flatMap((gateway) => {
-    const address = parseAddress(gateway);
-    const entry = address && table.lookup(address);
-    return entry?.kind === 'self-ip' ? entry.object.vlan : [];
-  });
-
-  const vlans = new Set([findPublicIpVlan(bigip, device) ?? [], gatewayVlans].flat());
-  // Routes through the tunnel are leftovers from VXLAN mode, and the tunnel is not a VLAN.
-  return [...vlans].filter((vlan) => vlan !== device.tunnel?.path);
 }

@@ -1,33 +1,36 @@
 /** Reports the results of a BIG-IP's pings, monitors and connection statistics. */
+
 import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
 import type { BigipPingResults, ObservedState } from '../../model/state.ts';
 import { describeAssumedPort } from '../../plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
 import { routedBigips, type Site, vxlanBigips } from '../../site/site.ts';
+import { PROOFS } from '../../traffic/evidence.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckResults } from '../check.ts';
+import { listNodeFacingVlans } from '../node-facing-vlans.ts';
 import { explainForwardDrop } from '../packet-drops.ts';
-import type { BigipPaths } from '../paths/pod-paths.ts';
 import type { ProbeTarget } from '../paths/probe-targets.ts';
-import {
-  EVIDENCE_KINDS,
-  isHealthyMemberUnconfirmed,
-  isReachableVerdict,
-  type ProbeVerdict,
-} from '../paths/probe-verdicts.ts';
-import { listNodeFacingVlans } from './pools.ts';
+import { selectProbeTargets } from '../paths/probe-targets.ts';
+
+/** Empty ping results for the status page of `watch`, which never sends pings. */
+const NO_PINGS: BigipPingResults = {
+  answers: {},
+  drops: null,
+  failure: 'watch does not send pings',
+};
 
 /** Checks that the packet filter of the local node accepts new connections from a BIG-IP to pods. */
 export function checkInboundPacketFilter(
-  bigipName: string,
-  { device, verdicts, pings }: BigipPaths,
+  { bigip: { name: bigipName }, device, nodes }: Traffic,
   node: HostNode,
-  { site, results }: CheckContext,
+  { site, pings, results }: CheckContext,
 ): void {
   const localNodes = node.lease ? [node.lease.name] : [];
-  if (localNodes.some((name) => isReachableVerdict(verdicts.get(name) ?? 'untried'))) {
+  if (localNodes.some((name) => nodes.get(name)?.evidence.proof)) {
     results.pass(
       'linux-packet-filter',
       'The firewall allows traffic between pods and BIG-IPs',
@@ -35,7 +38,7 @@ export function checkInboundPacketFilter(
     );
   }
 
-  const { drops } = pings;
+  const drops = pings.get(bigipName)?.drops;
   // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.
   if (!drops || (!drops.droppedBy?.length && results.findPacketLossCause(bigipName, localNodes)))
     return;
@@ -51,30 +54,43 @@ export function checkInboundPacketFilter(
 }
 
 /** Reports whether a BIG-IP reaches the pods on each node, based on its client traffic, monitors and pings. */
-export function checkBigipToPods(
-  bigipName: string,
-  { targets, verdicts, pings }: BigipPaths,
-  { site, observed, results }: CheckContext,
-): void {
-  const targetsByVerdict = groupBy(targets, ({ node }) => verdicts.get(node) ?? 'untried');
-  const lost = targetsByVerdict.get('lost') ?? [];
-  const silent = targetsByVerdict.get('silent') ?? [];
-  const untested = targetsByVerdict.get('untried') ?? [];
-  const reachable = EVIDENCE_KINDS.flatMap((kind) => targetsByVerdict.get(kind) ?? []);
+export function checkBigipToPods(traffic: Traffic, context: CheckContext): void {
+  const { site, observed, results } = context;
+  const { name: bigipName } = traffic.bigip;
+  const pings = context.pings.get(bigipName) ?? NO_PINGS;
+  const targets = selectProbeTargets(traffic, observed);
+  const unproven = groupBy(
+    targets.filter(({ evidence }) => evidence.proof === null),
+    ({ evidence }) => evidence.unansweredPing,
+  );
+  const lost = unproven.get('lost') ?? [];
+  const silent = unproven.get('silent') ?? [];
+  const untested = unproven.get(null) ?? [];
+  const reachable = PROOFS.flatMap((proof) =>
+    targets.filter(({ evidence }) => evidence.proof === proof),
+  );
 
   const subjects = [bigipName];
   const reportLoss = (unreachable: readonly ProbeTarget[], message: string, advice: string) => {
-    const traffic = { state: 'lost', nodes: listNodeNames(unreachable) } as const;
-    const cause = results.findPacketLossCause(bigipName, traffic.nodes);
-    results.fail('bigip-to-pods', { message, subjects, advice, traffic }, cause);
+    const nodes = listNodeNames(unreachable);
+    const cause = results.findPacketLossCause(bigipName, nodes);
+    results.fail(
+      'bigip-to-pods',
+      { message, subjects, advice, traffic: { state: 'lost', nodes } },
+      cause,
+    );
   };
   if (lost.length > 0) {
     const message = `${bigipName} gets no reply from any pod on ${formatNodeNames(lost)}.`;
     reportLoss(lost, message, suggestPartialLossFix(lost, pings));
   } else if (reachable.length > 0) {
-    const message = `${bigipName}: pods reachable on ${reachable.length}/${pluralize(targets.length, 'node')} ${summarizeEvidence(targetsByVerdict)}`;
-    const traffic = { state: 'verified', nodes: listNodeNames(reachable) } as const;
-    results.add('bigip-to-pods', 'pass', { message, subjects, traffic });
+    const message = `${bigipName}: pods reachable on ${reachable.length}/${pluralize(targets.length, 'node')} ${summarizeEvidence(reachable)}`;
+    const nodes = listNodeNames(reachable);
+    results.add('bigip-to-pods', 'pass', {
+      message,
+      subjects,
+      traffic: { state: 'verified', nodes },
+    });
   } else if (silent.length > 0) {
     const { message, advice } = describeTotalLoss(bigipName, silent, pings, site);
     reportLoss(silent, message, prependAssumedPortNote(advice, bigipName, site, observed));
@@ -85,9 +101,7 @@ export function checkBigipToPods(
   }
   if (untested.length > 0) reportUntestedNodes(bigipName, untested, pings, results);
 
-  const unconfirmed = reachable.filter((target) =>
-    isHealthyMemberUnconfirmed(target, pings.answers),
-  );
+  const unconfirmed = reachable.filter(({ evidence }) => evidence.unansweredPing === 'unconfirmed');
   if (unconfirmed.length > 0) {
     const message = `Pool members on ${formatNodeNames(unconfirmed)} are up, but do not reply to pings from ${bigipName}. Either pings are blocked, or the path broke in the last 16 seconds and the monitors have not noticed yet`;
     results.reportInconclusive('bigip-to-pods', message, bigipName);
@@ -154,15 +168,14 @@ function reportUntestedNodes(
  * Formats how many nodes were verified by client traffic, by monitors and by pings. Only client
  * traffic uses the SNAT address, so without it the text notes that this address was not tested.
  */
-function summarizeEvidence(
-  targetsByVerdict: ReadonlyMap<ProbeVerdict, readonly ProbeTarget[]>,
-): string {
+function summarizeEvidence(reachable: readonly ProbeTarget[]): string {
+  const targetsByProof = groupBy(reachable, ({ evidence }) => evidence.proof);
   const labels = { clients: 'client traffic', monitors: 'health monitor', pings: 'ping' };
-  const counts = EVIDENCE_KINDS.flatMap((kind) => {
-    const count = targetsByVerdict.get(kind)?.length ?? 0;
+  const counts = PROOFS.flatMap((kind) => {
+    const count = targetsByProof.get(kind)?.length ?? 0;
     return count > 0 ? `${count} verified by ${labels[kind]}` : [];
   });
-  const caveat = targetsByVerdict.has('clients')
+  const caveat = targetsByProof.has('clients')
     ? ''
     : '. Tested from the non-floating self IP. Client traffic may use a floating or SNAT address, which was not tested';
   return `(${counts.join(', ')})${caveat}`;

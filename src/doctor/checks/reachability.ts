@@ -3,20 +3,21 @@
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import { isDefaultRoute, parseBigipSubnet } from '../../model/bigip/addresses.ts';
 import { type DeviceState, listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
 import type { DeviceChange } from '../../model/change.ts';
 import { findByFamily, sameSubnet } from '../../net/address.ts';
-import { isReached } from '../../plan/bigip/reachability.ts';
+import { describeMissingObject } from '../../plan/bigip/path-wording.ts';
 import { recommendCisRestart, recommendCisStart } from '../../plan/nodes/cis.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import { selectsCluster } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
 import { isMarkedDown } from '../../traffic/member-state.ts';
+import type { SubnetPath } from '../../traffic/paths.ts';
+import { isReached } from '../../traffic/reachability.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckContextWithLeases, CheckDetails, CheckId } from '../check.ts';
@@ -27,7 +28,6 @@ import {
   formatPathDestinations,
   isPathToRunningNode,
   listPathNodes,
-  type PodPath,
 } from '../paths/pod-paths.ts';
 import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
 import { CHECK_ID_BY_RESOURCE_KIND, listDriftChanges } from './drift.ts';
@@ -63,7 +63,7 @@ const MISSING_ENTRY_CAUSES = [
  */
 export function checkNodeReachability(
   analysis: PathAnalysis,
-  explainedPaths: ReadonlySet<PodPath>,
+  explainedPaths: ReadonlySet<SubnetPath>,
   context: CheckContextWithLeases,
 ): void {
   const { bigip, paths, missingPaths, restoredByApply } = analysis;
@@ -88,7 +88,7 @@ export function checkNodeReachability(
         ...describeUnreachablePods(lostPaths, analysis),
         ...suggestFixForUnreachablePods(id, lostPaths, isRestored, analysis, context),
       };
-      if (!isRestored && lostPaths.every(({ missing }) => missing?.isNew)) {
+      if (!isRestored && lostPaths.every(({ missing }) => missing?.reason === 'no-pod-entry')) {
         results.warn(id, { ...details, traffic: undefined });
       } else {
         results.fail(id, details, findCauseOfMissingTunnelObjects(bigip, isRestored, context));
@@ -106,8 +106,8 @@ function reportRoutesThroughOtherNode(
 ): void {
   const { bigip, paths } = analysis;
   const detours = paths.filter(
-    ({ state, missing, widerRoute }) =>
-      state === 'verified' && missing?.isViaOtherNode && !widerRoute,
+    ({ carriesPackets, missing, widerRoute }) =>
+      carriesPackets && missing?.reason === 'via-other-node' && !widerRoute,
   );
   if (detours.length === 0) return;
 
@@ -119,7 +119,7 @@ function reportRoutesThroughOtherNode(
   });
 }
 
-function selectCheckForPath({ missing }: PodPath): CheckId {
+function selectCheckForPath({ missing }: SubnetPath): CheckId {
   return CHECK_ID_BY_RESOURCE_KIND[missing?.target ?? 'route'] ?? 'bigip-routes';
 }
 
@@ -139,7 +139,7 @@ function findCauseOfMissingTunnelObjects(
 }
 
 function describeUnreachablePods(
-  lostPaths: readonly PodPath[],
+  lostPaths: readonly SubnetPath[],
   analysis: PathAnalysis,
 ): CheckDetails {
   const bigipName = analysis.bigip.name;
@@ -170,7 +170,10 @@ function describeUnreachablePods(
  * Returns the CNI plugin's own tunnel, if all the paths enter it. Returns null in VXLAN mode, where any tunnel but flannel's is a
  * misconfiguration.
  */
-function findCniTunnel(paths: readonly PodPath[], { bigip, device }: PathAnalysis): string | null {
+function findCniTunnel(
+  paths: readonly SubnetPath[],
+  { bigip, device }: PathAnalysis,
+): string | null {
   return bigip.mode === 'static-routes' ? findSharedNonFlannelTunnel(paths, device) : null;
 }
 
@@ -180,18 +183,15 @@ function findCniTunnel(paths: readonly PodPath[], { bigip, device }: PathAnalysi
  */
 function createUntestedFallbackPathLookup(
   analysis: PathAnalysis,
-): (path: PodPath) => string | null {
-  const { bigip, device, paths, verdicts } = analysis;
-  const findEntry = createLeaseLookupByAddress(
-    paths.map((path) => ({ path, subnets: [path.subnet] })),
-  );
-  const downMembers = device.members.filter(isMarkedDown);
-  const pathsWithDownMember = new Set(downMembers.map(({ address }) => findEntry(address)?.path));
+): (path: SubnetPath) => string | null {
+  const { bigip, device, traffic } = analysis;
   const routeByPath = new Map(device.routes.map((route) => [route.path, route]));
   const protocols = listRoutingProtocols(device, resolveDeviceNames(bigip).routeDomain) ?? [];
 
-  const isTested = (path: PodPath) =>
-    pathsWithDownMember.has(path) || (verdicts.get(path.lease.name) ?? 'untried') !== 'untried';
+  const isTested = ({ node, members }: SubnetPath) => {
+    const { proof = null, unansweredPing = null } = traffic.nodes.get(node)?.evidence ?? {};
+    return members.some(isMarkedDown) || proof !== null || unansweredPing !== null;
+  };
   const protocolNames = protocols.length > 0 ? protocols.join(' or ') : null;
 
   return (path) => {
@@ -211,14 +211,14 @@ function createUntestedFallbackPathLookup(
 
 function isLessSpecificRouteViaRouter(
   { network, gateway }: StaticRoute,
-  { subnet, missing }: PodPath,
+  { subnet, missing }: SubnetPath,
 ): boolean {
   const isWider = (parseBigipSubnet(network)?.length ?? subnet.length) < subnet.length;
-  return isWider && gateway !== null && !missing?.isViaOtherNode;
+  return isWider && gateway !== null && missing?.reason !== 'via-other-node';
 }
 
-function describeMissingObjects(paths: readonly PodPath[]): string {
-  const [example = '', ...otherObjects] = new Set(paths.map(({ missing }) => missing?.text));
+function describeMissingObjects(paths: readonly SubnetPath[]): string {
+  const [example = '', ...otherObjects] = new Set(paths.map(describeMissingObject));
   if (otherObjects.length === 0) return example;
   const haveNoRoute = paths.every(
     ({ missing, viaObjects }) => missing?.target === 'route' && viaObjects.length === 0,
@@ -231,7 +231,7 @@ function describeMissingObjects(paths: readonly PodPath[]): string {
 
 function suggestFixForUnreachablePods(
   id: CheckId,
-  lostPaths: readonly PodPath[],
+  lostPaths: readonly SubnetPath[],
   isRestoredByApply: boolean,
   analysis: PathAnalysis,
   context: CheckContextWithLeases,
@@ -242,7 +242,7 @@ function suggestFixForUnreachablePods(
     return { advice: `${OTHER_TUNNEL_ADVICE} ${describeRouteTakeover('unknown', context)}` };
   }
   if (bigip.mode === 'static-routes' && owner !== 'flannel-bigip') {
-    return suggestOwnerFix(owner, bigip, lostPaths, analysis, context);
+    return suggestOwnerFix(owner, bigip, lostPaths, analysis.traffic, context);
   }
 
   if (isRestoredByApply) {
@@ -271,7 +271,7 @@ function suggestFixForUnreachablePods(
 
 /** Returns the `expected` value of a check: the route that `apply` would create for the first of the paths. */
 function buildExpectedRouteDetails(
-  [path]: readonly PodPath[],
+  [path]: readonly SubnetPath[],
   changes: readonly DeviceChange[],
 ): Partial<CheckDetails> {
   if (path?.missing?.target !== 'route') return {};
@@ -289,7 +289,7 @@ function reportReachablePodsWithoutFdbOrArp(
   { results }: CheckContext,
 ): void {
   const unexplainedPaths = paths.filter(
-    (path) => path.state === 'verified' && path.usesTunnel && !isReached(path),
+    (path) => path.carriesPackets && path.usesTunnel && !isReached(path),
   );
   for (const [id, checkPaths] of groupBy(unexplainedPaths, selectCheckForPath)) {
     results.warn(id, {

@@ -1,5 +1,5 @@
 /** Reports who maintains a BIG-IP's routes to pods, if all pods are reachable. */
-import { formatRouteWithNextHop } from '../../plan/bigip/wider-routes.ts';
+import { formatRouteWithNextHop } from '../../plan/bigip/path-wording.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { CheckContext } from '../check.ts';
 import { describeRouteTakeover } from '../paths/owner-fixes.ts';
@@ -14,7 +14,7 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
   if (missingPaths.length > 0) return;
 
   const subjects = [name];
-  const summary = `${name}: every pod subnet has a route. ${describePathOwner(owner, bigip, analysis)}`;
+  const summary = `${name}: every pod subnet has a route. ${describePathOwner(owner, analysis.traffic)}`;
   const hasCisStoppedWriting =
     typeof cisCalls !== 'string' &&
     cisCalls.length > 0 &&

@@ -1,16 +1,9 @@
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { parseAddress } from '../../net/address.ts';
 import { createSourceAddressLookup } from '../../plan/bigip/takeovers.ts';
-import {
-  findSubnetsBehindWiderRoutes,
-  selectWorkingWiderRoutes,
-} from '../../plan/bigip/wider-routes.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import type { RoutedBigIp } from '../../site/site.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext } from '../check.ts';
-import { listClusterMembers } from '../cluster-members.ts';
 import { selectVirtualServersOfMembers } from './snat.ts';
 
 /**
@@ -18,20 +11,15 @@ import { selectVirtualServersOfMembers } from './snat.ts';
  *
  * @param vlans the VLANs through which the BIG-IP reaches the nodes
  */
-export function describeSourceAddresses(
-  bigip: RoutedBigIp,
-  device: DeviceState,
-  vlans: readonly string[],
-  context: CheckContext,
-): string {
-  const directSources = device.selfIps
+export function describeSourceAddresses(traffic: Traffic, vlans: readonly string[]): string {
+  const directSources = traffic.device.selfIps
     .filter(({ vlan }) => vlans.includes(vlan))
     .map(({ address }) => toPlainAddress(address));
-  const otherSources = listWiderRouteSources(bigip, device, context).filter(
+  const otherSources = listWiderRouteSources(traffic).filter(
     (address) => !directSources.includes(address),
   );
 
-  const { snatAddresses, virtualsWithoutSnat } = findClientSources(bigip, device, context);
+  const { snatAddresses, virtualsWithoutSnat } = findClientSources(traffic);
 
   const ipBlocks = [...new Set([...otherSources, ...directSources, ...snatAddresses])]
     .map((address) => `{ ipBlock: { cidr: "${address}/${address.includes(':') ? 128 : 32}" } }`)
@@ -53,13 +41,12 @@ export function describeSourceAddresses(
 }
 
 /** Finds the sources of client traffic for this cluster's virtual servers that do not use SNAT automap. */
-function findClientSources(
-  { name }: RoutedBigIp,
-  { otherVirtuals, snatPools }: DeviceState,
-  { site, observed, leases }: CheckContext,
-): { readonly snatAddresses: readonly string[]; readonly virtualsWithoutSnat: readonly string[] } {
-  const members = listClusterMembers(name, site, observed, leases ?? []);
-  const virtuals = selectVirtualServersOfMembers(otherVirtuals ?? [], members);
+function findClientSources({ device, clusterMembers }: Traffic): {
+  readonly snatAddresses: readonly string[];
+  readonly virtualsWithoutSnat: readonly string[];
+} {
+  const { otherVirtuals, snatPools } = device;
+  const virtuals = selectVirtualServersOfMembers(otherVirtuals ?? [], clusterMembers);
   const usedPaths = new Set(virtuals.map(({ snatPool }) => snatPool));
 
   // An old support bundle does not say which virtual server uses a SNAT pool, so every SNAT pool counts.
@@ -76,16 +63,10 @@ function findClientSources(
 }
 
 /** Lists the self IPs that the BIG-IP uses as the source when it reaches pods through a less specific route, such as the default route. */
-function listWiderRouteSources(
-  bigip: RoutedBigIp,
-  device: DeviceState,
-  { leases, site }: CheckContext,
-): readonly string[] {
-  const coveredSubnets = findSubnetsBehindWiderRoutes(leases ?? [], device, bigip, site);
-  const workingRoutes = new Set(selectWorkingWiderRoutes(coveredSubnets).values());
+function listWiderRouteSources({ bigip, device, paths }: Traffic): readonly string[] {
   const listSources = createSourceAddressLookup(device, resolveDeviceNames(bigip).routeDomain);
-  const sources = coveredSubnets
-    .filter(({ route }) => workingRoutes.has(route))
-    .flatMap(({ route, subnet }) => listSources({ kind: 'route', object: route }, subnet.family));
+  const sources = paths.flatMap(({ widerRoute, subnet }) =>
+    widerRoute ? listSources({ kind: 'route', object: widerRoute }, subnet.family) : [],
+  );
   return [...new Set(sources)];
 }

@@ -1,8 +1,8 @@
-import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import { createSubnetLookup } from '../../leases/pod-placement.ts';
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
 import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
-import { isReached } from '../../plan/bigip/reachability.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
+import { isReached } from '../../traffic/reachability.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
@@ -32,13 +32,11 @@ export function reportStaleArpEntries(analysis: PathAnalysis, { results }: Check
 }
 
 function listStaleArpEntries({ bigip, device, paths }: PathAnalysis) {
-  const findPath = createLeaseLookupByAddress(
-    paths.map((path) => ({ path, subnets: [path.subnet] })),
-  );
+  const findPath = createSubnetLookup(paths, ({ subnet }) => subnet);
   const { arp } = scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain);
   return arp.flatMap(({ ipAddress, macAddress: mac }) => {
     const address = toPlainAddress(ipAddress);
-    const path = findPath(address)?.path;
+    const path = findPath(address);
     if (path === undefined || typeof path.lease.value === 'string') return [];
     const { vtepMAC, vtepMACv6 } = path.lease.value;
     const nodeMac = path.subnet.family === 6 ? vtepMACv6 : vtepMAC;

@@ -57,15 +57,15 @@ export function inferMissingVxlanSettings({ site, observed }: Observations): Sit
 export function reportAssumedVxlanSettings(
   check: Check,
   assumptions: SiteWithVxlanSettings['assumptions'],
-  { pathsByBigip }: Diagnosis,
+  { trafficByBigip }: Diagnosis,
 ): Check {
   const { id, status, subjects } = check;
   if (id !== 'bigip-tunnel' || status !== 'pass' || assumptions.length === 0) return check;
 
   const [name = ''] = subjects;
-  const paths = pathsByBigip.get(name)?.paths ?? [];
+  const paths = trafficByBigip.get(name)?.paths ?? [];
   const assumption = `flannel's ConfigMap was not read, so flannel is assumed to use the tunnel's ${assumptions.join(' and ')}`;
-  if (paths.some(({ state, usesTunnel }) => state === 'verified' && usesTunnel)) {
+  if (paths.some(({ carriesPackets, usesTunnel }) => carriesPackets && usesTunnel)) {
     return { ...check, message: `${name}: the tunnel carries traffic. ${assumption}` };
   }
   return {

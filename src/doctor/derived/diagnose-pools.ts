@@ -3,8 +3,8 @@ import { getLeasesForReachability } from '../../plan/nodes/node-reservations.ts'
 import { pluralize } from '../../util/wording.ts';
 import { type CheckId, CheckResults, type Observations } from '../check.ts';
 import { type Diagnosis, runBigipToPodChecks } from '../diagnose.ts';
-import { assessPodPaths } from '../paths/pod-paths.ts';
 import { renderRemediation, renderSystemdAction } from '../remediation.ts';
+import { modelSiteTraffic } from '../site-traffic.ts';
 import type { Derivation } from './derivation.ts';
 
 const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members', 'bigip-to-pods'];
@@ -30,10 +30,10 @@ export function diagnosePoolsOnly(
   results.skip('bigip-routes', message, undefined, ...observed.bigips.keys());
 
   const leases = getLeasesForReachability(observed, site);
-  const pathsByBigip = assessPodPaths(observations, leases ?? []);
-  const context = { ...observations, results, leases, pathsByBigip };
+  const trafficByBigip = modelSiteTraffic(observations, leases);
+  const context = { ...observations, results, leases, trafficByBigip };
   runBigipToPodChecks(null, leases && { ...context, leases }, context);
 
   const checks = results.checks.map((check) => renderRemediation(check, renderSystemdAction));
-  return { ...observations, checks, localNode: null, pathsByBigip };
+  return { ...observations, checks, localNode: null, trafficByBigip };
 }

@@ -2,6 +2,7 @@
  * Suggests how to restore missing routes that CIS, a routing protocol or an administrator maintains. A takeover by flannel-bigip is offered
  * second.
  */
+
 import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { appendRouteDomain, toPlainAddress } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
@@ -19,33 +20,34 @@ import { renderTmshCommands } from '../../plan/bigip/tmsh.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { RoutedBigIp, Site } from '../../site/site.ts';
 import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
+import type { PathMaintainer } from '../../traffic/path-maintainer.ts';
+import type { SubnetPath } from '../../traffic/paths.ts';
 import { formatRouteNetwork, isAdoptableRoute } from '../../traffic/site-objects.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext, CheckDetails } from '../check.ts';
 import { createNonDisruptiveFix, formatCisLogsCommand } from '../remediation.ts';
-import type { PathOwner } from './path-owner.ts';
-import type { BigipPaths, PodPath } from './pod-paths.ts';
 
-type OtherOwner = Exclude<PathOwner, 'flannel-bigip'>;
+type OtherOwner = Exclude<PathMaintainer, 'flannel-bigip'>;
 type Fix = Pick<CheckDetails, 'remediation' | 'advice'>;
 
 /** Suggests how to restore missing routes with the tool that maintains them, such as CIS, BGP or tmsh. */
 export function suggestOwnerFix(
   owner: OtherOwner,
   bigip: RoutedBigIp,
-  missingPaths: readonly PodPath[],
-  bigipPaths: BigipPaths,
+  missingPaths: readonly SubnetPath[],
+  traffic: Traffic,
   context: CheckContext,
 ): Fix {
   const fixByOwner: Record<OtherOwner, () => Fix> = {
     cis: () => ({
       advice: [
-        ...explainWrongCisSubnets(missingPaths, bigipPaths, context.site),
+        ...explainWrongCisSubnets(missingPaths, traffic, context.site),
         adviseOnCisRoutes(context),
       ].join('\n'),
     }),
     'dynamic-routing': () => ({ advice: adviseOnDynamicRouting(bigip) }),
-    manual: () => suggestManualRoutes(bigip, missingPaths, bigipPaths, context.site),
+    manual: () => suggestManualRoutes(bigip, missingPaths, traffic, context.site),
     unknown: () => ({
       advice:
         'Find out how the BIG-IP reaches the other nodes, and extend that path to these subnets.',
@@ -64,8 +66,8 @@ export function describeRouteTakeover(owner: OtherOwner, { results }: CheckConte
 
 /** Explains that CIS has routes to the unreachable nodes, but for subnets that are not theirs. Returns no lines if it has no such routes. */
 function explainWrongCisSubnets(
-  missingPaths: readonly PodPath[],
-  { device, paths }: BigipPaths,
+  missingPaths: readonly SubnetPath[],
+  { device, paths }: Traffic,
   { cni }: Site,
 ): string[] {
   const nodeAddresses = new Set(
@@ -110,8 +112,8 @@ function adviseOnDynamicRouting(bigip: RoutedBigIp): string {
 /** Builds the tmsh commands that point a manual route at each subnet's node. New routes go into the folder of the existing ones. */
 function suggestManualRoutes(
   bigip: RoutedBigIp,
-  missingPaths: readonly PodPath[],
-  { device, paths }: BigipPaths,
+  missingPaths: readonly SubnetPath[],
+  { device, paths }: Traffic,
   site: Site,
 ): Fix {
   const { routeDomain } = resolveDeviceNames(bigip);

@@ -3,78 +3,75 @@
 import type { DeviceChange, Plan } from '../../model/change.ts';
 import { type Finding, isBlocking } from '../../model/finding.ts';
 import { formatSubnet } from '../../net/address.ts';
-import type { ProvenPaths } from '../../plan/bigip/proven-paths.ts';
-import { isReached, traceReachability } from '../../plan/bigip/reachability.ts';
 import { simulateChanges } from '../../plan/bigip/simulate.ts';
 import { listCisDeploymentsUsingTunnel } from '../../plan/nodes/cis.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import type { BigIp } from '../../site/site.ts';
+import { PacketTracer } from '../../traffic/packet-tracer.ts';
+import type { PathMaintainer } from '../../traffic/path-maintainer.ts';
+import { isPathMissing, type SubnetPath } from '../../traffic/paths.ts';
+import { isReached } from '../../traffic/reachability.ts';
 import { formatRouteNetwork } from '../../traffic/site-objects.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { CheckContext } from '../check.ts';
-import { findPathOwner, type PathOwner } from './path-owner.ts';
-import { type BigipPaths, isPathToRunningNode, type PodPath } from './pod-paths.ts';
+import { findPathOwner } from './path-owner.ts';
+import { isPathToRunningNode } from './pod-paths.ts';
 
-export interface PathAnalysis extends BigipPaths {
-  readonly bigip: BigIp;
+export interface PathAnalysis extends Pick<Traffic, 'bigip' | 'device' | 'paths'> {
+  readonly traffic: Traffic;
   /** The changes that `apply` would make on this BIG-IP, with its errors and warnings. */
   readonly plan: Plan;
-  readonly owner: PathOwner;
+  readonly owner: PathMaintainer;
   /** The paths that lose packets. */
-  readonly missingPaths: readonly PodPath[];
+  readonly missingPaths: readonly SubnetPath[];
   /** The missing paths that `apply` would restore. */
-  readonly restoredByApply: ReadonlySet<PodPath>;
+  readonly restoredByApply: ReadonlySet<SubnetPath>;
   /** True if a monitor, a ping or client traffic has passed through the tunnel. */
   readonly isTunnelVerified: boolean;
   /** True if the site file or a CIS Deployment says that CIS writes the FDB records and ARP entries of the tunnel. */
   readonly doesCisWriteFdbAndArp: boolean;
 }
 
-/** Passed when simulating the state after `apply`. Today's monitor results say nothing about that state, so only the new configuration counts. */
-const NO_PROVEN_PATHS: ProvenPaths = { widerRoutes: new Map(), protocolsBySubnet: new Map() };
-
-export function analyzePaths(
-  bigip: BigIp,
-  bigipPaths: BigipPaths,
-  plan: Plan,
-  context: CheckContext,
-): PathAnalysis {
-  const { device, paths } = bigipPaths;
-  const candidates = paths.filter(({ state }) => state === 'missing');
-  const changes = plan.changes as readonly DeviceChange[];
-  const leases = [...new Set(paths.map(({ lease }) => lease))];
-  const subnets = candidates.map(({ lease, subnet }) => ({ lease, subnet }));
-  const tracesAfter =
-    candidates.length > 0 && changes.length > 0
-      ? traceReachability(
-          leases,
-          simulateChanges(device, changes),
-          bigip,
-          context.site,
-          subnets,
-          NO_PROVEN_PATHS,
-        )
-      : [];
-  const restoredByApply = new Set(
-    candidates.filter((_, index) => tracesAfter[index] && isReached(tracesAfter[index])),
-  );
+export function analyzePaths(traffic: Traffic, plan: Plan, context: CheckContext): PathAnalysis {
+  const { bigip, device, paths } = traffic;
+  const candidates = paths.filter(isPathMissing);
+  const restoredByApply = selectPathsRestoredByPlan(candidates, traffic, plan);
   const deployments = typeof context.cisCalls === 'string' ? [] : context.cisCalls;
   const tunnelDeployments = device.tunnel
     ? listCisDeploymentsUsingTunnel(device.tunnel.path, deployments)
     : [];
 
   return {
-    ...bigipPaths,
+    traffic,
     bigip,
+    device,
+    paths,
     plan,
-    owner: findPathOwner(bigip, bigipPaths, context),
+    owner: findPathOwner(traffic, context),
     missingPaths: candidates.filter(
       (path) => isPathToRunningNode(path) || restoredByApply.has(path),
     ),
     restoredByApply,
     doesCisWriteFdbAndArp: bigip.mode === 'vxlan' && (bigip.cis || tunnelDeployments.length > 0),
-    isTunnelVerified: paths.some(({ state, usesTunnel }) => state === 'verified' && usesTunnel),
+    isTunnelVerified: paths.some(({ carriesPackets, usesTunnel }) => carriesPackets && usesTunnel),
   };
+}
+
+/** Today's monitor results say nothing about the state after a plan, so only the new configuration counts. */
+function selectPathsRestoredByPlan(
+  missingPaths: readonly SubnetPath[],
+  { bigip, device, cluster, clusterMembers }: Traffic,
+  { changes }: Plan,
+): ReadonlySet<SubnetPath> {
+  if (missingPaths.length === 0 || changes.length === 0) return new Set();
+  const deviceAfter = simulateChanges(
+    { ...device, members: clusterMembers },
+    changes as readonly DeviceChange[],
+  );
+  const tracer = new PacketTracer(cluster.leases, deviceAfter, bigip, cluster.site);
+  return new Set(
+    missingPaths.filter(({ lease, subnet }) => isReached(tracer.traceSubnet(lease, subnet))),
+  );
 }
 
 /**
@@ -86,9 +83,9 @@ export function createLookupOfPathsBrokenByFinding({
   paths,
   missingPaths,
   restoredByApply,
-}: PathAnalysis): (finding: Finding) => readonly PodPath[] {
+}: PathAnalysis): (finding: Finding) => readonly SubnetPath[] {
   const { routeDomain } = resolveDeviceNames(bigip);
-  const listNames = ({ lease, subnet, viaObjects }: PodPath) => [
+  const listNames = ({ lease, subnet, viaObjects }: SubnetPath) => [
     lease.object,
     lease.name,
     formatSubnet(subnet),

@@ -1,41 +1,27 @@
 /** Determines who maintains a BIG-IP's routes to pods, so that `doctor` can suggest a fix with the same tool. */
+
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { listCisArpEntries, listRoutingProtocols } from '../../model/bigip/device-state.ts';
-import { isCisRoute, type Named, type StaticRoute } from '../../model/bigip/objects.ts';
+import { listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import type { BigIp } from '../../site/site.ts';
-import { listOwnedRoutes, parseOwnerTag } from '../../traffic/site-objects.ts';
+import type { PathMaintainer } from '../../traffic/path-maintainer.ts';
+import { listOwnedRoutes } from '../../traffic/site-objects.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { Observations } from '../check.ts';
-import type { BigipPaths, PodPath } from './pod-paths.ts';
-
-/** Who maintains a BIG-IP's routes to pods. `unknown` means that monitors or pings reach the pods, although no route explains how. */
-export type PathOwner = 'flannel-bigip' | 'cis' | 'dynamic-routing' | 'manual' | 'unknown';
 
 /**
  * Returns who maintains most of a BIG-IP's routes to pods. The result is flannel-bigip as soon as one route has the site's name in its
  * description. It is also flannel-bigip if there are no routes and nothing else is set up to create them.
  */
 export function findPathOwner(
-  bigip: BigIp,
-  { device, paths }: BigipPaths,
+  { bigip, device, paths }: Traffic,
   { site, cisCalls, isSiteDerived }: Observations,
-): PathOwner {
+): PathMaintainer {
   if (listOwnedRoutes(device, site).length > 0) return 'flannel-bigip';
 
   const protocols = listRoutingProtocols(device, resolveDeviceNames(bigip).routeDomain) ?? [];
-  const routeByPath = new Map(device.routes.map((route) => [route.path, route]));
-  const identifyOwner = (path: PodPath): PathOwner | null => {
-    const route = routeByPath.get(path.viaObjects[0] ?? '');
-    if (path.routingProtocols) return 'dynamic-routing';
-    if (route?.gateway) return identifyRouteOwner(route);
-    if (path.usesTunnel && listCisArpEntries(device).length > 0) return 'cis';
-    if (path.state === 'missing') return null;
-    if (route || path.usesTunnel) return 'manual';
-    return protocols.length > 0 ? 'dynamic-routing' : 'unknown';
-  };
   const owners = groupBy(
-    paths.flatMap((path) => identifyOwner(path) ?? []),
+    paths.flatMap((path) => path.maintainer ?? []),
     (owner) => owner,
   );
   const [mostCommon] = [...owners].sort(([, a], [, b]) => b.length - a.length);
@@ -50,13 +36,8 @@ export function findPathOwner(
   return isSiteDerived && protocols.length > 0 ? 'dynamic-routing' : 'flannel-bigip';
 }
 
-function identifyRouteOwner(route: Named<StaticRoute>): PathOwner {
-  if (parseOwnerTag(route.description) !== null) return 'flannel-bigip';
-  return isCisRoute(route) ? 'cis' : 'manual';
-}
-
 /** Says in a sentence, without a full stop, who maintains a BIG-IP's routes to pods. */
-export function describePathOwner(owner: PathOwner, bigip: BigIp, { device }: BigipPaths): string {
+export function describePathOwner(owner: PathMaintainer, { bigip, device }: Traffic): string {
   const protocols = listRoutingProtocols(device, resolveDeviceNames(bigip).routeDomain) ?? [];
   return {
     'flannel-bigip': 'flannel-bigip maintains the routes',

@@ -22,7 +22,7 @@ import type { ObservedState } from '../../model/state.ts';
 import { buildDevicePlanInput, buildPlanFromSteps } from '../../plan/bigip/plan-device.ts';
 import { buildDeviceStep } from '../../plan/bigip/step.ts';
 import { computeEffectiveSite } from '../../plan/effective-site.ts';
-import { getLeasesForReachability } from '../../plan/nodes/node-reservations.ts';
+import { viewCluster } from '../../plan/nodes/node-reservations.ts';
 import type { Site } from '../../site/site.ts';
 import { fingerprintInputs, fingerprintSite, recordTargetIdentities } from './dependencies.ts';
 import {
@@ -41,6 +41,8 @@ const NEW_ROUTE_RISKS: readonly Risk['id'][] = [
   'wider-route-in-use',
   'wider-route-unmonitored',
   'dynamic-route-overridden',
+  'unknown-path-in-use',
+  'foreign-members-diverted',
 ];
 
 /** @throws CliError (exit 1) if the site's name or desired state has changed since the plan was saved */
@@ -232,7 +234,7 @@ function simulateDeviceChanges(
   const requestedSite = flags.adopt ? { ...declaredSite, formerName: flags.adopt } : declaredSite;
   const { site } = computeEffectiveSite(requestedSite, observed);
   const leases = getObservedLeases(observed, site);
-  const tracedLeases = getLeasesForReachability(observed, site);
+  const cluster = viewCluster(observed, site);
 
   const plans = site.bigips.flatMap((bigip) => {
     const input = buildDevicePlanInput(observed, bigip, site, leases);
@@ -241,7 +243,7 @@ function simulateDeviceChanges(
       .filter(isNotConfigSave)
       .map(({ target, object, before, after }) => buildDeviceStep(target, object, before, after));
     return buildPlanFromSteps(
-      { ...input, tracedLeases },
+      { ...input, cluster },
       steps,
       findings.filter(({ place }) => place === bigip.name),
     );

@@ -58,6 +58,8 @@ export interface DeviceState extends PoolListing {
   readonly chassisId?: string;
   /** The device's base MAC address, which tells apart devices that share a chassis. Absent if unknown. */
   readonly baseMac?: string;
+  /** The device's management address. Absent if unknown, as in support bundles up to 0.6. */
+  readonly managementAddress?: string;
   readonly failoverState: string | null;
   readonly peers: readonly PeerDevice[];
   /** Whether ConfigSync copies tunnels to the peer (`sys db iptunnel.configsync`). Null if unknown. */

@@ -12,3 +12,8 @@ export function getObjectName(path: string): string {
 export function getParentFolder(path: string): string {
   return path.slice(0, -getObjectName(path).length - 1);
 }
+
+/** Returns the partition in a full path, or `Common` if the path has none. */
+export function getPartition(path: string): string {
+  return path.split('/')[1] || 'Common';
+}

@@ -1,4 +1,4 @@
-import { isNodeLease, type Lease } from '../../flannel/lease.ts';
+import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, isBigipLease } from '../../leases/bigip-lease.ts';
 import { areLeasesUnknown } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
@@ -7,19 +7,20 @@ import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import { type Finding, isBlocking } from '../../model/finding.ts';
 import { getKnownPods } from '../../model/pod.ts';
 import type { ObservedState } from '../../model/state.ts';
-import { type BigIp, hasAddressFamily, type Site } from '../../site/site.ts';
-import { getLeasesForReachability } from '../nodes/node-reservations.ts';
-import { findNodesWithUnreachablePods } from '../nodes/pods.ts';
-import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from '../options.ts';
-import { addTmshCommandsToFixes } from './manual-steps.ts';
-import { summarizeMonitors } from './monitored-subnets.ts';
-import { findPathsProvenByMonitors } from './proven-paths.ts';
+import type { BigIp, Site } from '../../site/site.ts';
 import {
   findLostReachability,
   isReached,
   type Reachability,
-  traceReachability,
-} from './reachability.ts';
+  selectServedFamilies,
+} from '../../traffic/reachability.ts';
+import { Traffic } from '../../traffic/traffic.ts';
+import { findSubnetsBehindWiderRoutes } from '../../traffic/wider-routes.ts';
+import { viewCluster } from '../nodes/node-reservations.ts';
+import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from '../options.ts';
+import { addTmshCommandsToFixes } from './manual-steps.ts';
+import { describeMissingObject } from './path-wording.ts';
+import { countReachableNodes } from './reachable-nodes.ts';
 import { assessRisks } from './risks.ts';
 import { listRouteMoves } from './route-moves.ts';
 import { disownRoutesOfSameNamedSite } from './routes/name-collisions.ts';
@@ -29,10 +30,9 @@ import { simulateChanges } from './simulate.ts';
 import { SourceEvidence } from './source-evidence.ts';
 import { type DeviceStep, stepsToChanges } from './step.ts';
 import { assessWiderRouteTakeovers } from './takeovers.ts';
-import { findUnexplainedUnreachableNodes } from './unexplained-nodes.ts';
+import { assessUnknownPaths } from './unknown-path-risks.ts';
 import { assessRisksOfUnreadState } from './unknown-risks.ts';
 import { planTunnelBigip } from './vxlan/tunnel-bigip.ts';
-import { findSubnetsBehindWiderRoutes } from './wider-routes.ts';
 
 /**
  * The plan for one BIG-IP, in two variants.
@@ -58,16 +58,16 @@ interface Simulation extends Pick<Plan, 'changes' | 'findings'> {
 /** Plans the changes for one BIG-IP, and simulates them to find any nodes that would become unreachable. */
 export function planBigip(observedInput: DevicePlanInput, observed: ObservedState): DevicePlan {
   const { device, findings: nameCollisions } = disownRoutesOfSameNamedSite(observedInput, observed);
-  const tracedLeases = getLeasesForReachability(observed, observedInput.site, observedInput.leases);
-  const input = { ...observedInput, device, tracedLeases };
-  const reachabilityNow = traceAllPodSubnets(device, input);
+  const input = { ...observedInput, device };
+  const traffic = new Traffic(input.bigip, device, input.cluster);
+  const reachabilityNow = traffic.trace('anyone');
   const evidence = input.isFromTmsh
     ? undefined
     : new SourceEvidence(observedInput, observed, reachabilityNow);
   const addRisks = (simulation: Simulation) =>
-    buildPlanWithRisks(input, reachabilityNow, simulation, evidence);
+    buildPlanWithRisks(input, traffic, simulation, evidence);
   const simulate = (leftovers: DevicePlanTask['leftovers']) =>
-    planAndSimulate({ ...input, leftovers }, observed, reachabilityNow, nameCollisions);
+    planAndSimulate({ ...input, leftovers }, observed, traffic, nameCollisions);
 
   const keeping = simulate('stays');
   const leftoverWarning = keeping.findings.find(({ rule }) => rule === 'other-mode-left');
@@ -77,7 +77,7 @@ export function planBigip(observedInput: DevicePlanInput, observed: ObservedStat
   const pruning = needsPruneVariant ? simulate('goes') : keeping;
 
   const lostByPruning = findLostReachability(
-    filterTracesByBigipAddressFamilies(input, reachabilityNow),
+    selectServedFamilies(input.bigip, reachabilityNow),
     pruning.reachabilityAfter,
   );
   const isSafeToPrune = lostByPruning.length === 0 && hasReturnPath(input);
@@ -97,7 +97,7 @@ export function planBigip(observedInput: DevicePlanInput, observed: ObservedStat
 function planAndSimulate(
   task: DevicePlanTask,
   observed: ObservedState,
-  reachabilityNow: readonly Reachability[],
+  traffic: Traffic,
   nameCollisions: readonly Finding[],
 ): Simulation {
   const { bigip, device } = task;
@@ -112,10 +112,9 @@ function planAndSimulate(
     ...checkDeclarativeOnboarding(bigip, device),
   ]);
 
-  // Tracing packets is slow with thousands of routes, so the earlier traces are reused if the plan changes nothing.
-  const isUnchanged = modePlan.steps.length === 0;
-  const deviceAfter = isUnchanged ? device : simulateChanges(device, changes);
-  const reachabilityAfter = isUnchanged ? reachabilityNow : traceAllPodSubnets(deviceAfter, task);
+  // Tracing packets is slow with thousands of routes. The model reuses its traces for the same device.
+  const deviceAfter = modePlan.steps.length === 0 ? device : simulateChanges(device, changes);
+  const reachabilityAfter = traffic.trace('anyone', deviceAfter);
   return {
     changes,
     findings,
@@ -141,6 +140,7 @@ export function buildDevicePlanInput(
     bigip,
     site,
     leases,
+    cluster: viewCluster(observed, site, leases),
     pods,
     canMoveRoutes: false,
     areLeasesUnknown: areLeasesUnknown(observed, site),
@@ -156,40 +156,18 @@ export function buildPlanFromSteps(
   const { bigip, device, unsaved } = input;
   const changes = stepsToChanges(bigip.name, steps, unsaved);
   const deviceAfter = simulateChanges(device, changes);
-  return buildPlanWithRisks(input, traceAllPodSubnets(device, input), {
+  const traffic = new Traffic(bigip, device, input.cluster);
+  return buildPlanWithRisks(input, traffic, {
     changes,
     findings: labelFindingsWithBigip(bigip, findings),
     isWaitingForPeer: false,
     deviceAfter,
-    reachabilityAfter: traceAllPodSubnets(deviceAfter, input),
+    reachabilityAfter: traffic.trace('anyone', deviceAfter),
   });
 }
 
 function labelFindingsWithBigip(bigip: BigIp, findings: readonly Finding[]): Finding[] {
   return findings.map((finding) => ({ ...finding, place: bigip.name }));
-}
-
-/**
- * Traces a packet to every node subnet. This includes address families that were removed from the
- * site file, so that deleting their routes is reported as a risk.
- */
-function traceAllPodSubnets(device: DeviceState, input: DevicePlanInput): readonly Reachability[] {
-  const nodes = listTracedPodLeases(input);
-  const subnets = nodes.flatMap((lease) => lease.subnets.map((subnet) => ({ lease, subnet })));
-  const { bigip, site, device: observedDevice } = input;
-  const provenPaths = findPathsProvenByMonitors(nodes, observedDevice, bigip, site);
-  return traceReachability(nodes, device, bigip, site, subnets, provenPaths);
-}
-
-function listTracedPodLeases({ tracedLeases, leases, site }: DevicePlanInput): Lease[] {
-  return filterPodLeases(tracedLeases ?? leases ?? [], site);
-}
-
-function filterTracesByBigipAddressFamilies(
-  { bigip }: DevicePlanInput,
-  traces: readonly Reachability[],
-) {
-  return traces.filter(({ subnet }) => hasAddressFamily(bigip, subnet.family));
 }
 
 /**
@@ -204,50 +182,33 @@ function hasReturnPath({ leases, bigip, site }: DevicePlanInput): boolean {
 /** Completes a simulated list of changes with its risks, the counts of reachable nodes, and advice on manual steps. */
 function buildPlanWithRisks(
   input: DevicePlanInput,
-  reachabilityNow: readonly Reachability[],
+  traffic: Traffic,
   { changes, findings, deviceAfter: after, reachabilityAfter }: Simulation,
   evidence?: SourceEvidence,
 ): Plan {
   const { bigip, site, leases, device: before } = input;
-  const nodes = listTracedPodLeases(input);
-
-  const misrouted = findNodesWithUnreachablePods(nodes, site, input.pods ?? []);
-  const hasPods = (lease: Lease) => lease.subnets.length > 0 || misrouted.has(lease.object);
-  const widerRoutes = [
-    ...new Set(reachabilityNow.flatMap(({ widerRoute }) => widerRoute?.path ?? [])),
-  ];
-  const routingProtocols = reachabilityNow.find(
-    (trace) => trace.routingProtocols,
-  )?.routingProtocols;
-  const tracesNow = filterTracesByBigipAddressFamilies(input, reachabilityNow);
-  const monitorResults = summarizeMonitors(tracesNow, before, bigip);
-  const isVerified = (trace: Reachability) =>
-    isReached(trace) && monitorResults.get(trace) === 'up';
-  const verified = countNodesWhoseTracesAllMatch(isVerified, tracesNow, misrouted);
-  const tracesAfter = filterTracesByBigipAddressFamilies(input, reachabilityAfter);
-  const unexplained = findUnexplainedUnreachableNodes(tracesNow, tracesAfter, findings);
-  const reach = {
-    bigip: bigip.name,
-    nodes: nodes.filter((lease) => isNodeLease(lease) && hasPods(lease)).length,
-    now: countNodesWhoseTracesAllMatch(isReached, tracesNow, misrouted),
-    afterwards: countNodesWhoseTracesAllMatch(isReached, tracesAfter, misrouted),
-    ...(verified > 0 ? { verified } : {}),
-    failoverState: before.failoverState,
-    ...(isAwaitingCis(bigip, after, reachabilityAfter) ? { awaitsCis: true } : {}),
-    ...(unexplained ? { unexplained } : {}),
-    ...(widerRoutes.length > 0 ? { widerRoutes } : {}),
-    ...(routingProtocols ? { routingProtocols } : {}),
-  };
+  const { leases: nodes } = input.cluster;
+  const reachabilityNow = traffic.trace('anyone');
+  const tracesAfter = traffic.hasDisregardedMembers
+    ? traffic.trace('cluster', after)
+    : reachabilityAfter;
+  const reach = countReachableNodes(
+    input,
+    traffic,
+    { device: after, traces: tracesAfter },
+    findings,
+  );
 
   const lost = findLostReachability(reachabilityNow, reachabilityAfter);
   const coveredSubnets =
     before === after ? [] : findSubnetsBehindWiderRoutes(nodes, before, bigip, site);
-  const takeovers = assessWiderRouteTakeovers(bigip, coveredSubnets, before, after);
+  const takeovers = assessWiderRouteTakeovers(traffic, coveredSubnets, after);
   const moves = before === after ? [] : listRouteMoves(before, after);
   const context = { bigip, site, nodes, wereLeasesRead: leases !== null, findings, evidence };
   const risks = [
     ...assessRisks({ ...context, lost, coveredSubnets, before, after, moves }),
     ...takeovers.risks,
+    ...assessUnknownPaths(input, moves),
     ...assessRisksOfUnreadState(input, changes, moves),
   ];
   const findingsWithAdvice = addTmshCommandsToFixes(findings, {
@@ -256,7 +217,7 @@ function buildPlanWithRisks(
     after: findings.some(isBlocking) ? before : after,
     knowsNodes: nodes.length > 0,
     findLost: (from, to) =>
-      findLostReachability(traceAllPodSubnets(from, input), traceAllPodSubnets(to, input)),
+      findLostReachability(traffic.trace('anyone', from), traffic.trace('anyone', to)),
   });
 
   return {
@@ -266,27 +227,6 @@ function buildPlanWithRisks(
     risks,
     reach: leases ? [reach] : [],
   };
-}
-
-/**
- * Counts the nodes for which the trace of every subnet meets a condition.
- *
- * @param misrouted nodes that run a pod whose IP is outside their subnets; these never count
- */
-function countNodesWhoseTracesAllMatch(
-  isMet: (trace: Reachability) => boolean,
-  traces: readonly Reachability[],
-  misrouted: ReadonlySet<string>,
-): number {
-  const nodeTraces = traces.filter(
-    ({ lease }) => isNodeLease(lease) && !misrouted.has(lease.object),
-  );
-  const failedTraces = nodeTraces.filter((trace) => !isMet(trace));
-  return countNodes(nodeTraces) - countNodes(failedTraces);
-}
-
-function countNodes(traces: readonly Reachability[]): number {
-  return new Set(traces.map(({ lease }) => lease.object)).size;
 }
 
 /** Adds the nodes that `--prune` would make unreachable to the warning about objects left from a BIG-IP's previous mode. */
@@ -303,19 +243,9 @@ function explainWhyPruningIsUnsafe(
   if (example === undefined) return warning;
 
   const nodes = lostNodes.size > 1 ? `${lostNodes.size} nodes` : example.lease.name;
-  const message = `${warning.message} Pruning them would make ${nodes} unreachable, because the BIG-IP is missing ${example.missing?.text}.`;
+  const message = `${warning.message} Pruning them would make ${nodes} unreachable, because the BIG-IP is missing ${describeMissingObject(example)}.`;
   if (bigip.mode !== 'vxlan' || !bigip.cis) return { ...warning, message };
 
   const fix = advise`Restart CIS with --flannel-name, so that it writes the missing FDB records and ARP entries. Then run ${citeCommand('apply', '--prune')}.`;
   return { ...warning, message, fix };
-}
-
-/** Returns whether the tunnel is in place, and pods are unreachable only because CIS has written no FDB records. */
-function isAwaitingCis(
-  bigip: BigIp,
-  device: DeviceState,
-  traces: readonly Reachability[],
-): boolean {
-  if (bigip.mode !== 'vxlan' || !bigip.cis || device.fdb.length > 0) return false;
-  return traces.length > 0 && traces.every(({ missing }) => missing?.target === 'fdb-record');
 }

@@ -3,10 +3,10 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import type { BigIp, Site } from '../../site/site.ts';
-import type { Reachability } from './reachability.ts';
+import type { Reachability } from '../../traffic/reachability.ts';
+import type { CoveredSubnet } from '../../traffic/wider-routes.ts';
 import type { RouteMove } from './route-moves.ts';
 import type { SourceEvidence } from './source-evidence.ts';
-import type { CoveredSubnet } from './wider-routes.ts';
 
 /** The state of a BIG-IP before and after a plan, with the context that is needed to assess the difference. */
 export interface PlanImpact {

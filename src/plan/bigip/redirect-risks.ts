@@ -3,7 +3,7 @@
 
 import type { Lease } from '../../flannel/lease.ts';
 import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
-import { listRoutingProtocols, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
+import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
 import { formatSubnet } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
@@ -14,7 +14,6 @@ import { type ResolvedAddress, Resolver } from '../../traffic/resolver.ts';
 import { collectLeasedNetworks, formatOwnerTag } from '../../traffic/site-objects.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
-import { classifyNewRoutes } from './route-moves.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
 
 /**
@@ -102,25 +101,6 @@ export function assessReplacedVtepMacs({ bigip, before, moves }: PlanImpact): Bi
 
   const message = `${bigip.name} would send the traffic for ${truncatedList(subnets)} to a different MAC address, although pool members there are up, which shows that the current MAC address works.`;
   return [{ id: 'members-redirected', objects: subnets, message }];
-}
-
-/** Reports new static routes that would override a routing protocol such as BGP, through which pool members are currently up. */
-export function assessOverriddenRoutingProtocol({ bigip, before, moves }: PlanImpact): BigipRisk[] {
-  const { routeDomain } = resolveDeviceNames(bigip);
-  const protocols = listRoutingProtocols(before, routeDomain);
-  if (protocols?.length === 0) return [];
-
-  const { uncovered } = classifyNewRoutes(moves, before, routeDomain);
-  const networksInUse = findNetworksWithPoolMembers(
-    before.members.filter(provesPath),
-    new Set(uncovered),
-  );
-  const subnets = uncovered.filter((network) => networksInUse.has(network)).map(toPlainSubnet);
-  if (subnets.length === 0) return [];
-
-  const source = protocols ? protocols.join(' or ') : 'a routing protocol';
-  const message = `Pool members in ${truncatedList(subnets)} are up without a static route, so ${bigip.name} probably reaches them through ${source}. The new static routes would override that path.`;
-  return [{ id: 'dynamic-route-overridden', objects: subnets, message }];
 }
 
 /** Creates a function that tests whether two addresses belong to the same node. A node may have several addresses. */

@@ -7,6 +7,7 @@ import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { hasAddressFamily } from '../../site/site.ts';
 import { ForwardingTable } from '../../traffic/forwarding-table.ts';
 import { mayCarryTraffic } from '../../traffic/member-state.ts';
+import type { Reachability } from '../../traffic/reachability.ts';
 import {
   collectLeasedNetworks,
   hasFormerOwnerTag,
@@ -15,9 +16,7 @@ import {
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
-import type { Reachability } from './reachability.ts';
 import {
-  assessOverriddenRoutingProtocol,
   assessRedirectedMembers,
   assessReplacedVtepMacs,
   assessUpMembersLosingRoute,
@@ -44,7 +43,6 @@ export function assessRisks(impact: PlanImpact): Risk[] {
     ...assessUpMembersLosingRoute(impact),
     ...assessReplacedVtepMacs(impact),
     ...assessRedirectedRoutes(impact),
-    ...assessOverriddenRoutingProtocol(impact),
   ].map((risk) => ({ ...risk, place: impact.bigip.name }));
 }
 

@@ -4,7 +4,7 @@
 
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import { createLeaseLookupByAddress, createSubnetLookup } from '../../leases/pod-placement.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
@@ -15,22 +15,20 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import { getKnownPods } from '../../model/pod.ts';
 import type { Suspicion } from '../../model/risk.ts';
 import type { ObservedState } from '../../model/state.ts';
-import {
-  addressToString,
-  clearHostBits,
-  type Family,
-  formatSubnet,
-  type Subnet,
-} from '../../net/address.ts';
+import { addressToString, type Family, formatSubnet, type Subnet } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
+import { isInService, isMarkedDown, isUntested } from '../../traffic/member-state.ts';
+import { isReached, type Reachability } from '../../traffic/reachability.ts';
 import { Resolver } from '../../traffic/resolver.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../options.ts';
-import { isReached, type Reachability } from './reachability.ts';
 import { findPodSubnet } from './routes/route-steps.ts';
 
-type EvidenceInput = Pick<DevicePlanInput, 'bigip' | 'site' | 'device' | 'poolsUnknownBecause'>;
+type EvidenceInput = Pick<
+  DevicePlanInput,
+  'bigip' | 'site' | 'device' | 'cluster' | 'poolsUnknownBecause'
+>;
 
 type ClusterEvidence = Pick<
   ObservedState,
@@ -50,6 +48,8 @@ interface ComparedRoute {
    */
   readonly status: 'agrees' | 'outdated' | 'contradicted' | 'dead';
 }
+
+const NOT_READ: Suspicion = { reason: 'not-read', members: [] };
 
 /** The evidence about the source of the leases, for one BIG-IP. It is evaluated on first use, because most plans do not need it. */
 export class SourceEvidence {
@@ -110,16 +110,18 @@ export class SourceEvidence {
 
   /** Returns the reason to distrust the leases of an address family, or null if following them has nothing to lose. */
   findSuspicion(family: Family): Suspicion | null {
-    if (this.input.poolsUnknownBecause !== undefined) return { reason: 'not-read', members: [] };
+    if (this.input.poolsUnknownBecause !== undefined) return NOT_READ;
 
     const contradictedRoutes = this.routes.filter(
       ({ status, podSubnet }) => status === 'contradicted' && !this.isExplainedByEvents(podSubnet),
     );
     const findContradictedRoute = createLeaseLookupByAddress(contradictedRoutes);
     const members = this.listMembers(family).filter(
-      ({ address, monitored, isForcedOffline }) =>
-        monitored !== 'down' && !isForcedOffline && findContradictedRoute(address),
+      (member) =>
+        isInService(member) && findContradictedRoute(member.address) && !this.hasMoved(member),
     );
+    if (members.length > 0 && members.every(isUntested) && this.input.cluster.areEndpointsPending)
+      return NOT_READ;
     if (members.length > 0) return { reason: 'members-in-use', members };
 
     // CIS removes a pod that restarts from its pool, so a source that agrees with no route is checked even without such a member.
@@ -127,21 +129,30 @@ export class SourceEvidence {
       ...this.traces.map(({ subnet }) => subnet),
       ...contradictedRoutes.flatMap((route) => route.subnets),
     ];
-    const mayBeOtherOutage = !this.isSourceConfirmed || this.hasDownMemberIn(subnets, family);
+    const mayBeOtherOutage =
+      !this.isSourceConfirmed || this.listMembersIn(subnets, family).some(isMarkedDown);
     const readsNodes = storesSubnetsInKubernetes(this.input.site);
     return readsNodes && mayBeOtherOutage ? this.checkPodsAreMembers() : null;
   }
 
-  /** Returns whether a pool member is down in a pod subnet to which the BIG-IP has no path, so that following the leases would repair it. */
-  hasMemberDownForLackOfPath(family: Family): boolean {
+  /** Returns null if a pool member is cut off in a pod subnet to which the BIG-IP has no path, so that following the leases would repair it. */
+  findLackOfOutage(family: Family): Suspicion | null {
     const unreachedSubnets = this.traces.flatMap((trace) => (isReached(trace) ? [] : trace.subnet));
-    return this.hasDownMemberIn(unreachedSubnets, family);
+    const members = this.listMembersIn(unreachedSubnets, family);
+    if (members.some((member) => isMarkedDown(member) || this.hasMoved(member))) return null;
+    const mayHaveMoved = members.some(isUntested) && this.input.cluster.areEndpointsPending;
+    return mayHaveMoved ? NOT_READ : { reason: 'nothing-to-repair', members: [] };
+  }
+
+  /** A member without a monitor is never marked down. Only Kubernetes can show that its pod runs on the node that now has the subnet. */
+  private hasMoved(member: PoolMember): boolean {
+    return isUntested(member) && this.input.cluster.isPodOfSubnetOwner(member);
   }
 
   /** If the cluster has pods but none is a pool member, the pools belong to another cluster, whose members may only be restarting. */
   private checkPodsAreMembers(): Suspicion | null {
     const podAddresses = listPodAddresses(this.cluster);
-    if (podAddresses === null) return { reason: 'not-read', members: [] };
+    if (podAddresses === null) return NOT_READ;
 
     const { pods: podNetworks } = this.input.site.network;
     const listedPods = new Set(
@@ -155,13 +166,9 @@ export class SourceEvidence {
       : { reason: 'other-pods', members: [] };
   }
 
-  private hasDownMemberIn(subnets: readonly Subnet[], family: Family): boolean {
-    const findSubnet = createLeaseLookupByAddress(
-      subnets.map((subnet) => ({ subnets: [clearHostBits(subnet)] })),
-    );
-    return this.listMembers(family).some(
-      ({ address, monitored }) => monitored === 'down' && findSubnet(address),
-    );
+  private listMembersIn(subnets: readonly Subnet[], family: Family): readonly PoolMember[] {
+    const findSubnet = createSubnetLookup(subnets, (subnet) => subnet);
+    return this.listMembers(family).filter(({ address }) => findSubnet(address));
   }
 
   private listMembers(family: Family): readonly PoolMember[] {

@@ -16,10 +16,13 @@ import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
 import { type ForwardingEntry, ForwardingTable } from '../../traffic/forwarding-table.ts';
-import { provesPath } from '../../traffic/member-state.ts';
+import { isUntested, provesPath } from '../../traffic/member-state.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
+import type { CoveredSubnet } from '../../traffic/wider-routes.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
-import { type CoveredSubnet, formatRouteWithNextHop } from './wider-routes.ts';
+import { assessDivertedForeignMembers } from './foreign-member-risks.ts';
+import { formatRouteWithNextHop } from './path-wording.ts';
 
 /** A pod subnet that a wider route serves now, and that the route or self IP `newEntry` would serve after the plan. */
 interface MovedSubnet extends CoveredSubnet {
@@ -33,11 +36,11 @@ interface TakeoverAssessment {
 
 /** Reports the traffic that a plan moves from existing wider routes, such as a /16 to a router, to the routes of single pod subnets. */
 export function assessWiderRouteTakeovers(
-  bigip: BigIp,
+  traffic: Traffic,
   coveredSubnets: readonly CoveredSubnet[],
-  before: DeviceState,
   after: DeviceState,
 ): TakeoverAssessment {
+  const { bigip, device: before } = traffic;
   if (before === after || coveredSubnets.length === 0) return { risks: [], findings: [] };
   const { routeDomain } = resolveDeviceNames(bigip);
   const tableAfter = new ForwardingTable(after, routeDomain);
@@ -52,7 +55,7 @@ export function assessWiderRouteTakeovers(
       : { ...covered, newEntry };
   });
 
-  const risks: Risk[] = [];
+  const risks = assessDivertedForeignMembers(traffic, movedSubnets);
   const findings: Finding[] = [];
   for (const [route, subnets] of groupBy(movedSubnets, (moved) => moved.route)) {
     const family = subnets[0]?.subnet.family ?? 4;
@@ -107,10 +110,11 @@ function isWiderRouteViaOwnNode({ lease, subnet, route }: CoveredSubnet): boolea
 /**
  * Lists the pool members that may be receiving traffic through a less specific route: those that are up, and those without a
  * monitor. Unmonitored members are ignored for the default route, which matches every address whether or not it works.
+ * `assessDivertedForeignMembers` protects those that are not this cluster's pods.
  */
 function listActiveMembers({ route, members }: MovedSubnet): readonly PoolMember[] {
   return members.filter(
-    ({ monitored }) => monitored === 'up' || (monitored === null && !isDefaultRoute(route.network)),
+    (member) => provesPath(member) || (isUntested(member) && !isDefaultRoute(route.network)),
   );
 }
 

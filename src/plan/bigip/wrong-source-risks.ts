@@ -31,10 +31,7 @@ export function assessWrongCluster(impact: PlanImpact): BigipRisk[] {
 
   // Two sites with one name would take turns if it were enough that the other site's members are down or gone.
   const findSuspicion = (family: Family) =>
-    evidence.findSuspicion(family) ??
-    (evidence.hasMemberDownForLackOfPath(family)
-      ? null
-      : ({ reason: 'nothing-to-repair', members: [] } as const));
+    evidence.findSuspicion(family) ?? evidence.findLackOfOutage(family);
   const families = [...new Set(listOwnedRoutes(before, site).map(getRouteFamily))];
   const suspicions = families.map(findSuspicion);
   const trustedFamilies = families.filter((_, index) => suspicions[index] === null);

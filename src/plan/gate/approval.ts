@@ -22,6 +22,8 @@ type SubnetFactKind =
   | 'moved-between-ready-nodes'
   /** The subnet appeared after `watch` first read all nodes, or the site has had a route to it before. */
   | 'new-or-routed-earlier'
+  /** `watch` has seen the site's route to the subnet. */
+  | 'routed-earlier'
   /** A wider route covers the subnet, and another subnet under that route has both pool members and the site's route. */
   | 'beside-routed-subnet';
 

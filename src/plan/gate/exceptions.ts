@@ -27,6 +27,10 @@ const UNATTENDED_EXCEPTIONS: readonly Exception[] = [
   { risks: ['wider-route-unmonitored'], requires: 'new-or-routed-earlier' },
   // A node that joins while `watch` restarts does not look new. Its neighbours show that the user has accepted direct routes.
   { risks: ['wider-route-unmonitored'], requires: 'beside-routed-subnet' },
+  // Members stay up for a moment after their route was deleted, and a node that has just joined has no members yet.
+  { risks: ['unknown-path-in-use'], requires: 'new-or-routed-earlier' },
+  // A foreign member in a subnet that had the site's route was not reachable before the route was deleted either.
+  { risks: ['foreign-members-diverted'], requires: 'routed-earlier' },
 ];
 
 /** Creates a function that tests whether `watch` may make a change despite a risk, given the destinations of the routes that the change affects. */

@@ -161,5 +161,9 @@ function withholdChangesToObjectsAtRisk(
 /** Returns whether a risk exists because pool members are up. Members without a monitor do not show that a path works. */
 function restsOnLiveMembers({ id, suspicion }: Risk): boolean {
   if (suspicion) return suspicion.members.some(provesPath);
-  return LIVE_TRAFFIC_RISKS.includes(id) && id !== 'wider-route-unmonitored';
+  return (
+    LIVE_TRAFFIC_RISKS.includes(id) &&
+    id !== 'wider-route-unmonitored' &&
+    id !== 'foreign-members-diverted'
+  );
 }

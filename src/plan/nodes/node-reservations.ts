@@ -2,6 +2,7 @@
  * A lease without TTL (a reservation) can belong to a BIG-IP or to a node (flannel, Documentation/reservations.md). etcd does not
  * record which, so only the Kubernetes Nodes can tell them apart.
  */
+
 import { isNodeLease, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, findBigipForLease } from '../../leases/bigip-lease.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
@@ -10,6 +11,7 @@ import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import { ClusterView } from '../../traffic/cluster-view.ts';
 import { createLeaseLookupByNode, formatLeasePublicIP } from './match-nodes.ts';
 
 /**
@@ -65,4 +67,13 @@ export function checkBigipsAreNotNodes(
     const fix = `Remove ${bigip.name} from the site file, and keep the Node's subnet in the allocation range.`;
     return [liveWarning('public-ip-of-node', lease.object, message, fix)];
   });
+}
+
+/** Builds the traffic model's view of the cluster. It has no leases if they were not read. */
+export function viewCluster(
+  observed: ObservedState,
+  site: Site,
+  leases = getObservedLeases(observed, site),
+): ClusterView {
+  return new ClusterView(site, getLeasesForReachability(observed, site, leases) ?? [], observed);
 }

@@ -1,5 +1,6 @@
 import { type Attributes, qualifyAddressesForPartition } from '../../model/bigip/attributes.ts';
 import { compareWithChange, getFdbRecords, isFdbRestore } from '../../model/bigip/change-state.ts';
+import { getPartition } from '../../model/bigip/full-paths.ts';
 import type { ResourceKind } from '../../model/bigip/kinds.ts';
 import { getAttributeDefinitions, getExternalAttributeName } from '../../model/bigip/kinds.ts';
 import { type FdbRecord, mergeFdbRecords } from '../../model/bigip/objects.ts';
@@ -19,13 +20,7 @@ import {
 import { hasInlineFdbRecordsOnly, readEndpointRouteDomain, readFdbRecords } from './read-device.ts';
 import type { RestObject } from './reply.ts';
 import { readRouteDomainMembership, writeRouteDomainMembership } from './route-domains.ts';
-import {
-  collectionUrl,
-  extractPartition,
-  fdbRecordsUrl,
-  objectUrl,
-  SAVE_CONFIG_URL,
-} from './urls.ts';
+import { collectionUrl, fdbRecordsUrl, objectUrl, SAVE_CONFIG_URL } from './urls.ts';
 
 /** The kinds of BIG-IP object that have their own URL in iControl REST. */
 type ObjectKind = Exclude<ResourceKind, 'fdb' | 'route-domain-vlan' | 'saved-config'>;
@@ -140,7 +135,7 @@ async function readCurrentAttributes(
   const routeDomain =
     kind === 'fdb-record'
       ? await readEndpointRouteDomain(client, splitFdbRecordPath(path).tunnel)
-      : await client.defaultRouteDomain(extractPartition(path));
+      : await client.defaultRouteDomain(getPartition(path));
   return { ...PARSERS[kind](body, routeDomain) };
 }
 
@@ -160,7 +155,7 @@ async function sendWriteRequest(
   const url = buildObjectUrl(kind, path);
   const desired =
     after &&
-    qualifyAddressesForPartition(after, await client.defaultRouteDomain(extractPartition(path)));
+    qualifyAddressesForPartition(after, await client.defaultRouteDomain(getPartition(path)));
   if (action === 'delete' || desired === null) {
     await client.write('DELETE', url);
   } else if (action === 'update') {
@@ -231,7 +226,7 @@ async function buildNameFieldsForPost(
       return { name: splitFdbRecordPath(path).mac };
     case 'folder':
       // A folder under the root is a partition.
-      return { name: extractPartition(path), subPath: '/' };
+      return { name: getPartition(path), subPath: '/' };
     case 'profile':
       return { ...(await splitFullPath(client, path)), defaultsFrom: '/Common/vxlan' };
     case 'db':

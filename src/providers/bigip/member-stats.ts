@@ -3,10 +3,12 @@
  * current connections includes attempts that get no reply. Only counters that increase in both directions between two samples
  * show that a member responds now.
  */
+
+import { getPartition } from '../../model/bigip/full-paths.ts';
 import type { DeviceClient } from './client.ts';
 import { DeviceError } from './errors.ts';
 import { parseRestAddress } from './objects.ts';
-import { extractPartition, memberStatsUrl } from './urls.ts';
+import { memberStatsUrl } from './urls.ts';
 
 const SAMPLE_INTERVAL_MS = 1_000;
 
@@ -67,7 +69,7 @@ async function sampleCounters(
   const sample = new Map<string, MemberCounters>();
   try {
     for (const pool of pools) {
-      const defaultDomain = await client.defaultRouteDomain(extractPartition(pool));
+      const defaultDomain = await client.defaultRouteDomain(getPartition(pool));
       const reply = await client.get(memberStatsUrl(pool));
       const members = (reply?.['entries'] ?? {}) as Record<string, MemberStats>;
       for (const [member, { nestedStats }] of Object.entries(members)) {

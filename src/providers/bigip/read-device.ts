@@ -1,6 +1,6 @@
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import type { DeviceState, PoolListing, RouteDomains } from '../../model/bigip/device-state.ts';
-import { getObjectName } from '../../model/bigip/full-paths.ts';
+import { getObjectName, getPartition } from '../../model/bigip/full-paths.ts';
 import {
   type FdbRecord,
   type Folder,
@@ -37,7 +37,6 @@ import {
   collectionUrl,
   DEVICE_GROUPS_URL,
   DEVICES_URL,
-  extractPartition,
   fdbRecordsUrl,
   objectUrl,
   SNAT_ADDRESSES_URL,
@@ -141,7 +140,7 @@ async function readDefaultRouteDomains(
   paths: readonly string[],
 ): Promise<RouteDomains> {
   const routeDomains: Record<string, number> = {};
-  for (const partition of new Set(paths.map(extractPartition))) {
+  for (const partition of new Set(paths.map(getPartition))) {
     const routeDomain = await client.defaultRouteDomain(partition);
     if (routeDomain !== 0) routeDomains[partition] = routeDomain;
   }
@@ -182,15 +181,19 @@ function listGroupMembers(deviceGroup: RestObject): string[] {
 
 function parseFailoverUnits(
   units: readonly RestObject[],
-): Pick<DeviceState, 'hostname' | 'chassisId' | 'baseMac' | 'failoverState' | 'peers'> {
+): Pick<
+  DeviceState,
+  'hostname' | 'chassisId' | 'baseMac' | 'managementAddress' | 'failoverState' | 'peers'
+> {
   const self = units.find(isSelfDevice) ?? units[0];
-  const { hostname, failoverState } = parseFailoverUnit(self ?? {});
+  const { hostname, failoverState, address } = parseFailoverUnit(self ?? {});
   const chassisId = getStringField(self ?? {}, 'chassisId');
   const baseMac = getStringField(self ?? {}, 'baseMac');
   return {
     hostname,
     ...(chassisId ? { chassisId } : {}),
     ...(baseMac ? { baseMac } : {}),
+    ...(address ? { managementAddress: address } : {}),
     failoverState,
     peers: units.filter((unit) => unit !== self).map(parseFailoverUnit),
   };
@@ -267,7 +270,7 @@ export async function readEndpointRouteDomain(
   client: DeviceReader,
   tunnel: string,
 ): Promise<number> {
-  const defaultDomain = await client.defaultRouteDomain(extractPartition(tunnel));
+  const defaultDomain = await client.defaultRouteDomain(getPartition(tunnel));
   if (defaultDomain === 0) return 0;
 
   const body = await client.get(objectUrl('tunnel', tunnel));

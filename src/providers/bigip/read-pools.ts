@@ -1,10 +1,11 @@
 import type { PoolListing } from '../../model/bigip/device-state.ts';
+import { getPartition } from '../../model/bigip/full-paths.ts';
 import type { Named, Policy, PoolMember } from '../../model/bigip/objects.ts';
 import type { DeviceReader } from './client.ts';
 import { getStringField, getSubcollectionItems, parseRestAddress } from './objects.ts';
 import { readCollection } from './read-collection.ts';
 import type { RestObject } from './reply.ts';
-import { extractPartition, POLICIES_URL, POOLS_URL, poolMembersUrl } from './urls.ts';
+import { POLICIES_URL, POOLS_URL, poolMembersUrl } from './urls.ts';
 
 /** The fields of an LTM policy's `forward` action that name a pool for the request. */
 const POOL_FIELDS_OF_ACTION = ['pool', 'fallbackPool'];
@@ -58,7 +59,7 @@ export async function readMembersOfPools(
 ): Promise<PoolMember[]> {
   const members: PoolMember[] = [];
   for (const pool of pools) {
-    const defaultDomain = await client.defaultRouteDomain(extractPartition(pool));
+    const defaultDomain = await client.defaultRouteDomain(getPartition(pool));
     const bodies = await client.list(poolMembersUrl(pool));
     members.push(...bodies.map((member) => parsePoolMember(member, pool, defaultDomain)));
   }

@@ -66,11 +66,6 @@ function encodeFullPath(path: string): string {
     .join('~');
 }
 
-/** Returns the partition of a BIG-IP full path, or `Common` if the path has none. */
-export function extractPartition(path: string): string {
-  return path.split('/')[1] || 'Common';
-}
-
 /** Returns the URL of a tunnel's FDB records, given the tunnel's full path. */
 export function fdbRecordsUrl(tunnel: string): string {
   return `${objectUrl('fdb', tunnel)}/records`;

@@ -1,8 +1,9 @@
+import { getPartition } from '../../model/bigip/full-paths.ts';
 import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
 import type { DeviceClient } from './client.ts';
 import { DeviceError } from './errors.ts';
 import { parseRestRoute } from './objects.ts';
-import { extractPartition, objectUrl } from './urls.ts';
+import { objectUrl } from './urls.ts';
 
 /**
  * Checks that routes exist with their expected gateways. Call it before deleting a route whose traffic they are to take over.
@@ -15,7 +16,7 @@ export async function verifyRoutes(
 ): Promise<void> {
   for (const { path, network, gateway } of routes) {
     const body = await client.get(objectUrl('route', path));
-    const defaultDomain = await client.defaultRouteDomain(extractPartition(path));
+    const defaultDomain = await client.defaultRouteDomain(getPartition(path));
     if (body !== null && parseRestRoute(body, defaultDomain).gateway === gateway) continue;
 
     throw new DeviceError(

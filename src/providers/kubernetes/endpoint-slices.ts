@@ -51,20 +51,28 @@ export function extractServiceSlice(slice: EndpointSlice): ServiceSlice | null {
   const service = findServiceName(slice.metadata);
   if (service === null) return null;
 
-  const ready: string[] = [];
-  const notReady: string[] = [];
-  for (const { addresses, targetRef, conditions } of slice.endpoints ?? []) {
-    const [ip] = addresses;
-    if (!ip || targetRef?.kind !== 'Pod') continue;
-    // An absent `ready` means ready. With publishNotReadyAddresses, it is true even for a terminating pod.
-    const isReady = conditions?.ready !== false && !conditions?.terminating;
-    (isReady ? ready : notReady).push(ip);
-  }
-  if (ready.length === 0 && notReady.length === 0) return null;
+  const pods = (slice.endpoints ?? []).flatMap(
+    ({ addresses: [ip], nodeName, targetRef, conditions }) => {
+      // An absent `ready` means ready. With publishNotReadyAddresses, it is true even for a terminating pod.
+      const isReady = conditions?.ready !== false && !conditions?.terminating;
+      return ip && targetRef?.kind === 'Pod' ? { ip, nodeName, isReady } : [];
+    },
+  );
+  if (pods.length === 0) return null;
 
+  const readyPods = pods.filter(({ isReady }) => isReady);
+  const unreadyPods = pods.filter(({ isReady }) => !isReady);
+  const ready = readyPods.map(({ ip }) => ip);
+  const notReady = unreadyPods.map(({ ip }) => ip);
+  // If a terminating pod and a ready pod share an address, the ready pod counts.
+  const nodeByIP = Object.fromEntries(
+    [...unreadyPods, ...readyPods].flatMap(({ ip, nodeName }) =>
+      nodeName ? [[ip, nodeName]] : [],
+    ),
+  );
   const ports = (slice.ports ?? []).map(({ name }) => name ?? '');
   const targetPorts = (slice.ports ?? []).flatMap(({ port }) => port ?? []);
-  return { service, ports, targetPorts, ready, notReady };
+  return { service, ports, targetPorts, ready, notReady, nodeByIP };
 }
 
 /** Returns a slice's Service as `NAMESPACE/NAME`, or null if the built-in controller does not manage the slice. */

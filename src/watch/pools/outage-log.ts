@@ -1,5 +1,7 @@
 /** Logs the nodes and pools that have gone down or recovered between two reads of a BIG-IP's pools. */
+
 import { advise, citeCommand } from '../../model/advice.ts';
+import { provesPath } from '../../traffic/member-state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { WatchLogger } from '../log.ts';
@@ -27,7 +29,9 @@ export function logOutageChanges(
 
   // Compare by name only. An outage changes its kind when the readiness of the pods changes, but that is not a recovery.
   const downNames = new Set(status.outages.map(({ name }) => name));
-  const upPools = status.pools.filter(({ state }) => state === 'up').map(({ pool }) => pool);
+  const upPools = status.pools
+    .filter(({ clusterMembers }) => clusterMembers.some(provesPath))
+    .map(({ path }) => path);
   const upNames = new Set([...status.upNodes, ...upPools]);
   const endedOutages = previousOutages.filter(({ name }) => !downNames.has(name));
   for (const sameKind of groupBy(endedOutages, ({ kind }) => kind === 'node').values()) {

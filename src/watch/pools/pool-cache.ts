@@ -70,7 +70,7 @@ export function addPools(
   for (const [name, pools] of poolsByBigip) {
     const result = bigips.get(name);
     if (result?.state !== 'read') continue;
-    const { poolsUnknownBecause: _, ...bigip } = result.value;
+    const { poolsUnknownBecause: _, arePoolsPending: __, ...bigip } = result.value;
     const value =
       typeof pools === 'string'
         ? { ...bigip, poolsUnknownBecause: pools }

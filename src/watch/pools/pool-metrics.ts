@@ -1,9 +1,9 @@
-import type { MemberState } from '../../doctor/pool-health.ts';
+import { getMonitorState, type MonitorState } from '../../traffic/member-state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { WatchMetrics } from '../status/metrics.ts';
 import type { PoolStatus } from './pool-status.ts';
 
-const MEMBER_STATES: readonly MemberState[] = [
+const MEMBER_STATES: readonly MonitorState[] = [
   'up',
   'down',
   'checking',
@@ -28,8 +28,8 @@ function publishMemberCounts(
   bigip: string,
   { pools, differences }: PoolStatus,
 ): void {
-  for (const { pool, members } of pools) {
-    const membersByState = groupBy(members, ({ state }) => state);
+  for (const { path: pool, clusterMembers } of pools) {
+    const membersByState = groupBy(clusterMembers, getMonitorState);
     for (const state of MEMBER_STATES)
       gauges.members.set({ bigip, pool, state }, membersByState.get(state)?.length ?? 0);
 
@@ -52,7 +52,7 @@ function publishOutages(
   { pools, outages }: PoolStatus,
 ): void {
   gauges.downNodes.set({ bigip }, 0);
-  for (const { pool } of pools) gauges.isPoolDown.set({ bigip, pool }, 0);
+  for (const { path: pool } of pools) gauges.isPoolDown.set({ bigip, pool }, 0);
 
   for (const { kind, name, confirmedCount } of outages) {
     if (confirmedCount === 0) continue;

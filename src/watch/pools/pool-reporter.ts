@@ -99,7 +99,7 @@ export class PoolReporter {
 
     const previousOutages = this.#lastStatus?.outages ?? [];
     const withSlices = { ...observed, ...slices };
-    const status = summarizePools(name, watched.site, withSlices, previousOutages);
+    const status = summarizePools(name, watched.site, withSlices, this.#lastStatus);
     if (slices && status.pools.length > 0) this.warnIfUnreadable(slices);
     const log = service.conditions.log.bind(service.conditions);
     if (this.#lastOutcome === 'failed')

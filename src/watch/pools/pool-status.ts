@@ -1,18 +1,16 @@
 /** Evaluates one read of a BIG-IP's pools as `doctor` does, and summarizes the result for the log and the metrics. Nothing here does I/O. */
-import { comparePoolsWithServices, type PoolDifference } from '../../doctor/pool-comparison.ts';
-import {
-  type EvaluatedMember,
-  evaluatePoolHealth,
-  listDownNodes,
-  type PoolHealth,
-} from '../../doctor/pool-health.ts';
+
 import type { Lease } from '../../flannel/lease.ts';
-import { filterPodLeases } from '../../leases/bigip-lease.ts';
-import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
-import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { findNodeNamesByLease } from '../../plan/nodes/node-names.ts';
+import { viewCluster } from '../../plan/nodes/node-reservations.ts';
 import type { Site } from '../../site/site.ts';
+import { isMarkedDown } from '../../traffic/member-state.ts';
+import { listPoolDifferences, type PoolDifference } from '../../traffic/pool-differences.ts';
+import type { Member, Pool } from '../../traffic/pools.ts';
+import { listDownNodes, Traffic } from '../../traffic/traffic.ts';
 
 /** A node or pool whose monitored members are all down. */
 export interface Outage {
@@ -31,7 +29,9 @@ export interface Outage {
 
 export interface PoolStatus {
   /** The pools with members in this cluster. */
-  readonly pools: readonly PoolHealth[];
+  readonly pools: readonly Pool[];
+  /** The paths of the pools that are ours, so that the next read still knows them if they have become empty. */
+  readonly ownedPools: ReadonlySet<string>;
   /** The names of the nodes on which a member is up. */
   readonly upNodes: ReadonlySet<string>;
   readonly outages: readonly Outage[];
@@ -41,58 +41,59 @@ export interface PoolStatus {
 
 /**
  * @param observed includes the BIG-IP's pool members
- * @param previousOutages the outages of the previous read
+ * @param previous the result of the previous read
  */
 export function summarizePools(
   bigipName: string,
   siteFromFile: Site,
   observed: ObservedState,
-  previousOutages: readonly Outage[],
+  previous: PoolStatus | null,
 ): PoolStatus {
   const site = resolveSite(siteFromFile, observed);
-  const leases = getObservedLeases(observed, site) ?? [];
-  const health = evaluatePoolHealth(bigipName, site, observed, leases);
-  const nodeNames = mapLeaseNamesToNodeNames(site, observed, leases);
+  const bigip = site.bigips.find(({ name }) => name === bigipName);
+  const device = getObservedDevice(observed, bigipName);
+  if (!bigip || !device) throw new Error(`${bigipName} was not read`);
+
+  const cluster = viewCluster(observed, site);
+  const traffic = new Traffic(bigip, device, cluster, { rememberedPools: previous?.ownedPools });
+  const nodeNames = mapLeaseNamesToNodeNames(site, observed, cluster.leases);
   const nameNode = (leaseName: string) => nodeNames.get(leaseName) ?? leaseName;
 
   const previousMembers = new Map(
-    previousOutages.map((outage) => [formatOutageKey(outage), new Set(outage.members)]),
+    previous?.outages.map((outage) => [formatOutageKey(outage), new Set(outage.members)]),
   );
-  const toOutage = (kind: Outage['kind'], name: string, evidence: readonly EvaluatedMember[]) => {
-    const members = evidence.filter(({ state }) => state === 'down').map(formatMemberKey);
+  const toOutage = (kind: Outage['kind'], name: string, evidence: readonly Member[]) => {
+    const members = evidence.filter(isMarkedDown).map(formatMemberKey);
     const earlierMembers = previousMembers.get(formatOutageKey({ kind, name }));
     const confirmedCount = members.filter((member) => earlierMembers?.has(member)).length;
     return { kind, name, members, confirmedCount };
   };
-  const nodeOutages = listDownNodes(health, site).map(({ node, members }) =>
-    toOutage('node', nameNode(node), members),
+  const nodeOutages = listDownNodes(traffic).map(({ node, evidence }) =>
+    toOutage('node', nameNode(node), evidence.members),
   );
-  const poolOutages = health.pools
+  const poolOutages = traffic.clusterPools
     .filter(({ state }) => state === 'down' || state === 'not-ready')
-    .map(({ pool, state, members }) =>
-      toOutage(state === 'down' ? 'pool' : 'unready-pool', pool, members),
+    .map(({ path, state, clusterMembers }) =>
+      toOutage(state === 'down' ? 'pool' : 'unready-pool', path, clusterMembers),
     );
 
-  const upNodes = health.nodes.filter(({ state }) => state === 'up');
+  const upNodes = [...traffic.nodes.values()].filter(({ evidence }) => evidence.monitor === 'up');
   return {
-    pools: health.pools,
+    pools: traffic.clusterPools,
+    ownedPools: new Set(
+      traffic.pools.filter(({ owner }) => owner === 'ours').map(({ path }) => path),
+    ),
     upNodes: new Set(upNodes.map(({ node }) => nameNode(node))),
     outages: [...nodeOutages, ...poolOutages],
-    differences:
-      comparePoolsWithServices(site, observed, leases).get(bigipName)?.differences ?? null,
+    differences: listPoolDifferences(traffic),
   };
-}
-
-/** Returns whether any pool on a BIG-IP has a member in this cluster. If none has, the EndpointSlices need not be read. */
-export function hasClusterPools(bigipName: string, site: Site, observed: ObservedState): boolean {
-  return summarizePools(bigipName, site, observed, []).pools.length > 0;
 }
 
 export function formatOutageKey({ kind, name }: Pick<Outage, 'kind' | 'name'>): string {
   return `${kind} ${name}`;
 }
 
-function formatMemberKey({ pool, address, port }: EvaluatedMember): string {
+function formatMemberKey({ pool, address, port }: Member): string {
   return `${pool} ${address} ${port}`;
 }
 
@@ -100,11 +101,10 @@ function formatMemberKey({ pool, address, port }: EvaluatedMember): string {
 function mapLeaseNamesToNodeNames(
   site: Site,
   { nodes }: ObservedState,
-  leases: readonly Lease[],
+  podLeases: readonly Lease[],
 ): ReadonlyMap<string, string> {
   if (storesSubnetsInKubernetes(site)) return new Map();
 
-  const podLeases = filterPodLeases(leases, site);
   const namesByKey = findNodeNamesByLease(podLeases, getKnownNodes(nodes), site);
   return new Map(podLeases.map(({ name, object }) => [name, namesByKey.get(object) ?? name]));
 }

@@ -49,7 +49,8 @@ export function areRoutesMaintainedByCis(
 /** Lists the pod subnets whose route changes are withheld until the BIG-IP's pools or the EndpointSlices have been read. */
 export function listSubnetsAwaitingPoolRead(decision: WriteDecision): string[] {
   const awaitingRead = decision.withheld.filter(
-    ({ risk }) => risk.id === 'pools-unknown' || risk.suspicion?.reason === 'not-read',
+    ({ risk }) =>
+      risk.id === 'pools-unknown' || risk.awaitsPoolRead || risk.suspicion?.reason === 'not-read',
   );
   return [...new Set(awaitingRead.flatMap(({ objects }) => objects))];
 }

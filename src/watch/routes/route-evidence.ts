@@ -113,7 +113,11 @@ export class RouteEvidence {
     const subnets =
       redirectedSubnets.length > 0
         ? redirectedSubnets
-        : listSubnetsWithheldOnlyBy(decision, ['wider-route-in-use', 'dynamic-route-overridden']);
+        : listSubnetsWithheldOnlyBy(decision, [
+            'wider-route-in-use',
+            'dynamic-route-overridden',
+            'unknown-path-in-use',
+          ]);
 
     const { site } = this.session.watched;
     const subnetByMember = new Map<PoolMember, string>();

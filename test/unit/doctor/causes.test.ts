@@ -1,11 +1,10 @@
 import { expect, it } from 'vitest';
-import { CheckResults, findFirstFailure } from '../../../src/doctor/check.ts';
+import { type CheckContext, CheckResults, findFirstFailure } from '../../../src/doctor/check.ts';
 import { checkPoolMonitors } from '../../../src/doctor/checks/pools.ts';
 import { checkBigipToPods } from '../../../src/doctor/checks/probe-results.ts';
-import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
-import { assessPodPaths, type BigipPaths } from '../../../src/doctor/paths/pod-paths.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { BigipPingResults } from '../../../src/model/state.ts';
+import type { Traffic } from '../../../src/traffic/traffic.ts';
 import { BIGIP, buildSite } from '../snapshots.ts';
 import { device, diagnoseSite, kubeNode, macOf, NOT_READ, read } from './observations.ts';
 
@@ -32,11 +31,10 @@ it('advises a CIS restart when the annotations are known to be correct', () => {
   ).toContain('Restart CIS');
 });
 
-function assessPaths({ site, observed }: Diagnosis, pings: BigipPingResults) {
-  const input = { site, observed, pings: new Map([['bigip-1', pings]]) };
-  return assessPodPaths(input, getObservedLeases(observed, site) ?? []).get(
-    'bigip-1',
-  ) as BigipPaths;
+function checkPings(context: CheckContext, pings: BigipPingResults): Traffic {
+  const traffic = (context.trafficByBigip.get('bigip-1') as Traffic).withPings(pings);
+  checkBigipToPods(traffic, { ...context, pings: new Map([['bigip-1', pings]]) });
+  return traffic;
 }
 
 /** Runs the ping and pool checks after a failed return path check. Each node has its own pool, and all pool members are down. */
@@ -52,8 +50,7 @@ function checkTraffic(pings: Partial<BigipPingResults>) {
   list.fail('bigip-way-back', { message: 'missing', subjects: ['bigip-1'] });
 
   const results = { answers: {}, drops: null, failure: null, ...pings };
-  checkBigipToPods('bigip-1', assessPaths(diagnosis, results), shared);
-  checkPoolMonitors('bigip-1', state, shared);
+  checkPoolMonitors(checkPings(shared, results), shared);
   return list.checks.filter(
     ({ id, status }) => ['bigip-pools', 'bigip-to-pods'].includes(id) && status !== 'pass',
   );
@@ -90,11 +87,14 @@ it.each([
   const list = new CheckResults((words) => words);
   const pings = { answers: { '10.244.11.2': false }, drops: null, failure: null };
 
-  checkBigipToPods('bigip-1', assessPaths(diagnosis, pings), {
-    ...diagnosis,
-    results: list,
-    leases: null,
-  });
+  checkPings(
+    {
+      ...diagnosis,
+      results: list,
+      leases: null,
+    },
+    pings,
+  );
 
   expect(findFirstFailure(list.checks)?.advice?.includes('assumed')).toBe(isAssumed);
 });

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../src/doctor/check.ts';
 import { diagnose } from '../../../src/doctor/diagnose.ts';
-import { selectInitialPings } from '../../../src/doctor/paths/probe-targets.ts';
+import { selectInitialPings } from '../../../src/doctor/paths/ping-rounds.ts';
+import { selectProbeTargets } from '../../../src/doctor/paths/probe-targets.ts';
 import { reachVerdict } from '../../../src/doctor/verdict.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
@@ -18,6 +19,7 @@ import {
   NOT_READ,
   type Parts,
   read,
+  trafficOf,
 } from './observations.ts';
 
 const NODES = [11, 12];
@@ -286,7 +288,8 @@ describe('a member that is up without a static route', () => {
   const routes = [ownRoute(11)];
 
   it('is pinged, unlike a member whose route is correct', () => {
-    const targets = diagnoseRouted({ routes }).pathsByBigip.get('bigip-1')?.targets ?? [];
+    const diagnosis = diagnoseRouted({ routes });
+    const targets = selectProbeTargets(trafficOf(diagnosis), diagnosis.observed);
     expect(selectInitialPings(targets)).toEqual(['10.244.12.2']);
   });
 

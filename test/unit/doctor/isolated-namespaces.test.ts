@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { selectProbeTargets } from '../../../src/doctor/paths/probe-targets.ts';
 import { isBlocking } from '../../../src/model/finding.ts';
+import { viewCluster } from '../../../src/plan/nodes/node-reservations.ts';
 import { collectExternalGateways } from '../../../src/providers/kubernetes/ovn-gateways.ts';
+import { Traffic } from '../../../src/traffic/traffic.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { evaluateOpenShift } from './openshift-cluster.ts';
 
@@ -56,7 +58,10 @@ it('warns about the namespace if no pools are known', () => {
 
 it('does not ping pods in the namespace', () => {
   const { site, observed } = evaluateOpenShift(CLUSTER);
-  expect(selectProbeTargets('bigip-1', UNCONFIGURED_DEVICE, observed, site)).toMatchObject([
+  const traffics = site.bigips.map(
+    (bigip) => new Traffic(bigip, UNCONFIGURED_DEVICE, viewCluster(observed, site)),
+  );
+  expect(traffics.flatMap((traffic) => selectProbeTargets(traffic, observed))).toMatchObject([
     { pods: [SHOP_POD] },
   ]);
 });

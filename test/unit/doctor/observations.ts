@@ -1,5 +1,5 @@
 import type { Check, CheckStatus, Observations } from '../../../src/doctor/check.ts';
-import { diagnose } from '../../../src/doctor/diagnose.ts';
+import { type Diagnosis, diagnose } from '../../../src/doctor/diagnose.ts';
 import { buildFlannelAnnotations } from '../../../src/flannel/annotations.ts';
 import type { DecodedSnapshot, StoredKey } from '../../../src/flannel/snapshot.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
@@ -13,6 +13,7 @@ import type {
   ReadResult,
 } from '../../../src/model/state.ts';
 import type { Site } from '../../../src/site/site.ts';
+import type { Traffic } from '../../../src/traffic/traffic.ts';
 import { IN_SYNC_DEVICE } from '../plan/bigip/states.ts';
 import {
   BIGIP_KEY,
@@ -218,4 +219,9 @@ export function idsOf(checks: readonly Check[], status: CheckStatus): string[] {
 export function listProblemIds(parts: Parts = {}) {
   const { checks } = diagnoseSite(parts);
   return { failed: idsOf(checks, 'fail'), warned: idsOf(checks, 'warn') };
+}
+
+/** Returns the traffic model of `bigip-1`. */
+export function trafficOf({ trafficByBigip }: Pick<Diagnosis, 'trafficByBigip'>): Traffic {
+  return trafficByBigip.get('bigip-1') as Traffic;
 }

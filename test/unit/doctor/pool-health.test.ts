@@ -6,7 +6,7 @@ import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { buildSite } from '../snapshots.ts';
-import { diagnoseSite, kubeNode, NOT_READ, type Parts, read } from './observations.ts';
+import { diagnoseSite, kubeNode, NOT_READ, type Parts, read, trafficOf } from './observations.ts';
 
 const [A1, A2, A3] = ['10.244.11.2', '10.244.11.3', '10.244.11.4'];
 const [B1, B2] = ['10.244.12.2', '10.244.12.3'];
@@ -71,7 +71,7 @@ function checkPoolsAfter(id: CheckId, traffic: CheckDetails['traffic'], pools: P
   const results = new CheckResults(String);
   results.fail(id, { message: 'broken', subjects: ['bigip-1'], traffic });
   const leases = getObservedLeases(diagnosis.observed, site);
-  checkPoolMonitors('bigip-1', UNCONFIGURED_DEVICE, { ...diagnosis, results, leases });
+  checkPoolMonitors(trafficOf(diagnosis), { ...diagnosis, results, leases });
   return results.checks.filter((check) => check.id === 'bigip-pools' && check.status !== 'pass');
 }
 

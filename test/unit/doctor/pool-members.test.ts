@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CheckResults } from '../../../src/doctor/check.ts';
 import { checkPoolMembers } from '../../../src/doctor/checks/pool-members.ts';
-import { comparePoolsWithServices } from '../../../src/doctor/pool-comparison.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';
@@ -9,7 +8,7 @@ import { extractServiceSlice } from '../../../src/providers/kubernetes/endpoint-
 import { sliceOf } from '../../support/kubernetes/slices.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { buildSite } from '../snapshots.ts';
-import { diagnoseSite, kubeNode, NOT_READ, type Parts, read } from './observations.ts';
+import { diagnoseSite, kubeNode, NOT_READ, type Parts, read, trafficOf } from './observations.ts';
 
 const [A, B, C, GONE] = ['10.244.11.2', '10.244.12.2', '10.244.12.3', '10.244.11.77'];
 const [A6, B6] = ['fd00:244:0:11::2', 'fd00:244:0:12::2'];
@@ -118,16 +117,18 @@ describe('bigip-pool-members', () => {
       address: `10.244.${100 + (index >> 8)}.${index & 255}`,
       monitored: null,
     }));
-    expect(checkPools({ members }, [])).toMatchObject(warning('and 2992 more.'));
+    const staleRoutes = [route('10.244.96.0/19', 'site-a')];
+    expect(checkPools({ members, routes: staleRoutes }, [])).toMatchObject(
+      warning('and 2992 more.'),
+    );
   });
 
   it('reports a difference once for both units of an HA pair', () => {
     const diagnosis = diagnoseDevice({ members: pool([A]) }, { serviceSlices: [] });
-    const comparison = comparePoolsWithServices(site, diagnosis.observed, []).get('bigip-1');
     const names = ['bigip-1', 'bigip-2'];
-    const comparisons = new Map(names.flatMap((name) => (comparison ? [[name, comparison]] : [])));
+    const trafficByBigip = new Map(names.map((name) => [name, trafficOf(diagnosis)]));
     const results = new CheckResults(String);
-    checkPoolMembers(names, comparisons, { ...diagnosis, results, leases: [] });
+    checkPoolMembers({ ...diagnosis, trafficByBigip, results, leases: [] });
     expect(results.checks.filter(({ status }) => status === 'warn')).toMatchObject([
       { subjects: names },
     ]);

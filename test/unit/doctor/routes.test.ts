@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../src/doctor/check.ts';
-import { listNodeFacingVlans } from '../../../src/doctor/checks/pools.ts';
-import { selectInitialPings, selectProbeTargets } from '../../../src/doctor/paths/probe-targets.ts';
-import { selectFollowUpPings } from '../../../src/doctor/paths/probe-verdicts.ts';
+import { listNodeFacingVlans } from '../../../src/doctor/node-facing-vlans.ts';
+import { selectFollowUpPings, selectInitialPings } from '../../../src/doctor/paths/ping-rounds.ts';
+import { selectProbeTargets } from '../../../src/doctor/paths/probe-targets.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { routedBigips } from '../../../src/site/site.ts';
 import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
@@ -19,7 +19,16 @@ import {
   NOT_READ,
   type Parts,
   read,
+  trafficOf,
 } from './observations.ts';
+
+/** If no pod is known, the BIG-IP pings only the flannel device of each node. */
+function pingFlannelDevices(silent: readonly string[]) {
+  const addresses = ['10.244.11.0', '10.244.12.0'];
+  return {
+    pings: { answers: Object.fromEntries(addresses.map((ip) => [ip, !silent.includes(ip)])) },
+  };
+}
 
 describe('a BIG-IP with static routes', () => {
   const management = { url: 'https://10.1.20.4' };
@@ -49,12 +58,12 @@ describe('a BIG-IP with static routes', () => {
     ],
   ])('%s', (_what, observed, silent, ids) => {
     const bigip = read({ ...UNCONFIGURED_DEVICE, routes: observed });
-    expect(listProblemIds({ ...parts, bigip, silent }).failed).toEqual(ids);
+    expect(listProblemIds({ ...parts, bigip, ...pingFlannelDevices(silent) }).failed).toEqual(ids);
   });
 
   it('reports the missing route as the expected value', () => {
     const bigip = read({ ...UNCONFIGURED_DEVICE, routes: routes.slice(0, 1) });
-    const { checks } = diagnoseSite({ ...parts, bigip, silent: ['10.244.12.0'] });
+    const { checks } = diagnoseSite({ ...parts, bigip, ...pingFlannelDevices(['10.244.12.0']) });
     expect(findFirstFailure(checks)?.expected).toMatch(/10\.244\.12\.0\/24.*10\.1\.10\.12/);
   });
 
@@ -176,7 +185,11 @@ describe('a BIG-IP with static routes', () => {
   });
 
   it('reports that the nodes respond if there is no pod to ping', () => {
-    const { checks } = diagnoseSite({ ...parts, bigip: read({ ...UNCONFIGURED_DEVICE, routes }) });
+    const { checks } = diagnoseSite({
+      ...parts,
+      ...pingFlannelDevices([]),
+      bigip: read({ ...UNCONFIGURED_DEVICE, routes }),
+    });
     expect(checks.find(({ id }) => id === 'bigip-to-pods')?.message).toContain(
       'The nodes respond, but no pod',
     );
@@ -291,12 +304,13 @@ describe('a BIG-IP with routes through its tunnel', () => {
   it('pings node IPs, not next hops, if the flannel devices do not reply', () => {
     const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
     const device = unit([macOf(11), macOf(12)]);
-    const { observed } = diagnoseSite({ ...alone, site, bigip: read(device) });
-    const tried = selectProbeTargets('bigip-1', device, observed, site);
+    const diagnosis = diagnoseSite({ ...alone, site, bigip: read(device) });
+    const tried = selectProbeTargets(trafficOf(diagnosis), diagnosis.observed);
     const answers = Object.fromEntries(selectInitialPings(tried).map((ip) => [ip, false]));
     expect(answers).toEqual({ '10.244.11.0': false, '10.244.12.0': false });
     const pings = { answers, drops: null, failure: null };
-    expect(selectFollowUpPings(tried, pings)).toEqual(['10.1.10.11', '10.1.10.12']);
+    const silent = selectProbeTargets(trafficOf(diagnosis).withPings(pings), diagnosis.observed);
+    expect(selectFollowUpPings(silent, pings)).toEqual(['10.1.10.11', '10.1.10.12']);
   });
 
   it("recommends watch if a next hop's ARP entry has an old MAC", () => {

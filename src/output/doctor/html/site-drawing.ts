@@ -3,7 +3,6 @@ import {
   combineLinks,
   hasVerifiedLink,
   type Link,
-  type LinkState,
   type Topology,
   type TopologyNode,
 } from '../../../doctor/topology.ts';
@@ -13,6 +12,7 @@ import { getObservedDevice } from '../../../model/state.ts';
 import { addressToString, formatSubnet } from '../../../net/address.ts';
 import { findKnownTunnelMac } from '../../../plan/etcd/macs.ts';
 import { type BigIp, type Site, type TunnelBigIp, vxlanBigips } from '../../../site/site.ts';
+import type { PathState } from '../../../traffic/path-state.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';
@@ -44,7 +44,7 @@ const SVG_ATTRIBUTES = {
 /** A node, a group of nodes, or a BIG-IP in the diagram. */
 interface Box {
   readonly name: string;
-  readonly state: LinkState;
+  readonly state: PathState;
   /** The text of the box's status badge. The default is the value of `state`. */
   readonly stateLabel?: string;
   /** The reasons for the box's state, such as `A pool member is up`. */
@@ -56,7 +56,7 @@ interface Box {
 
 interface NodeBox extends Box {
   /** The state of the path from each BIG-IP to this box's nodes, in the order of the site file. */
-  readonly lines: readonly LinkState[];
+  readonly lines: readonly PathState[];
 }
 
 /** Draws the nodes on the left, worst first, and connects each of them to the BIG-IPs on the right. */
@@ -105,7 +105,7 @@ function renderDownNodeNames(
 }
 
 function drawLegend(): Markup {
-  const states: readonly LinkState[] = ['verified', 'down', 'routed', 'unknown'];
+  const states: readonly PathState[] = ['verified', 'down', 'routed', 'unknown'];
   const items = states.map((state) => {
     const line = htmlElement('line', { x1: 0, y1: 50, x2: 100, y2: 50, class: `sample ${state}` });
     const label = ` ${STATE_SYMBOLS[state]} ${STATE_LEGEND[state]}`;
@@ -144,7 +144,7 @@ function buildNodeBoxes(nodes: readonly TopologyNode[], diagnosis: Diagnosis): N
 
 function buildGroupBox(
   name: string,
-  state: LinkState,
+  state: PathState,
   nodes: readonly TopologyNode[],
   site: Site,
 ): NodeBox {
@@ -164,7 +164,7 @@ function buildGroupBox(
  */
 function listReasonsForState(
   nodes: readonly TopologyNode[],
-  state: LinkState,
+  state: PathState,
   { bigips }: Site,
 ): string[] {
   const links = bigips.flatMap(({ name }, index) =>
@@ -207,7 +207,7 @@ function buildNodeBox(node: TopologyNode, { site, localNode }: Diagnosis): NodeB
 
 function buildBigipBox(
   bigip: BigIp,
-  state: LinkState,
+  state: PathState,
   links: readonly Link[],
   diagnosis: Diagnosis,
 ): Box {

@@ -29,11 +29,11 @@ import {
   listLeaseNodeAddresses,
   NODE_NETWORK_PREFIX_LENGTHS,
 } from '../../../traffic/connected-networks.ts';
+import { Traffic } from '../../../traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { findPathsProvenByMonitors } from '../proven-paths.ts';
-import { formatRouteWithNextHop } from '../wider-routes.ts';
+import { formatRouteWithNextHop } from '../path-wording.ts';
 import { suggestSecondaryInterfaces } from './secondary-interfaces.ts';
 
 /** A node that is outside all connected networks of a BIG-IP, and so cannot be the gateway of a route. */
@@ -45,7 +45,10 @@ export interface OffLinkNode {
   readonly isCutOff: boolean;
 }
 
-type OffLinkInput = Pick<DevicePlanInput<RoutedBigIp>, 'bigip' | 'device' | 'site' | 'leases'>;
+type OffLinkInput = Pick<
+  DevicePlanInput<RoutedBigIp>,
+  'bigip' | 'device' | 'site' | 'leases' | 'cluster'
+>;
 
 /**
  * Reports the nodes that are outside all of a BIG-IP's connected networks, and the self IPs that it needs for them. The result has
@@ -53,20 +56,13 @@ type OffLinkInput = Pick<DevicePlanInput<RoutedBigIp>, 'bigip' | 'device' | 'sit
  */
 export function reportOffLinkNodes(input: OffLinkInput, nodes: readonly OffLinkNode[]): Finding[] {
   if (nodes.length === 0) return [];
-  const { bigip, device, site, leases } = input;
-  const { widerRoutes, protocolsBySubnet } = findPathsProvenByMonitors(
-    leases ?? [],
-    device,
-    bigip,
-    site,
-  );
+  const traces = new Traffic(input.bigip, input.device, input.cluster).trace('cluster');
+  const tracesByLease = groupBy(traces, ({ lease }) => lease.object);
   const describeWorkingPath = ({ lease, address }: OffLinkNode) => {
-    const subnet = findByFamily(address.family, lease.subnets);
-    const cidr = subnet ? formatSubnet(clearHostBits(subnet)) : '';
-    const route = widerRoutes.get(cidr);
-    if (route) return `The existing route ${formatRouteWithNextHop(route)}`;
-    const protocols = protocolsBySubnet.get(cidr);
-    return protocols && `A route from ${protocols.join(' or ')}`;
+    const { widerRoute, routingProtocols } =
+      tracesByLease.get(lease.object)?.find(({ subnet }) => subnet.family === address.family) ?? {};
+    if (widerRoute) return `The existing route ${formatRouteWithNextHop(widerRoute)}`;
+    return routingProtocols && `A route from ${routingProtocols.join(' or ')}`;
   };
 
   return [...groupBy(nodes, describeWorkingPath)].flatMap(([path, group]) => {

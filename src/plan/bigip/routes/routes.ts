@@ -76,7 +76,7 @@ export interface RoutesPlan extends StepPlan {
 
 type RoutesInput = Pick<
   DevicePlanInput<RoutedBigIp>,
-  'bigip' | 'site' | 'device' | 'leases' | 'pods' | 'prune' | 'canMoveRoutes' | 'adopt'
+  'bigip' | 'site' | 'device' | 'leases' | 'cluster' | 'pods' | 'prune' | 'canMoveRoutes' | 'adopt'
 >;
 
 /**

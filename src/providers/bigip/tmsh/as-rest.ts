@@ -1,9 +1,9 @@
-import { getObjectName } from '../../../model/bigip/full-paths.ts';
+import { getObjectName, getPartition } from '../../../model/bigip/full-paths.ts';
 import { ownValue } from '../../../util/json-object.ts';
 import type { DeviceReader } from '../client.ts';
 import { DeviceError } from '../errors.ts';
 import type { RestObject } from '../reply.ts';
-import { extractPartition, fdbRecordsUrl, TM_URL } from '../urls.ts';
+import { fdbRecordsUrl, TM_URL } from '../urls.ts';
 import { parseTmshFields, type TmshBlock, type TmshFields } from './object.ts';
 import { type ListedObject, resolveTmshPath, type TmshListing } from './parse.ts';
 
@@ -80,7 +80,7 @@ function toRestObject({ kind, path, folder, fields }: ListedObject): RestObject 
   const body: Record<string, unknown> = {
     ...fields,
     fullPath: path,
-    partition: extractPartition(path),
+    partition: getPartition(path),
     port: ownValue(PORTS_BY_SERVICE, String(port)) ?? port,
     // iControl REST calls the `interface` of a route `tmInterface`. Only routes have this field.
     ...(typeof fields['interface'] === 'string' ? { tmInterface: fields['interface'] } : {}),

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { traceReachability } from '../../../../src/plan/bigip/reachability.ts';
 import { classifyNewRoutes } from '../../../../src/plan/bigip/route-moves.ts';
+import { ClusterView } from '../../../../src/traffic/cluster-view.ts';
+import { Traffic } from '../../../../src/traffic/traffic.ts';
 import { buildSite, buildSnapshot, node } from '../../snapshots.ts';
 import { buildManualRoute, IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from './states.ts';
 
@@ -17,7 +18,8 @@ describe('a route to the right node', () => {
   ])('reaches %s of its pods if %s covers the next hop', (reaches, _, otherRoutes) => {
     const routes = [buildManualRoute('10.244.21.0/24', '10.1.10.21'), ...otherRoutes];
     const device = { ...UNCONFIGURED_DEVICE, routes };
-    const traces = site.bigips.flatMap((bigip) => traceReachability(leases, device, bigip, site));
+    const cluster = new ClusterView(site, leases, { nodes: { state: 'skipped', why: '' } });
+    const traces = site.bigips.flatMap((bigip) => new Traffic(bigip, device, cluster).paths);
     expect(traces).toMatchObject([{ reaches }]);
   });
 });

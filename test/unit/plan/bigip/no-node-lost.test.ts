@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Lease, leasePublicIPs } from '../../../../src/flannel/lease.ts';
-import { filterPodLeases } from '../../../../src/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../../src/leases/leases.ts';
 import type { Advice } from '../../../../src/model/advice.ts';
 import { isAddressInSubnet, parseBigipSubnet } from '../../../../src/model/bigip/addresses.ts';
@@ -11,11 +10,13 @@ import type { Change, Plan } from '../../../../src/model/change.ts';
 import { type Finding, isBlocking } from '../../../../src/model/finding.ts';
 import { addressToString } from '../../../../src/net/address.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
-import { isReached, traceReachability } from '../../../../src/plan/bigip/reachability.ts';
 import { stepToChange } from '../../../../src/plan/bigip/step.ts';
 import { renderTmshCommands } from '../../../../src/plan/bigip/tmsh.ts';
 import { previewWriteOrder } from '../../../../src/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
+import { ClusterView } from '../../../../src/traffic/cluster-view.ts';
+import { isReached } from '../../../../src/traffic/reachability.ts';
+import { Traffic } from '../../../../src/traffic/traffic.ts';
 import { diagnoseSite, read } from '../../doctor/observations.ts';
 import { applyDeviceChange, findDestination } from './refusals.ts';
 import {
@@ -39,8 +40,8 @@ function listReachableNodes(world: World): readonly number[] {
   const { device } = world;
   const site = buildWorldSite(world);
   const leases = getObservedLeases(observeWorld(world), site) ?? [];
-  const paths = site.bigips.flatMap((bigip) =>
-    traceReachability(filterPodLeases(leases, site), device, bigip, site),
+  const paths = site.bigips.flatMap(
+    (bigip) => new Traffic(bigip, device, new ClusterView(site, leases, observeWorld(world))).paths,
   );
   const hasReturnPath = leases.some((lease) => pointsToTunnel(lease, device));
   const reached = paths.map(({ lease, subnet, ...path }) => {
@@ -55,7 +56,7 @@ function listReachableNodes(world: World): readonly number[] {
       destination?.node === address &&
       coversAllPods &&
       (destination?.mac === null || destination?.mac === mac);
-    expect(isReached(path), `node ${n} lacks ${path.missing?.text}`).toBe(reachesNode);
+    expect(isReached(path), `node ${n} lacks ${path.missing?.reason}`).toBe(reachesNode);
     return reachesNode && (destination?.mac === null || hasReturnPath) ? n : 0;
   });
   return reached.filter(Boolean);

@@ -15,6 +15,7 @@ import {
   type TunnelBigIp,
   vxlanBigips,
 } from '../../../../src/site/site.ts';
+import { ClusterView } from '../../../../src/traffic/cluster-view.ts';
 import { checkDocument } from '../../../../src/validate/document.ts';
 import { DEFAULT_SITE_YAML } from '../../../support/sites.ts';
 
@@ -87,7 +88,8 @@ export function planFirstBigipRoutes(site: Site, device: DeviceState, leases: re
   const [bigip] = routedBigips(site);
   if (bigip === undefined) throw new Error('the site has no BIG-IP');
   const options = { prune: false, canMoveRoutes: true, adopt: null };
-  const planned = planRoutes({ bigip, site, device, leases, pods: [], ...options });
+  const cluster = new ClusterView(site, leases, { nodes: { state: 'skipped', why: '' } });
+  const planned = planRoutes({ bigip, site, device, leases, cluster, pods: [], ...options });
   const after = planned.steps.length === 0 ? device : stateAfter(device, planned.steps);
   const { findings } = planned;
   const nodes = filterPodLeases(leases, site);

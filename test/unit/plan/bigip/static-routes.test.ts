@@ -16,6 +16,7 @@ import { readDevice } from '../../../../src/providers/bigip/read-device.ts';
 import { createListingClient } from '../../../../src/providers/bigip/tmsh/as-rest.ts';
 import { parseTmshListing } from '../../../../src/providers/bigip/tmsh/parse.ts';
 import { DEFAULT_DEVICE_NAMES, routedBigips } from '../../../../src/site/site.ts';
+import { ClusterView } from '../../../../src/traffic/cluster-view.ts';
 import { CONFIG_VALUE, ETCD_PREFIX, nodeLease, siteFileHeader } from '../../../support/sites.ts';
 import { read } from '../../doctor/observations.ts';
 import { rendered } from '../../rendered.ts';
@@ -108,6 +109,7 @@ describe('static routes', () => {
       site,
       device: UNCONFIGURED_DEVICE,
       leases,
+      cluster: new ClusterView(site, leases, { nodes: { state: 'skipped', why: '' } }),
       pods: [],
       prune: false,
       canMoveRoutes: true,

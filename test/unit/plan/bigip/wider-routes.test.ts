@@ -80,7 +80,7 @@ describe('a wider route', () => {
     ['the default route', DEFAULT, 'down', 0, false, false],
     ['the default route', DEFAULT, null, 0, false, false],
     ['the route 0.0.0.0/0', { ...GATEWAY, network: '0.0.0.0/0' }, null, 0, false, false],
-    ['the default route of another domain', { network: 'default%2' }, 'up', 0, false, false],
+    ['the default route of another domain', { network: 'default%2' }, 'up', 0, false, true],
     ['a blackhole', { blackhole: true }, null, 0, false, false],
   ] as const)(
     'is assessed for %s (%j) with monitor state %s',

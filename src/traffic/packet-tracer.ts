@@ -1,9 +1,7 @@
-// Evaluates whether a BIG-IP's packets for each pod subnet arrive at the node that has its lease. The planner compares the results
-// before and after a plan, to find the nodes that the plan would make unreachable.
+// Follows a BIG-IP's packets for each pod subnet with the resolver, and checks that they arrive at the node that has the subnet.
 
-import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
-import { listServedSubnets } from '../../leases/leases.ts';
-import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../flannel/lease.ts';
+import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
 import {
   appendRouteDomain,
   isAddressInSubnet,
@@ -11,14 +9,9 @@ import {
   parseBigipSubnet,
   parseRouteDomain,
   toPlainAddress,
-} from '../../model/bigip/addresses.ts';
-import {
-  type DeviceState,
-  isCisArpEntry,
-  listCisArpEntries,
-} from '../../model/bigip/device-state.ts';
-import type { ResourceKind } from '../../model/bigip/kinds.ts';
-import type { ArpEntry, Named, StaticRoute } from '../../model/bigip/objects.ts';
+} from '../model/bigip/addresses.ts';
+import { type DeviceState, isCisArpEntry, listCisArpEntries } from '../model/bigip/device-state.ts';
+import type { ArpEntry, Named, StaticRoute } from '../model/bigip/objects.ts';
 import {
   type Address,
   addressToString,
@@ -28,108 +21,36 @@ import {
   parseAddress,
   type Subnet,
   sameAddress,
-} from '../../net/address.ts';
-import { resolveDeviceNames } from '../../site/route-domain.ts';
-import type { BigIp, Site } from '../../site/site.ts';
+} from '../net/address.ts';
+import { resolveDeviceNames } from '../site/route-domain.ts';
+import type { BigIp, Site } from '../site/site.ts';
+import { groupBy } from '../util/group-by.ts';
+import { ownValue } from '../util/json-object.ts';
 import {
   listLeaseNodeAddresses,
   listLeaseNodeIps,
   NodeAddressIndex,
-} from '../../traffic/connected-networks.ts';
-import type { ForwardingEntry, ForwardingTable } from '../../traffic/forwarding-table.ts';
-import { mayCarryTraffic } from '../../traffic/member-state.ts';
-import { Resolver } from '../../traffic/resolver.ts';
-import { formatOwnerTag } from '../../traffic/site-objects.ts';
-import { groupBy } from '../../util/group-by.ts';
-import { ownValue } from '../../util/json-object.ts';
-import { truncatedList } from '../../util/wording.ts';
+} from './connected-networks.ts';
+import type { ForwardingEntry, ForwardingTable } from './forwarding-table.ts';
+import { wouldLearnedRouteTakePrecedence } from './forwarding-table.ts';
+import { mayCarryTraffic } from './member-state.ts';
 import {
-  findPathsProvenByMonitors,
-  type ProvenPaths,
-  wouldLearnedRouteTakePrecedence,
-} from './proven-paths.ts';
-
-/** The result of tracing packets from a BIG-IP to one pod subnet of a node. */
-export interface Reachability {
-  readonly lease: Lease;
-  readonly subnet: Subnet;
-  /**
-   * How much of the subnet is reachable. `listed` means that the BIG-IP has an ARP entry from CIS for each pod that it knows of,
-   * but no route to the whole subnet. `some` means that certain pods or parts of the subnet are unreachable.
-   */
-  readonly reaches: 'all' | 'listed' | 'some' | 'none';
-  /** The paths of the BIG-IP objects that the packets use, including any object that misdirects them. */
-  readonly viaObjects: readonly string[];
-  /** The first object that is missing or wrong. Null if the subnet is reachable. */
-  readonly missing: MissingObject | null;
-  /** The number of pods that have a correct ARP entry. Absent if the subnet is reached through a route, which needs no ARP entry per pod. */
-  readonly podsWithArpEntry?: number;
-  /** A route to a larger network through which, according to the pool monitors, the BIG-IP reaches this subnet. */
-  readonly widerRoute?: Named<StaticRoute>;
-  /** True if the packets enter the site's VXLAN tunnel. */
-  readonly usesTunnel?: true;
-  /** The routing protocols that carry the subnet's traffic, according to the monitors. Absent if the path is static. */
-  readonly routingProtocols?: readonly string[];
-}
-
-interface MissingObject {
-  readonly target: ResourceKind;
-  /** A lower-case noun phrase that completes the sentence "The BIG-IP is missing ...". */
-  readonly text: string;
-  /** True if a pod has no ARP entry at all, which is normal until CIS has noticed a new pod. */
-  readonly isNew?: boolean;
-  /** True if the route leads to another node of the cluster, which may forward the packets. */
-  readonly isViaOtherNode?: boolean;
-}
+  type IndirectPath,
+  isReached,
+  type MissingObject,
+  NO_ROUTE,
+  type Reachability,
+} from './reachability.ts';
+import { Resolver } from './resolver.ts';
+import { formatOwnerTag } from './site-objects.ts';
 
 type Trace = Omit<Reachability, 'lease' | 'subnet'>;
 
 /**
- * Traces packets from a BIG-IP to the pod subnets of the leases. The return path is not checked: in VXLAN mode, it also requires
- * the BIG-IP's own lease or Node.
- *
- * @param provenPaths the paths that the real BIG-IP's pool monitors show to work. Required if `device` is a simulated state.
+ * Traces packets from a BIG-IP to pod subnets. The return path is not checked: in VXLAN mode, it also requires the BIG-IP's own lease
+ * or Node.
  */
-export function traceReachability(
-  leases: readonly Lease[],
-  device: DeviceState,
-  bigip: BigIp,
-  site: Site,
-  subnets = listServedSubnets(leases, bigip),
-  provenPaths = findPathsProvenByMonitors(leases, device, bigip, site),
-): readonly Reachability[] {
-  const tracer = new PacketTracer(leases, device, bigip, site, provenPaths);
-  return subnets.map((destination) => ({
-    ...destination,
-    ...tracer.traceSubnet(destination.lease, clearHostBits(destination.subnet)),
-  }));
-}
-
-/** Returns whether the BIG-IP reaches a whole pod subnet, or at least every pod in it that the BIG-IP knows of. */
-export function isReached({ reaches }: Pick<Reachability, 'reaches'>): boolean {
-  return reaches === 'all' || reaches === 'listed';
-}
-
-/** Returns the earlier packet traces of the subnets in which a change makes pods unreachable. */
-export function findLostReachability(
-  before: readonly Reachability[],
-  after: readonly Reachability[],
-): readonly Reachability[] {
-  const afterByKey = new Map(after.map((trace) => [buildTraceKey(trace), trace]));
-  return before.filter((oldTrace) => {
-    const newTrace = afterByKey.get(buildTraceKey(oldTrace));
-    if (newTrace === undefined || newTrace.reaches === 'none') return oldTrace.reaches !== 'none';
-    if (isReached(newTrace)) return false;
-    const losesPods = (newTrace.podsWithArpEntry ?? Infinity) < (oldTrace.podsWithArpEntry ?? 0);
-    return isReached(oldTrace) || losesPods;
-  });
-}
-
-function buildTraceKey({ lease, subnet }: Reachability): string {
-  return `${lease.object} ${formatSubnet(subnet)}`;
-}
-
-class PacketTracer {
+export class PacketTracer {
   readonly #resolver: Resolver;
   readonly #routeDomain: number;
   readonly #table: ForwardingTable;
@@ -143,7 +64,6 @@ class PacketTracer {
     readonly device: DeviceState,
     readonly bigip: BigIp,
     readonly site: Site,
-    readonly provenPaths: ProvenPaths,
   ) {
     const { routeDomain } = resolveDeviceNames(bigip);
     this.#resolver = new Resolver(device);
@@ -163,17 +83,24 @@ class PacketTracer {
     this.#nodeAddresses = new NodeAddressIndex(leases, bigip, site, device);
   }
 
-  /** Traces each part of a subnet that matches a different route or self IP, and reports the worst result. */
-  traceSubnet(lease: Lease, subnet: Subnet): Trace {
+  /**
+   * Traces each part of a subnet that matches a different route or self IP, and reports the worst result.
+   *
+   * @param indirectPath the path that monitors have shown to work on the real BIG-IP. It counts if this device still uses it.
+   */
+  traceSubnet(lease: Lease, leasedSubnet: Subnet, indirectPath: IndirectPath = {}): Reachability {
+    const subnet = clearHostBits(leasedSubnet);
     const traces = this.#table
       .sampleAddresses(subnet)
-      .map((address) => this.traceAddress(lease, subnet, address));
+      .map((address) => this.traceAddress(lease, subnet, address, indirectPath));
     const [worst] = ['none', 'some', 'listed', 'all'].flatMap(
       (level) => traces.find(({ reaches }) => reaches === level) ?? [],
     );
     const viaObjects = [...new Set(traces.flatMap((trace) => trace.viaObjects))];
     const isPartial = worst?.reaches === 'none' && traces.some(({ reaches }) => reaches !== 'none');
     return {
+      lease,
+      subnet: leasedSubnet,
       missing: null,
       ...worst,
       reaches: isPartial ? 'some' : (worst?.reaches ?? 'none'),
@@ -181,14 +108,17 @@ class PacketTracer {
     };
   }
 
-  private traceAddress(lease: Lease, subnet: Subnet, address: Address): Trace {
+  private traceAddress(
+    lease: Lease,
+    subnet: Subnet,
+    address: Address,
+    { widerRoute, routingProtocols }: IndirectPath,
+  ): Trace {
     const entry = this.#table.lookup(address);
-    const routingProtocols = this.provenPaths.protocolsBySubnet.get(formatSubnet(subnet));
     if (routingProtocols && wouldLearnedRouteTakePrecedence(entry)) {
       return { reaches: 'all', viaObjects: [], missing: null, routingProtocols };
     }
-    if (entry === undefined)
-      return buildUnreachableTrace('route', `a route to ${formatSubnet(subnet)}`);
+    if (entry === undefined) return buildUnreachableTrace(NO_ROUTE);
     const viaObjects = [entry.object.path];
     if (entry.kind === 'self-ip')
       return this.traceOnLink(entry.object.vlan, lease, subnet, viaObjects);
@@ -199,12 +129,11 @@ class PacketTracer {
         ? this.traceOnLink(route.interface, lease, subnet, viaObjects)
         : this.traceViaGateway(route, route.gateway, lease, subnet);
     // The simulation cannot follow a packet beyond a router or into another tunnel, but the monitors can.
-    if (this.provenPaths.widerRoutes.get(formatSubnet(subnet))?.path === route.path) {
+    if (widerRoute?.path === route.path) {
       const provenTrace: Trace = { reaches: 'all', viaObjects, missing: null };
       return { ...(trace.reaches === 'none' ? provenTrace : trace), widerRoute: route };
     }
-    if (isDefaultRoute(route.network))
-      return buildUnreachableTrace('route', `a route to ${formatSubnet(subnet)}`);
+    if (isDefaultRoute(route.network)) return buildUnreachableTrace(NO_ROUTE);
     return trace;
   }
 
@@ -217,7 +146,7 @@ class PacketTracer {
   ): Trace {
     const { tunnel } = this.device;
     if (tunnel === null || interfacePath !== tunnel.path) {
-      return buildUnreachableTrace('route', `a route to ${formatSubnet(subnet)}`, viaObjects);
+      return buildUnreachableTrace(NO_ROUTE, viaObjects);
     }
     return { ...this.tracePodsViaArpEntries(lease, subnet, viaObjects), usesTunnel: true };
   }
@@ -229,14 +158,14 @@ class PacketTracer {
   ): Trace {
     const mac = getLeaseVtepMac(lease);
     if (mac === null)
-      return buildUnreachableTrace('arp-entry', `the VTEP MAC of ${lease.name}`, viaObjects);
+      return buildUnreachableTrace({ target: 'arp-entry', reason: 'unknown-vtep-mac' }, viaObjects);
     const tunnelTrace = this.traceThroughTunnel(mac, lease, viaObjects);
     if (!isReached(tunnelTrace)) return tunnelTrace;
 
     const pods = this.#podsByLease.get(lease) ?? [];
     // Without CIS, a new pod would never get an ARP entry.
     if (pods.length === 0 && this.bigip.mode === 'vxlan' && !this.bigip.cis) {
-      return buildUnreachableTrace('route', `a route to ${formatSubnet(subnet)}`, viaObjects);
+      return buildUnreachableTrace(NO_ROUTE, viaObjects);
     }
 
     const podsInSubnet = pods.filter((address) => isAddressInSubnet(address, subnet));
@@ -254,11 +183,16 @@ class PacketTracer {
     );
     if (!unreachablePod) return { ...trace, reaches: 'listed' };
 
-    const staleEntry = this.findArpEntry(unreachablePod);
-    const staleNote = staleEntry ? ` (the entry has ${staleEntry.macAddress})` : '';
-    const text = `an ARP entry that maps ${unreachablePod} to ${mac}${staleNote}`;
-    const isNew = staleEntry === null;
-    return { ...trace, reaches: 'some', missing: { target: 'arp-entry', text, isNew } };
+    const entryMac = this.findArpEntry(unreachablePod)?.macAddress ?? null;
+    const reason = entryMac === null ? 'no-pod-entry' : 'outdated-pod-entry';
+    const missing = {
+      target: 'arp-entry',
+      reason,
+      pod: unreachablePod,
+      nodeMac: mac,
+      entryMac,
+    } as const;
+    return { ...trace, reaches: 'some', missing };
   }
 
   private findArpEntry(podAddress: string): Named<ArpEntry> | null {
@@ -276,32 +210,42 @@ class PacketTracer {
     const address = parseAddress(nextHop);
     const { link, isLinkShadowed, isInTunnel, arpEntry } = this.#resolver.resolveRoute(route);
     if (address === null || link === null || isLinkShadowed) {
-      return buildUnreachableTrace('self-ip', `a self IP in the network of ${nextHop}`, viaObjects);
+      return buildUnreachableTrace(
+        { target: 'self-ip', reason: 'next-hop-off-link', nextHop },
+        viaObjects,
+      );
     }
 
     if (isInTunnel) {
-      const text = `an ARP entry for ${nextHop}, the next hop of ${route.path}`;
+      const missing = {
+        target: 'arp-entry',
+        reason: 'no-next-hop-entry',
+        nextHop,
+        object: route.path,
+      } as const;
       const trace = arpEntry
         ? this.traceThroughTunnel(arpEntry.macAddress, lease, [...viaObjects, arpEntry.path])
-        : buildUnreachableTrace('arp-entry', text, viaObjects);
+        : buildUnreachableTrace(missing, viaObjects);
       return { ...trace, usesTunnel: true };
     }
 
     // For a pod with hostNetwork, CIS writes an ARP entry that maps the node's own address to its VTEP MAC.
     if (arpEntry && isCisArpEntry(arpEntry)) {
-      const text = `a usable next hop (the ARP entry ${arpEntry.path} maps ${nextHop} to a VTEP MAC)`;
-      return buildUnreachableTrace('arp-entry', text, [...viaObjects, arpEntry.path]);
+      const missing = {
+        target: 'arp-entry',
+        reason: 'next-hop-has-vtep-mac',
+        nextHop,
+        object: arpEntry.path,
+      } as const;
+      return buildUnreachableTrace(missing, [...viaObjects, arpEntry.path]);
     }
     if (this.isGatewayOfNode(address, link, route, lease, subnet))
       return { reaches: 'all', viaObjects, missing: null };
 
-    const otherNodes = this.#nodeAddresses.findOtherNodesAt(address, lease);
-    const ownerNote =
-      otherNodes.length === 0 ? '' : `, which belongs to ${truncatedList(otherNodes)}`;
-    const text = `a route to ${formatSubnet(subnet)} via its node (the current next hop is ${nextHop}${ownerNote})`;
+    const owners = this.#nodeAddresses.findOtherNodesAt(address, lease);
     const isViaOtherNode = this.listAllNodeAddresses().has(addressToString(address));
-    const missing = { target: 'route', text, isViaOtherNode } as const;
-    return { reaches: 'none', viaObjects, missing };
+    const reason = isViaOtherNode ? 'via-other-node' : 'wrong-next-hop';
+    return buildUnreachableTrace({ target: 'route', reason, nextHop, owners }, viaObjects);
   }
 
   /** Returns the addresses of all nodes. They are collected on first use, because only a route with a wrong gateway needs them. */
@@ -314,13 +258,18 @@ class PacketTracer {
     const { value } = lease;
     const isReadable = typeof value !== 'string';
     if (isReadable && value.vtepMAC !== mac) {
-      const text = `an ARP entry with ${value.vtepMAC}, the current VTEP MAC of ${lease.name} (the entry has ${mac})`;
-      return buildUnreachableTrace('arp-entry', text, viaObjects);
+      const missing = {
+        target: 'arp-entry',
+        reason: 'outdated-vtep-mac',
+        nodeMac: value.vtepMAC,
+        entryMac: mac,
+      } as const;
+      return buildUnreachableTrace(missing, viaObjects);
     }
 
     const endpoint = this.#resolver.findEndpoint(mac);
     if (endpoint === null)
-      return buildUnreachableTrace('fdb-record', `an FDB record for ${mac}`, viaObjects);
+      return buildUnreachableTrace({ target: 'fdb-record', reason: 'no-record', mac }, viaObjects);
     // An unreadable lease does not show the node's address, so the FDB record is assumed to be correct.
     if (
       !isReadable ||
@@ -328,8 +277,8 @@ class PacketTracer {
     ) {
       return { reaches: 'all', viaObjects, missing: null };
     }
-    const text = `an FDB record that maps ${mac} to ${lease.name} (the current endpoint is ${endpoint})`;
-    return buildUnreachableTrace('fdb-record', text, viaObjects);
+    const missing = { target: 'fdb-record', reason: 'wrong-endpoint', mac, endpoint } as const;
+    return buildUnreachableTrace(missing, viaObjects);
   }
 
   /**
@@ -372,10 +321,6 @@ class PacketTracer {
   }
 }
 
-function buildUnreachableTrace(
-  target: ResourceKind,
-  text: string,
-  viaObjects: readonly string[] = [],
-): Trace {
-  return { reaches: 'none', viaObjects, missing: { target, text } };
+function buildUnreachableTrace(missing: MissingObject, viaObjects: readonly string[] = []): Trace {
+  return { reaches: 'none', viaObjects, missing };
 }

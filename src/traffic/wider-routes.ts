@@ -2,22 +2,22 @@
 // route into the tunnel of a CNI plugin, or the default route. The BIG-IP's configuration does not show whether such a route
 // leads to the pods. Only the monitors of the pool members behind it do.
 
-import type { Lease } from '../../flannel/lease.ts';
-import { parseRouteDestination, toPlainAddress } from '../../model/bigip/addresses.ts';
-import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
-import type { Named, PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
+import type { Lease } from '../flannel/lease.ts';
+import { parseRouteDestination, toPlainAddress } from '../model/bigip/addresses.ts';
+import { type DeviceState, scopeToRouteDomain } from '../model/bigip/device-state.ts';
+import type { Named, PoolMember, StaticRoute } from '../model/bigip/objects.ts';
 import {
   type Address,
   clearHostBits,
   formatSubnet,
   parseAddress,
   type Subnet,
-} from '../../net/address.ts';
-import { resolveDeviceNames } from '../../site/route-domain.ts';
-import type { BigIp, Site } from '../../site/site.ts';
-import { ForwardingTable } from '../../traffic/forwarding-table.ts';
-import { listOwnedRoutes } from '../../traffic/site-objects.ts';
-import { groupBy } from '../../util/group-by.ts';
+} from '../net/address.ts';
+import { resolveDeviceNames } from '../site/route-domain.ts';
+import type { BigIp, Site } from '../site/site.ts';
+import { groupBy } from '../util/group-by.ts';
+import { ForwardingTable } from './forwarding-table.ts';
+import { listOwnedRoutes } from './site-objects.ts';
 
 /** A pod subnet to which a BIG-IP currently forwards packets through a wider route. */
 export interface CoveredSubnet {
@@ -89,33 +89,4 @@ function createMemberLookup(members: readonly PoolMember[]) {
     indexByLength.set(`${family}/${length}`, index);
     return index.get(formatSubnet(subnet)) ?? [];
   };
-}
-
-/** The wider route through which each pod subnet is known to be reachable, by the subnet in CIDR notation. */
-export type WorkingRoutes = ReadonlyMap<string, Named<StaticRoute>>;
-
-/**
- * Selects the routes to larger networks that are known to reach pods, because a pool member behind them is up. Such a route is
- * assumed to work for every pod subnet that it covers, except for a subnet whose monitored members are all down.
- *
- * @param coveredSubnets must come from the observed state, because monitor results are valid only for the real routes
- */
-export function selectWorkingWiderRoutes(coveredSubnets: readonly CoveredSubnet[]): WorkingRoutes {
-  const hasMember = ({ members }: CoveredSubnet, state: PoolMember['monitored']) =>
-    members.some(({ monitored }) => monitored === state);
-  const workingRoutes = new Set(
-    coveredSubnets.filter((covered) => hasMember(covered, 'up')).map(({ route }) => route),
-  );
-  return new Map(
-    coveredSubnets
-      .filter(({ route }) => workingRoutes.has(route))
-      .filter((covered) => hasMember(covered, 'up') || !hasMember(covered, 'down'))
-      .map(({ subnet, route }) => [formatSubnet(subnet), route]),
-  );
-}
-
-/** Names a route with its destination and next hop, such as `/Common/pods (10.0.0.0/16 via 10.1.10.1)`. */
-export function formatRouteWithNextHop(route: Named<StaticRoute>): string {
-  const nextHop = route.gateway ?? route.interface ?? route.pool;
-  return `${route.path} (${route.network}${nextHop ? ` via ${nextHop}` : ''})`;
 }

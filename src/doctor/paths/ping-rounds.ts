@@ -1,0 +1,56 @@
+/** Selects the addresses that a BIG-IP pings in each round. */
+
+import type { BigipPingResults } from '../../model/state.ts';
+import type { ProbeTarget } from './probe-targets.ts';
+import { MAX_PODS_PER_NODE } from './probe-targets.ts';
+
+/**
+ * Selects the addresses for a BIG-IP's first round of pings. A node with a healthy pool member needs no ping, unless the BIG-IP seems to
+ * have no route to that member. Other nodes are pinged at the first of these that exists: one pod that Kubernetes lists, several possible
+ * pod IPs, the flannel interface.
+ */
+export function selectInitialPings(targets: readonly ProbeTarget[]): readonly string[] {
+  const unverifiedTargets = targets.filter(({ evidence }) => evidence.monitor !== 'up');
+  const doubtedIPs = targets.flatMap(({ doubtedMember }) => doubtedMember?.ip ?? []);
+  const unverifiedIPs = unverifiedTargets.flatMap(({ pods, arePodsConfirmed, flannelDeviceIP }) => {
+    const podIPs = pods.slice(0, arePodsConfirmed ? 1 : MAX_PODS_PER_NODE).map(({ ip }) => ip);
+    return podIPs.length > 0 ? podIPs : (flannelDeviceIP ?? []);
+  });
+  return [...doubtedIPs, ...unverifiedIPs];
+}
+
+/** Limits how many nodes, and how many Services, the second round of pings covers. */
+const MAX_FOLLOW_UPS = 5;
+
+/**
+ * Selects the addresses for a second round of pings, which narrows down why pods did not reply: the
+ * affected nodes, their other pods, and pods of the same Services on healthy nodes for comparison.
+ *
+ * @param targets must include the evidence of the first round
+ */
+export function selectFollowUpPings(
+  targets: readonly ProbeTarget[],
+  { answers }: BigipPingResults,
+): readonly string[] {
+  const unresponsive = targets.filter(({ evidence }) => evidence.unansweredPing !== null);
+  const affectedNodeIPs = unresponsive
+    .slice(0, MAX_FOLLOW_UPS)
+    .flatMap(({ flannelDeviceIP, nextHop, pods }) => [
+      flannelDeviceIP,
+      nextHop,
+      ...pods.map(({ ip }) => ip),
+    ])
+    .filter((ip) => ip !== null);
+
+  const silentPods = unresponsive.flatMap(({ pods, doubtedMember }) => doubtedMember ?? pods);
+  const services = new Set(silentPods.map(({ service }) => service));
+  const comparisonPods = targets
+    .filter(({ evidence }) => evidence.monitor === 'up' && evidence.unansweredPing === null)
+    .flatMap(({ pods, members }) => [...pods, ...members])
+    .filter(({ service }) => services.has(service));
+  const comparisonIPByService = new Map(comparisonPods.map(({ service, ip }) => [service, ip]));
+  const comparisonIPs = [...comparisonIPByService.values()].slice(0, MAX_FOLLOW_UPS);
+
+  const addresses = new Set([...affectedNodeIPs, ...comparisonIPs]);
+  return [...addresses].filter((ip) => answers[ip] === undefined);
+}

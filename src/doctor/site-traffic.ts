@@ -1,0 +1,67 @@
+/** Builds the traffic model of each BIG-IP for `doctor`, and answers the questions that concern all BIG-IPs of a site. */
+
+import type { Lease } from '../flannel/lease.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import { type BigipPingResults, getObservedDevice, type ObservedState } from '../model/state.ts';
+import { buildDesiredDevice } from '../plan/bigip/desired.ts';
+import { planVtep } from '../plan/bigip/vxlan/vtep.ts';
+import type { KnownCis } from '../plan/nodes/cis.ts';
+import { isUnallocatedSubnet } from '../site/allocated-subnet.ts';
+import type { BigIp, Site } from '../site/site.ts';
+import { ClusterView } from '../traffic/cluster-view.ts';
+import { hasOnlyNodeMembers, type Member } from '../traffic/pools.ts';
+import { Traffic } from '../traffic/traffic.ts';
+
+/** The traffic model of each BIG-IP that was read, by BIG-IP name. */
+export type SiteTraffic = ReadonlyMap<string, Traffic>;
+
+interface TrafficInput extends Pick<KnownCis, 'cisCalls'> {
+  readonly site: Site;
+  readonly observed: ObservedState;
+  readonly pings?: ReadonlyMap<string, BigipPingResults>;
+}
+
+export function modelSiteTraffic(
+  { site, observed, cisCalls, pings }: TrafficInput,
+  leases: readonly Lease[] | null,
+): SiteTraffic {
+  const deployments = typeof cisCalls === 'string' ? {} : { cisDeployments: cisCalls };
+  const cluster = new ClusterView(site, leases ?? [], { ...deployments, ...observed });
+  return new Map(
+    site.bigips.flatMap((bigip) => {
+      const device = getObservedDevice(observed, bigip.name);
+      if (device === null) return [];
+      const options = {
+        pings: pings?.get(bigip.name),
+        hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
+      };
+      return [[bigip.name, new Traffic(bigip, device, cluster, options)]];
+    }),
+  );
+}
+
+function hasWrongTunnelSettings(bigip: BigIp, device: DeviceState, site: Site): boolean {
+  if (bigip.mode !== 'vxlan' || isUnallocatedSubnet(bigip.ipv4.subnet)) return false;
+  const { steps } = planVtep(buildDesiredDevice(bigip, site.network.config), device);
+  return steps.length > 0;
+}
+
+/** Lists this cluster's pool members on all BIG-IPs that were read. */
+export function listClusterMembers(trafficByBigip: SiteTraffic): readonly Member[] {
+  return [...trafficByBigip.values()].flatMap(({ clusterMembers }) => clusterMembers);
+}
+
+/** Returns whether every BIG-IP was read and has only node addresses in its pools, so that none needs a path to pods. */
+export function needsNoPodPath(trafficByBigip: SiteTraffic, { bigips }: Site): boolean {
+  return (
+    trafficByBigip.size === bigips.length && hasOnlyNodeMembers(listClusterMembers(trafficByBigip))
+  );
+}
+
+/** Returns whether every BIG-IP that was read marks at least one pod on the node as up. */
+export function hasHealthyPodMember(trafficByBigip: SiteTraffic, node: string): boolean {
+  return (
+    trafficByBigip.size > 0 &&
+    [...trafficByBigip.values()].every((traffic) => traffic.hasPodUpOn(node))
+  );
+}

@@ -1,0 +1,46 @@
+import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
+import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
+import type { ObservedState } from '../model/state.ts';
+import { getObservedDevice } from '../model/state.ts';
+import { mayNeedAllEndpoints } from '../plan/bigip/needed-endpoints.ts';
+import type { NodeListProvider } from '../providers/kubernetes/node-list.ts';
+import type { ClusterDetails, KubernetesProvider } from '../providers/kubernetes/provider.ts';
+import { isMarkedDown } from '../traffic/member-state.ts';
+
+/** Reads what a plan needs from Kubernetes besides the Nodes. How much that is depends on the BIG-IPs' pool members. */
+export async function readClusterDetails(
+  cluster: KubernetesProvider | NodeListProvider,
+  state: Pick<ObservedState, 'etcd' | 'nodes' | 'bigips'>,
+): Promise<ClusterDetails> {
+  if (state.nodes.state !== 'read') return {};
+  const nodes = state.nodes.value;
+
+  // The guards that count routes ask whether a pool member that is down is one of this cluster's pods.
+  const details: ClusterDetails = await cluster.readClusterDetails(
+    nodes,
+    listDownPodMembers(state.bigips, nodes),
+  );
+  if (cluster.isFile || details.serviceSlices !== undefined || !mayNeedAllEndpoints(state))
+    return details;
+
+  // The plan must not depend on whether all pods were read, so it keeps the sample.
+  const { pods: _, orphanedPods: __, ...endpoints } = await cluster.readServiceSlices(nodes);
+  return { ...details, ...endpoints };
+}
+
+/** Lists the addresses of the pool members that are down and lie in the pod subnet of a Node. */
+function listDownPodMembers(
+  bigips: ObservedState['bigips'],
+  nodes: readonly KubeNode[],
+): ReadonlySet<string> {
+  const addresses = [...bigips.keys()]
+    .flatMap((name) => getObservedDevice({ bigips }, name)?.members ?? [])
+    .filter(isMarkedDown)
+    .map(({ address }) => toPlainAddress(address));
+  if (addresses.length === 0) return new Set();
+  const findNode = createLeaseLookupByAddress(
+    nodes.map((node) => ({ subnets: parsePodSubnets(node) })),
+  );
+  return new Set(addresses.filter(findNode));
+}

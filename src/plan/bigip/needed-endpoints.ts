@@ -1,0 +1,37 @@
+import type { Lease } from '../../flannel/lease.ts';
+import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import { parsePodSubnets } from '../../model/kube-node.ts';
+import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
+import { isUntested } from '../../traffic/member-state.ts';
+import { Resolver } from '../../traffic/resolver.ts';
+
+/**
+ * Returns whether the risks of a plan may depend on all EndpointSlices, so that a sample is not enough. That is the case if a pool member
+ * without a monitor lies in a pod subnet whose traffic does not go to the subnet's node.
+ */
+export function mayNeedAllEndpoints(
+  observed: Pick<ObservedState, 'etcd' | 'nodes' | 'bigips'>,
+): boolean {
+  const devices = [...observed.bigips.keys()]
+    .flatMap((name) => getObservedDevice(observed, name) ?? [])
+    .filter(({ members }) => members.some(isUntested));
+  if (devices.length === 0) return false;
+
+  const etcdLeases: readonly Lease[] =
+    observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
+  const findOwner = createLeaseLookupByAddress([
+    ...getKnownNodes(observed.nodes).map((node) => ({
+      subnets: parsePodSubnets(node),
+      addresses: [...node.internalIPs, ...node.externalIPs],
+    })),
+    ...etcdLeases.map((lease) => ({ subnets: lease.subnets, addresses: listLeaseNodeIps(lease) })),
+  ]);
+  return devices.some((device) => {
+    const resolver = new Resolver(device);
+    return device.members.filter(isUntested).some(({ address }) => {
+      const target = resolver.resolveAddress(address)?.target ?? '';
+      return findOwner(address)?.addresses.includes(target) === false;
+    });
+  });
+}

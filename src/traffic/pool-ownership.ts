@@ -1,0 +1,216 @@
+// Decides whose pool a pool is. A BIG-IP also serves virtual machines and other clusters, whose addresses may lie inside this cluster's
+// pod range, so an address alone does not make a member ours.
+
+import type { Lease } from '../flannel/lease.ts';
+import { isAddressInSubnet, parseBigipSubnet, parseRouteDomain } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import { getPartition } from '../model/bigip/full-paths.ts';
+import type { PoolMember, StaticRoute } from '../model/bigip/objects.ts';
+import { clearHostBits } from '../net/address.ts';
+import { resolveDeviceNames } from '../site/route-domain.ts';
+import type { BigIp } from '../site/site.ts';
+import { once } from '../util/once.ts';
+import { collectCisPartitions, doesCisTarget } from './cis-partitions.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { isDefaultEntry } from './forwarding-table.ts';
+import { provesPath } from './member-state.ts';
+import { PacketTracer } from './packet-tracer.ts';
+import { isReached, type Reachability } from './reachability.ts';
+import { Resolver } from './resolver.ts';
+import { toCanonicalIP } from './service-index.ts';
+import { hasSiteOwnerTag, listOwnedRoutes } from './site-objects.ts';
+
+export type PoolOwnership =
+  | { readonly owner: 'ours'; readonly reason: ReasonForOurs }
+  | { readonly owner: 'foreign'; readonly reason: 'other-route-domain' | 'not-in-cluster' }
+  | { readonly owner: 'unknown'; readonly reason: 'endpoints-not-read' };
+
+type ReasonForOurs =
+  /** The members are this cluster's pods, but in a route domain that has no path to them. */
+  | 'misplaced-endpoints'
+  | 'node-address'
+  | 'load-balancer-address'
+  | 'behind-site-route'
+  | 'path-to-node'
+  | 'endpoints'
+  | 'cis-partition'
+  /** The pool is empty now, and was ours when it last had members. */
+  | 'remembered';
+
+/**
+ * What a member's address stands for. `node` is a node's own address, as with a node port or a host-network pod. `misplaced` is a pod
+ * of this cluster in a route domain without a path to it. A `foreign` member serves clients, but proves no path of this cluster.
+ */
+export type MemberKind = 'pod' | 'node' | 'load-balancer' | 'misplaced' | 'foreign';
+
+export class PoolOwnershipRules {
+  readonly #routeDomain: number;
+  readonly #resolver: Resolver;
+  readonly #siteRoutes: ReadonlySet<StaticRoute>;
+  readonly #tracesByLease = new Map<Lease, readonly Reachability[]>();
+
+  /** @param rememberedPools the pools that were ours in an earlier read */
+  constructor(
+    readonly bigip: BigIp,
+    readonly device: DeviceState,
+    readonly cluster: ClusterView,
+    readonly rememberedPools: ReadonlySet<string> = new Set(),
+  ) {
+    this.#routeDomain = resolveDeviceNames(bigip).routeDomain;
+    this.#resolver = new Resolver(device);
+    this.#siteRoutes = new Set(listOwnedRoutes(device, cluster.site));
+  }
+
+  decideOwner(poolPath: string, members: readonly PoolMember[]): PoolOwnership {
+    const localMembers = members.filter((member) => this.isInSiteRouteDomain(member));
+    const isInOtherDomain = members.length > 0 && localMembers.length === 0;
+    if (isInOtherDomain && members.some((member) => this.hasPathInOwnRouteDomain(member)))
+      return { owner: 'foreign', reason: 'other-route-domain' };
+
+    const reason = isInOtherDomain
+      ? this.findReasonInOtherDomain(members)
+      : this.findReasonForOurs(poolPath, localMembers);
+    if (reason !== null) return { owner: 'ours', reason };
+    return this.cluster.getEndpoints() === null
+      ? { owner: 'unknown', reason: 'endpoints-not-read' }
+      : { owner: 'foreign', reason: 'not-in-cluster' };
+  }
+
+  classifyMember(member: PoolMember, { owner }: PoolOwnership): MemberKind {
+    const { cluster } = this;
+    const ip = toCanonicalIP(member.address);
+    if (owner === 'foreign') return 'foreign';
+    if (!this.isInSiteRouteDomain(member))
+      return this.isMisplaced(member) ? 'misplaced' : 'foreign';
+
+    if (cluster.findNodeByAddress(ip) !== undefined) return 'node';
+    if (cluster.isEndpoint(ip)) return 'pod';
+    if (cluster.getServiceDirectory().isLoadBalancerIP(ip)) return 'load-balancer';
+    if (this.isRespondingElsewhere(member)) return 'foreign';
+    return cluster.findLease(ip) || this.isFormerPodAddress(member) ? 'pod' : 'foreign';
+  }
+
+  private findReasonInOtherDomain(members: readonly PoolMember[]): ReasonForOurs | null {
+    return isMajority(members, (member) => this.isMisplaced(member)) ? 'misplaced-endpoints' : null;
+  }
+
+  private findReasonForOurs(
+    poolPath: string,
+    members: readonly PoolMember[],
+  ): ReasonForOurs | null {
+    const { cluster } = this;
+    const ips = members.map(({ address }) => toCanonicalIP(address));
+    if (ips.some((ip) => cluster.findNodeByAddress(ip) !== undefined)) return 'node-address';
+    if (ips.some((ip) => cluster.getServiceDirectory().isLoadBalancerIP(ip)))
+      return 'load-balancer-address';
+    if (members.some((member) => this.isBehindSiteRoute(member))) return 'behind-site-route';
+    if (members.some((member) => this.hasPathToItsNode(member))) return 'path-to-node';
+    if (this.areMostlyEndpoints(members)) return 'endpoints';
+    if (this.#getCisPartitions().has(getPartition(poolPath))) return 'cis-partition';
+    return members.length === 0 && this.rememberedPools.has(poolPath) ? 'remembered' : null;
+  }
+
+  /**
+   * Another cluster may have more members in a shared pool than this one. Its members outside our cluster CIDR must not outvote ours,
+   * or the loss of our routes would make the pool foreign. The ports must then match too, so that one address is no coincidence.
+   */
+  private areMostlyEndpoints(members: readonly PoolMember[]): boolean {
+    const { cluster } = this;
+    const isEndpoint = ({ address }: PoolMember) => cluster.isEndpoint(toCanonicalIP(address));
+    if (isMajority(members, isEndpoint)) return true;
+
+    const hasTargetPort = ({ address, port }: PoolMember) =>
+      cluster.getEndpoints()?.isWrongPort(toCanonicalIP(address), port) === false;
+    const membersInCidr = members.filter(({ address }) => cluster.isInClusterCidr(address));
+    return isMajority(membersInCidr, (member) => isEndpoint(member) && hasTargetPort(member));
+  }
+
+  private isInSiteRouteDomain({ address }: PoolMember): boolean {
+    return parseRouteDomain(address) === this.#routeDomain;
+  }
+
+  private isMisplaced(member: PoolMember): boolean {
+    const ip = toCanonicalIP(member.address);
+    const isPod = this.cluster.isEndpoint(ip) && this.cluster.isPodNetworkAddress(ip);
+    return isPod && !this.hasPathInOwnRouteDomain(member);
+  }
+
+  /** Returns whether a member's route domain, which is not the site's, has a path to the member or to the pod range. */
+  private hasPathInOwnRouteDomain(member: PoolMember): boolean {
+    const resolved = this.#resolver.resolveAddress(member.address);
+    if (provesPath(member) || (resolved !== null && !isDefaultEntry(resolved.entry))) return true;
+    return this.#getDomainsWithPodPaths().has(parseRouteDomain(member.address));
+  }
+
+  private isBehindSiteRoute({ address }: PoolMember): boolean {
+    const entry = this.#resolver.resolveAddress(address)?.entry;
+    return entry?.kind === 'route' && this.#siteRoutes.has(entry.object);
+  }
+
+  /** Returns whether the configuration alone takes a member's packets to the node that has its subnet. */
+  private hasPathToItsNode({ address }: PoolMember): boolean {
+    const lease = this.cluster.findLease(address);
+    if (lease === undefined) return false;
+
+    const traces =
+      this.#tracesByLease.get(lease) ??
+      lease.subnets.map((subnet) => this.#getTracer().traceSubnet(lease, subnet));
+    this.#tracesByLease.set(lease, traces);
+    const trace = traces.find(({ subnet }) => isAddressInSubnet(address, clearHostBits(subnet)));
+    return trace !== undefined && isReached(trace);
+  }
+
+  /** Returns whether a member that is no pod of ours is up through a path that does not lead to our nodes. Another host then has its address. */
+  private isRespondingElsewhere(member: PoolMember): boolean {
+    if (!provesPath(member) || this.cluster.getEndpoints() === null) return false;
+    const target = this.#resolver.resolveAddress(member.address)?.target ?? '';
+    const leadsToCluster =
+      this.cluster.findNodeByAddress(target) !== undefined ||
+      this.isBehindSiteRoute(member) ||
+      this.hasPathToItsNode(member);
+    return !leadsToCluster;
+  }
+
+  /**
+   * Returns whether an address outside all pod subnets probably belonged to a pod on a removed node. Such an address is in the cluster
+   * CIDR. If a more specific self IP network or another owner's route covers it, it probably belongs to another cluster instead.
+   */
+  private isFormerPodAddress({ address }: PoolMember): boolean {
+    const { site } = this.cluster;
+    const clusterCidr = site.network.pods.find((cidr) => isAddressInSubnet(address, cidr));
+    if (clusterCidr === undefined) return false;
+
+    const entry = this.#resolver.resolveAddress(address)?.entry;
+    if (entry === undefined) return true;
+    if (entry.kind === 'route' && hasSiteOwnerTag(entry.object.description, site)) return true;
+    const network = entry.kind === 'route' ? entry.object.network : entry.object.address;
+    return (parseBigipSubnet(network)?.length ?? 0) <= clusterCidr.length;
+  }
+
+  readonly #getTracer = once(() => {
+    const { bigip, device, cluster } = this;
+    return new PacketTracer(cluster.leases, { ...device, members: [] }, bigip, cluster.site);
+  });
+
+  readonly #getDomainsWithPodPaths = once(() => {
+    const { routes, selfIps } = this.device;
+    const networks = [
+      ...routes.map(({ network }) => network),
+      ...selfIps.map(({ address }) => address),
+    ];
+    return new Set(
+      networks.filter((network) => this.cluster.isInClusterCidr(network)).map(parseRouteDomain),
+    );
+  });
+
+  readonly #getCisPartitions = once(() => {
+    const deployments = this.cluster.state.cisDeployments ?? [];
+    return collectCisPartitions(
+      deployments.filter((cis) => doesCisTarget(cis, this.bigip, this.device)),
+    );
+  });
+}
+
+function isMajority<T>(items: readonly T[], matches: (item: T) => boolean): boolean {
+  return items.filter(matches).length * 2 > items.length;
+}

@@ -1,0 +1,69 @@
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import { getPartition } from '../model/bigip/full-paths.ts';
+import type { VirtualServer } from '../model/bigip/objects.ts';
+
+/** A virtual server that sends its clients to a pool. */
+export interface PoolFrontend extends Pick<VirtualServer, 'destination'> {
+  readonly path: string;
+  readonly isEnabled: boolean;
+  readonly snat: 'automap' | 'pool' | 'none';
+}
+
+/** Finds the objects on a BIG-IP that send traffic to each pool. */
+export class PoolUsage {
+  readonly #frontendsByPool = new Map<string, PoolFrontend[]>();
+  /** The pools that a policy or a route names. */
+  readonly #namedPools: ReadonlySet<string>;
+  /** The partitions in which a virtual server has an iRule. An iRule can select any pool. */
+  readonly #partitionsWithRules = new Set<string>();
+  readonly #canRuleOutUse: boolean;
+
+  constructor({ automap, otherVirtuals = [], policies, routes }: DeviceState) {
+    const poolsByPolicy = new Map(policies?.map(({ path, pools }) => [path, pools]));
+    const virtualServers = [
+      ...automap.map((server) => ({ server, snat: 'automap' as const })),
+      ...otherVirtuals.map((server) => ({
+        server,
+        snat: server.snatPool ? ('pool' as const) : ('none' as const),
+      })),
+    ];
+    for (const { server, snat } of virtualServers) {
+      const { path, destination, isDisabled, pool, rules = [] } = server;
+      if (rules.length > 0) this.#partitionsWithRules.add(getPartition(path));
+
+      const frontend = {
+        path,
+        ...(destination ? { destination } : {}),
+        isEnabled: !isDisabled,
+        snat,
+      };
+      const policyPools = (server.policies ?? []).flatMap(
+        (policy) => poolsByPolicy.get(policy) ?? [],
+      );
+      for (const poolPath of new Set([pool ?? [], policyPools].flat()))
+        this.addFrontend(poolPath, frontend);
+    }
+
+    const gatewayPools = routes.flatMap(({ pool }) => pool ?? []);
+    this.#namedPools = new Set([...[...poolsByPolicy.values()].flat(), ...gatewayPools]);
+    this.#canRuleOutUse = virtualServers.length > 0 && policies !== undefined;
+  }
+
+  listFrontends(poolPath: string): readonly PoolFrontend[] {
+    return this.#frontendsByPool.get(poolPath) ?? [];
+  }
+
+  /** Returns whether nothing on the BIG-IP can select a pool. iRules in `/Common` do not count, because almost every BIG-IP has some. */
+  isUnreferenced(poolPath: string): boolean {
+    const partition = getPartition(poolPath);
+    const mayBeSelectedByRule = partition !== 'Common' && this.#partitionsWithRules.has(partition);
+    const isNamed = this.#frontendsByPool.has(poolPath) || this.#namedPools.has(poolPath);
+    return this.#canRuleOutUse && !isNamed && !mayBeSelectedByRule;
+  }
+
+  private addFrontend(poolPath: string, frontend: PoolFrontend): void {
+    const frontends = this.#frontendsByPool.get(poolPath) ?? [];
+    frontends.push(frontend);
+    this.#frontendsByPool.set(poolPath, frontends);
+  }
+}

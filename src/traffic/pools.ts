@@ -1,0 +1,178 @@
+// Evaluates each pool of a BIG-IP by its members' monitors, and by what Kubernetes says about the same addresses.
+
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import { getPartition } from '../model/bigip/full-paths.ts';
+import type { PoolMember } from '../model/bigip/objects.ts';
+import type { BigIp } from '../site/site.ts';
+import { groupBy } from '../util/group-by.ts';
+import { collectCisPartitions } from './cis-partitions.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { getMemberState, isMarkedDown, isSelectable, type MemberState } from './member-state.ts';
+import { type MemberKind, type PoolOwnership, PoolOwnershipRules } from './pool-ownership.ts';
+import { type PoolFrontend, PoolUsage } from './pool-usage.ts';
+import type { PoolService } from './service-directory.ts';
+import { type ServiceIndex, toCanonicalIP } from './service-index.ts';
+
+/**
+ * What the EndpointSlices say about a member. `stale`: no pod of a Service has the address. `wrong-port`: the pod is ready, but no
+ * Service uses the member's port. `unknown`: the slices were not read, or the member is not a pod of this cluster.
+ */
+type EndpointState = 'ready' | 'not-ready' | 'stale' | 'wrong-port' | 'unknown';
+
+export interface Member extends PoolMember {
+  readonly kind: MemberKind;
+  /** The member's node, by the name of its lease, or of its Node if it has no lease. Null if the node is unknown or the member has none. */
+  readonly node: string | null;
+  readonly state: MemberState;
+  readonly endpoint: EndpointState;
+}
+
+/**
+ * The state of a pool's members in this cluster: the best state of a member, or one of these. `empty`: there is no such member.
+ * `not-ready`: the members are down because their pods are not ready. `served-elsewhere`: they are down, but foreign members serve.
+ */
+export type PoolState = MemberState | 'empty' | 'not-ready' | 'served-elsewhere';
+
+export type Pool = PoolOwnership & {
+  readonly path: string;
+  readonly state: PoolState;
+  /** All members, including foreign ones. */
+  readonly members: readonly Member[];
+  /** The members in this cluster, except misplaced ones. */
+  readonly clusterMembers: readonly Member[];
+  readonly virtualServers: readonly PoolFrontend[];
+  /** Null if the pool is foreign, or if its Service is unknown. */
+  readonly service: PoolService | null;
+  /** True if neither the cluster nor the BIG-IP uses the pool any more. */
+  readonly isRetired: boolean;
+  /** True if `ignorePools` in the site file names the pool. */
+  readonly isIgnored: boolean;
+};
+
+/** The states of members that get connections, best first. */
+const RESPONSIVE_STATES: readonly MemberState[] = ['up', 'checking', 'unmonitored', 'disabled'];
+
+/**
+ * Evaluates all pools of a BIG-IP, sorted by path.
+ *
+ * @param rememberedPools the pools that were ours in an earlier read
+ */
+export function evaluatePools(
+  bigip: BigIp,
+  device: DeviceState,
+  cluster: ClusterView,
+  rememberedPools?: ReadonlySet<string>,
+): Pool[] {
+  const membersByPool = groupBy(device.members, ({ pool }) => pool);
+  const paths = [...new Set([...membersByPool.keys(), ...(device.emptyPools ?? [])])];
+  if (paths.length === 0) return [];
+
+  const rules = new PoolOwnershipRules(bigip, device, cluster, rememberedPools);
+  const usage = new PoolUsage(device);
+  const cisPartitions = collectCisPartitions(cluster.state.cisDeployments ?? []);
+  const ignoredPools = new Set(cluster.site.ignorePools);
+  const isNodeAddress = (ip: string) => cluster.findNodeByAddress(ip) !== undefined;
+
+  return paths
+    .toSorted((a, b) => a.localeCompare(b))
+    .map((path): Pool => {
+      const observedMembers = membersByPool.get(path) ?? [];
+      const ownership = rules.decideOwner(path, observedMembers);
+      const members = observedMembers.map((member) =>
+        evaluateMember(member, rules.classifyMember(member, ownership), cluster),
+      );
+      const clusterMembers = members.filter(
+        ({ kind }) => kind !== 'foreign' && kind !== 'misplaced',
+      );
+
+      const service = cluster.getServiceDirectory().findServiceOfPool(path, members, isNodeAddress);
+      const isUnknownToCluster =
+        cluster.getEndpoints() !== null &&
+        service === null &&
+        !cisPartitions.has(getPartition(path));
+      return {
+        ...ownership,
+        path,
+        state: determinePoolState(clusterMembers, members, cluster.getEndpoints()),
+        members,
+        clusterMembers,
+        virtualServers: usage.listFrontends(path),
+        service: ownership.owner === 'foreign' ? null : service,
+        isRetired: isUnknownToCluster && usage.isUnreferenced(path),
+        isIgnored: ignoredPools.has(path),
+      };
+    });
+}
+
+/** Returns whether there are members and none has a pod address, as with NodePort. The BIG-IP then needs no route to pods. */
+export function hasOnlyNodeMembers(members: readonly Member[]): boolean {
+  return members.length > 0 && members.every(({ kind }) => kind !== 'pod');
+}
+
+function evaluateMember(member: PoolMember, kind: MemberKind, cluster: ClusterView): Member {
+  const ip = toCanonicalIP(member.address);
+  const endpoints = cluster.getEndpoints();
+  const evaluated = { ...member, kind, state: getMemberState(member) };
+  if (kind === 'pod') {
+    const node = cluster.findNodeByPodAddress(ip) ?? null;
+    return { ...evaluated, node, endpoint: findPodState(ip, member.port, endpoints) };
+  }
+  if (kind === 'node') {
+    const node = cluster.findNodeByAddress(ip) ?? null;
+    return { ...evaluated, node, endpoint: findHostPodState(ip, member.port, endpoints) };
+  }
+  return { ...evaluated, node: null, endpoint: 'unknown' };
+}
+
+function findPodState(
+  ip: string,
+  port: number | undefined,
+  endpoints: ServiceIndex | null,
+): EndpointState {
+  if (endpoints === null) return 'unknown';
+  const isReady = endpoints.isPodReady(ip);
+  if (isReady === null) return 'stale';
+  if (!isReady) return 'not-ready';
+  return endpoints.isWrongPort(ip, port) ? 'wrong-port' : 'ready';
+}
+
+/** A node's host-network pods and node ports share one address, so only the port tells them apart. */
+function findHostPodState(
+  ip: string,
+  port: number | undefined,
+  endpoints: ServiceIndex | null,
+): EndpointState {
+  const isReady = port === undefined ? null : (endpoints?.isPodReady(ip, port) ?? null);
+  if (isReady === null) return 'unknown';
+  return isReady ? 'ready' : 'not-ready';
+}
+
+function determinePoolState(
+  clusterMembers: readonly Member[],
+  allMembers: readonly Member[],
+  endpoints: ServiceIndex | null,
+): PoolState {
+  if (clusterMembers.length === 0) return 'empty';
+  const bestState = RESPONSIVE_STATES.find((state) =>
+    clusterMembers.some((member) => member.state === state),
+  );
+  if (bestState !== undefined) return bestState;
+
+  const downMembers = clusterMembers.filter(isMarkedDown);
+  if (downMembers.length === 0) return 'forced-offline';
+
+  const areAllUnready = downMembers.every(({ endpoint }) => endpoint === 'not-ready');
+  if (areAllUnready && !isPoolMissingReadyPods(clusterMembers, endpoints)) return 'not-ready';
+  return allMembers.some(isSelectable) ? 'served-elsewhere' : 'down';
+}
+
+/** Returns whether the pool's Service has ready pods that are not members. In that case the pool is outdated, and the application is not at fault. */
+function isPoolMissingReadyPods(
+  members: readonly Member[],
+  endpoints: ServiceIndex | null,
+): boolean {
+  const podMembers = members.filter(({ kind }) => kind === 'pod');
+  const podIPs = new Set(podMembers.map(({ address }) => toCanonicalIP(address)));
+  const readyIPs = endpoints?.findBestMatchingServicePort(podIPs)?.ready ?? [];
+  return [...readyIPs].some((ip) => !podIPs.has(ip));
+}

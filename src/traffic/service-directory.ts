@@ -1,0 +1,109 @@
+import { getObjectName } from '../model/bigip/full-paths.ts';
+import type { PoolMember } from '../model/bigip/objects.ts';
+import type { KubeService } from '../model/service.ts';
+import { listCisPoolNames, listPoolNamePrefixes } from './cis-pool-names.ts';
+import { type ServiceIndex, toCanonicalIP } from './service-index.ts';
+
+/** The Service behind a pool, as `NAMESPACE/NAME`, and what ties the two together. */
+export interface PoolService {
+  readonly name: string;
+  readonly foundBy: 'labels' | 'name' | 'members';
+}
+
+/** Finds the Service behind a pool. Labels and names also work for a pool that is empty, or holds only old addresses. */
+export class ServiceDirectory {
+  readonly #byName: ReadonlyMap<string, KubeService>;
+  readonly #byLabelledPool: ServiceNamesByKey<string>;
+  readonly #byCisPoolName: ServiceNamesByKey<string>;
+  readonly #byNodePort: ServiceNamesByKey<number>;
+  readonly #byLoadBalancerIP: ServiceNamesByKey<string>;
+  readonly #endpoints: ServiceIndex | null;
+
+  constructor(services: readonly KubeService[], endpoints: ServiceIndex | null) {
+    this.#endpoints = endpoints;
+    this.#byName = new Map(services.map((service) => [service.name, service]));
+    this.#byLabelledPool = indexServiceNames(services, ({ labelledPool }) =>
+      labelledPool ? [labelledPool] : [],
+    );
+    this.#byCisPoolName = indexServiceNames(services, listCisPoolNames);
+    this.#byNodePort = indexServiceNames(services, ({ ports }) =>
+      ports.flatMap(({ nodePort }) => nodePort ?? []),
+    );
+    this.#byLoadBalancerIP = indexServiceNames(services, ({ loadBalancerIPs = [] }) =>
+      loadBalancerIPs.map(toCanonicalIP),
+    );
+  }
+
+  get(name: string): KubeService | undefined {
+    return this.#byName.get(name);
+  }
+
+  isLoadBalancerIP(ip: string): boolean {
+    return this.#byLoadBalancerIP.has(ip);
+  }
+
+  /** @param isNodeAddress tells node ports and host ports apart from pod addresses */
+  findServiceOfPool(
+    poolPath: string,
+    members: readonly PoolMember[],
+    isNodeAddress: (ip: string) => boolean,
+  ): PoolService | null {
+    const labelled = pickOnlyName(this.#byLabelledPool.get(poolPath));
+    if (labelled) return { name: labelled, foundBy: 'labels' };
+
+    const named = this.findByPoolName(getObjectName(poolPath));
+    if (named) return { name: named, foundBy: 'name' };
+
+    const matched = this.findByMembers(members, isNodeAddress);
+    return matched ? { name: matched, foundBy: 'members' } : null;
+  }
+
+  /** CIS replaces several characters by `_`, so two Services can yield the same name. Such a name identifies neither. */
+  private findByPoolName(poolName: string): string | undefined {
+    const prefix = listPoolNamePrefixes(poolName).find((name) => this.#byCisPoolName.has(name));
+    return prefix === undefined ? undefined : pickOnlyName(this.#byCisPoolName.get(prefix));
+  }
+
+  private findByMembers(
+    members: readonly PoolMember[],
+    isNodeAddress: (ip: string) => boolean,
+  ): string | undefined {
+    const targets = members.map(({ address, port = 0 }) => ({ ip: toCanonicalIP(address), port }));
+    const podIPs = new Set(targets.map(({ ip }) => ip).filter((ip) => !isNodeAddress(ip)));
+    const podService = this.#endpoints?.findBestMatchingServicePort(podIPs)?.service;
+    if (podService) return podService;
+
+    const services = targets.map(({ ip, port }) =>
+      isNodeAddress(ip)
+        ? (pickOnlyName(this.#byNodePort.get(port)) ??
+          this.#endpoints?.findServiceByTarget(ip, port))
+        : this.findByLoadBalancer(ip, port),
+    );
+    return services.find((service) => service !== undefined);
+  }
+
+  /** Several Services can share a load balancer address, each with its own ports. */
+  private findByLoadBalancer(ip: string, memberPort: number): string | undefined {
+    const names = [...(this.#byLoadBalancerIP.get(ip) ?? [])];
+    if (names.length === 1) return names[0];
+    return names.find((name) => this.get(name)?.ports.some(({ port }) => port === memberPort));
+  }
+}
+
+type ServiceNamesByKey<Key> = ReadonlyMap<Key, ReadonlySet<string>>;
+
+function indexServiceNames<Key>(
+  services: readonly KubeService[],
+  listKeys: (service: KubeService) => readonly Key[],
+): ServiceNamesByKey<Key> {
+  const namesByKey = new Map<Key, Set<string>>();
+  for (const service of services) {
+    for (const key of listKeys(service))
+      namesByKey.set(key, (namesByKey.get(key) ?? new Set<string>()).add(service.name));
+  }
+  return namesByKey;
+}
+
+function pickOnlyName(names: ReadonlySet<string> | undefined): string | undefined {
+  return names?.size === 1 ? [...names][0] : undefined;
+}

@@ -1,0 +1,215 @@
+// The model of one BIG-IP's traffic to a cluster: its pools, and its paths to pod subnets and nodes. The safety gate, `doctor`, `watch`
+// and `list` all read it, so they cannot disagree about one observed state. It has no wording, and computes each part on first use.
+
+import { CNI_DRIVERS } from '../cni/registry.ts';
+import { parseRouteDomain } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import type { PoolMember } from '../model/bigip/objects.ts';
+import type { BigipPingResults } from '../model/state.ts';
+import { clearHostBits, formatSubnet } from '../net/address.ts';
+import { resolveDeviceNames } from '../site/route-domain.ts';
+import type { BigIp } from '../site/site.ts';
+import { once } from '../util/once.ts';
+import { type AddressPath, evaluateAddressPaths } from './address-paths.ts';
+import type { ClusterView, OptionalInput } from './cluster-view.ts';
+import { EvidenceScale } from './evidence.ts';
+import { findIndirectPaths } from './indirect-paths.ts';
+import { isMarkedDown, provesPath } from './member-state.ts';
+import { PacketTracer } from './packet-tracer.ts';
+import {
+  evaluateNodePaths,
+  evaluateSubnetPaths,
+  type NodePaths,
+  type PathInput,
+  type SubnetPath,
+} from './paths.ts';
+import { evaluatePools, type Member, type Pool } from './pools.ts';
+import { type IndirectPath, type Reachability, selectServedFamilies } from './reachability.ts';
+import { toCanonicalIP } from './service-index.ts';
+
+interface TrafficOptions {
+  /** The pings that the BIG-IP has sent. Only `doctor` sends any. */
+  readonly pings?: BigipPingResults | undefined;
+  /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */
+  readonly hasWrongTunnelSettings?: boolean;
+  /** The pools that were ours in an earlier read. Only `watch` remembers them. */
+  readonly rememberedPools?: ReadonlySet<string> | undefined;
+}
+
+export class Traffic {
+  /** @param device the BIG-IP as it was observed */
+  constructor(
+    readonly bigip: BigIp,
+    readonly device: DeviceState,
+    readonly cluster: ClusterView,
+    readonly options: TrafficOptions = {},
+  ) {}
+
+  /** All pools, including empty and foreign ones, sorted by path. */
+  get pools(): readonly Pool[] {
+    return this.#getPools();
+  }
+
+  /** The pools with members in this cluster, except those that the site file ignores. */
+  get clusterPools(): readonly Pool[] {
+    return this.#getClusterPools();
+  }
+
+  /** The members of `clusterPools` that are in this cluster. */
+  get clusterMembers(): readonly Member[] {
+    return this.#getClusterMembers();
+  }
+
+  /** The paths to the pod subnets in the BIG-IP's address families. */
+  get paths(): readonly SubnetPath[] {
+    return this.#getPaths();
+  }
+
+  /** The paths to the node addresses that are pool members or tunnel endpoints. */
+  get addressPaths(): readonly AddressPath[] {
+    return this.#getAddressPaths();
+  }
+
+  /** The paths to each node's pods, by the name of its lease, or of its Node if it has no lease. */
+  get nodes(): ReadonlyMap<string, NodePaths> {
+    return this.#getNodes();
+  }
+
+  withPings(pings: BigipPingResults): Traffic {
+    return new Traffic(this.bigip, this.device, this.cluster, { ...this.options, pings });
+  }
+
+  /** Returns whether a monitor marks a pod on the node as up, even if the pod's address is outside the node's subnets. */
+  hasPodUpOn(node: string): boolean {
+    return this.#getNodesWithPodUp().has(node);
+  }
+
+  listMissingInputs(): OptionalInput[] {
+    const lacksPolicies = this.device.policies === undefined && this.pools.length > 0;
+    return [...this.cluster.listMissingInputs(), ...(lacksPolicies ? (['policies'] as const) : [])];
+  }
+
+  /**
+   * Traces packets to the pod subnets of all address families, on the BIG-IP as it is or as a plan would leave it.
+   *
+   * @param whose `cluster` takes only this cluster's members as evidence. The safety gate passes `anyone`, because every real pool
+   *   looks foreign with a wrong kubeconfig.
+   */
+  trace(whose: 'cluster' | 'anyone', device = this.device): readonly Reachability[] {
+    const evidence = whose === 'cluster' ? this.#getClusterEvidence() : this.#getAnyEvidence();
+    if (device === this.device) return evidence.getObservedTraces();
+    return this.traceWith(device, evidence);
+  }
+
+  /** Returns whether it makes a difference to `trace` whose members count. */
+  get hasDisregardedMembers(): boolean {
+    return this.#getClusterEvidence() !== this.#getAnyEvidence();
+  }
+
+  private traceWith(
+    device: DeviceState,
+    { members, indirectPaths }: Omit<TraceEvidence, 'getObservedTraces'>,
+  ): Reachability[] {
+    const { leases, site } = this.cluster;
+    const tracer = new PacketTracer(leases, { ...device, members }, this.bigip, site);
+    return leases.flatMap((lease) =>
+      lease.subnets.map((subnet) =>
+        tracer.traceSubnet(lease, subnet, indirectPaths.get(formatSubnet(clearHostBits(subnet)))),
+      ),
+    );
+  }
+
+  private collectEvidence(members: readonly PoolMember[]): TraceEvidence {
+    const { bigip, device, cluster } = this;
+    const indirectPaths = findIndirectPaths(
+      cluster.leases,
+      { ...device, members },
+      bigip,
+      cluster.site,
+    );
+    const getObservedTraces = once(() => this.traceWith(device, { members, indirectPaths }));
+    return { members, indirectPaths, getObservedTraces };
+  }
+
+  readonly #getPools = once(() =>
+    evaluatePools(this.bigip, this.device, this.cluster, this.options.rememberedPools),
+  );
+
+  readonly #getClusterPools = once(() =>
+    this.pools.filter(({ clusterMembers, isIgnored }) => clusterMembers.length > 0 && !isIgnored),
+  );
+
+  readonly #getClusterMembers = once(() =>
+    this.clusterPools.flatMap(({ clusterMembers }) => clusterMembers),
+  );
+
+  /** A member that is down says nothing about its path if its pod is not ready, or if its pool is ignored. */
+  readonly #getWitnesses = once(() =>
+    this.pools.flatMap(({ clusterMembers, isIgnored }) =>
+      clusterMembers.filter(
+        (member) => !isMarkedDown(member) || (member.endpoint !== 'not-ready' && !isIgnored),
+      ),
+    ),
+  );
+
+  readonly #getNodesWithPodUp = once(() => {
+    const upPods = this.#getWitnesses().filter(
+      (member) => member.kind === 'pod' && provesPath(member),
+    );
+    return new Set(
+      upPods.map(({ node, address }) => node ?? this.cluster.findPod(toCanonicalIP(address))?.node),
+    );
+  });
+
+  readonly #getAnyEvidence = once(() => this.collectEvidence(this.device.members));
+
+  readonly #getClusterEvidence = once(() => {
+    const { routeDomain } = resolveDeviceNames(this.bigip);
+    const countInPodSubnets = (members: readonly PoolMember[]) =>
+      members.filter(
+        ({ address }) =>
+          parseRouteDomain(address) === routeDomain && this.cluster.findLease(address),
+      ).length;
+    // Tracing is slow with thousands of routes, so one set of traces serves both purposes if it can.
+    const witnesses = this.#getWitnesses();
+    const areAllWitnesses = countInPodSubnets(witnesses) === countInPodSubnets(this.device.members);
+    return areAllWitnesses ? this.#getAnyEvidence() : this.collectEvidence(witnesses);
+  });
+
+  readonly #getPathInput = once((): PathInput => {
+    const { bigip, device, cluster } = this;
+    const { pings, hasWrongTunnelSettings = false } = this.options;
+    const members = this.#getWitnesses();
+    const scale = new EvidenceScale(
+      cluster,
+      members.filter(({ kind }) => kind === 'pod'),
+      pings,
+    );
+    return { bigip, device, cluster, scale, members, hasWrongTunnelSettings };
+  });
+
+  readonly #getPaths = once(() => {
+    const traces = selectServedFamilies(this.bigip, this.trace('cluster'));
+    return evaluateSubnetPaths(traces, this.#getPathInput());
+  });
+
+  readonly #getAddressPaths = once(() => evaluateAddressPaths(this.#getPathInput()));
+
+  readonly #getNodes = once(() => evaluateNodePaths(this.paths, this.#getPathInput()));
+}
+
+/** The members whose monitors a trace relies on, with the indirect paths that they prove. */
+interface TraceEvidence {
+  readonly members: readonly PoolMember[];
+  readonly indirectPaths: ReadonlyMap<string, IndirectPath>;
+  readonly getObservedTraces: () => readonly Reachability[];
+}
+
+/**
+ * Lists the nodes whose pool members are all down. The list is always empty with OVN-Kubernetes, where the cause may be a namespace's
+ * missing return path and not the node.
+ */
+export function listDownNodes({ nodes, cluster }: Traffic): readonly NodePaths[] {
+  if (CNI_DRIVERS[cluster.site.cni].needsReturnPath) return [];
+  return [...nodes.values()].filter(({ evidence }) => evidence.monitor === 'down');
+}
