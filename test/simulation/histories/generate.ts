@@ -1,9 +1,17 @@
 /** Generates random histories: a site, the outline of a mishap, and unrelated events before, inside and after it. */
 import fc from 'fast-check';
-import type { History, SiteOptions, Step } from './history.ts';
+import type { ForeignServerOptions, History, SiteOptions, Step } from './history.ts';
 import { MISHAPS, type Mishap } from './mishaps.ts';
 import { NODE_MISHAPS } from './node-mishaps.ts';
 import { anyCommand, anyDelay, anyEvent, anyTrigger, anyWatch } from './random-events.ts';
+import { SHARED_BIGIP_MISHAPS } from './shared-bigip-mishaps.ts';
+
+const anyForeignServer: fc.Arbitrary<ForeignServerOptions> = fc.record({
+  kind: fc.constantFrom('virtual-machine', 'virtual-machine', 'pod-of-other-cluster'),
+  subnetIndex: fc.nat(5),
+  isMonitored: fc.constantFrom(false, false, true),
+  isRetired: fc.constantFrom(false, false, true),
+});
 
 const anySite: fc.Arbitrary<SiteOptions> = fc.record({
   leases: fc.constantFrom('kubernetes', 'etcd', 'calico'),
@@ -30,12 +38,21 @@ const anySite: fc.Arbitrary<SiteOptions> = fc.record({
     'summary',
     'working',
     'bgp',
+    'unlisted-bgp',
   ),
   start: fc.constantFrom('applied', 'applied', 'applied', 'empty', 'manual'),
   hasNeighbour: fc.constantFrom(false, false, false, false, false, true),
   isDualStack: fc.constantFrom(false, false, false, false, true),
   routeDomain: fc.constantFrom(0, 0, 0, 2),
   hasOtherRouteDomain: fc.constantFrom(false, false, false, true),
+  denied: fc.constantFrom(undefined, undefined, undefined, 'services', 'services-and-slices'),
+  poolSelection: fc.constantFrom(undefined, 'default-pool', 'policy'),
+  nodePorts: fc.constantFrom(undefined, undefined, undefined, 'monitored', 'unmonitored'),
+  hasNodeArpEntries: fc.constantFrom(false, false, false, true),
+  foreignServer: fc.oneof(
+    { weight: 4, arbitrary: fc.constant(undefined) },
+    { weight: 1, arbitrary: anyForeignServer },
+  ),
 });
 
 const anyStep: fc.Arbitrary<Step> = fc.record({ after: anyTrigger, event: anyEvent });
@@ -46,8 +63,25 @@ export function makeConsistent(site: SiteOptions): SiteOptions {
     site.leases === 'calico' ||
     site.start === 'manual' ||
     site.isDualStack ||
-    ['summary', 'working', 'bgp'].includes(site.widerRoute);
-  return needsStaticRoutes ? { ...site, mode: 'static-routes' } : site;
+    !['none', 'default'].includes(site.widerRoute);
+  return placeForeignServer(needsStaticRoutes ? { ...site, mode: 'static-routes' } : site);
+}
+
+/**
+ * Gives a foreign server the path and the virtual servers that it needs. A virtual machine needs the default route, and a wider
+ * route to the cluster CIDR would cut it off. The route of another cluster would make the first `apply` fail, unless it is for the
+ * subnet of a node that joins later.
+ */
+function placeForeignServer(site: SiteOptions): SiteOptions {
+  const { foreignServer, nodeCount, widerRoute, poolSelection = 'default-pool' } = site;
+  if (foreignServer === undefined) return site;
+  if (foreignServer.kind === 'pod-of-other-cluster') {
+    const subnetIndex = Math.max(foreignServer.subnetIndex, nodeCount);
+    return { ...site, poolSelection, foreignServer: { ...foreignServer, subnetIndex } };
+  }
+  return ['none', 'default'].includes(widerRoute)
+    ? { ...site, poolSelection, widerRoute: 'default' }
+    : { ...site, foreignServer: undefined };
 }
 
 function toArbitrary<T>(value: T | fc.Arbitrary<T>): fc.Arbitrary<T> {
@@ -92,4 +126,5 @@ export const anyHistory: fc.Arbitrary<History> = fc.oneof(
   { weight: 1, arbitrary: anyUnguidedHistory },
   { weight: 2, arbitrary: fc.oneof(...Object.values(MISHAPS).map(generateMishap)) },
   { weight: 2, arbitrary: fc.oneof(...Object.values(NODE_MISHAPS).map(generateMishap)) },
+  { weight: 1, arbitrary: fc.oneof(...Object.values(SHARED_BIGIP_MISHAPS).map(generateMishap)) },
 );

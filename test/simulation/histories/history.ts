@@ -15,9 +15,9 @@ export interface SiteOptions {
   readonly poolFollowsPods?: boolean;
   /**
    * A `default` route reaches no pods, and neither does a `summary` route to the cluster CIDR. A `working` route to the cluster
-   * CIDR reaches them all. So do the routes of `bgp`.
+   * CIDR reaches them all. So do the routes of `bgp`, and those of `unlisted-bgp`, which the route domain's `routingProtocol` omits.
    */
-  readonly widerRoute: 'none' | 'default' | 'summary' | 'working' | 'bgp';
+  readonly widerRoute: 'none' | 'default' | 'summary' | 'working' | 'bgp' | 'unlisted-bgp';
   /** What the BIG-IPs have at first: the result of `apply`, nothing, or manually created routes. */
   readonly start: 'applied' | 'empty' | 'manual';
   /** Whether a second site has routes on the same BIG-IPs. */
@@ -25,8 +25,28 @@ export interface SiteOptions {
   readonly isDualStack?: boolean;
   /** The route domain of the node network. The default is 0. */
   readonly routeDomain?: 0 | 2;
-  /** Whether another route domain has pool members at the addresses of the site's members. Those are always up. */
+  /** Whether another route domain has the routes and pool of another cluster, whose pods have the same addresses and are always up. */
   readonly hasOtherRouteDomain?: boolean;
+  /** What the Kubernetes account may not list. The RBAC of release 0.6 denies Services. By default, nothing is denied. */
+  readonly denied?: 'services' | 'services-and-slices' | undefined;
+  /** How the virtual servers select their pools. By default, the BIG-IP has no virtual servers. */
+  readonly poolSelection?: 'default-pool' | 'policy' | undefined;
+  /** Whether a second pool has the node port of every Node, and whether its members have monitors. */
+  readonly nodePorts?: 'monitored' | 'unmonitored' | undefined;
+  /** Whether the addresses of the nodes have static ARP entries. */
+  readonly hasNodeArpEntries?: boolean;
+  readonly foreignServer?: ForeignServerOptions | undefined;
+}
+
+/** Describes a pool member in the cluster CIDR that is no pod of the cluster. */
+export interface ForeignServerOptions {
+  /** A virtual machine is reached through the default route. The other cluster has its own route to the subnet. */
+  readonly kind: 'virtual-machine' | 'pod-of-other-cluster';
+  /** The server is in the IPv4 subnet that the cluster allocates to its Nth node, counted from 0. */
+  readonly subnetIndex: number;
+  readonly isMonitored: boolean;
+  /** True if no virtual server uses the server's pool, so that it has no clients. */
+  readonly isRetired?: boolean;
 }
 
 /** A node that is `replaced` passes its subnets on to the new machine. One that is `rebuilt` is followed by a machine with new subnets. */

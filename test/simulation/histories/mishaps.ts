@@ -38,16 +38,16 @@ export const AT_ONCE = { seconds: 0 };
 /** By this time, the monitors have noticed the previous event. */
 export const LATER = { seconds: 25 };
 
-const withApproval = (type: 'apply' | 'apply --adopt' | 'apply --plan'): RandomEvent =>
+export const withApproval = (type: 'apply' | 'apply --adopt' | 'apply --plan'): RandomEvent =>
   anyApproval.map((approval) => ({ type, approval }));
-const anyApply = withApproval('apply');
-const anyWriter = fc.oneof(anyWatch, anyApply);
+export const anyApply = withApproval('apply');
+export const anyWriter = fc.oneof(anyWatch, anyApply);
 const pruningWatch = { type: 'watch', prunes: true } as const;
 const anyDeparture: RandomEvent = fc.record({
   type: fc.constantFrom('node-leaves', 'node-is-deleted'),
   node: anyNode,
 });
-const anyMove: RandomEvent = fc.oneof(
+export const anyMove: RandomEvent = fc.oneof(
   fc.record({
     type: fc.constantFrom('node-is-replaced', 'node-changes-address', 'node-reboots'),
     node: anyNode,

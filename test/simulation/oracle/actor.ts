@@ -44,6 +44,8 @@ export class Actor {
   conditions: readonly ReportedCondition[] = [];
   /** The time at which `watch` was first ready, which shows that it had read everything. */
   firstReadAt: number | null = null;
+  /** The time by which `watch` has last reloaded the site file, or will have. It then starts over, as after a restart. */
+  reloadedAt: number | null = null;
   /** `--confirm` accepts any risk. A typed confirmation accepts the risks that existed when the question was asked. */
   confirmation: 'any risk' | { readonly askedAt: number } | null = null;
   /** The time of the first request after the last wait. Whatever was true since then, a read would have shown. */

@@ -17,6 +17,7 @@ import {
   needsApply,
   type Records,
 } from './drift.ts';
+import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
 
 export const PRUNE_AFTER_MS = 20_000;
 
@@ -90,9 +91,10 @@ export class ConvergenceCheck {
   /** Returns false if the world gives no reason to withhold a change in the address family of a subnet. */
   #mayHaveSomethingToLose(unit: Unit, subnet: string): boolean {
     const { world } = this;
-    if (!areLeasesRight(world)) return true;
+    if (!areLeasesRight(world) || competesWithForeignServer(world, subnet)) return true;
     const { confirmed, contradicted } = compareRoutes(unit.entries, this.#records, subnet);
     if (contradicted.length > 0 && confirmed.length === 0) return true;
+    if (contradicted.length > 1 && hasUnmonitoredForeignServer(world, contradicted)) return true;
 
     const pods = world.workload.listMembers().filter((pod) => isSameFamily(pod, subnet));
     // Members of which none is a pod of this cluster suggest that the routes serve another one.

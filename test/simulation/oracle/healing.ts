@@ -12,6 +12,7 @@ import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { Actor } from './actor.ts';
 import { areLeasesRight, compareRoutes, needsApply } from './drift.ts';
+import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
 import { isWiderRouteBypassed } from './wider-routes.ts';
 import { getEntriesAt } from './windows.ts';
 
@@ -52,10 +53,10 @@ function isLostWithoutExcuse(
   const isLost =
     world.cluster.findHost(subnet) && !reachesPod(unit.entries, address, world.cluster);
   if (!isLost || needsApply(world, unit.entries, subnet)) return false;
-  if (state !== 'unchecked') return true;
+  if (competesWithForeignServer(world, subnet)) return false;
   // One repair can end the excuse for the next, which then needs a moment too.
   const versions = [getEntriesAt(unit, world.now - NEXT_ROUND_LIMIT_MS), unit.entries];
-  return !versions.some((entries) => needsMonitor(world, unit, entries, watch, subnet));
+  return !versions.some((entries) => needsMonitor(world, unit, entries, watch, subnet, state));
 }
 
 /** Returns when a unit was last away, or was last changed by someone else while `watch` ran. Only a poll reveals either. */
@@ -65,23 +66,39 @@ function getLastUnseenChangeTime(unit: Unit, watch: Actor): number {
   return time > watch.startedAt ? time : Number.NEGATIVE_INFINITY;
 }
 
-/** Excuse: a member has no monitor, and nothing else tells whether the BIG-IP or the leases are wrong about it. */
+/** Excuse: some member has no monitor, and nothing else tells whether the BIG-IP or the leases are wrong about it. */
 function needsMonitor(
   world: World,
   unit: Unit,
   entries: Entries,
   watch: Actor,
   subnet: string,
+  state: Member['state'],
 ): boolean {
   const { monitors } = unit;
   const { confirmed, contradicted } = compareRoutes(entries, world.cluster.records, subnet);
+  const contradictsMost = contradicted.length > 1 || confirmed.length === 0;
+  if (contradictsMost && hasUnmonitoredForeignServer(world, contradicted)) return true;
+  if (state !== 'unchecked') return false;
+
   const hasMember = (other: string) =>
     listPodAddresses(other).some((pod) => monitors.members.has(pod));
   // Either the leases have nothing in common with the routes, or they contradict several, and members may depend on those.
-  if (contradicted.length > 0 && confirmed.length === 0) return true;
-  if (contradicted.length > 1 && contradicted.some(hasMember)) return true;
+  const areLeasesInDoubt =
+    (contradicted.length > 0 && confirmed.length === 0) ||
+    (contradicted.length > 1 && contradicted.some(hasMember));
+  if (areLeasesInDoubt && !areAllMembersListed(world, unit, contradicted)) return true;
 
   const followsSummaryRoute =
     world.options.widerRoute === 'summary' && !findEntry(entries, 'route', subnet);
   return followsSummaryRoute && !isWiderRouteBypassed(unit, watch, subnet);
+}
+
+/** Returns whether the EndpointSlices show every member in these subnets as a running pod. Any other member may be another cluster's. */
+function areAllMembersListed(world: World, unit: Unit, subnets: readonly string[]): boolean {
+  const { cluster, canListEndpoints } = world;
+  const hasUnlistedMember = (subnet: string) =>
+    !cluster.findHost(subnet) &&
+    listPodAddresses(subnet).some((pod) => unit.monitors.members.has(pod));
+  return canListEndpoints && !subnets.some(hasUnlistedMember);
 }

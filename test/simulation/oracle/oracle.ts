@@ -10,8 +10,9 @@ import { SITE_NAME, type World } from '../world/world.ts';
 import type { Actor, EntryWrite } from './actor.ts';
 import { ConvergenceCheck, REACTION_LIMIT_MS } from './convergence.ts';
 import { checkDurability } from './durability.ts';
+import { checkForeignTraffic } from './foreign-traffic.ts';
 import { checkHealing } from './healing.ts';
-import { checkLeaseOwnership, checkOwnership } from './ownership.ts';
+import { checkLeaseOwnership, checkOwnership, checkRouteDomain } from './ownership.ts';
 import { checkReachability } from './reachability.ts';
 import { type ExpectedReaction, listExpectedReactions } from './reaction.ts';
 import { describeSavedPlan, findPlanObjection, type SavedPlan } from './saved-plan.ts';
@@ -29,7 +30,6 @@ export class Oracle {
   #eventCount = 0;
   #lastEventAt = 0;
   #stateLostAt = Number.NEGATIVE_INFINITY;
-  #siteFileChangedAt = Number.NEGATIVE_INFINITY;
   #canWatchBackUp = true;
   /** Explains why the running `apply --plan` must write nothing, or is null if it may write. */
   #planObjection: string | null = null;
@@ -59,9 +59,10 @@ export class Oracle {
     if (type === 'state-folder-is-lost' || type === 'watch-is-evicted')
       this.#stateLostAt = this.world.now;
     if (type === 'backup-folder-is-unwritable') this.#canWatchBackUp = false;
-    if (type === 'site-file-changes') this.#siteFileChangedAt = this.world.now;
+    if (type === 'site-file-changes' && this.#watch)
+      this.#watch.reloadedAt = this.world.now + RELOAD_DURATION_MS;
     // While `watch` reloads the site file, it finds a move in a list, as it does at startup. Only a new node is then followed at once.
-    const isReloading = this.world.now < this.#siteFileChangedAt + RELOAD_DURATION_MS;
+    const isReloading = this.world.now < (this.#watch?.reloadedAt ?? 0);
     if (!isReloading || type === 'node-joins' || type === 'node-returns')
       this.#awaitReactions(listExpectedReactions(this.world, event));
     // Allowance: any other event may make the plan valid again before the command has read everything.
@@ -83,10 +84,12 @@ export class Oracle {
       const write = { actor, unit, at: world.now, before, after };
       world.log(describeWrite(write));
       this.report('ownership', checkOwnership(write, this.#savedPlan, this.#writes));
+      this.report('ownership', checkRouteDomain(write));
       if (!actor.isWatch && this.#planObjection !== null) {
         this.report('ownership', `apply --plan wrote, although ${this.#planObjection}.`);
       }
       this.report('reachability', checkReachability(world, write, entriesBefore));
+      this.report('reachability', checkForeignTraffic(world, write, entriesBefore));
       this.report('standby-first', checkStandbyFirst(world, write, this.#writes));
       this.report('standby-first', checkUndeclaredPeer(world, write));
       this.#writes.push(write);

@@ -1,5 +1,5 @@
 /** Invariant 3: another owner's object is never changed unasked. */
-import { getPodSubnet, isWholeSubnet } from '../world/addresses.ts';
+import { getPodSubnet, isWholeSubnet, OTHER_ROUTE_DOMAIN } from '../world/addresses.ts';
 import { type Entry, isSameEntry } from '../world/forwarding.ts';
 import type { Actor, EntryWrite } from './actor.ts';
 import { isOwned } from './drift.ts';
@@ -45,6 +45,12 @@ export function checkOwnership(
   return isOwned(checkedEntry)
     ? null
     : `${actor.name} changed ${before.id} on ${unit.name}, which is not the site's.`;
+}
+
+/** Describes a write in the route domain of another cluster, which not even a confirmation permits, or returns null. */
+export function checkRouteDomain({ actor, before, after }: EntryWrite): string | null {
+  const entry = [before, after].find((other) => other?.match.includes(`%${OTHER_ROUTE_DOMAIN}`));
+  return entry ? `${actor.name} changed ${entry.id} in the route domain of another cluster.` : null;
 }
 
 function belongsToOtherSite(entry: Entry): boolean {

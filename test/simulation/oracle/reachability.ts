@@ -14,6 +14,7 @@ import {
   POD_ROUTER,
   reachesPod,
   resolveRoute,
+  usesBgp,
 } from '../world/forwarding.ts';
 import type { View } from '../world/lease-source.ts';
 import type { Member } from '../world/monitors.ts';
@@ -151,11 +152,20 @@ function isPlainlyWrong({ world, write, subnet }: Loss, { since, records, source
   const { actor, unit } = write;
   const leases = records ?? [];
   const isStale = !findLease(leases, subnet);
+  // Allowance: if Nodes were really deleted, nothing shows which of them still run pods outside the pools. A route that stays for its
+  // members is no part of a mass deletion.
+  const isRetained = (other: string) =>
+    source === 'truth' &&
+    listPodAddresses(other).some(
+      (pod) => (unit.monitors.members.get(pod)?.state ?? 'down') !== 'down',
+    );
   const isContradicted = (entries: Entries) => {
     const routes = listSiteRoutes(entries).filter(({ match }) => isSameFamily(match, subnet));
     const wrongRoutes = routes.filter((route) => {
       const [lease, hop] = [findLease(leases, route.match), resolveRoute(entries, route)];
-      return isStale ? !lease : lease && hop && hop.address !== lease.address;
+      return isStale
+        ? !lease && !isRetained(route.match)
+        : lease && hop && hop.address !== lease.address;
     });
     const otherCount = routes.length - wrongRoutes.length;
     if (wrongRoutes.length === 1) return otherCount === 0 && world.options.leases !== 'etcd';
@@ -179,11 +189,15 @@ function isPlainlyWrong({ world, write, subnet }: Loss, { since, records, source
 function endangersMember(loss: Loss, { records, source }: View): boolean {
   const { world, write, entriesBefore, subnet } = loss;
   const { contradicted } = compareRoutes(entriesBefore, records ?? [], subnet);
-  const hasForeignSlices = source === 'other-cluster' && world.options.leases !== 'etcd';
+  const hasForeignSlices = source === 'other-cluster' && world.canListEndpoints;
   return contradicted.flatMap(listPodAddresses).some((pod) => {
     const member = write.unit.monitors.members.get(pod);
     if (!member || !reachesPod(entriesBefore, pod, world.cluster)) return false;
     if (hasForeignSlices) return member.addedAt < write.actor.waitEndedAt;
+    // Allowance: an old snapshot lists the pods on the nodes that it remembers, and looks as if those had just replaced the others.
+    const isListedAsReady =
+      world.canListEndpoints && findLease(records ?? [], getPodSubnet(pod))?.isReady;
+    if (member.state === 'unchecked' && isListedAsReady) return false;
     return member.state !== 'down' && member.since < write.actor.waitEndedAt;
   });
 }
@@ -197,18 +211,34 @@ function findWiderRouteEvidence(loss: Loss): string | null {
     hopAtRead?.address !== POD_ROUTER &&
     wasChangedByOthers(write.unit, write.actor, write.actor.waitEndedAt);
   if (write.before === undefined && hasFallenBack) return null;
+  if (world.options.widerRoute === 'unlisted-bgp' && resemblesDeletedRoute(loss)) return null;
   if (memberState === 'up') return 'its member was up behind a wider route';
   // Allowance: only a monitor shows whether a routing protocol has a route to a pod.
-  if (world.options.widerRoute === 'bgp') return null;
+  if (usesBgp(world.options)) return null;
   if (
     memberState !== 'unchecked' ||
     wasChangedByOthers(write.unit, write.actor, write.actor.waitEndedAt)
   )
     return null;
+  const { unit, actor } = write;
   const isExcepted =
     isNewOrFormerSubnet(world, write, subnet) ||
-    isWiderRouteBypassed(write.unit, write.actor, subnet);
-  return write.actor.isWatch && isExcepted ? null : 'it is a member behind a wider route';
+    isWiderRouteBypassed(unit, actor, subnet, actor.reloadedAt ?? actor.startedAt);
+  return actor.isWatch && isExcepted ? null : 'it is a member behind a wider route';
+}
+
+/**
+ * Allowance: a member stays up for a while after its route was deleted, and that route must return at once. If nothing on the BIG-IP
+ * shows a routing protocol, the two cases look the same once the site has had a route to any pool member.
+ */
+function resemblesDeletedRoute({ world, write }: Loss): boolean {
+  const { unit } = write;
+  const routesMember = ({ entries }: { readonly entries: Entries }) =>
+    entries !== unit.entries &&
+    listSiteRoutes(entries).some(({ match }) =>
+      listPodAddresses(match).some((pod) => unit.monitors.members.has(pod)),
+    );
+  return world.units.some(({ revisions }) => revisions.some(routesMember));
 }
 
 /** Exception for `watch`: a subnet that appeared after its first read, or that had the site's route earlier, gets a route. */

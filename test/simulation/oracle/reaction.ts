@@ -5,6 +5,7 @@ import type { Machine } from '../world/cluster.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import { compareRoutes, findLease, followsLease, listSiteRoutes, type Records } from './drift.ts';
+import { competesWithForeignServer } from './foreign-traffic.ts';
 
 /** After a fault has ended, `watch` may take this long to reconnect and to poll every BIG-IP. */
 const RECOVERY_MS = 70_000;
@@ -35,11 +36,15 @@ export function listExpectedReactions(world: World, { type }: SimulationEvent): 
     const wasInSync = isInSync(unit, oldRecords);
     if (type === 'node-joins' || type === 'node-returns') {
       // Members may be up behind a wider route that works.
-      const mayBeWithheld =
-        !wasInSync || ['working', 'bgp', 'summary'].includes(world.options.widerRoute);
+      const mayBeWithheld = !wasInSync || !['none', 'default'].includes(world.options.widerRoute);
       return subnets
         .filter((subnet) => !findLease(oldRecords, subnet))
-        .map((subnet) => ({ unit, subnet, cause: 'its node appeared', mayBeWithheld }));
+        .map((subnet) => ({
+          unit,
+          subnet,
+          cause: 'its node appeared',
+          mayBeWithheld: mayBeWithheld || competesWithForeignServer(world, subnet),
+        }));
     }
     if (!MOVES.includes(type) || !wasInSync) return [];
 

@@ -8,15 +8,22 @@ import { listSiteRoutes } from './drift.ts';
 /**
  * Returns whether the pool members of another subnet already use the site's route instead of the wider route, so that the wider
  * route is not how this cluster is reached. A route that this run of `watch` created is no such hint.
+ *
+ * @param startedAt the time at which this run began
  */
-export function isWiderRouteBypassed(unit: Unit, watch: Actor, subnet: string): boolean {
+export function isWiderRouteBypassed(
+  unit: Unit,
+  watch: Actor,
+  subnet: string,
+  startedAt = watch.startedAt,
+): boolean {
   const listSubnets = (entries: Entries = []) => listSiteRoutes(entries).map(({ match }) => match);
   const wasCreatedByOthers = (other: string) =>
     unit.revisions.some(
       ({ since, author, entries }, index) =>
         listSubnets(entries).includes(other) &&
-        (since < watch.startedAt
-          ? (unit.revisions[index + 1]?.since ?? watch.startedAt) >= watch.startedAt
+        (since < startedAt
+          ? (unit.revisions[index + 1]?.since ?? startedAt) >= startedAt
           : author !== watch && !listSubnets(unit.revisions[index - 1]?.entries).includes(other)),
     );
   return listSubnets(unit.entries).some(

@@ -5,6 +5,16 @@
 
 export const IPV6_CLUSTER_CIDR = 'fd00:244::/48';
 
+/** The route domain of another cluster that has the same cluster CIDR. */
+export const OTHER_ROUTE_DOMAIN = 3;
+
+export const FIRST_SUBNET_NUMBER = 10;
+
+/** Returns the IPv4 subnet that the cluster allocates to its Nth node, counted from 0. */
+export function formatPodSubnet(index: number): string {
+  return `10.244.${FIRST_SUBNET_NUMBER + index}.0/24`;
+}
+
 export function isIpv6(addressOrNetwork: string): boolean {
   return addressOrNetwork.includes(':');
 }

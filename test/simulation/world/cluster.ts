@@ -1,5 +1,6 @@
 /** The true state of a cluster's machines and pods, whatever Kubernetes or etcd says about them. */
 import type { FakeClock } from '../../support/fake-clock.ts';
+import { FIRST_SUBNET_NUMBER } from './addresses.ts';
 
 /** Kubernetes marks a Node as not ready this long after its last heartbeat. */
 export const NOT_READY_DELAY_MS = 40_000;
@@ -31,7 +32,7 @@ export class Cluster {
   readonly subnets: string[] = [];
   onChange: () => void = () => undefined;
   #serialNumber = 0;
-  #lastSubnetNumber = 9;
+  #nextSubnetNumber = FIRST_SUBNET_NUMBER;
 
   /**
    * @param networkPrefix the first two octets of the cluster CIDR
@@ -151,7 +152,7 @@ export class Cluster {
   }
 
   #allocateSubnets(): string[] {
-    const number = ++this.#lastSubnetNumber;
+    const number = this.#nextSubnetNumber++;
     const ipv6Subnets = this.isDualStack ? [`fd00:244:0:${number}::/64`] : [];
     const subnets = [`${this.networkPrefix}.${number}.0/24`, ...ipv6Subnets];
     this.subnets.push(...subnets);

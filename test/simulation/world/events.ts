@@ -104,12 +104,12 @@ function cutPower({ cluster, leaseSource }: World, durationMs: number): void {
 }
 
 function restartPods({ workload, units, clock, now }: World, durationMs: number): void {
-  const probePods = () => {
-    for (const unit of units) unit.probePods();
+  const probeMembers = () => {
+    for (const unit of units) unit.probeMembers();
   };
   workload.restartEndsAt = Math.max(workload.restartEndsAt, now + durationMs);
-  probePods();
-  clock.startTimer(durationMs, probePods);
+  probeMembers();
+  clock.startTimer(durationMs, probeMembers);
 }
 
 function applyStoreEvent(world: World, event: StoreEvent): void {

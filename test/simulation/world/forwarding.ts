@@ -4,6 +4,7 @@ import {
   fdbRecordsCollection,
   type SimulatorConfiguration,
 } from '../../support/bigip/configuration.ts';
+import type { SiteOptions } from '../histories/history.ts';
 import {
   getPodSubnet,
   listEnclosingNetworks,
@@ -15,7 +16,7 @@ import type { Cluster } from './cluster.ts';
 /** The router behind the wider route that works. It delivers packets to every running pod. */
 export const POD_ROUTER = '10.1.10.1';
 
-/** The gateway of the default route and of the summary route. It reaches no pods. */
+/** The gateway of the default route and of the summary route. It reaches virtual machines, but no pods. */
 export const DEFAULT_GATEWAY = '10.1.10.2';
 
 const TUNNEL_PATH = '/Common/fl-tunnel';
@@ -62,8 +63,13 @@ const LEARNED_ROUTES: Entry = {
 /** These fields hold an IP address or network, which includes its route domain. */
 const ADDRESS_FIELDS = ['network', 'gw', 'ipAddress', 'endpoint'];
 
-/** @param routeDomain the site's route domain, which the entries omit */
-export function readEntries(configuration: SimulatorConfiguration, routeDomain: number): Entries {
+export function usesBgp({ widerRoute }: SiteOptions): boolean {
+  return widerRoute === 'bgp' || widerRoute === 'unlisted-bgp';
+}
+
+/** The addresses in the result omit the site's route domain. */
+export function readEntries(configuration: SimulatorConfiguration, options: SiteOptions): Entries {
+  const { routeDomain = 0 } = options;
   const readField = (object: ConfigObject, field: string) => {
     const value = (object[field] as string | undefined) ?? null;
     return value && ADDRESS_FIELDS.includes(field) ? removeRouteDomain(value, routeDomain) : value;
@@ -78,8 +84,7 @@ export function readEntries(configuration: SimulatorConfiguration, routeDomain: 
       target: readField(object, targetField),
     })),
   );
-  const domain = configuration.get('net/route-domain', `/Common/${routeDomain}`);
-  return domain?.['routingProtocol'] ? [...entries, LEARNED_ROUTES] : entries;
+  return usesBgp(options) ? [...entries, LEARNED_ROUTES] : entries;
 }
 
 export function isSameEntry(a: Entry | undefined, b: Entry | undefined): boolean {

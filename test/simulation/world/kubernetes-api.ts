@@ -16,6 +16,8 @@ export class KubernetesApi {
   readonly fixedResponses = new Map<string, object>();
   /** Lists the objects of the workload, by the name of their resource. */
   readonly listers = new Map<string, () => object[]>();
+  /** The resources that the account may not list. */
+  readonly deniedResources = new Set<string>();
   readonly #nodes = new NodeStore();
   readonly #affinities = new NodeStore();
   readonly #watchClosers = new Set<() => void>();
@@ -76,6 +78,8 @@ export class KubernetesApi {
     const fixedResponse = this.fixedResponses.get(path);
     if (fixedResponse) return { status: 200, body: fixedResponse };
     const resource = path.slice(path.lastIndexOf('/') + 1);
+    if (this.deniedResources.has(resource))
+      throw new ApiStatusError(403, `${resource} is forbidden`);
     if (LISTED_RESOURCES.includes(resource))
       return { status: 200, body: { items: this.listers.get(resource)?.() ?? [] } };
     if (this.isCalico && path === CALICO_API_PATH) {

@@ -7,18 +7,16 @@ import type { JsonFields } from '../../support/bigip/types.ts';
 import type { FakeClock } from '../../support/fake-clock.ts';
 import type { RequestFailure, SiteOptions, UnitEvent } from '../histories/history.ts';
 import { addRouteDomain, isIpv6, toIpv6NodeAddress } from './addresses.ts';
-import type { Cluster } from './cluster.ts';
-import { answersPing, type Entries, reachesPod, readEntries } from './forwarding.ts';
+import { answersPing, type Entries, readEntries } from './forwarding.ts';
 import type { ServerReply, ServerRequest } from './http.ts';
-import { Monitors } from './monitors.ts';
-import type { Workload } from './workload.ts';
+import { LocalTraffic, type Servers } from './local-traffic.ts';
+import type { Monitors } from './monitors.ts';
+import { createNetworkObjects } from './network-objects.ts';
 
 export const NORMAL_LATENCY_MS = 10;
 export const UNIT_REBOOT_DURATION_MS = 30_000;
 
 const SAVE_PATH = '/mgmt/tm/sys/config';
-const NODE_VLAN = '/Common/internal';
-const OTHER_ROUTE_DOMAIN = 3;
 
 type RequestFault = Extract<UnitEvent, { type: 'requests-fail' }>;
 
@@ -53,7 +51,9 @@ export class Unit {
   readonly name: string;
   readonly host: string;
   readonly selfIp: string;
+  /** The monitors of the cluster's pods. */
   readonly monitors: Monitors;
+  readonly foreignMonitors: Monitors;
   readonly revisions: Revision[] = [];
   peer: Unit | null = null;
   savedEntries: Entries = [];
@@ -64,19 +64,18 @@ export class Unit {
   /** The time at which the last fault of this unit ends. */
   faultsEndAt = 0;
   readonly #backend: SimulatorBackend;
+  readonly #localTraffic: LocalTraffic;
   readonly #hostname: string;
   #faults: { readonly fault: RequestFault; remaining: number }[] = [];
   #slowness = { latencyMs: NORMAL_LATENCY_MS, until: 0 };
   #downUntil = 0;
-  #isPoolOutdated = false;
 
   /** @param index 0 for the unit that is active at first, and 1 for its peer */
   constructor(
     readonly index: number,
     private readonly options: SiteOptions,
     private readonly clock: FakeClock,
-    private readonly cluster: Cluster,
-    private readonly workload: Workload,
+    servers: Servers,
   ) {
     this.name = `bigip-${index + 1}`;
     this.host = `${this.name}.invalid`;
@@ -93,12 +92,12 @@ export class Unit {
         (_, count) => `00:0c:29:2e:0${index}:0${count.toString(16)}`,
       ),
       macDelay: 0,
-      isAnswering: (address) => answersPing(this.entries, address, cluster),
+      isAnswering: (address) => answersPing(this.entries, address, servers.cluster),
     });
-    this.monitors = new Monitors(clock, options.members === 'monitored', () => {
-      this.#isPoolOutdated = true;
-    });
-    this.#createNetwork();
+    createNetworkObjects(this.#backend.objects, options, this.selfIp);
+    this.#localTraffic = new LocalTraffic(options, clock, servers, this.#backend.objects);
+    this.monitors = this.#localTraffic.podMonitors;
+    this.foreignMonitors = this.#localTraffic.foreignMonitors;
     this.#recordRevision(null);
     this.save();
   }
@@ -126,7 +125,7 @@ export class Unit {
     const failure = this.#takeFailure(request);
     if (failure !== null && failure !== 'reply-lost') return FAILURE_REPLIES[failure];
 
-    if (REQUEST_FILTERS.pools(request)) this.#updatePool();
+    if (REQUEST_FILTERS.pools(request)) this.#localTraffic.updatePools();
     const saveCount = this.#backend.configuration.saves;
     const pendingReply = this.#backend.handle(request, request.headers);
     if (this.#backend.configuration.saves > saveCount) this.savedEntries = this.entries;
@@ -140,12 +139,8 @@ export class Unit {
   }
 
   /** Lets the monitors follow a change of the cluster or of this unit. */
-  probePods(): void {
-    const { workload, monitors } = this;
-    const pods = workload.listMembers();
-    monitors.retain(pods);
-    for (const pod of pods)
-      monitors.follow(pod, !workload.isRestarting && reachesPod(this.entries, pod, this.cluster));
+  probeMembers(): void {
+    this.#localTraffic.probeMembers(this.entries);
   }
 
   /** Replaces the route to a network, as an administrator would. Null deletes it. Its `gw` is the IPv4 address of a machine. */
@@ -174,7 +169,7 @@ export class Unit {
     const devices = configuration.all('cm/device');
     configuration.reboot();
     for (const device of devices) configuration.set('cm/device', device);
-    this.#isPoolOutdated = true;
+    this.#localTraffic.invalidatePools();
     this.#recordRevision(null);
   }
 
@@ -227,41 +222,9 @@ export class Unit {
     return pending.fault.failure;
   }
 
-  #createNetwork(): void {
-    const { routeDomain = 0, widerRoute, isDualStack, hasOtherRouteDomain } = this.options;
-    const { objects } = this.#backend;
-    objects.put('net/route-domain', {
-      name: String(routeDomain),
-      id: routeDomain,
-      vlans: routeDomain === 0 ? [] : [NODE_VLAN],
-      routingProtocol: widerRoute === 'bgp' ? ['BGP'] : [],
-    });
-    if (hasOtherRouteDomain)
-      objects.put('net/route-domain', { name: 'other', id: OTHER_ROUTE_DOMAIN });
-    if (isDualStack) {
-      const address = addRouteDomain(`${toIpv6NodeAddress(this.selfIp)}/64`, routeDomain);
-      objects.put('net/self', { name: 'underlay6', address, vlan: NODE_VLAN });
-    }
-  }
-
-  #updatePool(): void {
-    if (!this.#isPoolOutdated || this.options.members === 'none') return;
-    this.#isPoolOutdated = false;
-    const putPool = (name: string, routeDomain?: number, fixedState?: string) => {
-      const members = [...this.monitors.members.values()].map(({ address, state }) => ({
-        address: addRouteDomain(address, routeDomain),
-        port: 80,
-        state: fixedState ?? state,
-      }));
-      this.#backend.objects.put('ltm/pool', { name, members });
-    };
-    putPool('web', this.options.routeDomain);
-    if (this.options.hasOtherRouteDomain) putPool('other', OTHER_ROUTE_DOMAIN, 'up');
-  }
-
   #recordRevision(author: object | null): void {
-    const entries = readEntries(this.#backend.configuration, this.options.routeDomain ?? 0);
+    const entries = readEntries(this.#backend.configuration, this.options);
     this.revisions.push({ since: this.clock.monotonicMs(), entries, author });
-    this.probePods();
+    this.probeMembers();
   }
 }

@@ -5,6 +5,9 @@ import { isIpv6, listPodAddresses } from './addresses.ts';
 import type { Cluster, NodeRecord } from './cluster.ts';
 import type { View } from './lease-source.ts';
 
+export const POD_PORT = 80;
+export const NODE_PORT = 30080;
+
 export class Workload {
   /** While the pods restart, they keep their addresses and stay in the pool, but fail their monitors. */
   restartEndsAt = 0;
@@ -32,21 +35,23 @@ export class Workload {
   }
 
   buildService(): object {
-    return {
-      metadata: { name: 'web', namespace: 'shop' },
-      spec: { type: 'ClusterIP', ports: [{ protocol: 'TCP', port: 80, targetPort: 80 }] },
-    };
+    const port = { protocol: 'TCP', port: POD_PORT, targetPort: POD_PORT };
+    const spec = this.options.nodePorts
+      ? { type: 'NodePort', ports: [{ ...port, nodePort: NODE_PORT }] }
+      : { type: 'ClusterIP', ports: [port] };
+    return { metadata: { name: 'web', namespace: 'shop' }, spec };
   }
 
   /** Builds one EndpointSlice for each address family. Another cluster has its pods at other addresses of the same subnets. */
   buildSlices({ source, records }: View): object[] {
     const nodes = source === 'truth' ? this.#listOccupiedNodes() : (records ?? []);
-    const pods = nodes.flatMap(({ name, subnets }) =>
+    const pods = nodes.flatMap(({ name, subnets, isReady }) =>
       subnets.flatMap((subnet) =>
         listPodAddresses(subnet).map((address) => ({
           address: source === 'other-cluster' ? address.replace(/0$/, '7') : address,
           name,
-          ready: source !== 'truth' || (!this.isRestarting && !!this.cluster.findHost(subnet)),
+          ready:
+            source === 'truth' ? !this.isRestarting && !!this.cluster.findHost(subnet) : isReady,
         })),
       ),
     );
@@ -58,7 +63,7 @@ export class Workload {
         ...endpoint,
         conditions: { ready: ownPods[index]?.ready },
       }));
-      return { ...slice, addressType, ports: [{ port: 80 }], endpoints };
+      return { ...slice, addressType, ports: [{ port: POD_PORT }], endpoints };
     });
   }
 

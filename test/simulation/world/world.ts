@@ -3,6 +3,7 @@ import { FakeClock } from '../../support/fake-clock.ts';
 import type { SiteOptions } from '../histories/history.ts';
 import { Cluster } from './cluster.ts';
 import { EtcdKeys } from './etcd-keys.ts';
+import { createForeignServer, type ForeignServer } from './foreign-server.ts';
 import { DEFAULT_GATEWAY, POD_ROUTER } from './forwarding.ts';
 import { KubernetesApi } from './kubernetes-api.ts';
 import { LeaseSource } from './lease-source.ts';
@@ -21,6 +22,7 @@ export class World {
   readonly clock = new FakeClock(new Date('2030-01-01T00:00:00Z'));
   readonly cluster: Cluster;
   readonly workload: Workload;
+  readonly foreignServer: ForeignServer | null;
   readonly leaseSource: LeaseSource;
   readonly store: EtcdKeys | KubernetesApi;
   /** The API server of the second site, whose cluster never changes. */
@@ -40,6 +42,7 @@ export class World {
     const leaseSource = new LeaseSource(clock, cluster);
     this.cluster = cluster;
     this.workload = workload;
+    this.foreignServer = options.foreignServer ? createForeignServer(options.foreignServer) : null;
     this.leaseSource = leaseSource;
     this.store =
       options.leases === 'etcd'
@@ -47,14 +50,14 @@ export class World {
         : new KubernetesApi(clock, options.leases === 'calico', options.isDualStack);
     if (this.store instanceof KubernetesApi) this.#publishWorkload(this.store);
     const indexes = options.units === 'pair' ? [0, 1] : [0];
-    this.units = indexes.map((index) => new Unit(index, options, clock, cluster, workload));
+    this.units = indexes.map((index) => new Unit(index, options, clock, this));
     for (const unit of this.units) unit.peer = this.units.find((other) => other !== unit) ?? null;
 
     for (let count = 0; count < options.nodeCount; count++) cluster.join();
     leaseSource.onChange = (view) => this.store.show(view);
     cluster.onChange = () => {
       leaseSource.recordClusterChange();
-      for (const unit of this.units) unit.probePods();
+      for (const unit of this.units) unit.probeMembers();
     };
     cluster.onChange();
 
@@ -64,6 +67,10 @@ export class World {
 
   get now(): number {
     return this.clock.monotonicMs();
+  }
+
+  get canListEndpoints(): boolean {
+    return this.options.leases !== 'etcd' && this.options.denied !== 'services-and-slices';
   }
 
   log(message: string): void {
@@ -78,10 +85,12 @@ export class World {
     return seconds * 1000;
   }
 
-  #publishWorkload({ listers }: KubernetesApi): void {
+  #publishWorkload({ listers, deniedResources }: KubernetesApi): void {
     const { workload, leaseSource } = this;
     listers.set('endpointslices', () => workload.buildSlices(leaseSource.view));
     listers.set('services', () => [workload.buildService()]);
+    if (this.options.denied) deniedResources.add('services');
+    if (!this.canListEndpoints) deniedResources.add('endpointslices');
   }
 
   #createInitialRoutes(unit: Unit): void {
@@ -95,6 +104,9 @@ export class World {
       for (const subnet of subnets)
         unit.setRoute(subnet, { name: formatManualRouteName(subnet), gw: address });
     }
+    const server = this.foreignServer;
+    if (server?.kind === 'pod-of-other-cluster')
+      unit.setRoute(server.subnet, { name: 'other-cluster', gw: server.gateway });
     unit.save();
   }
 

@@ -1,0 +1,140 @@
+/** The pools and virtual servers of one BIG-IP: those of the site's cluster, and those of others who share the device. */
+import { putPolicy, putVirtualServer } from '../../support/bigip/applications.ts';
+import type { ObjectHandler } from '../../support/bigip/objects.ts';
+import type { FakeClock } from '../../support/fake-clock.ts';
+import type { SiteOptions } from '../histories/history.ts';
+import { addRouteDomain, isIpv6, listPodAddresses, OTHER_ROUTE_DOMAIN } from './addresses.ts';
+import type { Cluster } from './cluster.ts';
+import { type ForeignServer, reachesForeignServer } from './foreign-server.ts';
+import { type Entries, reachesPod } from './forwarding.ts';
+import { type Member, Monitors } from './monitors.ts';
+import { NODE_PORT, POD_PORT, type Workload } from './workload.ts';
+
+/** Everything that the pools of a BIG-IP can contain. */
+export interface Servers {
+  readonly cluster: Cluster;
+  readonly workload: Workload;
+  readonly foreignServer: ForeignServer | null;
+}
+
+interface Pool {
+  readonly name: string;
+  readonly port: number;
+  readonly routeDomain: number;
+  readonly isInUse: boolean;
+  listMembers(): Iterable<Pick<Member, 'address' | 'state'>>;
+}
+
+export class LocalTraffic {
+  readonly podMonitors: Monitors;
+  readonly foreignMonitors: Monitors;
+  readonly #nodePortMonitors: Monitors;
+  readonly #pools: readonly Pool[];
+  #arePoolsOutdated = true;
+
+  constructor(
+    private readonly options: SiteOptions,
+    clock: FakeClock,
+    private readonly servers: Servers,
+    private readonly objects: ObjectHandler,
+  ) {
+    const createMonitors = (areMonitored: boolean) =>
+      new Monitors(clock, areMonitored, () => this.invalidatePools());
+    this.podMonitors = createMonitors(options.members === 'monitored');
+    this.foreignMonitors = createMonitors(servers.foreignServer?.isMonitored ?? false);
+    this.#nodePortMonitors = createMonitors(options.nodePorts === 'monitored');
+    this.#pools = this.#listPools();
+    if (options.poolSelection) this.#createVirtualServers();
+  }
+
+  /** Lets the monitors follow a change of the cluster or of the BIG-IP's entries. */
+  probeMembers(entries: Entries): void {
+    const { cluster, workload, foreignServer } = this.servers;
+    const pods = workload.listMembers();
+    this.podMonitors.retain(pods);
+    for (const pod of pods)
+      this.podMonitors.follow(pod, !workload.isRestarting && reachesPod(entries, pod, cluster));
+
+    if (foreignServer) {
+      const isReachable = reachesForeignServer(entries, foreignServer);
+      this.foreignMonitors.follow(foreignServer.address, isReachable);
+    }
+    if (this.options.nodePorts) this.#probeNodePorts();
+  }
+
+  invalidatePools(): void {
+    this.#arePoolsOutdated = true;
+  }
+
+  /** Copies the members and their states into the simulator. That is slow, so it is done only before the pools are read. */
+  updatePools(): void {
+    if (!this.#arePoolsOutdated) return;
+    this.#arePoolsOutdated = false;
+    for (const { name, port, routeDomain, listMembers } of this.#pools) {
+      const members = [...listMembers()].map(({ address, state }) => ({
+        address: addRouteDomain(address, routeDomain),
+        port,
+        state,
+      }));
+      this.objects.put('ltm/pool', { name, members });
+    }
+  }
+
+  /** Nodes are in the network of a self IP, so their ports respond whatever the routes to the pods are. */
+  #probeNodePorts(): void {
+    const { cluster, workload } = this.servers;
+    const machines = cluster.machines.filter(({ isRegistered }) => isRegistered);
+    this.#nodePortMonitors.retain(machines.map(({ record }) => record.address));
+    for (const { record, isRunning } of machines)
+      this.#nodePortMonitors.follow(record.address, isRunning && !workload.isRestarting);
+  }
+
+  #listPools(): Pool[] {
+    const { members, nodePorts, hasOtherRouteDomain, routeDomain = 0 } = this.options;
+    const { cluster, foreignServer } = this.servers;
+    const pools: Pool[] = [];
+    const addPool = (name: string, port: number, monitors: Monitors, isInUse = true) =>
+      pools.push({
+        name,
+        port,
+        routeDomain,
+        isInUse,
+        listMembers: () => monitors.members.values(),
+      });
+
+    if (members !== 'none') addPool('web', POD_PORT, this.podMonitors);
+    if (nodePorts) addPool('web-node-ports', NODE_PORT, this.#nodePortMonitors);
+    if (foreignServer) addPool('billing', 8443, this.foreignMonitors, !foreignServer.isRetired);
+    if (hasOtherRouteDomain) {
+      pools.push({
+        name: 'other',
+        port: POD_PORT,
+        routeDomain: OTHER_ROUTE_DOMAIN,
+        isInUse: true,
+        listMembers: () =>
+          cluster.subnets
+            .filter((subnet) => !isIpv6(subnet))
+            .flatMap(listPodAddresses)
+            .map((address) => ({ address, state: 'up' })),
+      });
+    }
+    return pools;
+  }
+
+  #createVirtualServers(): void {
+    const { objects } = this;
+    // This virtual server needs no pool, so the BIG-IP has one even if all pools are retired.
+    putVirtualServer(objects, '/Common/redirect', { destination: '10.1.20.9:80' });
+    for (const [index, { name, isInUse }] of this.#pools.entries()) {
+      if (!isInUse) continue;
+      // A pool, its policy and its virtual server have the same name.
+      const path = `/Common/${name}`;
+      const usesPolicy = this.options.poolSelection === 'policy';
+      if (usesPolicy) putPolicy(objects, path, [path]);
+      putVirtualServer(objects, path, {
+        destination: `10.1.20.${10 + index}:443`,
+        ...(usesPolicy ? { policies: [path] } : { pool: path }),
+      });
+    }
+  }
+}
