@@ -8,7 +8,7 @@ import type { DecodedSnapshot, StoreApi } from '../flannel/snapshot.ts';
 import type { BackupDocument } from '../generated/documents.ts';
 import type { RollbackRecord } from './backup.ts';
 import type { DeviceState } from './bigip/device-state.ts';
-import type { FdbRecord, Named, SelfIp, StaticRoute } from './bigip/objects.ts';
+import type { FdbRecord, Named, PoolMember, SelfIp, StaticRoute } from './bigip/objects.ts';
 import type { Change } from './change.ts';
 import type { CisDeployment } from './cis.ts';
 import type { CliError } from './errors.ts';
@@ -209,7 +209,16 @@ export interface UnsavedRun {
   readonly selfIps?: readonly SelfIp[];
 }
 
-/** The results of pings that were sent from a BIG-IP. */
+export type MemberKey = Pick<PoolMember, 'pool' | 'address' | 'port'>;
+
+export interface DownReason extends MemberKey {
+  /** `node-monitor`: the monitor of the member's LTM node has marked the whole address as down. */
+  readonly cause: 'node-monitor' | 'member-monitor';
+  /** The BIG-IP's text, such as the last error of the monitor. It comes from the device, so treat it as untrusted. */
+  readonly text: string;
+}
+
+/** The results of pings that were sent from a BIG-IP, and of the statistics that were read with them. */
 export interface BigipPingResults {
   /** Whether each pinged address replied. */
   readonly answers: Readonly<Record<string, boolean>>;
@@ -218,6 +227,13 @@ export interface BigipPingResults {
    * 0.4.0. Their `connections` field is no substitute, because it also counts old traffic.
    */
   readonly activeMembers?: readonly string[];
+  /**
+   * The members to which the BIG-IP sent client packets while `doctor` ran, without receiving any from them. Absent if there are none,
+   * and in support bundles up to 0.6.
+   */
+  readonly oneWayMembers?: readonly MemberKey[];
+  /** The BIG-IP's own explanations for a sample of the members that are down. Absent in support bundles up to 0.6. */
+  readonly downReasons?: readonly DownReason[];
   /** The firewall rules that may have dropped pings to a pod on this host. Null if no ping was lost. */
   readonly drops: PacketDrops | null;
   /** Explains why the BIG-IP could not run ping. Null if ping ran. */
