@@ -68,16 +68,20 @@ export class SubnetFacts {
     const unroutedSinceStart = this.#unroutedSinceStart;
     if (device === null || unroutedSinceStart === null) return [];
 
-    const newSubnetFacts = [...(listPodSubnets(this.site, observed) ?? [])]
-      .filter((subnet) => !unroutedSinceStart.has(subnet))
-      .map((subnet) => ({ kind: 'new-or-routed-earlier', place, subnet }) as const);
+    const createFacts = (kind: SubnetFact['kind'], subnets: Iterable<string>) =>
+      [...subnets].map((subnet) => ({ kind, place, subnet }));
+    const routedEarlier = this.#routedEarlier;
+    const newOrRouted = [...(listPodSubnets(this.site, observed) ?? [])].filter(
+      (subnet) => !unroutedSinceStart.has(subnet),
+    );
+    const newSubnets = newOrRouted.filter((subnet) => !routedEarlier.has(subnet));
+    const wereAllRouted = routedEarlier.size > 0 && unroutedSinceStart.size === 0;
     const { nodes } = observed;
     const hasNodeSubnets = storesSubnetsInKubernetes(this.site) && nodes.state === 'read';
     return [
-      ...newSubnetFacts,
-      ...[...this.#routedEarlier].map(
-        (subnet) => ({ kind: 'routed-earlier', place, subnet }) as const,
-      ),
+      ...createFacts('new-or-routed-earlier', newOrRouted),
+      ...createFacts('routed-earlier', routedEarlier),
+      ...(wereAllRouted ? createFacts('new-on-routed-bigip', newSubnets) : []),
       ...(unroutedSinceStart.size > 0 ? this.findSubnetsBesideRoutedOnes(device, observed) : []),
       ...(hasNodeSubnets ? this.explainOutdatedRoutes(device, nodes.value) : []),
     ];

@@ -24,6 +24,8 @@ type SubnetFactKind =
   | 'new-or-routed-earlier'
   /** `watch` has seen the site's route to the subnet. */
   | 'routed-earlier'
+  /** The subnet appeared after `watch` first read all nodes, and every subnet that existed then has had the site's route. */
+  | 'new-on-routed-bigip'
   /** A wider route covers the subnet, and another subnet under that route has both pool members and the site's route. */
   | 'beside-routed-subnet';
 

@@ -27,8 +27,10 @@ const UNATTENDED_EXCEPTIONS: readonly Exception[] = [
   { risks: ['wider-route-unmonitored'], requires: 'new-or-routed-earlier' },
   // A node that joins while `watch` restarts does not look new. Its neighbours show that the user has accepted direct routes.
   { risks: ['wider-route-unmonitored'], requires: 'beside-routed-subnet' },
-  // Members stay up for a moment after their route was deleted, and a node that has just joined has no members yet.
-  { risks: ['unknown-path-in-use'], requires: 'new-or-routed-earlier' },
+  // Members stay up for a moment after their route was deleted.
+  { risks: ['unknown-path-in-use'], requires: 'routed-earlier' },
+  // If all earlier nodes have the site's routes, a new node does not wait until all pools have been read.
+  { risks: ['unknown-path-in-use'], requires: 'new-on-routed-bigip' },
   // A foreign member in a subnet that had the site's route was not reachable before the route was deleted either.
   { risks: ['foreign-members-diverted'], requires: 'routed-earlier' },
 ];

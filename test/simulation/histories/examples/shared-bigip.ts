@@ -54,6 +54,14 @@ export const SHARED_BIGIP_EXAMPLES: Readonly<Record<string, History>> = {
     [1, apply],
     ['exit', watch],
   ),
+  'watch does not override unlisted BGP for a node that it learns of after its members are up':
+    history(
+      // The IPv6 subnets have no members, and so get their routes.
+      { ...unlistedBgp, start: 'empty', isDualStack: true, pooledPods: 'ipv4' },
+      [1, watch],
+      [3, { type: 'store-fails', seconds: 30 }],
+      [1, nodeJoins],
+    ),
 
   'watch heals unmonitored pools after most nodes were replaced while it was down': history(
     { members: 'unmonitored', denied: 'services' },

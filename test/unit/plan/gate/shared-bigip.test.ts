@@ -86,7 +86,7 @@ describe('a route to members that are up without a known path', () => {
   });
 
   it('is written if the subnet had the route, or if the site routes other members', () => {
-    expect(listRisks({ members }, {}, knowing('new-or-routed-earlier'))).toEqual([]);
+    expect(listRisks({ members }, {}, knowing('routed-earlier'))).toEqual([]);
     expect(
       listRisks({ members: [...members, memberOf('10.244.12.5', 'up')], routes: [siteRoute(12)] }),
     ).toEqual([]);
