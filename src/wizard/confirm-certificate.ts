@@ -3,6 +3,18 @@ import { canPrompt, type Runtime } from '../output/runtime.ts';
 import { askConfirmation } from '../output/terminal/ask.ts';
 import { writeWrapped } from '../output/terminal/write-wrapped.ts';
 
+/** The question, and the way to accept a certificate without a terminal, by how long the acceptance lasts. */
+const PROMPTS = {
+  'site-file': {
+    question: 'Trust this certificate, and add its fingerprint to the site file?',
+    fix: 'Set management.fingerprint in the site file.',
+  },
+  'this-run': {
+    question: 'Trust this certificate for this run?',
+    fix: 'Pass --bigip URL,fingerprint=VALUE.',
+  },
+};
+
 /**
  * Shows the fingerprint of an untrusted certificate, and returns whether the user accepts it. As in
  * `init`, a run without a terminal or with `--yes` never accepts a certificate.
@@ -10,16 +22,13 @@ import { writeWrapped } from '../output/terminal/write-wrapped.ts';
 export async function confirmCertificate(
   url: string,
   fingerprint: string,
-  { yes }: { readonly yes?: boolean | undefined },
+  { yes, scope }: { readonly yes?: boolean | undefined; readonly scope: keyof typeof PROMPTS },
   runtime: Runtime,
 ): Promise<boolean> {
   const warning = `warning: ${describeUntrustedCertificate(url, fingerprint)}`;
   writeWrapped(runtime.stderr, warning, runtime.env);
   if (yes || !canPrompt(runtime)) return false;
 
-  return askConfirmation(
-    runtime,
-    'Trust this certificate, and add its fingerprint to the site file?',
-    'Set management.fingerprint in the site file.',
-  );
+  const { question, fix } = PROMPTS[scope];
+  return askConfirmation(runtime, question, fix);
 }

@@ -3,7 +3,7 @@ import { type InitOptions, parseBigipOption } from '../../init/options.ts';
 import { describeUntrustedCertificate } from '../../init/untrusted-certificate.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { CliError, EXIT, usageError } from '../../model/errors.ts';
-import type { Runtime } from '../../output/runtime.ts';
+import { canPrompt, type Runtime } from '../../output/runtime.ts';
 import { fetchServerCertificate } from '../../providers/bigip/connection.ts';
 import { DeviceError } from '../../providers/bigip/errors.ts';
 import { BigipProvider } from '../../providers/bigip/provider.ts';
@@ -16,6 +16,7 @@ import {
   type ManagementEndpoint,
 } from '../../site/site.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
+import { confirmCertificate } from '../../wizard/confirm-certificate.ts';
 import {
   type BigipFlags,
   canGetBigipCredentials,
@@ -25,9 +26,19 @@ import {
 } from './bigips.ts';
 import { parseDuration } from './duration.ts';
 
+const UNTRUSTED_CERTIFICATE =
+  "Cannot verify the BIG-IP's certificate, so no credentials were sent.";
+
+interface UntrustedCertificate {
+  readonly url: string;
+  readonly fingerprint: string;
+  /** The BIG-IP's value of `--bigip`, with the fingerprint added. */
+  readonly pinnedFlagValue: string;
+}
+
 /** Connects to the BIG-IPs named by `doctor --bigip`. Each is read once to generate a site file in memory, and again to run the checks. */
 export class ExistingBigips {
-  readonly #endpoints: readonly (ManagementEndpoint & { readonly flagValue: string })[];
+  readonly #endpoints: readonly ManagementEndpoint[];
   readonly #createProvider: ReturnType<typeof createBigipProviderFactory>;
   /** The errors of the last `read`, by management URL. */
   readonly #errors = new Map<string, CliError>();
@@ -37,10 +48,7 @@ export class ExistingBigips {
     readonly flags: BigipFlags & Pick<InitOptions, 'bigip'>,
     readonly runtime: Runtime,
   ) {
-    this.#endpoints = (flags.bigip ?? []).map((flagValue) => ({
-      ...parseEndpoint(flagValue),
-      flagValue,
-    }));
+    this.#endpoints = (flags.bigip ?? []).map(parseEndpoint);
     this.#createProvider = createBigipProviderFactory(flags, runtime.cwd, runtime, {
       hasWarnedAboutInsecure: true,
     });
@@ -49,41 +57,6 @@ export class ExistingBigips {
   /** True if a BIG-IP has rejected the credentials. The caller must then stop retrying, because that could lock the account. */
   get isLoginRefused(): boolean {
     return [...this.#errors.values()].some(isLoginRefusal);
-  }
-
-  /**
-   * Throws, before any credentials are sent, if a BIG-IP's certificate cannot be verified. The user then has to add the
-   * certificate's fingerprint to `--bigip`.
-   *
-   * @throws CliError (exit 64)
-   */
-  async requireTrustedCertificates(): Promise<void> {
-    const { flags, runtime } = this;
-    if (flags.insecure) {
-      for (const { url } of this.#endpoints) warnAboutInsecureTls('this BIG-IP', url, runtime);
-      return;
-    }
-
-    const timeout = parseDuration(flags.timeout ?? '10s', 'timeout');
-    const problems = await Promise.all(
-      this.#endpoints.map(async ({ url, ca, fingerprint, flagValue }) => {
-        const certificate =
-          ca === null && fingerprint === null ? await fetchServerCertificate(url, timeout) : null;
-        if (certificate === null || certificate.isTrusted) return [];
-        const flag = formatShellOption(
-          'bigip',
-          `${flagValue},fingerprint=${certificate.fingerprint}`,
-        );
-        return [
-          `${describeUntrustedCertificate(url, certificate.fingerprint)}\nIf they match, pass:\n  ${flag}`,
-        ];
-      }),
-    );
-    if (problems.flat().length === 0) return;
-    throw usageError(
-      "Cannot verify the BIG-IP's certificate, so no credentials were sent.",
-      problems.flat().join('\n'),
-    );
   }
 
   /** Reads the BIG-IPs in parallel, and returns those that could be read, by management URL. */
@@ -132,6 +105,61 @@ export class ExistingBigips {
   ): BigipProvider {
     return this.#createProvider({ name, names, management, needsMac: false });
   }
+}
+
+/**
+ * Ensures that every BIG-IP's certificate can be verified, before any credentials are sent. At a terminal, the user can accept an
+ * untrusted certificate.
+ *
+ * @returns the values of `--bigip`, with the fingerprints of the accepted certificates added
+ * @throws CliError (exit 64) if a certificate is neither trusted nor accepted
+ */
+export async function requireTrustedCertificates(
+  flags: BigipFlags & Pick<InitOptions, 'bigip'>,
+  runtime: Runtime,
+): Promise<string[]> {
+  const flagValues = [...(flags.bigip ?? [])];
+  const endpoints = flagValues.map((flagValue) => ({ ...parseEndpoint(flagValue), flagValue }));
+  if (flags.insecure) {
+    for (const { url } of endpoints) warnAboutInsecureTls('this BIG-IP', url, runtime);
+    return flagValues;
+  }
+
+  const timeout = parseDuration(flags.timeout ?? '10s', 'timeout');
+  const certificates = await Promise.all(
+    endpoints.map((endpoint) => findUntrustedCertificate(endpoint, timeout)),
+  );
+  const untrustedCertificates = certificates.filter((certificate) => certificate !== null);
+  if (untrustedCertificates.length > 0 && !canPrompt(runtime)) {
+    throw usageError(UNTRUSTED_CERTIFICATE, untrustedCertificates.map(explainPinning).join('\n'));
+  }
+
+  for (const { url, fingerprint } of untrustedCertificates) {
+    if (await confirmCertificate(url, fingerprint, { scope: 'this-run' }, runtime)) continue;
+    throw usageError(
+      UNTRUSTED_CERTIFICATE,
+      'If a private CA has signed the certificate, pass --bigip URL,ca=FILE.',
+    );
+  }
+  return flagValues.map((flagValue, index) => certificates[index]?.pinnedFlagValue ?? flagValue);
+}
+
+async function findUntrustedCertificate(
+  endpoint: ManagementEndpoint & { readonly flagValue: string },
+  timeout: number,
+): Promise<UntrustedCertificate | null> {
+  const { url, flagValue } = endpoint;
+  if (endpoint.ca !== null || endpoint.fingerprint !== null) return null;
+  const certificate = await fetchServerCertificate(url, timeout);
+  if (certificate === null || certificate.isTrusted) return null;
+
+  const { fingerprint } = certificate;
+  return { url, fingerprint, pinnedFlagValue: `${flagValue},fingerprint=${fingerprint}` };
+}
+
+function explainPinning({ url, fingerprint, pinnedFlagValue }: UntrustedCertificate): string {
+  const flag = formatShellOption('bigip', pinnedFlagValue);
+  return `${describeUntrustedCertificate(url, fingerprint)}\nIf they match, pass:\n  ${flag}`;
 }
 
 function isLoginRefusal(error: CliError): boolean {

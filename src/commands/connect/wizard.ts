@@ -59,7 +59,8 @@ export function createFillProviders(
       const { fetchServerCertificate } = await import('../../providers/bigip/connection.ts');
       const certificate = await fetchServerCertificate(url, parseBigipTimeout(flags));
       if (certificate === null || certificate.isTrusted) return null;
-      const isAccepted = await confirmCertificate(url, certificate.fingerprint, flags, runtime);
+      const options = { yes: flags.yes, scope: 'site-file' } as const;
+      const isAccepted = await confirmCertificate(url, certificate.fingerprint, options, runtime);
       return isAccepted ? certificate.fingerprint : null;
     },
     readBigips(managedBigips, folder) {

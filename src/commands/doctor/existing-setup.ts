@@ -18,7 +18,7 @@ import { discoverCluster } from '../../wizard/discover-cluster.ts';
 import type { CommandContext, ParsedFlags } from '../command.ts';
 import { createProbeContext } from '../connect/doctor.ts';
 import { resolveEtcdConnection } from '../connect/etcd-connection.ts';
-import { ExistingBigips } from '../connect/existing-bigips.ts';
+import { ExistingBigips, requireTrustedCertificates } from '../connect/existing-bigips.ts';
 import type { ConnectionFlags } from '../connect/providers.ts';
 import type { LoadedSiteDraft } from '../connect/site-file.ts';
 import { WIZARD_PROVIDERS } from '../connect/wizard.ts';
@@ -48,14 +48,14 @@ interface DerivedDiagnosis {
  * @param timeLimitMs how long to repeat the checks while any of them fails
  */
 export async function diagnoseExistingSetup(
-  flags: DiagnosisFlags,
+  givenFlags: DiagnosisFlags,
   context: CommandContext,
   timeLimitMs = 0,
 ): Promise<DerivedDiagnosis> {
   const { runtime } = context;
   const { clock } = runtime;
+  const flags = { ...givenFlags, bigip: await requireTrustedCertificates(givenFlags, runtime) };
   const bigips = new ExistingBigips(flags, runtime);
-  await bigips.requireTrustedCertificates();
 
   // etcd is opened several times, but its password is read or prompted for only once.
   let etcdPassword: string | undefined;

@@ -229,6 +229,37 @@ describe('the connection of doctor --bigip', () => {
     expect(bigip.requests).toEqual([]);
   });
 
+  describe('at a terminal, with an untrusted certificate', () => {
+    const QUESTION = 'Trust this certificate for this run?';
+    const diagnose = (setup: ExistingSetup, url: string, answer: string) =>
+      runWithPromptsInProcess(
+        ['doctor', '--bigip', url, ...setup.clusterFlags],
+        setup.folder,
+        [[QUESTION, `${answer}${ENTER}`]],
+        { env: setup.env, columns: 300 },
+      );
+
+    it('runs the checks after a yes, and prints commands with the fingerprint', async () => {
+      const bigip = await startBigip({ selfSigned: true, isAnswering: () => false });
+      const { setup: setupWithoutRoutes } = await serveCluster([bigip]);
+      const result = await diagnose(setupWithoutRoutes, bigip.url, 'y');
+      expect(result).toEndWith(2);
+      const [warning] = result.screen.split(QUESTION);
+      expect(warning).toContain(bigip.fingerprint);
+      expect(warning).not.toContain('site file');
+      expect(bigip.requests).not.toEqual([]);
+      expect(result.screen).toContain(`--bigip ${bigip.url},fingerprint=${bigip.fingerprint}`);
+    });
+
+    it('sends no request if the user only presses Enter', async () => {
+      const bigip = await startBigip({ selfSigned: true });
+      const result = await diagnose(new ExistingSetup([bigip]), bigip.url, '');
+      expect(result).toEndWith(64);
+      expect(result.screen).toContain('no credentials were sent');
+      expect(bigip.requests).toEqual([]);
+    });
+  });
+
   it('accepts a CA file, and warns once about --insecure', async () => {
     const bigip = await startBigip();
     const setup = connectThroughTunnel(bigip);
