@@ -8,7 +8,6 @@ import {
 import { modelSiteTraffic } from '../doctor/site-traffic.ts';
 import type { ProviderSet } from '../engine/providers.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
-import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
 import { CliError } from '../model/errors.ts';
 import type { BigipPingResults } from '../model/state.ts';
 import { parseAddress } from '../net/address.ts';
@@ -18,7 +17,9 @@ import { measureFilterDrops } from '../providers/host/packet-filter.ts';
 import type { TraceTarget } from '../providers/host/trace.ts';
 import { getRouteDomain } from '../site/route-domain.ts';
 import { hasAddressFamily } from '../site/site.ts';
+import type { Traffic } from '../traffic/traffic.ts';
 import { withoutFullStop } from '../util/wording.ts';
+import { sampleClusterMembers } from './sample-members.ts';
 
 /**
  * The number of pings that are sent to find the firewall rule that drops them. With several
@@ -30,6 +31,7 @@ const DROP_TEST_PACKETS = 3;
 interface BigipProbe {
   readonly name: string;
   readonly provider: BigipProvider;
+  readonly traffic: Traffic;
   readonly routeDomain: number;
   /** Lists the pod IPs that the user named. */
   readonly requestedIPs: readonly string[];
@@ -67,7 +69,7 @@ export async function pingPodsFromBigips(
     );
     const selectTargets = (pings?: BigipPingResults) =>
       selectProbeTargets(pings ? traffic.withPings(pings) : traffic, observed);
-    return [{ name, provider, routeDomain, requestedIPs, selectTargets }];
+    return [{ name, provider, traffic, routeDomain, requestedIPs, selectTargets }];
   });
 
   const pendingResults = probes.map(async (probe) => {
@@ -90,19 +92,21 @@ export async function pingPodsFromBigips(
 
 async function measureTrafficAndPingPods({
   provider,
+  traffic,
   routeDomain,
   selectTargets,
   requestedIPs,
 }: BigipProbe): Promise<BigipPingResults> {
   const targets = selectTargets();
-  const packetsByAddress = await provider.measureMemberTraffic(selectPoolsForStatistics(targets));
-  const activeMembers = Object.keys(packetsByAddress)
-    .filter((address) => parseRouteDomain(address) === routeDomain)
-    .map(toPlainAddress);
+  const statistics = await sampleClusterMembers(
+    provider,
+    traffic,
+    selectPoolsForStatistics(targets),
+  );
 
   const initialIPs = [...requestedIPs, ...selectInitialPings(targets)];
   const { answers, failure } = await provider.ping(initialIPs, routeDomain);
-  const firstRound = { answers, failure, activeMembers, drops: null };
+  const firstRound = { answers, failure, ...statistics, drops: null };
 
   const followUpIPs = selectFollowUpPings(selectTargets(firstRound), firstRound);
   const secondRound = await provider.ping(followUpIPs, routeDomain);

@@ -3,7 +3,13 @@ import { request } from 'undici';
 import { createDeviceAgent } from '../../src/providers/bigip/connection.ts';
 import { explainDeviceConnectionError } from '../../src/providers/bigip/errors.ts';
 import { getStringField } from '../../src/providers/bigip/objects.ts';
-import { objectUrl, PARTITIONS_URL, PING6_URL, TM_URL } from '../../src/providers/bigip/urls.ts';
+import {
+  memberStatsUrl,
+  objectUrl,
+  PARTITIONS_URL,
+  PING6_URL,
+  TM_URL,
+} from '../../src/providers/bigip/urls.ts';
 import {
   type Assumption,
   confirmed,
@@ -22,6 +28,15 @@ import {
 } from './partition.ts';
 
 const UNKNOWN_TOKEN = 'NOSUCHTOKENNOSUCHTOKENNOSU';
+
+const MEMBER_STATS_FIELDS = [
+  'addr',
+  'port',
+  'monitorStatus',
+  'status.statusReason',
+  'serverside.pktsIn',
+  'serverside.pktsOut',
+];
 
 const POD_ROUTE = nameObject('net/route', 'pods');
 const SELF_IP_PAIR = ['non-floating', 'floating'].map((name) => nameObject('net/self', name));
@@ -164,6 +179,30 @@ export const REST_ASSUMPTIONS: readonly Assumption[] = [
       return confirmedIf(/packets transmitted|unreachable/i.test(output), `Output: ${output}`);
     },
   },
+  {
+    id: 'member-statistics',
+    statement: "A pool member's statistics include its port, packet counters and status reason",
+    creates: [nameObject('ltm/node', 'pod'), nameObject('ltm/pool', 'web')],
+    async prepare({ partition }) {
+      const address = inRouteDomain(NODE.podIp);
+      await partition.create('ltm/node', 'pod', { address });
+      const members = [{ name: 'pod:80', partition: PARTITION, address }];
+      await partition.create('ltm/pool', 'web', { members });
+    },
+    async test({ client }) {
+      const reply = await client.get(memberStatsUrl(pathInPartition('web')));
+      const entries = (reply?.['entries'] ?? {}) as Record<
+        string,
+        { nestedStats?: { entries?: object } }
+      >;
+      const fields = Object.values(entries)[0]?.nestedStats?.entries ?? {};
+      const missingFields = MEMBER_STATS_FIELDS.filter((field) => !(field in fields));
+      return confirmedIf(
+        missingFields.length === 0,
+        `The reply has no ${missingFields.join(', ')}.`,
+      );
+    },
+  },
 ];
 
 const NEEDS_HA_PAIR = 'It needs an HA pair.';
@@ -203,5 +242,15 @@ export const MANUAL_ASSUMPTIONS: readonly Assumption[] = [
     'ping-without-arp',
     "The BIG-IP responds to a ping from a node's `flannel.1` without an ARP entry for that address",
     'It needs a flannel node.',
+  ),
+  manualAssumption(
+    'member-counter-direction',
+    '`serverside.pktsIn` counts the packets that the BIG-IP sends to a pool member',
+    'It needs client traffic.',
+  ),
+  manualAssumption(
+    'member-of-down-node',
+    'A pool member whose node monitor fails is down, with the monitor status `address-down`',
+    'It needs a node monitor that fails.',
   ),
 ];

@@ -1,10 +1,11 @@
 /**
- * Detects client traffic to pool members. A BIG-IP's counters are totals since the statistics were reset, and its count of
- * current connections includes attempts that get no reply. Only counters that increase in both directions between two samples
- * show that a member responds now.
+ * Reads the statistics of pool members: their client traffic, and why they are down. A BIG-IP's counters are totals since the
+ * statistics were reset, and its count of current connections includes attempts that get no reply. Only counters that increase in
+ * both directions between two samples show that a member responds now.
  */
 
 import { getPartition } from '../../model/bigip/full-paths.ts';
+import type { DownReason, MemberKey } from '../../model/state.ts';
 import type { DeviceClient } from './client.ts';
 import { DeviceError } from './errors.ts';
 import { parseRestAddress } from './objects.ts';
@@ -12,78 +13,133 @@ import { memberStatsUrl } from './urls.ts';
 
 const SAMPLE_INTERVAL_MS = 1_000;
 
-interface MemberStats {
-  readonly nestedStats?: {
-    readonly entries?: Readonly<
-      Record<string, { readonly value?: number; readonly description?: string } | undefined>
-    >;
-  };
+/** Fewer packets without a reply are normal: a reset gets none, and a reply may arrive just after the second sample. */
+const MIN_UNANSWERED_PACKETS = 3;
+
+const MAX_REASON_LENGTH = 200;
+
+/** Matches the time that follows a monitor's last error, such as ` @2020/07/27 08:12:23.` */
+const REASON_TIMESTAMP = / ?@\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d\.?/g;
+
+export interface PoolsToSample {
+  /** The pools whose client traffic is measured, with up to two requests each. */
+  readonly forTraffic: readonly string[];
+  /** Further pools, which are read once to learn why their members are down. */
+  readonly forDownReasons: readonly string[];
 }
 
-interface MemberCounters {
-  readonly pool: string;
-  /** The member's address, with a `%N` suffix unless its route domain is 0. */
-  readonly address: string;
-  readonly packetsIn: number;
-  readonly packetsOut: number;
+export interface MemberStatistics {
+  /** The members that exchanged client packets in both directions. */
+  readonly activeMembers: readonly MemberKey[];
+  /** The members that were sent client packets, and sent none back. */
+  readonly oneWayMembers: readonly MemberKey[];
+  readonly downReasons: readonly DownReason[];
 }
 
-/**
- * Measures how many packets the members of these pools exchange with clients during a short interval.
- *
- * @returns the packet count of each member, keyed by its address with any `%N` route domain suffix. Members without traffic in
- *   both directions are omitted, and so are
- *   members whose statistics cannot be read.
- */
-export async function measureMemberTraffic(
+type StatsFields = Readonly<
+  Record<string, { readonly value?: number; readonly description?: string } | undefined>
+>;
+
+interface StatsEntry {
+  readonly nestedStats?: { readonly entries?: StatsFields };
+}
+
+interface MemberSample {
+  readonly member: MemberKey;
+  readonly packetsToMember: number;
+  readonly packetsFromMember: number;
+  readonly downReason: DownReason | null;
+}
+
+/** Samples the members of some pools twice, a short interval apart. Members whose statistics cannot be read are omitted. */
+export async function readMemberStatistics(
   client: DeviceClient,
-  pools: readonly string[],
-): Promise<Readonly<Record<string, number>>> {
-  const firstSample = await sampleCounters(client, pools);
-  const usedMembers = [...firstSample.values()].filter(
-    ({ packetsIn, packetsOut }) => packetsIn > 0 && packetsOut > 0,
+  { forTraffic, forDownReasons }: PoolsToSample,
+): Promise<MemberStatistics> {
+  const firstSamples = await sampleMembers(client, [...forTraffic, ...forDownReasons]);
+  const downReasons = [...firstSamples.values()].flatMap(({ downReason }) => downReason ?? []);
+
+  const usedPools = new Set(
+    [...firstSamples.values()]
+      .filter(({ packetsToMember, packetsFromMember }) => packetsToMember + packetsFromMember > 0)
+      .map(({ member }) => member.pool),
   );
-  if (usedMembers.length === 0) return {};
+  const poolsToRepeat = forTraffic.filter((pool) => usedPools.has(pool));
+  if (poolsToRepeat.length > 0) await client.sleep(SAMPLE_INTERVAL_MS);
 
-  await client.sleep(SAMPLE_INTERVAL_MS);
-  const usedPools = new Set(usedMembers.map(({ pool }) => pool));
-  const secondSample = await sampleCounters(client, [...usedPools]);
-
-  const packetsByAddress: Record<string, number> = {};
-  for (const [member, after] of secondSample) {
-    const before = firstSample.get(member) ?? after;
-    const packetsIn = after.packetsIn - before.packetsIn;
-    const packetsOut = after.packetsOut - before.packetsOut;
-    if (packetsIn <= 0 || packetsOut <= 0) continue;
-    const { address } = after;
-    packetsByAddress[address] = (packetsByAddress[address] ?? 0) + packetsIn + packetsOut;
+  const activeMembers: MemberKey[] = [];
+  const oneWayMembers: MemberKey[] = [];
+  for (const [url, after] of await sampleMembers(client, poolsToRepeat)) {
+    const traffic = classifyTraffic(firstSamples.get(url) ?? after, after);
+    if (traffic === 'two-way') activeMembers.push(after.member);
+    if (traffic === 'one-way') oneWayMembers.push(after.member);
   }
-  return packetsByAddress;
+  return { activeMembers, oneWayMembers, downReasons };
 }
 
-/** Reads the packet counters of pool members, keyed by the URL of their statistics. Stops at the first pool that cannot be read. */
-async function sampleCounters(
+/** Returns null if the samples prove nothing, as for an idle member or after a reset of the statistics. */
+function classifyTraffic(before: MemberSample, after: MemberSample): 'two-way' | 'one-way' | null {
+  const newPackets = after.packetsToMember - before.packetsToMember;
+  const newReplies = after.packetsFromMember - before.packetsFromMember;
+  if (newPackets <= 0 || newReplies < 0) return null;
+  if (newReplies > 0) return 'two-way';
+
+  // If the member has never replied, its earlier packets count too. That reveals the problem in a pool with few clients.
+  const unansweredPackets = after.packetsFromMember === 0 ? after.packetsToMember : newPackets;
+  return unansweredPackets >= MIN_UNANSWERED_PACKETS ? 'one-way' : null;
+}
+
+/** Reads the statistics of pool members, keyed by their URL. Stops at the first pool that cannot be read. */
+async function sampleMembers(
   client: DeviceClient,
   pools: readonly string[],
-): Promise<ReadonlyMap<string, MemberCounters>> {
-  const sample = new Map<string, MemberCounters>();
+): Promise<ReadonlyMap<string, MemberSample>> {
+  const samples = new Map<string, MemberSample>();
   try {
     for (const pool of pools) {
       const defaultDomain = await client.defaultRouteDomain(getPartition(pool));
       const reply = await client.get(memberStatsUrl(pool));
-      const members = (reply?.['entries'] ?? {}) as Record<string, MemberStats>;
-      for (const [member, { nestedStats }] of Object.entries(members)) {
-        const { entries = {} } = nestedStats ?? {};
-        sample.set(member, {
-          pool,
-          address: parseRestAddress({ address: entries['addr']?.description }, defaultDomain),
-          packetsIn: Number(entries['serverside.pktsIn']?.value ?? 0),
-          packetsOut: Number(entries['serverside.pktsOut']?.value ?? 0),
-        });
+      const entries = (reply?.['entries'] ?? {}) as Record<string, StatsEntry>;
+      for (const [url, { nestedStats }] of Object.entries(entries)) {
+        samples.set(url, parseMemberSample(nestedStats?.entries ?? {}, pool, defaultDomain));
       }
     }
   } catch (error) {
     if (!(error instanceof DeviceError)) throw error;
   }
-  return sample;
+  return samples;
+}
+
+function parseMemberSample(fields: StatsFields, pool: string, defaultDomain: number): MemberSample {
+  const address = parseRestAddress({ address: fields['addr']?.description }, defaultDomain);
+  const port = Number(fields['port']?.value ?? 0);
+  const member = { pool, address, ...(port > 0 && { port }) };
+  return {
+    member,
+    // The directions are the member's. F5-BIGIP-LOCAL-MIB defines `ltmPoolMemberStatServerPktsIn` as the packets that it receives.
+    packetsToMember: Number(fields['serverside.pktsIn']?.value ?? 0),
+    packetsFromMember: Number(fields['serverside.pktsOut']?.value ?? 0),
+    downReason: parseDownReason(fields, member),
+  };
+}
+
+/** Returns null unless a monitor has marked the member as down. A member that is not down can still have the text of its last error. */
+function parseDownReason(fields: StatsFields, member: MemberKey): DownReason | null {
+  const status = fields['monitorStatus']?.description;
+  const text = shortenReason(String(fields['status.statusReason']?.description ?? ''));
+  if (status === 'down') return text === '' ? null : { ...member, cause: 'member-monitor', text };
+
+  // A node that is forced offline may give its members the same status as a node whose monitor fails.
+  const isNodeDisabled = fields['status.enabledState']?.description === 'disabled-by-parent';
+  if (status !== 'address-down' || isNodeDisabled) return null;
+  return { ...member, cause: 'node-monitor', text: text || status };
+}
+
+/** Reduces a reason to one short line. Without its timestamp, the text is the same for members that fail in the same way. */
+function shortenReason(reason: string): string {
+  const line = reason
+    .replace(REASON_TIMESTAMP, '')
+    .replace(/[\s\p{C}]+/gu, ' ')
+    .trim();
+  return line.length > MAX_REASON_LENGTH ? `${line.slice(0, MAX_REASON_LENGTH - 3)}...` : line;
 }

@@ -26,6 +26,7 @@ import type { DeviceClient } from './client.ts';
 import type { DeviceAccess } from './connection.ts';
 import { DeviceError } from './errors.ts';
 import { LoginHistory } from './login-history.ts';
+import type { MemberStatistics, PoolsToSample } from './member-stats.ts';
 import { ONBOARDING_INFO_URL } from './urls.ts';
 
 export interface BigipAccess {
@@ -172,13 +173,13 @@ export class BigipProvider implements Provider<ObservedBigip> {
   }
 
   /**
-   * Counts the client packets that each member of these pools exchanges during a short interval.
+   * Reads which members of some pools exchange client packets during a short interval, and why members are down.
    *
    * @throws DeviceError
    */
-  async measureMemberTraffic(pools: readonly string[]): Promise<Readonly<Record<string, number>>> {
-    const { measureMemberTraffic } = await import('./member-stats.ts');
-    return measureMemberTraffic(await this.connect(), pools);
+  async readMemberStatistics(pools: PoolsToSample): Promise<MemberStatistics> {
+    const { readMemberStatistics } = await import('./member-stats.ts');
+    return readMemberStatistics(await this.connect(), pools);
   }
 
   /**

@@ -10,6 +10,13 @@ import { POLICIES_URL, POOLS_URL, poolMembersUrl } from './urls.ts';
 /** The fields of an LTM policy's `forward` action that name a pool for the request. */
 const POOL_FIELDS_OF_ACTION = ['pool', 'fallbackPool'];
 
+/** `address-down` is the monitor status of a member whose LTM node is down. It is unconfirmed whether `state` can have that value too. */
+const MONITOR_RESULT_BY_STATE = new Map<string, PoolMember['monitored']>([
+  ['up', 'up'],
+  ['down', 'down'],
+  ['address-down', 'down'],
+]);
+
 /**
  * Reads all pools, and the LTM policies that select them. If the policies cannot be read, the result omits them.
  *
@@ -75,7 +82,7 @@ function parsePoolMember(member: RestObject, pool: string, defaultDomain: number
   return {
     pool,
     address: parseRestAddress(member, defaultDomain),
-    monitored: state === 'up' || state === 'down' ? state : null,
+    monitored: MONITOR_RESULT_BY_STATE.get(state) ?? null,
     ...(port === null ? {} : { port }),
     ...(state === 'checking' ? { isChecking: true } : {}),
     ...(isForcedOffline ? { isForcedOffline } : {}),

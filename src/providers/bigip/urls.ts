@@ -53,7 +53,7 @@ export function poolMembersUrl(pool: string): string {
   return `${TM_URL}/ltm/pool/${encodeFullPath(pool)}/members`;
 }
 
-/** Returns the URL of the cumulative traffic counters of a pool's members. */
+/** Returns the URL of the status and the cumulative traffic counters of a pool's members. */
 export function memberStatsUrl(pool: string): string {
   return `${poolMembersUrl(pool)}/stats`;
 }

@@ -66,6 +66,8 @@ describe('without the opt-in', { timeout: 60_000 }, () => {
       'onboarding-401',
       'ping-locked-self-ip',
       'ping-without-arp',
+      'member-counter-direction',
+      'member-of-down-node',
     ]);
   });
 });

@@ -9,6 +9,15 @@ interface TestMember {
   /** By default, the member has no monitor. `user-down` means forced offline. */
   readonly state?: 'up' | 'down' | 'checking' | 'user-down';
   readonly isDisabled?: boolean;
+  /** The `status.statusReason` in the member's statistics. The default is the BIG-IP's usual text for the state. */
+  readonly downReason?: string;
+  /** True if the monitor of the member's LTM node fails. Also set `state` to `down`. */
+  readonly isNodeDown?: boolean;
+  /** The number of connections that the member served in the past. */
+  readonly connections?: number;
+  /** Makes the counters increase with every read: in both directions, or only towards the member. */
+  readonly traffic?: 'both' | 'unanswered';
+  readonly packetsPerRead?: number;
 }
 
 interface TestVirtualServer {

@@ -169,17 +169,19 @@ ${responder ? reply : ''}
     return okResponse({ entries: { 'https://localhost/stats': { nestedStats: { entries } } } });
   }
 
-  /** How often member statistics were read. This count is the clock for simulated client traffic. */
-  #statsReads = 0;
+  /** How often each pool's member statistics were read. This count is the clock for simulated client traffic. */
+  readonly #statsReadsByPool = new Map<string, number>();
 
   /** Handles a request for these statistics. Returns null if the path does not match. */
   #memberStats(path: string): SimulatorResponse | null {
     const name = /^\/mgmt\/tm\/ltm\/pool\/(~[^/]+)\/members\/stats$/.exec(path)?.[1];
     if (name === undefined) return null;
     const pool = this.configuration.get('ltm/pool', name.replaceAll('~', '/'));
-    const members = (pool?.['members'] ?? []) as readonly JsonFields[];
-    if (pool) return okResponse(memberStats(name, members, ++this.#statsReads));
-    throw restError(404, `01020036:3: The requested Pool (${name}) was not found.`);
+    if (!pool) throw restError(404, `01020036:3: The requested Pool (${name}) was not found.`);
+
+    const reads = (this.#statsReadsByPool.get(name) ?? 0) + 1;
+    this.#statsReadsByPool.set(name, reads);
+    return okResponse(memberStats(name, pool, reads));
   }
 
   #showTunnel(tunnel: string): string {

@@ -1,0 +1,76 @@
+// Decides which pools' statistics `doctor` reads, and keeps the results that concern this cluster. Each pool takes its own requests,
+// so a BIG-IP with many pools is only sampled.
+
+import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
+import type { BigipPingResults, MemberKey } from '../model/state.ts';
+import type { BigipProvider } from '../providers/bigip/provider.ts';
+import { getRouteDomain } from '../site/route-domain.ts';
+import { isMarkedDown, mayCarryTraffic } from '../traffic/member-state.ts';
+import type { Traffic } from '../traffic/traffic.ts';
+
+const MAX_POOLS_FOR_TRAFFIC = 20;
+const MAX_POOLS_FOR_DOWN_REASONS = 20;
+
+type SampleResults = Pick<BigipPingResults, 'activeMembers' | 'oneWayMembers' | 'downReasons'>;
+
+/**
+ * Reads which members have client traffic, and why members are down.
+ *
+ * @param evidencePools the pools whose client traffic could prove the paths to the nodes, best first
+ */
+export async function sampleClusterMembers(
+  provider: Pick<BigipProvider, 'readMemberStatistics'>,
+  traffic: Traffic,
+  evidencePools: readonly string[],
+): Promise<SampleResults> {
+  const forTraffic = selectPoolsForTraffic(traffic, evidencePools);
+  const forDownReasons = listPoolsWithDownMembers(traffic)
+    .filter((pool) => !forTraffic.includes(pool))
+    .slice(0, MAX_POOLS_FOR_DOWN_REASONS);
+  const statistics = await provider.readMemberStatistics({ forTraffic, forDownReasons });
+
+  const routeDomain = getRouteDomain(traffic.cluster.site, traffic.bigip.name);
+  const activeIPs = statistics.activeMembers
+    .filter(({ address }) => parseRouteDomain(address) === routeDomain)
+    .map(({ address }) => toPlainAddress(address));
+  const { clusterMembers } = traffic;
+  const oneWayMembers = keepMembers(statistics.oneWayMembers, clusterMembers);
+  const downReasons = keepMembers(statistics.downReasons, clusterMembers.filter(isMarkedDown));
+  return {
+    activeMembers: [...new Set(activeIPs)],
+    ...(oneWayMembers.length > 0 && { oneWayMembers }),
+    ...(downReasons.length > 0 && { downReasons }),
+  };
+}
+
+/** Pools without SNAT and the pools that prove paths can each claim half of the limit, so that neither kind displaces the other. */
+function selectPoolsForTraffic(traffic: Traffic, evidencePools: readonly string[]): string[] {
+  const poolsWithoutSnat = traffic.clusterPools
+    .filter(
+      ({ virtualServers, clusterMembers }) =>
+        virtualServers.some(({ snat, isEnabled }) => snat === 'none' && isEnabled) &&
+        clusterMembers.some(mayCarryTraffic),
+    )
+    .map(({ path }) => path);
+  const preferredPools = poolsWithoutSnat.slice(0, MAX_POOLS_FOR_TRAFFIC / 2);
+  const pools = new Set([...preferredPools, ...evidencePools, ...poolsWithoutSnat]);
+  return [...pools].slice(0, MAX_POOLS_FOR_TRAFFIC);
+}
+
+/** Pools come last if Kubernetes already explains why their members are down. */
+function listPoolsWithDownMembers({ clusterMembers }: Traffic): string[] {
+  const downMembers = clusterMembers.filter(isMarkedDown);
+  const unexplainedMembers = downMembers.filter(
+    ({ endpoint }) => endpoint === 'ready' || endpoint === 'unknown',
+  );
+  return [...new Set([...unexplainedMembers, ...downMembers].map(({ pool }) => pool))];
+}
+
+function keepMembers<T extends MemberKey>(
+  results: readonly T[],
+  members: readonly MemberKey[],
+): T[] {
+  const formatKey = ({ pool, address, port }: MemberKey) => `${pool} ${address} ${port}`;
+  const keys = new Set(members.map(formatKey));
+  return results.filter((result) => keys.has(formatKey(result)));
+}
