@@ -25,7 +25,7 @@ export function assessDivertedForeignMembers(
 
   const { name } = traffic.bigip;
   const risk = { id: 'foreign-members-diverted', place: name } as const;
-  const listSubnets = (entries: typeof untested) => [
+  const listSubnets = (entries: readonly CoveredSubnet[]) => [
     ...new Set(entries.map(({ subnet }) => formatSubnet(subnet))),
   ];
   if (traffic.cluster.areEndpointsPending) {
@@ -49,5 +49,11 @@ export function assessDivertedForeignMembers(
   );
   const routes = [...new Set(diverted.map(({ route }) => route.path))];
   const message = `${name} would send the traffic for pool members that are not pods of this cluster to its nodes: ${truncatedList(descriptions)}. These members have no monitor, and are now reached through the route ${truncatedList(routes)}.`;
-  return [{ ...risk, objects: listSubnets(diverted), message }];
+
+  // One member behind a route of the site makes a pool this cluster's. Writing that route would end the protection of the other members.
+  const divertedPools = new Set(diverted.map(({ member }) => member.pool));
+  const objects = listSubnets(
+    movedSubnets.filter(({ members }) => members.some(({ pool }) => divertedPools.has(pool))),
+  );
+  return [{ ...risk, objects, message }];
 }

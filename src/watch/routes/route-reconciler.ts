@@ -12,6 +12,7 @@ import type { SliceReader } from '../pools/slice-reader.ts';
 import { describeWithheldChanges } from '../route-conditions.ts';
 import type { Reconciler, RoundResult, WatchSession } from '../session.ts';
 import { listPodSubnets } from '../subnet-facts.ts';
+import { RetainedRisks } from './retained-risks.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import {
   areRoutesMaintainedByCis,
@@ -42,6 +43,7 @@ interface Attempt {
 export class RouteReconciler implements Reconciler {
   readonly #backoff: RetryBackoff;
   readonly #evidence: RouteEvidence;
+  readonly #retainedRisks = new RetainedRisks();
   /** The pod subnets as of the previous round. Null until the leases are read. */
   #knownSubnets: ReadonlySet<string> | null = null;
   /** When the Nodes were last listed or a connection was restored (`session.lastRelistAt`), as seen in the previous round. */
@@ -129,7 +131,8 @@ export class RouteReconciler implements Reconciler {
     const bigipNames = units.map(({ name }) => name);
     const applyPlan = this.planWithCache(bigipNames, observed);
     const rivalRisks = units.flatMap((unit) => unit.assessRivalSite(applyPlan));
-    const plan = { ...applyPlan, risks: [...applyPlan.risks, ...rivalRisks] };
+    const retainedRisks = this.#retainedRisks.update(applyPlan, observed);
+    const plan = { ...applyPlan, risks: [...applyPlan.risks, ...rivalRisks, ...retainedRisks] };
     const facts = plan.risks.length > 0 ? units.flatMap((unit) => unit.facts.list(observed)) : [];
     const decision = decideWrites(plan, observed, { level: 'unattended', facts });
     return { ...decision, observed, leaseVersion: this.session.leaseVersion };
