@@ -70,10 +70,12 @@ export class SubnetFacts {
 
     const createFacts = (kind: SubnetFact['kind'], subnets: Iterable<string>) =>
       [...subnets].map((subnet) => ({ kind, place, subnet }));
-    const routedEarlier = this.#routedEarlier;
-    const newOrRouted = [...(listPodSubnets(this.site, observed) ?? [])].filter(
-      (subnet) => !unroutedSinceStart.has(subnet),
+    const podSubnets = listPodSubnets(this.site, observed) ?? new Set<string>();
+    // A route may cover half of a pod subnet, and the gate looks up the facts of the whole subnet.
+    const routedEarlier = new Set(
+      [...this.#routedEarlier].map((network) => findPodSubnet(network, podSubnets)),
     );
+    const newOrRouted = [...podSubnets].filter((subnet) => !unroutedSinceStart.has(subnet));
     const newSubnets = newOrRouted.filter((subnet) => !routedEarlier.has(subnet));
     const wereAllRouted = routedEarlier.size > 0 && unroutedSinceStart.size === 0;
     const { nodes } = observed;

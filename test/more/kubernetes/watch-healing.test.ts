@@ -111,7 +111,7 @@ describe('if no route matches a Node', () => {
     await replaceNodes(server, ALL_NEW_NODES);
     const watch = await startWatch(site, '--interval=1h');
     expect(await watch.untilLogged('"risk":"other-cluster"')).toMatchObject({
-      reason: expect.stringContaining('is down because no route leads to its Node'),
+      reason: expect.stringContaining('is cut off because no route leads to its Node'),
     });
 
     setMemberState(device, 77, 'down');
