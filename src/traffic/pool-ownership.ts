@@ -13,7 +13,7 @@ import { once } from '../util/once.ts';
 import { collectCisPartitions, doesCisTarget } from './cis-partitions.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { isDefaultEntry } from './forwarding-table.ts';
-import { provesPath } from './member-state.ts';
+import { isMarkedDown, provesPath } from './member-state.ts';
 import { PacketTracer } from './packet-tracer.ts';
 import { isReached, type Reachability } from './reachability.ts';
 import { Resolver } from './resolver.ts';
@@ -26,7 +26,7 @@ export type PoolOwnership =
   | { readonly owner: 'unknown'; readonly reason: 'endpoints-not-read' };
 
 type ReasonForOurs =
-  /** The members are this cluster's pods, but in a route domain that has no path to them. */
+  /** The members are this cluster's pods or nodes, but in a route domain that has no path to them. */
   | 'misplaced-endpoints'
   | 'node-address'
   | 'load-balancer-address'
@@ -34,12 +34,12 @@ type ReasonForOurs =
   | 'path-to-node'
   | 'endpoints'
   | 'cis-partition'
-  /** The pool is empty now, and was ours when it last had members. */
+  /** The pool was ours in an earlier read, and is now empty or holds only pod addresses that are down. */
   | 'remembered';
 
 /**
  * What a member's address stands for. `node` is a node's own address, as with a node port or a host-network pod. `misplaced` is a pod
- * of this cluster in a route domain without a path to it. A `foreign` member serves clients, but proves no path of this cluster.
+ * or node of this cluster in a route domain without a path to it. A `foreign` member serves clients, but proves no path of this cluster.
  */
 export type MemberKind = 'pod' | 'node' | 'load-balancer' | 'misplaced' | 'foreign';
 
@@ -68,7 +68,7 @@ export class PoolOwnershipRules {
       return { owner: 'foreign', reason: 'other-route-domain' };
 
     const reason = isInOtherDomain
-      ? this.findReasonInOtherDomain(members)
+      ? this.findReasonInOtherDomain(poolPath, members)
       : this.findReasonForOurs(poolPath, localMembers);
     if (reason !== null) return { owner: 'ours', reason };
     return this.cluster.getEndpoints() === null
@@ -76,12 +76,17 @@ export class PoolOwnershipRules {
       : { owner: 'foreign', reason: 'not-in-cluster' };
   }
 
-  classifyMember(member: PoolMember, { owner }: PoolOwnership): MemberKind {
+  classifyMember(member: PoolMember, { owner, reason }: PoolOwnership): MemberKind {
     const { cluster } = this;
     const ip = toCanonicalIP(member.address);
     if (owner === 'foreign') return 'foreign';
-    if (!this.isInSiteRouteDomain(member))
-      return this.isMisplaced(member) ? 'misplaced' : 'foreign';
+    if (!this.isInSiteRouteDomain(member)) {
+      const isOldPod =
+        reason === 'cis-partition' &&
+        cluster.isInClusterCidr(ip) &&
+        !this.hasPathInOwnRouteDomain(member);
+      return isOldPod || this.isMisplaced(member) ? 'misplaced' : 'foreign';
+    }
 
     if (cluster.findNodeByAddress(ip) !== undefined) return 'node';
     if (cluster.isEndpoint(ip)) return 'pod';
@@ -90,8 +95,12 @@ export class PoolOwnershipRules {
     return cluster.findLease(ip) || this.isFormerPodAddress(member) ? 'pod' : 'foreign';
   }
 
-  private findReasonInOtherDomain(members: readonly PoolMember[]): ReasonForOurs | null {
-    return isMajority(members, (member) => this.isMisplaced(member)) ? 'misplaced-endpoints' : null;
+  private findReasonInOtherDomain(
+    poolPath: string,
+    members: readonly PoolMember[],
+  ): ReasonForOurs | null {
+    if (isMajority(members, (member) => this.isMisplaced(member))) return 'misplaced-endpoints';
+    return this.#getCisPartitions().has(getPartition(poolPath)) ? 'cis-partition' : null;
   }
 
   private findReasonForOurs(
@@ -107,7 +116,10 @@ export class PoolOwnershipRules {
     if (members.some((member) => this.hasPathToItsNode(member))) return 'path-to-node';
     if (this.areMostlyEndpoints(members)) return 'endpoints';
     if (this.#getCisPartitions().has(getPartition(poolPath))) return 'cis-partition';
-    return members.length === 0 && this.rememberedPools.has(poolPath) ? 'remembered' : null;
+
+    const isDeadPod = (member: PoolMember) =>
+      isMarkedDown(member) && cluster.isInClusterCidr(member.address);
+    return this.rememberedPools.has(poolPath) && members.every(isDeadPod) ? 'remembered' : null;
   }
 
   /**
@@ -132,7 +144,11 @@ export class PoolOwnershipRules {
   private isMisplaced(member: PoolMember): boolean {
     const ip = toCanonicalIP(member.address);
     const isPod = this.cluster.isEndpoint(ip) && this.cluster.isPodNetworkAddress(ip);
-    return isPod && !this.hasPathInOwnRouteDomain(member);
+    // A default route often leads to the nodes, but rarely to their pods.
+    const isUnroutedNode =
+      this.cluster.findNodeByAddress(ip) !== undefined &&
+      this.#resolver.resolveAddress(member.address) === null;
+    return (isPod || isUnroutedNode) && !this.hasPathInOwnRouteDomain(member);
   }
 
   /** Returns whether a member's route domain, which is not the site's, has a path to the member or to the pod range. */

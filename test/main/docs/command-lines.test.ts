@@ -14,6 +14,7 @@ const OTHER_PROGRAM_WORDS = [
   '--all',
   '--allocate-node-cidrs',
   '--bigip-partition',
+  '--bigip-url',
   '--cluster-cidr',
   '--cure',
   '--enable-v2',

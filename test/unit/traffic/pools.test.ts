@@ -117,6 +117,18 @@ describe('the owner of a pool', () => {
       'ours misplaced-endpoints',
     ],
     [
+      'our nodes in a route domain without a path',
+      holding('10.1.10.11%2'),
+      {},
+      'ours misplaced-endpoints',
+    ],
+    [
+      'old pods in the partition of CIS, in a route domain without a path',
+      { ...holding(`${POD}%2`), managementAddress: '10.1.1.245' },
+      cis('10.1.1.245'),
+      'ours cis-partition',
+    ],
+    [
       'our addresses in a route domain with a path to the pod range',
       { ...holding(`${POD}%2`), routes: [{ ...manualRoute, network: '10.244.12.0%2/24' }] },
       WITH_POD,
@@ -133,14 +145,16 @@ describe('the owner of a pool', () => {
     expect(pools.map(({ owner, reason }) => `${owner} ${reason}`)).toEqual([expected]);
   });
 
-  it('is remembered only while the pool is empty', () => {
+  it('is remembered only while the pool is empty or holds dead pod addresses', () => {
     const options = { rememberedPools: new Set(['/apps/web']) };
     expect(modelTraffic({ emptyPools: ['/apps/web'] }, {}, options).pools).toMatchObject([
       { owner: 'ours', state: 'empty' },
     ]);
-    expect(modelTraffic(holding('10.9.0.1'), {}, options).pools).toMatchObject([
-      { owner: 'foreign' },
-    ]);
+    const findOwner = (member: PoolMember) =>
+      modelTraffic({ members: [member] }, {}, options).pools[0]?.owner;
+    expect(findOwner(memberOf('10.244.99.5', 'down'))).toBe('ours');
+    expect(findOwner(memberOf('10.244.99.5', 'up'))).toBe('foreign');
+    expect(findOwner(memberOf('10.9.0.1', 'down'))).toBe('foreign');
   });
 });
 
