@@ -150,6 +150,7 @@ export class ConvergenceCheck {
       listPodAddresses(subnet).every(
         (pod) => (monitors.members.get(pod)?.state ?? 'down') === 'down',
       );
+    if (hasUnmonitoredForeignServer(world, [subnet])) return false;
     return world.options.units !== 'undeclared-peer' && world.units.every(isUnusedOn);
   }
 

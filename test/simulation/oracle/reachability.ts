@@ -22,7 +22,7 @@ import type { World } from '../world/world.ts';
 import type { EntryWrite } from './actor.ts';
 import { compareRoutes, findLease, listSiteRoutes, type Records } from './drift.ts';
 import { isWiderRouteBypassed } from './wider-routes.ts';
-import { getEntriesAt, getLeaseWindowStart, wasChangedByOthers } from './windows.ts';
+import { getEntriesAt, getLeaseWindowStart, WATCH_LAG_MS, wasChangedByOthers } from './windows.ts';
 
 /** `watch` follows a move that it learned from a list once both Nodes have been Ready for this long. */
 const READY_PERIOD_MS = 60_000;
@@ -173,10 +173,15 @@ function isPlainlyWrong({ world, write, subnet }: Loss, { since, records, source
   };
 
   // Writes that follow a false view do not make it more credible, so the routes count as they were without those writes.
+  // A write just after the view began may still follow the last true change.
+  const lastTrueView = world.leaseSource.views.findLast(
+    (view) => view.source === 'truth' && view.since <= since,
+  );
+  const misledSince = Math.max(since, (lastTrueView?.since ?? 0) + WATCH_LAG_MS);
   const revisions = unit.revisions
     .slice(0, -1)
     .filter(
-      (revision) => source === 'truth' || revision.since < since || revision.author !== actor,
+      (revision) => source === 'truth' || revision.since < misledSince || revision.author !== actor,
     );
   const firstIndex = revisions.findLastIndex((revision) => revision.since < actor.waitEndedAt);
   return revisions.slice(Math.max(firstIndex, 0)).every(({ entries }) => isContradicted(entries));

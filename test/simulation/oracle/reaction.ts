@@ -59,6 +59,7 @@ export function listExpectedReactions(world: World, { type }: SimulationEvent): 
           world.options.members !== 'monitored' ||
           (trustsMoves && isTrustedMove(subnet, oldRecords, records)),
       )
+      .filter((subnet) => !competesWithForeignServer(world, subnet))
       .map((subnet) => ({ unit, subnet, cause: 'it moved', mayBeWithheld: false }));
   });
 }

@@ -8,7 +8,7 @@ import type { Actor, EntryWrite } from './actor.ts';
 const COMMAND_LEASE_AGE_MS = 5_000;
 
 /** A change in the store takes at most this long to reach `watch`, which polls etcd every second. */
-const WATCH_LAG_MS = 1_100;
+export const WATCH_LAG_MS = 1_100;
 
 /** After its watch was broken, `watch` lists again within its longest backoff. */
 const RELIST_DELAY_MS = 16_000;

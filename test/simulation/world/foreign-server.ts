@@ -5,7 +5,7 @@
  */
 import type { ForeignServerOptions } from '../histories/history.ts';
 import { formatPodSubnet } from './addresses.ts';
-import { DEFAULT_GATEWAY, type Entries, findEntry, findNextHop, hasTunnel } from './forwarding.ts';
+import { DEFAULT_GATEWAY, type Entries, findNextHop } from './forwarding.ts';
 
 const OTHER_CLUSTER_NODE = '10.1.10.180';
 
@@ -25,9 +25,7 @@ export function createForeignServer(options: ForeignServerOptions): ForeignServe
 /** Returns whether the requests of a BIG-IP with these entries truly arrive at the server. */
 export function reachesForeignServer(
   entries: Entries,
-  { address, subnet, gateway }: ForeignServer,
+  { address, gateway }: ForeignServer,
 ): boolean {
-  // The self IP of the tunnel covers the cluster CIDR, and so takes precedence over the default route.
-  if (hasTunnel(entries) && !findEntry(entries, 'route', subnet)) return false;
   return findNextHop(entries, address)?.address === gateway;
 }
