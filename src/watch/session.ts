@@ -99,6 +99,8 @@ export class WatchSession {
     service.metrics.withheldChanges.reset();
     service.metrics.isPruningBlocked.reset();
     service.metrics.lastPoolRead.reset();
+    // Every read in progress listens for the end of the session.
+    setMaxListeners(0, abortController.signal);
     abortController.signal.addEventListener('abort', () => this.updateObserved({}));
   }
 
@@ -143,6 +145,23 @@ export class WatchSession {
         stateChanged,
       );
     }
+  }
+
+  /** Returns the result of a read, or null as soon as the session has ended or the time limit has passed. The read itself continues. */
+  waitForRead<T>(read: Promise<T>, timeLimitMs?: number): Promise<T | null> {
+    const { signal } = this.abortController;
+    return new Promise((resolve, reject) => {
+      const stopWaiting = () => {
+        cancelTimer?.();
+        signal.removeEventListener('abort', stopWaiting);
+        resolve(null);
+      };
+      const cancelTimer =
+        timeLimitMs === undefined ? null : this.clock.startTimer(timeLimitMs, stopWaiting);
+      signal.addEventListener('abort', stopWaiting);
+      read.then(resolve, reject).finally(stopWaiting);
+      if (signal.aborted) stopWaiting();
+    });
   }
 
   /** Runs a reconciler until the session ends, and publishes the conditions of each round. */

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { PoolListing } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
+import { CliError } from '../../model/errors.ts';
 import type { ReadResult } from '../../model/state.ts';
 import type { BigipProvider } from '../../providers/bigip/provider.ts';
 import { groupBy } from '../../util/group-by.ts';
@@ -42,6 +43,8 @@ export class PoolReader {
   readonly #schedule = new Map<Purpose, ScheduleEntry>();
   #lastFullRead: ReadTimes = { startedAt: 0, endedAt: 0 };
   #wakeUp = new AbortController();
+  /** True while a read continues that has exceeded its time limit. */
+  #hasOverdueRead = false;
 
   constructor(
     readonly session: WatchSession,
@@ -61,23 +64,28 @@ export class PoolReader {
   }
 
   /** Starts a read of all pools. A failure does not mark the BIG-IP as disconnected, because most changes do not depend on pools. */
-  async readAll(): Promise<ReadResult<PoolListing>> {
+  async readAll(timeLimitMs?: number): Promise<ReadResult<PoolListing>> {
     const { clock } = this.session;
     const startedAt = clock.monotonicMs();
     const result = await this.read(
       () => this.provider.readAllPools(),
       (readId, listing) => this.#cache.recordAll(readId, listing),
+      timeLimitMs,
     );
     this.#lastFullRead = { startedAt, endedAt: clock.monotonicMs() };
     return result;
   }
 
   /** Starts a read of the pools to which some members belong. */
-  readPoolsOf(members: readonly PoolMember[]): Promise<ReadResult<PoolMember[]>> {
+  readPoolsOf(
+    members: readonly PoolMember[],
+    timeLimitMs?: number,
+  ): Promise<ReadResult<PoolMember[]>> {
     const pools = [...new Set(members.map(({ pool }) => pool))];
     return this.read(
       () => this.provider.readMembersOfPools(pools),
       (readId, current) => this.#cache.recordPools(readId, pools, current),
+      timeLimitMs,
     );
   }
 
@@ -140,11 +148,35 @@ export class PoolReader {
     this.session.updateObserved({});
   }
 
-  private async read<T>(read: () => Promise<T>, record: (readId: number, value: T) => void) {
+  private async read<T>(
+    read: () => Promise<T>,
+    record: (readId: number, value: T) => void,
+    timeLimitMs?: number,
+  ): Promise<ReadResult<T>> {
     const readId = this.#cache.startRead();
-    const result = await attemptRead({ at: this.provider.at, read });
+    const result: ReadResult<T> = (await this.readInTime(read, timeLimitMs)) ?? {
+      state: 'failed',
+      at: this.provider.at,
+      why: new CliError(`${this.provider.name} did not list its pools in time.`),
+    };
     if (result.state === 'read') record(readId, result.value);
     if (result.state === 'failed') this.#cache.recordFailure(readId, result.why.message);
+    return result;
+  }
+
+  /** Returns null if the session ends or the time limit passes first. */
+  private async readInTime<T>(read: () => Promise<T>, timeLimitMs?: number) {
+    // Each overdue read occupies one of the few connections to the BIG-IP for minutes, so several of them would block the writes.
+    if (this.session.hasEnded || (timeLimitMs !== undefined && this.#hasOverdueRead)) return null;
+
+    const attempt = attemptRead({ at: this.provider.at, read });
+    const result = await this.session.waitForRead(attempt, timeLimitMs);
+    if (result === null) {
+      this.#hasOverdueRead = true;
+      void Promise.allSettled([attempt]).then(() => {
+        this.#hasOverdueRead = false;
+      });
+    }
     return result;
   }
 }

@@ -33,7 +33,7 @@ export class SliceReader {
   async read(): Promise<SliceState> {
     const { watched, observed, clock } = this.session;
     const kubernetes = getKubernetesProvider(watched.access);
-    if (kubernetes === null) return NOT_CONNECTED;
+    if (kubernetes === null || this.session.hasEnded) return NOT_CONNECTED;
 
     const startedAt = clock.monotonicMs();
     if (startedAt >= this.#deploymentsExpireAt) {

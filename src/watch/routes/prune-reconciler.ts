@@ -177,7 +177,7 @@ export class PruneReconciler implements Reconciler {
       }),
     );
     const poolsByBigip = units.map(({ name, pools }) => [name, pools.latest] as const);
-    await this.slices.read();
+    await session.waitForRead(this.slices.read());
     const slices = this.slices.latest.hasFailed ? {} : this.slices.latest.state;
 
     const kubernetes = getKubernetesProvider(session.watched.access);

@@ -5,7 +5,7 @@ import { resolveSite } from '../../leases/resolve-site.ts';
 import { isAddressInSubnet, toPlainSubnet } from '../../model/bigip/addresses.ts';
 import { isCisRoute, type PoolMember } from '../../model/bigip/objects.ts';
 import { filterDeviceChanges, isDeviceChange, type Plan } from '../../model/change.ts';
-import type { RiskId } from '../../model/risk.ts';
+import type { Risk, RiskId } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { planApply } from '../../plan/apply.ts';
 import { findNetworksWithPoolMembers } from '../../plan/bigip/routes/route-steps.ts';
@@ -46,11 +46,19 @@ export function areRoutesMaintainedByCis(
   return hasCisRoute && devices.every((device) => listOwnedRoutes(device, site).length === 0);
 }
 
+/** Returns whether a change would stay withheld if the read that it awaits failed. */
+export function requiresSuccessfulRead({ withheld }: WriteDecision): boolean {
+  return withheld.some(({ risk }) => endsOnlyWithSuccessfulRead(risk));
+}
+
+function endsOnlyWithSuccessfulRead({ id, suspicion }: Risk): boolean {
+  return id === 'pools-unknown' || suspicion?.reason === 'not-read';
+}
+
 /** Lists the pod subnets whose route changes are withheld until the BIG-IP's pools or the EndpointSlices have been read. */
 export function listSubnetsAwaitingPoolRead(decision: WriteDecision): string[] {
   const awaitingRead = decision.withheld.filter(
-    ({ risk }) =>
-      risk.id === 'pools-unknown' || risk.awaitsPoolRead || risk.suspicion?.reason === 'not-read',
+    ({ risk }) => risk.awaitsPoolRead || endsOnlyWithSuccessfulRead(risk),
   );
   return [...new Set(awaitingRead.flatMap(({ objects }) => objects))];
 }

@@ -17,6 +17,7 @@ import {
   listSubnetsWithheldOnlyBy,
   listSuspicions,
   listWithheldSubnets,
+  requiresSuccessfulRead,
 } from './route-decision.ts';
 import type { RoutedUnit } from './routed-unit.ts';
 
@@ -28,6 +29,8 @@ const OTHER_PATH_SLOWDOWN = 5;
 const FULL_READ_INTERVAL_MS = 8_000;
 /** After reads of the EndpointSlices have failed for this long, the gate decides without them, so that a repair does not wait for ever. */
 const SLICE_READ_PATIENCE_MS = 10_000;
+/** A change that the gate allows with unreadable pools waits at most this long for them. */
+const POOL_READ_PATIENCE_MS = 8_000;
 
 /** Supplies the pools and EndpointSlices for the route decisions of an HA group, and has them polled while they hold back a change. */
 export class RouteEvidence {
@@ -65,7 +68,9 @@ export class RouteEvidence {
     // These reads take the place of the next poll of all pools.
     for (const { pools } of units) pools.schedule('guard-evidence', null);
     const readableUnits = this.selectReadable(units);
-    const readAllPools = () => Promise.all(readableUnits.map(({ pools }) => pools.readAll()));
+    const timeLimitMs = requiresSuccessfulRead(decision) ? undefined : POOL_READ_PATIENCE_MS;
+    const readAllPools = () =>
+      Promise.all(readableUnits.map(({ pools }) => pools.readAll(timeLimitMs)));
     const needsSlices = listSuspicions(decision).length > 0;
     // It is known which pools have members in a subnet only while a change to that subnet is withheld.
     const readsAllPools =
@@ -73,13 +78,16 @@ export class RouteEvidence {
       subnets.some((subnet) => !this.#withheldSubnets.has(subnet)) ||
       readableUnits.some(({ pools }) => typeof pools.latest === 'string');
     if (readsAllPools) await readAllPools();
-    else await Promise.all(readableUnits.map((unit) => this.readPoolsInSubnets(unit, subnets)));
+    else
+      await Promise.all(
+        readableUnits.map((unit) => this.readPoolsInSubnets(unit, subnets, timeLimitMs)),
+      );
 
     this.#needs = 'pools';
     if (!needsSlices) decision = decide(this.getState(units));
     if (listSuspicions(decision).some(({ reason }) => needsSlices || reason === 'not-read')) {
       if (!readsAllPools) await readAllPools();
-      await this.slices.read();
+      await this.session.waitForRead(this.slices.read());
       this.#needs = 'pools-and-slices';
       decision = decide(this.getState(units));
     }
@@ -158,12 +166,16 @@ export class RouteEvidence {
     pools.schedule('guard-evidence', needsFullReads ? { getDueAt, read } : null);
   }
 
-  private async readPoolsInSubnets(unit: RoutedUnit, subnets: readonly string[]): Promise<unknown> {
+  private async readPoolsInSubnets(
+    unit: RoutedUnit,
+    subnets: readonly string[],
+    timeLimitMs?: number,
+  ): Promise<unknown> {
     const { name, pools } = unit;
-    if (typeof pools.latest === 'string') return pools.readAll();
+    if (typeof pools.latest === 'string') return pools.readAll(timeLimitMs);
     const observed = addPools(this.session.observed, [[name, pools.latest]]);
     const members = groupSiteMembersBySubnet(name, this.session.watched.site, observed, subnets);
-    return pools.readPoolsOf([...members.values()].flat());
+    return pools.readPoolsOf([...members.values()].flat(), timeLimitMs);
   }
 
   private selectReadable(units: readonly RoutedUnit[]): readonly RoutedUnit[] {

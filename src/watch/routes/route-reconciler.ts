@@ -94,6 +94,8 @@ export class RouteReconciler implements Reconciler {
 
     const decisionOnCachedState = this.decide(units, this.#evidence.getCachedState(units));
     const { decision, didWrite } = await this.attemptPendingWork(units, decisionOnCachedState);
+    // The end of the session interrupts reads, which must not be reported as failures.
+    if (session.hasEnded && !didWrite) return { conditions: [], isDone: true };
     // A new subnet may belong to a returning node, whose route may have been deleted since the BIG-IP was last read.
     if (didWrite || mayHaveNewSubnets) await rereadConfigurations(units);
 

@@ -92,3 +92,19 @@ describe('the route to members that are up without a known path', () => {
     expect(findGateway(device, 61)).toBe('10.1.10.152');
   });
 });
+
+it('stops without writing a route while a read of the pools hangs', async () => {
+  const device = await startDevice();
+  device.fail({ path: '/ltm/pool', answer: 'hang', times: 100 });
+  let poolReadCount = 0;
+  device.before(({ path }) => {
+    if (path.includes('/ltm/pool')) poolReadCount++;
+  });
+  const watch = await startWatch((await createSite([device])).site);
+  await watch.until('the reads for the metrics and for the routes', () => poolReadCount >= 2);
+
+  await watch.stop();
+
+  expect(device.list('net/route')).toEqual([]);
+  expect(watch.listRecords('"level":"warn"')).toEqual([]);
+});

@@ -1,4 +1,4 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { PoolMember } from '../../../../src/model/bigip/objects.ts';
 import { EMPTY_PLAN } from '../../../../src/model/change.ts';
 import { CliError } from '../../../../src/model/errors.ts';
@@ -19,6 +19,7 @@ import { buildDevice, planSituation } from '../../plan/gate/situation.ts';
 const SUBNET = '10.244.21.0/24';
 const MEMBER: PoolMember = { pool: '/Common/web', address: '10.244.21.7', monitored: null };
 const LISTING = { members: [MEMBER], emptyPools: ['/Common/empty'], policies: [] };
+const NO_REPLY = new Promise<never>(() => undefined);
 
 type Verdict = Pick<Risk, 'id' | 'suspicion'>;
 
@@ -56,10 +57,11 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
     readServiceSlices: () => record('slices', cluster.slices),
     listCisDeployments: () => record('deployments', cluster.deployments),
   };
+  const replies = { pools: Promise.resolve(LISTING), members: Promise.resolve([MEMBER]) };
   const bigip = {
     name: 'bigip-1',
-    readAllPools: () => record('all pools', LISTING),
-    readMembersOfPools: () => record('one pool', [MEMBER]),
+    readAllPools: () => record('all pools', replies.pools),
+    readMembersOfPools: () => record('one pool', replies.members),
   };
 
   const device = buildDevice('up', { members: [] });
@@ -87,6 +89,19 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
     return decision;
   }
 
+  /** Stands for a new route that only `unknown-path-in-use` could withhold. */
+  const decideOnNewRoute = () =>
+    evidence.decideOnFreshReads(units, (state) => {
+      const risk: Risk = {
+        id: 'unknown-path-in-use',
+        place: 'bigip-1',
+        objects: [SUBNET],
+        message: '',
+        awaitsPoolRead: true,
+      };
+      return { ...decide(state, verdict), withheld: [{ risk, changes: [], objects: [SUBNET] }] };
+    });
+
   /** Runs a round of the reconciler every second. */
   async function runRounds(seconds: number): Promise<void> {
     for (let second = 0; second < seconds; second++) {
@@ -96,7 +111,16 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
       evidence.schedulePolls(units, decision, decision.observed);
     }
   }
-  return { clock, cluster, reads, decideAndPoll, decideOnCache, runRounds };
+  return {
+    clock,
+    cluster,
+    replies,
+    reads,
+    decideAndPoll,
+    decideOnNewRoute,
+    decideOnCache,
+    runRounds,
+  };
 }
 
 it('reads the pools and then the EndpointSlices in one decision, if any risk asks for them', async () => {
@@ -151,6 +175,40 @@ it('decides without the EndpointSlices after their reads have failed for ten sec
   const { observed } = await decideAndPoll();
   expect(observed.serviceSlices).toBe('timeout');
   expect(observed.hasPodReadFailed).toBeUndefined();
+});
+
+it('decides on a new route without the pools, and not with earlier ones, if their read hangs', async () => {
+  const { clock, replies, decideAndPoll, decideOnNewRoute } = startEvidence(MONTHS_LONG);
+  await decideAndPoll();
+  replies.pools = replies.members = NO_REPLY;
+  const onDecision = vi.fn();
+  void decideOnNewRoute().then(({ observed }) => onDecision(observed.bigips.get('bigip-1')));
+
+  await clock.advance(7_000);
+  expect(onDecision).not.toHaveBeenCalled();
+  await clock.advance(1_000);
+  expect(onDecision.mock.lastCall?.[0].value.poolsUnknownBecause).toBe(
+    'bigip-1 did not list its pools in time.',
+  );
+});
+
+it('starts no further read for new routes until an overdue read of the pools has ended', async () => {
+  const { clock, replies, reads, decideOnNewRoute } = startEvidence(MONTHS_LONG);
+  replies.pools = clock.sleep(60_000).then(() => LISTING);
+  await Promise.all([decideOnNewRoute(), clock.advance(8_000)]);
+  await decideOnNewRoute();
+  expect(reads).toEqual(['all pools']);
+
+  await clock.advance(52_000);
+  const { observed } = await decideOnNewRoute();
+  expect(getObservedDevice(observed, 'bigip-1')?.members).toEqual([MEMBER]);
+});
+
+it('waits for a slow read of the pools if the change cannot be made without them', async () => {
+  const { clock, replies, decideAndPoll } = startEvidence(MONTHS_LONG);
+  replies.pools = clock.sleep(60_000).then(() => LISTING);
+  const [{ observed }] = await Promise.all([decideAndPoll(), clock.advance(60_000)]);
+  expect(getObservedDevice(observed, 'bigip-1')?.members).toEqual([MEMBER]);
 });
 
 it('gives the planner a reason instead of EndpointSlices if watch has no access to Kubernetes', async () => {
