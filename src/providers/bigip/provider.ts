@@ -27,6 +27,7 @@ import type { DeviceAccess } from './connection.ts';
 import { DeviceError } from './errors.ts';
 import { LoginHistory } from './login-history.ts';
 import type { MemberStatistics, PoolsToSample } from './member-stats.ts';
+import type { PolicySource } from './read-pools.ts';
 import { ONBOARDING_INFO_URL } from './urls.ts';
 
 export interface BigipAccess {
@@ -150,9 +151,9 @@ export class BigipProvider implements Provider<ObservedBigip> {
   }
 
   /** @throws DeviceError */
-  async readAllPools(): Promise<PoolListing> {
+  async readAllPools(obtainPolicies?: PolicySource): Promise<PoolListing> {
     const { readPools } = await import('./read-pools.ts');
-    return readPools(await this.connect());
+    return readPools(await this.connect(), obtainPolicies);
   }
 
   /** @throws DeviceError */

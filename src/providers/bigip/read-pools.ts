@@ -17,16 +17,24 @@ const MONITOR_RESULT_BY_STATE = new Map<string, PoolMember['monitored']>([
   ['address-down', 'down'],
 ]);
 
+type PolicyRead = () => Promise<readonly Named<Policy>[] | null>;
+
+/** Decides how long to wait for the read of the LTM policies, and what to use instead. */
+export type PolicySource = (read: PolicyRead) => ReturnType<PolicyRead>;
+
 /**
  * Reads all pools, and the LTM policies that select them. If the policies cannot be read, the result omits them.
  *
  * @throws DeviceError if the pools cannot be read
  */
-export async function readPools(client: DeviceReader): Promise<PoolListing> {
+export async function readPools(
+  client: DeviceReader,
+  obtainPolicies: PolicySource = (read) => read(),
+): Promise<PoolListing> {
   const pools = await readCollection(client, POOLS_URL, parsePool);
   const emptyPools = pools.filter(({ members }) => members.length === 0).map(({ path }) => path);
   // A BIG-IP rejects a policy that names a missing pool, so without pools no policy selects one.
-  const policies = pools.length === 0 ? [] : await readPoolPolicies(client);
+  const policies = pools.length === 0 ? [] : await obtainPolicies(() => readPoolPolicies(client));
   return {
     members: pools.flatMap(({ members }) => members),
     ...(emptyPools.length > 0 ? { emptyPools } : {}),

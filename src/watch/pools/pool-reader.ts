@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { PoolListing } from '../../model/bigip/device-state.ts';
-import type { PoolMember } from '../../model/bigip/objects.ts';
+import type { Named, Policy, PoolMember } from '../../model/bigip/objects.ts';
 import { CliError } from '../../model/errors.ts';
 import type { ReadResult } from '../../model/state.ts';
 import type { BigipProvider } from '../../providers/bigip/provider.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { attemptRead, RESYNC_INTERVAL_MS, type WatchSession } from '../session.ts';
+import { OptionalRead } from './optional-read.ts';
 import { POOLS_NOT_REQUESTED, PoolCache } from './pool-cache.ts';
 
 /** The interval for polling the pool members that hold back a change. */
@@ -40,6 +41,7 @@ interface ScheduleEntry {
  */
 export class PoolReader {
   readonly #cache = new PoolCache();
+  readonly #policies: OptionalRead<readonly Named<Policy>[]>;
   readonly #schedule = new Map<Purpose, ScheduleEntry>();
   #lastFullRead: ReadTimes = { startedAt: 0, endedAt: 0 };
   #wakeUp = new AbortController();
@@ -50,6 +52,7 @@ export class PoolReader {
     readonly session: WatchSession,
     readonly provider: BigipProvider,
   ) {
+    this.#policies = new OptionalRead(session);
     session.onObservedChange(() => {
       // Any pool may change while the BIG-IP is unreachable.
       if (!session.isConnected(provider.name))
@@ -68,7 +71,10 @@ export class PoolReader {
     const { clock } = this.session;
     const startedAt = clock.monotonicMs();
     const result = await this.read(
-      () => this.provider.readAllPools(),
+      () =>
+        this.provider.readAllPools((read) =>
+          this.#policies.refresh(read).then(() => this.#policies.latest),
+        ),
       (readId, listing) => this.#cache.recordAll(readId, listing),
       timeLimitMs,
     );

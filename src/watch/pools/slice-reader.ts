@@ -2,6 +2,7 @@ import { getKubernetesProvider } from '../../engine/providers.ts';
 import type { CisDeployment } from '../../model/cis.ts';
 import { getKnownNodes, type ObservedState, type ReadResult } from '../../model/state.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
+import { OptionalRead } from './optional-read.ts';
 
 /** BIG-IPs whose pools are polled within this time of each other, such as an HA pair, share one read of the EndpointSlices. */
 const SHARED_READ_WINDOW_MS = 2_000;
@@ -10,16 +11,22 @@ const DEPLOYMENT_READ_INTERVAL_MS = 600_000;
 export type SliceState = Pick<ObservedState, 'serviceSlices' | 'services' | 'cisDeployments'>;
 
 export const NOT_CONNECTED: SliceState = { serviceSlices: 'watch is not connected to Kubernetes' };
+const SERVICES_PENDING = { services: 'the API server has not listed the Services yet' };
 
 /** Makes all reads of the cluster's EndpointSlices, Services and CIS Deployments, which show whose pools a BIG-IP has. */
 export class SliceReader {
   /** The finished read that started last. `hasFailed` stands for a failure that may pass, unlike a missing permission. */
   latest = { state: NOT_CONNECTED, startedAt: Number.NEGATIVE_INFINITY, hasFailed: false };
   #sharedRead = { state: Promise.resolve(NOT_CONNECTED), expiresAt: Number.NEGATIVE_INFINITY };
-  #deployments: Promise<ReadResult<readonly CisDeployment[]>> | null = null;
+  readonly #services: OptionalRead<Pick<SliceState, 'services'>>;
+  readonly #deployments: OptionalRead<ReadResult<readonly CisDeployment[]>>;
+  #deploymentsWait = Promise.resolve();
   #deploymentsExpireAt = Number.NEGATIVE_INFINITY;
 
-  constructor(readonly session: WatchSession) {}
+  constructor(readonly session: WatchSession) {
+    this.#services = new OptionalRead(session);
+    this.#deployments = new OptionalRead(session);
+  }
 
   /** Starts a read, unless another poll has just started one. No write may rest on the result. */
   poll(): Promise<SliceState> {
@@ -39,15 +46,21 @@ export class SliceReader {
     if (startedAt >= this.#deploymentsExpireAt) {
       this.#deploymentsExpireAt = startedAt + DEPLOYMENT_READ_INTERVAL_MS;
       const read = () => kubernetes.listCisDeployments();
-      this.#deployments = attemptRead({ at: kubernetes.at, read });
+      this.#deploymentsWait = this.#deployments.refresh(() =>
+        attemptRead({ at: kubernetes.at, read }),
+      );
     }
-    const [{ pods: _, orphanedPods: __, hasPodReadFailed, ...slices }, deployments] =
-      await Promise.all([
-        kubernetes.readServiceSlices(getKnownNodes(observed.nodes)),
-        this.#deployments,
-      ]);
-    const state =
-      deployments?.state === 'read' ? { ...slices, cisDeployments: deployments.value } : slices;
+    const [{ pods: _, orphanedPods: __, hasPodReadFailed, ...slices }] = await Promise.all([
+      kubernetes.readEndpointSlices(getKnownNodes(observed.nodes)),
+      this.#services.refresh(() => kubernetes.readServices()),
+      this.#deploymentsWait,
+    ]);
+    const deployments = this.#deployments.latest;
+    const state = {
+      ...slices,
+      ...(this.#services.latest ?? SERVICES_PENDING),
+      ...(deployments?.state === 'read' && { cisDeployments: deployments.value }),
+    };
     if (startedAt >= this.latest.startedAt)
       this.latest = { state, startedAt, hasFailed: hasPodReadFailed === true };
     return state;

@@ -72,6 +72,19 @@ describe('the route to the subnet of an unmonitored virtual machine', () => {
   });
 });
 
+it('routes a joining node promptly while LTM policies hang and Services fail', async () => {
+  const { device, server, addNode } = await startWithMachines([MACHINE]);
+  device.fail({ path: '/ltm/policy', answer: 'hang', times: 100 });
+  server.listFailures.set('/api/v1/services', 500);
+
+  const startedAt = performance.now();
+  await addNode(88);
+
+  // The request for the policies times out after 10 seconds.
+  expect(performance.now() - startedAt).toBeLessThan(8_000);
+  expect(findGateway(device, 61)).toBeUndefined();
+});
+
 describe('the route to members that are up without a known path', () => {
   it('stays withheld while the pools are unreadable, and is written once the members are down', async () => {
     const device = await startDevice();

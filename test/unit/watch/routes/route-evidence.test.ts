@@ -50,11 +50,13 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
     return result;
   };
   const cluster = {
-    slices: { serviceSlices: [], services: [] } as object,
-    deployments: [] as [] | Error,
+    slices: { serviceSlices: [] } as object,
+    services: { services: [] } as object,
+    deployments: [] as object,
   };
   const kubernetes = {
-    readServiceSlices: () => record('slices', cluster.slices),
+    readEndpointSlices: () => record('slices', cluster.slices),
+    readServices: async () => cluster.services,
     listCisDeployments: () => record('deployments', cluster.deployments),
   };
   const replies = { pools: Promise.resolve(LISTING), members: Promise.resolve([MEMBER]) };
@@ -214,6 +216,19 @@ it('waits for a slow read of the pools if the change cannot be made without them
 it('gives the planner a reason instead of EndpointSlices if watch has no access to Kubernetes', async () => {
   const { observed } = await startEvidence(MONTHS_LONG, { hasKubernetes: false }).decideAndPoll();
   expect(observed.serviceSlices).toBe('watch is not connected to Kubernetes');
+});
+
+it('waits one second for Services and Deployments, and uses their late results in the next decision', async () => {
+  const { clock, cluster, decideAndPoll } = startEvidence(MONTHS_LONG);
+  cluster.services = clock.sleep(5_000).then(() => ({ services: ['late'] }));
+  cluster.deployments = clock.sleep(5_000).then(() => ['late']);
+  const [first] = await Promise.all([decideAndPoll(), clock.advance(1_000)]);
+  expect(first.observed).toMatchObject({ serviceSlices: [], services: expect.any(String) });
+
+  await clock.advance(4_000);
+  cluster.services = NO_REPLY;
+  const [second] = await Promise.all([decideAndPoll(), clock.advance(1_000)]);
+  expect(second.observed).toMatchObject({ services: ['late'], cisDeployments: ['late'] });
 });
 
 it('omits CIS Deployments that it may not list', async () => {

@@ -1,0 +1,29 @@
+import type { WatchSession } from '../session.ts';
+
+/** An optional read delays a decision by at most this long. */
+const PATIENCE_MS = 1_000;
+
+/** Holds data that `watch` can do without, such as Services. A slow read continues in the background, and serves later decisions. */
+export class OptionalRead<T> {
+  /** The result of the last read that has finished. */
+  latest: T | null = null;
+  /** The wait for the read in progress, which all callers share. */
+  #wait: Promise<unknown> | null = null;
+
+  constructor(readonly session: WatchSession) {}
+
+  /** Starts a read unless one is in progress, and waits briefly for its result. */
+  async refresh(read: () => Promise<T | null>): Promise<void> {
+    if (this.session.hasEnded) return;
+    this.#wait ??= this.session.waitForRead(this.storeResult(read()), PATIENCE_MS);
+    await this.#wait;
+  }
+
+  private async storeResult(read: Promise<T | null>): Promise<void> {
+    try {
+      this.latest = await read;
+    } finally {
+      this.#wait = null;
+    }
+  }
+}
