@@ -16,7 +16,8 @@ export const MEMBER_POLL_INTERVAL_MS = 4_000;
 const PERIOD_PER_READ_DURATION = 20;
 
 /** Each purpose has at most one poll scheduled. Polls for different purposes never wait for each other. */
-type Purpose = 'monitor' | 'annotations' | 'routes' | 'guard-members' | 'guard-evidence';
+type Purpose =
+  'monitor' | 'annotations' | 'routes' | 'guard-members' | 'guard-evidence' | 'foreign-members';
 
 /** The monotonic times of a read. */
 export interface ReadTimes {

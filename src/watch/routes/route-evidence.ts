@@ -25,7 +25,7 @@ import type { RoutedUnit } from './routed-unit.ts';
 const MEMBER_POLL_MS_PER_POOL = 500;
 /** Members that are up through a wider route or a routing protocol are polled this many times less often. */
 const OTHER_PATH_SLOWDOWN = 5;
-/** The shortest interval for reading all pools and EndpointSlices. It lets `watch` notice within 10 seconds that a guard has ended. */
+/** The shortest interval for polling pools together with all EndpointSlices. It lets `watch` notice within 10 seconds that a risk has ended. */
 const FULL_READ_INTERVAL_MS = 8_000;
 /** After reads of the EndpointSlices have failed for this long, the gate decides without them, so that a repair does not wait for ever. */
 const SLICE_READ_PATIENCE_MS = 10_000;
@@ -106,6 +106,7 @@ export class RouteEvidence {
     for (const unit of this.selectReadable(units)) {
       this.pollMembersBehindRoutes(unit, decision, observed);
       this.pollEvidenceOfGuards(unit, decision);
+      this.pollForeignMembers(unit, decision);
     }
   }
 
@@ -154,16 +155,24 @@ export class RouteEvidence {
       .flatMap(({ members }) => members.find(provesPath) ?? members.slice(0, 1));
     pools.observe('guard-members', polledMembers, MEMBER_POLL_INTERVAL_MS, read);
 
-    const getDueAt = ({ startedAt, endedAt }: ReadTimes) =>
-      Math.min(
-        startedAt + getPoolReadPeriodMs(FULL_READ_INTERVAL_MS, endedAt - startedAt),
-        endedAt + RESYNC_INTERVAL_MS,
-      );
     const hasSlices = typeof this.slices.latest.state.serviceSlices === 'object';
     const needsFullReads = suspicions.some(({ members }) =>
       members.every((member) => hasSlices && isUntested(member)),
     );
-    pools.schedule('guard-evidence', needsFullReads ? { getDueAt, read } : null);
+    pools.schedule(
+      'guard-evidence',
+      needsFullReads ? { getDueAt: getEvidencePollDueAt, read } : null,
+    );
+  }
+
+  /** Foreign members have no monitor result to watch. Their risk ends if they leave their pools, or appear in the EndpointSlices. */
+  private pollForeignMembers(unit: RoutedUnit, decision: WriteDecision): void {
+    const subnets = listWithheldSubnets(decision, ['foreign-members-diverted']);
+    const read = () => this.readPoolsInSubnets(unit, subnets).then(() => this.slices.poll());
+    unit.pools.schedule(
+      'foreign-members',
+      subnets.length > 0 ? { getDueAt: getEvidencePollDueAt, read } : null,
+    );
   }
 
   private async readPoolsInSubnets(
@@ -195,4 +204,9 @@ export class RouteEvidence {
     const isWorthWaiting = hasFailed && startedAt - failsSince < SLICE_READ_PATIENCE_MS;
     return isWorthWaiting ? withPools : { ...withPools, ...state };
   }
+}
+
+function getEvidencePollDueAt({ startedAt, endedAt }: ReadTimes): number {
+  const periodMs = getPoolReadPeriodMs(FULL_READ_INTERVAL_MS, endedAt - startedAt);
+  return Math.min(startedAt + periodMs, endedAt + RESYNC_INTERVAL_MS);
 }

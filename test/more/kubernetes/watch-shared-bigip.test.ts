@@ -44,7 +44,7 @@ async function startWithholding(
     server.store.create(leaseNode(100 + subnet, subnet));
     await watch.until('the route of the new node', () => findGateway(device, subnet));
   };
-  return { addNode };
+  return { watch, addNode };
 }
 
 describe('the route to the subnet of an unmonitored virtual machine', () => {
@@ -56,6 +56,22 @@ describe('the route to the subnet of an unmonitored virtual machine', () => {
 
     expect(findGateway(device, 23)).toBe('10.1.10.151');
     expect(findGateway(device, 61)).toBeUndefined();
+  });
+
+  it('is written soon after the machine has left its pool', async () => {
+    const { device, watch } = await startWithMachines([MACHINE]);
+
+    putPool(device, '/Common/machines', [{ address: '192.0.2.77' }]);
+
+    expect(await watch.until('the route', () => findGateway(device, 61))).toBe('10.1.10.152');
+  });
+
+  it('is written soon after the member turns out to be a pod of this cluster', async () => {
+    const { device, server, watch } = await startWithMachines([MACHINE]);
+
+    server.lists.set(SLICES_PATH, [sliceOf('web', { [MACHINE.address]: 'node-152' })]);
+
+    expect(await watch.until('the route', () => findGateway(device, 61))).toBe('10.1.10.152');
   });
 
   it('stays withheld while the EndpointSlices are unreadable, and is written once the machine has left', async () => {
