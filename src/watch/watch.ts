@@ -212,6 +212,7 @@ async function runSession(
     ]).finally(async () => {
       abortController.abort();
       await Promise.all(pollers.map((poller) => poller.shutDown()));
+      await kubernetes?.abortRequests();
     });
   });
 }

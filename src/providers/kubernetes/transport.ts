@@ -88,6 +88,11 @@ export class KubeTransport {
     throw new HttpStatusError(statusCode, headers, errorBody);
   }
 
+  /** Closes all connections, which fails the requests in progress. */
+  async destroy(): Promise<void> {
+    await this.#pool?.dispatcher.destroy();
+  }
+
   /** Reuses the connection pool until the TLS settings change. */
   private getDispatcher(options: RequestOptions): Dispatcher {
     const { ca, cert, key, pfx, passphrase, servername } = options;

@@ -1,10 +1,12 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ENDPOINT_SLICES_PATH } from '../../../src/providers/kubernetes/endpoint-slices.ts';
 import { KubernetesProvider } from '../../../src/providers/kubernetes/provider.ts';
 import { SERVICES_PATH } from '../../../src/providers/kubernetes/services.ts';
 import { systemClock } from '../../../src/system-clock.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 import { type ApiServer, startApiServer } from '../../support/kubernetes/api-server.ts';
 import { serviceOf } from '../../support/kubernetes/services.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 let api: ApiServer;
 
@@ -15,10 +17,10 @@ beforeEach(async () => {
 });
 afterEach(() => api.stop());
 
-function createProvider(pods: 'all' | 'sample' = 'all'): KubernetesProvider {
+function createProvider(pods: 'all' | 'sample' = 'all', clock = systemClock): KubernetesProvider {
   return new KubernetesProvider({
     ...{ kubeconfig: api.kubeconfig('admin'), env: {}, stderr: process.stderr, lendTerminal: null },
-    ...{ timeout: 10_000, clock: systemClock, pods },
+    ...{ timeout: 10_000, clock, pods },
   });
 }
 
@@ -59,4 +61,17 @@ describe.each(['readServiceSlices', 'readClusterDetails'] as const)('%s', (metho
 
 it('a sample of the pods comes without Services', async () => {
   expect(await createProvider('sample').readClusterDetails([])).toEqual({ pods: [] });
+});
+
+it('does not wait for the retry of a failed read once its requests are aborted', async () => {
+  api.listFailures.set(SERVICES_PATH, 500);
+  const clock = new FakeClock();
+  const sleep = vi.spyOn(clock, 'sleep');
+  const provider = createProvider('all', clock);
+  const read = provider.readServices();
+  await waitUntil('the wait for a retry', () => sleep.mock.calls.length > 0);
+
+  await provider.abortRequests();
+
+  expect((await read).services).toContain('500');
 });
