@@ -60,6 +60,8 @@ export interface SupportBundleRecord {
   readonly waysOut?: ExternalGateways | string;
   /** Holds the network config from flannel's ConfigMap, if it was read. Bundles from flannel-bigip 0.4 and earlier omit this field. */
   readonly flannelConfig?: string;
+  /** Names the kubeconfig's context. Bundles from flannel-bigip 0.6 and earlier omit this field. */
+  readonly kubeContext?: string;
   /** Holds the warning that the cluster may be unsupported. Bundles from flannel-bigip 0.5 and earlier omit this field. */
   readonly clusterWarning?: Finding;
   /** Holds the CIS Deployments and their arguments, or the reason why they were not read. */
@@ -117,6 +119,7 @@ export function createBundleRecord(
     ...(observed.services ? { services: observed.services } : {}),
     ...(observed.waysOut === undefined ? {} : { waysOut: observed.waysOut }),
     ...(observed.flannelConfig ? { flannelConfig: observed.flannelConfig } : {}),
+    ...(observed.kubeContext ? { kubeContext: observed.kubeContext } : {}),
     ...(observed.clusterWarning ? { clusterWarning: observed.clusterWarning } : {}),
     host: encodeReadResult(observed.host, (host) => ({
       ...host,
@@ -200,6 +203,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     services: record.services ?? 'the support bundle does not include them',
     ...(waysOut === undefined ? {} : { waysOut }),
     ...(flannelConfig === undefined ? {} : { flannelConfig }),
+    ...(record.kubeContext ? { kubeContext: record.kubeContext } : {}),
     ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),
     host: decodeReadResult(host, (value) => value),
   };

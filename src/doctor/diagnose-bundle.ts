@@ -2,7 +2,6 @@ import { CliError, EXIT } from '../model/errors.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import { decodeObservedState, type SupportBundleRecord } from './bundle.ts';
 import type { Observations } from './check.ts';
-import { filterSelectedChecks } from './check-selection.ts';
 import { diagnoseDerivedSite } from './derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose } from './diagnose.ts';
 
@@ -24,10 +23,9 @@ export function diagnoseSupportBundle(
     const pings = new Map(record.pings);
     const observed = decodeObservedState(record);
     const observations = { site, findings, observed, pings, takenAt, cisVersion, cisCalls };
-    const diagnosis = derivation
+    return derivation
       ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
-      : diagnose(observations, formatCommand);
-    return { ...diagnosis, checks: filterSelectedChecks(diagnosis.checks, isSelected) };
+      : diagnose(observations, formatCommand, { isSelected });
   } catch (cause) {
     throw new CliError(`${archivePath} is not a valid support bundle: the content is corrupt.`, {
       exit: EXIT.invalid,

@@ -8,11 +8,12 @@ import type { ChainPosition, DropRule, NftChain, PacketDrops, PacketTrace } from
 import { formatSubnet, parseSubnet } from '../net/address.ts';
 import { formatKernelRoute } from '../plan/host/compare-entries.ts';
 import type { HostNode } from '../plan/host/host-node.ts';
-import type { CheckDetails, CheckId, CheckResults } from './check.ts';
+import type { CheckId } from './check.ts';
+import type { CheckDetails, Report } from './findings.ts';
 import { createNonDisruptiveFix } from './remediation.ts';
 
 /** A cause of packet loss, with the id of the check that reports it. */
-interface DropCause extends CheckDetails {
+export interface DropCause extends CheckDetails {
   readonly id: CheckId;
 }
 
@@ -296,12 +297,12 @@ function buildLooseRpFilterCommand(interfaceName: string): string {
  * Warns about strict reverse path filtering on the flannel device. It drops client traffic that the
  * BIG-IP forwards without SNAT, which a ping from the node cannot reveal.
  */
-export function checkStrictRpFilter({ host, deviceName }: HostNode, results: CheckResults): void {
+export function checkStrictRpFilter({ host, deviceName }: HostNode, report: Report): void {
   const { rpFilter } = host;
   const isStrict = Math.max(rpFilter['all'] ?? 0, rpFilter[deviceName] ?? 0) === 1;
   if (!isStrict) return;
 
-  results.warn('linux-rp-filter', {
+  report.warn('linux-rp-filter', {
     message: `Reverse path filtering (rp_filter) on ${deviceName} is strict. The node drops client traffic that the BIG-IP forwards without SNAT.`,
     remediation: createNonDisruptiveFix(buildLooseRpFilterCommand(deviceName)),
   });

@@ -86,8 +86,8 @@ function explainLostPing(
   const id = lacksTunnel
     ? 'bigip-tunnel'
     : (CHECK_ID_BY_RESOURCE_KIND[trace.missing.target] ?? 'bigip-routes');
-  const results = checks.filter((check) => check.id === id && check.subjects.includes(name));
-  const related = results.find(({ traffic }) => traffic?.nodes?.includes(lease.name)) ?? results[0];
+  const report = checks.filter((check) => check.id === id && check.subjects.includes(name));
+  const related = report.find(({ nodes }) => nodes?.includes(lease.name)) ?? report[0];
   if (lacksTunnel && related?.status === 'fail') return related;
   const rootCause = checks.find(
     (check) => check.id === related?.because && check.status === 'fail',

@@ -5,15 +5,10 @@ import type { CisDeployment } from '../model/cis.ts';
 import { isBlocking } from '../model/finding.ts';
 import { listRiskMessages } from '../model/risk.ts';
 import { FLANNELD_RESTART_IMPACT } from '../plan/etcd/restart.ts';
+import type { Site } from '../site/site.ts';
 import { escapeUnprintable } from '../util/printable.ts';
-import type {
-  Check,
-  CheckDetails,
-  CheckResults,
-  FixCommand,
-  FlanneldAction,
-  Remediation,
-} from './check.ts';
+import type { FixCommand, FlanneldAction, Remediation } from './check.ts';
+import type { CheckDetails, Report } from './findings.ts';
 
 export function createNonDisruptiveFix(...commands: readonly FixCommand[]): Remediation {
   return { commands, interrupts: 'nothing' };
@@ -35,7 +30,7 @@ export function createFlanneldStartupFix(...commands: readonly FixCommand[]): Re
  */
 export function suggestApply(
   { findings, risks }: Plan,
-  results: CheckResults,
+  report: Report,
   args = 'apply',
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
   const blockingError = findings.find(isBlocking);
@@ -49,7 +44,7 @@ export function suggestApply(
     risks.length === 0
       ? 'nothing'
       : `This is a disruptive change, so \`apply\` asks for confirmation. ${listRiskMessages(risks).join(' ')}`;
-  return { remediation: { commands: [results.formatCommand(args)], interrupts } };
+  return { remediation: { commands: [report.formatCommand(args)], interrupts } };
 }
 
 /** Describes the impact of a fix in complete sentences, for display after the label "Impact of the fix:". */
@@ -89,75 +84,6 @@ export function formatExpectedAndFound(fields: readonly FieldChange[]) {
 /** Uses grep instead of a label selector, because the pods of flannel and Canal have different labels. */
 export const LIST_FLANNEL_PODS_COMMAND = "kubectl get pods -A -o wide | grep -E 'flannel|canal'";
 
-/** These label selectors for flannel pods are mutually exclusive, so that no pod is restarted twice. */
-const FLANNEL_POD_SELECTORS = ['app=flannel', "'app!=flannel,k8s-app in (canal,flannel)'"];
-
-/** Builds commands that restart the flannel pod on one node, or on every node if `nodeName` is undefined. */
-function buildPodRestartCommands(nodeName: string | undefined): string[] {
-  const nodeFilter = nodeName === undefined ? '' : ` --field-selector spec.nodeName=${nodeName}`;
-  return FLANNEL_POD_SELECTORS.map((labels) => `kubectl delete pod -A -l ${labels}${nodeFilter}`);
-}
-
-/** Converts a start, stop or restart of flanneld to shell commands. */
-export type FlanneldRenderer = (action: FlanneldAction) => readonly string[];
-
-/** Renders a flanneld action as a systemctl command, with the affected nodes in a trailing comment. */
-export function renderSystemdAction({ verb, on, where }: FlanneldAction): readonly string[] {
-  const comment = on === undefined ? where : `on ${on}`;
-  return [`systemctl ${verb} flanneld${comment === undefined ? '' : `   # ${comment}`}`];
-}
-
-/** Creates a renderer for clusters in which flanneld runs as a pod. That is possible even if the leases are in etcd. */
-export function createKubectlRenderer(
-  localNodeName: string,
-  nodeNames: readonly string[],
-): FlanneldRenderer {
-  return (action) => {
-    const { verb, on, where } = action;
-    if (where !== undefined) return renderSystemdAction(action);
-    // A flannel pod cannot be stopped. The `start` action that follows recreates the pod instead.
-    if (verb === 'stop') return [];
-
-    const nodeName = on === undefined ? localNodeName : nodeNames.find((name) => name === on);
-    return buildPodRestartCommands(nodeName);
-  };
-}
-
-/** Converts the flanneld actions in a check's remediation to shell commands. */
-export function renderRemediation(
-  { remediation, ...check }: Check<FixCommand>,
-  render: FlanneldRenderer,
-): Check {
-  if (remediation === undefined) return check;
-  const commands = remediation.commands.flatMap((command) =>
-    typeof command === 'string' ? command : render(command),
-  );
-  return { ...check, remediation: { ...remediation, commands } };
-}
-
-/**
- * Returns a function that changes a host check's suggested fix to "restart the flannel pod" (or
- * k3s, which embeds flannel). Use it when flannel stores its leases in Kubernetes, where that
- * restart takes the place of `node repair`.
- */
-export function createPodRestartRewriter(
-  nodeName: string,
-  isK3s: boolean,
-): (check: Check) => Check {
-  const restart: Remediation<string> = isK3s
-    ? {
-        commands: ['systemctl try-restart k3s k3s-agent'],
-        interrupts:
-          'On a k3s server, the API server is unavailable for a few seconds. Pods keep running.',
-      }
-    : { commands: buildPodRestartCommands(nodeName), interrupts: 'nothing' };
-  return (check) => {
-    const isReplaceable =
-      check.id.startsWith('linux-') && check.remediation?.isFixedByFlanneldRestart;
-    return isReplaceable ? { ...check, remediation: restart, advice: undefined } : check;
-  };
-}
-
 /** Returns the line that introduces the commands of a fix. */
 export function formatFixHeading({ purpose }: Pick<Remediation, 'purpose'>): string {
   return purpose === undefined ? 'To fix it, run:' : `${purpose} Run:`;
@@ -166,4 +92,9 @@ export function formatFixHeading({ purpose }: Pick<Remediation, 'purpose'>): str
 /** Formats the command that prints the log of a CIS Deployment, as an indented line of advice. */
 export function formatCisLogsCommand({ namespace = 'kube-system', name }: CisDeployment): string {
   return `  kubectl -n ${namespace} logs deployment/${name}`;
+}
+
+/** `watch` needs the API server, so it is no advice for a site that reads its Nodes from a file. */
+export function canRunWatch({ kubernetes }: Site): boolean {
+  return kubernetes.nodeList === undefined;
 }

@@ -9,8 +9,9 @@ import type { KnownCis } from '../plan/nodes/cis.ts';
 import { isUnallocatedSubnet } from '../site/allocated-subnet.ts';
 import type { BigIp, Site } from '../site/site.ts';
 import { ClusterView } from '../traffic/cluster-view.ts';
-import { hasOnlyNodeMembers, type Member } from '../traffic/pools.ts';
+import type { Member } from '../traffic/pools.ts';
 import { Traffic } from '../traffic/traffic.ts';
+import { breaksPathsTo, type Impact } from './findings.ts';
 
 /** The traffic model of each BIG-IP that was read, by BIG-IP name. */
 export type SiteTraffic = ReadonlyMap<string, Traffic>;
@@ -24,6 +25,7 @@ interface TrafficInput extends Pick<KnownCis, 'cisCalls'> {
 export function modelSiteTraffic(
   { site, observed, cisCalls, pings }: TrafficInput,
   leases: readonly Lease[] | null,
+  areRoutesIrrelevant = false,
 ): SiteTraffic {
   const deployments = typeof cisCalls === 'string' ? {} : { cisDeployments: cisCalls };
   const cluster = new ClusterView(site, leases ?? [], { ...deployments, ...observed });
@@ -33,6 +35,7 @@ export function modelSiteTraffic(
       if (device === null) return [];
       const options = {
         pings: pings?.get(bigip.name),
+        areRoutesIrrelevant,
         hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
       };
       return [[bigip.name, new Traffic(bigip, device, cluster, options)]];
@@ -51,17 +54,32 @@ export function listClusterMembers(trafficByBigip: SiteTraffic): readonly Member
   return [...trafficByBigip.values()].flatMap(({ clusterMembers }) => clusterMembers);
 }
 
-/** Returns whether every BIG-IP was read and has only node addresses in its pools, so that none needs a path to pods. */
-export function needsNoPodPath(trafficByBigip: SiteTraffic, { bigips }: Site): boolean {
-  return (
-    trafficByBigip.size === bigips.length && hasOnlyNodeMembers(listClusterMembers(trafficByBigip))
-  );
-}
-
 /** Returns whether every BIG-IP that was read marks at least one pod on the node as up. */
 export function hasHealthyPodMember(trafficByBigip: SiteTraffic, node: string): boolean {
   return (
     trafficByBigip.size > 0 &&
     [...trafficByBigip.values()].every((traffic) => traffic.hasPodUpOn(node))
   );
+}
+
+/** A problem with these nodes breaks the paths to those without a healthy pool member. If every node has one, it breaks them later. */
+export function assessImpactOnNodes(trafficByBigip: SiteTraffic, nodes: readonly string[]): Impact {
+  const lostNodes = nodes.filter((node) => !hasHealthyPodMember(trafficByBigip, node));
+  return lostNodes.length > 0 ? breaksPathsTo(lostNodes) : [{ what: 'later', nodes }];
+}
+
+/** Returns the observed state with only this cluster's pool members, for code of the planner that takes every pod address for ours. */
+export function omitForeignMembers(
+  observed: ObservedState,
+  trafficByBigip: SiteTraffic,
+): ObservedState {
+  const bigips = [...observed.bigips].map(([name, result]) => {
+    const members = trafficByBigip.get(name)?.clusterMembers;
+    if (result.state !== 'read' || members === undefined) return [name, result] as const;
+    return [
+      name,
+      { ...result, value: { ...result.value, device: { ...result.value.device, members } } },
+    ] as const;
+  });
+  return { ...observed, bigips: new Map(bigips) };
 }

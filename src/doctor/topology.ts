@@ -9,11 +9,12 @@ import { findNodeNamesByLease } from '../plan/nodes/node-names.ts';
 import { getLeasesForReachability } from '../plan/nodes/node-reservations.ts';
 import type { BigIp } from '../site/site.ts';
 import { isMarkedDown } from '../traffic/member-state.ts';
-import { decidePathStatus, type PathCause, type PathState } from '../traffic/path-state.ts';
+import type { PathCause, PathState } from '../traffic/path-state.ts';
+import { isInMaintenance } from '../traffic/paths.ts';
 import { hasOnlyNodeMembers, type Pool } from '../traffic/pools.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 import { groupBy } from '../util/group-by.ts';
-import { type Check, type CheckId, isCheckApplicable, isSkippedWithoutCause } from './check.ts';
+import type { Check, CheckId } from './check.ts';
 import type { Diagnosis } from './diagnose.ts';
 
 /** The reason for a link's state: the cause in the traffic model, a failed check that the model cannot see, or the state of a node port. */
@@ -21,6 +22,7 @@ export type LinkEvidence =
   | PathCause
   | 'no-return-path'
   | 'host-failure'
+  | 'maintenance'
   | 'node-port-up'
   | 'node-port-down'
   | 'node-port-untested';
@@ -131,30 +133,27 @@ function createNodePortLinkFinder({ clusterPools, addressPaths }: Traffic): Link
 /** Shows the paths to each node's pods. Where the model has no evidence, the checks of the return path and of this host add theirs. */
 function createPodLinkFinder(
   bigipName: string,
-  { trafficByBigip, checks, localNode, isSiteDerived }: Diagnosis,
+  { trafficByBigip, checks, localNode }: Diagnosis,
 ): LinkFinder {
   const traffic = trafficByBigip.get(bigipName);
   const members = traffic?.clusterMembers ?? [];
   const isEveryMemberDown = members.length > 0 && members.every(isMarkedDown);
   const bigipChecks = checks.filter(({ subjects }) => subjects.includes(bigipName));
-  const areRoutesIrrelevant = isSiteDerived && areRoutesUnchecked(bigipChecks);
 
   return (lease) => {
-    const node = traffic?.nodes.get(lease.name);
-    const status =
-      node?.cause === 'no-path' && areRoutesIrrelevant
-        ? decidePathStatus('untraced', node.evidence, true)
-        : node;
+    const status = traffic?.nodes.get(lease.name);
+    if (status && status.state !== 'verified' && isInMaintenance(status))
+      return { state: 'unknown', evidence: 'maintenance' };
     const link = status ? { state: status.state, evidence: status.cause } : UNTRACED_LINK;
     const isSilent = link.evidence === 'no-reply' && status?.evidence.unansweredPing === 'silent';
     if (link.state === 'down' && !isSilent) return link;
 
     const isLocalNode = lease.object === localNode?.lease?.object;
-    return addCheckResults(link, bigipChecks, isLocalNode, isEveryMemberDown);
+    return addReport(link, bigipChecks, isLocalNode, isEveryMemberDown);
   };
 }
 
-function addCheckResults(
+function addReport(
   link: Link,
   checks: readonly Check[],
   isLocalNode: boolean,
@@ -174,17 +173,7 @@ function addCheckResults(
 
 /** Finds a failed check that cuts off a node in spite of correct routes. */
 function findFailureEvidence(checks: readonly Check[], isLocalNode: boolean): LinkEvidence | null {
-  const failures = checks.filter(
-    ({ status, traffic }) => status === 'fail' && traffic?.state !== 'at-risk',
-  );
+  const failures = checks.filter(({ status, effect }) => status === 'fail' && effect !== 'later');
   if (failures.some(({ id }) => RETURN_PATH_CHECKS.includes(id))) return 'no-return-path';
   return isLocalNode && failures.some(({ id }) => id.startsWith('linux-')) ? 'host-failure' : null;
-}
-
-/** Returns whether `bigip-routes` was skipped because the cluster does not need or cannot use static routes. That happens only without a site file. */
-function areRoutesUnchecked(checks: readonly Check[]): boolean {
-  const results = checks.filter((check) => check.id === 'bigip-routes' && isCheckApplicable(check));
-  return (
-    results.length > 0 && results.every((check) => isSkippedWithoutCause(check) && !check.rule)
-  );
 }

@@ -8,10 +8,10 @@ import type { Site } from '../site/site.ts';
 import { suggestSiteEdit } from '../site/snippets.ts';
 import { ownValue } from '../util/json-object.ts';
 import { truncatedList } from '../util/wording.ts';
-import type { CheckResults } from './check.ts';
-import { assessImpactOnNodes } from './check.ts';
+import type { Report } from './findings.ts';
+import { breaksPathsTo } from './findings.ts';
 import { createFlanneldRestartFix } from './remediation.ts';
-import { hasHealthyPodMember, type SiteTraffic } from './site-traffic.ts';
+import { assessImpactOnNodes, hasHealthyPodMember, type SiteTraffic } from './site-traffic.ts';
 
 /** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. */
 export interface UnmatchedNodes {
@@ -111,7 +111,7 @@ export function reportAddressMismatch(
   { nodesWithoutLease, leasesInOtherNetwork }: UnmatchedNodes,
   needsAnnotations: boolean,
   trafficByBigip: SiteTraffic,
-  results: CheckResults,
+  report: Report,
 ): ReadonlySet<string> {
   if (leasesInOtherNetwork.length === 0) return new Set();
 
@@ -128,12 +128,12 @@ export function reportAddressMismatch(
   if (needsAnnotations || isLeaseShared) {
     const leaseNames = leasesInOtherNetwork.map(({ name }) => name);
     // A shared lease points to one node at a time, so a pool member that is up proves nothing about the other nodes.
-    const traffic = isLeaseShared
-      ? ({ state: 'lost', nodes: [...leaseNames, ...names] } as const)
+    const impact = isLeaseShared
+      ? breaksPathsTo([...leaseNames, ...names])
       : assessImpactOnNodes(trafficByBigip, leaseNames);
-    results.fail('nodes-lease', { ...details, traffic });
+    report.problem('nodes-lease', { ...details, impact });
   } else {
-    results.warn('nodes-lease', details);
+    report.warn('nodes-lease', details);
   }
   return new Set([...names, ...leasesInOtherNetwork.map(({ object }) => object)]);
 }
@@ -157,14 +157,14 @@ function guessNodeAddresses(nodes: readonly KubeNode[], leaseIPs: readonly strin
 export function reportChangedNodeAddresses(
   { changedAddresses }: UnmatchedNodes,
   trafficByBigip: SiteTraffic,
-  results: CheckResults,
+  report: Report,
 ): void {
   for (const { node, lease, publicIP } of changedAddresses) {
     const { name, internalIPs } = node;
     const difference = `${name} has the IP ${internalIPs.join(' and ')}, but its flannel lease still has ${publicIP}.`;
     const siteEdit = suggestSiteEdit({ [name]: publicIP }, 'kubernetes.nodes');
     if (hasHealthyPodMember(trafficByBigip, lease.name)) {
-      results.warn('nodes-lease', {
+      report.warn('nodes-lease', {
         message: `${difference} The node probably has both IPs, because monitors show that its pods are reachable.`,
         subjects: [name],
         advice: `If the node has both IPs, add the one that flannel uses to the site file. ${siteEdit} Otherwise, restart flanneld on ${name}.`,
@@ -172,10 +172,10 @@ export function reportChangedNodeAddresses(
       continue;
     }
 
-    results.fail('nodes-lease', {
+    report.problem('nodes-lease', {
       message: `${difference} Traffic to its pods goes to the old IP.`,
       subjects: [name],
-      traffic: { state: 'lost', nodes: [lease.name] },
+      impact: breaksPathsTo([lease.name]),
       remediation: {
         ...createFlanneldRestartFix([], { on: name }),
         interrupts: `With flannel v0.18 and later, ${name} may get a new subnet. Its pods must then be recreated.`,

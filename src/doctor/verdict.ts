@@ -1,86 +1,195 @@
-/** Sums up what the checks of `doctor` show about the traffic from the BIG-IPs to the cluster. */
+/** Sums up what the traffic model shows about the clients of the BIG-IPs. */
+
+import type { ProviderFilter } from '../plan/options.ts';
+import type { Application, PoolProblem } from '../traffic/applications.ts';
+import { provesPath } from '../traffic/member-state.ts';
+import { isInMaintenance } from '../traffic/paths.ts';
+import type { Pool } from '../traffic/pools.ts';
+import type { Traffic } from '../traffic/traffic.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
-import { type Check, findFirstFailure, isReadFailure, type TrafficEvidence } from './check.ts';
+import { nameApplication } from './application-wording.ts';
+import { type Check, findFirstFailure } from './check.ts';
+import type { CheckContext } from './check-context.ts';
+import { arePoolsKnown } from './impact.ts';
 
 export interface Verdict {
   readonly traffic: 'verified' | 'lost' | 'not-verified';
-  /** The verdict for the user, in one or two complete sentences. */
+  /** True if a failover, a reboot, an expiry, a new node or a new pod would lose traffic. */
+  readonly atRisk: boolean;
+  /** The verdict for the user, in complete sentences. */
   readonly message: string;
 }
 
-export function reachVerdict(checks: readonly Check[]): Verdict {
+interface VerdictInput extends Pick<CheckContext, 'site' | 'observed' | 'trafficByBigip'> {
+  readonly checks: readonly Check[];
+  readonly applications: ReadonlyMap<string, readonly Application[]>;
+  readonly isSelected: ProviderFilter;
+}
+
+/** These problems are the application's own state. The verdict mentions them, although they fail nothing. */
+const APPLICATION_STATES: Partial<Record<PoolProblem, string>> = {
+  'pods-not-ready': 'has no ready pod',
+  'no-endpoints': 'has no endpoints',
+  'empty-without-service': 'is empty',
+  disabled: 'has only disabled members',
+  'virtual-server-disabled': 'has a disabled virtual server',
+};
+
+export function reachVerdict(input: VerdictInput): Verdict {
+  const { checks, trafficByBigip, applications } = input;
+  const failures = checks.filter(({ status }) => status === 'fail');
+  const atRisk = failures.some(({ effect }) => effect === 'broken' || effect === 'later');
+  const activeUnits = [...trafficByBigip.values()].filter(({ isActive }) => isActive);
+  const liveApplications = activeUnits.flatMap(({ bigip }) => applications.get(bigip.name) ?? []);
   const firstFailure = findFirstFailure(checks);
-  const losses = filterChecksByTrafficState(checks, 'lost').filter(
-    ({ status, because }) => status === 'fail' || because,
-  );
-  if (firstFailure && losses.length > 0) {
+
+  const losses = liveApplications.filter(({ loss }) => loss !== null);
+  // Without the pools, only the checks can show a loss.
+  if (losses.length > 0 || failures.some(({ effect }) => effect === 'lost')) {
+    const nextStep = firstFailure
+      ? `Start with the failed check ${firstFailure.id}.`
+      : 'Run doctor without --only to find the cause.';
     return {
       traffic: 'lost',
-      message: `Traffic is lost. Start with the failed check ${firstFailure.id}.`,
+      atRisk,
+      message: `Traffic is lost${describeLosses(losses, liveApplications)}. ${nextStep}`,
     };
   }
 
-  const reason = explainMissingEvidence(checks);
-  if (reason !== null) {
-    return { traffic: 'not-verified', message: `Traffic is not verified: ${reason}.` };
-  }
-
-  const verifiedNodes = listAffectedNodes(filterChecksByTrafficState(checks, 'verified'));
-  if (verifiedNodes.length === 0) {
-    const message =
-      'Traffic is not verified: some pool members are up, but doctor cannot tell on which nodes they run.';
-    return { traffic: 'not-verified', message };
-  }
-
-  const unverifiedNodes = listAffectedNodes(
-    filterChecksByTrafficState(checks, 'unverified').filter(({ status }) => status === 'skip'),
-  );
-  const scope =
-    unverifiedNodes.length > 0
-      ? `, except on ${truncatedList(unverifiedNodes)}`
-      : ` on ${pluralize(verifiedNodes.length, 'node')}`;
-  const failureNote = firstFailure ? ` ${describeFailureWithoutPacketLoss(firstFailure)}` : '';
-  return { traffic: 'verified', message: `Traffic is verified${scope}.${failureNote}` };
+  const testedUnits = activeUnits.length > 0 ? activeUnits : [...trafficByBigip.values()];
+  const doubt = explainMissingEvidence(testedUnits, input);
+  const sentences = [
+    doubt === null
+      ? `Traffic is verified ${describeCoverage(testedUnits, input)}.`
+      : `Traffic is not verified: ${doubt}.`,
+    ...(activeUnits.length === 0 && testedUnits.length > 0
+      ? [
+          `Today's traffic was not checked, because ${listNames(testedUnits)} is not the active unit.`,
+        ]
+      : []),
+    ...describeMissingPools(input),
+    ...describeApplicationStates(liveApplications),
+    ...(firstFailure ? describeRisk(firstFailure, doubt === null, input) : []),
+  ];
+  return {
+    traffic: doubt === null ? 'verified' : 'not-verified',
+    atRisk,
+    message: sentences.join(' '),
+  };
 }
 
-function describeFailureWithoutPacketLoss(failure: Check): string {
-  const consequence = isReadFailure(failure)
-    ? 'Some checks did not run'
-    : 'Traffic may be lost later';
-  return `${consequence}, because ${failure.id} failed.`;
+function describeLosses(
+  losses: readonly Application[],
+  applications: readonly Application[],
+): string {
+  if (losses.length === 0) return '';
+  const isTotal = applications.every(
+    ({ servingCount, pool }) => servingCount === 0 || pool.isRetired || pool.isControlPlane,
+  );
+  const clauses = (['all', 'some'] as const).flatMap((extent) => {
+    const names = new Set(losses.filter(({ loss }) => loss === extent).map(nameApplication));
+    return names.size > 0 ? `${extent} requests to ${truncatedList([...names])} fail` : [];
+  });
+  return `: ${isTotal && losses.length > 1 ? 'no pool of this cluster serves its clients' : clauses.join(', and ')}`;
 }
 
 /** Explains in a clause why some BIG-IP has no evidence of working traffic. Returns null if each of them has. */
-function explainMissingEvidence(checks: readonly Check[]): string | null {
-  const connections = checks.filter(
-    ({ id, subjects }) => id === 'bigip-reachable' && subjects.length > 0,
-  );
-  const unreadBigips = connections
-    .filter(({ status }) => status !== 'pass')
-    .flatMap(({ subjects }) => subjects);
-  const verifiedBigips = new Set(
-    filterChecksByTrafficState(checks, 'verified').flatMap(({ subjects }) => subjects),
-  );
-  if (unreadBigips.length > 0) {
-    return `doctor did not read ${truncatedList(unreadBigips)}`;
-  }
+function explainMissingEvidence(
+  units: readonly Traffic[],
+  { site, trafficByBigip, checks }: VerdictInput,
+): string | null {
+  const checkedNames = new Set(checks.flatMap(({ subjects }) => subjects));
+  const unreadNames = site.bigips
+    .map(({ name }) => name)
+    .filter((name) => checkedNames.has(name) && !trafficByBigip.has(name));
+  if (unreadNames.length > 0) return `doctor did not read ${truncatedList(unreadNames)}`;
+  if (units.length === 0) return 'no BIG-IP was checked';
 
-  const untestedBigips = connections
-    .flatMap(({ subjects }) => subjects)
-    .filter((name) => !verifiedBigips.has(name));
-  if (untestedBigips.length > 0) {
-    return `no health monitor or ping on ${truncatedList(untestedBigips)} proves a path to the pods`;
-  }
-  return verifiedBigips.size > 0 ? null : 'no BIG-IP was checked';
+  const untestedUnits = units.filter(
+    (traffic) => listVerifiedNodes(traffic).length === 0 && !hasLoadBalancerUp(traffic),
+  );
+  if (untestedUnits.length === 0) return null;
+  const hasPodUp = ({ clusterMembers }: Traffic) =>
+    clusterMembers.some((member) => member.kind === 'pod' && provesPath(member));
+  return untestedUnits.every(hasPodUp)
+    ? 'some pool members are up, but doctor cannot tell on which nodes they run'
+    : `no health monitor or ping on ${listNames(untestedUnits)} proves a path to the pods`;
 }
 
-function filterChecksByTrafficState(
-  checks: readonly Check[],
-  state: TrafficEvidence['state'],
-): readonly Check[] {
-  return checks.filter(({ traffic }) => traffic?.state === state);
+/** If any pool holds pod addresses, a node port that responds verifies nothing. */
+function listVerifiedNodes({ needsPodPaths, nodes, clusterMembers }: Traffic): string[] {
+  if (!needsPodPaths) return clusterMembers.filter(provesPath).flatMap(({ node }) => node ?? []);
+  return [...nodes.values()].filter(({ state }) => state === 'verified').map(({ node }) => node);
 }
 
-function listAffectedNodes(checks: readonly Check[]): readonly string[] {
-  return [...new Set(checks.flatMap(({ traffic }) => traffic?.nodes ?? []))];
+function hasLoadBalancerUp({ needsPodPaths, clusterMembers }: Traffic): boolean {
+  return !needsPodPaths && clusterMembers.some(provesPath);
+}
+
+function describeCoverage(units: readonly Traffic[], { applications }: VerdictInput): string {
+  const pools = new Set(
+    units
+      .flatMap(({ bigip }) => applications.get(bigip.name) ?? [])
+      .filter(
+        ({ pool, servingCount }) => servingCount > 0 && !pool.isRetired && !pool.isControlPlane,
+      )
+      .map(({ pool }) => pool.path),
+  );
+  const verifiedNodes = new Set(units.flatMap(listVerifiedNodes));
+  const untestedNodes = units
+    .flatMap(({ needsPodPaths, nodes }) => (needsPodPaths ? [...nodes.values()] : []))
+    .filter((node) => node.state !== 'verified' && node.paths.length > 0 && !isInMaintenance(node))
+    .map(({ node }) => node);
+
+  const scope = [
+    ...(pools.size > 0 ? [`for ${pluralize(pools.size, 'pool')}`] : []),
+    ...(verifiedNodes.size > 0 ? [`on ${pluralize(verifiedNodes.size, 'node')}`] : []),
+  ].join(' ');
+  return untestedNodes.length > 0
+    ? `${scope}, but not on ${truncatedList([...new Set(untestedNodes)])}`
+    : scope;
+}
+
+function describeMissingPools(input: VerdictInput): string[] {
+  const names = listBigipsWithoutPools(input);
+  return names.length > 0 ? [`No pool on ${truncatedList(names)} belongs to this cluster.`] : [];
+}
+
+/** Lists the BIG-IPs whose pools were read, and of which none belongs to this cluster. */
+export function listBigipsWithoutPools({
+  trafficByBigip,
+  observed,
+}: Pick<VerdictInput, 'trafficByBigip' | 'observed'>): string[] {
+  const isOurs = ({ owner, clusterMembers }: Pool) => owner === 'ours' || clusterMembers.length > 0;
+  return [...trafficByBigip]
+    .filter(([name, { pools }]) => arePoolsKnown(name, observed) && !pools.some(isOurs))
+    .map(([name]) => name);
+}
+
+function describeApplicationStates(applications: readonly Application[]): string[] {
+  const clauses = applications.flatMap((application) => {
+    const state = application.problem && APPLICATION_STATES[application.problem];
+    return state ? `${nameApplication(application)} ${state}` : [];
+  });
+  return clauses.length > 0 ? [`Not serving: ${truncatedList([...new Set(clauses)])}.`] : [];
+}
+
+function describeRisk(
+  { id, effect, subjects }: Check,
+  isVerified: boolean,
+  { trafficByBigip }: VerdictInput,
+): string[] {
+  if (effect === undefined)
+    return isVerified ? [`Some checks did not run, because ${id} failed.`] : [];
+
+  const hasActiveUnit = [...trafficByBigip.values()].some(({ isActive }) => isActive);
+  const isOnStandby =
+    subjects.length > 0 && subjects.every((name) => trafficByBigip.get(name)?.isActive === false);
+  if (!isOnStandby) return [`Traffic may be lost later, because ${id} failed.`];
+  const risk = `failover to ${truncatedList(subjects)} would lose traffic, because ${id} failed there.`;
+  return [hasActiveUnit && isVerified ? `Clients are served now, but a ${risk}` : `A ${risk}`];
+}
+
+function listNames(units: readonly Traffic[]): string {
+  return truncatedList(units.map(({ bigip }) => bigip.name));
 }

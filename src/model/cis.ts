@@ -23,3 +23,10 @@ export interface CisDeployment {
   /** The lower-case host name or IP address in `--bigip-url`. Absent if it is unknown, as when CIS reads it from a Secret. */
   readonly bigipHost?: string;
 }
+
+/** Returns whether CIS puts only node addresses into pools. The type `auto` does not count, because it uses pod IPs for ClusterIP Services. */
+export function usesNodesAsMembers({ poolMemberType }: CisDeployment): boolean {
+  return (
+    poolMemberType === null || poolMemberType === 'nodeport' || poolMemberType === 'nodeportlocal'
+  );
+}

@@ -122,6 +122,8 @@ export interface ObservedState {
   readonly hasPodReadFailed?: true;
   /** The external gateways of OVN-Kubernetes. A string explains why they could not be read. Absent if not requested. */
   readonly waysOut?: ExternalGateways | string;
+  /** The kubeconfig's context through which the Nodes were read. Only `doctor` records it. */
+  readonly kubeContext?: string;
   /** A warning that the cluster may use an unsupported CNI plugin. Absent if nothing suggests that. */
   readonly clusterWarning?: Finding;
   /** The last known lease of each BIG-IP, by the BIG-IP's name. Only `watch` sets this. */

@@ -33,7 +33,6 @@ export async function writeSupportBundle(
   runtime: Runtime,
 ): Promise<void> {
   const { archive } = options;
-  const { checks, site, nextStep } = diagnosis;
   const secrets = collectSecrets(options, runtime);
   const record = createBundleRecord(siteText, diagnosis, secrets, options.derivation);
   const versions = {
@@ -43,11 +42,8 @@ export async function writeSupportBundle(
   };
   await writeBundleArchive(path.resolve(runtime.cwd, archive), record, {
     'site.yaml': record.site,
-    'doctor.txt': redactText(
-      `${formatDoctorReport(checks, detectStyle({}, {}), site.bigips, nextStep)}\n`,
-      secrets,
-    ),
-    'doctor.json': `${formatJson(redactSecrets(doctorReportToJson(checks, nextStep), secrets), 2)}\n`,
+    'doctor.txt': redactText(`${formatDoctorReport(diagnosis, detectStyle({}, {}))}\n`, secrets),
+    'doctor.json': `${formatJson(redactSecrets(doctorReportToJson(diagnosis), secrets), 2)}\n`,
     'versions.json': `${formatJson(redactSecrets(versions, secrets), 2)}\n`,
   });
 

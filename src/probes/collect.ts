@@ -1,15 +1,12 @@
 import path from 'node:path';
 import { isHealthy, type Observations } from '../doctor/check.ts';
-import {
-  filterSelectedChecks,
-  isProviderNeededForChecks,
-  selectsHostChecks,
-} from '../doctor/check-selection.ts';
+import { isProviderNeededForChecks, selectsHostChecks } from '../doctor/check-selection.ts';
 import { diagnoseDerivedSite } from '../doctor/derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose, diagnoseWithoutSiteFile } from '../doctor/diagnose.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../doctor/scope.ts';
 import {
   EXCLUDED_PROVIDER,
+  getKubernetesProvider,
   getRequiredProvider,
   openForReading,
   type ProviderAccess,
@@ -75,7 +72,11 @@ export async function diagnoseLive(
     for (;;) {
       const state = await addEndpointSlices(providers, await providers.read());
       const placedState = derivation?.unroutable ? treatPodIpsAsNodeSubnets(state) : state;
-      const observed = skipHostUnlessNode(placedState, site, isNodeAccordingToUser);
+      const kubeContext = getKubernetesProvider(providers.access)?.context;
+      const observed = {
+        ...skipHostUnlessNode(placedState, site, isNodeAccordingToUser),
+        ...(kubeContext ? { kubeContext } : {}),
+      };
       const cisCalls = await readCisDeployments(providers, observed);
       const pings = await pingPodsFromBigips(
         providers,
@@ -87,10 +88,12 @@ export async function diagnoseLive(
 
       const diagnosis = derivation
         ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
-        : runChecks(observations, formatCommand);
-      const checks = filterSelectedChecks(diagnosis.checks, isSelected);
-      if (isHealthy(checks) || runtime.clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline) {
-        return { ...diagnosis, checks };
+        : runChecks(observations, formatCommand, { isSelected });
+      if (
+        isHealthy(diagnosis.checks) ||
+        runtime.clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline
+      ) {
+        return diagnosis;
       }
       await runtime.clock.sleep(RECHECK_INTERVAL_MS);
     }

@@ -58,7 +58,7 @@ function rewriteForAs3(poolName: string): string {
  * Lists the forms under which `listCisPoolNames` may know a pool: the name itself, and then the name with a `*` in place of some of its
  * words. The forms that keep most of the name come first.
  */
-export function listPoolNamePrefixes(poolName: string): readonly string[] {
+export function listPoolNameForms(poolName: string): readonly string[] {
   const words = poolName.split('_');
   const replaceWords = (start: number, end: number) =>
     words.toSpliced(start, end - start, '*').join('_');

@@ -38,13 +38,13 @@ export class ClusterView {
   /** The leases of the hosts that run pods. */
   readonly leases: readonly Lease[];
 
-  /** @param leases may be empty, in which case pods are recognized by the cluster CIDR and the EndpointSlices */
+  /** @param allLeases may be empty, in which case pods are recognized by the cluster CIDR and the EndpointSlices */
   constructor(
     readonly site: Site,
-    leases: readonly Lease[],
+    readonly allLeases: readonly Lease[],
     readonly state: ClusterState,
   ) {
-    this.leases = filterPodLeases(leases, site);
+    this.leases = filterPodLeases(allLeases, site);
   }
 
   /** Returns the index of the EndpointSlices, or null unless all of them were read. */
@@ -126,6 +126,25 @@ export class ClusterView {
     // A lease in etcd does not name its Node.
     const nodeIPs = this.#getNodeIPsByName().get(nodeName) ?? [];
     return listLeaseNodeIps(lease).some((leaseIP) => nodeIPs.includes(leaseIP));
+  }
+
+  /** Returns whether a Node is the node that the model calls `node`. With leases in etcd, that is the name of its lease. */
+  isSameNode(nodeName: string, node: string): boolean {
+    const ips = this.#getNodeIPsByName().get(nodeName) ?? [];
+    return nodeName === node || ips.some((ip) => this.findNodeByAddress(ip) === node);
+  }
+
+  /** Returns whether a Node is not Ready, or has been deleted. */
+  isNodeLost(nodeName: string): boolean {
+    return (
+      this.state.nodes.state === 'read' &&
+      (!this.#getReadiness().has(nodeName) || this.isNodeReady(nodeName) === false)
+    );
+  }
+
+  /** Returns whether a pod is expected to reply. It is not if it is starting, failing or terminating. */
+  mayPodReply(ip: string): boolean {
+    return this.getEndpoints()?.isPodReady(ip) !== false;
   }
 
   /** Returns the Ready condition of a node, or null if Kubernetes does not know the node. */

@@ -110,7 +110,9 @@ export class EvidenceScale {
     }
     if (hasPodReplied) return conclude('pings');
 
-    const silentIPs = pingedIPs.filter((ip) => this.#answers[ip] === false);
+    const silentIPs = pingedIPs.filter(
+      (ip) => this.#answers[ip] === false && this.isPodExpectedAt(ip),
+    );
     if (silentIPs.length === 0) return conclude(null);
     return conclude(null, silentIPs.some((ip) => this.shouldReply(ip)) ? 'lost' : 'silent');
   }
@@ -119,16 +121,23 @@ export class EvidenceScale {
     const upMembers = members.filter(provesPath);
     if (upMembers.length > 0) return { monitor: 'up', members: upMembers };
 
-    // A member that is down says nothing about the path if its pod probably does not listen on the port.
+    // A member that is down says nothing about the path if its pod probably does not exist, or does not listen on the port.
     const downMembers = members.filter(
       (member) =>
         isMarkedDown(member) &&
+        member.endpoint !== 'stale' &&
         (member.endpoint !== 'wrong-port' || this.#workingPorts.has(formatPoolPort(member))),
     );
     const isSettled = members.every(({ isChecking }) => !isChecking);
     return isSettled && downMembers.length > 0
       ? { monitor: 'down', members: downMembers }
       : { monitor: null, members: [] };
+  }
+
+  /** Neither a pod that is not ready nor a stale member is held against its node. */
+  private isPodExpectedAt(ip: string): boolean {
+    const isStale = this.#membersByIP.get(ip)?.some(({ endpoint }) => endpoint === 'stale');
+    return !isStale && this.cluster.mayPodReply(ip);
   }
 
   /** A network policy may block pings, so a missing reply counts as a loss only if another pod of the same Service or pool replies. */

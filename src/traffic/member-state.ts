@@ -1,6 +1,7 @@
 // Interprets what a BIG-IP reports about a pool member. No code outside `traffic/` and the provider reads `monitored` itself.
 
 import type { PoolMember } from '../model/bigip/objects.ts';
+import type { MemberKey } from '../model/state.ts';
 
 /**
  * `checking`: the member has a monitor without a result yet. `disabled`: the member keeps its connections, but serves no new client. A
@@ -51,4 +52,9 @@ export function isInService(member: PoolMember): boolean {
 /** Returns whether the BIG-IP selects the member for new clients. */
 export function isSelectable(member: PoolMember): boolean {
   return isInService(member) && !member.isDisabled;
+}
+
+/** Identifies a member among all pools of a BIG-IP. */
+export function formatMemberKey({ pool, address, port }: MemberKey): string {
+  return `${pool} ${address} ${port}`;
 }

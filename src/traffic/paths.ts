@@ -4,6 +4,7 @@ import { createSubnetLookup } from '../leases/pod-placement.ts';
 import { isDefaultRoute, toPlainAddress } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
+import type { BigipPingResults } from '../model/state.ts';
 import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import { once } from '../util/once.ts';
@@ -42,6 +43,17 @@ export interface NodePaths extends Destination {
   readonly doubt: MonitorDoubt | null;
 }
 
+export interface TrafficOptions {
+  /** The pings that the BIG-IP has sent. Only `doctor` sends any. */
+  readonly pings?: BigipPingResults | undefined;
+  /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */
+  readonly hasWrongTunnelSettings?: boolean;
+  /** True if the network routes pod addresses itself, as in a cloud VPC, so that the BIG-IP's routes say nothing about the paths. */
+  readonly areRoutesIrrelevant?: boolean;
+  /** The pools that were ours in an earlier read. Only `watch` remembers them. */
+  readonly rememberedPools?: ReadonlySet<string> | undefined;
+}
+
 export interface PathInput {
   readonly bigip: BigIp;
   readonly device: DeviceState;
@@ -49,8 +61,14 @@ export interface PathInput {
   readonly scale: EvidenceScale;
   /** The members that count as evidence. */
   readonly members: readonly Member[];
-  /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */
-  readonly hasWrongTunnelSettings: boolean;
+  readonly options: TrafficOptions;
+}
+
+/** Returns whether a node is NotReady and has no ready member. Its path is not needed then, and CIS removes it on purpose. */
+export function isInMaintenance({ isNodeReady, members }: Destination): boolean {
+  const isReadyPod = ({ kind, endpoint }: Member) =>
+    kind === 'pod' && endpoint !== 'not-ready' && endpoint !== 'stale';
+  return isNodeReady === false && !members.some(isReadyPod);
 }
 
 /** Returns whether the configuration has no path to a subnet, and no evidence shows another one. */
@@ -73,7 +91,11 @@ export function evaluateSubnetPaths(
   const rows = traces.map((observedTrace) => {
     const subnetMembers = membersByTrace.get(observedTrace) ?? [];
     const pingedIPs = pingedIPsByTrace.get(observedTrace) ?? [];
-    const doubt = findMonitorDoubt(observedTrace, routeByPath, input.hasWrongTunnelSettings);
+    const doubt = findMonitorDoubt(
+      observedTrace,
+      routeByPath,
+      input.options.hasWrongTunnelSettings ?? false,
+    );
     const evidence = scale.weigh(subnetMembers, pingedIPs, doubt);
     const isLost = evidence.unansweredPing === 'lost';
     const trace = isLost ? discardPathKnownFromMonitors(observedTrace) : observedTrace;
@@ -86,7 +108,7 @@ export function evaluateSubnetPaths(
   const doesAnyPodRespond = rows.some(({ evidence }) => evidence.proof !== null);
   return rows.map((row) => ({
     ...row,
-    ...decidePathStatus(findPassage([row]), row.evidence, doesAnyPodRespond),
+    ...decidePathStatus(findPassage([row], input.options), row.evidence, doesAnyPodRespond),
     node: row.lease.name,
     isNodeReady: cluster.isNodeReady(row.lease.name),
     maintainer: findMaintainer(row, isPathMissing(row)),
@@ -96,7 +118,7 @@ export function evaluateSubnetPaths(
 /** Sums up the paths to the pods of each node, by node name. A pod that is up in one of a node's subnets speaks for the whole node. */
 export function evaluateNodePaths(
   subnetPaths: readonly SubnetPath[],
-  { cluster, scale, members }: PathInput,
+  { cluster, scale, members, options }: PathInput,
 ): ReadonlyMap<string, NodePaths> {
   const pathsByNode = groupBy(subnetPaths, ({ node }) => node);
   const podMembers = members.filter(({ kind }) => kind === 'pod');
@@ -134,16 +156,21 @@ export function evaluateNodePaths(
   return new Map(
     rows.map((row) => [
       row.node,
-      { ...row, ...decidePathStatus(findPassage(row.paths), row.evidence, doesAnyPodRespond) },
+      {
+        ...row,
+        ...decidePathStatus(findPassage(row.paths, options), row.evidence, doesAnyPodRespond),
+      },
     ]),
   );
 }
 
 function findPassage(
   paths: readonly (Reachability & Pick<SubnetPath, 'carriesPackets'>)[],
+  { areRoutesIrrelevant }: TrafficOptions,
 ): Passage {
   const missingPaths = paths.filter(isPathMissing);
-  if (missingPaths.some(({ missing }) => missing?.reason !== 'no-pod-entry')) return 'blocked';
+  const isBlocked = missingPaths.some(({ missing }) => missing?.reason !== 'no-pod-entry');
+  if (isBlocked && !areRoutesIrrelevant) return 'blocked';
   return paths.length === 0 || missingPaths.length > 0 ? 'untraced' : 'open';
 }
 

@@ -45,9 +45,14 @@ export type Pool = PoolOwnership & {
   readonly service: PoolService | null;
   /** True if neither the cluster nor the BIG-IP uses the pool any more. */
   readonly isRetired: boolean;
+  /** True if the pool balances the API server or another service of the control plane, which says nothing about applications. */
+  readonly isControlPlane: boolean;
   /** True if `ignorePools` in the site file names the pool. */
   readonly isIgnored: boolean;
 };
+
+/** The ports of kube-apiserver, of RKE2's supervisor and of OpenShift's machine config server. */
+const CONTROL_PLANE_PORTS = [6443, 9345, 22623];
 
 /** The states of members that get connections, best first. */
 const RESPONSIVE_STATES: readonly MemberState[] = ['up', 'checking', 'unmonitored', 'disabled'];
@@ -99,6 +104,7 @@ export function evaluatePools(
         virtualServers: usage.listFrontends(path),
         service: ownership.owner === 'foreign' ? null : service,
         isRetired: isUnknownToCluster && usage.isUnreferenced(path),
+        isControlPlane: clusterMembers.length > 0 && clusterMembers.every(isControlPlaneMember),
         isIgnored: ignoredPools.has(path),
       };
     });
@@ -107,6 +113,10 @@ export function evaluatePools(
 /** Returns whether there are members and none has a pod address, as with NodePort. The BIG-IP then needs no route to pods. */
 export function hasOnlyNodeMembers(members: readonly Member[]): boolean {
   return members.length > 0 && members.every(({ kind }) => kind !== 'pod');
+}
+
+function isControlPlaneMember({ kind, port = 0 }: Member): boolean {
+  return kind === 'node' && CONTROL_PLANE_PORTS.includes(port);
 }
 
 function evaluateMember(member: PoolMember, kind: MemberKind, cluster: ClusterView): Member {

@@ -1,7 +1,7 @@
 import { getObjectName } from '../model/bigip/full-paths.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
-import type { KubeService } from '../model/service.ts';
-import { listCisPoolNames, listPoolNamePrefixes } from './cis-pool-names.ts';
+import type { KubeService, KubeServicePort } from '../model/service.ts';
+import { listCisPoolNames, listPoolNameForms } from './cis-pool-names.ts';
 import { type ServiceIndex, toCanonicalIP } from './service-index.ts';
 
 /** The Service behind a pool, as `NAMESPACE/NAME`, and what ties the two together. */
@@ -38,6 +38,19 @@ export class ServiceDirectory {
     return this.#byName.get(name);
   }
 
+  /** Lists the ports of a Service that a pool's name may stand for. It is all of them unless CIS has put a port into the name. */
+  listPortsNamedByPool(
+    poolPath: string,
+    { name, foundBy }: PoolService,
+  ): readonly KubeServicePort[] {
+    const service = this.get(name);
+    if (service === undefined || foundBy !== 'name') return service?.ports ?? [];
+    const forms = new Set(listPoolNameForms(getObjectName(poolPath)));
+    return service.ports.filter((port) =>
+      listCisPoolNames({ ...service, ports: [port] }).some((form) => forms.has(form)),
+    );
+  }
+
   isLoadBalancerIP(ip: string): boolean {
     return this.#byLoadBalancerIP.has(ip);
   }
@@ -60,8 +73,8 @@ export class ServiceDirectory {
 
   /** CIS replaces several characters by `_`, so two Services can yield the same name. Such a name identifies neither. */
   private findByPoolName(poolName: string): string | undefined {
-    const prefix = listPoolNamePrefixes(poolName).find((name) => this.#byCisPoolName.has(name));
-    return prefix === undefined ? undefined : pickOnlyName(this.#byCisPoolName.get(prefix));
+    const form = listPoolNameForms(poolName).find((name) => this.#byCisPoolName.has(name));
+    return form === undefined ? undefined : pickOnlyName(this.#byCisPoolName.get(form));
   }
 
   private findByMembers(

@@ -1,7 +1,9 @@
 /** Finds the Service that a pool belongs to from the addresses of its members. Pool names differ between CIS modes and releases. */
+
 import { toPlainAddress } from '../model/bigip/addresses.ts';
 import type { ServiceSlice } from '../model/pod.ts';
 import { addressToString, parseAddress } from '../net/address.ts';
+import { groupBy } from '../util/group-by.ts';
 
 /**
  * The pods that one pool would contain: those that serve one port of a Service in one address family. The ports of a
@@ -10,6 +12,13 @@ import { addressToString, parseAddress } from '../net/address.ts';
 interface ServicePort {
   readonly service: string;
   readonly ready: Set<string>;
+}
+
+export interface ServicePod {
+  readonly ip: string;
+  readonly isReady: boolean;
+  /** Undefined in support bundles up to 0.6. */
+  readonly node: string | undefined;
 }
 
 /** The readiness and ports that one EndpointSlice lists for a pod. */
@@ -31,8 +40,10 @@ export function toCanonicalIP(bigipAddress: string): string {
 export class ServiceIndex {
   readonly #servicePortsByAddress = new Map<string, Set<ServicePort>>();
   readonly #endpointsByAddress = new Map<string, Endpoint[]>();
+  readonly #slicesByService: ReadonlyMap<string, readonly ServiceSlice[]>;
 
   constructor(slices: readonly ServiceSlice[]) {
+    this.#slicesByService = groupBy(slices, ({ service }) => service);
     const servicePortsByKey = new Map<string, ServicePort>();
     for (const { service, ports, targetPorts = [], ready, notReady, nodeByIP } of slices) {
       this.addEndpoint({ isReady: true, service, targetPorts, nodeByIP }, ready);
@@ -64,6 +75,23 @@ export class ServiceIndex {
       const servicePorts = this.#servicePortsByAddress.get(address) ?? new Set();
       this.#servicePortsByAddress.set(address, servicePorts.add(servicePort));
     }
+  }
+
+  /** Lists the pods of a Service. A dual-stack pod counts once. */
+  listPods(service: string): readonly ServicePod[] {
+    const slices = this.#slicesByService.get(service) ?? [];
+    const pods = slices.flatMap(({ ready, notReady, nodeByIP }) => [
+      ...notReady.map((ip) => ({ ip, isReady: false, node: nodeByIP?.[ip] })),
+      ...ready.map((ip) => ({ ip, isReady: true, node: nodeByIP?.[ip] })),
+    ]);
+    const distinctPods = [...new Map(pods.map((pod) => [pod.ip, pod])).values()];
+    const ipv4Pods = distinctPods.filter(({ ip }) => !ip.includes(':'));
+    return ipv4Pods.length > 0 ? ipv4Pods : distinctPods;
+  }
+
+  /** Lists the Services that select the pod with an address. */
+  listServicesOfPod(address: string): readonly string[] {
+    return (this.#endpointsByAddress.get(address) ?? []).map(({ service }) => service);
   }
 
   /** Returns whether a pod of any Service has the address, whether or not the pod is ready. */

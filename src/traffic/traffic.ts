@@ -2,11 +2,13 @@
 // and `list` all read it, so they cannot disagree about one observed state. It has no wording, and computes each part on first use.
 
 import { CNI_DRIVERS } from '../cni/registry.ts';
+import { createSubnetLookup } from '../leases/pod-placement.ts';
 import { parseRouteDomain } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
+import { usesNodesAsMembers } from '../model/cis.ts';
 import type { BigipPingResults } from '../model/state.ts';
-import { clearHostBits, formatSubnet } from '../net/address.ts';
+import { clearHostBits, formatSubnet, parseSubnet } from '../net/address.ts';
 import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp } from '../site/site.ts';
 import { once } from '../util/once.ts';
@@ -19,22 +21,20 @@ import { PacketTracer } from './packet-tracer.ts';
 import {
   evaluateNodePaths,
   evaluateSubnetPaths,
+  isInMaintenance,
   type NodePaths,
   type PathInput,
   type SubnetPath,
+  type TrafficOptions,
 } from './paths.ts';
-import { evaluatePools, type Member, type Pool } from './pools.ts';
-import { type IndirectPath, type Reachability, selectServedFamilies } from './reachability.ts';
+import { evaluatePools, hasOnlyNodeMembers, type Member, type Pool } from './pools.ts';
+import {
+  type IndirectPath,
+  isReached,
+  type Reachability,
+  selectServedFamilies,
+} from './reachability.ts';
 import { toCanonicalIP } from './service-index.ts';
-
-interface TrafficOptions {
-  /** The pings that the BIG-IP has sent. Only `doctor` sends any. */
-  readonly pings?: BigipPingResults | undefined;
-  /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */
-  readonly hasWrongTunnelSettings?: boolean;
-  /** The pools that were ours in an earlier read. Only `watch` remembers them. */
-  readonly rememberedPools?: ReadonlySet<string> | undefined;
-}
 
 export class Traffic {
   /** @param device the BIG-IP as it was observed */
@@ -55,9 +55,30 @@ export class Traffic {
     return this.#getClusterPools();
   }
 
-  /** The members of `clusterPools` that are in this cluster. */
+  /** The members through which the BIG-IP serves this cluster's applications. Retired pools and the control plane's do not count. */
   get clusterMembers(): readonly Member[] {
     return this.#getClusterMembers();
+  }
+
+  /** The pools that serve this cluster, including empty, misplaced and retired ones, except those that the site file ignores. */
+  get ownPools(): readonly Pool[] {
+    return this.pools.filter(
+      ({ owner, clusterMembers, isIgnored }) =>
+        (owner === 'ours' || clusterMembers.length > 0) && !isIgnored,
+    );
+  }
+
+  /** False for the standby unit of an HA pair, and for a unit that is offline. */
+  get isActive(): boolean {
+    return ['active', null].includes(this.device.failoverState);
+  }
+
+  /** False if the pools hold only node addresses, as with NodePort. A BIG-IP without pools needs the paths for its first one. */
+  get needsPodPaths(): boolean {
+    if (this.clusterMembers.length > 0) return !hasOnlyNodeMembers(this.clusterMembers);
+    const { cisDeployments = [] } = this.cluster.state;
+    const isNodePortMode = cisDeployments.length > 0 && cisDeployments.every(usesNodesAsMembers);
+    return !(isNodePortMode && this.ownPools.some(({ members }) => members.length === 0));
   }
 
   /** The paths to the pod subnets in the BIG-IP's address families. */
@@ -73,6 +94,17 @@ export class Traffic {
   /** The paths to each node's pods, by the name of its lease, or of its Node if it has no lease. */
   get nodes(): ReadonlyMap<string, NodePaths> {
     return this.#getNodes();
+  }
+
+  /** Returns the path to the subnet that contains a pod address. */
+  findPath(address: string): SubnetPath | undefined {
+    return this.#getPathLookup()(address);
+  }
+
+  /** Returns whether the configuration takes packets to one address, in a subnet of which it may reach only a part. */
+  reachesAddress({ lease }: SubnetPath, ip: string): boolean {
+    const host = parseSubnet(`${ip}/${ip.includes(':') ? 128 : 32}`);
+    return host !== null && isReached(this.#getTracer().traceSubnet(lease, host));
   }
 
   withPings(pings: BigipPingResults): Traffic {
@@ -140,14 +172,17 @@ export class Traffic {
   );
 
   readonly #getClusterMembers = once(() =>
-    this.clusterPools.flatMap(({ clusterMembers }) => clusterMembers),
+    this.clusterPools.flatMap(({ clusterMembers, isRetired, isControlPlane }) =>
+      isRetired || isControlPlane ? [] : clusterMembers,
+    ),
   );
 
-  /** A member that is down says nothing about its path if its pod is not ready, or if its pool is ignored. */
+  /** A member that is down says nothing about its path if its pod is not ready, or if its pool is ignored or retired. */
   readonly #getWitnesses = once(() =>
-    this.pools.flatMap(({ clusterMembers, isIgnored }) =>
+    this.pools.flatMap(({ clusterMembers, isIgnored, isRetired }) =>
       clusterMembers.filter(
-        (member) => !isMarkedDown(member) || (member.endpoint !== 'not-ready' && !isIgnored),
+        (member) =>
+          !isMarkedDown(member) || (member.endpoint !== 'not-ready' && !isIgnored && !isRetired),
       ),
     ),
   );
@@ -177,20 +212,31 @@ export class Traffic {
   });
 
   readonly #getPathInput = once((): PathInput => {
-    const { bigip, device, cluster } = this;
-    const { pings, hasWrongTunnelSettings = false } = this.options;
+    const { bigip, device, cluster, options } = this;
     const members = this.#getWitnesses();
     const scale = new EvidenceScale(
       cluster,
       members.filter(({ kind }) => kind === 'pod'),
-      pings,
+      options.pings,
     );
-    return { bigip, device, cluster, scale, members, hasWrongTunnelSettings };
+    return { bigip, device, cluster, scale, members, options };
   });
 
   readonly #getPaths = once(() => {
     const traces = selectServedFamilies(this.bigip, this.trace('cluster'));
     return evaluateSubnetPaths(traces, this.#getPathInput());
+  });
+
+  readonly #getPathLookup = once(() => createSubnetLookup(this.paths, ({ subnet }) => subnet));
+
+  readonly #getTracer = once(() => {
+    const { leases, site } = this.cluster;
+    return new PacketTracer(
+      leases,
+      { ...this.device, members: this.#getWitnesses() },
+      this.bigip,
+      site,
+    );
   });
 
   readonly #getAddressPaths = once(() => evaluateAddressPaths(this.#getPathInput()));
@@ -211,5 +257,7 @@ interface TraceEvidence {
  */
 export function listDownNodes({ nodes, cluster }: Traffic): readonly NodePaths[] {
   if (CNI_DRIVERS[cluster.site.cni].needsReturnPath) return [];
-  return [...nodes.values()].filter(({ evidence }) => evidence.monitor === 'down');
+  return [...nodes.values()].filter(
+    (node) => node.evidence.monitor === 'down' && !isInMaintenance(node),
+  );
 }

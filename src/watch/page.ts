@@ -1,4 +1,3 @@
-import { filterSelectedChecks } from '../doctor/check-selection.ts';
 import { type Diagnosis, diagnose } from '../doctor/diagnose.ts';
 import { type ProblemStartTimes, updateProblemStartTimes } from '../doctor/problem-start-times.ts';
 import { isWatchedSiteInSync, renderWatchPage } from '../output/doctor/html/watch-page.ts';
@@ -24,14 +23,13 @@ export function createWatchPage(formatCommand: (args: string) => string, clock: 
         takenAt: clock.now().toISOString(),
         cisVersion: site.kubernetes.cisVersion ?? null,
       };
-      const fullDiagnosis = diagnose(observations, formatCommand);
 
       // The host checks are omitted, because `watch` does not read the host on which it runs.
       const providerNames = ['etcd', 'nodes', ...site.bigips.map(({ name }) => name)];
-      const checks = filterSelectedChecks(fullDiagnosis.checks, (name) =>
-        providerNames.includes(name),
-      );
-      diagnosis = { ...fullDiagnosis, checks };
+      diagnosis = diagnose(observations, formatCommand, {
+        isSelected: (name) => providerNames.includes(name),
+      });
+      const { checks } = diagnosis;
       startTimes = updateProblemStartTimes(startTimes, checks, clock.now());
 
       // These two warnings must not prevent "In sync": pool members differ from their Service's pods during every rollout, and the reminder

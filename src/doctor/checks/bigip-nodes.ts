@@ -3,14 +3,14 @@ import type { FieldChange } from '../../flannel/compare-config.ts';
 import type { Change, Plan } from '../../model/change.ts';
 import { getCisBehavior } from '../../plan/nodes/cis.ts';
 import { vxlanBigips } from '../../site/site.ts';
-import type { CheckContext } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS } from '../findings.ts';
 import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
+import { reportMatchingBigipLease } from './unread-mac.ts';
 
 /** Checks the Node object that represents each VXLAN-mode BIG-IP when flannel stores its leases in Kubernetes. */
-export function checkBigipNodes(
-  plan: Plan,
-  { site, cisVersion, results, isSiteDerived }: CheckContext,
-): void {
+export function checkBigipNodes(plan: Plan, context: CheckContext): void {
+  const { site, cisVersion, report, isSiteDerived } = context;
   const bigips = vxlanBigips(site);
   if (bigips.length === 0) return;
 
@@ -18,10 +18,13 @@ export function checkBigipNodes(
     ({ severity, about }) => severity === 'error' && about !== undefined,
   );
   for (const finding of bigipErrors) {
-    results.reportFinding('nodes-annotations', finding, { subjects: [finding.object ?? ''] });
+    report.planFinding('nodes-annotations', finding, {
+      subjects: [finding.object ?? ''],
+      impact: MAY_BREAK_ALL_PATHS,
+    });
   }
 
-  const fix = suggestApply(plan, results);
+  const fix = suggestApply(plan, report);
   for (const { name } of bigips) {
     const changes = plan.changes.filter(({ about }) => about === name);
     if (changes.length === 0) continue;
@@ -29,22 +32,28 @@ export function checkBigipNodes(
     const message = isMissing
       ? `${name} has no Node object in Kubernetes, so the nodes have no route to its tunnel.`
       : `The Node object for ${name} does not match ${isSiteDerived ? 'its tunnel' : 'the site file'}, so the nodes send its traffic to the wrong destination.`;
-    results.fail('nodes-annotations', {
+    report.problem('nodes-annotations', {
       message,
       subjects: [name],
       ...(isMissing ? {} : formatExpectedAndFound(listMismatches(changes))),
-      traffic: { state: 'lost' },
+      impact: BREAKS_ALL_PATHS,
       ...fix,
     });
   }
-  results.pass('nodes-annotations', "Each BIG-IP's Node object matches its tunnel");
+  reportMatchingBigipLease(
+    'nodes-annotations',
+    bigips,
+    { message: "Each BIG-IP's Node object matches its tunnel" },
+    context,
+  );
 
   const usesCis = bigips.some(({ cis }) => cis);
   if (usesCis && getCisBehavior(cisVersion)?.parsesMacByQuotes) {
-    results.fail('nodes-cis', {
+    report.problem('nodes-cis', {
       message: `CIS ${cisVersion} mistakes the VNI in flannel's Node annotations for the VTEP MAC, so the BIG-IP cannot reach any node.`,
       advice:
         'Upgrade CIS. Alternatively, set cis: false for the BIG-IP in the site file, so that flannel-bigip manages the FDB records.',
+      impact: MAY_BREAK_ALL_PATHS,
     });
   }
 }

@@ -1,3 +1,4 @@
+import { DEFAULT_VXLAN_PORT } from '../../flannel/backends.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../model/bigip/device-state.ts';
@@ -17,7 +18,10 @@ import {
 } from '../../site/site.ts';
 import { listTunnelRoutes } from '../../traffic/site-objects.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckId, CheckResults } from '../check.ts';
+import type { CheckId } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { Report } from '../findings.ts';
+import { BREAKS_ALL_PATHS, failureOf, MAY_BREAK_ALL_PATHS, packetLossOn } from '../findings.ts';
 import { listNodeFacingVlans } from '../node-facing-vlans.ts';
 import { analyzePaths, type PathAnalysis } from '../paths/path-analysis.ts';
 import { suggestApply } from '../remediation.ts';
@@ -34,6 +38,7 @@ import { reportRouteOwner, reportWiderRoutes } from './route-owner.ts';
 import { checkStaticRouteSnat, checkTunnelSnat } from './snat.ts';
 import { describeSourceAddresses } from './source-addresses.ts';
 import { reportStaleArpEntries } from './stale-arp-entries.ts';
+import { checkTunnelEndpoints } from './tunnel-endpoints.ts';
 
 const TUNNEL_CHECKS = ['bigip-tunnel', 'bigip-self-ip', 'bigip-fdb', 'bigip-arp'] as const;
 const TUNNEL_WITH_ROUTES_CHECKS = [...TUNNEL_CHECKS, 'bigip-routes'] as const;
@@ -55,14 +60,18 @@ export function checkTunnelBigip(
   input: BigipCheckInput,
   context: CheckContext,
 ): void {
-  const { leases, results } = context;
+  const { leases, report } = context;
   const { name } = bigip;
   const checkIds = hasPodRoutes(bigip) ? TUNNEL_WITH_ROUTES_CHECKS : TUNNEL_CHECKS;
   const analysis = checkConnectionAndAnalyzePaths(input, checkIds, context);
   if (analysis === null) return;
   const subnetProblem = describeUnusableSubnet(bigip, context.site);
   if (subnetProblem !== null) {
-    results.skip(checkIds, subnetProblem, 'nodes-annotations', name);
+    report.skip(checkIds, {
+      message: subnetProblem,
+      subjects: [name],
+      causedBy: [failureOf(['nodes-annotations'])],
+    });
     return;
   }
 
@@ -72,14 +81,22 @@ export function checkTunnelBigip(
     !isTunnelVerified && plan.findings.find(({ rule }) => rule === 'object-differs');
   if (tunnel === null || needsReplacement) {
     const backendError = checkNodesRunVxlan(bigip, context.site, context.observed);
-    if (needsReplacement) reportTunnelMustBeReplaced(name, needsReplacement, results);
+    if (needsReplacement) reportTunnelMustBeReplaced(name, needsReplacement, report);
     else if (backendError)
-      results.reportFinding('bigip-tunnel', backendError, { subjects: [name] });
-    else reportMissingTunnel(input, results);
-    const cause =
-      results.findFailure(['bigip-tunnel'], name) ??
-      (backendError ? results.findPacketLossCause(name) : undefined);
-    results.skip(checkIds.slice(1), `Requires a working tunnel on ${name}`, cause, name);
+      report.planFinding('bigip-tunnel', backendError, {
+        subjects: [name],
+        impact: MAY_BREAK_ALL_PATHS,
+      });
+    else reportMissingTunnel(input, report);
+    const causedBy = [
+      failureOf(['bigip-tunnel'], name),
+      ...(backendError ? [packetLossOn(name)] : []),
+    ];
+    report.skip(checkIds.slice(1), {
+      message: `Requires a working tunnel on ${name}`,
+      subjects: [name],
+      causedBy,
+    });
     return;
   }
 
@@ -88,17 +105,22 @@ export function checkTunnelBigip(
   reportStaleRoutes(analysis, context);
   reportUnsavedConfig(analysis, 'bigip-tunnel', context);
   if (leases === null) {
-    results.skipWithoutLeases(checkIds.slice(2), name);
+    report.skipWithoutLeases(checkIds.slice(2), name);
   } else {
+    checkTunnelEndpoints(analysis.traffic, report);
     checkNodeReachability(analysis, explainedPaths, { ...context, leases });
     reportWiderRoutes(analysis, context);
     reportRouteArpAndFdbDrift(analysis, context);
     reportStaleArpEntries(analysis, context);
     checkCisTunnelFlag(bigip, analysis, context);
-    reportFdbRecordsWithoutLease(name, device, leases, results);
+    reportFdbRecordsWithoutLease(name, device, leases, report);
   }
-  checkTunnelSnat(bigip, device, context);
+  checkTunnelSnat(bigip, omitForeignPools(analysis), context);
   passRemainingTunnelChecks(bigip, tunnel.path, analysis, context);
+}
+
+function omitForeignPools({ device, traffic }: PathAnalysis): DeviceState {
+  return { ...device, members: traffic.clusterMembers };
 }
 
 /** Explains why the tunnel's settings cannot be derived from the subnet of the BIG-IP's Node. Returns null if they can. */
@@ -116,54 +138,69 @@ function passRemainingTunnelChecks(
   analysis: PathAnalysis,
   context: CheckContext,
 ): void {
-  const { site, results } = context;
+  const { site, report } = context;
   const { name } = bigip;
   const { device } = analysis;
   const { fdb, arp } = device;
-  results.pass(
-    'bigip-tunnel',
-    `${name}: tunnel ${tunnelPath} matches ${context.isSiteDerived ? "flannel's network config" : 'the site file'}`,
-    name,
-  );
+  reportMatchingTunnel(tunnelPath, analysis, context);
   if (bigip.ipv4.selfIP === null) {
-    results.skipIfNoResult('bigip-self-ip', `The site file sets no selfIP for ${name}`, name);
+    report.skipIfNoResult('bigip-self-ip', `The site file sets no selfIP for ${name}`, name);
   }
   const isOpen = listTunnelSelfIps(device).some(({ allowService }) => allowService === 'all');
   const lockdownNote = isOpen ? '. Pods can connect to all of its ports (allow-service all)' : '';
-  results.pass(
-    'bigip-self-ip',
-    `${name}: the tunnel has the expected self IP${lockdownNote}`,
-    name,
-  );
+  report.pass('bigip-self-ip', `${name}: the tunnel has the expected self IP${lockdownNote}`, name);
 
   if (fdb.length === 0) {
-    results.skipIfNoResult(
+    report.skipIfNoResult(
       'bigip-fdb',
       `${name} has no FDB records, so there is nothing to check`,
       name,
     );
   }
   const fdbSummary = `${name}: every node has an FDB record (${fdb.length} in total)`;
-  results.pass('bigip-fdb', `${fdbSummary}. ${describeFdbRecordOwner(analysis)}`, name);
+  report.pass('bigip-fdb', `${fdbSummary}. ${describeFdbRecordOwner(analysis)}`, name);
 
   if (arp.length === 0) {
-    results.skipIfNoResult(
+    report.skipIfNoResult(
       'bigip-arp',
       `${name} has no ARP entries for pods or nodes, so there is nothing to check`,
       name,
     );
   }
-  results.pass('bigip-arp', `${name}: no stale ARP entries (${arp.length} checked)`, name);
+  report.pass('bigip-arp', `${name}: no stale ARP entries (${arp.length} checked)`, name);
 
   if (!hasPodRoutes(bigip)) return;
   if (listTunnelRoutes(site, device).length === 0) {
-    results.skipIfNoResult(
+    report.skipIfNoResult(
       'bigip-routes',
       `${name} has no routes through its tunnel, so there is nothing to check`,
       name,
     );
   }
-  results.pass('bigip-routes', `${name}: every pod subnet has a route through the tunnel`, name);
+  report.pass('bigip-routes', `${name}: every pod subnet has a route through the tunnel`, name);
+}
+
+/** If the tunnel's port or VNI is only assumed to be flannel's, that is a warning unless traffic through the tunnel is verified. */
+function reportMatchingTunnel(
+  tunnelPath: string,
+  { bigip: { name }, isTunnelVerified }: PathAnalysis,
+  { isSiteDerived, assumptions = [], report }: CheckContext,
+): void {
+  const assumption = `flannel's ConfigMap was not read, so flannel is assumed to use the tunnel's ${assumptions.join(' and ')}`;
+  if (assumptions.length === 0) {
+    const reference = isSiteDerived ? "flannel's network config" : 'the site file';
+    report.pass('bigip-tunnel', `${name}: tunnel ${tunnelPath} matches ${reference}`, name);
+  } else if (isTunnelVerified) {
+    report.pass('bigip-tunnel', `${name}: the tunnel carries traffic. ${assumption}`, name);
+  } else {
+    report.warn('bigip-tunnel', {
+      rule: 'vxlan-port-assumed',
+      message: `${name}: ${assumption}. If that assumption is wrong, the tunnel carries no traffic.`,
+      subjects: [name],
+      advice: `flannel's default port is ${DEFAULT_VXLAN_PORT}. To see its port (dstport) and VNI (id), run this command on a node:\n  ip -d link show type vxlan`,
+      isDefault: true,
+    });
+  }
 }
 
 function describeFdbRecordOwner({ owner, doesCisWriteFdbAndArp }: PathAnalysis): string {
@@ -179,47 +216,48 @@ function reportFdbRecordsWithoutLease(
   name: string,
   { fdb }: DeviceState,
   leases: readonly Lease[],
-  results: CheckResults,
+  report: Report,
 ): void {
   const leaseMacs = new Set(leases.map(({ value }) => typeof value !== 'string' && value.vtepMAC));
   const unknown = fdb.filter(({ mac, description }) => description === null && !leaseMacs.has(mac));
-  if (unknown.length === 0 || results.findFailure(['bigip-fdb'], name)) return;
+  if (unknown.length === 0) return;
 
   const records = unknown.map(({ mac, endpoint }) => `${mac} (${endpoint})`);
-  results.warn('bigip-fdb', {
+  report.warn('bigip-fdb', {
     message: `${name} has FDB records whose MAC is not in any flannel lease: ${truncatedList(records)}.`,
     subjects: [name],
+    supersededBy: [failureOf(['bigip-fdb'], name)],
     advice: 'Ignore this warning if those nodes were permanently removed.',
   });
 }
 
-function reportMissingTunnel({ name, plan }: BigipCheckInput, results: CheckResults): void {
+function reportMissingTunnel({ name, plan }: BigipCheckInput, report: Report): void {
   const onboardingWarning = plan.findings.find(({ rule }) => rule === 'onboarding-deletes');
-  results.fail('bigip-tunnel', {
+  report.problem('bigip-tunnel', {
     subjects: [name],
     rule: 'tunnel-missing',
-    traffic: { state: 'lost' },
+    impact: BREAKS_ALL_PATHS,
     message: `${name} has no VXLAN tunnel, so it cannot exchange traffic with pods.`,
     advice: onboardingWarning && `${onboardingWarning.message}\n${onboardingWarning.fix}`,
-    ...suggestApply(plan, results),
+    ...suggestApply(plan, report),
   });
 }
 
 function reportTunnelMustBeReplaced(
   name: string,
   { rule, message }: Finding,
-  results: CheckResults,
+  report: Report,
 ): void {
   const remediation = {
-    commands: [results.formatCommand('apply --replace')],
+    commands: [report.formatCommand('apply --replace')],
     interrupts: `All traffic through the tunnel of ${name} stops until the nodes learn its new MAC.`,
   };
-  results.fail('bigip-tunnel', {
+  report.problem('bigip-tunnel', {
     subjects: [name],
     rule,
     message,
     remediation,
-    traffic: { state: 'lost' },
+    impact: BREAKS_ALL_PATHS,
   });
 }
 
@@ -229,15 +267,20 @@ export function checkRoutedBigip(
   input: BigipCheckInput,
   context: CheckContext,
 ): void {
-  const { site, leases, results } = context;
+  const { site, leases, report } = context;
   const plan = discardChangesIfWrongCluster(input.plan);
   const analysis = checkConnectionAndAnalyzePaths({ ...input, plan }, STATIC_ROUTE_CHECKS, context);
   if (analysis === null) {
+    // Without a site file, the self IP of an unread BIG-IP is a placeholder.
+    if (context.isSiteDerived) return;
     const gatewayFindings = input.plan.findings.filter(
       ({ rule }) => rule === 'gateway-unreachable',
     );
     for (const finding of gatewayFindings) {
-      results.reportFinding('bigip-routes', finding, { subjects: [input.name] });
+      report.planFinding('bigip-routes', finding, {
+        subjects: [input.name],
+        impact: MAY_BREAK_ALL_PATHS,
+      });
     }
     return;
   }
@@ -249,17 +292,17 @@ export function checkRoutedBigip(
   reportUnsavedConfig(analysis, 'bigip-routes', context);
 
   const vlans = listNodeFacingVlans(bigip, device, site);
-  for (const vlan of vlans) {
-    // Stop at the first failure, so that each BIG-IP reports only one self IP problem.
-    if (!results.findFailure(['bigip-self-ip'], name))
-      checkStaticRouteSnat(name, device, vlan, context);
-  }
+  for (const vlan of vlans) checkStaticRouteSnat(name, omitForeignPools(analysis), vlan, context);
 
   if (leases === null) {
-    results.skipWithoutLeases('bigip-routes', name);
+    report.skipWithoutLeases('bigip-routes', name);
   } else if (filterPodLeases(leases, site).length === 0) {
-    const cause = results.findFailure(['nodes-lease', 'etcd-leases']);
-    results.skip('bigip-routes', 'No node has a pod subnet', cause, name);
+    const cause = failureOf(['nodes-lease', 'etcd-leases']);
+    report.skip('bigip-routes', {
+      message: 'No node has a pod subnet',
+      subjects: [name],
+      causedBy: [cause],
+    });
   } else if (!plan.findings.some(isAboutWrongCluster)) {
     checkNodeReachability(analysis, explainedPaths, { ...context, leases });
     reportWiderRoutes(analysis, context);
@@ -267,29 +310,27 @@ export function checkRoutedBigip(
     reportRouteOwner(analysis, context);
   }
 
-  results.pass(
+  report.pass(
     'bigip-self-ip',
     `${name}: ${describeSourceAddresses(analysis.traffic, vlans)}`,
     name,
   );
 }
 
-/**
- * Reports that `doctor` could not tell whether F5 Declarative Onboarding is installed, which deletes tunnels and routes that it did not
- * create. Call this function last, because a check records a pass only if it has no result yet.
- */
+/** Reports that `doctor` could not tell whether F5 Declarative Onboarding is installed, which deletes tunnels and routes that it did not create. */
 export function reportUncheckedDeclarativeOnboarding(
   bigip: BigIp,
   { name, readResult }: BigipCheckInput,
-  results: CheckResults,
+  report: Report,
 ): void {
   const reason =
     readResult.state === 'read' ? readResult.value.onboardingUnknownBecause : undefined;
   const objectsAtRisk = listObjectsDeletedByOnboarding(bigip);
   if (reason === undefined || objectsAtRisk.length === 0) return;
 
-  results.add(bigip.mode === 'vxlan' ? 'bigip-tunnel' : 'bigip-routes', 'skip', {
+  report.skip(bigip.mode === 'vxlan' ? 'bigip-tunnel' : 'bigip-routes', {
     rule: 'onboarding-deletes',
+    isAside: true,
     message: `Declarative Onboarding was not checked on ${name}: ${reason}. If it is installed, each declaration deletes ${objectsAtRisk.join(' and ')}`,
     subjects: [name],
   });
@@ -301,12 +342,12 @@ function checkConnectionAndAnalyzePaths(
   modeCheckIds: readonly CheckId[],
   context: CheckContext,
 ): PathAnalysis | null {
-  const { results, trafficByBigip } = context;
+  const { report, trafficByBigip } = context;
   const dependentIds = [...modeCheckIds, ...TRAFFIC_CHECKS];
-  if (!results.ensureReadOrReport('bigip-reachable', readResult, dependentIds, name)) return null;
+  if (!report.ensureReadOrReport('bigip-reachable', readResult, dependentIds, name)) return null;
 
   const { device } = readResult.value;
-  results.pass(
+  report.pass(
     'bigip-reachable',
     `Connected to ${name} (${device.hostname}, version ${device.version})`,
     name,

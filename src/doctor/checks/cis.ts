@@ -1,7 +1,11 @@
 import type { CisDeployment } from '../../model/cis.ts';
+import { usesNodesAsMembers } from '../../model/cis.ts';
 import { getCisBehavior, listCisDeploymentsUsingTunnel } from '../../plan/nodes/cis.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
-import type { CheckContext, CheckResults } from '../check.ts';
+import { findCniTunnel } from '../../traffic/untested-paths.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { Report } from '../findings.ts';
+import { BREAKS_LATER, failureOf } from '../findings.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
 import { findPathOwner } from '../paths/path-owner.ts';
 
@@ -11,38 +15,49 @@ import { findPathOwner } from '../paths/path-owner.ts';
  * @param hasPendingBigipChanges true if `apply` must run before CIS stops maintaining its own routes or ARP entries
  */
 export function checkCisArguments(hasPendingBigipChanges: boolean, context: CheckContext): void {
-  const { cisCalls: deployments, trafficByBigip, results } = context;
+  const { cisCalls: deployments, trafficByBigip, report } = context;
+  if (trafficByBigip.size === 0) {
+    report.skip('nodes-cis', {
+      message: 'Not checked, because no BIG-IP was read',
+      causedBy: [failureOf(['bigip-reachable'])],
+    });
+    return;
+  }
   if (typeof deployments === 'string') {
-    results.skip('nodes-cis', `Cannot read the CIS arguments: ${deployments}`);
+    report.skip('nodes-cis', `Cannot read the CIS arguments: ${deployments}`);
     return;
   }
 
   const isMaintainedByCis = [...trafficByBigip.values()].some(
     (traffic) => findPathOwner(traffic, context) === 'cis',
   );
-  for (const observedDeployment of deployments) {
+  // CIS needs --flannel-name for the FDB records of another CNI plugin's tunnel too.
+  const usesCniTunnel = [...trafficByBigip.values()].some((traffic) =>
+    findCniTunnel(traffic.paths, traffic),
+  );
+  for (const observedDeployment of usesCniTunnel && context.isSiteDerived ? [] : deployments) {
     // If CIS is the one that maintains the routes, --static-routing-mode is not a conflict.
     const deployment = isMaintainedByCis
       ? { ...observedDeployment, makesRoutes: false }
       : observedDeployment;
     const { name, tunnel, makesRoutes } = deployment;
     const label = `The CIS Deployment ${formatDeploymentName(deployment)}`;
-    const advice = suggestCisRestartWithNewArguments(deployment, hasPendingBigipChanges, results);
+    const advice = suggestCisRestartWithNewArguments(deployment, hasPendingBigipChanges, report);
     const details = { subjects: [name], advice };
     if (tunnel !== null) {
-      results.warn('nodes-cis', {
+      report.warn('nodes-cis', {
         message: `${label} still runs with --flannel-name, so it creates ARP entries for a tunnel. An ARP entry for a node's IP breaks the static route to that node.`,
         ...details,
       });
     } else if (doesCisAgentRequireTunnel(deployment)) {
-      results.fail('nodes-cis', {
+      report.problem('nodes-cis', {
         message: `${label} runs with --agent=cccl. With that agent and no tunnel, CIS 2.13.1 and later stop updating pools.`,
-        traffic: { state: 'at-risk' },
+        impact: BREAKS_LATER,
         ...details,
       });
     }
     if (makesRoutes) {
-      results.warn('nodes-cis', {
+      report.warn('nodes-cis', {
         message: `${label} also manages static routes to pods (--static-routing-mode). A BIG-IP allows only one route for each subnet.`,
         ...details,
       });
@@ -59,13 +74,13 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
 export function checkCisTunnelFlag(
   { name, cis }: TunnelBigIp,
   { device: { tunnel }, missingPaths }: PathAnalysis,
-  { cisCalls, results }: CheckContext,
+  { cisCalls, report }: CheckContext,
 ): void {
   if (!cis || tunnel === null || missingPaths.length > 0 || typeof cisCalls === 'string') return;
   if (cisCalls.length === 0 || listCisDeploymentsUsingTunnel(tunnel.path, cisCalls).length > 0)
     return;
 
-  results.warn('nodes-cis', {
+  report.warn('nodes-cis', {
     message: `No CIS Deployment runs with --flannel-name=${tunnel.path}, so nothing in the cluster updates the FDB records and ARP entries on ${name}.`,
     subjects: [name],
     advice: `Run CIS with --flannel-name=${tunnel.path}, unless a CIS outside the cluster already does.`,
@@ -75,7 +90,7 @@ export function checkCisTunnelFlag(
 /** Warns if no CIS Deployment puts pod IPs into pools. One such Deployment is enough, because others may serve NodePort Services on purpose. */
 function checkPoolMemberTypes(
   deployments: readonly CisDeployment[],
-  { results, isSiteDerived }: CheckContext,
+  { report, isSiteDerived }: CheckContext,
 ): void {
   const nodePortDeployments = deployments.filter(usesNodesAsMembers);
   if (nodePortDeployments.length < deployments.length) {
@@ -83,7 +98,7 @@ function checkPoolMemberTypes(
       (cis) =>
         `. ${formatDeploymentName(cis)} needs no routes, because it runs ${describePoolMemberType(cis)}`,
     );
-    results.pass(
+    report.pass(
       'nodes-cis',
       `CIS has no arguments that conflict with static routes${exceptions.join('')}`,
     );
@@ -92,24 +107,17 @@ function checkPoolMemberTypes(
 
   // Without a site file, nothing says that the user wants routes to pods, so NodePort mode is not a problem.
   if (isSiteDerived && deployments.length > 0) {
-    results.pass('nodes-cis', 'CIS sends traffic to nodes instead of pods, so it needs no routes');
+    report.pass('nodes-cis', 'CIS sends traffic to nodes instead of pods, so it needs no routes');
     return;
   }
   for (const deployment of nodePortDeployments) {
-    results.warn('nodes-cis', {
+    report.warn('nodes-cis', {
       message: `The CIS Deployment ${formatDeploymentName(deployment)} runs ${describePoolMemberType(deployment)}. Its pools send traffic to nodes instead of pods. Routes to pods matter only with --pool-member-type=cluster.`,
       subjects: [deployment.name],
       advice:
         'To send traffic directly to pods, restart CIS with --pool-member-type=cluster after the routes exist. To keep sending traffic to nodes, change nothing. You do not need flannel-bigip for that.',
     });
   }
-}
-
-/** Returns whether CIS puts only node addresses into pools. The type `auto` does not count, because it uses pod IPs for ClusterIP Services. */
-function usesNodesAsMembers({ poolMemberType }: CisDeployment): boolean {
-  return (
-    poolMemberType === null || poolMemberType === 'nodeport' || poolMemberType === 'nodeportlocal'
-  );
 }
 
 function describePoolMemberType({ poolMemberType }: CisDeployment): string {
@@ -130,7 +138,7 @@ function doesCisAgentRequireTunnel({ agent, version }: CisDeployment): boolean {
 function suggestCisRestartWithNewArguments(
   deployment: CisDeployment,
   hasPendingBigipChanges: boolean,
-  results: CheckResults,
+  report: Report,
 ): string {
   const { tunnel, makesRoutes } = deployment;
   const flagsToRemove = [
@@ -144,10 +152,10 @@ function suggestCisRestartWithNewArguments(
 
   const mustApplyFirst = hasPendingBigipChanges && flagsToRemove.length > 0;
   const restartStep = mustApplyFirst
-    ? `Run \`${results.formatCommand('apply')}\` first. Then restart CIS`
+    ? `Run \`${report.formatCommand('apply')}\` first. Then restart CIS`
     : 'Restart CIS';
   const cleanupStep = makesRoutes
-    ? ` Afterwards, run \`${results.formatCommand('diff')}\` to see how to delete the routes that CIS created.`
+    ? ` Afterwards, run \`${report.formatCommand('diff')}\` to see how to delete the routes that CIS created.`
     : '';
   return `${restartStep} ${argumentChanges.join(' and ')}.${cleanupStep}`;
 }

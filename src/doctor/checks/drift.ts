@@ -9,10 +9,14 @@ import { splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
 import { type Change, type DeviceChange, isDeviceChange, type Plan } from '../../model/change.ts';
 import type { Finding } from '../../model/finding.ts';
 import { findArpAndFdbDeletionsOfRoutes } from '../../plan/bigip/vxlan/entries-only.ts';
+import { isInMaintenance, isPathMissing } from '../../traffic/paths.ts';
 import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckDetails, CheckId } from '../check.ts';
+import type { CheckId } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { CheckDetails } from '../findings.ts';
+import { BREAKS_ALL_PATHS, BREAKS_LATER, failureOf } from '../findings.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
 import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
 
@@ -37,7 +41,7 @@ const TRACED_KINDS: readonly ResourceKind[] = ['fdb', 'fdb-record', 'arp-entry',
 /** Reports drift in the tunnel, its profile and its self IP. Call it before `checkNodeReachability`, which may name this drift as the cause. */
 export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext): void {
   const { device, plan, isTunnelVerified } = analysis;
-  const { results, isSiteDerived } = context;
+  const { report, isSiteDerived } = context;
   const drift = listDriftChanges(plan).filter(({ target }) => !TRACED_KINDS.includes(target));
   const classify = (change: DeviceChange) => {
     if (
@@ -51,11 +55,14 @@ export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext)
 
   for (const [id, checkChanges] of groupChangesByCheck(drift, 'bigip-tunnel')) {
     for (const [effect, changes] of groupBy(checkChanges, classify)) {
-      const details = { ...describeDrift(analysis, changes), ...suggestApply(plan, results) };
+      const details = { ...describeDrift(analysis, changes), ...suggestApply(plan, report) };
       if (effect !== 'harmless') {
-        results.fail(id, { ...details, traffic: { state: effect } });
+        report.problem(id, {
+          ...details,
+          impact: effect === 'lost' ? BREAKS_ALL_PATHS : BREAKS_LATER,
+        });
       } else if (!isSiteDerived) {
-        results.warn(id, {
+        report.warn(id, {
           ...details,
           message: `${details.message} This difference does not affect traffic.`,
         });
@@ -64,16 +71,18 @@ export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext)
   }
 }
 
-/**
- * Reports routes, ARP entries and FDB records that differ from the site file although all pods are reachable. Call it after
- * `checkNodeReachability`.
- */
+/** Reports routes, ARP entries and FDB records that differ from the site file although all pods are reachable. */
 export function reportRouteArpAndFdbDrift(analysis: PathAnalysis, context: CheckContext): void {
   const { bigip, plan, owner, paths, missingPaths } = analysis;
-  const { results, isSiteDerived } = context;
+  const { report, isSiteDerived } = context;
   const { name } = bigip;
   const isMaintainedByOther = bigip.mode === 'static-routes' && owner !== 'flannel-bigip';
-  if (isMaintainedByOther || missingPaths.length > 0) return;
+  if (
+    isMaintainedByOther ||
+    missingPaths.length > 0 ||
+    paths.some((path) => isPathMissing(path) && isInMaintenance(path))
+  )
+    return;
 
   // Per-pod ARP entries need CIS. If it is not running, a rescheduled pod gets no ARP entry.
   const reliesOnAbsentCis =
@@ -82,13 +91,14 @@ export function reportRouteArpAndFdbDrift(analysis: PathAnalysis, context: Check
     paths.some(({ reaches }) => reaches === 'listed');
   const drift = listDriftChanges(plan).filter(({ target }) => TRACED_KINDS.includes(target));
   for (const [id, changes] of groupChangesByCheck(drift, 'bigip-routes')) {
-    const details = { ...describeDrift(analysis, changes), ...suggestApply(plan, results) };
+    const details = { ...describeDrift(analysis, changes), ...suggestApply(plan, report) };
     if (reliesOnAbsentCis) {
       const message = `${details.message} New pods will be unreachable.`;
-      results.fail(id, { ...details, message, traffic: { state: 'at-risk' } });
-    } else if (!isSiteDerived && !results.findFailure([id], name)) {
-      results.warn(id, {
+      report.problem(id, { ...details, message, impact: BREAKS_LATER });
+    } else if (!isSiteDerived) {
+      report.warn(id, {
         ...details,
+        supersededBy: [failureOf([id], name)],
         message: `${details.message} Traffic does not depend on this difference.`,
       });
     }
@@ -99,14 +109,14 @@ export function reportRouteArpAndFdbDrift(analysis: PathAnalysis, context: Check
 export function reportUnsavedConfig(
   { bigip, plan }: PathAnalysis,
   id: CheckId,
-  { results }: CheckContext,
+  { report }: CheckContext,
 ): void {
   const isOnlyUnsaved =
     plan.changes.length > 0 &&
     plan.changes.every((change) => isDeviceChange(change, 'saved-config'));
   if (!isOnlyUnsaved) return;
   const message = `${bigip.name} has unsaved configuration changes, which will be lost at the next reboot.`;
-  results.warn(id, { message, subjects: [bigip.name], ...suggestApply(plan, results) });
+  report.warn(id, { message, subjects: [bigip.name], ...suggestApply(plan, report) });
 }
 
 /**
@@ -181,15 +191,15 @@ function findStaleRouteDeletions({ changes, findings }: Plan): DeviceChange[] {
  */
 export function reportStaleRoutes(
   { bigip: { name }, device, plan }: PathAnalysis,
-  { site, results }: CheckContext,
+  { site, report }: CheckContext,
 ): void {
   // A stale route's finding has `nodes` only if the route's node still exists, but now has a different subnet.
   const formerSubnets = plan.findings.filter(
     ({ rule, nodes }) => rule === 'route-without-lease' && nodes,
   );
   for (const { rule, message } of formerSubnets) {
-    const advice = `Recreate any pods that still have addresses in the former subnet. Then run \`${results.formatCommand('apply')}\` to delete the route.`;
-    results.warn('bigip-routes', { rule, message, subjects: [name], advice });
+    const advice = `Recreate any pods that still have addresses in the former subnet. Then run \`${report.formatCommand('apply')}\` to delete the route.`;
+    report.warn('bigip-routes', { rule, message, subjects: [name], advice });
   }
 
   const formerPaths = new Set(formerSubnets.map(({ object }) => object));
@@ -205,15 +215,10 @@ export function reportStaleRoutes(
   const resolver = new Resolver(device);
   const nodes = truncatedList(routes.map((route) => resolver.identifyNode(route)));
   const message = `${name} has stale routes to nodes that ${areSubnetsInKubernetes ? 'no longer exist in Kubernetes' : 'have no flannel lease'}: ${nodes}.`;
-  const cause = results.findFailure(['nodes-lease']);
-  if (cause) {
-    results.reportSymptom('bigip-routes', 'warn', message, cause, name);
-    return;
-  }
-
-  results.warn('bigip-routes', {
+  report.warn('bigip-routes', {
     message,
+    causedBy: [failureOf(['nodes-lease'])],
     subjects: [name],
-    advice: `Check whether ${areSubnetsInKubernetes ? 'a kubelet' : 'flanneld'} is still running on those nodes. If they were permanently removed, run \`${results.formatCommand('apply')}\` to delete the routes.`,
+    advice: `Check whether ${areSubnetsInKubernetes ? 'a kubelet' : 'flanneld'} is still running on those nodes. If they were permanently removed, run \`${report.formatCommand('apply')}\` to delete the routes.`,
   });
 }

@@ -1,4 +1,5 @@
 /** Reports signs that the site file and flanneld use different etcd prefixes or stores (v2 or v3). */
+
 import {
   configKey,
   type DecodedSnapshot,
@@ -10,7 +11,10 @@ import { managesNetworkConfig } from '../../site/site.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
 import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckResults, Remediation } from '../check.ts';
+import type { Remediation } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { Report } from '../findings.ts';
+import { failureOf, MAY_BREAK_ALL_PATHS } from '../findings.ts';
 import { createNonDisruptiveFix } from '../remediation.ts';
 
 export const ETCD_STORE_BY_FLANNEL_VERSION =
@@ -25,18 +29,19 @@ type StoreAndPrefix = Pick<Snapshot, 'api' | 'prefix'>;
 export function reportNoNodeLeases(
   { snapshot }: DecodedSnapshot,
   configLocations: readonly NetworkConfigLocation[],
-  results: CheckResults,
+  report: Report,
 ): void {
   if (snapshot.config === null) return;
-  if (results.findFailure(['etcd-store', 'etcd-config', 'etcd-leases'])) return;
 
-  const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations, results);
-  results.fail('etcd-leases', {
+  const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations, report);
+  report.problem('etcd-leases', {
+    supersededBy: [failureOf(['etcd-store', 'etcd-config', 'etcd-leases'])],
     message: otherConfigs
       ? `No node has a lease under this prefix, but etcd has another network config ${otherConfigs.locations}.`
       : 'No node has a lease. Either flanneld is not running, or it does not use this network config.',
     remediation: otherConfigs?.remediation,
-    advice: `If flanneld is not running yet, start it on the nodes, then run \`${results.formatCommand('apply')}\` again. Otherwise, compare flanneld's --etcd-endpoints and --etcd-prefix with the site file. This check read the network config ${describeStoreAndPrefix(snapshot)}. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
+    advice: `If flanneld is not running yet, start it on the nodes, then run \`${report.formatCommand('apply')}\` again. Otherwise, compare flanneld's --etcd-endpoints and --etcd-prefix with the site file. This check read the network config ${describeStoreAndPrefix(snapshot)}. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
+    impact: MAY_BREAK_ALL_PATHS,
   });
 }
 
@@ -52,12 +57,12 @@ export function reportEmptyPrefix(
   etcdDescription: string,
   hasBothStores: boolean,
   configLocations: readonly NetworkConfigLocation[],
-  { site, results }: Pick<CheckContext, 'site' | 'results'>,
+  { site, report }: Pick<CheckContext, 'site' | 'report'>,
 ): void {
   const { api, prefix } = snapshot;
   const canCreateConfig = managesNetworkConfig(site);
   const formatApply = (targetApi = api) =>
-    results.formatCommand(hasBothStores ? `apply --etcd-api ${targetApi}` : 'apply');
+    report.formatCommand(hasBothStores ? `apply --etcd-api ${targetApi}` : 'apply');
 
   const misplaced = configLocations.find(({ key }) => isMisplacedConfigKey(key, prefix));
   if (misplaced) {
@@ -70,27 +75,29 @@ export function reportEmptyPrefix(
       advice:
         'Move the config to the key that flanneld reads. `apply` does not write the config, because etcd.manageConfig is false.',
     };
-    results.fail('etcd-config', {
+    report.problem('etcd-config', {
       message: `The network config is stored in the etcd key ${misplaced.key}, but flanneld reads ${configKey(prefix)}.`,
       ...(canCreateConfig ? fixWithApply : manualFix),
+      impact: MAY_BREAK_ALL_PATHS,
     });
   } else {
-    const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations, results);
+    const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations, report);
     const message = `etcd has no flannel keys under ${formatEtcdPrefix(prefix)}`;
     const creationAdvice = canCreateConfig
       ? ` To create a new flannel network, run \`${formatApply()}\`.`
       : '';
-    results.fail('etcd-config', {
+    report.problem('etcd-config', {
       message: otherConfigs
         ? `${message}, but it has a network config ${otherConfigs.locations}.`
         : `${message}.`,
       remediation: otherConfigs?.remediation,
       advice: `Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}`,
+      impact: MAY_BREAK_ALL_PATHS,
     });
   }
 
   const dependentIds = ['etcd-range', 'etcd-leases', 'etcd-bigip-lease'] as const;
-  results.skip(dependentIds, 'No leases found', 'etcd-config');
+  report.skip(dependentIds, { message: 'No leases found', causedBy: [failureOf(['etcd-config'])] });
 }
 
 /** Returns whether a network config is stored at or under the prefix, but not in the key that flanneld reads. */
@@ -119,7 +126,7 @@ function buildCommandToDeleteKeyAtPrefix(
 function findOtherNetworkConfigs(
   { api, prefix }: StoreAndPrefix,
   configLocations: readonly NetworkConfigLocation[],
-  results: CheckResults,
+  report: Report,
 ): { readonly locations: string; readonly remediation: Remediation } | null {
   const otherLocations = configLocations
     .filter(({ key }) => key.endsWith('/config'))
@@ -140,7 +147,7 @@ function findOtherNetworkConfigs(
   ];
   return {
     locations: truncatedList(otherLocations.map(describeStoreAndPrefix)),
-    remediation: createNonDisruptiveFix(results.formatCommand(args.join(' '))),
+    remediation: createNonDisruptiveFix(report.formatCommand(args.join(' '))),
   };
 }
 

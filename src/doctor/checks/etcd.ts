@@ -29,7 +29,18 @@ import { managesNetworkConfig, type Site, type TunnelBigIp, vxlanBigips } from '
 import { suggestBackendEdit } from '../../site/snippets.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckDetails, CheckId, CheckResults, Remediation } from '../check.ts';
+import type { CheckId, Remediation } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { CheckDetails, Report } from '../findings.ts';
+import {
+  BREAKS_ALL_PATHS,
+  BREAKS_CHECKS,
+  BREAKS_LATER,
+  BREAKS_NOTHING,
+  failureOf,
+  MAY_BREAK_ALL_PATHS,
+  type ProblemDetails,
+} from '../findings.ts';
 import { reachesEveryNode } from '../paths/pod-paths.ts';
 import {
   createFlanneldRestartFix,
@@ -46,6 +57,7 @@ import {
 } from './etcd-prefix.ts';
 import { checkRangeExhaustion } from './range-exhaustion.ts';
 import { findTakenBigipSubnets, reportTakenBigipSubnets } from './taken-subnet.ts';
+import { reportMatchingBigipLease } from './unread-mac.ts';
 
 /** The etcd checks ignore findings of these rules, which warn about side effects of `apply` rather than about a current problem. */
 const WRITE_ONLY_RULES: readonly RuleId[] = [
@@ -63,9 +75,9 @@ export function checkEtcd(
   unmatched: UnmatchedNodes,
   context: CheckContext,
 ): void {
-  const { site, observed, results } = context;
-  checkEtcdV2AndV3Stores(keys, otherStore, plan, site, results);
-  if (!hasFlannelKeys(keys.snapshot) && !results.findFailure(['etcd-store'])) {
+  const { site, observed, report } = context;
+  checkEtcdV2AndV3Stores(keys, otherStore, plan, site, report);
+  if (!hasFlannelKeys(keys.snapshot) && !hasLeasesOfSite(otherStore, site)) {
     const etcdDescription = observed.etcd.state === 'read' ? observed.etcd.at : '';
     reportEmptyPrefix(keys, etcdDescription, otherStore !== null, networks, context);
     return;
@@ -74,17 +86,19 @@ export function checkEtcd(
   const changes = plan.changes as readonly EtcdChange[];
   const taken = findTakenBigipSubnets(keys.leases, site);
   const configChange = changes.find(({ kind }) => kind === 'config');
-  if (taken.bigips.length > 0) reportTakenBigipSubnets(taken, configChange, results);
+  if (taken.bigips.length > 0) reportTakenBigipSubnets(taken, configChange, report);
   else if (configChange) reportConfigDrift(configChange, keys, plan, context);
   for (const change of changes) {
-    if (change.kind === 'lease') reportLeaseDrift(change, plan, results);
+    if (change.kind === 'lease') reportLeaseDrift(change, plan, report);
   }
   checkRangeExhaustion(keys, unmatched, context);
 
   const reportedKeys = new Set([...changes, ...taken.nodes].map(({ object }) => object));
-  const findings = plan.findings.filter(
-    ({ rule, object }) => !WRITE_ONLY_RULES.includes(rule) && !reportedKeys.has(object ?? ''),
-  );
+  const findings = plan.findings
+    .filter(
+      ({ rule, object }) => !WRITE_ONLY_RULES.includes(rule) && !reportedKeys.has(object ?? ''),
+    )
+    .filter((finding) => !context.isSiteDerived || !isAboutOtherBigip(finding));
   const findingsByRule = groupBy(findings, ({ rule }) => rule);
   const podLeases = filterPodLeases(keys.leases, site);
   // `apply --prune` deletes leases that never expire. Do not suggest it if nodes use such leases too.
@@ -93,20 +107,31 @@ export function checkEtcd(
     ? undefined
     : suggestPrune(new Set(findingsByRule.keys()), context);
   for (const ruleFindings of findingsByRule.values()) {
-    reportRuleViolations(ruleFindings, keys, pruneFix, results);
+    reportRuleViolations(ruleFindings, keys, pruneFix, report);
   }
-  if (podLeases.length === 0) reportNoNodeLeases(keys, networks, results);
+  if (podLeases.length === 0) reportNoNodeLeases(keys, networks, report);
 
   const leaseCount = keys.leases.length;
   const isConfigInSiteFile = !context.isSiteDerived && managesNetworkConfig(site);
-  results.pass(
+  report.pass(
     'etcd-config',
     `The network config ${isConfigInSiteFile ? 'matches the site file' : 'is valid'}`,
   );
-  results.pass('etcd-range', 'Subnets are available for new nodes');
-  results.pass('etcd-leases', `${pluralize(leaseCount, 'lease')}, no problems found`);
+  report.pass('etcd-range', 'Subnets are available for new nodes');
+  report.pass('etcd-leases', `${pluralize(leaseCount, 'lease')}, no problems found`);
   const unaffectedBigips = vxlanBigips(site).filter((bigip) => !taken.bigips.includes(bigip));
   checkBigipLeasesExist(keys, unaffectedBigips, plan, context);
+}
+
+/** Without a site file, `doctor` knows only the BIG-IPs that the user has named. */
+function isAboutOtherBigip({ rule, severity }: Finding): boolean {
+  return rule === 'undeclared-reservation' && severity !== 'error';
+}
+
+function hasLeasesOfSite(store: DecodedSnapshot | null, { bigips }: Site): boolean {
+  return (
+    store?.leases.some((lease) => isNodeLease(lease) || findBigipForLease(lease, bigips)) ?? false
+  );
 }
 
 /** Checks that each BIG-IP has a lease in etcd. No result is added for a BIG-IP whose lease was already reported as incorrect. */
@@ -114,22 +139,25 @@ function checkBigipLeasesExist(
   { leases }: DecodedSnapshot,
   bigips: readonly TunnelBigIp[],
   plan: Plan,
-  { results, isSiteDerived }: CheckContext,
+  context: CheckContext,
 ): void {
+  const { report, isSiteDerived } = context;
   const reference = isSiteDerived ? 'the tunnel' : 'the site file';
   for (const bigip of bigips) {
     const { name } = bigip;
     if (leases.some((lease) => hasReservationKey(lease, bigip))) {
       const message = `${name}: lease ${formatReservationKey(bigip)} matches ${reference} and does not expire`;
-      results.pass('etcd-bigip-lease', message, name);
-    } else if (!results.findFailure(['etcd-store', 'etcd-bigip-lease'], name)) {
-      results.fail('etcd-bigip-lease', {
+      reportMatchingBigipLease('etcd-bigip-lease', [bigip], { message, subjects: [name] }, context);
+    } else {
+      report.problem('etcd-bigip-lease', {
+        impact: BREAKS_ALL_PATHS,
+        supersededBy: [failureOf(['etcd-store', 'etcd-bigip-lease'], name)],
         // All flannel versions route only the subnets that have a valid lease.
         message: `${name} has no flannel lease, so nodes cannot send traffic to it.`,
         subjects: [name],
         rule: 'bigip-lease-missing',
         advice: `Make sure that \`apply\` can log in to ${name}, because it reads the tunnel's MAC from the device.`,
-        ...suggestApply(plan, results),
+        ...suggestApply(plan, report),
       });
     }
   }
@@ -141,26 +169,26 @@ function checkEtcdV2AndV3Stores(
   otherStore: DecodedSnapshot | null,
   plan: Plan,
   { bigips }: Site,
-  results: CheckResults,
+  report: Report,
 ): void {
   const { api } = selectedStore.snapshot;
   const hasNodes = filterNodeLeases(selectedStore.leases, bigips).length > 0;
   if (otherStore === null || !hasFlannelKeys(otherStore.snapshot)) {
-    if (hasNodes) results.pass('etcd-store', `Node leases are in the ${api} store`);
+    if (hasNodes) report.pass('etcd-store', `Node leases are in the ${api} store`);
     else
-      results.reportInconclusive(
-        'etcd-store',
-        'Cannot tell whether flanneld uses etcd v2 or v3, because no node has a lease',
-      );
+      report.inconclusive('etcd-store', {
+        message: 'Cannot tell whether flanneld uses etcd v2 or v3, because no node has a lease',
+      });
     return;
   }
 
   const otherApi = otherStore.snapshot.api;
   const otherStoreHasNodes = filterNodeLeases(otherStore.leases, bigips).length > 0;
   if (otherStoreHasNodes && !hasNodes) {
-    results.fail('etcd-store', {
+    report.problem('etcd-store', {
+      impact: [...BREAKS_CHECKS, ...MAY_BREAK_ALL_PATHS],
       message: `flannel-bigip is using the etcd ${api} store, but flanneld stores the node leases in the ${otherApi} store.`,
-      remediation: createNonDisruptiveFix(results.formatCommand(`doctor --etcd-api ${otherApi}`)),
+      remediation: createNonDisruptiveFix(report.formatCommand(`doctor --etcd-api ${otherApi}`)),
       advice: `Set etcd.api: ${otherApi} in the site file. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
     });
     return;
@@ -171,15 +199,15 @@ function checkEtcdV2AndV3Stores(
   // Nodes that still use the other store also need the BIG-IP's lease in that store.
   const canRemove = strayLeases.length > 0 && !otherStoreHasNodes;
   const removeCommands = canRemove
-    ? [results.formatCommand(`remove ${leaseArguments} --etcd-api ${otherApi}`)]
+    ? [report.formatCommand(`remove ${leaseArguments} --etcd-api ${otherApi}`)]
     : [];
 
   const onlyInOtherStore = strayLeases.filter(
     ({ name }) => !selectedStore.leases.some((lease) => lease.name === name),
   );
   if (onlyInOtherStore.length > 0) {
-    const { remediation, advice = ETCD_STORE_BY_FLANNEL_VERSION } = suggestApply(plan, results);
-    results.fail('etcd-store', {
+    const { remediation, advice = ETCD_STORE_BY_FLANNEL_VERSION } = suggestApply(plan, report);
+    report.problem('etcd-store', {
       message: `The BIG-IP lease ${truncatedList(strayLeases.map(({ name }) => name))} is in the etcd ${otherApi} store. Nodes cannot see it, because flanneld uses ${api}.`,
       subjects: onlyInOtherStore.flatMap((lease) => findBigipForLease(lease, bigips)?.name ?? []),
       remediation: remediation && {
@@ -187,6 +215,7 @@ function checkEtcdV2AndV3Stores(
         commands: [...remediation.commands, ...removeCommands],
       },
       advice,
+      impact: MAY_BREAK_ALL_PATHS,
     });
     return;
   }
@@ -195,10 +224,10 @@ function checkEtcdV2AndV3Stores(
     otherApi === 'v2'
       ? ' etcd 3.6 does not start while the v2 store has keys (see `etcdutl check v2store`).'
       : '';
-  results.warn('etcd-store', {
+  report.warn('etcd-store', {
     message: `flanneld uses the etcd ${api} store, but the ${otherApi} store also has flannel keys.${upgradeNote}`,
     ...(canRemove ? { remediation: createNonDisruptiveFix(...removeCommands) } : {}),
-    advice: `When no flanneld uses the ${otherApi} store any more, run \`${results.formatCommand(`migrate --retire ${otherApi}`)}\` to delete those keys.`,
+    advice: `When no flanneld uses the ${otherApi} store any more, run \`${report.formatCommand(`migrate --retire ${otherApi}`)}\` to delete those keys.`,
   });
 }
 
@@ -220,32 +249,34 @@ function reportConfigDrift(
   plan: Plan,
   context: CheckContext,
 ): void {
-  const { site, observed, results } = context;
+  const { site, observed, report } = context;
   const currentBackend = fields.find(({ field }) => field === 'Backend.Type')?.before;
   const runsOtherBackend = currentBackend !== undefined && currentBackend !== 'vxlan';
   if (keys.config !== null && plan.risks.length > 0 && runsOtherBackend) {
-    results.fail('etcd-config', {
+    report.problem('etcd-config', {
       message: `The nodes use flannel's ${currentBackend} backend, but the site file specifies a different backend.`,
       ...formatExpectedAndFound(fields),
       advice: `Keep the backend that the nodes use. ${suggestBackendEdit(String(currentBackend), site)}`,
+      impact: MAY_BREAK_ALL_PATHS,
     });
     return;
   }
 
-  const applyFix = suggestApply(plan, results);
+  const applyFix = suggestApply(plan, report);
   const fix =
     applyFix.remediation && hasStartedWithWrongVni(keys, observed, site)
       ? { remediation: createFlanneldRestartFix(applyFix.remediation.commands) }
       : applyFix;
   if (liveValue === null) {
     const message = 'etcd has no flannel network config, so flanneld cannot start.';
-    results.fail('etcd-config', { message, ...fix });
+    report.problem('etcd-config', { message, ...fix, impact: MAY_BREAK_ALL_PATHS });
     return;
   }
 
-  results.add('etcd-config', isConfigDriftHarmless(fields, keys, context) ? 'warn' : 'fail', {
-    // A running flanneld does not read the config again.
-    traffic: hasStartedWithWrongVni(keys, observed, site) ? undefined : { state: 'at-risk' },
+  // A running flanneld does not read the config again.
+  const impact = hasStartedWithWrongVni(keys, observed, site) ? MAY_BREAK_ALL_PATHS : BREAKS_LATER;
+  report.problem('etcd-config', {
+    impact: isConfigDriftHarmless(fields, keys, context) ? BREAKS_NOTHING : impact,
     message:
       keys.config === null
         ? (describeConfigLimit(keys.snapshot) ??
@@ -277,11 +308,15 @@ function isConfigDriftHarmless(
   return !isAnyBigipAffected && findBigipInAllocationRange(site, config) === undefined;
 }
 
-function reportLeaseDrift(change: EtcdChange, plan: Plan, results: CheckResults): void {
+function reportLeaseDrift(change: EtcdChange, plan: Plan, report: Report): void {
   const { about: bigipName, awaits: awaitedBigip, action, object, value, liveValue } = change;
   if (awaitedBigip !== undefined && action !== 'create') {
     const message = `The lease of ${awaitedBigip} must contain the MAC of its tunnel, but the tunnel is not ready yet`;
-    results.skip('etcd-bigip-lease', message, 'bigip-tunnel', awaitedBigip);
+    report.skip('etcd-bigip-lease', {
+      message,
+      subjects: [awaitedBigip],
+      causedBy: [failureOf(['bigip-tunnel'])],
+    });
     return;
   }
 
@@ -289,7 +324,7 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, results: CheckResults)
   const restartScope = plan.findings.find(
     (finding) => finding.object === object && finding.restarts,
   )?.restarts;
-  const applyFix = suggestApply(plan, results);
+  const applyFix = suggestApply(plan, report);
   const commands = applyFix.remediation?.commands;
   const fix =
     restartScope && commands
@@ -304,27 +339,31 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, results: CheckResults)
     found: liveValue ?? 'no such key',
     ...fix,
   };
-  const cause = action === 'create' ? results.findFailure(['etcd-store'], name) : undefined;
-  results.fail('etcd-bigip-lease', details, cause);
+  const causedBy = action === 'create' ? [failureOf(['etcd-store'], name)] : [];
+  report.problem('etcd-bigip-lease', { ...details, causedBy });
 }
 
-function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string): CheckDetails {
+function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string): ProblemDetails {
   if (action === 'create') {
     const message = `${name} has no flannel lease, so nodes cannot send traffic to it.`;
-    return { message, rule: 'bigip-lease-missing', traffic: { state: 'lost' } };
+    return { message, rule: 'bigip-lease-missing', impact: BREAKS_ALL_PATHS };
   }
   if (typeof before === 'string') {
     const exceededLimit = describeLimitExceededByValue(`The lease of ${name}`, before);
     return {
       message: exceededLimit ?? `flannel cannot parse the lease of ${name}.`,
       rule: 'value-unreadable',
+      impact: MAY_BREAK_ALL_PATHS,
     };
   }
   if (fields.every(({ field }) => field === 'expires')) {
     const message = `The lease of ${name} has a TTL and will expire, because no flanneld renews it.`;
-    return { message, rule: 'lease-expires', traffic: { state: 'at-risk' } };
+    return { message, rule: 'lease-expires', impact: BREAKS_LATER };
   }
-  return { message: `The lease of ${name} does not match the BIG-IP's tunnel settings.` };
+  return {
+    message: `The lease of ${name} does not match the BIG-IP's tunnel settings.`,
+    impact: MAY_BREAK_ALL_PATHS,
+  };
 }
 
 /** These rules report a conflict between two leases, one of which may be an obsolete reservation. */
@@ -337,7 +376,7 @@ const LEASE_CONFLICT_RULES: readonly RuleId[] = [
 /** Suggests `apply --prune` for non-expiring leases that belong to no BIG-IP in the site file. Returns undefined if it would delete no lease. */
 function suggestPrune(
   violatedRules: ReadonlySet<RuleId>,
-  { site, observed, results }: CheckContext,
+  { site, observed, report }: CheckContext,
 ): Remediation | undefined {
   if (!violatedRules.has('undeclared-reservation')) return undefined;
 
@@ -347,7 +386,7 @@ function suggestPrune(
   );
   if (!deletesLease) return undefined;
 
-  const { remediation } = suggestApply(plan, results, 'apply --prune');
+  const { remediation } = suggestApply(plan, report, 'apply --prune');
   if (!remediation || plan.risks.length > 0 || !violatedRules.has('vtep-mac-shared')) {
     return remediation;
   }
@@ -370,11 +409,11 @@ function suggestLeaseRemovalAndFlanneldRestart(
   { rule, restarts: restartScope }: Finding,
   leases: readonly StoredLease[],
   { snapshot }: DecodedSnapshot,
-  results: CheckResults,
+  report: Report,
 ): Remediation | null {
   if (restartScope === undefined || leases.some(isNodeLease)) return null;
 
-  const command = results.formatCommand(`remove ${leases.map(formatLeaseArgument).join(' ')}`);
+  const command = report.formatCommand(`remove ${leases.map(formatLeaseArgument).join(' ')}`);
   const remediation = createFlanneldRestartFix([command], selectNodesForRestart(restartScope));
   const dropsRoutes = rule === 'key-unreadable' && snapshot.api === 'v3';
   return dropsRoutes ? { ...remediation, interrupts: UNREADABLE_KEY_REMOVAL_IMPACT } : remediation;
@@ -385,17 +424,16 @@ function reportRuleViolations(
   findings: readonly Finding[],
   keys: DecodedSnapshot,
   pruneFix: Remediation | undefined,
-  results: CheckResults,
+  report: Report,
 ): void {
   const [firstFinding] = findings;
   if (firstFinding === undefined) return;
   const { rule, message } = firstFinding;
-  if (rule === 'range-nearly-exhausted' && results.findFailure(['etcd-range'])) return;
 
   const leases = keys.leases.filter(({ stored }) =>
     findings.some(({ object }) => object === stored.key),
   );
-  const removalFix = suggestLeaseRemovalAndFlanneldRestart(firstFinding, leases, keys, results);
+  const removalFix = suggestLeaseRemovalAndFlanneldRestart(firstFinding, leases, keys, report);
   const isFixedByPruning = rule === 'undeclared-reservation' || LEASE_CONFLICT_RULES.includes(rule);
   let fix: Partial<CheckDetails> = {};
   if (removalFix) {
@@ -412,8 +450,10 @@ function reportRuleViolations(
     findings.length > 1
       ? ` Found ${pluralize(findings.length - 1, 'more problem')} of this kind.`
       : '';
-  results.reportFinding(selectCheckForEtcdFinding(firstFinding, keys), firstFinding, {
+  report.planFinding(selectCheckForEtcdFinding(firstFinding, keys), firstFinding, {
     message: `${message}${countSuffix}`,
+    impact: rule.startsWith('range-') ? BREAKS_LATER : MAY_BREAK_ALL_PATHS,
+    supersededBy: rule === 'range-nearly-exhausted' ? [failureOf(['etcd-range'])] : [],
     subjects: leases.map(({ name }) => name),
     found: leases.length === 1 ? leases[0]?.stored.value : undefined,
     ...fix,

@@ -7,12 +7,15 @@ import {
 } from '../../plan/host/compare-entries.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
-import type { CheckContextWithLeases, CheckResults } from '../check.ts';
+import type { CheckContextWithLeases } from '../check-context.ts';
+import type { Report } from '../findings.ts';
+import { failureOf, MAY_BREAK_LOCAL_NODE } from '../findings.ts';
 import {
   createFlanneldRestartFix,
   createFlanneldStartupFix,
   createNonDisruptiveFix,
 } from '../remediation.ts';
+import { findVxlanDeviceProblems } from './vxlan-device.ts';
 
 const KERNEL_TABLES = [
   { id: 'linux-route', table: 'route', noun: 'route' },
@@ -25,13 +28,15 @@ const KERNEL_CHECK_IDS = KERNEL_TABLES.map(({ id }) => id);
 /** Checks that the local kernel has the route, ARP entry and FDB entry that flanneld should write for each remote lease. */
 export function checkKernelEntries(
   node: HostNode,
-  { site, leases, results }: CheckContextWithLeases,
+  { site, leases, report }: CheckContextWithLeases,
 ): void {
   // With a wrong VXLAN device or without the node's own lease, every route, ARP entry and FDB entry would appear to be wrong.
-  const prerequisiteFailure = results.findFailure(['linux-device', 'linux-node']);
-  if (prerequisiteFailure !== undefined || node.lease === undefined) {
-    const cause = prerequisiteFailure ?? results.findFailure(['linux-flanneld']);
-    results.skip(KERNEL_CHECK_IDS, "Requires this node's VXLAN device and lease", cause);
+  if (node.lease === undefined || findVxlanDeviceProblems(node, report.formatCommand).length > 0) {
+    const cause = failureOf(['linux-device', 'linux-node', 'linux-flanneld']);
+    report.skip(KERNEL_CHECK_IDS, {
+      message: "Requires this node's VXLAN device and lease",
+      causedBy: [cause],
+    });
     return;
   }
 
@@ -41,13 +46,15 @@ export function checkKernelEntries(
     ...new Set(comparisons.map(({ entries }) => getOwnerName(entries.lease))),
   ];
   const missedOwners = listOwners(compared.filter(isMissedByFlanneld));
-  const repairCommand = results.formatCommand('node repair');
-  if (missedOwners.length > 0 && !results.findFailure(['linux-flanneld'])) {
-    results.fail('linux-flanneld', {
+  const repairCommand = report.formatCommand('node repair');
+  if (missedOwners.length > 0) {
+    report.problem('linux-flanneld', {
+      supersededBy: [failureOf(['linux-flanneld'])],
       message: `${describeFlanneld(node)} has not processed the lease of ${truncatedList(missedOwners)}.`,
       subjects: missedOwners,
       remediation: createFlanneldRestartFix([repairCommand]),
-      advice: `flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run \`${results.formatCommand('apply --rewrite')}\`.`,
+      advice: `flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run \`${report.formatCommand('apply --rewrite')}\`.`,
+      impact: MAY_BREAK_LOCAL_NODE,
     });
   }
 
@@ -57,7 +64,7 @@ export function checkKernelEntries(
     const example = incorrect[0]?.[table];
     if (example !== undefined) {
       // One flanneld failure breaks routes, ARP entries and FDB entries alike, so only the first of these checks is reported as failed.
-      const cause = results.findFailure([
+      const cause = failureOf([
         'etcd-config',
         'etcd-leases',
         'linux-flanneld',
@@ -66,25 +73,31 @@ export function checkKernelEntries(
       const subjects = listOwners(incorrect);
       const message = `The ${noun} for ${truncatedList(subjects)} is ${example.is} on this node.`;
       const remediation = createFlanneldStartupFix(repairCommand);
-      results.fail(id, { message, subjects, found: example.found, remediation }, cause);
+      report.problem(id, {
+        message,
+        subjects,
+        found: example.found,
+        remediation,
+        impact: MAY_BREAK_LOCAL_NODE,
+        causedBy: [cause],
+      });
     } else if (missedOwners.length > 0) {
-      results.reportSymptom(
-        id,
-        'fail',
-        `No ${noun} for ${truncatedList(missedOwners)}`,
-        'linux-flanneld',
-      );
+      report.problem(id, {
+        message: `No ${noun} for ${truncatedList(missedOwners)}`,
+        causedBy: [failureOf(['linux-flanneld'])],
+        impact: MAY_BREAK_LOCAL_NODE,
+      });
     } else if (compared.length > 0) {
-      results.pass(id, `Correct ${noun} for ${describeRemoteLeases(compared.length)}`);
+      report.pass(id, `Correct ${noun} for ${describeRemoteLeases(compared.length)}`);
     }
   }
-  reportStaleKernelEntries(stale, results);
+  reportStaleKernelEntries(stale, report);
 
   const status =
     compared.length > 0
       ? `is tracking ${pluralize(compared.length, 'remote lease')}`
       : 'is running';
-  results.pass('linux-flanneld', `${describeFlanneld(node)} ${status}`);
+  report.pass('linux-flanneld', `${describeFlanneld(node)} ${status}`);
 }
 
 function describeRemoteLeases(count: number): string {
@@ -107,11 +120,11 @@ function describeFlanneld({ host: { flanneld } }: HostNode): string {
 
 type StaleEntries = Parameters<typeof buildStaleEntryRemovalCommands>[0];
 
-function reportStaleKernelEntries(stale: StaleEntries, results: CheckResults): void {
+function reportStaleKernelEntries(stale: StaleEntries, report: Report): void {
   const commands = buildStaleEntryRemovalCommands(stale);
   if (commands.length === 0) return;
 
-  results.warn(selectCheckForStaleEntries(stale), {
+  report.warn(selectCheckForStaleEntries(stale), {
     message: `The kernel has ${commands.length} stale route, ARP or FDB ${commands.length === 1 ? 'entry' : 'entries'} for deleted leases. Stale entries are harmless.`,
     remediation: createNonDisruptiveFix(...commands),
   });

@@ -14,7 +14,9 @@ import {
 import type { HostNode } from '../../plan/host/host-node.ts';
 import { formatLeasePublicIP } from '../../plan/nodes/match-nodes.ts';
 import { type Site, vxlanBigips } from '../../site/site.ts';
-import { type CheckContextWithLeases, type CheckResults, listSectionCheckIds } from '../check.ts';
+import { listSectionCheckIds } from '../check.ts';
+import type { CheckContextWithLeases } from '../check-context.ts';
+import { BREAKS_CHECKS, failureOf, MAY_BREAK_LOCAL_NODE, type Report } from '../findings.ts';
 import {
   createFlanneldRestartFix,
   createFlanneldStartupFix,
@@ -23,17 +25,17 @@ import {
 } from '../remediation.ts';
 
 /** Checks the local node: the flanneld process, its lease, `subnet.env`, the pod bridge and IP forwarding. */
-export function checkHost(node: HostNode, { site, leases, results }: CheckContextWithLeases): void {
+export function checkHost(node: HostNode, { site, leases, report }: CheckContextWithLeases): void {
   const newHolder = storesSubnetsInKubernetes(site) ? undefined : findNewSubnetHolder(node, leases);
   if (newHolder) {
-    reportReallocatedSubnet(node, newHolder, results);
+    reportReallocatedSubnet(node, newHolder, report);
   } else {
-    checkFlanneld(node, site, results);
-    checkLocalNodeHasLease(node, results);
+    checkFlanneld(node, site, report);
+    checkLocalNodeHasLease(node, report);
   }
-  checkSubnetEnv(node, site, results);
-  checkPodBridge(node, results);
-  checkIpForwarding(node, results);
+  checkSubnetEnv(node, site, report);
+  checkPodBridge(node, report);
+  checkIpForwarding(node, report);
 }
 
 /** Returns true if the host is not a flannel node: it has no lease, no flannel device, no `subnet.env` and no visible flanneld process. */
@@ -47,13 +49,17 @@ export function isOutsideCluster({ host, lease, publicIP }: HostNode): boolean {
 }
 
 /** Reports that this host is not a node, and skips the other host checks because their fixes apply only to nodes. */
-export function reportNotANode({ deviceName }: HostNode, results: CheckResults): void {
-  results.fail('linux-node', {
+export function reportNotANode({ deviceName }: HostNode, report: Report): void {
+  report.problem('linux-node', {
+    impact: BREAKS_CHECKS,
     message: `This host is not a node of this flannel network. No lease contains its IP, and ${deviceName} does not exist.`,
     advice: 'Run this command on a node of the cluster.',
   });
   const otherChecks = listSectionCheckIds('host').filter((id) => id !== 'linux-node');
-  results.skip(otherChecks, 'This host is not a node', 'linux-node');
+  report.skip(otherChecks, {
+    message: 'This host is not a node',
+    causedBy: [failureOf(['linux-node'])],
+  });
 }
 
 /** Finds the lease that now holds this node's former subnet. flannel can reallocate it once the node has been offline for a day. */
@@ -72,38 +78,34 @@ function findNewSubnetHolder(
  * Reports that this node's former subnet now belongs to another node. The fix deletes `subnet.env`,
  * because flannel v0.8 to v0.17 would otherwise reclaim that subnet at startup.
  */
-function reportReallocatedSubnet(
-  { host }: HostNode,
-  newHolder: Lease,
-  results: CheckResults,
-): void {
-  results.fail('linux-node', {
+function reportReallocatedSubnet({ host }: HostNode, newHolder: Lease, report: Report): void {
+  report.problem('linux-node', {
     message: `This node has no lease. Its former subnet ${newHolder.name} is now allocated to ${formatLeasePublicIP(newHolder) ?? 'another node'}.`,
     remediation: createFlanneldRestartFix([`rm ${host.subnetEnv.path}`]),
     advice:
       'Then restart Docker or the CNI plugin and recreate the pods, because the node gets a new subnet.',
+    impact: MAY_BREAK_LOCAL_NODE,
   });
-  results.reportSymptom(
-    'linux-flanneld',
-    'fail',
-    'flanneld must be restarted to get a new lease',
-    'linux-node',
-  );
+  report.problem('linux-flanneld', {
+    message: 'flanneld must be restarted to get a new lease',
+    causedBy: [failureOf(['linux-node'])],
+    impact: MAY_BREAK_LOCAL_NODE,
+  });
 }
 
-function checkFlanneld({ host: { flanneld } }: HostNode, site: Site, results: CheckResults): void {
+function checkFlanneld({ host: { flanneld } }: HostNode, site: Site, report: Report): void {
   if (flanneld === 'unseen') {
-    results.skip('linux-flanneld', "The host's processes are not visible from here");
+    report.skip('linux-flanneld', "The host's processes are not visible from here");
   } else if (flanneld === 'stopped') {
-    reportStoppedFlanneld(site, results);
+    reportStoppedFlanneld(site, report);
   } else if (flanneld.complaint !== null) {
-    reportFlanneldLogError(flanneld.complaint, results);
+    reportFlanneldLogError(flanneld.complaint, report);
   }
 }
 
-function reportStoppedFlanneld(site: Site, results: CheckResults): void {
+function reportStoppedFlanneld(site: Site, report: Report): void {
   if (storesSubnetsInKubernetes(site)) {
-    results.warn('linux-flanneld', {
+    report.warn('linux-flanneld', {
       message:
         'flanneld is not running, so this node will not learn about new nodes. This is expected on k3s, which embeds flannel.',
       advice: `Unless this is k3s, check the flannel pod:\n  ${LIST_FLANNEL_PODS_COMMAND}`,
@@ -111,45 +113,41 @@ function reportStoppedFlanneld(site: Site, results: CheckResults): void {
     return;
   }
 
-  results.fail('linux-flanneld', {
+  report.problem('linux-flanneld', {
     message:
       'flanneld is not running. This node does not renew its lease or learn about new nodes.',
     remediation: createFlanneldStartupFix({ verb: 'start' }),
     advice: 'If flanneld stops again, run `journalctl -u flanneld` to see why.',
+    impact: MAY_BREAK_LOCAL_NODE,
   });
 }
 
-function reportFlanneldLogError(logLine: string, results: CheckResults): void {
+function reportFlanneldLogError(logLine: string, report: Report): void {
   if (!/fetch network config/i.test(logLine)) {
-    results.fail('linux-flanneld', {
+    report.problem('linux-flanneld', {
       message:
         'flanneld has stopped receiving changes from etcd. It ignores new leases until it is restarted.',
       found: `repeated log entry: ${logLine}`,
       remediation: createFlanneldRestartFix([]),
+      impact: MAY_BREAK_LOCAL_NODE,
     });
     return;
   }
 
   const message = 'flanneld cannot find a network config and is waiting for one.';
-  const cause = results.findFailure(['etcd-config']);
-  if (cause) {
-    results.reportSymptom('linux-flanneld', 'fail', message, cause);
-    return;
-  }
-  results.fail('linux-flanneld', {
-    message: `${message} flanneld and flannel-bigip use different etcd clusters, prefixes or API versions.`,
+  report.problem('linux-flanneld', {
+    message,
+    causedBy: [failureOf(['etcd-config'])],
     found: logLine,
     advice:
-      "Compare flanneld's --etcd-endpoints and --etcd-prefix with the site file. flannel v0.17 and earlier use etcd v2, and later releases use v3.",
+      "flanneld and flannel-bigip use different etcd clusters, prefixes or API versions. Compare flanneld's --etcd-endpoints and --etcd-prefix with the site file. flannel v0.17 and earlier use etcd v2, and later releases use v3.",
+    impact: MAY_BREAK_LOCAL_NODE,
   });
 }
 
-function checkLocalNodeHasLease(
-  { lease, publicIP, deviceName }: HostNode,
-  results: CheckResults,
-): void {
+function checkLocalNodeHasLease({ lease, publicIP, deviceName }: HostNode, report: Report): void {
   if (lease !== undefined) {
-    results.pass('linux-node', `This host is node ${publicIP} with lease ${lease.name}`);
+    report.pass('linux-node', `This host is node ${publicIP} with lease ${lease.name}`);
     return;
   }
 
@@ -158,18 +156,20 @@ function checkLocalNodeHasLease(
       ? `flanneld is running, but no lease contains an IP of this host, and ${deviceName} does not exist.`
       : `This node (${publicIP}) has no lease, so other nodes and the BIG-IP cannot reach its pods.`;
   const advice = 'If the restart does not help, run `journalctl -u flanneld` to see why.';
-  const cause = results.findFailure(['linux-flanneld']);
-  results.fail('linux-node', { message, remediation: createFlanneldRestartFix([]), advice }, cause);
+  const cause = failureOf(['linux-flanneld']);
+  report.problem('linux-node', {
+    message,
+    remediation: createFlanneldRestartFix([]),
+    advice,
+    impact: MAY_BREAK_LOCAL_NODE,
+    causedBy: [cause],
+  });
 }
 
-function checkSubnetEnv(
-  { host, lease, device }: HostNode,
-  site: Site,
-  results: CheckResults,
-): void {
+function checkSubnetEnv({ host, lease, device }: HostNode, site: Site, report: Report): void {
   const { path, text } = host.subnetEnv;
   if (text === null) {
-    results.skip('linux-subnet-env', `${path} does not exist`);
+    report.skip('linux-subnet-env', `${path} does not exist`);
     return;
   }
 
@@ -181,44 +181,49 @@ function checkSubnetEnv(
   const expected = leasedSubnet ? `FLANNEL_SUBNET within ${formatSubnet(leasedSubnet)}` : undefined;
 
   if (conflictingBigip) {
-    results.fail('linux-subnet-env', {
+    report.problem('linux-subnet-env', {
       message: `${path} contains the subnet of ${conflictingBigip.name}. At startup, flanneld v0.17 and earlier take over or delete that BIG-IP's lease.`,
       expected,
       found: `FLANNEL_SUBNET=${subnetText}`,
       remediation: createFlanneldRestartFix([`rm ${path}`]),
       rule: 'subnet-held-by-node',
+      impact: MAY_BREAK_LOCAL_NODE,
     });
   } else if (leasedSubnet && fileSubnet && !subnetContains(leasedSubnet, fileSubnet)) {
-    results.fail('linux-subnet-env', {
+    report.problem('linux-subnet-env', {
       message: `The subnet in ${path} does not match this node's lease. Pods get IPs that are not routed to this node.`,
       expected,
       found: `FLANNEL_SUBNET=${subnetText}`,
       remediation: createFlanneldRestartFix([]),
       advice:
         'Then restart Docker or the CNI plugin so that it rereads the file, and recreate the pods.',
+      impact: MAY_BREAK_LOCAL_NODE,
     });
   } else if (mtu !== null && device && mtu > device.mtu) {
-    results.warn('linux-subnet-env', {
+    report.warn('linux-subnet-env', {
       message: `The pod MTU in ${path} is larger than the MTU of ${device.name}.`,
       expected: `FLANNEL_MTU=${device.mtu}`,
       found: `FLANNEL_MTU=${mtu}`,
       remediation: createFlanneldRestartFix([]),
     });
   } else if (lease === undefined) {
-    results.skip('linux-subnet-env', 'This node has no lease to compare with subnet.env');
+    report.skip('linux-subnet-env', 'This node has no lease to compare with subnet.env');
   } else {
-    results.pass('linux-subnet-env', `${path} matches the lease`);
+    report.pass('linux-subnet-env', `${path} matches the lease`);
   }
 }
 
 const POD_BRIDGE_NAMES = ['docker0', 'cni0', 'cbr0'];
 
-function checkPodBridge({ host: { links }, lease, config }: HostNode, results: CheckResults): void {
+function checkPodBridge({ host: { links }, lease, config }: HostNode, report: Report): void {
   const subnet = ipv4Subnet(lease);
   const clusterCidr = config.ipv4?.network;
   if (!subnet || !clusterCidr) {
-    const cause = results.findFailure(['linux-node']);
-    results.skip('linux-bridge', "This node's pod subnet is unknown", cause);
+    const cause = failureOf(['linux-node']);
+    report.skip('linux-bridge', {
+      message: "This node's pod subnet is unknown",
+      causedBy: [cause],
+    });
     return;
   }
 
@@ -228,17 +233,18 @@ function checkPodBridge({ host: { links }, lease, config }: HostNode, results: C
   const staleAddress = namedBridge && findAddressInSubnet(namedBridge, clusterCidr);
 
   if (bridge?.isUp) {
-    results.pass('linux-bridge', `Bridge ${bridge.name} is up with subnet ${subnetText}`);
+    report.pass('linux-bridge', `Bridge ${bridge.name} is up with subnet ${subnetText}`);
   } else if (bridge) {
-    results.fail('linux-bridge', {
+    report.problem('linux-bridge', {
       message: `The bridge ${bridge.name} is down, so the pods on this node have no connectivity.`,
       remediation: createNonDisruptiveFix(`ip link set dev ${bridge.name} up`),
+      impact: MAY_BREAK_LOCAL_NODE,
     });
   } else if (staleAddress) {
     const { name } = namedBridge;
     const current = `${staleAddress.address}/${staleAddress.length}`;
     const desired = `${formatAddress(4, subnet.base + 1n)}/${subnet.length}`;
-    results.fail('linux-bridge', {
+    report.problem('linux-bridge', {
       message: `This node's subnet is now ${subnetText}, but the bridge ${name} still has an address from another subnet. Pods on that bridge have IPs that are not routed to this node.`,
       expected: desired,
       found: current,
@@ -248,9 +254,10 @@ function checkPodBridge({ host: { links }, lease, config }: HostNode, results: C
       },
       advice:
         'If Docker reads subnet.env, restart Docker instead of running these commands. Then recreate the pods. Restarting flanneld does not change their addresses.',
+      impact: MAY_BREAK_LOCAL_NODE,
     });
   } else {
-    results.skip(
+    report.skip(
       'linux-bridge',
       `No bridge has an IP in ${subnetText}, because no pod has started on this node yet`,
     );
@@ -261,10 +268,7 @@ function findAddressInSubnet({ addresses }: Link, subnet: Subnet) {
   return addresses.find(({ address }) => isAddressInSubnet(address, subnet));
 }
 
-function checkIpForwarding(
-  { host: { forwarding }, config }: HostNode,
-  results: CheckResults,
-): void {
+function checkIpForwarding({ host: { forwarding }, config }: HostNode, report: Report): void {
   const disabledSysctls = [
     ...(config.ipv4 && forwarding.ipv4 === false ? ['net.ipv4.ip_forward'] : []),
     ...(config.ipv6 && forwarding.ipv6 === false ? ['net.ipv6.conf.all.forwarding'] : []),
@@ -272,16 +276,17 @@ function checkIpForwarding(
   const isUnknown =
     (config.ipv4 && forwarding.ipv4 === null) || (config.ipv6 && forwarding.ipv6 === null);
   if (disabledSysctls.length === 0) {
-    if (isUnknown) results.skip('linux-ip-forward', 'Cannot read the IP forwarding setting');
-    results.pass('linux-ip-forward', 'IP forwarding is enabled');
+    if (isUnknown) report.skip('linux-ip-forward', 'Cannot read the IP forwarding setting');
+    report.pass('linux-ip-forward', 'IP forwarding is enabled');
     return;
   }
 
-  results.fail('linux-ip-forward', {
+  report.problem('linux-ip-forward', {
     message:
       'IP forwarding is disabled, so the node does not forward packets between pods and the tunnel.',
     found: disabledSysctls.map((name) => `${name} = 0`).join(', '),
     remediation: createNonDisruptiveFix(...disabledSysctls.map((name) => `sysctl -w ${name}=1`)),
     advice: 'Also add the setting to /etc/sysctl.d/, so that it survives a reboot.',
+    impact: MAY_BREAK_LOCAL_NODE,
   });
 }

@@ -13,9 +13,11 @@ import type { HostNode } from '../../plan/host/host-node.ts';
 import { getCisBehavior } from '../../plan/nodes/cis.ts';
 import { vxlanBigips } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckDetails, CheckResults, TrafficEvidence } from '../check.ts';
-import { assessImpactOnNodes } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { CheckDetails, Report } from '../findings.ts';
+import { BREAKS_NOTHING, failureOf, type Impact, MAY_BREAK_ALL_PATHS } from '../findings.ts';
 import { createFlanneldRestartFix, suggestApply } from '../remediation.ts';
+import { assessImpactOnNodes } from '../site-traffic.ts';
 import {
   reportAddressMismatch,
   reportChangedNodeAddresses,
@@ -29,11 +31,12 @@ export function checkNodesAgainstEtcd(
   api: StoreApi,
   plan: Plan,
   localNode: HostNode | null,
-  { site, cisVersion, trafficByBigip, results }: CheckContext,
+  context: CheckContext,
 ): void {
+  const { site, cisVersion, trafficByBigip, report } = context;
   const noLeasesFinding = plan.findings.find(({ rule }) => rule === 'no-node-leases');
   if (noLeasesFinding) {
-    reportFlanneldNotStarted(noLeasesFinding, results);
+    reportFlanneldNotStarted(noLeasesFinding, report);
     return;
   }
 
@@ -41,12 +44,12 @@ export function checkNodesAgainstEtcd(
   const localIP = localNode?.publicIP ?? '';
   const localNodeName = nodes.find(({ internalIPs }) => internalIPs.includes(localIP))?.name;
 
-  reportChangedNodeAddresses(unmatched, trafficByBigip, results);
+  reportChangedNodeAddresses(unmatched, trafficByBigip, report);
   const alreadyReported = reportAddressMismatch(
     unmatched,
     needsAnnotations,
     trafficByBigip,
-    results,
+    report,
   );
   const missingLeases = needsAnnotations
     ? []
@@ -54,56 +57,53 @@ export function checkNodesAgainstEtcd(
   for (const finding of [...plan.findings, ...missingLeases]) {
     // `stale-arp-entry` warns about what would happen after `apply`, so it is not a current problem.
     if (finding.rule === 'stale-arp-entry' || alreadyReported.has(finding.object ?? '')) continue;
-    const traffic = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
-    reportNodeFinding(finding, traffic, finding.object === localNodeName, api, results);
+    const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
+    reportNodeFinding(finding, impact, finding.object === localNodeName, api, report);
   }
 
   if (nodes.length === 0) {
-    results.skip(['nodes-lease', 'nodes-annotations', 'nodes-cis'], 'The cluster has no Nodes');
+    report.skip(['nodes-lease', 'nodes-annotations', 'nodes-cis'], 'The cluster has no Nodes');
     return;
   }
   const managedCount = filterManagedNodes(nodes, site).length;
   const scope = managedCount < nodes.length ? 'Every Node that is not ignored' : 'Every Node';
-  results.pass('nodes-lease', `${scope} has a flannel lease (${managedCount} in total)`);
+  report.pass('nodes-lease', `${scope} has a flannel lease (${managedCount} in total)`);
   if (!needsAnnotations) return;
 
-  checkAnnotations(plan, cisVersion, results);
-  checkNodesIgnoredByCis(nodes, cisVersion, results);
+  checkAnnotations(plan, unmatched, cisVersion, report);
+  checkNodesIgnoredByCis(nodes, context);
 }
 
 /** Reports once, instead of for each Node, that no node has a lease. A check of etcd has usually failed for the same reason. */
-function reportFlanneldNotStarted(finding: Finding, results: CheckResults): void {
+function reportFlanneldNotStarted(finding: Finding, report: Report): void {
   const reason = 'No node has a lease yet';
-  const cause = results.findFailure(['etcd-store', 'etcd-config', 'etcd-leases']);
-  if (cause) results.skip('nodes-lease', reason, cause);
-  else results.reportFinding('nodes-lease', { ...finding, severity: 'error' }, {});
-  results.skip(['nodes-annotations', 'nodes-cis'], reason, cause ?? 'nodes-lease');
+  const etcdChecks = ['etcd-store', 'etcd-config', 'etcd-leases'] as const;
+  report.planFinding(
+    'nodes-lease',
+    { ...finding, severity: 'error' },
+    { impact: MAY_BREAK_ALL_PATHS, causedBy: [failureOf(etcdChecks)] },
+  );
+  report.skip(['nodes-annotations', 'nodes-cis'], {
+    message: reason,
+    causedBy: [failureOf([...etcdChecks, 'nodes-lease'])],
+  });
 }
 
 function reportNodeFinding(
   finding: Finding,
-  traffic: TrafficEvidence,
+  impact: Impact,
   isLocalNode: boolean,
   api: StoreApi,
-  results: CheckResults,
+  report: Report,
 ): void {
-  const { rule, object: nodeName = '', message } = finding;
+  const { rule, object: nodeName = '' } = finding;
   const isLeaseMissing = rule === 'node-without-lease';
-  const cause =
-    (isLeaseMissing && results.findFailure(['etcd-range'])) ||
-    (isLocalNode && results.findFailure(['linux-flanneld', 'linux-node']));
-  if (cause) {
-    const outcome = finding.severity === 'error' ? 'fail' : 'warn';
-    results.reportSymptom('nodes-lease', outcome, message, cause, nodeName);
-    return;
-  }
-
-  const fix = isLeaseMissing ? suggestLeaseRecovery(nodeName, api, results) : {};
-  results.reportFinding('nodes-lease', finding, {
-    subjects: [nodeName],
-    ...(finding.severity === 'error' ? { traffic } : {}),
-    ...fix,
-  });
+  const causedBy = [
+    ...(isLeaseMissing ? [failureOf(['etcd-range'])] : []),
+    ...(isLocalNode ? [failureOf(['linux-flanneld', 'linux-node'])] : []),
+  ];
+  const fix = isLeaseMissing ? suggestLeaseRecovery(nodeName, api, report) : {};
+  report.planFinding('nodes-lease', finding, { subjects: [nodeName], impact, causedBy, ...fix });
 }
 
 /**
@@ -113,10 +113,10 @@ function reportNodeFinding(
 function suggestLeaseRecovery(
   nodeName: string,
   api: StoreApi,
-  results: CheckResults,
+  report: Report,
 ): Partial<CheckDetails> {
   if (api === 'v3') return { remediation: createFlanneldRestartFix([], { on: nodeName }) };
-  const advice = `Compare /run/flannel/subnet.env on ${nodeName} with the output of \`${results.formatCommand('list')}\`. If another node now holds that subnet, delete the file, because flannel v0.8 to v0.17 would reclaim the subnet. Then restart flanneld on ${nodeName}.`;
+  const advice = `Compare /run/flannel/subnet.env on ${nodeName} with the output of \`${report.formatCommand('list')}\`. If another node now holds that subnet, delete the file, because flannel v0.8 to v0.17 would reclaim the subnet. Then restart flanneld on ${nodeName}.`;
   return { advice };
 }
 
@@ -127,9 +127,14 @@ function createMissingLeaseError({ name }: KubeNode): Finding {
   return liveError('node-without-lease', name, message, fix);
 }
 
-function checkAnnotations(plan: Plan, cisVersion: string | null, results: CheckResults): void {
+function checkAnnotations(
+  plan: Plan,
+  { nodesWithoutLease }: UnmatchedNodes,
+  cisVersion: string | null,
+  report: Report,
+): void {
   const changes = plan.changes as readonly NodeChange[];
-  const fix = suggestApply(plan, results);
+  const fix = suggestApply(plan, report);
   const parseMac = getCisBehavior(cisVersion)?.parsesMacByQuotes
     ? parseVtepMacByQuotes
     : parseVtepMacAsJson;
@@ -138,11 +143,10 @@ function checkAnnotations(plan: Plan, cisVersion: string | null, results: CheckR
     parseMac(before?.[BACKEND_DATA] ?? '') === parseMac(after?.[BACKEND_DATA] ?? '');
   const mismatches = changes.filter((change) => !changesOnlyFormat(change));
   const [example] = mismatches;
-  const leaseFailure = results.findFailure(['nodes-lease']);
 
   if (example !== undefined) {
     const names = mismatches.map(({ object }) => object);
-    results.fail('nodes-annotations', {
+    report.problem('nodes-annotations', {
       // CIS 1.4 to 2.20 writes no ARP entries while a pool member's Node has no MAC annotation (`vxlanMgr.go`).
       rule: 'node-not-annotated',
       message: `The flannel annotations on ${truncatedList(names)} do not match the lease in etcd, so the BIG-IP cannot reach the pods there.`,
@@ -152,22 +156,22 @@ function checkAnnotations(plan: Plan, cisVersion: string | null, results: CheckR
       advice:
         'Make sure that every Node is annotated. CIS writes no ARP entries at all while any Node is missing its annotations.',
       ...fix,
+      impact: MAY_BREAK_ALL_PATHS,
     });
   } else if (changes.length > 0) {
     const names = changes.map(({ object }) => object);
-    results.warn('nodes-annotations', {
+    report.warn('nodes-annotations', {
       message: `The flannel annotations on ${truncatedList(names)} use a format that older CIS releases misread (up to 1.14.0, and 2.0.0 to 2.2.1).`,
       subjects: names,
       ...fix,
     });
-  } else if (leaseFailure) {
-    results.add('nodes-annotations', 'skip', {
+  } else if (nodesWithoutLease.length > 0) {
+    report.inconclusive('nodes-annotations', {
       message: 'Some Nodes have no lease to compare with their annotations',
-      because: leaseFailure,
-      outcome: 'inconclusive',
+      causedBy: [failureOf(['nodes-lease'])],
     });
   } else {
-    results.pass('nodes-annotations', "Every Node's annotations match its lease");
+    report.pass('nodes-annotations', "Every Node's annotations match its lease");
   }
 }
 
@@ -179,8 +183,7 @@ function isNodeConditionTaint(key: string): boolean {
 /** Reports tainted and unready Nodes, for which some CIS releases write no FDB record. */
 function checkNodesIgnoredByCis(
   nodes: readonly KubeNode[],
-  cisVersion: string | null,
-  results: CheckResults,
+  { cisVersion, report }: CheckContext,
 ): void {
   const cisBehavior = getCisBehavior(cisVersion);
   const mayIgnoreTainted = cisBehavior?.ignoresTaintedNodes !== false;
@@ -194,7 +197,8 @@ function checkNodesIgnoredByCis(
         .filter((key) => !isNodeConditionTaint(key))
         .map((key) => `${name} ${key}:NoExecute-`),
     );
-    results.add('nodes-cis', cisBehavior ? 'fail' : 'warn', {
+    report.problem('nodes-cis', {
+      impact: cisBehavior ? MAY_BREAK_ALL_PATHS : BREAKS_NOTHING,
       message: `CIS 1.9.1 to 2.14.0 creates no FDB record for a Node with a NoExecute taint. Affected Nodes: ${truncatedList(names)}.`,
       subjects: names,
       advice: `Upgrade to CIS 2.15.0 or later. Alternatively, if any pod may run on the Node, remove the taint:\n  kubectl taint node ${untaintArguments}`,
@@ -209,11 +213,12 @@ function checkNodesIgnoredByCis(
     )
     .map(({ name }) => name);
   if (unreadyNames.length > 0) {
-    results.add('nodes-cis', cisBehavior?.ignoresTaintedNodes ? 'fail' : 'warn', {
+    // If a pool still needs one of these Nodes, the check of the FDB records fails.
+    report.warn('nodes-cis', {
       message: `CIS creates no FDB record for a Node that is not Ready. Affected Nodes: ${truncatedList(unreadyNames)}.`,
       subjects: unreadyNames,
       advice: `Run \`kubectl describe node ${unreadyNames[0]}\` to see why the Node is not Ready.`,
     });
   }
-  results.pass('nodes-cis', 'No Node is ignored by CIS');
+  report.pass('nodes-cis', 'No Node is ignored by CIS');
 }

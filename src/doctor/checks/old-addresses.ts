@@ -28,7 +28,9 @@ import { Resolver } from '../../traffic/resolver.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
-import type { CheckContextWithLeases, CheckDetails } from '../check.ts';
+import type { CheckContextWithLeases } from '../check-context.ts';
+import type { CheckDetails } from '../findings.ts';
+import { BREAKS_LATER, type Impact } from '../findings.ts';
 import { listPathNodes } from '../paths/pod-paths.ts';
 import { listClusterMembers } from '../site-traffic.ts';
 
@@ -45,7 +47,7 @@ const ROUTE_FIRST_ADVICE =
 
 /** Reports each node whose pods have IPs outside its pod subnet. It is a failure if a pool uses one of those pods, and otherwise a warning. */
 export function checkOldPodAddresses(context: CheckContextWithLeases): void {
-  const { site, observed, trafficByBigip, results } = context;
+  const { site, observed, trafficByBigip, report } = context;
   const clusterMembers = listClusterMembers(trafficByBigip);
   const strayPods = Array.isArray(observed.pods)
     ? findPodsOutsideNodeSubnet(context)
@@ -69,14 +71,21 @@ export function checkOldPodAddresses(context: CheckContextWithLeases): void {
     };
 
     if (members.length === 0) {
-      results.warn('nodes-lease', details);
+      report.warn('nodes-lease', details);
       continue;
     }
     // A member that is up relies on a stale route, which stops working when another node gets the former subnet.
-    const state = members.every(provesPath) ? 'at-risk' : 'lost';
+    const cutOffMembers = members.filter((member) => !provesPath(member));
     // Members are assigned to nodes by subnet. If another node has the former subnet now, include that node too.
     const nodes = [...new Set([lease.name, ...members.flatMap((member) => member.node ?? [])])];
-    results.fail('nodes-lease', { ...details, traffic: { state, nodes } });
+    const impact: Impact =
+      cutOffMembers.length > 0
+        ? [
+            { what: 'members', members: cutOffMembers },
+            { what: 'suspected-paths', nodes },
+          ]
+        : BREAKS_LATER;
+    report.problem('nodes-lease', { ...details, impact });
   }
 }
 

@@ -6,15 +6,21 @@ import { addressToString } from '../../net/address.ts';
 import { describeAssumedPort } from '../../plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
+import { hasNoPacketLoss, listSectionCheckIds, REQUIRES_ROOT_MESSAGE } from '../check.ts';
+import type { CheckContextWithLeases } from '../check-context.ts';
 import {
-  type CheckContextWithLeases,
-  type CheckResults,
-  hasNoPacketLoss,
-  listSectionCheckIds,
-  REQUIRES_ROOT_MESSAGE,
-} from '../check.ts';
+  BREAKS_CHECKS,
+  type Cause,
+  failureOf,
+  type Impact,
+  MAY_BREAK_ALL_PATHS,
+  MAY_BREAK_LOCAL_NODE,
+  packetLossOn,
+  type Report,
+} from '../findings.ts';
 import {
   checkStrictRpFilter,
+  type DropCause,
   explainInputDrop,
   explainLocalDrop,
   explainRpFilterDrop,
@@ -49,7 +55,7 @@ interface Destination {
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
 export function checkHostPings(
   node: HostNode,
-  { site, observed, leases, trafficByBigip, results }: CheckContextWithLeases,
+  { site, observed, leases, trafficByBigip, report }: CheckContextWithLeases,
 ): void {
   const { host } = node;
   const bigips = vxlanBigips(site);
@@ -61,23 +67,27 @@ export function checkHostPings(
     if (trace !== undefined) {
       const monitorsLocalPods =
         trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
-      reportPingResult(trace, { name, monitorsLocalPods, assumedPortNote }, node, results);
+      reportPingResult(trace, { name, monitorsLocalPods, assumedPortNote }, node, report);
     } else if (ipv4.selfIP === null) {
       const message = `Cannot ping ${name}, because the site file sets no selfIP for it`;
-      results.skip(PING_CHECK_IDS, message, undefined, name);
+      report.skip(PING_CHECK_IDS, { message, subjects: [name] });
     } else {
-      const cause = results.findFailure(['linux-device']);
-      results.skip(PING_CHECK_IDS, 'Cannot send packets through the flannel device', cause, name);
+      const cause = failureOf(['linux-device']);
+      report.skip(PING_CHECK_IDS, {
+        message: 'Cannot send packets through the flannel device',
+        subjects: [name],
+        causedBy: [cause],
+      });
     }
   }
-  checkPodPings(node, leases, bigips, results);
+  checkPodPings(node, leases, bigips, report);
 
   if (bigips.length === 0 && !host.isRoot)
-    results.skip('linux-packet-filter', REQUIRES_ROOT_MESSAGE);
-  checkStrictRpFilter(node, results);
+    report.skip('linux-packet-filter', REQUIRES_ROOT_MESSAGE);
+  checkStrictRpFilter(node, report);
   const hasSentPackets = host.traces?.some(({ pings }) => pings.some(({ sent }) => sent > 0));
   if (hasSentPackets)
-    results.pass('linux-rp-filter', 'Reverse path filtering dropped no test packets');
+    report.pass('linux-rp-filter', 'Reverse path filtering dropped no test packets');
 }
 
 /** Evaluates the pings from the local node to pods, which only `doctor ping` sends. */
@@ -85,7 +95,7 @@ function checkPodPings(
   node: HostNode,
   leases: readonly Lease[],
   bigips: readonly TunnelBigIp[],
-  results: CheckResults,
+  report: Report,
 ): void {
   const selfIPs = bigips.map(({ ipv4: { selfIP } }) => selfIP && addressToString(selfIP));
   for (const trace of node.host.traces ?? []) {
@@ -96,10 +106,10 @@ function checkPodPings(
       leases.some(({ subnets }) => subnets.some((subnet) => isAddressInSubnet(address, subnet)))
     ) {
       const destination = { name: address, monitorsLocalPods: false, assumedPortNote: null };
-      reportPingResult(trace, destination, node, results);
+      reportPingResult(trace, destination, node, report);
     } else {
       const message = `${address} is not a pod IP, because it is outside every node's pod subnet.`;
-      results.fail('packets', { message, subjects: [address] });
+      report.problem('packets', { message, subjects: [address], impact: BREAKS_CHECKS });
     }
   }
 }
@@ -108,30 +118,33 @@ function reportPingResult(
   trace: PacketTrace,
   destination: Destination,
   node: HostNode,
-  results: CheckResults,
+  report: Report,
 ): void {
   const { name } = destination;
   const [smallPing, largePing] = trace.pings;
   if (smallPing === undefined || largePing === undefined) return;
   const { sent, said: pingError } = smallPing;
   if (sent === 0 && pingError === null) {
-    results.skip(PING_CHECK_IDS, 'The ping command is missing or not permitted', undefined, name);
+    report.skip(PING_CHECK_IDS, {
+      message: 'The ping command is missing or not permitted',
+      subjects: [name],
+    });
     return;
   }
 
   const source = `${smallPing.isPod ? 'a pod' : 'this node'} (${smallPing.from})`;
   const path = `from ${source} to ${name === trace.to ? 'the pod' : name} (${trace.to})`;
   if (!hasNoPacketLoss(smallPing) || !hasNoPacketLoss(largePing)) {
-    reportPacketLoss(trace, destination, path, node, results);
+    reportPacketLoss(trace, destination, path, node, report);
     return;
   }
 
-  results.pass('packets', `Small and large pings ${path} succeed`, name);
-  results.pass('linux-underlay', `${name} is reachable over the underlay network`, name);
+  report.pass('packets', `Small and large pings ${path} succeed`, name);
+  report.pass('linux-underlay', `${name} is reachable over the underlay network`, name);
   if (smallPing.isPod) {
-    results.pass('linux-packet-filter', 'The firewall allows pod traffic and its replies', name);
+    report.pass('linux-packet-filter', 'The firewall allows pod traffic and its replies', name);
   } else if (!node.host.isRoot) {
-    results.skip('linux-packet-filter', REQUIRES_ROOT_MESSAGE, undefined, name);
+    report.skip('linux-packet-filter', { message: REQUIRES_ROOT_MESSAGE, subjects: [name] });
   }
 }
 
@@ -140,22 +153,27 @@ function reportPacketLoss(
   { name, monitorsLocalPods, assumedPortNote }: Destination,
   path: string,
   node: HostNode,
-  results: CheckResults,
+  report: Report,
 ): void {
-  reportDropCauses(trace, name, node, results);
+  reportDropCauses(trace, name, node, report);
 
   const [smallPing, largePing] = trace.pings;
   const areOnlyLargeLost = smallPing !== undefined && hasNoPacketLoss(smallPing);
-  if (!areOnlyLargeLost && !results.findPacketLossCause(name)) {
-    const inputDrop = explainInputDrop(trace, name, node);
-    if (inputDrop) results.fail(inputDrop.id, { subjects: [name], ...inputDrop });
-  }
+  const otherCauses = [packetLossOn(name)];
+  const inputDrop = areOnlyLargeLost ? null : explainInputDrop(trace, name, node);
+  if (inputDrop)
+    report.problem(inputDrop.id, {
+      subjects: [name],
+      ...inputDrop,
+      supersededBy: otherCauses,
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
 
-  const cause = results.findPacketLossCause(name);
   const localLoss = describeLocalLoss(trace);
   const isLostRemotely = !areOnlyLargeLost && localLoss === null;
-  if (monitorsLocalPods && isLostRemotely && !cause) {
-    results.warn('packets', {
+  if (monitorsLocalPods && isLostRemotely) {
+    report.warn('packets', {
+      causedBy: otherCauses,
       message: `Pings ${path} get no reply. The result is inconclusive, because the health monitors of ${name} do reach pods on this node.`,
       subjects: [name],
       advice:
@@ -176,37 +194,42 @@ function reportPacketLoss(
     isLostRemotely && assumedPortNote
       ? `${assumedPortNote}\nIf the port is correct, look for another cause. ${generalAdvice}`
       : generalAdvice;
-  results.fail('packets', { message, subjects: [name], advice, traffic: { state: 'lost' } }, cause);
+  const impact: Impact = [{ what: 'paths', nodes: 'local' }, ...MAY_BREAK_ALL_PATHS];
+  report.problem('packets', { message, subjects: [name], advice, impact, causedBy: otherCauses });
 }
 
 /** Reports each route, packet filter or underlay problem that explains a lost ping. */
-function reportDropCauses(
-  trace: PacketTrace,
-  name: string,
-  node: HostNode,
-  results: CheckResults,
-): void {
+function reportDropCauses(trace: PacketTrace, name: string, node: HostNode, report: Report): void {
   // If the destination is a BIG-IP, only failures that concern it can be the cause. Failures never name a pod, so for a pod all of them are
   // considered.
   const subject = name === trace.to ? undefined : name;
-  const prerequisiteFailure =
-    results.findFailure(KERNEL_ENTRY_PREREQUISITES, subject) ??
-    results.findFailure(['etcd-leases']);
-  const hasKernelEntries = !prerequisiteFailure;
-  const causes = [
-    hasKernelEntries ? explainWrongRoute(trace, node) : null,
-    explainLocalDrop(trace, node, hasKernelEntries, isOnlyForwardingBroken(trace)),
-    explainRpFilterDrop(trace, node),
+  const missingKernelEntries = [
+    failureOf(KERNEL_ENTRY_PREREQUISITES, subject),
+    failureOf(['etcd-leases']),
   ];
-  for (const cause of causes) {
-    if (cause) results.fail(cause.id, { subjects: [name], ...cause });
-  }
+  const reportCause = (cause: DropCause | null, supersededBy: readonly Cause[] = []) => {
+    if (cause)
+      report.problem(cause.id, {
+        subjects: [name],
+        ...cause,
+        supersededBy,
+        impact: MAY_BREAK_LOCAL_NODE,
+      });
+  };
+
+  reportCause(explainWrongRoute(trace, node), missingKernelEntries);
+  // Without a rule that counted the packets, the firewall is suspected only if the kernel has the entries to send them.
+  const isForwardingBroken = isOnlyForwardingBroken(trace);
+  const certainDrop = explainLocalDrop(trace, node, false, isForwardingBroken);
+  if (certainDrop) reportCause(certainDrop);
+  else reportCause(explainLocalDrop(trace, node, true, isForwardingBroken), missingKernelEntries);
+  reportCause(explainRpFilterDrop(trace, node));
 
   const [smallPing] = trace.pings;
   if (smallPing?.sent && trace.droppedBy !== null && trace.nftChains.length === 0) {
-    results.pass('linux-packet-filter', 'The firewall dropped no test packets', name);
+    report.pass('linux-packet-filter', 'The firewall dropped no test packets', name);
   }
-  checkUnderlay(trace, name, node, results);
+  checkUnderlay(trace, name, node, report);
 }
 
 /** Suggests what to investigate when no check explains the packet loss. */
@@ -249,7 +272,7 @@ function checkUnderlay(
   { underlay }: PacketTrace,
   name: string,
   { config, device }: HostNode,
-  results: CheckResults,
+  report: Report,
 ): void {
   if (underlay === null || underlay.ping === null) return;
 
@@ -257,15 +280,20 @@ function checkUnderlay(
   const subjects = [name];
   if (underlay.ping === 'unreachable' || underlay.udp === 'unreachable') {
     const message = `The VTEP address of ${name} is unreachable through ${interfaceName}. Check that the BIG-IP's VLAN and self IP are up.`;
-    results.fail('linux-underlay', { message, subjects });
-  } else if (underlay.udp === 'refused' && !results.findFailure(['bigip-tunnel'], name)) {
+    report.problem('linux-underlay', { message, subjects, impact: MAY_BREAK_ALL_PATHS });
+  } else if (underlay.udp === 'refused') {
     const message = `${name} has no tunnel on its VTEP address. It rejects VXLAN packets for VNI ${config.vxlan.vni}, because their UDP port is closed.`;
-    results.fail('linux-underlay', { message, subjects });
+    report.problem('linux-underlay', {
+      message,
+      subjects,
+      impact: MAY_BREAK_ALL_PATHS,
+      causedBy: [failureOf(['bigip-tunnel'], name)],
+    });
   } else if (underlay.ping === 'silent') {
     const message = `The VTEP address of ${name} does not reply to pings. Either the BIG-IP is down, or a firewall drops the pings.`;
-    results.warn('linux-underlay', { message, subjects });
+    report.warn('linux-underlay', { message, subjects });
   } else {
-    results.pass(
+    report.pass(
       'linux-underlay',
       `The VTEP address of ${name} responds through ${interfaceName}`,
       name,

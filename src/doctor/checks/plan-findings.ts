@@ -7,7 +7,9 @@ import type { SubnetPath } from '../../traffic/paths.ts';
 import { isReached } from '../../traffic/reachability.ts';
 import { parseOwnerTag } from '../../traffic/site-objects.ts';
 import { pluralize } from '../../util/wording.ts';
-import type { CheckContext, CheckId, TrafficEvidence } from '../check.ts';
+import type { CheckId } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import { BREAKS_LATER, type Impact, MAY_BREAK_ALL_PATHS } from '../findings.ts';
 import { createLookupOfPathsBrokenByFinding, type PathAnalysis } from '../paths/path-analysis.ts';
 import { listPathNodes } from '../paths/pod-paths.ts';
 
@@ -42,7 +44,8 @@ const TUNNEL_RULES: readonly RuleId[] = [
 
 /** A finding with the severity that `doctor` gives it. */
 interface EvaluatedFinding extends Finding {
-  readonly traffic?: TrafficEvidence;
+  /** By default, an error may break every path. */
+  readonly impact?: Impact;
 }
 
 /**
@@ -69,7 +72,7 @@ export function reportPlanFindings(
       return isMaintainedByOther ? null : { ...finding, severity: 'warning' };
 
     for (const path of lostPaths) explainedPaths.add(path);
-    return { ...finding, traffic: { state: 'lost', nodes: listPathNodes(lostPaths) } };
+    return { ...finding, impact: [{ what: 'missing-paths', nodes: listPathNodes(lostPaths) }] };
   };
 
   for (const finding of mergeCisTakeoverWarnings(plan.findings, device)) {
@@ -81,8 +84,8 @@ export function reportPlanFindings(
       : evaluateNonRouteFinding(finding, analysis, context);
     if (evaluated === null) continue;
 
-    const overrides = { subjects: [bigip.name], traffic: evaluated.traffic };
-    context.results.reportFinding(selectCheckForRule(rule, defaultId), evaluated, overrides);
+    const overrides = { subjects: [bigip.name], impact: evaluated.impact ?? MAY_BREAK_ALL_PATHS };
+    context.report.planFinding(selectCheckForRule(rule, defaultId), evaluated, overrides);
   }
   return explainedPaths;
 }
@@ -121,13 +124,13 @@ function evaluateNonRouteFinding(
   if (rule === 'peer-missing') {
     return isSiteDerived
       ? { ...finding, ...describeUncheckedPeer(analysis), severity: 'warning' }
-      : { ...finding, severity: 'error', traffic: { state: 'at-risk' } };
+      : { ...finding, severity: 'error', impact: BREAKS_LATER };
   }
 
-  // Monitors do not use the SNAT address. An empty `nodes` list keeps this failure from being named as the cause of members that are down.
-  return rule === 'snat-from-pods'
-    ? { ...finding, traffic: { state: 'lost', nodes: [] } }
-    : finding;
+  if (rule !== 'snat-from-pods') return finding;
+  // Monitors do not use the SNAT address, so this failure does not explain members that are down.
+  const members = analysis.traffic.clusterMembers.filter(({ kind }) => kind === 'pod');
+  return { ...finding, impact: [{ what: 'members', members }] };
 }
 
 /**

@@ -12,11 +12,11 @@ import { getKnownNodes } from '../../model/state.ts';
 import { checkSiteAgainstCluster } from '../../plan/nodes/cluster-checks.ts';
 import type { Site } from '../../site/site.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
-import type { CheckContextWithLeases, CheckDetails, TrafficEvidence } from '../check.ts';
-import { assessImpactOnNodes } from '../check.ts';
+import type { CheckContextWithLeases } from '../check-context.ts';
+import type { CheckDetails } from '../findings.ts';
+import { breaksPathsTo, type Impact, MAY_BREAK_ALL_PATHS } from '../findings.ts';
 import { LIST_FLANNEL_PODS_COMMAND } from '../remediation.ts';
-import { hasHealthyPodMember, listClusterMembers, needsNoPodPath } from '../site-traffic.ts';
-import { RULES_BREAKING_NODE_PORTS } from '../waivers.ts';
+import { assessImpactOnNodes, hasHealthyPodMember, listClusterMembers } from '../site-traffic.ts';
 import { checkOldPodAddresses } from './old-addresses.ts';
 
 /** `doctor` reports most warnings about Nodes as failures. Warnings of these rules stay warnings, because pods may still be reachable. */
@@ -29,7 +29,7 @@ const RULES_WITH_UNCHANGED_SEVERITY: readonly RuleId[] = [
 
 /** Checks that the Nodes have usable pod subnets, in a cluster whose CNI plugin stores them in Kubernetes. */
 export function checkNodePodSubnets(sitePlan: Plan, context: CheckContextWithLeases): void {
-  const { site, observed, results } = context;
+  const { site, observed, report } = context;
   const findings = checkSiteAgainstCluster(site, observed).concat(observed.clusterWarning ?? []);
   const skippedNodeFindings = findings.filter(({ rule }) => rule === 'node-on-hybrid-overlay');
   const cniFindings = findings.filter(({ rule }) => rule === 'network-differs');
@@ -44,14 +44,13 @@ export function checkNodePodSubnets(sitePlan: Plan, context: CheckContextWithLea
 
   checkUsableNodes(sitePlan, context);
 
-  // Report the skipped Nodes last. Once `nodes-lease` has any result, it no longer records a pass for the other Nodes.
   for (const { rule, message, object } of skippedNodeFindings) {
-    results.add('nodes-lease', 'skip', { rule, message, subjects: object ? [object] : [] });
+    report.skip('nodes-lease', { rule, message, subjects: object ? [object] : [], isAside: true });
   }
 }
 
 function checkUsableNodes(sitePlan: Plan, context: CheckContextWithLeases): void {
-  const { site, leases, results } = context;
+  const { site, leases, report } = context;
   const podLeases = filterPodLeases(leases, site);
   const usableCount = podLeases.filter(isReadableLease).length;
   if (usableCount > 0) {
@@ -60,47 +59,47 @@ function checkUsableNodes(sitePlan: Plan, context: CheckContextWithLeases): void
       site.cni === 'flannel'
         ? "a podCIDR and flannel's annotations"
         : `pod subnets from ${site.cni}`;
-    results.pass('nodes-lease', `${pluralize(usableCount, 'Node')} with ${source}`);
+    report.pass('nodes-lease', `${pluralize(usableCount, 'Node')} with ${source}`);
   } else {
-    const status = needsNoPodPath(context.trafficByBigip, site) ? 'warn' : 'fail';
-    results.add('nodes-lease', status, describeNoUsableNode(podLeases, site));
+    report.problem('nodes-lease', {
+      ...describeNoUsableNode(podLeases, site),
+      impact: MAY_BREAK_ALL_PATHS,
+    });
   }
 }
 
 /** Reports a problem with a Node's pod subnet. `doctor` turns most such warnings into failures, unless the pools show that traffic is unaffected. */
 function reportNodeSubnetFinding(finding: Finding, context: CheckContextWithLeases): void {
-  const { site, trafficByBigip, results } = context;
+  const { trafficByBigip, report } = context;
   const { rule, nodes, object } = finding;
-  const isHarmless =
-    (needsNoPodPath(trafficByBigip, site) && !RULES_BREAKING_NODE_PORTS.includes(rule)) ||
-    nodes?.every((node) => hasHealthyPodMember(trafficByBigip, node));
+  const isHarmless = nodes?.every((node) => hasHealthyPodMember(trafficByBigip, node));
   const isFailure =
     !isHarmless && (finding.severity === 'error' || !RULES_WITH_UNCHANGED_SEVERITY.includes(rule));
 
   const subjects = object ? [object] : [];
-  const traffic = isFailure && nodes ? { traffic: assessTrafficImpact(rule, nodes, context) } : {};
+  const impact = nodes ? assessTrafficImpact(rule, nodes, context) : MAY_BREAK_ALL_PATHS;
   const severity = isFailure ? 'error' : 'warning';
-  results.reportFinding('nodes-lease', { ...finding, severity }, { subjects, ...traffic });
+  report.planFinding('nodes-lease', { ...finding, severity }, { subjects, impact });
 }
 
 function assessTrafficImpact(
   rule: RuleId,
   nodes: readonly string[],
   { observed, trafficByBigip }: CheckContextWithLeases,
-): TrafficEvidence {
+): Impact {
   const hasPods = (name: string) =>
     getKnownPods(observed.pods).some(({ node }) => node === name) ||
     [...trafficByBigip.values()].some((traffic) => traffic.nodes.get(name)?.members.length);
   // A node without a subnet loses no traffic until a pod is scheduled on it.
   const isEmpty = rule === 'node-without-subnet' && !nodes.some(hasPods);
-  return isEmpty ? { state: 'at-risk', nodes } : assessImpactOnNodes(trafficByBigip, nodes);
+  return isEmpty ? [{ what: 'later', nodes }] : assessImpactOnNodes(trafficByBigip, nodes);
 }
 
 /** Reports the Nodes that have a podCIDR but no flannel annotations, so that the path to their pods cannot be checked. */
 function reportNodesWithoutFlannel(
   podLeases: readonly Lease[],
   { findings }: Plan,
-  { trafficByBigip, results }: CheckContextWithLeases,
+  { trafficByBigip, report }: CheckContextWithLeases,
 ): void {
   const names = podLeases
     .filter((lease) => isNodeLease(lease) && lease.subnets.length > 0 && !isReadableLease(lease))
@@ -122,10 +121,10 @@ function reportNodesWithoutFlannel(
     (name) => nodesInPools.has(name) && !hasHealthyPodMember(trafficByBigip, name),
   );
   if (lostNodes.length > 0) {
-    results.fail('nodes-lease', { ...details, traffic: { state: 'lost', nodes: lostNodes } });
+    report.problem('nodes-lease', { ...details, impact: breaksPathsTo(lostNodes) });
   } else if (!findings.some(({ rule }) => rule === details.rule)) {
     // Warn only if the plan has no finding for this rule. Otherwise, the check of the BIG-IP's routes prints the same warning.
-    results.warn('nodes-lease', details);
+    report.warn('nodes-lease', details);
   }
 }
 
@@ -150,12 +149,9 @@ function describeNoUsableNode(podLeases: readonly Lease[], { cni }: Site): Check
   };
 }
 
-/**
- * Reports the Nodes that `doctor` does not check, such as ignored ones. Call it after the other `nodes-lease` checks, which record a pass
- * only if there is no result yet.
- */
+/** Reports the Nodes that `doctor` does not check, such as ignored ones. */
 export function reportUncheckedNodes(context: CheckContextWithLeases): void {
-  const { site, observed, isSiteDerived, results } = context;
+  const { site, observed, isSiteDerived, report } = context;
   const omittedNodes = findOmittedNodes(getKnownNodes(observed.nodes), site);
   // Only these reasons for not checking a Node need a message here. The others are reported elsewhere.
   const explanations: readonly (readonly [OmissionReason, string])[] = [
@@ -172,7 +168,7 @@ export function reportUncheckedNodes(context: CheckContextWithLeases): void {
     const names = omittedNodes.get(reason)?.map(({ name }) => name) ?? [];
     if (names.length === 0) continue;
     const message = `Not checked: ${truncatedList(names)}. ${explanation}`;
-    results.add('nodes-lease', 'skip', { message, subjects: names });
+    report.skip('nodes-lease', { message, subjects: names, isAside: true });
   }
 
   const findIgnoredNode = createLeaseLookupByAddress(
@@ -188,9 +184,10 @@ export function reportUncheckedNodes(context: CheckContextWithLeases): void {
     ...new Set(unplacedMembers.flatMap(({ address }) => findIgnoredNode(address)?.name ?? [])),
   ];
   if (usedNames.length === 0) return;
-  results.warn('nodes-lease', {
+  report.warn('nodes-lease', {
     message: `Pools have members on ${truncatedList(usedNames)}, but kubernetes.ignoreNodes excludes those Nodes. The paths to their pods are neither checked nor maintained.`,
     subjects: usedNames,
+    isAside: true,
     advice:
       'Narrow kubernetes.ignoreNodes, or exclude the same Nodes with the --node-label-selector of CIS.',
   });

@@ -9,7 +9,8 @@ import { hasOnlyNodeMembers } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
-import type { CheckContext } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import { failureOf } from '../findings.ts';
 import { formatCisLogsCommand } from '../remediation.ts';
 
 const CHECK_ID = 'bigip-pool-members';
@@ -34,10 +35,14 @@ const NO_POOLS: Outcome = {
 };
 
 export function checkPoolMembers(context: CheckContext): void {
-  const { trafficByBigip, cisCalls, results } = context;
+  const { trafficByBigip, cisCalls, report } = context;
   const outcomes: { readonly name: string; readonly outcome: Outcome }[] = [];
   for (const [name, traffic] of trafficByBigip) {
-    const differences = listPoolDifferences(traffic);
+    const retiredPools = new Set(
+      traffic.pools.filter(({ isRetired }) => isRetired).map(({ path }) => path),
+    );
+    const differences =
+      listPoolDifferences(traffic)?.filter(({ pool }) => !retiredPools.has(pool)) ?? null;
     if (differences === null) {
       reportUnreadEndpointSlices([...trafficByBigip.keys()], context);
       return;
@@ -51,22 +56,25 @@ export function checkPoolMembers(context: CheckContext): void {
     if (first === undefined) continue;
     const { status, message, advice } = first.outcome;
     const subjects = group.map(({ name }) => name);
-    results.add(CHECK_ID, status, {
-      message: `${subjects.join(', ')}: ${message}`,
-      subjects,
-      advice,
-    });
+    const details = { message: `${subjects.join(', ')}: ${message}`, subjects, advice };
+    if (status === 'warn') report.warn(CHECK_ID, details);
+    else if (status === 'pass') report.confirm(CHECK_ID, details);
+    else report.skip(CHECK_ID, details);
   }
 }
 
 function reportUnreadEndpointSlices(
   bigipNames: readonly string[],
-  { observed, results }: CheckContext,
+  { observed, report }: CheckContext,
 ): void {
   const { nodes, serviceSlices } = observed;
   const hasReason = nodes.state === 'read' && typeof serviceSlices === 'string';
   const message = `EndpointSlices were not read from the API server${hasReason ? `: ${serviceSlices}` : ''}`;
-  results.skip(CHECK_ID, message, results.findFailure(['nodes-reachable']), ...bigipNames);
+  report.skip(CHECK_ID, {
+    message,
+    subjects: [...bigipNames],
+    causedBy: [failureOf(['nodes-reachable'])],
+  });
 }
 
 function describePoolComparison(
@@ -102,7 +110,7 @@ export function suggestMovingMembersToRouteDomain(siteDomain: number): string {
   return `Create the members in route domain ${siteDomain}. If CIS manages them, check its \`--default-route-domain\` argument and the default route domain of its partition.`;
 }
 
-function summarizeMatchingPools({ pools, clusterPools }: Traffic): Outcome {
+function summarizeMatchingPools({ pools, clusterPools, ownPools }: Traffic): Outcome {
   const nodePoolCount = clusterPools.filter(({ clusterMembers }) =>
     hasOnlyNodeMembers(clusterMembers),
   ).length;
@@ -114,6 +122,8 @@ function summarizeMatchingPools({ pools, clusterPools }: Traffic): Outcome {
     ...(nodePoolCount > 0 ? [nodePools] : []),
   ];
   if (summaries.length > 0) return { status: 'pass', message: summaries.join(', and ') };
+  if (ownPools.length > 0)
+    return { status: 'skip', message: 'no pool of this cluster has members to compare' };
   if (!pools.some(({ isIgnored }) => isIgnored)) return NO_POOLS;
   return { status: 'skip', message: 'no pools of this cluster, apart from those in ignorePools' };
 }

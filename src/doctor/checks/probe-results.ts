@@ -1,6 +1,5 @@
 /** Reports the results of a BIG-IP's pings, monitors and connection statistics. */
 
-import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
 import type { BigipPingResults, ObservedState } from '../../model/state.ts';
 import { describeAssumedPort } from '../../plan/bigip/vxlan/assumed-port.ts';
@@ -10,11 +9,14 @@ import { PROOFS } from '../../traffic/evidence.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckResults } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { Report } from '../findings.ts';
+import { failureOf, MAY_BREAK_LOCAL_NODE, packetLossOn } from '../findings.ts';
 import { listNodeFacingVlans } from '../node-facing-vlans.ts';
 import { explainForwardDrop } from '../packet-drops.ts';
 import type { ProbeTarget } from '../paths/probe-targets.ts';
 import { selectProbeTargets } from '../paths/probe-targets.ts';
+import { adviseOnSilence } from '../silence-causes.ts';
 
 /** Empty ping results for the status page of `watch`, which never sends pings. */
 const NO_PINGS: BigipPingResults = {
@@ -27,11 +29,11 @@ const NO_PINGS: BigipPingResults = {
 export function checkInboundPacketFilter(
   { bigip: { name: bigipName }, device, nodes }: Traffic,
   node: HostNode,
-  { site, pings, results }: CheckContext,
+  { site, pings, report }: CheckContext,
 ): void {
   const localNodes = node.lease ? [node.lease.name] : [];
   if (localNodes.some((name) => nodes.get(name)?.evidence.proof)) {
-    results.pass(
+    report.pass(
       'linux-packet-filter',
       'The firewall allows traffic between pods and BIG-IPs',
       bigipName,
@@ -39,10 +41,7 @@ export function checkInboundPacketFilter(
   }
 
   const drops = pings.get(bigipName)?.drops;
-  // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.
-  if (!drops || (!drops.droppedBy?.length && results.findPacketLossCause(bigipName, localNodes)))
-    return;
-  if (results.findFailure(['linux-packet-filter'])) return;
+  if (!drops) return;
 
   const bigip = routedBigips(site).find(({ name }) => name === bigipName);
   const vlans = bigip ? listNodeFacingVlans(bigip, device, site) : [];
@@ -50,12 +49,23 @@ export function checkInboundPacketFilter(
     .filter(({ vlan }) => vlans.includes(vlan))
     .map(({ address }) => toPlainAddress(address));
   const cause = explainForwardDrop(drops, node, selfIPs);
-  if (cause) results.fail(cause.id, { ...cause, subjects: [bigipName] });
+  const supersededBy = [
+    failureOf(['linux-packet-filter']),
+    // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.
+    ...(drops.droppedBy?.length ? [] : [packetLossOn(bigipName, localNodes)]),
+  ];
+  if (cause)
+    report.problem(cause.id, {
+      ...cause,
+      subjects: [bigipName],
+      impact: MAY_BREAK_LOCAL_NODE,
+      supersededBy,
+    });
 }
 
 /** Reports whether a BIG-IP reaches the pods on each node, based on its client traffic, monitors and pings. */
 export function checkBigipToPods(traffic: Traffic, context: CheckContext): void {
-  const { site, observed, results } = context;
+  const { site, observed, report } = context;
   const { name: bigipName } = traffic.bigip;
   const pings = context.pings.get(bigipName) ?? NO_PINGS;
   const targets = selectProbeTargets(traffic, observed);
@@ -73,38 +83,57 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
   const subjects = [bigipName];
   const reportLoss = (unreachable: readonly ProbeTarget[], message: string, advice: string) => {
     const nodes = listNodeNames(unreachable);
-    const cause = results.findPacketLossCause(bigipName, nodes);
-    results.fail(
-      'bigip-to-pods',
-      { message, subjects, advice, traffic: { state: 'lost', nodes } },
-      cause,
-    );
+    const causedBy = [packetLossOn(bigipName, nodes)];
+    report.problem('bigip-to-pods', {
+      message,
+      subjects,
+      advice,
+      impact: [{ what: 'missing-paths', nodes }],
+      causedBy,
+    });
+  };
+  const adviseOn = (unreachable: readonly ProbeTarget[]) => {
+    const pods = unreachable
+      .flatMap((target) => target.pods)
+      .filter(({ ip }) => pings.answers[ip] === false);
+    const services = [
+      ...new Set(pods.flatMap(({ ip }) => traffic.cluster.findPod(ip)?.service ?? [])),
+    ];
+    const silence = {
+      traffic,
+      services,
+      exampleIP: pods[0]?.ip,
+      doNeighboursRespond: false,
+      areMonitorsDown: false,
+    };
+    return adviseOnSilence(silence, report.formatCommand);
   };
   if (lost.length > 0) {
     const message = `${bigipName} gets no reply from any pod on ${formatNodeNames(lost)}.`;
-    reportLoss(lost, message, suggestPartialLossFix(lost, pings));
+    reportLoss(lost, message, suggestFixForSilentNodes(lost, pings) ?? adviseOn(lost));
   } else if (reachable.length > 0) {
     const message = `${bigipName}: pods reachable on ${reachable.length}/${pluralize(targets.length, 'node')} ${summarizeEvidence(reachable)}`;
-    const nodes = listNodeNames(reachable);
-    results.add('bigip-to-pods', 'pass', {
-      message,
-      subjects,
-      traffic: { state: 'verified', nodes },
-    });
+    report.confirm('bigip-to-pods', { message, subjects });
   } else if (silent.length > 0) {
-    const { message, advice } = describeTotalLoss(bigipName, silent, pings, site);
-    reportLoss(silent, message, prependAssumedPortNote(advice, bigipName, site, observed));
+    const advice = areNodesSilent(silent, pings)
+      ? `Check that ${bigipName} is on the same VLAN as the nodes. Then check the firewalls and security groups between them.`
+      : adviseOn(silent);
+    reportLoss(
+      silent,
+      describeTotalLoss(bigipName, silent, pings),
+      prependAssumedPortNote(advice, bigipName, site, observed),
+    );
   }
 
   if (silent.length > 0 && reachable.length + lost.length > 0) {
-    reportInconclusivePings(bigipName, silent, results);
+    reportInconclusivePings(bigipName, silent, report);
   }
-  if (untested.length > 0) reportUntestedNodes(bigipName, untested, pings, results);
+  if (untested.length > 0) reportUntestedNodes(bigipName, untested, pings, report);
 
   const unconfirmed = reachable.filter(({ evidence }) => evidence.unansweredPing === 'unconfirmed');
   if (unconfirmed.length > 0) {
     const message = `Pool members on ${formatNodeNames(unconfirmed)} are up, but do not reply to pings from ${bigipName}. Either pings are blocked, or the path broke in the last 16 seconds and the monitors have not noticed yet`;
-    results.reportInconclusive('bigip-to-pods', message, bigipName);
+    report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
   }
 }
 
@@ -129,18 +158,12 @@ function prependAssumedPortNote(
 function reportInconclusivePings(
   bigipName: string,
   silent: readonly ProbeTarget[],
-  results: CheckResults,
+  report: Report,
 ): void {
-  const returnPathFailure = results.findFailure(['bigip-way-back'], bigipName);
-  const policyNote = '. The result is inconclusive, because a network policy may block pings';
-  const message = `Pods on ${formatNodeNames(silent)} do not reply to pings from ${bigipName}${returnPathFailure ? '' : policyNote}`;
-  const traffic = { state: 'unverified', nodes: listNodeNames(silent) } as const;
-  results.add('bigip-to-pods', 'skip', {
-    message,
+  report.inconclusive('bigip-to-pods', {
+    message: `Pods on ${formatNodeNames(silent)} do not reply to pings from ${bigipName}. The result is inconclusive, because a network policy may block pings`,
     subjects: [bigipName],
-    traffic,
-    because: returnPathFailure,
-    outcome: returnPathFailure ? 'fail' : 'inconclusive',
+    causedBy: [failureOf(['bigip-way-back'], bigipName)],
   });
 }
 
@@ -148,7 +171,7 @@ function reportUntestedNodes(
   bigipName: string,
   untested: readonly ProbeTarget[],
   { answers: replies, failure }: BigipPingResults,
-  results: CheckResults,
+  report: Report,
 ): void {
   const haveNodesReplied = untested.every(
     ({ flannelDeviceIP }) => flannelDeviceIP !== null && replies[flannelDeviceIP],
@@ -156,12 +179,11 @@ function reportUntestedNodes(
   const explanation = haveNodesReplied
     ? 'The nodes respond, but no pod on them has a health monitor'
     : 'No pool member on those nodes is up, and no pod IP is available for the BIG-IP to ping';
-  const hint = `To test a pod, run \`${results.formatCommand('doctor ping ADDRESS')}\``;
+  const hint = `To test a pod, run \`${report.formatCommand('doctor ping ADDRESS')}\``;
   const summary = `Cannot verify that ${bigipName} reaches pods on ${formatNodeNames(untested)}`;
   const message =
     failure === null ? `${summary}. ${explanation}. ${hint}` : `${summary}: ${failure}`;
-  const traffic = { state: 'unverified', nodes: listNodeNames(untested) } as const;
-  results.add('bigip-to-pods', 'skip', { message, subjects: [bigipName], traffic });
+  report.skip('bigip-to-pods', { message, subjects: [bigipName] });
 }
 
 /**
@@ -192,55 +214,37 @@ function listNodeReplies(
     .filter((hasReplied) => hasReplied !== undefined);
 }
 
-/** Suggests what to investigate when the pods on some nodes are unreachable, while others reply. */
-function suggestPartialLossFix(lost: readonly ProbeTarget[], pings: BigipPingResults): string {
-  const nodeReplies = listNodeReplies('nextHop', lost, pings);
-  if (nodeReplies.length > 0 && !nodeReplies.some(Boolean)) {
+function areNodesSilent(targets: readonly ProbeTarget[], pings: BigipPingResults): boolean {
+  const nodeReplies = listNodeReplies('nextHop', targets, pings);
+  return nodeReplies.length > 0 && !nodeReplies.some(Boolean);
+}
+
+/** Suggests a fix if the nodes' own addresses show where the packets stop. */
+function suggestFixForSilentNodes(
+  lost: readonly ProbeTarget[],
+  pings: BigipPingResults,
+): string | null {
+  if (areNodesSilent(lost, pings))
     return 'Check that the nodes are running and are on the correct VLAN, because their own IPs do not respond either.';
-  }
 
   const deviceReplies = listNodeReplies('flannelDeviceIP', lost, pings);
   return deviceReplies.length > 0 && deviceReplies.every(Boolean)
     ? 'Run `flannel-bigip doctor` as root on the affected nodes. Either IP forwarding is disabled there, or the firewall drops new connections.'
-    : 'Check that hypervisor or cloud port security lets these nodes send packets from pod IPs. Also check that rp_filter is not 1 on the nodes.';
+    : null;
 }
 
-const OVN_SNAT_CAUSE =
-  "OVN-Kubernetes SNAT. It changes the source of a pod's replies to the node's IP, unless the namespace has an AdminPolicyBasedExternalRoute.";
-
-/** Describes the case that no pod replies at all, which is common in a new installation, and lists the likely causes in order. */
+/** Describes the case that no pod replies at all, which is common in a new installation. */
 function describeTotalLoss(
   bigipName: string,
   silent: readonly ProbeTarget[],
   pings: BigipPingResults,
-  site: Site,
-): { readonly message: string; readonly advice: string } {
-  const nodeReplies = listNodeReplies('nextHop', silent, pings);
-  const areNodesUnreachable = nodeReplies.length > 0 && !nodeReplies.some(Boolean);
-  const nodeNote = areNodesUnreachable
+): string {
+  const wereNodesPinged = listNodeReplies('nextHop', silent, pings).length > 0;
+  const nodeNote = areNodesSilent(silent, pings)
     ? ' The node IPs do not respond either.'
     : ' The node IPs do respond.';
   const pinged = silent.some(({ pods }) => pods.length > 0) ? 'pod' : 'flannel interface';
-  const message = `${bigipName}: no ${pinged} replied to pings on ${pluralize(silent.length, 'node')}.${nodeReplies.length > 0 ? nodeNote : ''}`;
-  if (areNodesUnreachable) {
-    const advice = `Check that ${bigipName} is on the same VLAN as the nodes. Then check the firewalls and security groups between them.`;
-    return { message, advice };
-  }
-
-  const isRouted = routedBigips(site).some(({ name }) => name === bigipName);
-  const causes = [
-    ...(CNI_DRIVERS[site.cni].needsReturnPath ? [OVN_SNAT_CAUSE] : []),
-    "The nodes' host firewall, or disabled IP forwarding (net.ipv4.ip_forward=0).",
-    ...(isRouted ? [] : ["Firewalls that block the tunnel's UDP port."]),
-    `Network policies that block the BIG-IP.${isRouted ? ' The bigip-self-ip check shows the rule to add.' : ''}`,
-    'Strict reverse path filtering (rp_filter=1) on nodes with several interfaces.',
-    ...(isRouted ? ['Hypervisor or cloud port security that drops packets from pod IPs.'] : []),
-  ];
-  const numberedCauses = causes.map((cause, index) => `${index + 1}. ${cause}`);
-  return {
-    message,
-    advice: ['Check these possible causes in order:', ...numberedCauses].join('\n'),
-  };
+  return `${bigipName}: no ${pinged} replied to pings on ${pluralize(silent.length, 'node')}.${wereNodesPinged ? nodeNote : ''}`;
 }
 
 function formatNodeNames(targets: readonly ProbeTarget[]): string {

@@ -9,7 +9,8 @@ import {
 import { formatLeaseArgument } from '../../leases/rules.ts';
 import { formatLeasePublicIP } from '../../plan/nodes/match-nodes.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import { BREAKS_LATER } from '../findings.ts';
 import { createFlanneldRestartFix } from '../remediation.ts';
 import type { UnmatchedNodes } from '../unmatched-nodes.ts';
 
@@ -17,7 +18,7 @@ import type { UnmatchedNodes } from '../unmatched-nodes.ts';
 export function checkRangeExhaustion(
   { config, leases }: DecodedSnapshot,
   { nodesWithoutLease, leasesInOtherNetwork, orphanedLeases }: UnmatchedNodes,
-  { results, isSiteDerived }: CheckContext,
+  { report, isSiteDerived }: CheckContext,
 ): void {
   const [range] = config ? listFullRanges(leases, config) : [];
   if (range === undefined) return;
@@ -25,12 +26,12 @@ export function checkRangeExhaustion(
   const rule = 'range-nearly-exhausted';
   const nextStep = isSiteDerived
     ? 'Make the change in the network config in etcd, then restart flanneld on each node.'
-    : `Make the change in the site file, then run \`${results.formatCommand('apply')}\`.`;
+    : `Make the change in the site file, then run \`${report.formatCommand('apply')}\`.`;
   const advice = `${suggestMoreSubnets(range, leases)} ${nextStep}`;
   // If leases are in another network than the Nodes, a Node without a matching lease may hold one of them.
   if (nodesWithoutLease.length === 0 || leasesInOtherNetwork.length > 0) {
     const message = describeFullRange(range);
-    results.fail('etcd-range', { rule, message, advice, traffic: { state: 'at-risk' } });
+    report.problem('etcd-range', { rule, message, advice, impact: BREAKS_LATER });
     return;
   }
 
@@ -42,17 +43,24 @@ export function checkRangeExhaustion(
       lease.subnets.some((subnet) => overlapsAllocationRange(subnet, range)),
   );
   if (removableLeases.length === 0) {
-    results.fail('etcd-range', { rule, message, subjects: nodeNames, advice });
+    report.problem('etcd-range', {
+      rule,
+      message,
+      subjects: nodeNames,
+      advice,
+      impact: BREAKS_LATER,
+    });
     return;
   }
 
   const { total } = countFreeSubnets(range, []);
   const forceFlag = removableLeases.some(isNodeLease) ? ' --force' : '';
   const leaseArguments = removableLeases.map(formatLeaseArgument).join(' ');
-  const removeCommand = results.formatCommand(`remove ${leaseArguments}${forceFlag}`);
+  const removeCommand = report.formatCommand(`remove ${leaseArguments}${forceFlag}`);
   const hosts = removableLeases.map((lease) => formatLeasePublicIP(lease) ?? lease.name).join(', ');
-  results.fail('etcd-range', {
+  report.problem('etcd-range', {
     rule,
+    impact: BREAKS_LATER,
     message: `${message} Leases that match no Kubernetes Node take up ${removableLeases.length} of the ${total} subnets.`,
     subjects: nodeNames,
     remediation: {

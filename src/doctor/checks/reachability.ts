@@ -3,33 +3,44 @@
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { isDefaultRoute, parseBigipSubnet } from '../../model/bigip/addresses.ts';
-import { type DeviceState, listRoutingProtocols } from '../../model/bigip/device-state.ts';
+import { parseBigipSubnet } from '../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
-import type { StaticRoute } from '../../model/bigip/objects.ts';
 import type { DeviceChange } from '../../model/change.ts';
 import { findByFamily, sameSubnet } from '../../net/address.ts';
 import { describeMissingObject } from '../../plan/bigip/path-wording.ts';
 import { recommendCisRestart, recommendCisStart } from '../../plan/nodes/cis.ts';
-import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import { selectsCluster } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
-import { isMarkedDown } from '../../traffic/member-state.ts';
 import type { SubnetPath } from '../../traffic/paths.ts';
+import { isInMaintenance } from '../../traffic/paths.ts';
 import { isReached } from '../../traffic/reachability.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
+import {
+  createUntestedCarrierLookup,
+  findCniTunnel,
+  type UntestedCarrier,
+} from '../../traffic/untested-paths.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckContextWithLeases, CheckDetails, CheckId } from '../check.ts';
+import type { CheckId } from '../check.ts';
+import type { CheckContext, CheckContextWithLeases } from '../check-context.ts';
+import type { CheckDetails } from '../findings.ts';
+import {
+  BREAKS_LATER,
+  BREAKS_NOTHING,
+  breaksPathsTo,
+  type Cause,
+  failureOf,
+  type ProblemDetails,
+  packetLossOn,
+  type Report,
+} from '../findings.ts';
 import { describeRouteTakeover, suggestOwnerFix } from '../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
-import {
-  findSharedNonFlannelTunnel,
-  formatPathDestinations,
-  isPathToRunningNode,
-  listPathNodes,
-} from '../paths/pod-paths.ts';
-import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
+import { formatPathDestinations, isPathToRunningNode, listPathNodes } from '../paths/pod-paths.ts';
+import { canRunWatch, formatExpectedAndFound, suggestApply } from '../remediation.ts';
 import { CHECK_ID_BY_RESOURCE_KIND, listDriftChanges } from './drift.ts';
 
 const RUN_WATCH_ADVICE =
@@ -67,7 +78,7 @@ export function checkNodeReachability(
   context: CheckContextWithLeases,
 ): void {
   const { bigip, paths, missingPaths, restoredByApply } = analysis;
-  const { site, leases, results } = context;
+  const { site, leases, report } = context;
   const { name } = bigip;
 
   const tracedLeases = new Set(paths.map(({ lease }) => lease));
@@ -76,7 +87,7 @@ export function checkNodeReachability(
       isPathToRunningNode({ lease }) && lease.subnets.length > 0 && !tracedLeases.has(lease),
   );
   if (nodesInOtherFamily.length > 0) {
-    results.fail('bigip-routes', describeMissingAddressFamily(name, nodesInOtherFamily));
+    report.problem('bigip-routes', describeMissingAddressFamily(name, nodesInOtherFamily));
   }
 
   const unreportedPaths = missingPaths.filter((path) => !explainedPaths.has(path));
@@ -89,14 +100,25 @@ export function checkNodeReachability(
         ...suggestFixForUnreachablePods(id, lostPaths, isRestored, analysis, context),
       };
       if (!isRestored && lostPaths.every(({ missing }) => missing?.reason === 'no-pod-entry')) {
-        results.warn(id, { ...details, traffic: undefined });
+        report.problem(id, { ...details, impact: BREAKS_NOTHING });
       } else {
-        results.fail(id, details, findCauseOfMissingTunnelObjects(bigip, isRestored, context));
+        report.problem(id, {
+          ...details,
+          causedBy: listCausesOfMissingTunnelObjects(bigip, isRestored),
+        });
       }
     }
   }
+  reportNodesInMaintenance(analysis.traffic, report);
   reportReachablePodsWithoutFdbOrArp(analysis, context);
   reportRoutesThroughOtherNode(analysis, context);
+}
+
+function reportNodesInMaintenance({ bigip, nodes }: Traffic, report: Report): void {
+  const names = [...nodes.values()].filter(isInMaintenance).map(({ node }) => node);
+  if (names.length === 0) return;
+  const message = `Not needed on ${bigip.name}: the paths to ${truncatedList(names)}, which ${names.length === 1 ? 'is' : 'are'} NotReady and without a ready pool member`;
+  report.skip('bigip-routes', { message, subjects: [bigip.name], isAside: true });
 }
 
 /** Reports routes that work only because another node forwards their packets. A reboot of that node would cut off the pods. */
@@ -111,10 +133,10 @@ function reportRoutesThroughOtherNode(
   );
   if (detours.length === 0) return;
 
-  context.results.fail('bigip-routes', {
+  context.report.problem('bigip-routes', {
     message: `${bigip.name} reaches the pods on ${formatPathDestinations(detours)} only through another node, so a reboot of that node would cut them off. It is missing ${describeMissingObjects(detours)}.`,
     subjects: [bigip.name],
-    traffic: { state: 'at-risk' },
+    impact: BREAKS_LATER,
     ...suggestFixForUnreachablePods('bigip-routes', detours, true, analysis, context),
   });
 }
@@ -123,98 +145,53 @@ function selectCheckForPath({ missing }: SubnetPath): CheckId {
   return CHECK_ID_BY_RESOURCE_KIND[missing?.target ?? 'route'] ?? 'bigip-routes';
 }
 
-/** Finds an earlier failed check that explains missing FDB records, ARP entries or routes of a tunnel. In static-routes mode there is none. */
-function findCauseOfMissingTunnelObjects(
+/** Lists the failures that would explain missing FDB records, ARP entries or routes of a tunnel. In static-routes mode there are none. */
+function listCausesOfMissingTunnelObjects(
   { name, mode }: BigIp,
   isRestoredByApply: boolean,
-  { results }: CheckContext,
-): CheckId | undefined {
-  if (mode !== 'vxlan') return undefined;
-  const tunnelFailure = results.findPacketLossCause(name, [], ['bigip-tunnel', 'bigip-self-ip']);
-  if (isRestoredByApply) return tunnelFailure;
+): Cause[] {
+  if (mode !== 'vxlan') return [];
+  const tunnelFailure = packetLossOn(name, [], ['bigip-tunnel', 'bigip-self-ip']);
+  if (isRestoredByApply) return [tunnelFailure];
 
   // `etcd-config` explains missing FDB records or ARP entries only if its failure loses packets now. A too wide allocation range does not.
-  const configFailure = results.findPacketLossCause(name, [], ['etcd-config']);
-  return configFailure ?? results.findFailure(MISSING_ENTRY_CAUSES) ?? tunnelFailure;
+  return [packetLossOn(name, [], ['etcd-config']), failureOf(MISSING_ENTRY_CAUSES), tunnelFailure];
 }
 
 function describeUnreachablePods(
   lostPaths: readonly SubnetPath[],
   analysis: PathAnalysis,
-): CheckDetails {
+): ProblemDetails {
   const bigipName = analysis.bigip.name;
-  const untestedRoutes = lostPaths.map(createUntestedFallbackPathLookup(analysis));
-  if (!untestedRoutes.includes(null)) {
+  const untestedRoutes = lostPaths.map(createUntestedCarrierLookup(analysis.traffic));
+  const [carrier] = untestedRoutes;
+  if (carrier && !untestedRoutes.includes(null)) {
     return {
-      message: `${bigipName} has no verified path to the pods on ${formatPathDestinations(lostPaths)}. It may reach them through ${untestedRoutes[0]}, but no health monitor or ping has tested that path. Test it before you change any route.`,
+      message: `${bigipName} has no verified path to the pods on ${formatPathDestinations(lostPaths)}. It may reach them through ${describeCarrier(carrier)}, but no health monitor or ping has tested that path. Test it before you change any route.`,
       subjects: [bigipName],
-      traffic: { state: 'unverified', nodes: listPathNodes(lostPaths) },
+      impact: [{ what: 'suspected-paths', nodes: listPathNodes(lostPaths) }],
     };
   }
 
   const scope = lostPaths.every(({ reaches }) => reaches === 'some')
     ? 'some pods on'
     : 'the pods on';
-  const tunnel = findCniTunnel(lostPaths, analysis);
+  const tunnel = findCniTunnel(lostPaths, analysis.traffic);
   const explanation = tunnel
     ? `. It sends their packets into the tunnel ${tunnel}, and gets no replies`
     : `, because it is missing ${describeMissingObjects(lostPaths)}`;
   return {
     message: `${bigipName} cannot reach ${scope} ${formatPathDestinations(lostPaths)}${explanation}.`,
     subjects: [bigipName],
-    traffic: { state: 'lost', nodes: listPathNodes(lostPaths) },
+    impact: [{ what: 'missing-paths', nodes: listPathNodes(lostPaths) }],
   };
 }
 
-/**
- * Returns the CNI plugin's own tunnel, if all the paths enter it. Returns null in VXLAN mode, where any tunnel but flannel's is a
- * misconfiguration.
- */
-function findCniTunnel(
-  paths: readonly SubnetPath[],
-  { bigip, device }: PathAnalysis,
-): string | null {
-  return bigip.mode === 'static-routes' ? findSharedNonFlannelTunnel(paths, device) : null;
-}
-
-/**
- * Creates a function that names a tunnel, routing protocol or less specific route that may reach a subnet without a route of its own. The
- * function returns null if there is none, or if a ping or monitor has already tested the subnet.
- */
-function createUntestedFallbackPathLookup(
-  analysis: PathAnalysis,
-): (path: SubnetPath) => string | null {
-  const { bigip, device, traffic } = analysis;
-  const routeByPath = new Map(device.routes.map((route) => [route.path, route]));
-  const protocols = listRoutingProtocols(device, resolveDeviceNames(bigip).routeDomain) ?? [];
-
-  const isTested = ({ node, members }: SubnetPath) => {
-    const { proof = null, unansweredPing = null } = traffic.nodes.get(node)?.evidence ?? {};
-    return members.some(isMarkedDown) || proof !== null || unansweredPing !== null;
-  };
-  const protocolNames = protocols.length > 0 ? protocols.join(' or ') : null;
-
-  return (path) => {
-    const { viaObjects, missing, usesTunnel } = path;
-    if (isTested(path) || usesTunnel || missing?.target !== 'route') return null;
-
-    const tunnel = findCniTunnel([path], analysis);
-    if (tunnel) return `the tunnel ${tunnel}`;
-
-    const route = routeByPath.get(viaObjects[0] ?? '');
-    if (route && !isDefaultRoute(route.network)) {
-      return isLessSpecificRouteViaRouter(route, path) ? `the route to ${route.network}` : null;
-    }
-    return protocolNames;
-  };
-}
-
-function isLessSpecificRouteViaRouter(
-  { network, gateway }: StaticRoute,
-  { subnet, missing }: SubnetPath,
-): boolean {
-  const isWider = (parseBigipSubnet(network)?.length ?? subnet.length) < subnet.length;
-  return isWider && gateway !== null && missing?.reason !== 'via-other-node';
+function describeCarrier(carrier: UntestedCarrier): string {
+  if (carrier.kind === 'tunnel') return `the tunnel ${carrier.path}`;
+  return carrier.kind === 'route'
+    ? `the route to ${carrier.network}`
+    : carrier.protocols.join(' or ');
 }
 
 function describeMissingObjects(paths: readonly SubnetPath[]): string {
@@ -238,7 +215,7 @@ function suggestFixForUnreachablePods(
 ): Partial<CheckDetails> {
   const { bigip, device, plan, owner } = analysis;
   // Without a site file, assume that the user wants to keep the CNI plugin's tunnel, and offer static routes only as an alternative.
-  if (context.isSiteDerived && findCniTunnel(lostPaths, analysis)) {
+  if (context.isSiteDerived && findCniTunnel(lostPaths, analysis.traffic)) {
     return { advice: `${OTHER_TUNNEL_ADVICE} ${describeRouteTakeover('unknown', context)}` };
   }
   if (bigip.mode === 'static-routes' && owner !== 'flannel-bigip') {
@@ -258,8 +235,9 @@ function suggestFixForUnreachablePods(
       ...(update
         ? formatExpectedAndFound(update.fields)
         : buildExpectedRouteDetails(lostPaths, changes)),
-      advice: id === 'bigip-arp' && update ? RUN_WATCH_ADVICE : undefined,
-      ...suggestApply(plan, context.results),
+      advice:
+        id === 'bigip-arp' && update && canRunWatch(context.site) ? RUN_WATCH_ADVICE : undefined,
+      ...suggestApply(plan, context.report),
     };
   }
 
@@ -286,13 +264,13 @@ function buildExpectedRouteDetails(
 /** Warns about pods that are shown to be reachable through the tunnel, although an FDB record or ARP entry seems to be missing. */
 function reportReachablePodsWithoutFdbOrArp(
   { bigip: { name }, paths }: PathAnalysis,
-  { results }: CheckContext,
+  { report }: CheckContext,
 ): void {
   const unexplainedPaths = paths.filter(
     (path) => path.carriesPackets && path.usesTunnel && !isReached(path),
   );
   for (const [id, checkPaths] of groupBy(unexplainedPaths, selectCheckForPath)) {
-    results.warn(id, {
+    report.warn(id, {
       message: `${name} reaches the pods on ${formatPathDestinations(checkPaths)}, although it is missing ${describeMissingObjects(checkPaths)}. The BIG-IP may have learned the addresses from incoming traffic.`,
       subjects: [name],
     });
@@ -300,13 +278,13 @@ function reportReachablePodsWithoutFdbOrArp(
 }
 
 /** Describes nodes whose pods use only an address family in which the BIG-IP has no self IP. */
-function describeMissingAddressFamily(bigipName: string, nodes: readonly Lease[]): CheckDetails {
+function describeMissingAddressFamily(bigipName: string, nodes: readonly Lease[]): ProblemDetails {
   const family = findByFamily(6, nodes[0]?.subnets ?? []) ? 'IPv6' : 'IPv4';
   const nodeNames = truncatedList(nodes.map(({ name }) => name));
   return {
     message: `${bigipName} cannot reach the pods on ${nodeNames}. The pods use ${family}, but the site file has no ${family} address for ${bigipName}.`,
     subjects: [bigipName],
-    traffic: { state: 'lost', nodes: nodes.map(({ name }) => name) },
+    impact: breaksPathsTo(nodes.map(({ name }) => name)),
     advice: `Add the BIG-IP's ${family} self IP in the node network to the site file.`,
   };
 }
@@ -318,6 +296,11 @@ function describeMissingAddressFamily(bigipName: string, nodes: readonly Lease[]
 function areAnnotationsUnmanaged({ site, observed }: CheckContextWithLeases): boolean {
   const hasKubeconfig = selectsCluster(site.kubernetes);
   return !storesSubnetsInKubernetes(site) && !hasKubeconfig && observed.nodes.state !== 'read';
+}
+
+function suggestPodRoutes(bigipName: string, { site, isSiteDerived }: CheckContext): string {
+  if (isSiteDerived || !canRunWatch(site)) return '';
+  return `To avoid per-pod ARP entries, set podRoutes: true for ${bigipName} in the site file and run \`flannel-bigip watch\`.`;
 }
 
 /** Suggests how to make CIS write missing FDB records or ARP entries. The result is empty if CIS does not manage the tunnel. */
@@ -332,12 +315,12 @@ function suggestCisFix(
   const { name } = bigip;
   const isNewTunnel = device.fdb.length === 0;
   const alternative = isNewTunnel
-    ? `CIS creates FDB records only after it is running for this BIG-IP and exposes a Service. If you do not use CIS, let flannel-bigip create them. ${suggestSiteEdit({ cis: false }, name)} Then run \`${context.results.formatCommand('apply')}\`.`
-    : `To avoid per-pod ARP entries, set podRoutes: true for ${name} in the site file and run \`flannel-bigip watch\`.`;
+    ? `CIS creates FDB records only after it is running for this BIG-IP and exposes a Service. If you do not use CIS, let flannel-bigip create them. ${suggestSiteEdit({ cis: false }, name)} Then run \`${context.report.formatCommand('apply')}\`.`
+    : suggestPodRoutes(name, context);
 
   const isWrittenByCis = id === 'bigip-fdb' || id === 'bigip-arp';
   if (isWrittenByCis && areAnnotationsUnmanaged(context)) {
-    const advice = `The likely cause is stale or missing flannel annotations on the Nodes, from which CIS writes FDB records and ARP entries. The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run \`${context.results.formatCommand('apply')}\`.`;
+    const advice = `The likely cause is stale or missing flannel annotations on the Nodes, from which CIS writes FDB records and ARP entries. The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run \`${context.report.formatCommand('apply')}\`.`;
     return { advice: isNewTunnel ? `${advice}\n${alternative}` : advice };
   }
 
@@ -345,7 +328,7 @@ function suggestCisFix(
   const hasCisWritten =
     !isNewTunnel || device.arp.some(({ path }) => getObjectName(path).startsWith('k8s-'));
   const startAdvice = hasCisWritten ? null : recommendCisStart(tunnel, context);
-  if (startAdvice !== null) return { advice: `${startAdvice}\n${alternative}` };
+  if (startAdvice !== null) return { advice: `${startAdvice}\n${alternative}`.trim() };
 
   const { remediation, advice } = recommendCisRestart(tunnel, context);
   return { remediation, advice: [advice, alternative].filter(Boolean).join('\n') };

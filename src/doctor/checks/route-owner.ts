@@ -1,7 +1,7 @@
 /** Reports who maintains a BIG-IP's routes to pods, if all pods are reachable. */
 import { formatRouteWithNextHop } from '../../plan/bigip/path-wording.ts';
 import { groupBy } from '../../util/group-by.ts';
-import type { CheckContext } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
 import { describeRouteTakeover } from '../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
 import { describePathOwner } from '../paths/path-owner.ts';
@@ -9,7 +9,7 @@ import { formatPathDestinations } from '../paths/pod-paths.ts';
 
 export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext): void {
   const { bigip, owner, paths, missingPaths } = analysis;
-  const { results, cisCalls } = context;
+  const { report, cisCalls } = context;
   const { name } = bigip;
   if (missingPaths.length > 0) return;
 
@@ -21,19 +21,19 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
     !cisCalls.some(({ makesRoutes }) => makesRoutes);
 
   if (owner === 'cis' && paths.some(({ usesTunnel }) => usesTunnel)) {
-    results.pass(
+    report.pass(
       'bigip-routes',
       `${name}: pods are reached through a tunnel. CIS maintains its FDB records and ARP entries`,
       name,
     );
   } else if (owner === 'cis' && hasCisStoppedWriting) {
-    results.warn('bigip-routes', {
+    report.warn('bigip-routes', {
       message: `CIS created the routes on ${name}, but no CIS Deployment runs with --static-routing-mode. A new node would get no route.`,
       subjects,
       advice: `Restart CIS with --static-routing-mode.\nAlternatively, ${describeRouteTakeover(owner, context)}`,
     });
   } else if (owner === 'manual' && !paths.every(({ widerRoute }) => widerRoute)) {
-    results.warn('bigip-routes', {
+    report.warn('bigip-routes', {
       rule: 'network-taken',
       message: `${summary}, so you must update them whenever a node is added or changes its IP.`,
       subjects,
@@ -42,9 +42,9 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
   } else if (owner === 'unknown') {
     const message = `${name} reaches the pods although it has no static route to them, and runs no known routing protocol.`;
     const advice = `Find out what provides the path, and whether it covers new nodes.\nAlternatively, ${describeRouteTakeover(owner, context)}`;
-    results.warn('bigip-routes', { message, subjects, advice });
+    report.warn('bigip-routes', { message, subjects, advice });
   } else if (owner !== 'manual') {
-    results.pass('bigip-routes', summary, name);
+    report.pass('bigip-routes', summary, name);
   }
 }
 
@@ -54,16 +54,18 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
  */
 export function reportWiderRoutes(
   { bigip: { name }, owner, paths, plan }: PathAnalysis,
-  { results }: CheckContext,
+  { report }: CheckContext,
 ): void {
   const warnedRoutes =
     owner === 'flannel-bigip' ? plan.findings.filter(({ rule }) => rule === 'wider-route') : [];
   for (const [route, routePaths] of groupBy(paths, ({ widerRoute }) => widerRoute)) {
     if (route === undefined || warnedRoutes.some(({ object }) => object === route.path)) continue;
-    results.add('bigip-routes', owner === 'flannel-bigip' ? 'warn' : 'pass', {
+    const details = {
       rule: 'wider-route',
       message: `${name} reaches the pods on ${formatPathDestinations(routePaths)} through the route ${formatRouteWithNextHop(route)}, which is maintained manually.`,
       subjects: [name],
-    });
+    } as const;
+    if (owner === 'flannel-bigip') report.warn('bigip-routes', details);
+    else report.confirm('bigip-routes', details);
   }
 }

@@ -1,11 +1,11 @@
 import { evaluateNetworkConfig } from '../../flannel/network-config.ts';
 import type { FileFinding } from '../../model/finding.ts';
-import type { ObservedState } from '../../model/state.ts';
 import { planApply } from '../../plan/apply.ts';
 import type { Site } from '../../site/site.ts';
 import { parseJsonText } from '../../syntax/json.ts';
 import { parseJsonObject } from '../../util/json-object.ts';
-import type { CheckResults } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import { BREAKS_CHECKS } from '../findings.ts';
 import { createNonDisruptiveFix, suggestApply } from '../remediation.ts';
 
 /**
@@ -14,22 +14,26 @@ import { createNonDisruptiveFix, suggestApply } from '../remediation.ts';
  */
 export function checkSiteFile(
   findings: readonly FileFinding[],
-  site: Site,
-  observed: ObservedState,
-  results: CheckResults,
+  { site, observed, isSiteDerived, report }: CheckContext,
 ): void {
   const isFixable = findings.some(({ correction }) => correction !== undefined);
   const plan = isFixable ? planApply(applyCorrections(site, findings), observed, () => true) : null;
   const hasRisks = plan !== null && plan.risks.length > 0;
 
   for (const finding of findings) {
-    const { rule, correction, fix } = finding;
+    const { rule, message, correction, fix } = finding;
+    // Validation rejects a tunnel name that CIS reserves, because CIS may delete that tunnel. An existing tunnel needs only a warning.
+    if (isSiteDerived && rule === 'tunnel-name-reserved') {
+      report.warn('site-file', { rule, message });
+      continue;
+    }
+
     const { commands, interrupts } =
-      (plan && suggestApply(plan, results).remediation) ?? createNonDisruptiveFix();
+      (plan && suggestApply(plan, report).remediation) ?? createNonDisruptiveFix();
     const hasSaferAlternative = rule === 'range-includes-bigip' && hasRisks;
-    results.reportFinding('site-file', finding, {
+    report.planFinding('site-file', finding, {
       remediation: correction && {
-        commands: [results.formatCommand('validate --fix'), ...commands],
+        commands: [report.formatCommand('validate --fix'), ...commands],
         interrupts,
       },
       ...(hasSaferAlternative
@@ -37,9 +41,10 @@ export function checkSiteFile(
             advice: `${fix}\nAlternatively, give the BIG-IP a subnet outside the allocation range.`,
           }
         : {}),
+      impact: BREAKS_CHECKS,
     });
   }
-  results.pass('site-file', 'The site file is valid');
+  report.pass('site-file', 'The site file is valid');
 }
 
 /** Returns the site as it would be after `validate --fix`. Only corrections of network config fields matter, because the others change formatting. */

@@ -5,6 +5,7 @@
  * (F5 article K7336), always from the virtual server's traffic group. Monitors use a non-floating
  * self IP, so pool members stay up even if client traffic fails.
  */
+
 import {
   appendRouteDomain,
   isAddressInSubnet,
@@ -12,6 +13,7 @@ import {
   toPlainAddress,
 } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { getPartition } from '../../model/bigip/full-paths.ts';
 import {
   isFloating,
   type Named,
@@ -30,7 +32,9 @@ import {
 import { resolveDeviceNames, scopeToSite } from '../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckDetails } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { CheckDetails } from '../findings.ts';
+import { BREAKS_LATER, failureOf, type Impact } from '../findings.ts';
 import { createNonDisruptiveFix } from '../remediation.ts';
 
 /** A floating self IP at which replies from pods do not arrive, and the virtual servers that use it for SNAT. */
@@ -40,14 +44,14 @@ interface UnusableSnatAddress {
 }
 
 /** Lists the virtual servers with SNAT automap that appear to send traffic to pods. */
-function listPodVirtualServers(
-  { automap, members }: DeviceState,
-  site: Site,
-): Named<VirtualServer>[] {
-  const podMembers = members.filter(({ address }) =>
+function listPodVirtualServers(device: DeviceState, site: Site): Named<VirtualServer>[] {
+  return selectVirtualServersOfMembers(device.automap, listPodMembers(device, site));
+}
+
+function listPodMembers({ members }: DeviceState, site: Site): PoolMember[] {
+  return members.filter(({ address }) =>
     site.network.pods.some((cidr) => isAddressInSubnet(address, cidr)),
   );
-  return selectVirtualServersOfMembers(automap, podMembers);
 }
 
 /** Selects the virtual servers that appear to send traffic to some of the members. */
@@ -87,7 +91,7 @@ export function checkStaticRouteSnat(
   bigipName: string,
   device: DeviceState,
   nodeVlan: string,
-  { site, results }: Pick<CheckContext, 'site' | 'results'>,
+  { site, report }: Pick<CheckContext, 'site' | 'report'>,
 ): void {
   const scopedDevice = scopeToSite(device, site, bigipName);
   const virtuals = listPodVirtualServers(scopedDevice, site);
@@ -95,8 +99,11 @@ export function checkStaticRouteSnat(
   if (unusable === null) return;
 
   const { line, advice } = suggestFloatingSelfIp(device, nodeVlan, unusable.selfIp.trafficGroup);
-  results.fail('bigip-self-ip', {
+  report.problem('bigip-self-ip', {
     ...describeSnatFailure(bigipName, unusable, nodeVlan, 'lost'),
+    impact: breaksClientsOf(unusable.virtuals, listPodMembers(scopedDevice, site)),
+    // Each BIG-IP reports only one problem with its self IPs.
+    supersededBy: [failureOf(['bigip-self-ip'], bigipName)],
     remediation: createNonDisruptiveFix(line),
     advice,
   });
@@ -109,7 +116,7 @@ export function checkStaticRouteSnat(
 export function checkTunnelSnat(
   bigip: TunnelBigIp,
   device: DeviceState,
-  { site, observed, results }: Pick<CheckContext, 'site' | 'observed' | 'results'>,
+  { site, observed, report }: Pick<CheckContext, 'site' | 'observed' | 'report'>,
 ): void {
   const { tunnel, peers } = device;
   if (tunnel === null) return;
@@ -129,8 +136,11 @@ export function checkTunnelSnat(
 
   const isLostNow =
     unusable.selfIp.vlan !== tunnel.path || isRoutedToStandby(unusable.selfIp, bigip, device);
-  results.fail('bigip-self-ip', {
+  report.problem('bigip-self-ip', {
     ...describeSnatFailure(bigip.name, unusable, tunnel.path, isLostNow ? 'lost' : 'at-risk'),
+    impact: isLostNow
+      ? breaksClientsOf(unusable.virtuals, listPodMembers(scopedDevice, site))
+      : BREAKS_LATER,
     remediation: createNonDisruptiveFix(
       ...buildSnatPoolCommands(bigip, site, observed),
       ...buildIruleCommands(device, unusable.virtuals),
@@ -152,6 +162,23 @@ function isRoutedToStandby(
   return failoverState === (isInOwnSubnet ? 'standby' : 'active');
 }
 
+/** Monitors and pings do not use the SNAT address, so only the clients of the pod members are cut off. */
+function breaksClientsOf(
+  virtuals: readonly Named<VirtualServer>[],
+  members: readonly PoolMember[],
+): Impact {
+  const pools = new Set(virtuals.map(({ pool }) => pool));
+  const partitions = new Set(
+    virtuals.filter(({ pool }) => pool === null).map(({ path }) => getPartition(path)),
+  );
+  return [
+    {
+      what: 'members',
+      members: members.filter(({ pool }) => pools.has(pool) || partitions.has(getPartition(pool))),
+    },
+  ];
+}
+
 function describeSnatFailure(
   bigipName: string,
   { selfIp: { address, vlan }, virtuals }: UnusableSnatAddress,
@@ -168,8 +195,6 @@ function describeSnatFailure(
     message: `${bigipName} uses ${toPlainAddress(address)}, a floating self IP on ${vlan}, as the SNAT address for client traffic to pods. ${consequence} Health monitors do not detect this problem.`,
     found: `SNAT automap on ${truncatedList(virtuals.map(({ path }) => path))}`,
     subjects: [bigipName],
-    // Monitors and pings do not use the SNAT address. An empty `nodes` list keeps this failure from being named as the cause when they fail.
-    traffic: { state, nodes: [] },
   };
 }
 

@@ -37,6 +37,9 @@ export function describeSourceAddresses(traffic: Traffic, vlans: readonly string
     virtualsWithoutSnat.length > 0
       ? `. Also allow the clients of these virtual servers, which have no SNAT: ${truncatedList(virtualsWithoutSnat)}`
       : '';
+  // An empty `from` list would admit every source.
+  if (ipBlocks === '')
+    return 'no self IP faces the nodes, so the source address that pods see is unknown';
   return `pods see traffic from ${sources}.${snatNote} To allow it in a NetworkPolicy, use \`from: [${ipBlocks}]\`${clientNote}`;
 }
 

@@ -4,23 +4,23 @@ import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { isReached } from '../../traffic/reachability.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
 
 /**
  * Reports the ARP entries whose MAC is not the VTEP MAC of their node, unless the ARP check already has a result. A packet trace
  * stops at the first missing object, so it does not reach these entries while a node's FDB record is outdated too.
  */
-export function reportStaleArpEntries(analysis: PathAnalysis, { results }: CheckContext): void {
+export function reportStaleArpEntries(analysis: PathAnalysis, { report }: CheckContext): void {
   const { name } = analysis.bigip;
   const entries = listStaleArpEntries(analysis);
-  if (entries.length === 0 || results.hasResult('bigip-arp', [name])) return;
+  if (entries.length === 0) return;
 
   const harmfulEntries = entries.filter(({ path }) => !isReached(path));
   if (harmfulEntries.length === 0) {
     const addresses = truncatedList(entries.map(({ address }) => address));
     const message = `${name}: the ARP entries for ${addresses} are stale, but traffic to the pods does not use them`;
-    results.pass('bigip-arp', message, name);
+    report.pass('bigip-arp', message, name);
     return;
   }
 
@@ -28,7 +28,7 @@ export function reportStaleArpEntries(analysis: PathAnalysis, { results }: Check
     ({ address, mac, nodeMac }) => `${address} (${mac} instead of ${nodeMac})`,
   );
   const message = `${name} has ARP entries without the current VTEP MAC of their node: ${truncatedList(descriptions)}.`;
-  results.warn('bigip-arp', { message, subjects: [name] });
+  report.warn('bigip-arp', { message, subjects: [name], isDefault: true });
 }
 
 function listStaleArpEntries({ bigip, device, paths }: PathAnalysis) {

@@ -5,7 +5,8 @@ import type { EtcdChange } from '../../model/change.ts';
 import { formatLeasePublicIP } from '../../plan/nodes/match-nodes.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckResults } from '../check.ts';
+import type { Report } from '../findings.ts';
+import { failureOf, MAY_BREAK_ALL_PATHS } from '../findings.ts';
 import { createFlanneldRestartFix, formatExpectedAndFound } from '../remediation.ts';
 
 /** Finds the BIG-IPs whose subnet flannel has allocated to a node, and the leases of those nodes. */
@@ -28,15 +29,15 @@ export function findTakenBigipSubnets(leases: readonly StoredLease[], site: Site
 export function reportTakenBigipSubnets(
   { bigips, nodes }: ReturnType<typeof findTakenBigipSubnets>,
   configChange: EtcdChange | undefined,
-  results: CheckResults,
+  report: Report,
 ): void {
   const bigipNames = bigips.map(({ name }) => name);
   const nodeList = truncatedList(nodes.map((node) => formatLeasePublicIP(node) ?? node.name));
   const reason = configChange ? ' The allocation range in etcd includes that subnet.' : '';
-  const applyCommand = results.formatCommand('apply');
+  const applyCommand = report.formatCommand('apply');
   const restartFix = createFlanneldRestartFix(configChange ? [applyCommand] : [], { on: nodeList });
 
-  results.fail(configChange ? 'etcd-config' : 'etcd-bigip-lease', {
+  report.problem(configChange ? 'etcd-config' : 'etcd-bigip-lease', {
     rule: 'subnet-held-by-node',
     message: `flannel has allocated the subnet of ${truncatedList(bigipNames)} to node ${nodeList}.${reason}`,
     subjects: bigipNames,
@@ -45,9 +46,15 @@ export function reportTakenBigipSubnets(
       commands: [...restartFix.commands, applyCommand],
       interrupts: `The pods on ${nodeList} will lose connectivity, because a restart of flanneld gives their node a new subnet. Drain the node first, and recreate the pods afterwards.`,
     },
+    impact: MAY_BREAK_ALL_PATHS,
   });
   if (configChange) {
     const message = "The BIG-IP's lease cannot be written until the node has a different subnet";
-    results.reportSymptom('etcd-bigip-lease', 'fail', message, 'etcd-config', ...bigipNames);
+    report.problem('etcd-bigip-lease', {
+      message,
+      subjects: bigipNames,
+      causedBy: [failureOf(['etcd-config'])],
+      impact: MAY_BREAK_ALL_PATHS,
+    });
   }
 }

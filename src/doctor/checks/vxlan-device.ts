@@ -3,17 +3,32 @@ import { ipv4Subnet } from '../../flannel/lease.ts';
 import { findLink, type HostState, type Link } from '../../model/host.ts';
 import { formatAddress } from '../../net/address.ts';
 import { type HostNode, listHostUnderlayAddresses } from '../../plan/host/host-node.ts';
-import type { CheckResults, Remediation } from '../check.ts';
+import type { Remediation } from '../check.ts';
+import type { Report } from '../findings.ts';
+import { type CheckDetails, MAY_BREAK_LOCAL_NODE } from '../findings.ts';
 import { createFlanneldStartupFix, createNonDisruptiveFix } from '../remediation.ts';
 
 /** VXLAN over IPv4 adds this many bytes to each packet (RFC 7348). */
 const VXLAN_OVERHEAD_BYTES = 50;
 
 /** Checks the local node's VXLAN device, such as `flannel.1`, against the site file and the node's lease. */
-export function checkVxlanDevice(node: HostNode, results: CheckResults): void {
+export function checkVxlanDevice(node: HostNode, report: Report): void {
+  const { device, deviceName, config } = node;
+  for (const problem of findVxlanDeviceProblems(node, report.formatCommand))
+    report.problem('linux-device', { ...problem, impact: MAY_BREAK_LOCAL_NODE });
+
+  const settings = `VNI ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)}, MAC ${device?.mac}`;
+  report.pass('linux-device', `${deviceName} is up: ${settings}`);
+}
+
+export function findVxlanDeviceProblems(
+  node: HostNode,
+  formatCommand: Report['formatCommand'],
+): CheckDetails[] {
   const { host, device, deviceName: name, config, lease } = node;
+  const problems: CheckDetails[] = [];
   const fail = (message: string, expected: string, found: string, remediation: Remediation) =>
-    results.fail('linux-device', { message, expected, found, remediation });
+    problems.push({ message, expected, found, remediation });
 
   if (device === undefined) {
     const otherDevices = host.links.filter((link) => /^flannel\.\d+$/.test(link.name));
@@ -28,7 +43,7 @@ export function checkVxlanDevice(node: HostNode, results: CheckResults): void {
       current,
       suggestRecreatingDevice(node),
     );
-    return;
+    return problems;
   }
 
   const { vxlan, isUp } = device;
@@ -45,12 +60,12 @@ export function checkVxlanDevice(node: HostNode, results: CheckResults): void {
     const desired = `VNI ${vni}, UDP port ${port}, local address ${node.publicIP}`;
     const message = `The VXLAN settings of ${name} do not match the rest of the flannel network.`;
     fail(message, desired, current ?? 'no VXLAN device', suggestRecreatingDevice(node));
-    return;
+    return problems;
   }
 
   const leaseMac = typeof lease?.value === 'object' ? lease.value.vtepMAC : null;
   const subnet = ipv4Subnet(lease);
-  const repairCommand = results.formatCommand('node repair');
+  const repairCommand = formatCommand('node repair');
   if (leaseMac !== null && leaseMac !== device.mac) {
     const message = `The MAC of ${name} does not match this node's lease, so the device drops incoming packets.`;
     // The repair must follow, because the kernel flushes a device's ARP entries when its MAC changes.
@@ -69,21 +84,21 @@ export function checkVxlanDevice(node: HostNode, results: CheckResults): void {
     fail(message, formatAddress(4, subnet.base), 'none', createFlanneldStartupFix(repairCommand));
   }
 
-  checkMtu(device, findLink(host, vxlan.underlay ?? ''), results);
-  results.pass('linux-device', `${name} is up: VNI ${vni}, UDP port ${port}, MAC ${device.mac}`);
+  return [...problems, ...findMtuProblem(device, findLink(host, vxlan.underlay ?? ''))];
 }
 
-function checkMtu({ name, mtu }: Link, underlay: Link | undefined, results: CheckResults): void {
-  if (underlay === undefined) return;
+function findMtuProblem({ name, mtu }: Link, underlay: Link | undefined): CheckDetails[] {
+  if (underlay === undefined) return [];
   const maxMtu = underlay.mtu - VXLAN_OVERHEAD_BYTES;
-  if (mtu <= maxMtu) return;
+  if (mtu <= maxMtu) return [];
 
-  results.fail('linux-device', {
+  const problem = {
     message: `The MTU of ${name} is too large for the underlying interface ${underlay.name}, so large packets are dropped.`,
     expected: `at most ${maxMtu}`,
     found: `${mtu}`,
     remediation: createNonDisruptiveFix(`ip link set dev ${name} mtu ${maxMtu}`),
-  });
+  };
+  return [problem];
 }
 
 /**

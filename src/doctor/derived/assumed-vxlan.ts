@@ -8,8 +8,7 @@ import { isPortAssumed } from '../../plan/bigip/vxlan/assumed-port.ts';
 import { formatFlannelDeviceName } from '../../plan/host/pinned-device.ts';
 import { collectNodeVnis } from '../../plan/nodes/cluster-checks.ts';
 import { type Site, vxlanBigips } from '../../site/site.ts';
-import type { Check, Observations } from '../check.ts';
-import type { Diagnosis } from '../diagnose.ts';
+import type { Observations } from '../check.ts';
 
 interface SiteWithVxlanSettings {
   readonly site: Site;
@@ -47,32 +46,5 @@ export function inferMissingVxlanSettings({ site, observed }: Observations): Sit
       ...(port === DEFAULT_VXLAN_PORT ? [] : [`--port ${port}`]),
       ...(vni === config.vxlan.vni ? [] : [`--vni ${vni}`]),
     ],
-  };
-}
-
-/**
- * Rewrites a passed `bigip-tunnel` check to say that the port or VNI was assumed. It becomes a warning unless traffic through the tunnel is
- * verified.
- */
-export function reportAssumedVxlanSettings(
-  check: Check,
-  assumptions: SiteWithVxlanSettings['assumptions'],
-  { trafficByBigip }: Diagnosis,
-): Check {
-  const { id, status, subjects } = check;
-  if (id !== 'bigip-tunnel' || status !== 'pass' || assumptions.length === 0) return check;
-
-  const [name = ''] = subjects;
-  const paths = trafficByBigip.get(name)?.paths ?? [];
-  const assumption = `flannel's ConfigMap was not read, so flannel is assumed to use the tunnel's ${assumptions.join(' and ')}`;
-  if (paths.some(({ carriesPackets, usesTunnel }) => carriesPackets && usesTunnel)) {
-    return { ...check, message: `${name}: the tunnel carries traffic. ${assumption}` };
-  }
-  return {
-    ...check,
-    status: 'warn',
-    rule: 'vxlan-port-assumed',
-    message: `${name}: ${assumption}. If that assumption is wrong, the tunnel carries no traffic.`,
-    advice: `flannel's default port is ${DEFAULT_VXLAN_PORT}. To see its port (dstport) and VNI (id), run this command on a node:\n  ip -d link show type vxlan`,
   };
 }

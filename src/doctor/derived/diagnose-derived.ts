@@ -2,17 +2,16 @@
 // module adapts their fixes: it puts `init` before commands that need the file, and adds the `--bigip` flags to `doctor` commands.
 
 import type { ProviderFilter } from '../../plan/options.ts';
-import type { Check, CheckResults, Observations } from '../check.ts';
-import { filterSelectedChecks } from '../check-selection.ts';
+import type { Observations } from '../check.ts';
 import { type Diagnosis, diagnose } from '../diagnose.ts';
-import { inferMissingVxlanSettings, reportAssumedVxlanSettings } from './assumed-vxlan.ts';
+import type { Report } from '../findings.ts';
+import { inferMissingVxlanSettings } from './assumed-vxlan.ts';
 import type { Derivation } from './derivation.ts';
 import { diagnosePoolsOnly } from './diagnose-pools.ts';
 import { chooseNextStep } from './next-step.ts';
-import { omitResultsBasedOnAssumptions } from './omit-assumptions.ts';
 
-/** Matches the arguments of `doctor` itself, as opposed to those of its subcommands. */
-const DOCTOR_ARGUMENTS = /^doctor($| -)/;
+/** Matches the arguments of the commands that take `--bigip` instead of a site file. */
+const DOCTOR_ARGUMENTS = /^doctor($| )/;
 
 /** These commands work without a site file, or create one. */
 const COMMANDS_WITHOUT_SITE_FILE = /^(init|node)\b/;
@@ -25,7 +24,7 @@ export function diagnoseDerivedSite(
   input: Observations,
   derivation: Derivation,
   isSelected: ProviderFilter,
-  formatCommand: CheckResults['formatCommand'],
+  formatCommand: Report['formatCommand'],
 ): Diagnosis {
   const siteFileCommands = new Set<string>();
   const formatDerivedCommand = (args: string) => {
@@ -36,24 +35,19 @@ export function diagnoseDerivedSite(
   };
 
   const { site, assumptions, initFlags } = inferMissingVxlanSettings(input);
-  const observations = { ...input, site, isSiteDerived: true };
-  const diagnosis = derivation.unroutable
-    ? diagnosePoolsOnly(observations, derivation.unroutable, formatDerivedCommand)
-    : diagnose(observations, formatDerivedCommand);
-
   const initCommand = formatCommand(['init', derivation.initFlags, ...initFlags].join(' '));
   const correction = formatCommand(SITE_FILE_CORRECTION);
-  const prependInit = (check: Check): Check => {
-    const { remediation } = check;
-    if (!remediation?.commands.some((command) => siteFileCommands.has(command))) return check;
-    const commands = remediation.commands.filter((command) => command !== correction);
-    return { ...check, remediation: { ...remediation, commands: [initCommand, ...commands] } };
-  };
-  const verifiedChecks = omitResultsBasedOnAssumptions(diagnosis.checks, diagnosis).map((check) =>
-    reportAssumedVxlanSettings(check, assumptions, diagnosis),
-  );
-  const checks = filterSelectedChecks(verifiedChecks, isSelected).map(prependInit);
+  const adaptCommands = (fixCommands: readonly string[]) =>
+    fixCommands.some((command) => siteFileCommands.has(command))
+      ? [initCommand, ...fixCommands.filter((command) => command !== correction)]
+      : fixCommands;
+
+  const observations = { ...input, site, assumptions, isSiteDerived: true };
+  const options = { isSelected, adaptCommands };
+  const diagnosis = derivation.unroutable
+    ? diagnosePoolsOnly(observations, derivation.unroutable, formatDerivedCommand, options)
+    : diagnose(observations, formatDerivedCommand, options);
 
   const commands = { init: initCommand, doctor: formatDerivedCommand('doctor') };
-  return { ...diagnosis, checks, nextStep: chooseNextStep(checks, derivation, commands) };
+  return { ...diagnosis, nextStep: chooseNextStep(diagnosis, derivation, commands) };
 }

@@ -1,9 +1,14 @@
 import { resolveSite } from '../../leases/resolve-site.ts';
 import { getLeasesForReachability } from '../../plan/nodes/node-reservations.ts';
 import { pluralize } from '../../util/wording.ts';
-import { type CheckId, CheckResults, type Observations } from '../check.ts';
-import { type Diagnosis, runBigipToPodChecks } from '../diagnose.ts';
-import { renderRemediation, renderSystemdAction } from '../remediation.ts';
+import type { CheckId, Observations } from '../check.ts';
+import {
+  concludeDiagnosis,
+  type Diagnosis,
+  type DiagnosisOptions,
+  runBigipToPodChecks,
+} from '../diagnose.ts';
+import { Report } from '../findings.ts';
 import { modelSiteTraffic } from '../site-traffic.ts';
 import type { Derivation } from './derivation.ts';
 
@@ -13,27 +18,31 @@ const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members', 'b
 export function diagnosePoolsOnly(
   input: Observations,
   { message }: NonNullable<Derivation['unroutable']>,
-  formatCommand: CheckResults['formatCommand'],
+  formatCommand: Report['formatCommand'],
+  options: DiagnosisOptions,
 ): Diagnosis {
   const observations = { ...input, site: resolveSite(input.site, input.observed) };
   const { site, observed } = observations;
-  const results = new CheckResults(formatCommand);
-
-  if (results.ensureReadOrReport('nodes-reachable', observed.nodes, [])) {
-    results.pass('nodes-reachable', `Read ${pluralize(observed.nodes.value.length, 'Node')}`);
-  }
-  for (const [name, result] of observed.bigips) {
-    if (!results.ensureReadOrReport('bigip-reachable', result, POOL_CHECKS, name)) continue;
-    const { hostname, version } = result.value.device;
-    results.pass('bigip-reachable', `Connected to ${name} (${hostname}, version ${version})`, name);
-  }
-  results.skip('bigip-routes', message, undefined, ...observed.bigips.keys());
-
   const leases = getLeasesForReachability(observed, site);
-  const trafficByBigip = modelSiteTraffic(observations, leases);
-  const context = { ...observations, results, leases, trafficByBigip };
-  runBigipToPodChecks(null, leases && { ...context, leases }, context);
+  const trafficByBigip = modelSiteTraffic(observations, leases, true);
 
-  const checks = results.checks.map((check) => renderRemediation(check, renderSystemdAction));
-  return { ...observations, checks, localNode: null, trafficByBigip };
+  const findings = Report.collect(formatCommand, (report) => {
+    if (report.ensureReadOrReport('nodes-reachable', observed.nodes, [])) {
+      report.pass('nodes-reachable', `Read ${pluralize(observed.nodes.value.length, 'Node')}`);
+    }
+    for (const [name, result] of observed.bigips) {
+      if (!report.ensureReadOrReport('bigip-reachable', result, POOL_CHECKS, name)) continue;
+      const { hostname, version } = result.value.device;
+      report.pass(
+        'bigip-reachable',
+        `Connected to ${name} (${hostname}, version ${version})`,
+        name,
+      );
+    }
+    report.skip('bigip-routes', { message, subjects: [...observed.bigips.keys()] });
+
+    const context = { ...observations, report, leases, trafficByBigip };
+    runBigipToPodChecks(null, leases && { ...context, leases }, context);
+  });
+  return concludeDiagnosis({ ...observations, localNode: null, trafficByBigip }, findings, options);
 }

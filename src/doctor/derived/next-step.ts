@@ -1,5 +1,5 @@
 import { type Check, findFirstFailure, isReadFailure } from '../check.ts';
-import { reachVerdict } from '../verdict.ts';
+import type { Diagnosis } from '../diagnose.ts';
 import type { Derivation } from './derivation.ts';
 
 interface NextCommands {
@@ -11,7 +11,7 @@ interface NextCommands {
 
 /** Tells a user without a site file what to do after `doctor`. Commands in the text are on indented lines of their own. */
 export function chooseNextStep(
-  checks: readonly Check[],
+  { checks, verdict }: Pick<Diagnosis, 'checks' | 'verdict'>,
   { unroutable }: Derivation,
   commands: NextCommands,
 ): string {
@@ -38,7 +38,7 @@ export function chooseNextStep(
   const lacksEvidence =
     hasResult('bigip-reachable', 'pass') &&
     hasResult('bigip-to-pods', 'skip') &&
-    reachVerdict(checks).traffic === 'not-verified';
+    verdict.traffic === 'not-verified';
   return lacksEvidence
     ? `No check failed. To verify traffic, add a health monitor to a pool or use a BIG-IP account with permission to run ping, and ${runAgain}`
     : 'Nothing to do.';

@@ -25,8 +25,9 @@ import type { SubnetPath } from '../../traffic/paths.ts';
 import { formatRouteNetwork, isAdoptableRoute } from '../../traffic/site-objects.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';
-import type { CheckContext, CheckDetails } from '../check.ts';
-import { createNonDisruptiveFix, formatCisLogsCommand } from '../remediation.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { CheckDetails } from '../findings.ts';
+import { canRunWatch, createNonDisruptiveFix, formatCisLogsCommand } from '../remediation.ts';
 
 type OtherOwner = Exclude<PathMaintainer, 'flannel-bigip'>;
 type Fix = Pick<CheckDetails, 'remediation' | 'advice'>;
@@ -59,9 +60,12 @@ export function suggestOwnerFix(
 }
 
 /** Explains how to let flannel-bigip take over the routes. The text starts in lower case, so that it can follow "Alternatively,". */
-export function describeRouteTakeover(owner: OtherOwner, { results }: CheckContext): string {
-  const command = results.formatCommand(owner === 'manual' ? 'apply --adopt' : 'apply');
-  return `run \`${command}\` to let flannel-bigip take over the routes. \`flannel-bigip watch\` must then run, or the routes will not be updated when nodes change.`;
+export function describeRouteTakeover(owner: OtherOwner, { site, report }: CheckContext): string {
+  const command = report.formatCommand(owner === 'manual' ? 'apply --adopt' : 'apply');
+  const upkeep = canRunWatch(site)
+    ? '`flannel-bigip watch` must then run, or the routes will not be updated when nodes change.'
+    : 'Repeat that with a current node list whenever nodes change.';
+  return `run \`${command}\` to let flannel-bigip take over the routes. ${upkeep}`;
 }
 
 /** Explains that CIS has routes to the unreachable nodes, but for subnets that are not theirs. Returns no lines if it has no such routes. */

@@ -8,12 +8,12 @@ import { listCisDeploymentsUsingTunnel } from '../../plan/nodes/cis.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { PacketTracer } from '../../traffic/packet-tracer.ts';
 import type { PathMaintainer } from '../../traffic/path-maintainer.ts';
-import { isPathMissing, type SubnetPath } from '../../traffic/paths.ts';
+import { isInMaintenance, isPathMissing, type SubnetPath } from '../../traffic/paths.ts';
 import { isReached } from '../../traffic/reachability.ts';
 import { formatRouteNetwork } from '../../traffic/site-objects.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
-import type { CheckContext } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
 import { findPathOwner } from './path-owner.ts';
 import { isPathToRunningNode } from './pod-paths.ts';
 
@@ -22,7 +22,7 @@ export interface PathAnalysis extends Pick<Traffic, 'bigip' | 'device' | 'paths'
   /** The changes that `apply` would make on this BIG-IP, with its errors and warnings. */
   readonly plan: Plan;
   readonly owner: PathMaintainer;
-  /** The paths that lose packets. */
+  /** The paths that lose packets, except those to nodes in maintenance. */
   readonly missingPaths: readonly SubnetPath[];
   /** The missing paths that `apply` would restore. */
   readonly restoredByApply: ReadonlySet<SubnetPath>;
@@ -34,7 +34,9 @@ export interface PathAnalysis extends Pick<Traffic, 'bigip' | 'device' | 'paths'
 
 export function analyzePaths(traffic: Traffic, plan: Plan, context: CheckContext): PathAnalysis {
   const { bigip, device, paths } = traffic;
-  const candidates = paths.filter(isPathMissing);
+  const candidates = paths.filter(
+    (path) => isPathMissing(path) && !isInMaintenance(traffic.nodes.get(path.node) ?? path),
+  );
   const restoredByApply = selectPathsRestoredByPlan(candidates, traffic, plan);
   const deployments = typeof context.cisCalls === 'string' ? [] : context.cisCalls;
   const tunnelDeployments = device.tunnel

@@ -16,7 +16,8 @@ export function selectInitialPings(targets: readonly ProbeTarget[]): readonly st
     const podIPs = pods.slice(0, arePodsConfirmed ? 1 : MAX_PODS_PER_NODE).map(({ ip }) => ip);
     return podIPs.length > 0 ? podIPs : (flannelDeviceIP ?? []);
   });
-  return [...doubtedIPs, ...unverifiedIPs];
+  const staleIPs = targets.flatMap(({ staleMemberIP }) => staleMemberIP ?? []);
+  return [...new Set([...doubtedIPs, ...unverifiedIPs, ...staleIPs])];
 }
 
 /** Limits how many nodes, and how many Services, the second round of pings covers. */

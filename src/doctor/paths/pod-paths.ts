@@ -1,9 +1,8 @@
 /** Selects and names the paths of the traffic model for the reports of `doctor`. */
 
 import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { addressToString, formatSubnet } from '../../net/address.ts';
-import { isPathMissing, type SubnetPath } from '../../traffic/paths.ts';
+import { isInMaintenance, isPathMissing, type SubnetPath } from '../../traffic/paths.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
@@ -14,24 +13,8 @@ export function isPathToRunningNode({ lease }: Pick<SubnetPath, 'lease'>): boole
 }
 
 export function reachesEveryNode({ paths }: Pick<Traffic, 'paths'>): boolean {
-  const nodePaths = paths.filter(isPathToRunningNode);
+  const nodePaths = paths.filter((path) => isPathToRunningNode(path) && !isInMaintenance(path));
   return nodePaths.length > 0 && !nodePaths.some(isPathMissing);
-}
-
-/**
- * Returns the full name of a tunnel other than flannel's, if all the paths enter it. Examples are Cilium's VTEP integration and
- * OVN-Kubernetes' hybrid overlay. flannel-bigip cannot trace packets through such a tunnel, so only pings and monitors can verify it.
- */
-export function findSharedNonFlannelTunnel(
-  paths: readonly SubnetPath[],
-  { routes, selfIps, otherTunnels }: DeviceState,
-): string | null {
-  const findInterface = ({ viaObjects: [firstObject] }: SubnetPath) =>
-    routes.find(({ path }) => path === firstObject)?.interface ??
-    selfIps.find(({ path }) => path === firstObject)?.vlan;
-  const interfaces = new Set(paths.map(findInterface));
-  if (interfaces.size !== 1) return null;
-  return otherTunnels.find(({ path }) => interfaces.has(path))?.path ?? null;
 }
 
 /** Lists the names of the nodes to which the paths lead, without duplicates. */

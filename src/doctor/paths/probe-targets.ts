@@ -14,7 +14,8 @@ import { listIsolatedPods } from '../../plan/nodes/isolated-namespaces.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
 import { hasPodRoutes } from '../../site/site.ts';
 import { type Evidence, findFlannelInterfaces } from '../../traffic/evidence.ts';
-import { mayCarryTraffic } from '../../traffic/member-state.ts';
+import { isSelectable, isUntested, mayCarryTraffic } from '../../traffic/member-state.ts';
+import { isInMaintenance } from '../../traffic/paths.ts';
 import type { Member } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
@@ -29,6 +30,8 @@ export interface ProbeTarget {
   /** Lists the node's pool members that are not marked down. Their `service` field holds the pool. */
   readonly members: readonly Pod[];
   readonly pods: readonly Pod[];
+  /** A member that the BIG-IP selects although no Service has its pod. A ping shows whether some other pod has the address. */
+  readonly staleMemberIP: string | undefined;
   /** True if Kubernetes confirms that the pods exist, so that the first round of pings needs only one of them. */
   readonly arePodsConfirmed: boolean;
   /** Holds the IP of the node's flannel device, which replies even if forwarding is broken. It is null if it cannot be pinged. */
@@ -58,6 +61,7 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
   const canPing = (ip: string) =>
     parseAddress(ip)?.family === family &&
     !isolatedIPs.has(ip) &&
+    cluster.mayPodReply(ip) &&
     (hasPodRoutes(bigip) || arpIPs.has(ip));
 
   const poolByIP = new Map(
@@ -95,33 +99,38 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
 
   // In VXLAN mode, the gateway of a route is a placeholder address that does not reply to pings.
   const findGateway = createGatewayLookup(bigip.mode === 'static-routes' ? device.routes : []);
-  return [...traffic.nodes.values()].flatMap(
-    ({ node, paths: nodePaths, members, evidence, doubt }) => {
-      const lease = nodePaths[0]?.lease;
-      if (lease === undefined) return [];
+  const neededNodes = [...traffic.nodes.values()].filter((node) => !isInMaintenance(node));
+  return neededNodes.flatMap(({ node, paths: nodePaths, members, evidence, doubt }) => {
+    const lease = nodePaths[0]?.lease;
+    if (lease === undefined) return [];
 
-      const subnet = nodePaths.find((path) => path.subnet.family === family)?.subnet ?? null;
-      const { deviceIP = null, bridgeIP } =
-        subnet?.family === 4 ? findFlannelInterfaces(lease, site) : {};
-      const bridges = bridgeIP ? [{ node, ip: bridgeIP, service: node }] : [];
-      const toPod = ({ address, pool }: Member) => ({
-        node,
-        ip: toPlainAddress(address),
-        service: pool,
-      });
-      const [doubtedMember] = doubt === null ? [] : evidence.members;
-      return {
-        node,
-        evidence,
-        doubtedMember: doubtedMember ? toPod(doubtedMember) : null,
-        pods: [...selectPods(lease, deviceIP), ...bridges],
-        arePodsConfirmed: confirmedPodsByNode.has(lease.object),
-        members: members.filter(mayCarryTraffic).map(toPod),
-        flannelDeviceIP: deviceIP !== null && canPing(deviceIP) ? deviceIP : null,
-        nextHop: findGateway(subnet) ?? findNodeAddress(lease, family),
-      };
-    },
-  );
+    const subnet = nodePaths.find((path) => path.subnet.family === family)?.subnet ?? null;
+    const { deviceIP = null, bridgeIP } =
+      subnet?.family === 4 ? findFlannelInterfaces(lease, site) : {};
+    const bridges = bridgeIP ? [{ node, ip: bridgeIP, service: node }] : [];
+    const toPod = ({ address, pool }: Member) => ({
+      node,
+      ip: toPlainAddress(address),
+      service: pool,
+    });
+    const [doubtedMember] = doubt === null ? [] : evidence.members;
+    return {
+      node,
+      evidence,
+      doubtedMember: doubtedMember ? toPod(doubtedMember) : null,
+      pods: [...selectPods(lease, deviceIP), ...bridges],
+      staleMemberIP: members
+        .filter(
+          (member) => member.endpoint === 'stale' && isUntested(member) && isSelectable(member),
+        )
+        .map(({ address }) => toPlainAddress(address))
+        .find(canPing),
+      arePodsConfirmed: confirmedPodsByNode.has(lease.object),
+      members: members.filter(mayCarryTraffic).map(toPod),
+      flannelDeviceIP: deviceIP !== null && canPing(deviceIP) ? deviceIP : null,
+      nextHop: findGateway(subnet) ?? findNodeAddress(lease, family),
+    };
+  });
 }
 
 /** Returns a function that finds the gateway of the static route for a subnet. */

@@ -1,15 +1,17 @@
 import { type Check, isHealthy } from '../../doctor/check.ts';
-import { reachVerdict } from '../../doctor/verdict.ts';
+import type { Diagnosis } from '../../doctor/diagnose.ts';
+import { listPoolRows } from '../../doctor/pool-table.ts';
+import { describeScope } from '../../doctor/scope-summary.ts';
 
 /** Builds the output of `doctor -o json`. */
-export function doctorReportToJson(
-  checks: readonly Check[],
-  nextStep?: string,
-): Record<string, unknown> {
+export function doctorReportToJson(diagnosis: Diagnosis): Record<string, unknown> {
+  const { checks, verdict, nextStep } = diagnosis;
   return {
+    ...describeScope(diagnosis),
     ok: isHealthy(checks),
-    verdict: reachVerdict(checks),
+    verdict,
     nextStep,
+    pools: listPoolRows(diagnosis),
     checks: checks.map(checkToJson),
   };
 }

@@ -1,28 +1,40 @@
 import { CHECK_SECTIONS, type Check, listSectionCheckIds } from '../../doctor/check.ts';
+import type { Diagnosis } from '../../doctor/diagnose.ts';
 import { describeImpact } from '../../doctor/remediation.ts';
+import { describeScope, formatScopeLines } from '../../doctor/scope-summary.ts';
 import { formatTestSuiteAttributes } from '../formats/junit.ts';
 import { escapeXml, formatXmlAttributes } from '../formats/xml.ts';
 import { escapeUnprintable } from '../terminal/style.ts';
 
 /** Formats the results of `doctor` as JUnit XML, with a test suite for each section and a test case for each check. */
-export function formatDoctorJunit(checks: readonly Check[]): string {
+export function formatDoctorJunit(diagnosis: Diagnosis): string {
+  const { checks } = diagnosis;
+  const properties = formatProperties(diagnosis);
   const suites = CHECK_SECTIONS.flatMap((part) => {
     const ids = listSectionCheckIds(part);
     const sectionChecks = checks.filter(({ id }) => ids.includes(id));
-    return sectionChecks.length === 0 ? [] : [formatTestSuite(part, sectionChecks)];
+    return sectionChecks.length === 0 ? [] : [formatTestSuite(part, sectionChecks, properties)];
   });
   const header =
     '<?xml version="1.0" encoding="UTF-8"?>\n<testsuites name="flannel-bigip doctor">\n';
   return `${header}${suites.join('')}</testsuites>\n`;
 }
 
-function formatTestSuite(name: string, checks: readonly Check[]): string {
+/** Names the cluster and the BIG-IPs. JUnit allows properties only inside a test suite. */
+function formatProperties(diagnosis: Diagnosis): string {
+  const properties = formatScopeLines(describeScope(diagnosis)).map(
+    ([name, value]) => `      <property ${formatXmlAttributes({ name, value })}/>\n`,
+  );
+  return properties.length > 0 ? `    <properties>\n${properties.join('')}    </properties>\n` : '';
+}
+
+function formatTestSuite(name: string, checks: readonly Check[], properties: string): string {
   const attributes = formatTestSuiteAttributes(
     name,
     checks.map(({ status }) => status),
   );
   const testCases = checks.map((check) => formatTestCase(name, check));
-  return `  <testsuite ${attributes}>\n${testCases.join('')}  </testsuite>\n`;
+  return `  <testsuite ${attributes}>\n${properties}${testCases.join('')}  </testsuite>\n`;
 }
 
 /** JUnit has no warnings, so a check with a warning becomes a passed test case with output. */

@@ -5,13 +5,16 @@ import {
   isSkippedWithoutCause,
   REQUIRES_ROOT_MESSAGE,
 } from '../../doctor/check.ts';
+import type { Diagnosis } from '../../doctor/diagnose.ts';
+import { buildPoolTable, POOL_TABLE_HEADER } from '../../doctor/pool-table.ts';
 import { describeImpact, formatFixHeading } from '../../doctor/remediation.ts';
+import { describeScope, formatScopeLines } from '../../doctor/scope-summary.ts';
 import { groupChecksForDisplay } from '../../doctor/sections.ts';
-import { reachVerdict } from '../../doctor/verdict.ts';
 import { isVerbatimLine } from '../../model/advice.ts';
 import type { BigIp } from '../../site/site.ts';
 import { pluralize, withoutFullStop } from '../../util/wording.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
+import { formatTable } from '../terminal/table.ts';
 import { wrapAfterLabel, wrapLine } from '../terminal/width.ts';
 import {
   type DisplayedStatus,
@@ -22,6 +25,8 @@ import {
 
 const ID_COLUMN_WIDTH = 'linux-packet-filter'.length;
 
+const MAX_POOL_ROWS = 30;
+
 const STATUS_MARKERS: Record<DisplayedStatus, readonly [unicode: string, ascii: string]> = {
   pass: ['✓', 'ok  '],
   warn: ['!', 'warn'],
@@ -30,20 +35,42 @@ const STATUS_MARKERS: Record<DisplayedStatus, readonly [unicode: string, ascii: 
   skip: ['–', '-   '],
 };
 
-/** Formats the text output of `doctor`: the checks, and the verdict on the last line. */
-export function formatDoctorReport(
-  checks: readonly Check[],
-  style: Style,
-  bigips: readonly BigIp[] = [],
-  nextStep?: string,
-): string {
+/** Formats the text output of `doctor`: what was checked, the pools, the checks, and the verdict on the last line. */
+export function formatDoctorReport(diagnosis: Diagnosis, style: Style): string {
+  const { checks, site, nextStep, verdict } = diagnosis;
   const { colour } = style;
-  const { traffic, message } = reachVerdict(checks);
-  const paint = { verified: colour.green, lost: colour.red, 'not-verified': colour.yellow }[
-    traffic
+  const paint = {
+    verified: verdict.atRisk ? colour.yellow : colour.green,
+    lost: colour.red,
+    'not-verified': colour.yellow,
+  }[verdict.traffic];
+  const verdictLine = paint(wrapLine(escapeUnprintable(verdict.message), style, 2));
+  const parts = [
+    formatScope(diagnosis, style),
+    formatPoolTable(diagnosis, style),
+    formatChecks(checks, style, site.bigips, nextStep),
   ];
-  const verdictLine = paint(wrapLine(escapeUnprintable(message), style, 2));
-  return `${formatChecks(checks, style, bigips, nextStep)}\n${verdictLine}`;
+  return `${parts.filter((part) => part !== '').join('\n\n')}\n${verdictLine}`;
+}
+
+/** Names the cluster and the BIG-IPs, so that a wrong context is noticed first. */
+export function formatScope(diagnosis: Diagnosis, style: Style): string {
+  const lines = formatScopeLines(describeScope(diagnosis));
+  return lines
+    .map(([label, text]) => wrapAfterLabel(`${label}: `.padEnd(9), escapeUnprintable(text), style))
+    .join('\n');
+}
+
+function formatPoolTable(diagnosis: Diagnosis, style: Style): string {
+  const { rows, notes } = buildPoolTable(diagnosis);
+  const shownRows = rows.slice(0, MAX_POOL_ROWS).map(({ cells }) => cells);
+  const priorities = { keys: ['POOL', 'PROBLEM'], spare: ['VIRTUAL SERVER'] };
+  const omittedNote = `${pluralize(rows.length - shownRows.length, 'more pool')} with a problem. Use -o json to list all pools.`;
+  const sentences = rows.length > shownRows.length ? [omittedNote, ...notes] : notes;
+  return [
+    ...(rows.length > 0 ? [formatTable(POOL_TABLE_HEADER, shownRows, style, priorities)] : []),
+    ...sentences.map((note) => wrapLine(escapeUnprintable(note), style, 2)),
+  ].join('\n');
 }
 
 /**

@@ -9,15 +9,14 @@ export async function writeDiagnosis(
   format: 'text' | 'json' | 'junit' | 'html',
   { stdout, env }: Runtime,
 ): Promise<void> {
-  const { checks, nextStep } = diagnosis;
   switch (format) {
     case 'json': {
       const { doctorReportToJson } = await import('./json.ts');
-      return writeDocument(stdout, 'json', doctorReportToJson(checks, nextStep));
+      return writeDocument(stdout, 'json', doctorReportToJson(diagnosis));
     }
     case 'junit': {
       const { formatDoctorJunit } = await import('./junit.ts');
-      stdout.write(formatDoctorJunit(checks));
+      stdout.write(formatDoctorJunit(diagnosis));
       return;
     }
     case 'html': {
@@ -27,10 +26,7 @@ export async function writeDiagnosis(
     }
     case 'text': {
       const { formatDoctorReport } = await import('./text.ts');
-      writeLine(
-        stdout,
-        formatDoctorReport(checks, detectStyle(stdout, env), diagnosis.site.bigips, nextStep),
-      );
+      writeLine(stdout, formatDoctorReport(diagnosis, detectStyle(stdout, env)));
     }
   }
 }

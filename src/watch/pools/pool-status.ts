@@ -7,7 +7,7 @@ import { getKnownNodes, getObservedDevice, type ObservedState } from '../../mode
 import { findNodeNamesByLease } from '../../plan/nodes/node-names.ts';
 import { viewCluster } from '../../plan/nodes/node-reservations.ts';
 import type { Site } from '../../site/site.ts';
-import { isMarkedDown } from '../../traffic/member-state.ts';
+import { formatMemberKey, isMarkedDown } from '../../traffic/member-state.ts';
 import { listPoolDifferences, type PoolDifference } from '../../traffic/pool-differences.ts';
 import type { Member, Pool } from '../../traffic/pools.ts';
 import { listDownNodes, Traffic } from '../../traffic/traffic.ts';
@@ -91,10 +91,6 @@ export function summarizePools(
 
 export function formatOutageKey({ kind, name }: Pick<Outage, 'kind' | 'name'>): string {
   return `${kind} ${name}`;
-}
-
-function formatMemberKey({ pool, address, port }: Member): string {
-  return `${pool} ${address} ${port}`;
 }
 
 /** Maps the names of leases in etcd, which are subnets, to Node names. Leases in Kubernetes already have Node names, so their map is empty. */

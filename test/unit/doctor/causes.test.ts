@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
-import { type CheckContext, CheckResults, findFirstFailure } from '../../../src/doctor/check.ts';
-import { checkPoolMonitors } from '../../../src/doctor/checks/pools.ts';
+import { findFirstFailure } from '../../../src/doctor/check.ts';
+import type { CheckContext } from '../../../src/doctor/check-context.ts';
+import { checkPoolHealth } from '../../../src/doctor/checks/pools.ts';
 import { checkBigipToPods } from '../../../src/doctor/checks/probe-results.ts';
+import { CheckResults } from '../../../src/doctor/findings.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { BigipPingResults } from '../../../src/model/state.ts';
 import type { Traffic } from '../../../src/traffic/traffic.ts';
@@ -50,7 +52,7 @@ function checkTraffic(pings: Partial<BigipPingResults>) {
   list.fail('bigip-way-back', { message: 'missing', subjects: ['bigip-1'] });
 
   const results = { answers: {}, drops: null, failure: null, ...pings };
-  checkPoolMonitors(checkPings(shared, results), shared);
+  checkPoolHealth(checkPings(shared, results), shared);
   return list.checks.filter(
     ({ id, status }) => ['bigip-pools', 'bigip-to-pods'].includes(id) && status !== 'pass',
   );

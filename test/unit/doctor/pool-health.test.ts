@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { type CheckDetails, type CheckId, CheckResults } from '../../../src/doctor/check.ts';
-import { checkPoolMonitors } from '../../../src/doctor/checks/pools.ts';
+import type { CheckId } from '../../../src/doctor/check.ts';
+import { checkPoolHealth } from '../../../src/doctor/checks/pools.ts';
+import { type CheckDetails, CheckResults } from '../../../src/doctor/findings.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';
@@ -71,7 +72,7 @@ function checkPoolsAfter(id: CheckId, traffic: CheckDetails['traffic'], pools: P
   const results = new CheckResults(String);
   results.fail(id, { message: 'broken', subjects: ['bigip-1'], traffic });
   const leases = getObservedLeases(diagnosis.observed, site);
-  checkPoolMonitors(trafficOf(diagnosis), { ...diagnosis, results, leases });
+  checkPoolHealth(trafficOf(diagnosis), { ...diagnosis, results, leases });
   return results.checks.filter((check) => check.id === 'bigip-pools' && check.status !== 'pass');
 }
 

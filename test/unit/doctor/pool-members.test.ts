@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { CheckResults } from '../../../src/doctor/check.ts';
 import { checkPoolMembers } from '../../../src/doctor/checks/pool-members.ts';
+import { CheckResults } from '../../../src/doctor/findings.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { CheckResults } from '../../../src/doctor/check.ts';
 import { checkStaticRouteSnat, checkTunnelSnat } from '../../../src/doctor/checks/snat.ts';
+import { CheckResults } from '../../../src/doctor/findings.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../src/model/bigip/objects.ts';
 import { vxlanBigips } from '../../../src/site/site.ts';

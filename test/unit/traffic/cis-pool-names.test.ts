@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { KubeService } from '../../../src/model/service.ts';
-import { listCisPoolNames, listPoolNamePrefixes } from '../../../src/traffic/cis-pool-names.ts';
+import { listCisPoolNames, listPoolNameForms } from '../../../src/traffic/cis-pool-names.ts';
 
 const SERVICES = [
   'shop/web',
@@ -18,7 +18,7 @@ const SERVICES = [
 
 /** Lists the Services that generate the first known form of a pool's name. */
 function findServices(poolName: string): string[] {
-  const matches = listPoolNamePrefixes(poolName).map((form) =>
+  const matches = listPoolNameForms(poolName).map((form) =>
     SERVICES.filter((service) => listCisPoolNames(service).includes(form)).map(({ name }) => name),
   );
   return matches.find((names) => names.length > 0) ?? [];

@@ -1,8 +1,10 @@
 /** The coloured bar at the top of a page, which says whether traffic flows. */
+
 import type { Check, CheckStatus } from '../../../doctor/check.ts';
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
+import { listPoolRows, type PoolRow } from '../../../doctor/pool-table.ts';
 import { hasVerifiedLink, type Topology } from '../../../doctor/topology.ts';
-import { reachVerdict, type Verdict } from '../../../doctor/verdict.ts';
+import type { Verdict } from '../../../doctor/verdict.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { formatInconclusiveAndSymptomCounts, listChecksNotRun } from '../displayed-status.ts';
 import type { Problem } from './check-lists.ts';
@@ -36,7 +38,7 @@ export function buildBannerSummary(
     return { status, headline: 'Waiting for the first read', details: `${problemCounts}.` };
   }
 
-  const { traffic } = reachVerdict(diagnosis.checks);
+  const { traffic, message } = diagnosis.verdict;
   const { nodes } = topology;
   const isProven = traffic === 'verified' && nodes.every(({ state }) => state !== 'down');
 
@@ -48,17 +50,16 @@ export function buildBannerSummary(
   ].join(', ');
   return {
     status: findWorstStatus(problems) ?? (isProven ? 'pass' : 'warn'),
-    headline: formatHeadline(traffic, topology, failureCount),
-    details: `${nodeCounts}Results: ${problemCounts}, ${checkCounts}.`,
+    headline: formatHeadline(diagnosis, topology, failureCount),
+    details: `${message} ${nodeCounts}Results: ${problemCounts}, ${checkCounts}.`,
   };
 }
 
-function formatHeadline(
-  traffic: Verdict['traffic'],
-  topology: Topology,
-  failureCount: number,
-): string {
-  const isPartialLoss = traffic === 'lost' && topology.nodes.some(hasVerifiedLink);
+function formatHeadline(diagnosis: Diagnosis, topology: Topology, failureCount: number): string {
+  const { traffic } = diagnosis.verdict;
+  const isServed = ({ bigip, serving }: PoolRow) =>
+    serving > 0 && diagnosis.trafficByBigip.get(bigip)?.isActive;
+  const isPartialLoss = traffic === 'lost' && listPoolRows(diagnosis).some(isServed);
   const verdict = isPartialLoss ? 'Some traffic is lost' : TRAFFIC_HEADLINES[traffic];
   const downNote = describeDownNodes(topology);
   if (traffic !== 'verified') return downNote === null ? verdict : `${verdict}. ${downNote}`;

@@ -1,7 +1,8 @@
 /**
- * The layout that the report of `doctor` and the status page of `watch` share: the banner, the problems beside the diagram, and then
+ * The layout that the report of `doctor` and the status page of `watch` share: the banner, the pools, the problems beside the diagram, and then
  * the checks that found no problem.
  */
+
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
 import { listDisplaySections } from '../../../doctor/sections.ts';
 import { buildTopology } from '../../../doctor/topology.ts';
@@ -9,6 +10,7 @@ import { buildBannerSummary, renderBanner } from './banner.ts';
 import { type Problem, renderOtherChecks, renderProblems } from './check-lists.ts';
 import { htmlElement, Markup, plainElement } from './element.ts';
 import { drawAddressMaps } from './map-drawing.ts';
+import { renderPoolTable, renderScope } from './pool-table.ts';
 import { drawSite } from './site-drawing.ts';
 import { PAGE_CSS } from './style.ts';
 
@@ -42,6 +44,7 @@ export function renderPage(content: PageContent): string {
   const overview = leftColumn
     ? htmlElement('div', { class: 'columns' }, leftColumn, diagram)
     : [diagram, extraSection];
+  const poolTable = diagnosis && renderPoolTable(diagnosis);
   const otherChecks = renderOtherChecks(sections, problems);
   const addressMaps = diagnosis ? drawAddressMaps(diagnosis).map(wrapInDrawingContainer) : [];
 
@@ -49,7 +52,9 @@ export function renderPage(content: PageContent): string {
     'body',
     plainElement('h1', heading),
     origin,
+    diagnosis && renderScope(diagnosis),
     renderBanner(summary),
+    poolTable && renderSection('Pools', poolTable),
     overview,
     otherChecks && renderSection(problemList ? 'Other checks' : 'Checks', otherChecks),
     addressMaps.length > 0 ? renderSection('Subnet allocation', ...addressMaps) : null,

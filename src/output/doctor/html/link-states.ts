@@ -29,6 +29,7 @@ export const EVIDENCE_LABELS: Readonly<Record<LinkEvidence, string>> = {
   'no-path': 'The path to pods is missing',
   'no-return-path': 'The return path is missing',
   'host-failure': 'A check on this node failed',
+  maintenance: 'NotReady, and without a ready pool member',
   untested: 'Not verified, because no pool member is up',
   'node-port-down': 'Node ports are down, which is normal with externalTrafficPolicy: Local',
   'node-port-untested': 'No monitor result for a node port',

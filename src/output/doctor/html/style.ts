@@ -66,6 +66,8 @@ td { border-top: 1px solid var(--line); padding: .3rem .8rem .3rem 0; vertical-a
   body { padding: 12px 10px 40px; } .drawing { padding: 8px; } .verdict strong { font-size: 1.3rem; }
   .site { grid-template-columns: 6fr 1fr 5fr; } .box { font-size: 12px; padding: .4em .5em; } td.id { width: 7rem; }
   .map { grid-template-columns: repeat(32, 1fr); }
+  .pools thead { display: none; } .pools tr { display: block; border-top: 1px solid var(--line); padding: .3rem 0; }
+  .pools td { display: block; border: 0; padding: 0; } .pools td[data-title]::before { content: attr(data-title) ": "; color: var(--quiet); }
 }
 @media print { body { max-width: none; padding: 0; } .drawing, .news li, tr { break-inside: avoid; } }
 `;

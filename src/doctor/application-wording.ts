@@ -1,0 +1,57 @@
+/** Puts the problems of applications into words, for the table of pools, the checks and `doctor trace`. */
+
+import type { Application, PoolProblem } from '../traffic/applications.ts';
+import type { Member } from '../traffic/pools.ts';
+import { toCanonicalIP } from '../traffic/service-index.ts';
+import type { Traffic } from '../traffic/traffic.ts';
+import { pluralize, truncatedList } from '../util/wording.ts';
+
+/** Names an application by its Service, or by its pool if the Service is unknown. */
+export function nameApplication({ pool }: Pick<Application, 'pool'>): string {
+  return pool.service?.name ?? pool.path;
+}
+
+/** Describes the problem of a pool in a short sentence without a full stop. Returns null if it has none. */
+export function describePoolProblem(application: Application, traffic: Traffic): string | null {
+  const { problem, pods, members } = application;
+  const affected = members
+    .filter((member) => member.problem === problem)
+    .map(({ member }) => member);
+  const count = (verbs: readonly [singular: string, plural: string]) =>
+    `${pluralize(affected.length, 'member')} ${verbs[affected.length === 1 ? 0 : 1]}`;
+  const nodes = () =>
+    truncatedList([...new Set(affected.map((member) => nameNodeOfMember(member, traffic)))], 3);
+  const readyCount = pods?.filter(({ isReady }) => isReady).length ?? 0;
+
+  const descriptions: Record<PoolProblem, () => string> = {
+    'no-path': () => `No ${traffic.bigip.mode === 'vxlan' ? 'path' : 'route'} to ${nodes()}`,
+    'node-silent': () => `Nothing responds on ${nodes()}`,
+    obstructed: () => `A failed check cuts off ${nodes()}`,
+    'one-way': () => 'Replies do not return, and there is no SNAT',
+    misplaced: () => `${count(['is', 'are'])} in another route domain`,
+    'monitor-down': () => `${count(['is', 'are'])} down on ${nodes()}`,
+    stale: () => `${count(['is no pod', 'are no pods'])} of a Service`,
+    'other-service': () => `${count(['belongs', 'belong'])} to another Service`,
+    'wrong-port': () => `${count(['has', 'have'])} the wrong port`,
+    'not-ready': () => `${count(['is', 'are'])} not ready, but still selected`,
+    'node-not-ready': () => `Node ports on NotReady nodes are still selected: ${nodes()}`,
+    'closed-node-port': () => `Closed node ports are still selected: ${nodes()}`,
+    disabled: () => 'The members are disabled',
+    retired: () => 'Retired: no Service and no virtual server uses it',
+    'virtual-server-disabled': () => 'The virtual server is disabled',
+    'served-elsewhere': () => 'Only members outside this cluster serve',
+    empty: () =>
+      `The pool is empty, but ${pluralize(readyCount, 'pod')} ${readyCount === 1 ? 'is' : 'are'} ready`,
+    'empty-without-service': () => 'The pool is empty, and its Service is unknown',
+    'all-down': () => 'Every member is down',
+    'pods-lost-with-nodes': () => 'The pods were lost with their nodes',
+    'pods-not-ready': () => 'No pod is ready',
+    'no-endpoints': () => 'The Service has no endpoints',
+  };
+  return problem && descriptions[problem]();
+}
+
+/** Names a member's Node if that is known, and otherwise its lease or its address. */
+export function nameNodeOfMember({ node, address }: Member, { cluster }: Traffic): string {
+  return cluster.getEndpoints()?.findNodeOfPod(toCanonicalIP(address)) ?? node ?? address;
+}

@@ -1,0 +1,125 @@
+/** Arranges the applications of all BIG-IPs as the table of pools that the reports start with. */
+import type { Application, PoolProblem } from '../traffic/applications.ts';
+import { groupBy } from '../util/group-by.ts';
+import { pluralize, truncatedList } from '../util/wording.ts';
+import { describePoolProblem } from './application-wording.ts';
+import type { Diagnosis } from './diagnose.ts';
+import { listBigipsWithoutPools } from './verdict.ts';
+
+/** One pool on one BIG-IP. The JSON output has these fields, so they must not be renamed. */
+export interface PoolRow {
+  readonly bigip: string;
+  readonly pool: string;
+  readonly service: string | null;
+  /** The address and port of each virtual server, or its path if the address is unknown. */
+  readonly virtualServers: readonly string[];
+  readonly serving: number;
+  readonly members: number;
+  /** `lost` applies only to the active unit. The same problem on a standby unit is `at-risk`. */
+  readonly state: 'ok' | 'warning' | 'at-risk' | 'lost';
+  readonly loss: Application['loss'];
+  readonly problem: PoolProblem | null;
+  readonly message: string | null;
+}
+
+type TableInput = Pick<Diagnosis, 'applications' | 'trafficByBigip'>;
+
+const STATES_WORST_FIRST: readonly PoolRow['state'][] = ['lost', 'at-risk', 'warning', 'ok'];
+
+export function listPoolRows({ applications, trafficByBigip }: TableInput): PoolRow[] {
+  return [...trafficByBigip].flatMap(([bigip, traffic]) =>
+    (applications.get(bigip) ?? []).map((application): PoolRow => {
+      const { pool, servingCount, members, problem, loss } = application;
+      const failedState = traffic.isActive ? 'lost' : 'at-risk';
+      const harmlessState = problem === null ? 'ok' : 'warning';
+      return {
+        bigip,
+        pool: pool.path,
+        service: pool.service?.name ?? null,
+        virtualServers: [
+          ...new Set(pool.virtualServers.map(({ destination, path }) => destination ?? path)),
+        ],
+        serving: servingCount,
+        members: members.length,
+        state: loss === null ? harmlessState : failedState,
+        loss,
+        problem,
+        message: describePoolProblem(application, traffic),
+      };
+    }),
+  );
+}
+
+export const POOL_TABLE_HEADER = [
+  'POOL',
+  'SERVICE',
+  'VIRTUAL SERVER',
+  'SERVING',
+  'PROBLEM',
+] as const;
+
+interface PoolTable {
+  /** The pools with a problem, worst first. A pool that several BIG-IPs have appears once, with its worst problem. */
+  readonly rows: readonly { readonly state: PoolRow['state']; readonly cells: readonly string[] }[];
+  /** Sentences about the healthy pools, or about the lack of any pool. */
+  readonly notes: readonly string[];
+}
+
+export function buildPoolTable(diagnosis: TableInput & Pick<Diagnosis, 'observed'>): PoolTable {
+  const bySeverity = (a: Pick<PoolRow, 'state'>, b: Pick<PoolRow, 'state'>) =>
+    STATES_WORST_FIRST.indexOf(a.state) - STATES_WORST_FIRST.indexOf(b.state);
+  const groups = [
+    ...groupBy(listPoolRows(diagnosis).toSorted(bySeverity), ({ pool }) => pool).values(),
+  ];
+  const rows = groups.flatMap((group) => {
+    const [worst] = group;
+    if (worst === undefined || worst.state === 'ok') return [];
+    const affected = group
+      .filter(({ message }) => message === worst.message)
+      .map(({ bigip }) => bigip);
+    const place =
+      affected.length < diagnosis.trafficByBigip.size ? ` (on ${affected.join(', ')})` : '';
+    const virtualServers = truncatedList(worst.virtualServers, 2) || '-';
+    return {
+      state: worst.state,
+      cells: [
+        worst.pool,
+        worst.service ?? '-',
+        virtualServers,
+        `${worst.serving}/${worst.members}`,
+        `${worst.message}${place}`,
+      ],
+    };
+  });
+
+  const healthyGroups = groups.filter(([worst]) => worst?.state === 'ok');
+  return {
+    rows,
+    notes: [
+      ...describeHealthyPools(healthyGroups.flat(), healthyGroups.length, rows.length > 0),
+      ...askAboutContext(diagnosis),
+    ],
+  };
+}
+
+function describeHealthyPools(
+  rows: readonly PoolRow[],
+  count: number,
+  hasOtherPools: boolean,
+): string[] {
+  if (count === 0) return [];
+  const pools = pluralize(count, hasOtherPools ? 'other pool' : 'pool');
+  const members = rows.every((row) => row.serving === row.members)
+    ? 'members'
+    : 'available members';
+  return [`${pools} ${count === 1 ? 'serves all its' : 'serve all their'} ${members}.`];
+}
+
+function askAboutContext(diagnosis: Pick<Diagnosis, 'observed' | 'trafficByBigip'>): string[] {
+  const names = listBigipsWithoutPools(diagnosis);
+  if (names.length === 0) return [];
+  const source = diagnosis.observed.nodes.state === 'read' ? 'Kubernetes context' : 'etcd';
+  return [
+    `No pool on ${truncatedList(names)} belongs to this cluster. Is this the right ${source}? Check that before you change anything.`,
+  ];
+}

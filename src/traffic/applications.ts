@@ -1,0 +1,164 @@
+// Sums up the members of each pool of this cluster, to tell which applications work. An application is a pool with its virtual servers
+// and its Service.
+
+import type { ClusterView } from './cluster-view.ts';
+import {
+  MemberEvaluator,
+  type MemberProblem,
+  type MemberService,
+  type ObstructionFinder,
+  type PoolBackend,
+} from './member-service.ts';
+import { isSelectable } from './member-state.ts';
+import type { ServicePod } from './service-index.ts';
+import type { Traffic } from './traffic.ts';
+
+/** What is wrong with a whole pool. If only members have a problem, the pool has that of its worst member. */
+export type PoolProblem =
+  | MemberProblem
+  | 'retired'
+  | 'virtual-server-disabled'
+  /** Only members outside this cluster serve. */
+  | 'served-elsewhere'
+  /** The pool has no member, although its Service has ready pods. */
+  | 'empty'
+  | 'empty-without-service'
+  /** Every member is down, although nothing shows a fault of the pods or of the path. */
+  | 'all-down'
+  | 'pods-lost-with-nodes'
+  /** The Service's pods are on Ready nodes, but none of them is ready. */
+  | 'pods-not-ready'
+  | 'no-endpoints';
+
+export interface Application extends PoolBackend {
+  readonly members: readonly MemberService[];
+  /** The number of members that serve clients, including foreign ones. */
+  readonly servingCount: number;
+  readonly problem: PoolProblem | null;
+  /** How much of the application's traffic is lost if this BIG-IP is active. A problem without a loss is a warning. */
+  readonly loss: 'all' | 'some' | null;
+}
+
+type Conclusion = Pick<Application, 'problem' | 'loss'>;
+
+/** The problems of members, worst first. The others are normal, unless the pool serves nobody or the BIG-IP selects the member. */
+const MEMBER_PROBLEMS: readonly MemberProblem[] = [
+  'no-path',
+  'misplaced',
+  'obstructed',
+  'node-silent',
+  'one-way',
+  'other-service',
+  'wrong-port',
+  'monitor-down',
+  'stale',
+  'closed-node-port',
+  'not-ready',
+  'node-not-ready',
+];
+
+/** Members with these problems do no harm once a monitor has marked them as down. */
+const HARMLESS_IF_DOWN: readonly (MemberProblem | null)[] = [
+  'stale',
+  'closed-node-port',
+  'not-ready',
+  'node-not-ready',
+];
+
+/** @param isObstructed adds the faults that the checks of `doctor` have found outside the BIG-IP's routes */
+export function evaluateApplications(
+  traffic: Traffic,
+  isObstructed: ObstructionFinder = () => false,
+): Application[] {
+  const pools = traffic.ownPools;
+  if (pools.length === 0) return [];
+
+  const evaluator = new MemberEvaluator(traffic, isObstructed);
+  const endpoints = traffic.cluster.getEndpoints();
+  return pools.map((pool) => {
+    const backend = {
+      pool,
+      pods: (pool.service && endpoints?.listPods(pool.service.name)) ?? null,
+    };
+    const members = pool.members.map((member) => evaluator.evaluate(member, backend));
+    const servingCount = members.filter(({ isServing }) => isServing).length;
+    const ownMembers = members.filter(({ member }) => member.kind !== 'foreign');
+    return {
+      ...backend,
+      members,
+      servingCount,
+      ...conclude(backend, ownMembers, servingCount, traffic.cluster),
+    };
+  });
+}
+
+function conclude(
+  backend: PoolBackend,
+  members: readonly MemberService[],
+  servingCount: number,
+  cluster: ClusterView,
+): Conclusion {
+  const { isRetired, virtualServers } = backend.pool;
+  if (isRetired) return { problem: 'retired', loss: null };
+
+  const losingMembers = members.filter(({ losesTraffic }) => losesTraffic);
+  if (losingMembers.length > 0)
+    return { problem: findWorstProblem(losingMembers), loss: servingCount > 0 ? 'some' : 'all' };
+  if (virtualServers.length > 0 && virtualServers.every(({ isEnabled }) => !isEnabled))
+    return { problem: 'virtual-server-disabled', loss: null };
+
+  const suspectMembers = members.filter(
+    ({ member, problem }) =>
+      problem !== null &&
+      problem !== 'disabled' &&
+      (isSelectable(member) || !HARMLESS_IF_DOWN.includes(problem)),
+  );
+  const isIdle = !members.some(({ isServing }) => isServing);
+  if (
+    isIdle &&
+    suspectMembers.length === 0 &&
+    members.some(({ problem }) => problem === 'disabled')
+  )
+    return { problem: 'disabled', loss: null };
+  if (servingCount === 0) return explainWhyNobodyIsServed(backend, members, cluster);
+  return { problem: isIdle ? 'served-elsewhere' : findWorstProblem(suspectMembers), loss: null };
+}
+
+function explainWhyNobodyIsServed(
+  { pods }: PoolBackend,
+  members: readonly MemberService[],
+  cluster: ClusterView,
+): Conclusion {
+  if (pods === null && members.length === 0)
+    return { problem: 'empty-without-service', loss: null };
+  // A pod whose readiness is unknown counts as ready.
+  if (pods === null || pods.some(({ isReady }) => isReady)) {
+    const worstProblem = findWorstProblem(members);
+    if (worstProblem === null) return { problem: 'empty', loss: 'all' };
+    const isOutdated = ['stale', 'other-service', 'wrong-port'].includes(worstProblem);
+    return { problem: isOutdated ? worstProblem : 'all-down', loss: 'all' };
+  }
+
+  if (werePodsLostWithNodes(pods, members, cluster))
+    return { problem: 'pods-lost-with-nodes', loss: 'all' };
+  return { problem: pods.length > 0 ? 'pods-not-ready' : 'no-endpoints', loss: null };
+}
+
+/** Once Kubernetes has deleted the pods of a lost node, only the members that are left in the pool show where they ran. */
+function werePodsLostWithNodes(
+  pods: readonly ServicePod[],
+  members: readonly MemberService[],
+  cluster: ClusterView,
+): boolean {
+  const findNode = ({ ip, node }: ServicePod) => node ?? cluster.findNodeByPodAddress(ip);
+  const podMembers = members.map(({ member }) => member).filter(({ kind }) => kind === 'pod');
+  const nodes = pods.length > 0 ? pods.map(findNode) : podMembers.map(({ node }) => node);
+  const isLost = (node: string | null | undefined) =>
+    node ? cluster.isNodeLost(node) : cluster.leases.length > 0;
+  return nodes.length > 0 && nodes.every(isLost);
+}
+
+function findWorstProblem(members: readonly MemberService[]): MemberProblem | null {
+  const problems = new Set(members.map(({ problem }) => problem));
+  return MEMBER_PROBLEMS.find((problem) => problems.has(problem)) ?? null;
+}

@@ -1,0 +1,211 @@
+// Decides whether one pool member serves clients, and what is wrong with it otherwise.
+
+import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
+import { type DeviceState, listRoutingProtocols } from '../model/bigip/device-state.ts';
+import type { AddressPath } from './address-paths.ts';
+import { formatMemberKey, isMarkedDown, isSelectable, provesPath } from './member-state.ts';
+import type { Member, Pool } from './pools.ts';
+import { Resolver } from './resolver.ts';
+import { type ServicePod, toCanonicalIP } from './service-index.ts';
+import type { Traffic } from './traffic.ts';
+import { listDownNodes } from './traffic.ts';
+import { createUntestedCarrierLookup } from './untested-paths.ts';
+
+export type MemberProblem =
+  /** The BIG-IP has no path to the member. */
+  | 'no-path'
+  /** The path exists, but nothing on the member's node responds. */
+  | 'node-silent'
+  /** A fault that the BIG-IP's routes do not show, such as a missing return path, keeps clients from the member. */
+  | 'obstructed'
+  /** Client packets reach the member without SNAT, and its replies do not return through the BIG-IP. */
+  | 'one-way'
+  | 'misplaced'
+  | 'monitor-down'
+  /** No pod of a Service has the member's address. */
+  | 'stale'
+  | 'other-service'
+  /** The Service does not use the member's port, or uses it for another pool. */
+  | 'wrong-port'
+  | 'not-ready'
+  /** The member is a node port on a node that is NotReady. */
+  | 'node-not-ready'
+  /** With `externalTrafficPolicy: Local`, the node port is closed because the node has no ready pod of the Service. */
+  | 'closed-node-port'
+  | 'disabled';
+
+export interface MemberService {
+  readonly member: Member;
+  readonly problem: MemberProblem | null;
+  /** True if new clients are sent to the member, and nothing shows that they fail. */
+  readonly isServing: boolean;
+  /** True if the path to a ready member is broken, or if the BIG-IP selects a dead member outside a rollout. */
+  readonly losesTraffic: boolean;
+}
+
+/** Returns whether something that the model cannot see keeps clients from a member. */
+export type ObstructionFinder = (member: Member) => boolean;
+
+/** What is known about the Service behind a pool. */
+export interface PoolBackend {
+  readonly pool: Pool;
+  /** Null if the Service is unknown, or the EndpointSlices were not read. */
+  readonly pods: readonly ServicePod[] | null;
+}
+
+export class MemberEvaluator {
+  readonly #findUntestedCarrier: ReturnType<typeof createUntestedCarrierLookup>;
+  readonly #addressPaths: ReadonlyMap<string, AddressPath>;
+  readonly #silentNodes: ReadonlySet<string>;
+  readonly #oneWayMembers: ReadonlySet<string>;
+  readonly #resolver: Resolver;
+
+  constructor(
+    readonly traffic: Traffic,
+    readonly isObstructed: ObstructionFinder,
+  ) {
+    this.#findUntestedCarrier = createUntestedCarrierLookup(traffic);
+    this.#addressPaths = new Map(traffic.addressPaths.map((path) => [path.address, path]));
+    this.#oneWayMembers = new Set(traffic.options.pings?.oneWayMembers?.map(formatMemberKey));
+    this.#resolver = new Resolver(traffic.device);
+
+    // A single member that is down does not condemn its node, because the pod itself may be broken.
+    const downNodes = listDownNodes(traffic).filter(({ evidence }) => evidence.members.length > 1);
+    const unansweredNodes = [...traffic.nodes.values()].filter(
+      ({ evidence, cause }) => evidence.unansweredPing === 'lost' || cause === 'no-reply',
+    );
+    this.#silentNodes = new Set([...downNodes, ...unansweredNodes].map(({ node }) => node));
+  }
+
+  evaluate(member: Member, backend: PoolBackend): MemberService {
+    const isSelected = isSelectable(member);
+    if (member.kind === 'foreign')
+      return { member, problem: null, isServing: isSelected, losesTraffic: false };
+    if (member.isDisabled || member.isForcedOffline)
+      return { member, problem: 'disabled', isServing: false, losesTraffic: false };
+    if (member.kind === 'misplaced') {
+      const isCutOff = !isSelected || this.#resolver.resolveAddress(member.address) === null;
+      return { member, problem: 'misplaced', isServing: !isCutOff, losesTraffic: isCutOff };
+    }
+
+    const absence = this.findWhyPodIsAbsent(member, backend);
+    if (absence !== null) {
+      const isDead = isSelected && this.isCertainlyDead(member, absence, backend);
+      const isRollout = backend.pods?.some(({ isReady }) => !isReady) ?? false;
+      const isServing = isSelected && absence === 'stale' && !isDead;
+      return { member, problem: absence, isServing, losesTraffic: isDead && !isRollout };
+    }
+
+    const breakage = this.findBreakage(member, backend.pool);
+    if (breakage !== null)
+      return { member, problem: breakage, isServing: false, losesTraffic: true };
+
+    const portProblem = this.hasWrongPort(member, backend.pool) ? 'wrong-port' : null;
+    return {
+      member,
+      problem: portProblem ?? (isSelected ? null : 'monitor-down'),
+      isServing: isSelected,
+      losesTraffic: false,
+    };
+  }
+
+  /** Finds the reason why no ready pod of the pool's Service is behind a member. A member that responds is taken at its word. */
+  private findWhyPodIsAbsent(member: Member, backend: PoolBackend): MemberProblem | null {
+    if (this.belongsToOtherService(member, backend.pool)) return 'other-service';
+    if (provesPath(member)) return null;
+    if (member.endpoint === 'not-ready') return 'not-ready';
+    if (member.endpoint === 'stale') return this.findPingReply(member) ? null : 'stale';
+    return member.kind === 'node' ? this.findWhyNodePortIsClosed(member, backend) : null;
+  }
+
+  private findWhyNodePortIsClosed(
+    { node, endpoint }: Member,
+    { pool, pods }: PoolBackend,
+  ): MemberProblem | null {
+    const { cluster } = this.traffic;
+    if (endpoint !== 'unknown' || node === null) return null;
+    if (cluster.isNodeReady(node) === false) return 'node-not-ready';
+
+    const service = pool.service && cluster.getServiceDirectory().get(pool.service.name);
+    if (!service?.isTrafficPolicyLocal || pods === null) return null;
+    const mayRunOnNode = (pod: ServicePod) =>
+      pod.node === undefined || cluster.isSameNode(pod.node, node);
+    return pods.some((pod) => pod.isReady && mayRunOnNode(pod)) ? null : 'closed-node-port';
+  }
+
+  private belongsToOtherService({ kind, address }: Member, { service }: Pool): boolean {
+    if (kind !== 'pod' || service === null || service.foundBy === 'members') return false;
+    const services =
+      this.traffic.cluster.getEndpoints()?.listServicesOfPod(toCanonicalIP(address)) ?? [];
+    return services.length > 0 && !services.includes(service.name);
+  }
+
+  /** A stale member of a pool without a Service may be a pod that no Service selects. A pod that is not ready may still respond. */
+  private isCertainlyDead(member: Member, absence: MemberProblem, { pool }: PoolBackend): boolean {
+    if (absence !== 'stale') return absence === 'other-service' || absence === 'closed-node-port';
+    const hasPod =
+      this.traffic.cluster.findLease(member.address) !== undefined &&
+      this.findPingReply(member) !== false;
+    return pool.service !== null || !hasPod;
+  }
+
+  private findBreakage(member: Member, pool: Pool): MemberProblem | null {
+    if (!this.hasPath(member)) return 'no-path';
+    if (this.isObstructed(member)) return 'obstructed';
+    if (member.kind === 'pod' && this.#silentNodes.has(member.node ?? '')) return 'node-silent';
+    if (this.isUdpOnly(pool)) return null;
+    const lacksSnat = pool.virtualServers.some(
+      ({ snat, isEnabled }) => isEnabled && snat === 'none',
+    );
+    return lacksSnat && this.#oneWayMembers.has(formatMemberKey(member)) ? 'one-way' : null;
+  }
+
+  /** A UDP Service, such as syslog, may never reply. */
+  private isUdpOnly({ path, service }: Pool): boolean {
+    const ports = service
+      ? this.traffic.cluster.getServiceDirectory().listPortsNamedByPool(path, service)
+      : [];
+    return ports.length > 0 && ports.every(({ protocol }) => protocol === 'UDP');
+  }
+
+  private hasPath(member: Member): boolean {
+    const { traffic } = this;
+    const ip = toCanonicalIP(member.address);
+    if (member.kind === 'node') return this.#addressPaths.get(ip)?.cause !== 'no-path';
+
+    const path = traffic.findPath(ip);
+    if (path === undefined)
+      return provesPath(member) || !isUnroutable(member.address, this.#resolver, traffic.device);
+    if (path.cause !== 'no-path' || this.#findUntestedCarrier(path) !== null) return true;
+    return (
+      path.reaches === 'some' &&
+      (provesPath(member) || (!isMarkedDown(member) && traffic.reachesAddress(path, ip)))
+    );
+  }
+
+  private hasWrongPort({ kind, endpoint, port }: Member, { path, service }: Pool): boolean {
+    if (endpoint === 'wrong-port') return true;
+    if (port === undefined || service === null) return false;
+
+    const ports = this.traffic.cluster.getServiceDirectory().listPortsNamedByPool(path, service);
+    const isNodePort = kind === 'node' && endpoint === 'unknown';
+    const expectedPorts = ports.map((servicePort) =>
+      isNodePort ? servicePort.nodePort : servicePort.targetPort,
+    );
+    // The number of a named target port differs between pods, and a Service without node ports may be reached through host ports.
+    const areKnown =
+      expectedPorts.length > 0 && expectedPorts.every((expected) => typeof expected === 'number');
+    return kind !== 'load-balancer' && areKnown && !expectedPorts.includes(port);
+  }
+
+  private findPingReply({ address }: Member): boolean | undefined {
+    return this.traffic.options.pings?.answers[toPlainAddress(address)];
+  }
+}
+
+/** Returns whether no route and no self IP takes packets to an address, and no routing protocol can have supplied a route. */
+function isUnroutable(address: string, resolver: Resolver, device: DeviceState): boolean {
+  const egress = resolver.resolveAddress(address);
+  if (egress !== null) return egress.target === null && !egress.isInTunnel;
+  return listRoutingProtocols(device, parseRouteDomain(address))?.length === 0;
+}
