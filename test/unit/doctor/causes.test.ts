@@ -3,12 +3,20 @@ import { findFirstFailure } from '../../../src/doctor/check.ts';
 import type { CheckContext } from '../../../src/doctor/check-context.ts';
 import { checkPoolHealth } from '../../../src/doctor/checks/pools.ts';
 import { checkBigipToPods } from '../../../src/doctor/checks/probe-results.ts';
-import { CheckResults } from '../../../src/doctor/findings.ts';
+import { BREAKS_ALL_PATHS } from '../../../src/doctor/findings.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { BigipPingResults } from '../../../src/model/state.ts';
 import type { Traffic } from '../../../src/traffic/traffic.ts';
 import { BIGIP, buildSite } from '../snapshots.ts';
-import { device, diagnoseSite, kubeNode, macOf, NOT_READ, read } from './observations.ts';
+import {
+  device,
+  diagnoseSite,
+  kubeNode,
+  macOf,
+  NOT_READ,
+  read,
+  runChecks,
+} from './observations.ts';
 
 const STALE_FDB = [
   { mac: macOf(11), endpoint: '10.1.10.11', description: null },
@@ -47,13 +55,18 @@ function checkTraffic(pings: Partial<BigipPingResults>) {
   const state = device({ members });
   const diagnosis = diagnoseSite({ bigip: read(state), host: NOT_READ });
   const { site, observed } = diagnosis;
-  const list = new CheckResults((words) => words);
-  const shared = { ...diagnosis, results: list, leases: getObservedLeases(observed, site) ?? [] };
-  list.fail('bigip-way-back', { message: 'missing', subjects: ['bigip-1'] });
-
+  const leases = getObservedLeases(observed, site) ?? [];
   const results = { answers: {}, drops: null, failure: null, ...pings };
-  checkPoolHealth(checkPings(shared, results), shared);
-  return list.checks.filter(
+  const checks = runChecks((report) => {
+    const context = { ...diagnosis, report, leases };
+    report.problem('bigip-way-back', {
+      message: 'missing',
+      subjects: ['bigip-1'],
+      impact: BREAKS_ALL_PATHS,
+    });
+    checkPoolHealth(checkPings(context, results), context);
+  }, diagnosis);
+  return checks.filter(
     ({ id, status }) => ['bigip-pools', 'bigip-to-pods'].includes(id) && status !== 'pass',
   );
 }
@@ -86,17 +99,12 @@ it.each([
     host: NOT_READ,
     bigip: read(state),
   });
-  const list = new CheckResults((words) => words);
   const pings = { answers: { '10.244.11.2': false }, drops: null, failure: null };
 
-  checkPings(
-    {
-      ...diagnosis,
-      results: list,
-      leases: null,
-    },
-    pings,
+  const checks = runChecks(
+    (report) => checkPings({ ...diagnosis, report, leases: null }, pings),
+    diagnosis,
   );
 
-  expect(findFirstFailure(list.checks)?.advice?.includes('assumed')).toBe(isAssumed);
+  expect(findFirstFailure(checks)?.advice?.includes('assumed')).toBe(isAssumed);
 });

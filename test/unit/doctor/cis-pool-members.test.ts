@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { diagnose } from '../../../src/doctor/diagnose.ts';
 import { extractCisDeployments } from '../../../src/providers/kubernetes/workloads.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { buildSite } from '../snapshots.ts';
 import { kubeNode, NOT_READ, read } from './observations.ts';
 
@@ -20,7 +21,8 @@ function checkCis(...containers: { args?: string[]; command?: string[] }[]) {
     });
   });
   const nodes = read([kubeNode(11, { podCIDRs: ['10.244.11.0/24'] })]);
-  const observed = { etcd: NOT_READ, host: NOT_READ, nodes, bigips: new Map() };
+  const bigips = new Map([['bigip-1', read({ device: UNCONFIGURED_DEVICE, unsaved: null })]]);
+  const observed = { etcd: NOT_READ, host: NOT_READ, nodes, bigips };
   const takenAt = '2026-01-02T03:04:05.000Z';
   const { checks } = diagnose(
     { site, observed, cisCalls, takenAt, pings: new Map(), findings: [], cisVersion: null },

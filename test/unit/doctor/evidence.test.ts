@@ -3,7 +3,6 @@ import { findFirstFailure } from '../../../src/doctor/check.ts';
 import { diagnose } from '../../../src/doctor/diagnose.ts';
 import { selectInitialPings } from '../../../src/doctor/paths/ping-rounds.ts';
 import { selectProbeTargets } from '../../../src/doctor/paths/probe-targets.ts';
-import { reachVerdict } from '../../../src/doctor/verdict.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
@@ -118,7 +117,7 @@ describe('routes that work', () => {
         ({ id, status }) => id !== 'bigip-routes' && ['fail', 'warn'].includes(status),
       ),
     ).toEqual([]);
-    expect(reachVerdict(diagnosis.checks)).toEqual({
+    expect(diagnosis.verdict).toEqual({
       traffic: 'verified',
       message: 'Traffic is verified on 2 nodes.',
     });
@@ -138,7 +137,7 @@ describe('routes that work', () => {
       { pings: NO_PINGS },
     );
     expect(idsOf(diagnosis.checks, 'fail')).toEqual([]);
-    expect(reachVerdict(diagnosis.checks).message).toBe('Traffic is verified, except on node-12.');
+    expect(diagnosis.verdict.message).toBe('Traffic is verified, except on node-12.');
   });
 
   it.each([
@@ -172,12 +171,12 @@ describe('routes that work', () => {
 
   it('fail if they depend on another node, which may reboot', () => {
     const routes = [ownRoute(11), { ...ownRoute(12), gateway: '10.1.10.11' }];
-    const { checks } = diagnoseRouted({ routes });
+    const { checks, verdict } = diagnoseRouted({ routes });
     expect(findFirstFailure(checks)).toMatchObject({
       id: 'bigip-routes',
       remediation: { commands: ['flannel-bigip apply'] },
     });
-    expect(reachVerdict(checks).traffic).toBe('verified');
+    expect(verdict.traffic).toBe('verified');
   });
 
   it('fail if they depend on another node, also with leases in etcd', () => {
@@ -192,9 +191,12 @@ describe('routes that work', () => {
   });
 
   it('do not excuse members that are down', () => {
-    const { checks } = diagnoseRouted({ routes: NODES.map(cisRoute), members: podMembers(NODES) });
+    const { checks, verdict } = diagnoseRouted({
+      routes: NODES.map(cisRoute),
+      members: podMembers(NODES),
+    });
     expect(idsOf(checks, 'fail')).toEqual(['bigip-pools']);
-    expect(reachVerdict(checks).traffic).toBe('lost');
+    expect(verdict.traffic).toBe('lost');
   });
 });
 
@@ -279,7 +281,7 @@ describe('a missing route', () => {
     expect(routeChecks(diagnosis)).toMatchObject([
       { status: 'warn', message: expect.stringContaining('only node addresses') },
     ]);
-    expect(reachVerdict(diagnosis.checks).traffic).toBe('verified');
+    expect(diagnosis.verdict.traffic).toBe('verified');
     expect(idsOf(withoutSiteFile(diagnosis).checks, 'warn')).toEqual([]);
   });
 });
@@ -373,11 +375,10 @@ describe('a tunnel that differs from the site file', () => {
 
 describe('the verdict', () => {
   const diagnoseWithRange = (SubnetMax: string) =>
-    diagnoseSite({ keys: buildSnapshot({ config: { ...NETWORK, SubnetMax }, leases: LEASES }) })
-      .checks;
+    diagnoseSite({ keys: buildSnapshot({ config: { ...NETWORK, SubnetMax }, leases: LEASES }) });
 
   it('is verified, with a failure, if the allocation range in etcd includes the BIG-IP', () => {
-    expect(reachVerdict(diagnoseWithRange('10.244.200.0'))).toEqual({
+    expect(diagnoseWithRange('10.244.200.0').verdict).toEqual({
       traffic: 'verified',
       message:
         'Traffic is verified on 2 nodes. Traffic may be lost later, because etcd-config failed.',
@@ -389,20 +390,21 @@ describe('the verdict', () => {
       config: { ...NETWORK, SubnetMax: '10.244.200.0' },
       leases: LEASES,
     });
-    const { checks } = diagnoseSite({ keys, bigip: read(device({ members: podMembers(NODES) })) });
+    const { checks, verdict } = diagnoseSite({
+      keys,
+      bigip: read(device({ members: podMembers(NODES) })),
+    });
     expect(idsOf(checks, 'fail')).toEqual(['etcd-config', 'bigip-pools']);
-    expect(reachVerdict(checks).message).toBe(
-      'Traffic is lost. Start with the failed check bigip-pools.',
-    );
+    expect(verdict.message).toBe('Traffic is lost. Start with the failed check bigip-pools.');
   });
 
   it('has no failure if the range differs but excludes the BIG-IP', () => {
-    const checks = diagnoseWithRange('10.244.90.0');
+    const { checks } = diagnoseWithRange('10.244.90.0');
     expect([idsOf(checks, 'fail'), idsOf(checks, 'warn')]).toEqual([[], ['etcd-config']]);
   });
 
   it('says that nothing was verified without access to the BIG-IP', () => {
-    expect(reachVerdict(diagnoseSite({ bigip: NOT_READ }).checks)).toEqual({
+    expect(diagnoseSite({ bigip: NOT_READ }).verdict).toEqual({
       traffic: 'not-verified',
       message: 'Traffic is not verified: doctor did not read bigip-1.',
     });
@@ -415,20 +417,20 @@ describe('the verdict', () => {
       monitored: 'up' as const,
     }));
     const unmonitoredPods = podMembers().map((member) => ({ ...member, monitored: null }));
-    const { checks } = diagnoseRouted(
+    const { verdict } = diagnoseRouted(
       { routes: NODES.map(ownRoute), members: [...nodePorts, ...unmonitoredPods] },
       { pings: NO_PINGS },
     );
-    expect(reachVerdict(checks).traffic).toBe('not-verified');
+    expect(verdict.traffic).toBe('not-verified');
   });
 
   it('does not present a failed read as a risk, or as verified on no node', () => {
     const withoutNodes = diagnoseSite({ nodes: failed('Connection refused.') });
-    expect(reachVerdict(withoutNodes.checks).message).toBe(
+    expect(withoutNodes.verdict.message).toBe(
       'Traffic is verified on 2 nodes. Some checks did not run, because nodes-reachable failed.',
     );
     const withoutLeases = diagnoseRouted({}, { nodes: failed('Connection refused.') });
-    expect(reachVerdict(withoutLeases.checks).traffic).toBe('not-verified');
+    expect(withoutLeases.verdict.traffic).toBe('not-verified');
   });
 
   it('does not blame an allocation range for missing FDB records', () => {
@@ -444,10 +446,10 @@ describe('the verdict', () => {
   });
 
   it('is not verified by correct routes alone', () => {
-    const { checks } = diagnoseRouted(
+    const { verdict } = diagnoseRouted(
       { routes: NODES.map(ownRoute), members: [] },
       { pings: NO_PINGS },
     );
-    expect(reachVerdict(checks).traffic).toBe('not-verified');
+    expect(verdict.traffic).toBe('not-verified');
   });
 });

@@ -38,7 +38,8 @@ describe('a Node whose path cannot be checked', () => {
       {
         status: 'fail',
         rule: 'node-without-subnet',
-        traffic: { state: 'at-risk', nodes: ['node-12'] },
+        effect: 'later',
+        nodes: ['node-12'],
       },
     ]);
     expect(plan({ nodes, device }).reach).toMatchObject([{ now: 1, nodes: 2 }]);
@@ -46,7 +47,7 @@ describe('a Node whose path cannot be checked', () => {
 
   it('loses traffic if it runs a pod without having a podCIDR', () => {
     const [result] = checkLeases({ nodes, device, pods: [pod(12, '10.88.0.4')] });
-    expect(result?.traffic).toEqual({ state: 'lost', nodes: ['node-12'] });
+    expect(result).toMatchObject({ effect: 'lost', nodes: ['node-12'] });
   });
 
   it('is only a warning if the pools hold only node addresses', () => {
@@ -81,7 +82,7 @@ describe('a Node whose path cannot be checked', () => {
     const parts = { nodes: [flannelNode(11), flannelNode(12, { annotations: {} })] };
     const members = [member('10.244.12.5', 'down')];
     expect(checkLeases({ ...parts, device: { members } })).toMatchObject([
-      { status: 'fail', rule: 'node-without-flannel', traffic: { nodes: ['node-12'] } },
+      { status: 'fail', rule: 'node-without-flannel', nodes: ['node-12'] },
     ]);
     expect(checkLeases({ ...parts, observed: { bigips: new Map() } })).toMatchObject([
       { status: 'warn', rule: 'node-without-flannel' },
@@ -131,13 +132,13 @@ describe('a problem of some nodes', () => {
       { status: 'warn', rule: 'vtep-mac-shared' },
     ]);
     expect(checkLeases({ nodes: clones, device: { members: members('down') } })).toMatchObject([
-      { status: 'fail', traffic: { state: 'lost', nodes: ['node-12'] } },
+      { status: 'fail', effect: 'lost', nodes: ['node-12'] },
     ]);
   });
 
   it.each([
     ['up', { status: 'warn' }],
-    ['down', { status: 'fail', traffic: { state: 'lost', nodes: ['10.244.12.0-24'] } }],
+    ['down', { status: 'fail', effect: 'lost', nodes: ['10.244.12.0-24'] }],
   ] as const)('evaluates a lease with an old IP by a member that is %s', (state, expected) => {
     const nodes = [kubeNode(11), kubeNode(12, { internalIPs: ['10.1.10.112'] })];
     const observed = withEtcd([node(11), node(12)]);
@@ -153,7 +154,7 @@ describe('a problem of some nodes', () => {
       observed: withEtcd([node(11)]),
       device: { routes: [routeTo(11), routeTo(12)], members: members('up') },
     });
-    expect(results).toMatchObject([{ status: 'fail', traffic: { state: 'at-risk' } }]);
+    expect(results).toMatchObject([{ status: 'fail', effect: 'later' }]);
   });
 });
 
@@ -187,7 +188,8 @@ describe('a node that has returned with another subnet', () => {
         message:
           'Node node-12 has returned with another pod subnet, 10.244.40.0/24. Addresses from its former subnet are still used by 1 pod: shop/web-12 (10.244.12.5).',
         remediation: { commands: ['kubectl -n shop delete pod web-12'] },
-        traffic: { state: 'lost', nodes: [lease] },
+        effect: 'lost',
+        nodes: [lease],
       });
       const staleRoute = plan(parts).findings.find(({ rule }) => rule === 'route-without-lease');
       expect(staleRoute?.message).toContain('has returned with another subnet, 10.244.40.0/24');
@@ -206,7 +208,7 @@ describe('a node that has returned with another subnet', () => {
   it('gets no command to delete pods that are up while its new subnet has no route', () => {
     const members = [member('10.244.12.5')];
     const [unrouted] = checkLeases({ ...inKubernetes, device: { ...device, members } });
-    expect(unrouted).toMatchObject({ status: 'fail', traffic: { state: 'at-risk' } });
+    expect(unrouted).toMatchObject({ status: 'fail', effect: 'later' });
     expect(unrouted?.remediation).toBeUndefined();
 
     const routes = [...device.routes, routeTo(40, 12)];
@@ -226,7 +228,7 @@ describe('a node that has returned with another subnet', () => {
     expect(checkLeases({ nodes, device, pods: [...pods, ...neighbours] })).toMatchObject([
       {
         message: expect.stringContaining('node-12 has returned'),
-        traffic: { nodes: ['node-12', 'node-13'] },
+        nodes: ['node-12', 'node-13'],
       },
     ]);
   });

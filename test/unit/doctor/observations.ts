@@ -1,5 +1,6 @@
 import type { Check, CheckStatus, Observations } from '../../../src/doctor/check.ts';
-import { type Diagnosis, diagnose } from '../../../src/doctor/diagnose.ts';
+import { concludeDiagnosis, type Diagnosis, diagnose } from '../../../src/doctor/diagnose.ts';
+import { Report } from '../../../src/doctor/findings.ts';
 import { buildFlannelAnnotations } from '../../../src/flannel/annotations.ts';
 import type { DecodedSnapshot, StoredKey } from '../../../src/flannel/snapshot.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
@@ -224,4 +225,13 @@ export function listProblemIds(parts: Parts = {}) {
 /** Returns the traffic model of `bigip-1`. */
 export function trafficOf({ trafficByBigip }: Pick<Diagnosis, 'trafficByBigip'>): Traffic {
   return trafficByBigip.get('bigip-1') as Traffic;
+}
+
+/** Runs some checks on their own, and returns their results. */
+export function runChecks(
+  run: (report: Report) => void,
+  diagnosis: Diagnosis = { ...diagnoseSite({}), trafficByBigip: new Map() },
+): readonly Check[] {
+  const { checks } = concludeDiagnosis(diagnosis, Report.collect(String, run), {});
+  return checks.filter(({ isNotApplicable }) => !isNotApplicable);
 }

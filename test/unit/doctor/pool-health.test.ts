@@ -1,13 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import type { CheckId } from '../../../src/doctor/check.ts';
 import { checkPoolHealth } from '../../../src/doctor/checks/pools.ts';
-import { type CheckDetails, CheckResults } from '../../../src/doctor/findings.ts';
+import { BREAKS_CHECKS, breaksPathsTo, type Impact } from '../../../src/doctor/findings.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { buildSite } from '../snapshots.ts';
-import { diagnoseSite, kubeNode, NOT_READ, type Parts, read, trafficOf } from './observations.ts';
+import {
+  diagnoseSite,
+  kubeNode,
+  NOT_READ,
+  type Parts,
+  read,
+  runChecks,
+  trafficOf,
+} from './observations.ts';
 
 const [A1, A2, A3] = ['10.244.11.2', '10.244.11.3', '10.244.11.4'];
 const [B1, B2] = ['10.244.12.2', '10.244.12.3'];
@@ -67,13 +75,14 @@ function checkPools(pools: PoolMember[][], parts: Parts = {}, checkId: CheckId =
 }
 
 /** Runs the pool check after another check has failed. */
-function checkPoolsAfter(id: CheckId, traffic: CheckDetails['traffic'], pools: PoolMember[][]) {
+function checkPoolsAfter(id: CheckId, impact: Impact, pools: PoolMember[][]) {
   const diagnosis = diagnosePools(pools);
-  const results = new CheckResults(String);
-  results.fail(id, { message: 'broken', subjects: ['bigip-1'], traffic });
   const leases = getObservedLeases(diagnosis.observed, site);
-  checkPoolHealth(trafficOf(diagnosis), { ...diagnosis, results, leases });
-  return results.checks.filter((check) => check.id === 'bigip-pools' && check.status !== 'pass');
+  const checks = runChecks((report) => {
+    report.problem(id, { message: 'broken', subjects: ['bigip-1'], impact });
+    checkPoolHealth(trafficOf(diagnosis), { ...diagnosis, report, leases });
+  }, diagnosis);
+  return checks.filter((check) => check.id === 'bigip-pools' && check.status !== 'pass');
 }
 
 const result = (status: string, text: string) => ({
@@ -83,14 +92,15 @@ const result = (status: string, text: string) => ({
 
 const WEB = pool('web', 'up', [A1, B1]);
 const WEB_SLICE = slice('web', [A1, B1]);
-const VERIFIED = { status: 'pass', traffic: { state: 'verified', nodes: ['node-11', 'node-12'] } };
+const VERIFIED = { status: 'pass' };
 
 describe('a pool whose members are all down', () => {
   it('fails and is named although another pool is up on the same nodes', () => {
     expect(checkPools([WEB, pool('cms', 'down', [A2])])).toMatchObject([
       {
         ...result('fail', 'every member of pool /k8s/cms as down'),
-        traffic: { state: 'lost', nodes: ['node-11'] },
+        effect: 'lost',
+        nodes: ['node-11'],
         advice: expect.stringContaining('Set ignorePools: [ /k8s/cms ] in the site file.'),
       },
       VERIFIED,
@@ -174,9 +184,10 @@ describe('a node whose members are all down', () => {
 
   it('fails, while the other node is verified', () => {
     expect(checkPools(pools)).toMatchObject([
-      { status: 'fail', traffic: { state: 'lost', nodes: ['node-11'] } },
-      { status: 'pass', traffic: { state: 'verified', nodes: ['node-12'] } },
+      { status: 'fail', effect: 'lost', nodes: ['node-11'] },
+      VERIFIED,
     ]);
+    expect(trafficOf(diagnosePools(pools)).nodes.get('node-12')?.state).toBe('verified');
   });
 
   it('is not blamed for pods that are not ready', () => {
@@ -205,9 +216,8 @@ describe('a pool of node addresses', () => {
   it('passes both checks if it is up only on the node with the pod', () => {
     const pools = [pool('np', 'up', [NODE_A], 30080), pool('np', 'down', [NODE_B], 30080)];
     const parts = { serviceSlices: [WEB_SLICE] };
-    expect(checkPools(pools, parts)).toMatchObject([
-      { status: 'pass', traffic: { state: 'verified', nodes: ['node-11'] } },
-    ]);
+    expect(checkPools(pools, parts)).toMatchObject([VERIFIED]);
+    expect(diagnosePools(pools, parts).verdict.message).toBe('Traffic is verified for 1 pool on 1 node.');
     expect(checkPools(pools, parts, 'bigip-pool-members')).toMatchObject([{ status: 'pass' }]);
   });
 
@@ -236,7 +246,7 @@ it('evaluates pools of pods and of nodes in a cluster without pod subnets', () =
   });
   expect(checks).toMatchObject([
     result('fail', 'pools /k8s/cms, /k8s/np as down'),
-    { status: 'pass', traffic: { state: 'verified', nodes: ['node-11'] } },
+    VERIFIED,
   ]);
 });
 
@@ -252,7 +262,7 @@ it('warns about a wrong port even if a ping monitor marks the members as up', ()
 });
 
 describe('the cause of a pool that is down', () => {
-  const lostA = { state: 'lost', nodes: ['node-11'] } as const;
+  const lostA = breaksPathsTo(['node-11']);
 
   it('is an earlier failure only if that explains every member', () => {
     const pools = [pool('one', 'down', [A1]), pool('both', 'down', [A2, B2])];
@@ -266,7 +276,7 @@ describe('the cause of a pool that is down', () => {
     ['other pods on the node are up', [WEB, pool('cms', 'down', [A2])]],
     ['the members are node addresses', [pool('np', 'down', [NODE_A], 30080)]],
   ])('is not a route if %s', (_, pools) => {
-    expect(checkPoolsAfter('bigip-routes', undefined, pools)).toMatchObject([{ status: 'fail' }]);
+    expect(checkPoolsAfter('bigip-routes', BREAKS_CHECKS, pools)).toMatchObject([{ status: 'fail' }]);
   });
 
   it('can be a missing ARP entry although other pods on the node are up', () => {

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { checkPoolMembers } from '../../../src/doctor/checks/pool-members.ts';
-import { CheckResults } from '../../../src/doctor/findings.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';
@@ -8,7 +7,15 @@ import { extractServiceSlice } from '../../../src/providers/kubernetes/endpoint-
 import { sliceOf } from '../../support/kubernetes/slices.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { buildSite } from '../snapshots.ts';
-import { diagnoseSite, kubeNode, NOT_READ, type Parts, read, trafficOf } from './observations.ts';
+import {
+  diagnoseSite,
+  kubeNode,
+  NOT_READ,
+  type Parts,
+  read,
+  runChecks,
+  trafficOf,
+} from './observations.ts';
 
 const [A, B, C, GONE] = ['10.244.11.2', '10.244.12.2', '10.244.12.3', '10.244.11.77'];
 const [A6, B6] = ['fd00:244:0:11::2', 'fd00:244:0:12::2'];
@@ -127,11 +134,10 @@ describe('bigip-pool-members', () => {
     const diagnosis = diagnoseDevice({ members: pool([A]) }, { serviceSlices: [] });
     const names = ['bigip-1', 'bigip-2'];
     const trafficByBigip = new Map(names.map((name) => [name, trafficOf(diagnosis)]));
-    const results = new CheckResults(String);
-    checkPoolMembers({ ...diagnosis, trafficByBigip, results, leases: [] });
-    expect(results.checks.filter(({ status }) => status === 'warn')).toMatchObject([
-      { subjects: names },
-    ]);
+    const checks = runChecks((report) =>
+      checkPoolMembers({ ...diagnosis, trafficByBigip, report, leases: [] }),
+    );
+    expect(checks.filter(({ status }) => status === 'warn')).toMatchObject([{ subjects: names }]);
   });
 
   it('is skipped if only a sample of the pods was read', () => {

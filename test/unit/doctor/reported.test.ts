@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Check, findFirstFailure } from '../../../src/doctor/check.ts';
 import type { StoredKey } from '../../../src/flannel/snapshot.ts';
-import { formatDoctorReport } from '../../../src/output/doctor/text.ts';
+import { formatChecks } from '../../../src/output/doctor/text.ts';
 import { planApply } from '../../../src/plan/apply.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../src/plan/options.ts';
 import type { Site } from '../../../src/site/site.ts';
@@ -85,7 +85,7 @@ describe("nodes whose flanneld uses a different interface than the Node's IP", (
       failure: undefined,
       warnings: ['node-without-lease'],
     });
-    expect(formatDoctorReport(warnings, PLAIN)).toContain('  Set node-11: 10.1.40.11, ');
+    expect(formatChecks(warnings, PLAIN)).toContain('  Set node-11: 10.1.40.11, ');
   });
 
   it('are advised to use --iface if they share one IP, as on Vagrant', () => {
@@ -220,7 +220,7 @@ it('prints a problem that both devices of an HA pair share once, with both names
     { id: 'bigip-routes', status: 'fail', message: '/Common/w1 is taken', subjects: [name] },
     { id: 'bigip-arp', status: 'warn', message: `${name}: no entry`, subjects: [name] },
   ]);
-  const text = formatDoctorReport(checks, PLAIN);
+  const text = formatChecks(checks, PLAIN);
   expect(text.match(/ bigip-routes .*/g)?.map((line) => line.trim())).toEqual([
     expect.stringMatching(/^bigip-routes +bigip-1, bigip-2: \/Common\/w1 is taken$/),
   ]);

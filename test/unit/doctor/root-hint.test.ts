@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { type Check, REQUIRES_ROOT_MESSAGE } from '../../../src/doctor/check.ts';
 import { isSiteFileOptional } from '../../../src/doctor/check-selection.ts';
-import { formatDoctorReport } from '../../../src/output/doctor/text.ts';
+import { formatChecks } from '../../../src/output/doctor/text.ts';
 import { PLAIN } from '../output/plain.ts';
 
 const ON_NODE: Check = { id: 'linux-node', status: 'pass', message: 'A node', subjects: [] };
@@ -25,9 +25,9 @@ it.each([
 ])(
   'on a node, the summary recommends root only for checks that need it: %s',
   (_, skipped, ending) => {
-    const summary = formatDoctorReport([ON_NODE, ...skipped], PLAIN)
+    const summary = formatChecks([ON_NODE, ...skipped], PLAIN)
       .split('\n')
-      .at(-2);
+      .at(-1);
     expect(summary).toBe(`0 failures, 0 warnings, 1 passed, ${ending}`);
   },
 );

@@ -3,7 +3,7 @@ import { CHECKS, type Check, listSectionCheckIds } from '../../../src/doctor/che
 import { groupChecksForDisplay, listDisplaySections } from '../../../src/doctor/sections.ts';
 import { doctorReportToJson } from '../../../src/output/doctor/json.ts';
 import { formatDoctorJunit } from '../../../src/output/doctor/junit.ts';
-import { formatDoctorReport } from '../../../src/output/doctor/text.ts';
+import { formatChecks } from '../../../src/output/doctor/text.ts';
 import { PLAIN } from '../output/plain.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 import { buildSite, buildSnapshot } from '../snapshots.ts';
@@ -42,24 +42,24 @@ describe('host checks on a host that is not a node', () => {
 
   it('are hidden and not counted with static routes', () => {
     expect(listDisplaySections(routed).map(({ title }) => title)).not.toContain('This node');
-    expect(formatDoctorReport(routed.checks, PLAIN)).not.toContain('root on a node');
+    expect(formatChecks(routed.checks, PLAIN)).not.toContain('root on a node');
   });
 
   it('are shown and counted in VXLAN mode', () => {
     const vxlan = diagnoseSite({ host: NOT_READ, serviceSlices: healthySlices() });
     expect(listDisplaySections(vxlan).map(({ title }) => title)).toContain('This node');
-    expect(formatDoctorReport(vxlan.checks, PLAIN)).toContain(
+    expect(formatChecks(vxlan.checks, PLAIN)).toContain(
       '13 not checked (run doctor as root on a node)',
     );
   });
 
   it('remain in JSON and JUnit', () => {
-    expect(doctorReportToJson(routed.checks)['checks']).toEqual(
+    expect(doctorReportToJson(routed)['checks']).toEqual(
       expect.arrayContaining(
         listSectionCheckIds('host').map((id) => expect.objectContaining({ id, status: 'skip' })),
       ),
     );
-    expect(formatDoctorJunit(routed.checks)).toContain('<testsuite name="host" tests="12"');
+    expect(formatDoctorJunit(routed)).toContain('<testsuite name="host" tests="12"');
   });
 
   it('are shown if --only selects no other check', () => {
@@ -115,7 +115,7 @@ it('prints a command in advice on its own line, without wrapping it', () => {
   const command = 'kubectl get pods -A -o wide | grep flannel';
   const advice = `Check the pods:\n  ${command}`;
   const check: Check = { id: 'nodes-lease', status: 'fail', message: 'x', subjects: [], advice };
-  expect(formatDoctorReport([check], { ...PLAIN, width: 30 })).toContain(
+  expect(formatChecks([check], { ...PLAIN, width: 30 })).toContain(
     `\n  Check the pods:\n    ${command}\n`,
   );
 });
@@ -125,5 +125,5 @@ it('counts a check that was skipped after a failure as not checked, without the 
     { id: 'linux-node', status: 'fail', message: 'No lease.', subjects: [] },
     { id: 'packets', status: 'skip', message: 'Not checked', subjects: [], because: 'linux-node' },
   ];
-  expect(formatDoctorReport(checks, PLAIN)).toMatch(/ 0 passed, 1 not checked$/m);
+  expect(formatChecks(checks, PLAIN)).toMatch(/ 0 passed, 1 not checked$/m);
 });

@@ -1,11 +1,10 @@
 import { expect, it } from 'vitest';
 import { checkStaticRouteSnat, checkTunnelSnat } from '../../../src/doctor/checks/snat.ts';
-import { CheckResults } from '../../../src/doctor/findings.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../src/model/bigip/objects.ts';
 import { vxlanBigips } from '../../../src/site/site.ts';
 import { BIGIP, buildEtcdOnlyState, buildSite, buildSnapshot } from '../snapshots.ts';
-import { device, diagnoseSite, read } from './observations.ts';
+import { device, diagnoseSite, read, runChecks } from './observations.ts';
 
 const OTHER_GROUP = '/Common/traffic-group-2';
 
@@ -45,22 +44,21 @@ it.each([
 ])(
   'with static routes, SNAT automap needs a floating self IP in the node VLAN: %s',
   (_what, extraSelfIps, automap, expectedFailures) => {
-    const list = new CheckResults((words) => words);
-    const selfIps = [...device().selfIps, ...extraSelfIps];
-    checkStaticRouteSnat('bigip-1', device({ selfIps, automap }), '/Common/internal', {
-      site: SITE,
-      results: list,
-    });
-    expect(list.checks.filter(({ status }) => status === 'fail')).toHaveLength(expectedFailures);
+    const state = device({ selfIps: [...device().selfIps, ...extraSelfIps], automap });
+    const checks = runChecks((report) =>
+      checkStaticRouteSnat('bigip-1', state, '/Common/internal', { site: SITE, report }),
+    );
+    expect(checks.filter(({ status }) => status === 'fail')).toHaveLength(expectedFailures);
   },
 );
 
 it('suggests a tmsh command for the floating self IP, with a placeholder for its address', () => {
-  const list = new CheckResults((words) => words);
   const selfIps = [...device().selfIps, OUTSIDE];
   const state = device({ selfIps, automap: [virtual()] });
-  checkStaticRouteSnat('bigip-1', state, '/Common/internal', { site: SITE, results: list });
-  expect(list.checks.flatMap(({ remediation }) => remediation?.commands ?? [])).toEqual([
+  const checks = runChecks((report) =>
+    checkStaticRouteSnat('bigip-1', state, '/Common/internal', { site: SITE, report }),
+  );
+  expect(checks.flatMap(({ remediation }) => remediation?.commands ?? [])).toEqual([
     'tmsh create net self /Common/flannel-traffic-group-1 address A-FREE-ADDRESS/24 vlan /Common/internal traffic-group /Common/traffic-group-1 allow-service none',
   ]);
 });
@@ -91,9 +89,10 @@ function listFailures(units: readonly DeviceState[]) {
   );
   const observed = { ...buildEtcdOnlyState(buildSnapshot()), bigips: new Map(named) };
   return vxlanBigips(SITE).flatMap((bigip, i) => {
-    const list = new CheckResults((words) => words);
-    checkTunnelSnat(bigip, units[i] ?? device(), { site: SITE, observed, results: list });
-    return list.checks.filter(({ status }) => status === 'fail');
+    const checks = runChecks((report) =>
+      checkTunnelSnat(bigip, units[i] ?? device(), { site: SITE, observed, report }),
+    );
+    return checks.filter(({ status }) => status === 'fail');
   });
 }
 
@@ -155,17 +154,17 @@ it.each([
 );
 
 it.each([
-  ['the active unit', '10.244.100.5/16', 'at-risk'],
+  ['the active unit', '10.244.100.5/16', 'later'],
   ['the standby unit', '10.244.101.5/16', 'lost'],
 ])(
-  'a floating self IP on the tunnel in the subnet of %s (%s) means traffic is %s',
-  (_, address, state) => {
+  'a floating self IP on the tunnel in the subnet of %s (%s) has the effect %s',
+  (_, address, effect) => {
     const selfIps = [...device().selfIps, { ...floating('/Common/fl-tunnel'), address }];
     const units = pair({ selfIps, automap: [virtual()] }).map((unit, index) => ({
       ...unit,
       failoverState: index === 0 ? 'active' : 'standby',
     }));
-    const failure = { traffic: { state, nodes: [] } };
+    const failure = { effect };
     expect(listFailures(units)).toMatchObject([failure, failure]);
   },
 );
@@ -177,7 +176,7 @@ it('does not blame a SNAT address for pool members that are down', () => {
     bigip: read(device({ members, selfIps, automap: [virtual()] })),
   });
   expect(checks.filter(({ status }) => status === 'fail')).toMatchObject([
-    { id: 'bigip-self-ip', traffic: { state: 'lost', nodes: [] } },
+    { id: 'bigip-self-ip', effect: 'lost' },
     { id: 'bigip-pools' },
   ]);
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { renderDoctorPage } from '../../../src/output/doctor/html/page.ts';
 import { checkToJson } from '../../../src/output/doctor/json.ts';
 import { formatDoctorJunit } from '../../../src/output/doctor/junit.ts';
-import { formatDoctorReport } from '../../../src/output/doctor/text.ts';
+import { formatChecks } from '../../../src/output/doctor/text.ts';
 import { diagnoseSite, host, NOT_READ, type Parts, read, trace } from '../doctor/observations.ts';
 import { buildSnapshot } from '../snapshots.ts';
 import { PLAIN } from './plain.ts';
@@ -44,7 +44,7 @@ describe.each<Case>([
   const checks = diagnosis.checks.filter((check) => check.id === id);
 
   it(`has the mark ${mark} in text`, () => {
-    const report = formatDoctorReport(checks, { ...PLAIN, unicode: true });
+    const report = formatChecks(checks, { ...PLAIN, unicode: true });
     expect(report).toContain(`  ${mark} ${id} `);
     expect(report.split('\n')).toContain(`0 failures, 0 warnings, 0 passed, 1 ${count}`);
   });
@@ -57,6 +57,6 @@ describe.each<Case>([
 
   it('is skipped in JSON and JUnit', () => {
     expect(checks.map(checkToJson)).toMatchObject([{ status: 'skip' }]);
-    expect(formatDoctorJunit(checks)).toContain('<skipped ');
+    expect(formatDoctorJunit({ ...diagnosis, checks })).toContain('<skipped ');
   });
 });

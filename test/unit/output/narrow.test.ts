@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import type { Check } from '../../../src/doctor/check.ts';
-import { formatDoctorReport } from '../../../src/output/doctor/text.ts';
+import { formatChecks } from '../../../src/output/doctor/text.ts';
 import { formatCutover } from '../../../src/output/migrate/cutover.ts';
 import { formatFindingLines } from '../../../src/output/plan/plan-text.ts';
 import { writeWrapped } from '../../../src/output/terminal/write-wrapped.ts';
@@ -44,7 +44,7 @@ describe('on a narrow terminal', () => {
   ];
 
   it('wraps the checks of doctor within their column', () => {
-    expect(formatDoctorReport(checks, on(60)).split('\n')).toEqual([
+    expect(formatChecks(checks, on(60)).split('\n')).toEqual([
       'etcd',
       '  ok   etcd-reachable      etcd v3 answers',
       '  FAIL etcd-range          the allocation range overlaps the',
@@ -64,12 +64,11 @@ describe('on a narrow terminal', () => {
       '  Then run doctor again to check for remaining problems.',
       '',
       '1 failure, 0 warnings, 1 passed',
-      'Traffic is not verified: no BIG-IP was checked.',
     ]);
   });
 
   it('prints a check below its id if there is no room beside it', () => {
-    expect(formatDoctorReport(checks, on(40)).split('\n').slice(0, 5)).toEqual([
+    expect(formatChecks(checks, on(40)).split('\n').slice(0, 5)).toEqual([
       'etcd',
       '  ok   etcd-reachable',
       '    etcd v3 answers',
