@@ -1,0 +1,78 @@
+// Selects the results of `doctor` that explain why one application does not work.
+
+import type { Application } from '../../traffic/applications.ts';
+import type { MemberProblem } from '../../traffic/member-service.ts';
+import { nameApplication } from '../application-wording.ts';
+import type { Check, CheckId } from '../check.ts';
+import type { Diagnosis } from '../diagnose.ts';
+
+const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];
+
+/** A check of the paths, and not of the pools, reports the cause of these problems. */
+const PATH_PROBLEMS: readonly (MemberProblem | null)[] = ['no-path', 'obstructed', 'node-silent'];
+
+/** Returns failures and warnings in report order. A symptom is replaced by the failure that causes it. */
+export function findCauses(
+  application: Application,
+  bigipName: string,
+  { checks, applications, site }: Pick<Diagnosis, 'checks' | 'applications' | 'site'>,
+): Check[] {
+  if (application.problem === null) return [];
+
+  const isAboutOtherBigip = ({ subjects }: Check) =>
+    !subjects.includes(bigipName) && site.bigips.some(({ name }) => subjects.includes(name));
+  const results = checks.filter((check) => !isAboutOtherBigip(check));
+  const poolResults = findPoolResults(application, applications.get(bigipName) ?? [], results);
+  const pathFailures = findPathFailures(application, results);
+
+  const unexplainedIds = poolResults
+    .map(({ because }) => because)
+    .filter((id) => !pathFailures.some((failure) => failure.id === id));
+  return results.filter(
+    (check) =>
+      pathFailures.includes(check) ||
+      (poolResults.includes(check) && check.because === undefined) ||
+      (check.status === 'fail' && unexplainedIds.includes(check.id)),
+  );
+}
+
+/** For each node with a member that is cut off, finds the failures that name the node, or else those that affect every node. */
+function findPathFailures({ members }: Application, results: readonly Check[]): Check[] {
+  const failures = results.filter(
+    ({ status, effect }) => status === 'fail' && (effect === 'lost' || effect === 'broken'),
+  );
+  const generalFailures = failures.filter(({ id, nodes }) => !nodes && !POOL_CHECKS.includes(id));
+  const losingFailures = generalFailures.filter(({ effect }) => effect === 'lost');
+
+  const cutOffMembers = members.filter(({ problem }) => PATH_PROBLEMS.includes(problem));
+  return [...new Set(cutOffMembers.map(({ member }) => member.node))].flatMap((node) => {
+    const nodeFailures = failures.filter(({ nodes }) => node !== null && nodes?.includes(node));
+    return nodeFailures.length > 0 ? nodeFailures : losingFailures;
+  });
+}
+
+/** One result covers all pools with the same problem, but its message names only the first few of them. */
+function findPoolResults(
+  application: Application,
+  allApplications: readonly Application[],
+  results: readonly Check[],
+): Check[] {
+  const problems = results.filter(
+    ({ id, status, outcome = status }) =>
+      POOL_CHECKS.includes(id) && (outcome === 'fail' || outcome === 'warn'),
+  );
+  const listResultsNaming = (applications: readonly Application[]) => {
+    const names = new Set(applications.flatMap((item) => [item.pool.path, nameApplication(item)]));
+    return problems.filter(({ message }) =>
+      message.split(/[.,:]?(?: |$)/).some((word) => names.has(word)),
+    );
+  };
+
+  const ownResults = listResultsNaming([application]);
+  if (ownResults.length > 0) return ownResults;
+  const alike = allApplications.filter(
+    ({ problem, loss }) =>
+      problem === application.problem && (loss === null) === (application.loss === null),
+  );
+  return listResultsNaming(alike).filter(({ message }) => / and \d+ more/.test(message));
+}

@@ -1,0 +1,43 @@
+// Compares an address that the user typed with the destinations of virtual servers.
+
+import { parseRouteDomain } from '../../model/bigip/addresses.ts';
+import { addressToString, parseAddress } from '../../net/address.ts';
+
+export interface Destination {
+  readonly ip: string;
+  /** Undefined if the text has no `%N` suffix. */
+  readonly routeDomain: number | undefined;
+  readonly port: string | undefined;
+}
+
+/** An address alone, with a port as in a URL, and with a port as the BIG-IP writes it for IPv6: `fd00::5%2.443`. */
+const NOTATIONS = [/^([^[\]]+)$/, /^\[(.+)\](?::(\w+))?$/, /^([^:]+):(\w+)$/, /^(.*:.*)\.(\w+)$/];
+
+const WILDCARD_PORTS: readonly (string | undefined)[] = ['0', 'any'];
+
+/** Returns null if the text is not an IP address, with or without a route domain and a port. */
+export function parseDestination(text: string): Destination | null {
+  for (const notation of NOTATIONS) {
+    const [, host = '', port] = notation.exec(text) ?? [];
+    const address = parseAddress(host.replace(/%\d+$/, ''));
+    if (address === null) continue;
+    const routeDomain = host.includes('%') ? parseRouteDomain(host) : undefined;
+    return { ip: addressToString(address), routeDomain, port };
+  }
+  return null;
+}
+
+/** Selects the virtual servers that listen on an address. As on the BIG-IP, one for the exact port takes precedence over one for any port. */
+export function filterByDestination<Server extends { readonly destination?: string }>(
+  servers: readonly Server[],
+  wanted: Destination,
+): Server[] {
+  const listeners = servers.flatMap((server) => {
+    const { ip, routeDomain = 0, port } = parseDestination(server.destination ?? '') ?? {};
+    const isSameAddress = ip === wanted.ip && routeDomain === (wanted.routeDomain ?? routeDomain);
+    return isSameAddress ? { server, port } : [];
+  });
+  const exact = listeners.filter(({ port }) => wanted.port === undefined || port === wanted.port);
+  const wildcards = listeners.filter(({ port }) => WILDCARD_PORTS.includes(port));
+  return (exact.length > 0 ? exact : wildcards).map(({ server }) => server);
+}
