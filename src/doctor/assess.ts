@@ -96,6 +96,7 @@ function weighAgainstTraffic(finding: CheckFinding, input: AssessmentInput): Che
       subjects,
       kind: 'not-applicable',
       message: `Not needed, because ${unusedBecause}`,
+      ...(finding.isDefault && { isDefault: true }),
     };
 
   if (finding.kind !== 'problem') {

@@ -1,7 +1,14 @@
 /** Arranges the results of `doctor` for the text and HTML reports. JSON and JUnit do not use this module, because they list every result. */
+
 import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
-import { type Check, type CheckId, isCheckApplicable, listSectionCheckIds } from './check.ts';
+import {
+  type Check,
+  type CheckId,
+  findFirstFailure,
+  isCheckApplicable,
+  listSectionCheckIds,
+} from './check.ts';
 import type { Diagnosis } from './diagnose.ts';
 
 const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];
@@ -65,7 +72,7 @@ function mergeAcrossBigips(checks: readonly Check[], bigips: readonly BigIp[]): 
     const words = splitMessageWithoutBigipNames(message, subjects).filter(
       (word) => !addresses.has(word),
     );
-    return JSON.stringify({ ...check, subjects: null, message: words });
+    return JSON.stringify({ ...check, subjects: null, effect: null, message: words });
   });
 
   return [...groups.values()].flatMap((group) => {
@@ -78,8 +85,15 @@ function mergeAcrossBigips(checks: readonly Check[], bigips: readonly BigIp[]): 
       : first.message;
     const words = splitWords(message);
     const prefix = subjects.filter((name) => bigipNames.has(name) && !words.includes(name));
+    // The same problem loses traffic only on the active unit.
+    const effect = findFirstFailure(group)?.effect;
     return [
-      { ...first, subjects, message: prefix.length ? `${prefix.join(', ')}: ${message}` : message },
+      {
+        ...first,
+        subjects,
+        effect,
+        message: prefix.length ? `${prefix.join(', ')}: ${message}` : message,
+      },
     ];
   });
 }

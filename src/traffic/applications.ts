@@ -150,7 +150,8 @@ function werePodsLostWithNodes(
   members: readonly MemberService[],
   cluster: ClusterView,
 ): boolean {
-  const findNode = ({ ip, node }: ServicePod) => node ?? cluster.findNodeByPodAddress(ip);
+  const findNode = ({ ip, node }: ServicePod) =>
+    node ?? cluster.findNodeByPodAddress(ip) ?? cluster.findNodeByAddress(ip);
   const podMembers = members.map(({ member }) => member).filter(({ kind }) => kind === 'pod');
   const nodes = pods.length > 0 ? pods.map(findNode) : podMembers.map(({ node }) => node);
   const isLost = (node: string | null | undefined) =>

@@ -103,10 +103,17 @@ export class MemberEvaluator {
     const portProblem = this.hasWrongPort(member, backend.pool) ? 'wrong-port' : null;
     return {
       member,
-      problem: portProblem ?? (isSelected ? null : 'monitor-down'),
+      problem: portProblem ?? (isSelected ? null : this.explainDownMember(member)),
       isServing: isSelected,
       losesTraffic: false,
     };
+  }
+
+  /** Without the Services, a node port that is down cannot be told from one that is closed on purpose. */
+  private explainDownMember({ kind, endpoint }: Member): MemberProblem {
+    const isNodePort = kind === 'node' && endpoint === 'unknown';
+    const areServicesKnown = typeof this.traffic.cluster.state.services === 'object';
+    return isNodePort && !areServicesKnown ? 'closed-node-port' : 'monitor-down';
   }
 
   /** Finds the reason why no ready pod of the pool's Service is behind a member. A member that responds is taken at its word. */

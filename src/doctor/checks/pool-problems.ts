@@ -92,13 +92,13 @@ function needsResult({ problem, loss, members }: Application, traffic: Traffic):
 
 /** Tells which failures can explain a pool that is down. The checks of paths cover only pods whose node is known. */
 function classifyDownPool(
-  { pool, problem }: Application,
+  { pool, members: services }: Application,
   traffic: Traffic,
 ): 'unplaced' | 'beside-working-pods' | 'no-path' | 'silent' {
   const members = pool.clusterMembers.filter(isMarkedDown);
   if (members.some(({ kind, node }) => kind !== 'pod' || node === null)) return 'unplaced';
   if (members.some(({ node }) => traffic.hasPodUpOn(node ?? ''))) return 'beside-working-pods';
-  return problem === 'no-path' ? 'no-path' : 'silent';
+  return services.every(({ problem }) => problem === 'no-path') ? 'no-path' : 'silent';
 }
 
 function reportDownPools(

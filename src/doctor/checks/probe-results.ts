@@ -163,7 +163,7 @@ function reportInconclusivePings(
   report.inconclusive('bigip-to-pods', {
     message: `Pods on ${formatNodeNames(silent)} do not reply to pings from ${bigipName}. The result is inconclusive, because a network policy may block pings`,
     subjects: [bigipName],
-    causedBy: [failureOf(['bigip-way-back'], bigipName)],
+    supersededBy: [failureOf(['bigip-way-back'], bigipName)],
   });
 }
 

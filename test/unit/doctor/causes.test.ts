@@ -72,15 +72,14 @@ function checkTraffic(pings: Partial<BigipPingResults>) {
 }
 
 it.each([
-  ['no pod replies', false],
-  ['the pods of one pool reply', true],
-])('attributes lost pings and down members to a missing return path when %s', (_, replies) => {
+  ['no pod replies', false, ['bigip-pools', 'bigip-to-pods']],
+  ['the pods of one pool reply', true, ['bigip-pools']],
+])('attributes lost pings and down members to a missing return path when %s', (_, replies, ids) => {
   const answers = { '10.244.11.2': replies, '10.244.12.2': false };
   const checks = checkTraffic({ answers });
-  expect(checks).toMatchObject([
-    { id: 'bigip-pools', status: 'skip', because: 'bigip-way-back' },
-    { id: 'bigip-to-pods', status: 'skip', because: 'bigip-way-back' },
-  ]);
+  expect(checks).toMatchObject(
+    ids.map((id) => ({ id, status: 'skip', because: 'bigip-way-back' })),
+  );
   expect(JSON.stringify(checks)).not.toMatch(/advice|network polic/i);
 });
 

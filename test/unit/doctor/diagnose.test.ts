@@ -740,7 +740,7 @@ describe('pool health', () => {
     [
       'one of two pods is down',
       [member('10.244.11.2', 'down'), member('10.244.11.3', 'up')],
-      'pass',
+      'warn',
     ],
     ['a single pod is down', [member('10.244.11.2', 'down'), member('10.244.12.2', 'up')], 'warn'],
     [

@@ -119,7 +119,8 @@ describe('routes that work', () => {
     ).toEqual([]);
     expect(diagnosis.verdict).toEqual({
       traffic: 'verified',
-      message: 'Traffic is verified on 2 nodes.',
+      atRisk: false,
+      message: 'Traffic is verified for 1 pool on 2 nodes.',
     });
   });
 
@@ -137,7 +138,9 @@ describe('routes that work', () => {
       { pings: NO_PINGS },
     );
     expect(idsOf(diagnosis.checks, 'fail')).toEqual([]);
-    expect(diagnosis.verdict.message).toBe('Traffic is verified, except on node-12.');
+    expect(diagnosis.verdict.message).toBe(
+      'Traffic is verified for 1 pool on 1 node, but not on node-12.',
+    );
   });
 
   it.each([
@@ -380,8 +383,9 @@ describe('the verdict', () => {
   it('is verified, with a failure, if the allocation range in etcd includes the BIG-IP', () => {
     expect(diagnoseWithRange('10.244.200.0').verdict).toEqual({
       traffic: 'verified',
+      atRisk: true,
       message:
-        'Traffic is verified on 2 nodes. Traffic may be lost later, because etcd-config failed.',
+        'Traffic is verified for 1 pool on 2 nodes. Traffic may be lost later, because etcd-config failed.',
     });
   });
 
@@ -395,7 +399,9 @@ describe('the verdict', () => {
       bigip: read(device({ members: podMembers(NODES) })),
     });
     expect(idsOf(checks, 'fail')).toEqual(['etcd-config', 'bigip-pools']);
-    expect(verdict.message).toBe('Traffic is lost. Start with the failed check bigip-pools.');
+    expect(verdict.message).toBe(
+      'Traffic is lost: all requests to /k8s/web fail. Start with the failed check bigip-pools.',
+    );
   });
 
   it('has no failure if the range differs but excludes the BIG-IP', () => {
@@ -406,6 +412,7 @@ describe('the verdict', () => {
   it('says that nothing was verified without access to the BIG-IP', () => {
     expect(diagnoseSite({ bigip: NOT_READ }).verdict).toEqual({
       traffic: 'not-verified',
+      atRisk: false,
       message: 'Traffic is not verified: doctor did not read bigip-1.',
     });
   });
@@ -427,7 +434,7 @@ describe('the verdict', () => {
   it('does not present a failed read as a risk, or as verified on no node', () => {
     const withoutNodes = diagnoseSite({ nodes: failed('Connection refused.') });
     expect(withoutNodes.verdict.message).toBe(
-      'Traffic is verified on 2 nodes. Some checks did not run, because nodes-reachable failed.',
+      'Traffic is verified for 1 pool on 2 nodes. Some checks did not run, because nodes-reachable failed.',
     );
     const withoutLeases = diagnoseRouted({}, { nodes: failed('Connection refused.') });
     expect(withoutLeases.verdict.traffic).toBe('not-verified');

@@ -45,9 +45,9 @@ describe('a Node whose path cannot be checked', () => {
     expect(plan({ nodes, device }).reach).toMatchObject([{ now: 1, nodes: 2 }]);
   });
 
-  it('loses traffic if it runs a pod without having a podCIDR', () => {
+  it('has a broken path if it runs a pod without having a podCIDR', () => {
     const [result] = checkLeases({ nodes, device, pods: [pod(12, '10.88.0.4')] });
-    expect(result).toMatchObject({ effect: 'lost', nodes: ['node-12'] });
+    expect(result).toMatchObject({ effect: 'broken', nodes: ['node-12'] });
   });
 
   it('is only a warning if the pools hold only node addresses', () => {

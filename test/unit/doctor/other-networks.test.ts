@@ -130,7 +130,9 @@ describe('right after the first apply', () => {
       'fails if a pod does not reply while others of its Service do',
       WEB,
       { answers: answers('13.5') },
-      [/^fail bigip-1 gets no reply from any pod on node-13\. Check that hypervisor or cloud port/],
+      [
+        /^fail bigip-1 gets no reply from any pod on node-13\. This affects shop\/web\..*port security.*doctor ping 10\.244\.13\.5$/s,
+      ],
     ],
     [
       'is inconclusive if the only pod of a Service does not reply',
@@ -149,7 +151,7 @@ describe('right after the first apply', () => {
       WEB,
       { answers: answers(...PODS) },
       [
-        /^fail .* no pod replied to pings on 3 nodes\. The node IPs do respond\..*1\. The nodes' host firewall.*policies.*rp_filter.*port sec/s,
+        /^fail .* no pod replied to pings on 3 nodes\. The node IPs do respond\..*1\. A host firewall.*network policy.*port sec.*rp_filter/s,
       ],
     ],
     [

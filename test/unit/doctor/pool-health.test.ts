@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CheckId } from '../../../src/doctor/check.ts';
 import { checkPoolHealth } from '../../../src/doctor/checks/pools.ts';
-import { BREAKS_CHECKS, breaksPathsTo, type Impact } from '../../../src/doctor/findings.ts';
+import { BREAKS_ALL_PATHS, breaksPathsTo, type Impact } from '../../../src/doctor/findings.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';
@@ -100,8 +100,7 @@ describe('a pool whose members are all down', () => {
       {
         ...result('fail', 'every member of pool /k8s/cms as down'),
         effect: 'lost',
-        nodes: ['node-11'],
-        advice: expect.stringContaining('Set ignorePools: [ /k8s/cms ] in the site file.'),
+        advice: expect.stringContaining('1. A network policy blocks the BIG-IP.'),
       },
       VERIFIED,
     ]);
@@ -121,12 +120,12 @@ describe('a pool whose members are all down', () => {
   });
 
   it.each([
-    ['only some pods are not ready', [slice('cms', [B2], [A2])], 'respond on the monitored port'],
+    ['only some pods are not ready', [slice('cms', [B2], [A2])], 'listen on the monitored port'],
     ['ready pods are not members', [slice('cms', [A3], [A2, B2])], 'CIS has stopped'],
     [
       'ready pods reuse the addresses of terminating ones',
       [slice('cms', [A2, B2], [A2, B2])],
-      'NetworkPolicy',
+      'network policy',
     ],
     ['the members have the wrong port', [slice('cms', [A2, B2], [], 80)], 'targetPort'],
   ])('fails if %s', (_, slices, advice) => {
@@ -158,7 +157,7 @@ describe('a pool whose members are all down', () => {
 
 describe('members without a monitor result', () => {
   it.each([
-    ['offline', result('warn', 'pool /k8s/cms in this cluster is forced offline')],
+    ['offline', result('warn', 'pool /k8s/cms in this cluster is disabled or forced offline')],
     ['checking', result('skip', 'pool /k8s/cms have no result yet')],
     ['unmonitored', result('skip', 'no health monitors for members of pool /k8s/cms')],
   ] as const)('are reported for a pool in which all are %s', (state, expected) => {
@@ -217,7 +216,9 @@ describe('a pool of node addresses', () => {
     const pools = [pool('np', 'up', [NODE_A], 30080), pool('np', 'down', [NODE_B], 30080)];
     const parts = { serviceSlices: [WEB_SLICE] };
     expect(checkPools(pools, parts)).toMatchObject([VERIFIED]);
-    expect(diagnosePools(pools, parts).verdict.message).toBe('Traffic is verified for 1 pool on 1 node.');
+    expect(diagnosePools(pools, parts).verdict.message).toBe(
+      'Traffic is verified for 1 pool on 1 node.',
+    );
     expect(checkPools(pools, parts, 'bigip-pool-members')).toMatchObject([{ status: 'pass' }]);
   });
 
@@ -244,10 +245,7 @@ it('evaluates pools of pods and of nodes in a cluster without pod subnets', () =
     serviceSlices: [slice('web', ['172.31.0.5']), slice('cms', ['172.31.0.6'])],
     pods: [{ node: 'node-11', ip: '172.31.0.5', service: 'shop/web' }],
   });
-  expect(checks).toMatchObject([
-    result('fail', 'pools /k8s/cms, /k8s/np as down'),
-    VERIFIED,
-  ]);
+  expect(checks).toMatchObject([result('fail', 'pools /k8s/cms, /k8s/np as down'), VERIFIED]);
 });
 
 it('warns about a wrong port even if a ping monitor marks the members as up', () => {
@@ -266,7 +264,8 @@ describe('the cause of a pool that is down', () => {
 
   it('is an earlier failure only if that explains every member', () => {
     const pools = [pool('one', 'down', [A1]), pool('both', 'down', [A2, B2])];
-    expect(checkPoolsAfter('bigip-routes', lostA, pools)).toMatchObject([
+    const bigip = read({ ...UNCONFIGURED_DEVICE, routes: routes.slice(1), members: pools.flat() });
+    expect(checkPools(pools, { bigip })).toMatchObject([
       result('fail', '/k8s/both'),
       { ...result('skip', '/k8s/one'), because: 'bigip-routes' },
     ]);
@@ -276,7 +275,9 @@ describe('the cause of a pool that is down', () => {
     ['other pods on the node are up', [WEB, pool('cms', 'down', [A2])]],
     ['the members are node addresses', [pool('np', 'down', [NODE_A], 30080)]],
   ])('is not a route if %s', (_, pools) => {
-    expect(checkPoolsAfter('bigip-routes', BREAKS_CHECKS, pools)).toMatchObject([{ status: 'fail' }]);
+    expect(checkPoolsAfter('bigip-routes', BREAKS_ALL_PATHS, pools)).toMatchObject([
+      { status: 'fail' },
+    ]);
   });
 
   it('can be a missing ARP entry although other pods on the node are up', () => {

@@ -59,7 +59,6 @@ const warning = (text: string) => [{ status: 'warn', message: expect.stringConta
 describe('bigip-pool-members', () => {
   it.each<[string, string[], ServiceSlice[]]>([
     ['a Service with several slices', [A, B], [slice([A]), slice([B])]],
-    ['a member that is not ready', [A, B], [slice([A], { notReady: [B] })]],
     ['a pod that is not ready and not a member', [A], [slice([A], { notReady: [B] })]],
     [
       'a wider Service with the same pods',
@@ -77,6 +76,13 @@ describe('bigip-pool-members', () => {
     ['a host-network pod', [A], [slice([A, '10.1.10.12'])]],
   ])('passes with %s', (_, members, slices) => {
     expect(checkPools({ members: pool(members) }, slices)).toMatchObject([{ status: 'pass' }]);
+  });
+
+  it('warns about a member that the BIG-IP selects although its pod is not ready', () => {
+    expect(checkPools({ members: pool([A, B]) }, [slice([A], { notReady: [B] })])).toMatchObject([
+      ...warning(`whose pods are not ready: ${B}.`),
+      { status: 'pass' },
+    ]);
   });
 
   it.each<[string, string[], ServiceSlice[], string]>([

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { checkStaticRouteSnat, checkTunnelSnat } from '../../../src/doctor/checks/snat.ts';
+import { diagnose } from '../../../src/doctor/diagnose.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../src/model/bigip/objects.ts';
 import { vxlanBigips } from '../../../src/site/site.ts';
@@ -88,9 +89,11 @@ function listFailures(units: readonly DeviceState[]) {
     (unit, i) => [`bigip-${i + 1}`, read({ device: unit, unsaved: null })] as const,
   );
   const observed = { ...buildEtcdOnlyState(buildSnapshot()), bigips: new Map(named) };
+  const diagnosis = diagnose({ ...diagnoseSite({}), site: SITE, observed }, String);
   return vxlanBigips(SITE).flatMap((bigip, i) => {
-    const checks = runChecks((report) =>
-      checkTunnelSnat(bigip, units[i] ?? device(), { site: SITE, observed, report }),
+    const checks = runChecks(
+      (report) => checkTunnelSnat(bigip, units[i] ?? device(), { site: SITE, observed, report }),
+      diagnosis,
     );
     return checks.filter(({ status }) => status === 'fail');
   });
@@ -154,18 +157,17 @@ it.each([
 );
 
 it.each([
-  ['the active unit', '10.244.100.5/16', 'later'],
-  ['the standby unit', '10.244.101.5/16', 'lost'],
+  ['the active unit', '10.244.100.5/16', ['later', 'later']],
+  ['the standby unit', '10.244.101.5/16', ['lost', 'broken']],
 ])(
-  'a floating self IP on the tunnel in the subnet of %s (%s) has the effect %s',
-  (_, address, effect) => {
+  'a floating self IP on the tunnel in the subnet of %s (%s) has the effects %j on the two units',
+  (_, address, effects) => {
     const selfIps = [...device().selfIps, { ...floating('/Common/fl-tunnel'), address }];
     const units = pair({ selfIps, automap: [virtual()] }).map((unit, index) => ({
       ...unit,
       failoverState: index === 0 ? 'active' : 'standby',
     }));
-    const failure = { effect };
-    expect(listFailures(units)).toMatchObject([failure, failure]);
+    expect(listFailures(units).map(({ effect }) => effect)).toEqual(effects);
   },
 );
 
