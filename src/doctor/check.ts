@@ -175,6 +175,8 @@ export interface Observations extends KnownCis {
   readonly observed: ObservedState;
   /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */
   readonly pings: ReadonlyMap<string, BigipPingResults>;
+  /** The pools that were this cluster's in earlier reads of `watch`, by BIG-IP name. */
+  readonly rememberedPools?: ReadonlyMap<string, ReadonlySet<string>>;
   /** The time of the observations, in ISO 8601 format. */
   readonly takenAt: string;
 }

@@ -20,10 +20,11 @@ interface TrafficInput extends Pick<KnownCis, 'cisCalls'> {
   readonly site: Site;
   readonly observed: ObservedState;
   readonly pings?: ReadonlyMap<string, BigipPingResults>;
+  readonly rememberedPools?: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
 export function modelSiteTraffic(
-  { site, observed, cisCalls, pings }: TrafficInput,
+  { site, observed, cisCalls, pings, rememberedPools }: TrafficInput,
   leases: readonly Lease[] | null,
   areRoutesIrrelevant = false,
 ): SiteTraffic {
@@ -35,6 +36,7 @@ export function modelSiteTraffic(
       if (device === null) return [];
       const options = {
         pings: pings?.get(bigip.name),
+        rememberedPools: rememberedPools?.get(bigip.name),
         areRoutesIrrelevant,
         hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
       };

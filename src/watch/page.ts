@@ -1,8 +1,13 @@
+import type { CheckId } from '../doctor/check.ts';
 import { type Diagnosis, diagnose } from '../doctor/diagnose.ts';
+import { arePoolsKnown } from '../doctor/impact.ts';
 import { type ProblemStartTimes, updateProblemStartTimes } from '../doctor/problem-start-times.ts';
 import { isWatchedSiteInSync, renderWatchPage } from '../output/doctor/html/watch-page.ts';
 import type { Clock } from '../util/clock.ts';
+import { collectOwnedPools } from './pools/pool-status.ts';
 import type { WatchPage } from './watch.ts';
+
+const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];
 
 /**
  * Creates the status page of `watch`, which shows the checks of `doctor` for the state that `watch` has read.
@@ -12,6 +17,7 @@ import type { WatchPage } from './watch.ts';
 export function createWatchPage(formatCommand: (args: string) => string, clock: Clock): WatchPage {
   let diagnosis: Diagnosis | null = null;
   let startTimes: ProblemStartTimes = new Map();
+  const rememberedPools = new Map<string, ReadonlySet<string>>();
   return {
     update(site, observed, conditions) {
       const observations = {
@@ -19,6 +25,7 @@ export function createWatchPage(formatCommand: (args: string) => string, clock: 
         observed,
         findings: [],
         pings: new Map(),
+        rememberedPools: new Map(rememberedPools),
         cisCalls: [],
         takenAt: clock.now().toISOString(),
         cisVersion: site.kubernetes.cisVersion ?? null,
@@ -29,13 +36,18 @@ export function createWatchPage(formatCommand: (args: string) => string, clock: 
       diagnosis = diagnose(observations, formatCommand, {
         isSelected: (name) => providerNames.includes(name),
       });
+      for (const [name, traffic] of diagnosis.trafficByBigip) {
+        if (arePoolsKnown(name, observed)) rememberedPools.set(name, collectOwnedPools(traffic));
+      }
+
       const { checks } = diagnosis;
       startTimes = updateProblemStartTimes(startTimes, checks, clock.now());
 
-      // These two warnings must not prevent "In sync": pool members differ from their Service's pods during every rollout, and the reminder
-      // about Azure's route table is permanent.
+      // Some warnings must not prevent "In sync": those about pools describe the applications, and the reminder about Azure's route table is
+      // permanent.
       const syncChecks = checks.filter(
-        ({ id, rule }) => id !== 'bigip-pool-members' && rule !== 'azure-route-table',
+        ({ id, status, rule }) =>
+          status !== 'warn' || !(POOL_CHECKS.includes(id) || rule === 'azure-route-table'),
       );
       const syncDiagnosis = { ...diagnosis, checks: syncChecks };
       return isWatchedSiteInSync({ diagnosis: syncDiagnosis, since: startTimes, conditions });

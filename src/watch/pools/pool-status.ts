@@ -80,13 +80,15 @@ export function summarizePools(
   const upNodes = [...traffic.nodes.values()].filter(({ evidence }) => evidence.monitor === 'up');
   return {
     pools: traffic.clusterPools,
-    ownedPools: new Set(
-      traffic.pools.filter(({ owner }) => owner === 'ours').map(({ path }) => path),
-    ),
+    ownedPools: collectOwnedPools(traffic),
     upNodes: new Set(upNodes.map(({ node }) => nameNode(node))),
     outages: [...nodeOutages, ...poolOutages],
     differences: listPoolDifferences(traffic),
   };
+}
+
+export function collectOwnedPools({ pools }: Traffic): ReadonlySet<string> {
+  return new Set(pools.filter(({ owner }) => owner === 'ours').map(({ path }) => path));
 }
 
 export function formatOutageKey({ kind, name }: Pick<Outage, 'kind' | 'name'>): string {
