@@ -69,7 +69,7 @@ function createBigipDestination(bigip: TunnelBigIp): PingDestination {
 
 /** Creates the error that explains why `doctor ping` could send no packet from this host or from a BIG-IP. */
 export function createNoPingSentError(
-  { site, observed: { host }, pings }: Diagnosis,
+  { site, isSiteDerived, observed: { host }, pings }: Diagnosis,
   destinations: readonly PingDestination[],
 ): CliError {
   if (host.state === 'failed') return host.why;
@@ -86,7 +86,7 @@ export function createNoPingSentError(
 
   if (isIpv6Only) {
     return new CliError('No BIG-IP is available to send an IPv6 ping.', {
-      fix: 'IPv6 pings are sent from a BIG-IP in static-routes mode. Give it an IPv6 self IP and management.url in the site file, and set BIGIP_USERNAME and BIGIP_PASSWORD.',
+      fix: `IPv6 pings are sent from a BIG-IP in static-routes mode. Give it an IPv6 self IP${isSiteDerived ? '' : ' and management.url in the site file'}, and set BIGIP_USERNAME and BIGIP_PASSWORD.`,
     });
   }
 
@@ -94,7 +94,7 @@ export function createNoPingSentError(
     const message =
       'The pod runs on this node, so only a ping from a BIG-IP can test the path to it. No BIG-IP is available to send one.';
     return new CliError(message, {
-      fix: 'Set BIGIP_USERNAME and BIGIP_PASSWORD, and set management.url in the site file.',
+      fix: `Set BIGIP_USERNAME and BIGIP_PASSWORD${isSiteDerived ? '' : ', and set management.url in the site file'}.`,
     });
   }
 

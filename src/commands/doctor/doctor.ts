@@ -1,19 +1,15 @@
 import { isHealthy } from '../../doctor/check.ts';
-import type { Diagnosis } from '../../doctor/diagnose.ts';
-import { diagnoseSupportBundle } from '../../doctor/diagnose-bundle.ts';
-import { readSupportBundle } from '../../files/support-bundle.ts';
 import { EXIT } from '../../model/errors.ts';
 import { writeDiagnosis } from '../../output/doctor/write.ts';
-import { diagnoseLive } from '../../probes/collect.ts';
-import { type CommandContext, defineCommand } from '../command.ts';
-import { loadProbeContext, parseCheckFilter } from '../connect/doctor.ts';
+import { defineCommand } from '../command.ts';
 import { parseDuration } from '../connect/duration.ts';
-import { parseBundledSiteDraft } from '../connect/site-file.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
 import { defineOutputOption } from '../options.ts';
 import { doctorBundleCommand } from './bundle.ts';
 import { DIAGNOSIS_OPTIONS } from './options.ts';
 import { doctorPingCommand } from './ping.ts';
+import { runDiagnosis } from './run-diagnosis.ts';
+import { doctorTraceCommand } from './trace.ts';
 
 export const doctorCommand = defineCommand({
   usage: 'doctor',
@@ -49,17 +45,10 @@ export const doctorCommand = defineCommand({
     ],
     ['flannel-bigip doctor bundle case.tar.gz', 'Collect diagnostics for a support case'],
   ],
-  subcommands: [doctorPingCommand, doctorBundleCommand],
+  subcommands: [doctorTraceCommand, doctorPingCommand, doctorBundleCommand],
   async run(flags, context) {
     const limit = flags.wait === undefined ? 0 : parseDuration(flags.wait, 'wait');
-    const runChecks = async () => {
-      if (flags.from !== undefined) return diagnoseBundleFile(flags.from, flags.only, context);
-      if (flags.bigip === undefined)
-        return diagnoseLive(flags, await loadProbeContext(flags, context), { limit });
-      const { diagnoseExistingSetup } = await import('./existing-setup.ts');
-      return (await diagnoseExistingSetup(flags, context, limit)).diagnosis;
-    };
-    const diagnosis = await runChecks();
+    const diagnosis = await runDiagnosis(flags, context, limit);
     await writeDiagnosis(diagnosis, flags.output, context.runtime);
 
     const { checks } = diagnosis;
@@ -69,14 +58,3 @@ export const doctorCommand = defineCommand({
     return isHealthy(checks) && !hasStrictWarning ? EXIT.done : EXIT.found;
   },
 });
-
-async function diagnoseBundleFile(
-  archive: string,
-  only: string | undefined,
-  { runtime, loadCommandFormatter }: CommandContext,
-): Promise<Diagnosis> {
-  const bundle = await readSupportBundle(archive, runtime.cwd);
-  const draft = await parseBundledSiteDraft(bundle.site, archive);
-  const filter = parseCheckFilter(only, draft.site);
-  return diagnoseSupportBundle(archive, bundle, draft, filter, await loadCommandFormatter());
-}

@@ -15,14 +15,14 @@ import { formatShellOption } from '../../util/shell-quote.ts';
 import { checkDocument } from '../../validate/document.ts';
 import type { WizardProviders } from '../../wizard/context.ts';
 import { discoverCluster } from '../../wizard/discover-cluster.ts';
-import type { CommandContext, ParsedFlags } from '../command.ts';
+import type { CommandContext } from '../command.ts';
 import { createProbeContext } from '../connect/doctor.ts';
 import { resolveEtcdConnection } from '../connect/etcd-connection.ts';
 import { ExistingBigips, requireTrustedCertificates } from '../connect/existing-bigips.ts';
 import type { ConnectionFlags } from '../connect/providers.ts';
 import type { LoadedSiteDraft } from '../connect/site-file.ts';
 import { WIZARD_PROVIDERS } from '../connect/wizard.ts';
-import type { DIAGNOSIS_OPTIONS } from './options.ts';
+import type { DiagnosisFlags } from './options.ts';
 
 /** How often `doctor --bigip --wait` regenerates its in-memory site file, in case a tunnel was created or a BIG-IP has started. */
 const DERIVATION_INTERVAL_MS = 15_000;
@@ -31,15 +31,15 @@ const RETRY_INTERVAL_MS = 1_000;
 
 const SITE_LABEL = 'the derived site';
 
-type DiagnosisFlags = ParsedFlags<typeof DIAGNOSIS_OPTIONS>;
-
-interface DerivedDiagnosis {
-  readonly diagnosis: Diagnosis;
+interface DerivedSite {
+  readonly probeContext: ProbeContext;
   readonly derivation: Derivation;
   /** The text of the generated site file, which a support bundle stores. */
   readonly siteText: string;
   /** The password that was used for etcd, which a support bundle must not contain. */
   readonly etcdPassword: string | undefined;
+  /** True if a BIG-IP has rejected the credentials, so that retrying could lock the account. */
+  readonly isLoginRefused: boolean;
 }
 
 /**
@@ -48,12 +48,39 @@ interface DerivedDiagnosis {
  * @param timeLimitMs how long to repeat the checks while any of them fails
  */
 export async function diagnoseExistingSetup(
-  givenFlags: DiagnosisFlags,
+  flags: DiagnosisFlags,
   context: CommandContext,
   timeLimitMs = 0,
-): Promise<DerivedDiagnosis> {
+): Promise<DerivedSite & { readonly diagnosis: Diagnosis }> {
+  const { clock } = context.runtime;
+  const deriveSite = await createSiteDeriver(flags, context);
+
+  const deadline = clock.monotonicMs() + timeLimitMs;
+  for (;;) {
+    const derived = await deriveSite(deadline);
+    const remainingMs = derived.isLoginRefused ? 0 : deadline - clock.monotonicMs();
+    const limit = Math.min(remainingMs, DERIVATION_INTERVAL_MS);
+    const diagnosis = await diagnoseLive(flags, derived.probeContext, { limit });
+    if (isHealthy(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS)
+      return { ...derived, diagnosis };
+  }
+}
+
+/** Generates a site file in memory from the cluster and the BIG-IPs in `--bigip`, and returns the context in which to probe that site. */
+export async function deriveProbeContext(
+  flags: DiagnosisFlags,
+  context: CommandContext,
+): Promise<ProbeContext> {
+  const deriveSite = await createSiteDeriver(flags, context);
+  return (await deriveSite(context.runtime.clock.monotonicMs())).probeContext;
+}
+
+/** Verifies the certificates, and returns a function that derives the site. That function retries an unreadable cluster until a deadline. */
+async function createSiteDeriver(
+  givenFlags: DiagnosisFlags,
+  context: CommandContext,
+): Promise<(deadline: number) => Promise<DerivedSite>> {
   const { runtime } = context;
-  const { clock } = runtime;
   const flags = { ...givenFlags, bigip: await requireTrustedCertificates(givenFlags, runtime) };
   const bigips = new ExistingBigips(flags, runtime);
 
@@ -69,8 +96,7 @@ export async function diagnoseExistingSetup(
     },
   };
 
-  const deadline = clock.monotonicMs() + timeLimitMs;
-  for (;;) {
+  return async (deadline) => {
     const { facts, unroutable } = await discoverClusterWithRetries(
       deadline,
       flags,
@@ -81,7 +107,6 @@ export async function diagnoseExistingSetup(
     const loaded = validateGeneratedSite(setup, runtime.cwd);
     const derivation = describeHowSiteWasDerived(flags, setup, unroutable);
 
-    const remainingMs = bigips.isLoginRefused ? 0 : deadline - clock.monotonicMs();
     const connectionFlags = { ...flags, knownEtcdPassword: etcdPassword };
     const probeContext = createContextForGeneratedSite(
       connectionFlags,
@@ -90,12 +115,9 @@ export async function diagnoseExistingSetup(
       bigips,
       context,
     );
-    const limit = Math.min(remainingMs, DERIVATION_INTERVAL_MS);
-    const diagnosis = await diagnoseLive(flags, probeContext, { limit });
-    if (isHealthy(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS) {
-      return { diagnosis, derivation, siteText: loaded.text, etcdPassword };
-    }
-  }
+    const { isLoginRefused } = bigips;
+    return { probeContext, derivation, siteText: loaded.text, etcdPassword, isLoginRefused };
+  };
 }
 
 /** Reads the cluster, and retries until the deadline if etcd or the API server fails, so that `--wait` covers a cluster that is still starting. */

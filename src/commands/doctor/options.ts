@@ -1,7 +1,7 @@
+import type { ParsedFlags } from '../command.ts';
 import { ADVANCED, CONNECTION_OPTIONS, joinCommaList, SITE_FILE_OPTION } from '../options.ts';
 
-export const DIAGNOSIS_OPTIONS = {
-  ...SITE_FILE_OPTION,
+export const BIGIP_OPTION = {
   bigip: {
     type: 'string',
     array: true,
@@ -10,6 +10,11 @@ export const DIAGNOSIS_OPTIONS = {
     describe:
       'Check this BIG-IP without a site file: its management URL, plus KEY=VALUE settings as in init (repeat for an HA pair)',
   },
+} as const;
+
+export const DIAGNOSIS_OPTIONS = {
+  ...SITE_FILE_OPTION,
+  ...BIGIP_OPTION,
   only: {
     type: 'string',
     coerce: joinCommaList,
@@ -32,3 +37,6 @@ export const DIAGNOSIS_OPTIONS = {
   // `--on-node` runs the host checks even if this host does not look like a node. It implements `doctor --host` of release 0.1.
   'on-node': { type: 'boolean' },
 } as const;
+
+/** `doctor trace` and `doctor ping` have only some of the options. */
+export type DiagnosisFlags = Partial<ParsedFlags<typeof DIAGNOSIS_OPTIONS>>;

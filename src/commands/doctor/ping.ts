@@ -4,11 +4,13 @@ import { formatPingReport, pingReportToJson } from '../../output/doctor/ping.ts'
 import { writeDocument } from '../../output/formats/json-yaml.ts';
 import { writeLine } from '../../output/runtime.ts';
 import { detectStyle } from '../../output/terminal/style.ts';
+import type { ProbeContext } from '../../probes/context.ts';
 import { pingDestinations } from '../../probes/ping.ts';
-import { defineCommand } from '../command.ts';
+import { type CommandContext, defineCommand } from '../command.ts';
 import { createProbeContext } from '../connect/doctor.ts';
 import { loadSiteDraft } from '../connect/site-file.ts';
 import { CONNECTION_OPTIONS, defineOutputOption, SITE_FILE_OPTION } from '../options.ts';
+import { BIGIP_OPTION, type DiagnosisFlags } from './options.ts';
 
 export const doctorPingCommand = defineCommand({
   usage: 'ping [to..]',
@@ -24,6 +26,7 @@ export const doctorPingCommand = defineCommand({
   },
   options: {
     ...SITE_FILE_OPTION,
+    ...BIGIP_OPTION,
     count: {
       type: 'string',
       describe: 'Number of packets of each size to send from this node (default 3)',
@@ -41,8 +44,7 @@ export const doctorPingCommand = defineCommand({
   async run(flags, context) {
     const { runtime } = context;
     const count = parsePacketCount(flags.count);
-    const loaded = await loadSiteDraft(flags, runtime);
-    const probeContext = createProbeContext(flags, loaded, context);
+    const probeContext = await openSite(flags, context);
     const { pinged, causes } = await pingDestinations(flags.to, count, probeContext);
 
     if (flags.output === 'json') {
@@ -56,6 +58,13 @@ export const doctorPingCommand = defineCommand({
     return hasPacketLoss ? EXIT.found : EXIT.done;
   },
 });
+
+async function openSite(flags: DiagnosisFlags, context: CommandContext): Promise<ProbeContext> {
+  if (flags.bigip === undefined)
+    return createProbeContext(flags, await loadSiteDraft(flags, context.runtime), context);
+  const { deriveProbeContext } = await import('./existing-setup.ts');
+  return deriveProbeContext(flags, context);
+}
 
 function parsePacketCount(text = '3'): number {
   if (/^[1-9]\d{0,2}$|^1000$/.test(text)) return Number(text);

@@ -8,7 +8,7 @@ import type { Diagnosis } from '../diagnose.ts';
 
 const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];
 
-/** A check of the paths, and not of the pools, reports the cause of these problems. */
+/** A check of the paths, and not of the pools, reports the cause of these problems of a pod. */
 const PATH_PROBLEMS: readonly (MemberProblem | null)[] = ['no-path', 'obstructed', 'node-silent'];
 
 /** Returns failures and warnings in report order. A symptom is replaced by the failure that causes it. */
@@ -44,7 +44,9 @@ function findPathFailures({ members }: Application, results: readonly Check[]): 
   const generalFailures = failures.filter(({ id, nodes }) => !nodes && !POOL_CHECKS.includes(id));
   const losingFailures = generalFailures.filter(({ effect }) => effect === 'lost');
 
-  const cutOffMembers = members.filter(({ problem }) => PATH_PROBLEMS.includes(problem));
+  const cutOffMembers = members.filter(({ member, problem }) =>
+    member.kind === 'pod' ? PATH_PROBLEMS.includes(problem) : problem === 'obstructed',
+  );
   return [...new Set(cutOffMembers.map(({ member }) => member.node))].flatMap((node) => {
     const nodeFailures = failures.filter(({ nodes }) => node !== null && nodes?.includes(node));
     return nodeFailures.length > 0 ? nodeFailures : losingFailures;

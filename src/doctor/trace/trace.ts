@@ -71,7 +71,7 @@ export function traceApplication(diagnosis: Diagnosis, target: string): Trace {
   if (pools.length === 0)
     return {
       ...trace,
-      message: untracedNotes.join(' ') || describeMissingPool(subject, label, units),
+      message: describeMissingPool(subject, label, units, untracedNotes),
     };
 
   const notes = [...untracedNotes, ...trace.notes];
@@ -130,9 +130,8 @@ function findFault(pools: readonly TracedPool[]): string | null {
 }
 
 function describeSuccess(label: string, pools: readonly TracedPool[]): string {
-  const members = pools.flatMap(({ application }) => application.members);
-  const servingCount = members.filter(({ isServing }) => isServing).length;
-  return `${label} has no broken hop, and is served by ${servingCount} of ${pluralize(members.length, 'member')}.`;
+  const servingCount = pools.reduce((sum, { application }) => sum + application.servingCount, 0);
+  return `${label} has ${pluralize(servingCount, 'serving member')} and no broken hop.`;
 }
 
 function describeStandby(standby: Traffic, allPools: readonly TracedPool[]): string {
@@ -156,7 +155,12 @@ function describeMissingPool(
   { kind }: TraceSubject,
   label: string,
   units: readonly Traffic[],
+  untracedNotes: readonly string[],
 ): string {
+  const explanation = untracedNotes.join(' ');
+  if (explanation !== '')
+    return kind === 'service' ? `${label} has no pool to trace. ${explanation}` : explanation;
+
   const advice =
     kind === 'service'
       ? 'Check that an Ingress, Route, VirtualServer or AS3 declaration names the Service, and that CIS watches its namespace.'
@@ -171,15 +175,29 @@ function describeUntracedPools(
   tracedPools: readonly TracedPool[],
 ): string[] {
   const tracedPaths = new Set(tracedPools.map(({ application }) => application.pool.path));
-  const explain = ({ path, isIgnored, owner }: Pool) => {
+  const explain = ({ path, isIgnored, owner, members }: Pool) => {
     if (isIgnored)
       return `Pool ${path} is not traced, because the site file lists it in ignorePools.`;
+    if (members.length === 0)
+      return `Pool ${path} is empty, and nothing shows that it belongs to this cluster.`;
     return owner === 'unknown'
       ? `Cannot tell whether pool ${path} belongs to this cluster, because the EndpointSlices were not read.`
       : `Pool ${path} does not belong to this cluster.`;
   };
-  const pools = units.flatMap((traffic) => selectPools(subject, traffic.pools));
+  const pools = units.flatMap((traffic) => [
+    ...selectPools(subject, traffic.pools),
+    ...listPoolsNamedAfter(subject, traffic),
+  ]);
   return [...new Set(pools.filter(({ path }) => !tracedPaths.has(path)).map(explain))];
+}
+
+/** The model gives a foreign pool no Service, even if the pool's name or the Service's labels tie the two together. */
+function listPoolsNamedAfter({ kind, names }: TraceSubject, { pools, cluster }: Traffic): Pool[] {
+  if (kind !== 'service') return [];
+  const directory = cluster.getServiceDirectory();
+  return pools.filter(({ path }) =>
+    names.includes(directory.findServiceOfPool(path, [], () => false)?.name ?? ''),
+  );
 }
 
 function describeUnreadSystems({ checks }: Diagnosis): string[] {

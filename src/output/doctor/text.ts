@@ -138,7 +138,7 @@ function formatCheckLine(check: Check, name: string, style: Style): string {
   return status === 'skip' || because ? style.colour.dim(line) : line;
 }
 
-function formatStatusMarker(status: DisplayedStatus, { colour, unicode }: Style): string {
+export function formatStatusMarker(status: DisplayedStatus, { colour, unicode }: Style): string {
   const colours = {
     pass: colour.green,
     warn: colour.yellow,
@@ -150,12 +150,16 @@ function formatStatusMarker(status: DisplayedStatus, { colour, unicode }: Style)
 }
 
 /** Formats a failure or warning with its expected value, its actual value and its fix. */
-function formatCheckDetails(check: Check, style: Style): string {
+export function formatCheckDetails(
+  check: Check,
+  style: Style,
+  failureTitle = 'First failure',
+): string {
   const { colour } = style;
   const { id, status, message, expected, found: actual, remediation, advice } = check;
   const heading =
     status === 'fail'
-      ? colour.red(colour.bold('First failure'))
+      ? colour.red(colour.bold(failureTitle))
       : colour.yellow(colour.bold('Warning'));
   const lines = [`${heading}: ${id}`, wrapLine(`  ${escapeUnprintable(message)}`, style, 2)];
 

@@ -1,0 +1,37 @@
+import type { Diagnosis } from '../../doctor/diagnose.ts';
+import { diagnoseSupportBundle } from '../../doctor/diagnose-bundle.ts';
+import { readSupportBundle } from '../../files/support-bundle.ts';
+import { diagnoseLive } from '../../probes/collect.ts';
+import type { CommandContext } from '../command.ts';
+import { loadProbeContext, parseCheckFilter } from '../connect/doctor.ts';
+import { parseBundledSiteDraft } from '../connect/site-file.ts';
+import type { DiagnosisFlags } from './options.ts';
+
+/**
+ * Runs the checks on a support bundle, on the BIG-IPs in `--bigip`, or on the systems in the site file.
+ *
+ * @param timeLimitMs how long to repeat the checks while any of them fails
+ */
+export async function runDiagnosis(
+  flags: DiagnosisFlags & { readonly from?: string | undefined },
+  context: CommandContext,
+  timeLimitMs = 0,
+): Promise<Diagnosis> {
+  if (flags.from !== undefined) return diagnoseBundleFile(flags.from, flags.only, context);
+  if (flags.bigip === undefined)
+    return diagnoseLive(flags, await loadProbeContext(flags, context), { limit: timeLimitMs });
+
+  const { diagnoseExistingSetup } = await import('./existing-setup.ts');
+  return (await diagnoseExistingSetup(flags, context, timeLimitMs)).diagnosis;
+}
+
+async function diagnoseBundleFile(
+  archive: string,
+  only: string | undefined,
+  { runtime, loadCommandFormatter }: CommandContext,
+): Promise<Diagnosis> {
+  const bundle = await readSupportBundle(archive, runtime.cwd);
+  const draft = await parseBundledSiteDraft(bundle.site, archive);
+  const filter = parseCheckFilter(only, draft.site);
+  return diagnoseSupportBundle(archive, bundle, draft, filter, await loadCommandFormatter());
+}

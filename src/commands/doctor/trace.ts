@@ -1,0 +1,54 @@
+import { traceApplication } from '../../doctor/trace/trace.ts';
+import { EXIT, usageError } from '../../model/errors.ts';
+import { formatTrace } from '../../output/doctor/trace.ts';
+import { traceToJson } from '../../output/doctor/trace-json.ts';
+import { writeDocument } from '../../output/formats/json-yaml.ts';
+import { writeLine } from '../../output/runtime.ts';
+import { detectStyle } from '../../output/terminal/style.ts';
+import { defineCommand } from '../command.ts';
+import { CONNECTION_OPTIONS, defineOutputOption, SITE_FILE_OPTION } from '../options.ts';
+import { BIGIP_OPTION } from './options.ts';
+import { runDiagnosis } from './run-diagnosis.ts';
+
+export const doctorTraceCommand = defineCommand({
+  usage: 'trace <target>',
+  describe:
+    'Follow one application from its virtual server to its pods (exit code 2 unless it works)',
+  arguments: {
+    target: {
+      type: 'string',
+      demandOption: true,
+      describe: 'A Service as NAMESPACE/NAME, a pool, or a virtual server by name or address',
+    },
+  },
+  options: {
+    ...SITE_FILE_OPTION,
+    ...BIGIP_OPTION,
+    from: {
+      type: 'string',
+      describe: 'Trace in a support bundle from doctor bundle instead of the live state',
+      conflicts: 'bigip',
+    },
+    ...defineOutputOption('text', 'json'),
+    ...CONNECTION_OPTIONS,
+  },
+  examples: [
+    ['flannel-bigip doctor trace shop/web', 'Check that clients reach the Service web in shop'],
+    [
+      'flannel-bigip doctor trace 10.2.1.5:443 --bigip https://10.1.1.245',
+      'Trace a virtual server without a site file',
+    ],
+  ],
+  async run(flags, context) {
+    const { stdout, env } = context.runtime;
+    const target = flags.target.trim();
+    if (target === '')
+      throw usageError('The target is empty.', 'Pass a Service, a pool or a virtual server.');
+
+    const diagnosis = await runDiagnosis(flags, context);
+    const trace = traceApplication(diagnosis, target);
+    if (flags.output === 'json') await writeDocument(stdout, 'json', traceToJson(trace, diagnosis));
+    else writeLine(stdout, formatTrace(trace, diagnosis, detectStyle(stdout, env)));
+    return trace.ok ? EXIT.done : EXIT.found;
+  },
+});
