@@ -33,6 +33,7 @@ const CIS = {
   agent: null,
   makesRoutes: false,
   partition: 'k8s',
+  bigipHost: UNCONFIGURED_DEVICE.hostname,
 };
 
 const membersOf = (pool: string, ips: readonly string[], parts: Partial<PoolMember> = {}) =>
