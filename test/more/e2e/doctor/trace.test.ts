@@ -4,6 +4,10 @@ import { useBigipSimulators } from '../../../support/bigip/use-simulators.ts';
 import { ExistingSetup, NODES, serveFlannelCluster } from '../../../support/existing-setup.ts';
 import { serviceOf } from '../../../support/kubernetes/services.ts';
 import { sliceOf } from '../../../support/kubernetes/slices.ts';
+import {
+  buildCluster,
+  UNSUPPORTED_CLUSTERS,
+} from '../../../support/kubernetes/unsupported-clusters.ts';
 
 const startBigip = useBigipSimulators();
 
@@ -80,6 +84,17 @@ describe('doctor ping --bigip', () => {
     const setup = await serveShop();
     expect(await setup.doctor(['ping', WEB_IP])).toEndWith(0, { stdout: [WEB_IP] });
     expect(await setup.doctor(['ping', API_IP])).toEndWith(2, { stdout: ['bigip-routes'] });
+  });
+
+  it('pings a pod that has an address of the cloud network', async () => {
+    const { nodes, slices } = buildCluster(UNSUPPORTED_CLUSTERS['AWS VPC CNI']);
+    const api = await serveFlannelCluster(nodes, slices);
+    const setup = new ExistingSetup(
+      [await startBigip()],
+      ['--kubeconfig', api.kubeconfig('admin')],
+    );
+    const podIP = slices[0]?.endpoints[0]?.addresses[0] ?? '';
+    expect(await setup.doctor(['ping', podIP])).toEndWith(0, { stdout: ['1/1 replies'] });
   });
 
   it('does not advise on a site file if no ping can be sent', async () => {
