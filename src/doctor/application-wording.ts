@@ -4,6 +4,7 @@ import type { Application, PoolProblem } from '../traffic/applications.ts';
 import type { Member } from '../traffic/pools.ts';
 import { toCanonicalIP } from '../traffic/service-index.ts';
 import type { Traffic } from '../traffic/traffic.ts';
+import { findCniTunnel } from '../traffic/untested-paths.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 
 /** Names an application by its Service, or by its pool if the Service is unknown. */
@@ -24,13 +25,13 @@ export function describePoolProblem(application: Application, traffic: Traffic):
   const readyCount = pods?.filter(({ isReady }) => isReady).length ?? 0;
 
   const descriptions: Record<PoolProblem, () => string> = {
-    'no-path': () => `No ${traffic.bigip.mode === 'vxlan' ? 'path' : 'route'} to ${nodes()}`,
+    'no-path': () => `No ${usesTunnel(traffic) ? 'path' : 'route'} to ${nodes()}`,
     'node-silent': () => `Nothing responds on ${nodes()}`,
-    obstructed: () => `A failed check cuts off ${nodes()}`,
+    obstructed: () => `The path to ${nodes()} is broken`,
     'one-way': () => 'Replies do not return, and there is no SNAT',
     misplaced: () => `${count(['is', 'are'])} in another route domain`,
     'monitor-down': () => `${count(['is', 'are'])} down on ${nodes()}`,
-    stale: () => `${count(['is no pod', 'are no pods'])} of a Service`,
+    stale: () => `${count(['has', 'have'])} no pod`,
     'other-service': () => `${count(['belongs', 'belong'])} to another Service`,
     'wrong-port': () => `${count(['has', 'have'])} the wrong port`,
     'not-ready': () => `${count(['is', 'are'])} not ready, but still selected`,
@@ -49,6 +50,10 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     'no-endpoints': () => 'The Service has no endpoints',
   };
   return problem && descriptions[problem]();
+}
+
+function usesTunnel(traffic: Traffic): boolean {
+  return traffic.bigip.mode === 'vxlan' || findCniTunnel(traffic.paths, traffic) !== null;
 }
 
 /** Names a member's Node if that is known, and otherwise its lease or its address. */

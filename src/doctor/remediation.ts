@@ -5,7 +5,6 @@ import type { CisDeployment } from '../model/cis.ts';
 import { isBlocking } from '../model/finding.ts';
 import { listRiskMessages } from '../model/risk.ts';
 import { FLANNELD_RESTART_IMPACT } from '../plan/etcd/restart.ts';
-import type { Site } from '../site/site.ts';
 import { escapeUnprintable } from '../util/printable.ts';
 import type { FixCommand, FlanneldAction, Remediation } from './check.ts';
 import type { CheckDetails, Report } from './findings.ts';
@@ -92,9 +91,4 @@ export function formatFixHeading({ purpose }: Pick<Remediation, 'purpose'>): str
 /** Formats the command that prints the log of a CIS Deployment, as an indented line of advice. */
 export function formatCisLogsCommand({ namespace = 'kube-system', name }: CisDeployment): string {
   return `  kubectl -n ${namespace} logs deployment/${name}`;
-}
-
-/** `watch` needs the API server, so it is no advice for a site that reads its Nodes from a file. */
-export function canRunWatch({ kubernetes }: Site): boolean {
-  return kubernetes.nodeList === undefined;
 }

@@ -7,6 +7,7 @@ import { getLeaseVtepMac } from '../flannel/lease.ts';
 import { isBigipLease } from '../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { formatFlannelDeviceName } from '../plan/host/pinned-device.ts';
+import { isDefaultEntry } from '../traffic/forwarding-table.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 import { quoteShellWord } from '../util/shell-quote.ts';
 import { truncatedList } from '../util/wording.ts';
@@ -18,6 +19,8 @@ export interface Silence {
   readonly doNeighboursRespond: boolean;
   /** True if the pods fail their monitors, and false if they only ignore pings. */
   readonly areMonitorsDown: boolean;
+  /** True if the pods fail their monitors, but reply to pings. That rules out every cause that drops all packets. */
+  readonly doPodsAnswerPings: boolean;
   readonly services: readonly string[];
   /** The address of one of the pods. */
   readonly exampleIP: string | undefined;
@@ -30,6 +33,8 @@ interface SilenceCause {
 }
 
 const affectsWholeNodes = ({ doNeighboursRespond }: Silence) => !doNeighboursRespond;
+const dropsAllPackets = (silence: Silence) =>
+  affectsWholeNodes(silence) && !silence.doPodsAnswerPings;
 const usesTunnel = ({ traffic }: Silence) => traffic.bigip.mode === 'vxlan';
 
 /** The causes, most likely first. */
@@ -43,7 +48,14 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   {
     title: "The nodes have an old MAC for the BIG-IP's tunnel",
     applies: (silence) => usesTunnel(silence) && hasUnreadMac(silence.traffic),
-    hint: ({ traffic }) => describeMacComparison(traffic),
+    hint: ({ traffic }) =>
+      `Only a BIG-IP Administrator can read the tunnel's MAC. ${describeMacComparison(traffic)}`,
+  },
+  {
+    title: 'flannel uses the wrong interface',
+    applies: (silence) =>
+      dropsAllPackets(silence) && listDistantEndpoints(silence.traffic).length > 0,
+    hint: ({ traffic }) => describeDistantEndpoints(traffic) ?? '',
   },
   {
     title: 'A host firewall drops forwarded packets',
@@ -53,7 +65,7 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   },
   {
     title: "A firewall blocks the tunnel's UDP port",
-    applies: (silence) => affectsWholeNodes(silence) && usesTunnel(silence),
+    applies: (silence) => dropsAllPackets(silence) && usesTunnel(silence),
     hint: ({ traffic }) =>
       `Allow UDP port ${effectiveVxlanPort(traffic.cluster.site.network.config)} between the BIG-IP and the nodes, in both directions.`,
   },
@@ -71,12 +83,12 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   },
   {
     title: 'The hypervisor or cloud drops pod addresses',
-    applies: (silence) => affectsWholeNodes(silence) && !usesTunnel(silence),
+    applies: (silence) => dropsAllPackets(silence) && !usesTunnel(silence),
     hint: () => 'Check that its port security lets the nodes send packets from pod IPs.',
   },
   {
     title: 'The reverse path filter drops requests',
-    applies: affectsWholeNodes,
+    applies: dropsAllPackets,
     hint: () => 'On nodes with several interfaces, check that rp_filter is not 1.',
   },
   {
@@ -99,6 +111,7 @@ export function adviseOnSilence(silence: Silence, formatCommand: (args: string) 
   const introduction = [
     ...(services.length > 0 ? [`This affects ${truncatedList(services)}.`] : []),
     ...(doNeighboursRespond ? ['Other pods on the same nodes are up.'] : []),
+    ...(silence.doPodsAnswerPings ? ['The pods reply to pings.'] : []),
     'Check these possible causes in order:',
   ];
   return [
@@ -113,6 +126,23 @@ export function adviseOnSilence(silence: Silence, formatCommand: (args: string) 
   ].join('\n');
 }
 
+/** Lists the tunnel's endpoints to which only the default route leads, unless the tunnel is known to work. */
+function listDistantEndpoints({ addressPaths, paths }: Traffic): string[] {
+  if (paths.some(({ carriesPackets }) => carriesPackets)) return [];
+  return addressPaths
+    .filter(
+      ({ isTunnelEndpoint, egress }) => isTunnelEndpoint && egress && isDefaultEntry(egress.entry),
+    )
+    .map(({ address, node }) => `${address} (${node})`);
+}
+
+/** Returns null if the BIG-IP has a self IP or a specific route for every endpoint of its tunnel. */
+export function describeDistantEndpoints(traffic: Traffic): string | null {
+  const endpoints = listDistantEndpoints(traffic);
+  if (endpoints.length === 0) return null;
+  return `Only the default route of ${traffic.bigip.name} leads to the addresses on which flannel receives VXLAN packets: ${truncatedList(endpoints)}. If the nodes have an interface in one of the BIG-IP's networks, start flanneld with --iface set to it.`;
+}
+
 /** If the nodes have the wrong MAC for the tunnel, no pod can reply. */
 function hasUnreadMac({ device, paths }: Traffic): boolean {
   return (
@@ -122,9 +152,10 @@ function hasUnreadMac({ device, paths }: Traffic): boolean {
   );
 }
 
-function describeMacComparison({ bigip, device, cluster }: Traffic): string {
+/** Tells the user how to compare the MAC that the nodes have for a BIG-IP with the MAC of its tunnel. */
+export function describeMacComparison({ bigip, device, cluster }: Traffic): string {
   const lease = cluster.allLeases.find((candidate) => isBigipLease(candidate, bigip));
   const mac = lease && getLeaseVtepMac(lease);
   const holder = storesSubnetsInKubernetes(cluster.site) ? 'Node' : 'lease';
-  return `Only a BIG-IP Administrator can read the tunnel's MAC. Compare the MAC in the ${holder} of ${bigip.name}${mac ? `, ${mac},` : ''} with the output of this command:\n  tmsh show net tunnels tunnel ${device.tunnel?.path} all-properties`;
+  return `The ${holder} of ${bigip.name} has ${mac ?? 'no MAC'}. Compare that with the output of \`tmsh show net tunnels tunnel ${device.tunnel?.path} all-properties\`.`;
 }

@@ -189,3 +189,8 @@ export function usesDefaultKubeconfig<Section extends ClusterSelection>(
 ): section is Section & { readonly context: string } {
   return section.kubeconfig === undefined && section.context !== undefined;
 }
+
+/** `watch` needs the API server, so it is no advice for a site that reads its Nodes from a file. */
+export function canRunWatch({ kubernetes }: Site): boolean {
+  return kubernetes.nodeList === undefined;
+}

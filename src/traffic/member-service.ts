@@ -100,7 +100,7 @@ export class MemberEvaluator {
     if (breakage !== null)
       return { member, problem: breakage, isServing: false, losesTraffic: true };
 
-    const portProblem = this.hasWrongPort(member, backend.pool) ? 'wrong-port' : null;
+    const portProblem = hasWrongPort(member, backend.pool, this.traffic) ? 'wrong-port' : null;
     return {
       member,
       problem: portProblem ?? (isSelected ? null : this.explainDownMember(member)),
@@ -190,24 +190,29 @@ export class MemberEvaluator {
     );
   }
 
-  private hasWrongPort({ kind, endpoint, port }: Member, { path, service }: Pool): boolean {
-    if (endpoint === 'wrong-port') return true;
-    if (port === undefined || service === null) return false;
-
-    const ports = this.traffic.cluster.getServiceDirectory().listPortsNamedByPool(path, service);
-    const isNodePort = kind === 'node' && endpoint === 'unknown';
-    const expectedPorts = ports.map((servicePort) =>
-      isNodePort ? servicePort.nodePort : servicePort.targetPort,
-    );
-    // The number of a named target port differs between pods, and a Service without node ports may be reached through host ports.
-    const areKnown =
-      expectedPorts.length > 0 && expectedPorts.every((expected) => typeof expected === 'number');
-    return kind !== 'load-balancer' && areKnown && !expectedPorts.includes(port);
-  }
-
   private findPingReply({ address }: Member): boolean | undefined {
     return this.traffic.options.pings?.answers[toPlainAddress(address)];
   }
+}
+
+/** Returns whether a member's port is not the one that its pool needs to reach the Service. */
+export function hasWrongPort(
+  { kind, endpoint, port }: Member,
+  { path, service }: Pool,
+  { cluster }: Traffic,
+): boolean {
+  if (endpoint === 'wrong-port') return true;
+  if (port === undefined || service === null) return false;
+
+  const ports = cluster.getServiceDirectory().listPortsNamedByPool(path, service);
+  const isNodePort = kind === 'node' && endpoint === 'unknown';
+  const expectedPorts = ports.map((servicePort) =>
+    isNodePort ? servicePort.nodePort : servicePort.targetPort,
+  );
+  // The number of a named target port differs between pods, and a Service without node ports may be reached through host ports.
+  const areKnown =
+    expectedPorts.length > 0 && expectedPorts.every((expected) => typeof expected === 'number');
+  return kind !== 'load-balancer' && areKnown && !expectedPorts.includes(port);
 }
 
 /** Returns whether no route and no self IP takes packets to an address, and no routing protocol can have supplied a route. */

@@ -10,7 +10,7 @@ import { reportMatchingBigipLease } from './unread-mac.ts';
 
 /** Checks the Node object that represents each VXLAN-mode BIG-IP when flannel stores its leases in Kubernetes. */
 export function checkBigipNodes(plan: Plan, context: CheckContext): void {
-  const { site, cisVersion, report, isSiteDerived } = context;
+  const { site, report, isSiteDerived } = context;
   const bigips = vxlanBigips(site);
   if (bigips.length === 0) return;
 
@@ -47,12 +47,16 @@ export function checkBigipNodes(plan: Plan, context: CheckContext): void {
     context,
   );
 
-  const usesCis = bigips.some(({ cis }) => cis);
-  if (usesCis && getCisBehavior(cisVersion)?.parsesMacByQuotes) {
+  if (bigips.some(({ cis }) => cis)) checkCisReadsMacs(context);
+}
+
+function checkCisReadsMacs({ cisVersion, isSiteDerived, report }: CheckContext): void {
+  if (getCisBehavior(cisVersion)?.parsesMacByQuotes) {
     report.problem('nodes-cis', {
       message: `CIS ${cisVersion} mistakes the VNI in flannel's Node annotations for the VTEP MAC, so the BIG-IP cannot reach any node.`,
-      advice:
-        'Upgrade CIS. Alternatively, set cis: false for the BIG-IP in the site file, so that flannel-bigip manages the FDB records.',
+      advice: isSiteDerived
+        ? 'Upgrade CIS.'
+        : 'Upgrade CIS. Alternatively, set cis: false for the BIG-IP in the site file, so that flannel-bigip manages the FDB records.',
       impact: MAY_BREAK_ALL_PATHS,
     });
   }

@@ -144,7 +144,10 @@ function passRemainingTunnelChecks(
   const { fdb, arp } = device;
   reportMatchingTunnel(tunnelPath, analysis, context);
   if (bigip.ipv4.selfIP === null) {
-    report.skipIfNoResult('bigip-self-ip', `The site file sets no selfIP for ${name}`, name);
+    const message = context.isSiteDerived
+      ? `The tunnel of ${name} has no self IP`
+      : `The site file sets no selfIP for ${name}`;
+    report.skipIfNoResult('bigip-self-ip', message, name);
   }
   const isOpen = listTunnelSelfIps(device).some(({ allowService }) => allowService === 'all');
   const lockdownNote = isOpen ? '. Pods can connect to all of its ports (allow-service all)' : '';

@@ -40,7 +40,7 @@ export function reportNoNodeLeases(
       ? `No node has a lease under this prefix, but etcd has another network config ${otherConfigs.locations}.`
       : 'No node has a lease. Either flanneld is not running, or it does not use this network config.',
     remediation: otherConfigs?.remediation,
-    advice: `If flanneld is not running yet, start it on the nodes, then run \`${report.formatCommand('apply')}\` again. Otherwise, compare flanneld's --etcd-endpoints and --etcd-prefix with the site file. This check read the network config ${describeStoreAndPrefix(snapshot)}. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
+    advice: `If flanneld is not running yet, start it on the nodes, then run \`${report.formatCommand('apply')}\` again. Otherwise, compare flanneld's --etcd-endpoints and --etcd-prefix with those that doctor uses. This check read the network config ${describeStoreAndPrefix(snapshot)}. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
     impact: MAY_BREAK_ALL_PATHS,
   });
 }

@@ -76,7 +76,7 @@ export function checkEtcd(
   context: CheckContext,
 ): void {
   const { site, observed, report } = context;
-  checkEtcdV2AndV3Stores(keys, otherStore, plan, site, report);
+  checkEtcdV2AndV3Stores(keys, otherStore, plan, context);
   if (!hasFlannelKeys(keys.snapshot) && !hasLeasesOfSite(otherStore, site)) {
     const etcdDescription = observed.etcd.state === 'read' ? observed.etcd.at : '';
     reportEmptyPrefix(keys, etcdDescription, otherStore !== null, networks, context);
@@ -168,8 +168,7 @@ function checkEtcdV2AndV3Stores(
   selectedStore: DecodedSnapshot,
   otherStore: DecodedSnapshot | null,
   plan: Plan,
-  { bigips }: Site,
-  report: Report,
+  { site: { bigips }, isSiteDerived, report }: CheckContext,
 ): void {
   const { api } = selectedStore.snapshot;
   const hasNodes = filterNodeLeases(selectedStore.leases, bigips).length > 0;
@@ -189,7 +188,9 @@ function checkEtcdV2AndV3Stores(
       impact: [...BREAKS_CHECKS, ...MAY_BREAK_ALL_PATHS],
       message: `flannel-bigip is using the etcd ${api} store, but flanneld stores the node leases in the ${otherApi} store.`,
       remediation: createNonDisruptiveFix(report.formatCommand(`doctor --etcd-api ${otherApi}`)),
-      advice: `Set etcd.api: ${otherApi} in the site file. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
+      advice: isSiteDerived
+        ? ETCD_STORE_BY_FLANNEL_VERSION
+        : `Set etcd.api: ${otherApi} in the site file. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
     });
     return;
   }

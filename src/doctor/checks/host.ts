@@ -140,7 +140,7 @@ function reportFlanneldLogError(logLine: string, report: Report): void {
     causedBy: [failureOf(['etcd-config'])],
     found: logLine,
     advice:
-      "flanneld and flannel-bigip use different etcd clusters, prefixes or API versions. Compare flanneld's --etcd-endpoints and --etcd-prefix with the site file. flannel v0.17 and earlier use etcd v2, and later releases use v3.",
+      "flanneld and flannel-bigip use different etcd clusters, prefixes or API versions. Compare flanneld's --etcd-endpoints and --etcd-prefix with those that doctor uses. flannel v0.17 and earlier use etcd v2, and later releases use v3.",
     impact: MAY_BREAK_LOCAL_NODE,
   });
 }

@@ -53,7 +53,7 @@ export function checkNodesAgainstEtcd(
   );
   const missingLeases = needsAnnotations
     ? []
-    : unmatched.nodesWithoutLease.map(createMissingLeaseError);
+    : unmatched.nodesWithoutLease.map((node) => createMissingLeaseError(node, context));
   for (const finding of [...plan.findings, ...missingLeases]) {
     // `stale-arp-entry` warns about what would happen after `apply`, so it is not a current problem.
     if (finding.rule === 'stale-arp-entry' || alreadyReported.has(finding.object ?? '')) continue;
@@ -120,10 +120,11 @@ function suggestLeaseRecovery(
   return { advice };
 }
 
-function createMissingLeaseError({ name }: KubeNode): Finding {
+function createMissingLeaseError({ name }: KubeNode, { isSiteDerived }: CheckContext): Finding {
   const message = `${name} has no flannel lease, so its pods are reachable only through leftover routes. A lease expires after flanneld has been stopped for a day.`;
-  const fix =
-    'If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes in the site file.';
+  const fix = isSiteDerived
+    ? undefined
+    : 'If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes in the site file.';
   return liveError('node-without-lease', name, message, fix);
 }
 

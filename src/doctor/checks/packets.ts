@@ -55,7 +55,7 @@ interface Destination {
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
 export function checkHostPings(
   node: HostNode,
-  { site, observed, leases, trafficByBigip, report }: CheckContextWithLeases,
+  { site, observed, leases, trafficByBigip, isSiteDerived, report }: CheckContextWithLeases,
 ): void {
   const { host } = node;
   const bigips = vxlanBigips(site);
@@ -69,7 +69,7 @@ export function checkHostPings(
         trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
       reportPingResult(trace, { name, monitorsLocalPods, assumedPortNote }, node, report);
     } else if (ipv4.selfIP === null) {
-      const message = `Cannot ping ${name}, because the site file sets no selfIP for it`;
+      const message = `Cannot ping ${name}, because ${isSiteDerived ? 'its tunnel has no self IP' : 'the site file sets no selfIP for it'}`;
       report.skip(PING_CHECK_IDS, { message, subjects: [name] });
     } else {
       const cause = failureOf(['linux-device']);

@@ -6,6 +6,7 @@ import { type Finding, isBlocking, type RuleId } from '../../model/finding.ts';
 import type { SubnetPath } from '../../traffic/paths.ts';
 import { isReached } from '../../traffic/reachability.ts';
 import { parseOwnerTag } from '../../traffic/site-objects.ts';
+import { findCniTunnel } from '../../traffic/untested-paths.ts';
 import { pluralize } from '../../util/wording.ts';
 import type { CheckId } from '../check.ts';
 import type { CheckContext } from '../check-context.ts';
@@ -61,11 +62,13 @@ export function reportPlanFindings(
 ): ReadonlySet<SubnetPath> {
   const { bigip, device, plan, paths, owner } = analysis;
   const isMaintainedByOther = bigip.mode === 'static-routes' && owner !== 'flannel-bigip';
+  const keepsCniTunnel = context.isSiteDerived && findCniTunnel(paths, analysis.traffic) !== null;
   const listExplainedPaths = createLookupOfPathsBrokenByFinding(analysis);
   const isOnlyTakeoverObstacle = createTakeoverOnlyFindingPredicate(analysis);
   const explainedPaths = new Set<SubnetPath>();
 
   const evaluateRouteFinding = (finding: Finding): EvaluatedFinding | null => {
+    if (keepsCniTunnel && finding.rule === 'wider-route') return null;
     if (isMaintainedByOther && isOnlyTakeoverObstacle(finding)) return null;
     const lostPaths = finding.severity === 'error' ? listExplainedPaths(finding) : [];
     if (lostPaths.length === 0)

@@ -99,18 +99,21 @@ function assessTrafficImpact(
 function reportNodesWithoutFlannel(
   podLeases: readonly Lease[],
   { findings }: Plan,
-  { trafficByBigip, report }: CheckContextWithLeases,
+  { trafficByBigip, isSiteDerived, report }: CheckContextWithLeases,
 ): void {
   const names = podLeases
     .filter((lease) => isNodeLease(lease) && lease.subnets.length > 0 && !isReadableLease(lease))
     .map(({ name }) => name);
   if (names.length === 0) return;
 
+  const alternative = isSiteDerived
+    ? ''
+    : '\nIf these nodes do not run flannel, exclude them with a label selector in kubernetes.ignoreNodes.';
   const details = {
     rule: 'node-without-flannel',
     message: `flannel's annotations are missing or invalid on ${truncatedList(names)}, so the path to the pods there cannot be checked.`,
     subjects: names,
-    advice: `Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}\nIf these nodes do not run flannel, exclude them with a label selector in kubernetes.ignoreNodes.`,
+    advice: `Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}${alternative}`,
   } as const;
   const nodesInPools = new Set(
     listClusterMembers(trafficByBigip)
@@ -185,10 +188,11 @@ export function reportUncheckedNodes(context: CheckContextWithLeases): void {
   ];
   if (usedNames.length === 0) return;
   report.warn('nodes-lease', {
-    message: `Pools have members on ${truncatedList(usedNames)}, but kubernetes.ignoreNodes excludes those Nodes. The paths to their pods are neither checked nor maintained.`,
+    message: `Pools have members on ${truncatedList(usedNames)}, but ${isSiteDerived ? 'the --node-label-selector of CIS' : 'kubernetes.ignoreNodes'} excludes those Nodes. The paths to their pods are neither checked nor maintained.`,
     subjects: usedNames,
     isAside: true,
-    advice:
-      'Narrow kubernetes.ignoreNodes, or exclude the same Nodes with the --node-label-selector of CIS.',
+    advice: isSiteDerived
+      ? 'Make the selector include these Nodes, or move the pods to other Nodes.'
+      : 'Narrow kubernetes.ignoreNodes, or exclude the same Nodes with the --node-label-selector of CIS.',
   });
 }

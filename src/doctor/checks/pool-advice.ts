@@ -2,8 +2,9 @@
 
 import { toPlainAddress } from '../../model/bigip/addresses.ts';
 import type { DownReason } from '../../model/state.ts';
-import { formatMemberKey } from '../../traffic/member-state.ts';
-import type { Member } from '../../traffic/pools.ts';
+import { hasWrongPort } from '../../traffic/member-service.ts';
+import { formatMemberKey, isMarkedDown, provesPath } from '../../traffic/member-state.ts';
+import type { Member, Pool } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
@@ -13,6 +14,12 @@ import { suggestCisTroubleshooting, WRONG_PORT_ADVICE } from './pool-members.ts'
 const NODE_MEMBER_ADVICE =
   "For members with node addresses, check that the Service has ready pods, that the members use its current node port or host port, and that the nodes' firewall allows the BIG-IP.";
 
+const NODE_FORWARDING_ADVICE =
+  'The node port is up only on the nodes that run a pod of the Service, so the other nodes fail to forward connections to those pods. Check kube-proxy, the FORWARD chain and the pod network between the nodes.';
+
+/** This reason only repeats that the member is down. */
+const GENERIC_REASON = 'Pool member has been marked down by a monitor';
+
 /** Returns one paragraph for each likely reason why the members are down. */
 export function suggestFixForDownMembers(
   members: readonly Member[],
@@ -20,22 +27,50 @@ export function suggestFixForDownMembers(
   context: CheckContext,
 ): string {
   const reasons = findDownReasons(members, traffic);
-  const nodeMonitorReason = reasons.find(({ cause }) => cause === 'node-monitor');
-  if (nodeMonitorReason) {
-    return `The monitor of the LTM node, and not the pool's own monitor, marks ${toPlainAddress(nodeMonitorReason.address)} as down: "${nodeMonitorReason.text}". A node monitor usually pings the address, which hosts and network policies may drop. Allow the pings, or remove the node monitor. To see the default one, run:\n  tmsh list ltm default-node-monitor`;
-  }
+  const nodeMonitorReasons = reasons.filter(({ cause }) => cause === 'node-monitor');
+  const downAddresses = new Set(nodeMonitorReasons.map(({ address }) => address));
+  const otherMembers = members.filter(({ address }) => !downAddresses.has(address));
+  const monitorReason = reasons.find(
+    ({ cause, text }) => cause === 'member-monitor' && !text.startsWith(GENERIC_REASON),
+  );
 
-  const podMembers = members.filter(({ kind }) => kind === 'pod');
+  return [
+    ...adviseOnNodeMonitor(nodeMonitorReasons),
+    ...(monitorReason ? [`The BIG-IP gives this reason: "${monitorReason.text}"`] : []),
+    ...(otherMembers.length > 0 ? adviseOnFailedMonitors(otherMembers, traffic, context) : []),
+  ].join('\n');
+}
+
+function adviseOnNodeMonitor(reasons: readonly DownReason[]): string[] {
+  const [example] = reasons;
+  if (example === undefined) return [];
+  return [
+    `The monitor of the LTM node, and not the pool's own monitor, marks ${formatAddresses(reasons)} as down: "${example.text}". A node monitor usually pings the address, which hosts and network policies may drop. Allow the pings, or remove the node monitor. To see the default one, run:`,
+    '  tmsh list ltm default-node-monitor',
+  ];
+}
+
+function adviseOnFailedMonitors(
+  members: readonly Member[],
+  traffic: Traffic,
+  context: CheckContext,
+): string[] {
+  const poolByPath = new Map(listPoolsOf(members, traffic).map((pool) => [pool.path, pool]));
+  const usesWrongPort = (member: Member) => {
+    const pool = poolByPath.get(member.pool);
+    return pool !== undefined && member.endpoint !== 'stale' && hasWrongPort(member, pool, traffic);
+  };
+  const wrongPort = members.filter(usesWrongPort);
+  const otherMembers = members.filter((member) => !usesWrongPort(member));
+  const podMembers = otherMembers.filter(({ kind }) => kind === 'pod');
+  const nodeMembers = otherMembers.filter(({ kind }) => kind !== 'pod');
   const selectMembers = (...states: readonly Member['endpoint'][]) =>
     podMembers.filter(({ endpoint }) => states.includes(endpoint));
   const stale = selectMembers('stale');
   const notReady = selectMembers('not-ready');
-  const wrongPort = selectMembers('wrong-port');
   const unexplained = selectMembers('ready', 'unknown');
 
-  const paragraphs = reasons
-    .slice(0, 1)
-    .map(({ text }) => `The BIG-IP gives this reason: "${text}"`);
+  const paragraphs: string[] = [];
   if (stale.length > 0) {
     paragraphs.push(`These pool members are not pods of any Service: ${formatAddresses(stale)}.`);
   }
@@ -46,17 +81,46 @@ export function suggestFixForDownMembers(
   if (stale.length > 0 || notReady.length === members.length) {
     paragraphs.push(suggestCisTroubleshooting(context.cisCalls));
   }
-  if (wrongPort.length > 0) {
-    paragraphs.push(
-      `These pool members use a port that no Service targets: ${formatAddresses(wrongPort)}. ${WRONG_PORT_ADVICE}`,
-    );
+  if (wrongPort.length > 0) paragraphs.push(adviseOnWrongPorts(wrongPort, traffic));
+  if (unexplained.length > 0) {
+    const silence = describeSilence(unexplained, traffic);
+    paragraphs.push(adviseOnSilence(silence, context.report.formatCommand));
   }
-  if (unexplained.length > 0)
-    paragraphs.push(
-      adviseOnSilence(describeSilence(unexplained, traffic), context.report.formatCommand),
+  if (nodeMembers.length > 0) {
+    const failsToForward = listPoolsOf(nodeMembers, traffic).every((pool) =>
+      isUpOnlyBesidePods(pool, traffic),
     );
-  if (podMembers.length < members.length) paragraphs.push(NODE_MEMBER_ADVICE);
-  return paragraphs.join('\n');
+    paragraphs.push(failsToForward ? NODE_FORWARDING_ADVICE : NODE_MEMBER_ADVICE);
+  }
+  return paragraphs;
+}
+
+/** Compares the port of the members with the port of the Service after which their pool is named. */
+export function adviseOnWrongPorts(members: readonly Member[], traffic: Traffic): string {
+  const directory = traffic.cluster.getServiceDirectory();
+  for (const { path, service } of listPoolsOf(members, traffic)) {
+    const member = members.find(({ pool }) => pool === path);
+    const [servicePort] = service ? directory.listPortsNamedByPool(path, service) : [];
+    const isNodePort = member?.kind === 'node' && member.endpoint === 'unknown';
+    const expectedPort = isNodePort ? servicePort?.nodePort : servicePort?.targetPort;
+    if (typeof expectedPort !== 'number' || expectedPort === member?.port) continue;
+
+    return `Pool ${path} has members with port ${member?.port}, but the ${isNodePort ? 'nodePort' : 'targetPort'} for port ${servicePort?.port} of ${service?.name} is ${expectedPort}. Check the port in the resource that declares the pool. If it is correct, look for errors in the log of CIS.`;
+  }
+  return `These pool members use a port that no Service targets: ${formatAddresses(members)}. ${WRONG_PORT_ADVICE}`;
+}
+
+/** Returns whether a node port is up on the nodes that run a pod of its Service, and down on all others. */
+function isUpOnlyBesidePods({ service, clusterMembers }: Pool, { cluster }: Traffic): boolean {
+  const ports = cluster.getServiceDirectory().get(service?.name ?? '')?.ports ?? [];
+  const pods = cluster.getEndpoints()?.listPods(service?.name ?? '') ?? [];
+  const runsPod = ({ node }: Member) =>
+    pods.some((pod) => pod.node && node && cluster.isSameNode(pod.node, node));
+  return (
+    clusterMembers.some(provesPath) &&
+    clusterMembers.every(({ port }) => ports.some(({ nodePort }) => nodePort === port)) &&
+    clusterMembers.every((member) => runsPod(member) !== isMarkedDown(member))
+  );
 }
 
 function findDownReasons(members: readonly Member[], { options }: Traffic): readonly DownReason[] {
@@ -65,18 +129,24 @@ function findDownReasons(members: readonly Member[], { options }: Traffic): read
 }
 
 function describeSilence(members: readonly Member[], traffic: Traffic): Silence {
-  const poolPaths = new Set(members.map(({ pool }) => pool));
-  const pools = traffic.clusterPools.filter(({ path }) => poolPaths.has(path));
-  const [example] = members;
+  const ips = members.map(({ address }) => toPlainAddress(address));
+  const services = listPoolsOf(members, traffic).flatMap(({ service }) => service?.name ?? []);
+  const replies = ips.flatMap((ip) => traffic.options.pings?.answers[ip] ?? []);
   return {
     traffic,
     doNeighboursRespond: members.every(({ node }) => node !== null && traffic.hasPodUpOn(node)),
     areMonitorsDown: true,
-    services: [...new Set(pools.flatMap(({ service }) => service?.name ?? []))],
-    exampleIP: example && toPlainAddress(example.address),
+    doPodsAnswerPings: replies.length > 0 && replies.every(Boolean),
+    services: [...new Set(services)],
+    exampleIP: ips[0],
   };
 }
 
-function formatAddresses(members: readonly Member[]): string {
+function listPoolsOf(members: readonly Member[], { clusterPools }: Traffic): Pool[] {
+  const paths = new Set(members.map(({ pool }) => pool));
+  return clusterPools.filter(({ path }) => paths.has(path));
+}
+
+function formatAddresses(members: readonly Pick<Member, 'address'>[]): string {
   return truncatedList([...new Set(members.map(({ address }) => address))]);
 }

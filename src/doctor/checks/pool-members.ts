@@ -1,8 +1,10 @@
 /** Reports pools whose members differ from the pods of their Service. Differences are normal during a rollout, so this check never fails. */
 
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
+import type { CisDeployment } from '../../model/cis.ts';
 import type { KnownCis } from '../../plan/nodes/cis.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
+import { evaluateApplications } from '../../traffic/applications.ts';
 import type { PoolDifference } from '../../traffic/pool-differences.ts';
 import { listPoolDifferences } from '../../traffic/pool-differences.ts';
 import { hasOnlyNodeMembers } from '../../traffic/pools.ts';
@@ -20,6 +22,9 @@ const MAX_LISTED_ADDRESSES = 10;
 export const WRONG_PORT_ADVICE =
   "A member needs the port on which its pod listens. That is the Service's `targetPort`, not its `port`.";
 
+export const AS3_LABELS_ADVICE =
+  'CIS fills a pool of an AS3 ConfigMap only if a Service has the labels cis.f5.com/as3-tenant, cis.f5.com/as3-app and cis.f5.com/as3-pool. Annotations do not count.';
+
 /** A check result without the BIG-IP's name, so that identical results of several BIG-IPs can be merged. */
 interface Outcome {
   readonly status: 'pass' | 'warn' | 'skip';
@@ -32,6 +37,13 @@ const NO_POOLS: Outcome = {
   message: 'No pool has a pod of this cluster as a member. Routes alone deliver no traffic.',
   advice:
     'Create a virtual server and a pool of pods, for example with CIS and `--pool-member-type=cluster`. flannel-bigip does not create pools.',
+};
+
+/** CIS may have created a pool that nothing ties to this cluster, because it has neither members nor a Service. */
+const NO_POOLS_FROM_CIS: Outcome = {
+  status: 'warn',
+  message: 'No pool has a pod or a node of this cluster as a member, although CIS is deployed.',
+  advice: `Declare a virtual server in a resource that CIS watches. ${AS3_LABELS_ADVICE}`,
 };
 
 export function checkPoolMembers(context: CheckContext): void {
@@ -103,18 +115,60 @@ function describePoolComparison(
       advice: suggestFixForDifferences(differences, cisDeployments),
     });
   }
-  return warnings.length > 0 ? warnings : [summarizeMatchingPools(traffic)];
+  warnings.push(...compareLocalNodePorts(traffic, cisDeployments));
+  return warnings.length > 0 ? warnings : [summarizeMatchingPools(traffic, cisDeployments)];
+}
+
+/** With Antrea's NodePortLocal, each pod has its own port on its node, so a pool has one member for each pod. */
+function compareLocalNodePorts(
+  { clusterPools, cluster }: Traffic,
+  cisDeployments: KnownCis['cisCalls'],
+): Outcome[] {
+  const types = listCisDeployments(cisDeployments).map(({ poolMemberType }) => poolMemberType);
+  if (types.length === 0 || types.some((type) => type !== 'nodeportlocal')) return [];
+
+  const sentences = clusterPools.flatMap(({ path, service, clusterMembers }) => {
+    const pods = service && cluster.getEndpoints()?.listPods(service.name);
+    if (!pods || !hasOnlyNodeMembers(clusterMembers)) return [];
+    const readyCount = pods.filter(({ isReady }) => isReady).length;
+    if (clusterMembers.length >= readyCount && clusterMembers.length <= pods.length) return [];
+    return `Pool ${path} has ${pluralize(clusterMembers.length, 'member')}, but ${service.name} has ${pluralize(readyCount, 'ready pod')}.`;
+  });
+  if (sentences.length === 0) return [];
+  return [
+    {
+      status: 'warn',
+      message: `With NodePortLocal, a pool needs one member for each pod. ${sentences.slice(0, MAX_DESCRIBED_DIFFERENCES).join(' ')}`,
+      advice: suggestCisTroubleshooting(cisDeployments),
+    },
+  ];
+}
+
+function listCisDeployments(cisDeployments: KnownCis['cisCalls']): readonly CisDeployment[] {
+  return typeof cisDeployments === 'string' ? [] : cisDeployments;
 }
 
 export function suggestMovingMembersToRouteDomain(siteDomain: number): string {
   return `Create the members in route domain ${siteDomain}. If CIS manages them, check its \`--default-route-domain\` argument and the default route domain of its partition.`;
 }
 
-function summarizeMatchingPools({ pools, clusterPools, ownPools }: Traffic): Outcome {
-  const nodePoolCount = clusterPools.filter(({ clusterMembers }) =>
+function summarizeMatchingPools(traffic: Traffic, cisDeployments: KnownCis['cisCalls']): Outcome {
+  const { pools, clusterPools, ownPools } = traffic;
+  // `bigip-pools` reports these pools.
+  const mismatchedPools = new Set(
+    evaluateApplications(traffic)
+      .filter(
+        ({ pool, members }) =>
+          pool.isRetired ||
+          members.some(({ problem }) => problem === 'other-service' || problem === 'wrong-port'),
+      )
+      .map(({ pool }) => pool.path),
+  );
+  const matchingPools = clusterPools.filter(({ path }) => !mismatchedPools.has(path));
+  const nodePoolCount = matchingPools.filter(({ clusterMembers }) =>
     hasOnlyNodeMembers(clusterMembers),
   ).length;
-  const poolCount = clusterPools.length - nodePoolCount;
+  const poolCount = matchingPools.length - nodePoolCount;
   const nodePools = `the members of ${pluralize(nodePoolCount, 'pool')} are nodes of this cluster`;
   const podPools = `the members of ${pluralize(poolCount, 'pool')} match the pods of a Service`;
   const summaries = [
@@ -122,9 +176,12 @@ function summarizeMatchingPools({ pools, clusterPools, ownPools }: Traffic): Out
     ...(nodePoolCount > 0 ? [nodePools] : []),
   ];
   if (summaries.length > 0) return { status: 'pass', message: summaries.join(', and ') };
+  if (clusterPools.length > 0)
+    return { status: 'skip', message: 'see bigip-pools for the members of its pools' };
   if (ownPools.length > 0)
     return { status: 'skip', message: 'no pool of this cluster has members to compare' };
-  if (!pools.some(({ isIgnored }) => isIgnored)) return NO_POOLS;
+  if (!pools.some(({ isIgnored }) => isIgnored))
+    return listCisDeployments(cisDeployments).length > 0 ? NO_POOLS_FROM_CIS : NO_POOLS;
   return { status: 'skip', message: 'no pools of this cluster, apart from those in ignorePools' };
 }
 
@@ -191,8 +248,10 @@ function describeDifference(
 }
 
 /** Names the likely cause of outdated pool members, and where to look for details. */
-export function suggestCisTroubleshooting(cisDeployments: KnownCis['cisCalls']): string {
-  const cause = 'The likely cause is that CIS has stopped updating the pool.';
+export function suggestCisTroubleshooting(
+  cisDeployments: KnownCis['cisCalls'],
+  cause = 'The likely cause is that CIS has stopped updating the pool.',
+): string {
   if (typeof cisDeployments === 'string' || cisDeployments.length === 0) {
     return `${cause} Check that CIS is running, and look for errors in its log.`;
   }

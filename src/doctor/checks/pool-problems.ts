@@ -20,12 +20,12 @@ import {
   type CheckDetails,
   packetLossOn,
 } from '../findings.ts';
-import { suggestFixForDownMembers } from './pool-advice.ts';
+import { adviseOnWrongPorts, suggestFixForDownMembers } from './pool-advice.ts';
 import {
+  AS3_LABELS_ADVICE,
   formatPools,
   suggestCisTroubleshooting,
   suggestMovingMembersToRouteDomain,
-  WRONG_PORT_ADVICE,
 } from './pool-members.ts';
 
 /** Only these failures can cut off some pods of a node while other pods on it are up. */
@@ -82,6 +82,9 @@ function hasOwnReport({ problem, members }: Application): boolean {
 function needsResult({ problem, loss, members }: Application, traffic: Traffic): boolean {
   if (problem === null || problem === 'node-silent') return false;
   if (loss !== null) return true;
+  // `bigip-pool-members` knows only whether some Service uses a port, and not which of a Service's ports the pool is for.
+  if (problem === 'wrong-port')
+    return members.every(({ member }) => member.endpoint !== 'wrong-port');
   if (problem !== 'monitor-down') return !MEMBERSHIP_PROBLEMS.includes(problem);
   const isOnDownNode = ({ kind, node }: Member) =>
     kind === 'pod' &&
@@ -208,8 +211,8 @@ function describeProblem(
       };
     case 'wrong-port':
       return {
-        message: `These members of ${pools} on ${name} have a port that ${services} does not use: ${addresses}.`,
-        advice: WRONG_PORT_ADVICE,
+        message: `These members of ${pools} on ${name} have the wrong port for ${services}: ${addresses}.`,
+        advice: adviseOnWrongPorts(members, traffic),
       };
     case 'not-ready':
       return {
@@ -253,13 +256,12 @@ function describeProblem(
     case 'empty':
       return {
         message: `${name} has no member in ${pools}, although ${services} has ready pods.`,
-        advice: `${adviseOnEmptyPools(applications, traffic, context)}${cisAdvice}`,
+        advice: adviseOnEmptyPools(applications, traffic, context),
       };
     case 'empty-without-service':
       return {
         message: `${name} has no member in ${pools}, and no Service is known to belong to it.`,
-        advice:
-          'Check that the resource which declares the pool names an existing Service and one of its ports.',
+        advice: `Check that the resource which declares the pool names an existing Service and one of its ports. ${AS3_LABELS_ADVICE}`,
       };
     case 'pods-lost-with-nodes':
       return {
@@ -319,8 +321,11 @@ function adviseOnEmptyPools(
     .filter(({ ports }) => ports.some(({ nodePort }) => nodePort === undefined))
     .map(({ name }) => name);
   if (isNodePortMode && names.length > 0)
-    return `CIS runs in NodePort mode, but ${truncatedList([...new Set(names)])} has no node ports. Change its type to NodePort.\n`;
-  return 'Check that the resource which declares the pool names a port of the Service.\n';
+    return `CIS runs in NodePort mode, but ${truncatedList([...new Set(names)])} has no node ports. Change its type to NodePort.`;
+  return suggestCisTroubleshooting(
+    cisCalls,
+    'Check that the resource which declares the pool names a port of the Service. If it does, CIS has failed to fill the pool.',
+  );
 }
 
 function suggestIgnoringRetiredPools(

@@ -16,7 +16,7 @@ import { listNodeFacingVlans } from '../node-facing-vlans.ts';
 import { explainForwardDrop } from '../packet-drops.ts';
 import type { ProbeTarget } from '../paths/probe-targets.ts';
 import { selectProbeTargets } from '../paths/probe-targets.ts';
-import { adviseOnSilence } from '../silence-causes.ts';
+import { adviseOnSilence, describeDistantEndpoints } from '../silence-causes.ts';
 
 /** Empty ping results for the status page of `watch`, which never sends pings. */
 const NO_PINGS: BigipPingResults = {
@@ -105,6 +105,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
       exampleIP: pods[0]?.ip,
       doNeighboursRespond: false,
       areMonitorsDown: false,
+      doPodsAnswerPings: false,
     };
     return adviseOnSilence(silence, report.formatCommand);
   };
@@ -116,7 +117,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
     report.confirm('bigip-to-pods', { message, subjects });
   } else if (silent.length > 0) {
     const advice = areNodesSilent(silent, pings)
-      ? `Check that ${bigipName} is on the same VLAN as the nodes. Then check the firewalls and security groups between them.`
+      ? adviseOnSilentNodeNetwork(traffic)
       : adviseOn(silent);
     reportLoss(
       silent,
@@ -135,6 +136,13 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
     const message = `Pool members on ${formatNodeNames(unconfirmed)} are up, but do not reply to pings from ${bigipName}. Either pings are blocked, or the path broke in the last 16 seconds and the monitors have not noticed yet`;
     report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
   }
+}
+
+function adviseOnSilentNodeNetwork(traffic: Traffic): string {
+  const endpointAdvice = describeDistantEndpoints(traffic);
+  return endpointAdvice === null
+    ? `Check that ${traffic.bigip.name} is on the same VLAN as the nodes. Then check the firewalls and security groups between them.`
+    : `${endpointAdvice} Otherwise, check the routers and firewalls between them.`;
 }
 
 /** Puts a note about an assumed VXLAN port before the advice, because a wrong port is the first thing to rule out. */

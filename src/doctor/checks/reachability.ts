@@ -11,7 +11,7 @@ import { findByFamily, sameSubnet } from '../../net/address.ts';
 import { describeMissingObject } from '../../plan/bigip/path-wording.ts';
 import { recommendCisRestart, recommendCisStart } from '../../plan/nodes/cis.ts';
 import type { BigIp } from '../../site/site.ts';
-import { selectsCluster } from '../../site/site.ts';
+import { canRunWatch, selectsCluster } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
 import type { SubnetPath } from '../../traffic/paths.ts';
 import { isInMaintenance } from '../../traffic/paths.ts';
@@ -40,14 +40,14 @@ import {
 import { describeRouteTakeover, suggestOwnerFix } from '../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
 import { formatPathDestinations, isPathToRunningNode, listPathNodes } from '../paths/pod-paths.ts';
-import { canRunWatch, formatExpectedAndFound, suggestApply } from '../remediation.ts';
+import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
 import { CHECK_ID_BY_RESOURCE_KIND, listDriftChanges } from './drift.ts';
 
 const RUN_WATCH_ADVICE =
   'Run `flannel-bigip watch` as a service to update the ARP entries automatically. A node gets a new VTEP MAC at each reboot.';
 
 const OTHER_TUNNEL_ADVICE =
-  'Check that the tunnel has an FDB record for each node, that this version of the CNI plugin supports the tunnel, and that the nodes send their replies through it.\nTo replace the tunnel with static routes,';
+  'Check that the tunnel has an FDB record for each node, that this version of the CNI plugin supports the tunnel, and that the nodes send their replies through it.';
 
 /** Holds the plural wording for each kind of missing object, for messages about several nodes. */
 const MISSING_OBJECT_NAMES: Readonly<Record<string, string>> = {
@@ -87,7 +87,7 @@ export function checkNodeReachability(
       isPathToRunningNode({ lease }) && lease.subnets.length > 0 && !tracedLeases.has(lease),
   );
   if (nodesInOtherFamily.length > 0) {
-    report.problem('bigip-routes', describeMissingAddressFamily(name, nodesInOtherFamily));
+    report.problem('bigip-routes', describeMissingAddressFamily(name, nodesInOtherFamily, context));
   }
 
   const unreportedPaths = missingPaths.filter((path) => !explainedPaths.has(path));
@@ -214,9 +214,13 @@ function suggestFixForUnreachablePods(
   context: CheckContextWithLeases,
 ): Partial<CheckDetails> {
   const { bigip, device, plan, owner } = analysis;
-  // Without a site file, assume that the user wants to keep the CNI plugin's tunnel, and offer static routes only as an alternative.
+  // Without a site file, the CNI plugin's tunnel is the design. Static routes are an alternative only if the tunnel carries nothing.
   if (context.isSiteDerived && findCniTunnel(lostPaths, analysis.traffic)) {
-    return { advice: `${OTHER_TUNNEL_ADVICE} ${describeRouteTakeover('unknown', context)}` };
+    if (analysis.paths.some(({ carriesPackets }) => carriesPackets))
+      return { advice: OTHER_TUNNEL_ADVICE };
+    return {
+      advice: `${OTHER_TUNNEL_ADVICE}\nTo replace the tunnel with static routes, ${describeRouteTakeover('unknown', context)}`,
+    };
   }
   if (bigip.mode === 'static-routes' && owner !== 'flannel-bigip') {
     return suggestOwnerFix(owner, bigip, lostPaths, analysis.traffic, context);
@@ -278,14 +282,20 @@ function reportReachablePodsWithoutFdbOrArp(
 }
 
 /** Describes nodes whose pods use only an address family in which the BIG-IP has no self IP. */
-function describeMissingAddressFamily(bigipName: string, nodes: readonly Lease[]): ProblemDetails {
+function describeMissingAddressFamily(
+  bigipName: string,
+  nodes: readonly Lease[],
+  { isSiteDerived }: CheckContext,
+): ProblemDetails {
   const family = findByFamily(6, nodes[0]?.subnets ?? []) ? 'IPv6' : 'IPv4';
   const nodeNames = truncatedList(nodes.map(({ name }) => name));
   return {
-    message: `${bigipName} cannot reach the pods on ${nodeNames}. The pods use ${family}, but the site file has no ${family} address for ${bigipName}.`,
+    message: `${bigipName} cannot reach the pods on ${nodeNames}. The pods use ${family}, but ${isSiteDerived ? `no ${family} self IP of ${bigipName} is known to face the nodes` : `the site file has no ${family} address for ${bigipName}`}.`,
     subjects: [bigipName],
     impact: breaksPathsTo(nodes.map(({ name }) => name)),
-    advice: `Add the BIG-IP's ${family} self IP in the node network to the site file.`,
+    advice: isSiteDerived
+      ? `Give the BIG-IP an ${family} self IP in the node network.`
+      : `Add the BIG-IP's ${family} self IP in the node network to the site file.`,
   };
 }
 
@@ -314,13 +324,19 @@ function suggestCisFix(
 
   const { name } = bigip;
   const isNewTunnel = device.fdb.length === 0;
+  const takeover = context.isSiteDerived
+    ? ''
+    : ` If you do not use CIS, let flannel-bigip create them. ${suggestSiteEdit({ cis: false }, name)} Then run \`${context.report.formatCommand('apply')}\`.`;
   const alternative = isNewTunnel
-    ? `CIS creates FDB records only after it is running for this BIG-IP and exposes a Service. If you do not use CIS, let flannel-bigip create them. ${suggestSiteEdit({ cis: false }, name)} Then run \`${context.report.formatCommand('apply')}\`.`
+    ? `CIS creates FDB records only after it is running for this BIG-IP and exposes a Service.${takeover}`
     : suggestPodRoutes(name, context);
 
   const isWrittenByCis = id === 'bigip-fdb' || id === 'bigip-arp';
   if (isWrittenByCis && areAnnotationsUnmanaged(context)) {
-    const advice = `The likely cause is stale or missing flannel annotations on the Nodes, from which CIS writes FDB records and ARP entries. The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run \`${context.report.formatCommand('apply')}\`.`;
+    const nextStep = context.isSiteDerived
+      ? 'To check them, run doctor again with --kubeconfig.'
+      : `The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run \`${context.report.formatCommand('apply')}\`.`;
+    const advice = `The likely cause is stale or missing flannel annotations on the Nodes, from which CIS writes FDB records and ARP entries. ${nextStep}`;
     return { advice: isNewTunnel ? `${advice}\n${alternative}` : advice };
   }
 

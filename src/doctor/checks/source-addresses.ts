@@ -3,6 +3,7 @@ import { parseAddress } from '../../net/address.ts';
 import { createSourceAddressLookup } from '../../plan/bigip/takeovers.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
+import { findCniTunnel } from '../../traffic/untested-paths.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { selectVirtualServersOfMembers } from './snat.ts';
 
@@ -12,8 +13,10 @@ import { selectVirtualServersOfMembers } from './snat.ts';
  * @param vlans the VLANs through which the BIG-IP reaches the nodes
  */
 export function describeSourceAddresses(traffic: Traffic, vlans: readonly string[]): string {
+  const cniTunnel = findCniTunnel(traffic.paths, traffic);
+  const sourceVlans = cniTunnel === null ? vlans : [cniTunnel];
   const directSources = traffic.device.selfIps
-    .filter(({ vlan }) => vlans.includes(vlan))
+    .filter(({ vlan }) => sourceVlans.includes(vlan))
     .map(({ address }) => toPlainAddress(address));
   const otherSources = listWiderRouteSources(traffic).filter(
     (address) => !directSources.includes(address),

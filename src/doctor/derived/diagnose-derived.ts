@@ -48,6 +48,10 @@ export function diagnoseDerivedSite(
     ? diagnosePoolsOnly(observations, derivation.unroutable, formatDerivedCommand, options)
     : diagnose(observations, formatDerivedCommand, options);
 
-  const commands = { init: initCommand, doctor: formatDerivedCommand('doctor') };
+  const commands = {
+    init: initCommand,
+    doctor: formatDerivedCommand('doctor'),
+    needingSiteFile: siteFileCommands,
+  };
   return { ...diagnosis, nextStep: chooseNextStep(diagnosis, derivation, commands) };
 }

@@ -7,6 +7,8 @@ interface NextCommands {
   readonly init: string;
   /** The command line that repeats this run. */
   readonly doctor: string;
+  /** The suggested command lines that read a site file. */
+  readonly needingSiteFile: ReadonlySet<string>;
 }
 
 /** Tells a user without a site file what to do after `doctor`. Commands in the text are on indented lines of their own. */
@@ -16,7 +18,10 @@ export function chooseNextStep(
   commands: NextCommands,
 ): string {
   const runAgain = `run doctor again:\n  ${commands.doctor}`;
-  const initHint = `If a fix needs a site file, or runs apply or watch, create the file first:\n  ${commands.init}`;
+  const needsSiteFile = checks.some((check) => mentionsSiteFile(check, commands));
+  const initHint = needsSiteFile
+    ? `Some of the advice needs a site file, which does not exist yet. To create it, run:\n  ${commands.init}`
+    : undefined;
 
   const firstFailure = findFirstFailure(checks);
   if (firstFailure) {
@@ -32,7 +37,9 @@ export function chooseNextStep(
     return `Set BIGIP_USERNAME and BIGIP_PASSWORD, and ${runAgain}`;
   }
   if (checks.some(({ status }) => status === 'warn')) {
-    return `No check failed. Review the warnings.${unroutable ? '' : ` ${initHint}`}`;
+    return ['No check failed. Review the warnings.', unroutable ? undefined : initHint]
+      .filter(Boolean)
+      .join(' ');
   }
 
   const lacksEvidence =
@@ -42,4 +49,17 @@ export function chooseNextStep(
   return lacksEvidence
     ? `No check failed. To verify traffic, add a health monitor to a pool or use a BIG-IP account with permission to run ping, and ${runAgain}`
     : 'Nothing to do.';
+}
+
+/** Returns whether the fix for a problem edits a site file, or runs a command that reads one. */
+function mentionsSiteFile(
+  { status, advice = '', remediation }: Check,
+  { needingSiteFile }: NextCommands,
+): boolean {
+  if (status !== 'fail' && status !== 'warn') return false;
+  const text = [advice, ...(remediation?.commands ?? [])].join('\n');
+  return (
+    /site file|`(flannel-bigip )?(apply|watch)\b/.test(text) ||
+    [...needingSiteFile].some((command) => text.includes(command))
+  );
 }

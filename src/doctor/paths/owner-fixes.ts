@@ -18,7 +18,7 @@ import {
 } from '../../plan/bigip/step.ts';
 import { renderTmshCommands } from '../../plan/bigip/tmsh.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import type { RoutedBigIp, Site } from '../../site/site.ts';
+import { canRunWatch, type RoutedBigIp, type Site } from '../../site/site.ts';
 import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
 import type { PathMaintainer } from '../../traffic/path-maintainer.ts';
 import type { SubnetPath } from '../../traffic/paths.ts';
@@ -27,7 +27,7 @@ import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
-import { canRunWatch, createNonDisruptiveFix, formatCisLogsCommand } from '../remediation.ts';
+import { createNonDisruptiveFix, formatCisLogsCommand } from '../remediation.ts';
 
 type OtherOwner = Exclude<PathMaintainer, 'flannel-bigip'>;
 type Fix = Pick<CheckDetails, 'remediation' | 'advice'>;

@@ -109,7 +109,7 @@ function planAndSimulate(
   const findings = labelFindingsWithBigip(bigip, [
     ...modePlan.findings,
     ...nameCollisions,
-    ...checkDeclarativeOnboarding(bigip, device),
+    ...checkDeclarativeOnboarding(bigip, device, task.site),
   ]);
 
   // Tracing packets is slow with thousands of routes. The model reuses its traces for the same device.

@@ -5,7 +5,7 @@ import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
-import { type BigIp, hasPodRoutes } from '../../../site/site.ts';
+import { type BigIp, canRunWatch, hasPodRoutes, type Site } from '../../../site/site.ts';
 import { suggestPartitionEdit } from '../../../site/snippets.ts';
 
 /** Creates a BIG-IP folder that neither F5 Declarative Onboarding nor ConfigSync touches. */
@@ -34,17 +34,22 @@ export function listObjectsDeletedByOnboarding(bigip: BigIp): string[] {
 export function checkDeclarativeOnboarding(
   bigip: BigIp,
   { hasOnboarding = false, tunnel }: DeviceState,
+  site: Site,
 ): Finding[] {
   const objects = listObjectsDeletedByOnboarding(bigip);
   if (!hasOnboarding || objects.length === 0) return [];
   const message = `F5 Declarative Onboarding is installed on ${bigip.name}. Every declaration that is posted to it deletes ${objects.join(' and ')} of this site.`;
   // Source for what a declaration deletes: F5's `f5-declarative-onboarding` repository.
-  return [liveWarning('onboarding-deletes', undefined, message, adviseOnOnboarding(bigip, tunnel))];
+  return [
+    liveWarning('onboarding-deletes', undefined, message, adviseOnOnboarding(bigip, tunnel, site)),
+  ];
 }
 
-function adviseOnOnboarding(bigip: BigIp, existingTunnel: DeviceState['tunnel']) {
+function adviseOnOnboarding(bigip: BigIp, existingTunnel: DeviceState['tunnel'], site: Site) {
   if (!usesPartitionThatOnboardingClears(bigip))
-    return 'Run `flannel-bigip watch` as a service, so that deleted routes are recreated automatically.';
+    return canRunWatch(site)
+      ? 'Run `flannel-bigip watch` as a service, so that deleted routes are recreated automatically.'
+      : advise`Run ${citeCommand('apply')} after each run of Declarative Onboarding.`;
   if (bigip.mode === 'vxlan' && existingTunnel) {
     return advise`Run ${citeCommand('apply')} after each run of Declarative Onboarding. On a new BIG-IP, protect the tunnel by creating it in a separate folder (management.partition).`;
   }

@@ -22,6 +22,7 @@ import {
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { addressToString, type Subnet } from '../../../net/address.ts';
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
+import { canRunWatch } from '../../../site/site.ts';
 import { suggestCniEdit } from '../../../site/snippets.ts';
 import { Resolver } from '../../../traffic/resolver.ts';
 import { formatOwnerTag, parseOwnerTag } from '../../../traffic/site-objects.ts';
@@ -211,7 +212,10 @@ export function checkConflictingRoute(
 
   if (isFromCis) {
     const takeover = `CIS maintains the route to ${network} (${existing.path}).${mismatch} flannel-bigip takes over its traffic with more-specific routes.`;
-    const fix = `Keep \`flannel-bigip watch\` running, because updates that CIS makes to its own route will no longer have any effect. ${DISABLE_CIS_ROUTES_FIX}`;
+    const upkeep = canRunWatch(site)
+      ? 'Keep `flannel-bigip watch` running'
+      : 'Run `flannel-bigip apply` with a current node list whenever nodes change';
+    const fix = `${upkeep}, because updates that CIS makes to its own route will no longer have any effect. ${DISABLE_CIS_ROUTES_FIX}`;
     // A BIG-IP rejects a route to a network that already has a route or self IP (errors 01070734 and 01070666).
     const finding = liveWarning('network-taken', existing.path, takeover, fix);
     return [{ ...finding, byHand: toManualSteps(buildDeleteSteps('route', [existing])) }];

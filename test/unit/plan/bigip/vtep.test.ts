@@ -225,7 +225,11 @@ describe('with Declarative Onboarding installed', () => {
   ])('warns which objects a declaration deletes: %j', (bigipFields, expected) => {
     const [bigip] = buildEditedSite((text) => `${text}${bigipFields}`).bigips;
     const findings = bigip
-      ? checkDeclarativeOnboarding(bigip, { ...IN_SYNC_DEVICE, hasOnboarding: true })
+      ? checkDeclarativeOnboarding(
+          bigip,
+          { ...IN_SYNC_DEVICE, hasOnboarding: true },
+          buildEditedSite(),
+        )
       : [];
     expect(
       findings.map(({ message }) => message.replace(/.* posted to it (.*) of this site\.$/, '$1')),
