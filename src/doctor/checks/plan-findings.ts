@@ -13,6 +13,7 @@ import type { CheckContext } from '../check-context.ts';
 import { BREAKS_LATER, type Impact, MAY_BREAK_ALL_PATHS } from '../findings.ts';
 import { createLookupOfPathsBrokenByFinding, type PathAnalysis } from '../paths/path-analysis.ts';
 import { listPathNodes } from '../paths/pod-paths.ts';
+import { LIST_FLANNEL_PODS_COMMAND } from '../remediation.ts';
 
 /** Findings of these rules are omitted here. `reportStaleRoutes` covers stale routes, and routes outside the cluster CIDR do not affect pods. */
 const OMITTED_ROUTE_RULES: readonly RuleId[] = [
@@ -129,6 +130,9 @@ function evaluateNonRouteFinding(
       ? { ...finding, ...describeUncheckedPeer(analysis), severity: 'warning' }
       : { ...finding, severity: 'error', impact: BREAKS_LATER };
   }
+
+  if (rule === 'node-without-flannel' && isSiteDerived)
+    return { ...finding, fix: `Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}` };
 
   if (rule !== 'snat-from-pods') return finding;
   // Monitors do not use the SNAT address, so this failure does not explain members that are down.

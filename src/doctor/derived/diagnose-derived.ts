@@ -50,6 +50,7 @@ export function diagnoseDerivedSite(
 
   const commands = {
     init: initCommand,
+    hasVxlanFlags: initFlags.length > 0,
     doctor: formatDerivedCommand('doctor'),
     needingSiteFile: siteFileCommands,
   };

@@ -5,6 +5,8 @@ import type { Derivation } from './derivation.ts';
 interface NextCommands {
   /** The command line that creates a site file for this setup. */
   readonly init: string;
+  /** True if `init` needs `--port` or `--vni`, without which `apply` would change the tunnel. */
+  readonly hasVxlanFlags: boolean;
   /** The command line that repeats this run. */
   readonly doctor: string;
   /** The suggested command lines that read a site file. */
@@ -18,12 +20,10 @@ export function chooseNextStep(
   commands: NextCommands,
 ): string {
   const runAgain = `run doctor again:\n  ${commands.doctor}`;
-  const needsSiteFile = checks.some((check) => mentionsSiteFile(check, commands));
-  const initHint = needsSiteFile
-    ? `Some of the advice needs a site file, which does not exist yet. To create it, run:\n  ${commands.init}`
-    : undefined;
-
   const firstFailure = findFirstFailure(checks);
+  // If a check has failed, the report shows only the fix for the first failure.
+  const initHint = suggestInit(firstFailure ? [firstFailure] : checks, commands);
+
   if (firstFailure) {
     const step = `Fix the first failure, and then ${runAgain}`;
     const startsWithInit = firstFailure.remediation?.commands.includes(commands.init);
@@ -49,6 +49,14 @@ export function chooseNextStep(
   return lacksEvidence
     ? `No check failed. To verify traffic, add a health monitor to a pool or use a BIG-IP account with permission to run ping, and ${runAgain}`
     : 'Nothing to do.';
+}
+
+function suggestInit(shownChecks: readonly Check[], commands: NextCommands): string | undefined {
+  if (shownChecks.some((check) => mentionsSiteFile(check, commands)))
+    return `Some of the advice needs a site file, which does not exist yet. To create it, run:\n  ${commands.init}`;
+  return commands.hasVxlanFlags
+    ? `If you create a site file, keep the tunnel's VXLAN settings:\n  ${commands.init}`
+    : undefined;
 }
 
 /** Returns whether the fix for a problem edits a site file, or runs a command that reads one. */

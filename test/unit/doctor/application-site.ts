@@ -84,6 +84,7 @@ export function observeApplications(parts: ApplicationParts): Observations {
     makesRoutes: true,
     poolMemberType: 'cluster',
     partition: 'k8s',
+    bigipHost: '10.1.10.245',
     ...cis,
   };
 
