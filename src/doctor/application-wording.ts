@@ -35,7 +35,7 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     'other-service': () => `${count(['belongs', 'belong'])} to another Service`,
     'wrong-port': () => `${count(['has', 'have'])} the wrong port`,
     'not-ready': () => `${count(['is', 'are'])} not ready, but still selected`,
-    'node-not-ready': () => `Node ports on NotReady nodes are still selected: ${nodes()}`,
+    'node-not-ready': () => `Members on NotReady nodes are still selected: ${nodes()}`,
     'closed-node-port': () => `Closed node ports are still selected: ${nodes()}`,
     disabled: () => 'The members are disabled',
     retired: () => 'Retired: no Service and no virtual server uses it',

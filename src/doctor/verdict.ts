@@ -35,6 +35,19 @@ const APPLICATION_STATES: Partial<Record<PoolProblem, string>> = {
   'virtual-server-disabled': 'has a disabled virtual server',
 };
 
+/** With these problems, an application still serves clients, and nothing proves that it loses any. The verdict mentions them too. */
+const APPLICATION_WARNINGS: Partial<Record<PoolProblem, string>> = {
+  'monitor-down': 'has members that are down',
+  'served-elsewhere': 'is served only from outside this cluster',
+  stale: 'has members without a known pod',
+  'other-service': 'has members of another Service',
+  'wrong-port': 'has members with the wrong port',
+  misplaced: 'has members in another route domain',
+  'not-ready': 'has members that are not ready',
+  'node-not-ready': 'has members on NotReady nodes',
+  'closed-node-port': 'has members whose node port is closed',
+};
+
 export function reachVerdict(input: VerdictInput): Verdict {
   const { checks, trafficByBigip, applications } = input;
   const failures = checks.filter(({ status }) => status === 'fail');
@@ -68,7 +81,8 @@ export function reachVerdict(input: VerdictInput): Verdict {
         ]
       : []),
     ...describeMissingPools(input),
-    ...describeApplicationStates(liveApplications),
+    ...describeApplications('Not serving', APPLICATION_STATES, liveApplications),
+    ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
     ...(firstFailure ? describeRisk(firstFailure, doubt === null, input) : []),
   ];
   return {
@@ -166,12 +180,16 @@ export function listBigipsWithoutPools({
     .map(([name]) => name);
 }
 
-function describeApplicationStates(applications: readonly Application[]): string[] {
+function describeApplications(
+  label: string,
+  clauseByProblem: Partial<Record<PoolProblem, string>>,
+  applications: readonly Application[],
+): string[] {
   const clauses = applications.flatMap((application) => {
-    const state = application.problem && APPLICATION_STATES[application.problem];
+    const state = application.problem && clauseByProblem[application.problem];
     return state ? `${nameApplication(application)} ${state}` : [];
   });
-  return clauses.length > 0 ? [`Not serving: ${truncatedList([...new Set(clauses)])}.`] : [];
+  return clauses.length > 0 ? [`${label}: ${truncatedList([...new Set(clauses)])}.`] : [];
 }
 
 function describeRisk(

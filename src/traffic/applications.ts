@@ -3,6 +3,7 @@
 
 import type { ClusterView } from './cluster-view.ts';
 import {
+  hasOnlyDisabledVirtualServers,
   MemberEvaluator,
   type MemberProblem,
   type MemberService,
@@ -98,13 +99,12 @@ function conclude(
   servingCount: number,
   cluster: ClusterView,
 ): Conclusion {
-  const { isRetired, virtualServers } = backend.pool;
-  if (isRetired) return { problem: 'retired', loss: null };
+  if (backend.pool.isRetired) return { problem: 'retired', loss: null };
 
   const losingMembers = members.filter(({ losesTraffic }) => losesTraffic);
   if (losingMembers.length > 0)
     return { problem: findWorstProblem(losingMembers), loss: servingCount > 0 ? 'some' : 'all' };
-  if (virtualServers.length > 0 && virtualServers.every(({ isEnabled }) => !isEnabled))
+  if (hasOnlyDisabledVirtualServers(backend.pool))
     return { problem: 'virtual-server-disabled', loss: null };
 
   const suspectMembers = members.filter(

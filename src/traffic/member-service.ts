@@ -28,9 +28,9 @@ export type MemberProblem =
   /** The Service does not use the member's port, or uses it for another pool. */
   | 'wrong-port'
   | 'not-ready'
-  /** The member is a node port on a node that is NotReady. */
+  /** The member is on a NotReady node. It is a node port, or a pod whose readiness is unknown. */
   | 'node-not-ready'
-  /** With `externalTrafficPolicy: Local`, the node port is closed because the node has no ready pod of the Service. */
+  /** The node port is closed, because the Service has no ready pod, or with `externalTrafficPolicy: Local` none on the node. */
   | 'closed-node-port'
   | 'disabled';
 
@@ -57,6 +57,7 @@ export class MemberEvaluator {
   readonly #findUntestedCarrier: ReturnType<typeof createUntestedCarrierLookup>;
   readonly #addressPaths: ReadonlyMap<string, AddressPath>;
   readonly #silentNodes: ReadonlySet<string>;
+  readonly #poolsWithMemberUp: ReadonlySet<string>;
   readonly #oneWayMembers: ReadonlySet<string>;
   readonly #resolver: Resolver;
 
@@ -67,6 +68,9 @@ export class MemberEvaluator {
     this.#findUntestedCarrier = createUntestedCarrierLookup(traffic);
     this.#addressPaths = new Map(traffic.addressPaths.map((path) => [path.address, path]));
     this.#oneWayMembers = new Set(traffic.options.pings?.oneWayMembers?.map(formatMemberKey));
+    this.#poolsWithMemberUp = new Set(
+      traffic.clusterMembers.filter(provesPath).map(({ pool }) => pool),
+    );
     this.#resolver = new Resolver(traffic.device);
 
     // A single member that is down does not condemn its node, because the pod itself may be broken.
@@ -91,9 +95,12 @@ export class MemberEvaluator {
     const absence = this.findWhyPodIsAbsent(member, backend);
     if (absence !== null) {
       const isDead = isSelected && this.isCertainlyDead(member, absence, backend);
-      const isRollout = backend.pods?.some(({ isReady }) => !isReady) ?? false;
+      // A rollout does not excuse a closed node port, which stays closed and selected afterwards.
+      const isRollout =
+        absence !== 'closed-node-port' && (backend.pods?.some(({ isReady }) => !isReady) ?? false);
       const isServing = isSelected && absence === 'stale' && !isDead;
-      return { member, problem: absence, isServing, losesTraffic: isDead && !isRollout };
+      const losesTraffic = isDead && !isRollout && !hasOnlyDisabledVirtualServers(backend.pool);
+      return { member, problem: absence, isServing, losesTraffic };
     }
 
     const breakage = this.findBreakage(member, backend.pool);
@@ -122,7 +129,21 @@ export class MemberEvaluator {
     if (provesPath(member)) return null;
     if (member.endpoint === 'not-ready') return 'not-ready';
     if (member.endpoint === 'stale') return this.findPingReply(member) ? null : 'stale';
-    return member.kind === 'node' ? this.findWhyNodePortIsClosed(member, backend) : null;
+    if (member.kind === 'node') return this.findWhyNodePortIsClosed(member, backend);
+    return member.kind === 'pod' && member.endpoint === 'unknown'
+      ? this.inferAbsenceFromNode(member, backend.pool)
+      : null;
+  }
+
+  /** Without the EndpointSlices, the Nodes still show that a pod's node is NotReady, or was removed. */
+  private inferAbsenceFromNode(member: Member, pool: Pool): MemberProblem | null {
+    const { cluster } = this.traffic;
+    const ip = toCanonicalIP(member.address);
+    if (!cluster.isPodNetworkAddress(ip))
+      return isMarkedDown(member) && !cluster.isEndpoint(ip) ? 'stale' : null;
+    if (cluster.isNodeReady(member.node ?? '') !== false || this.findPingReply(member)) return null;
+    const losesClients = isSelectable(member) && this.findBreakage(member, pool) !== null;
+    return losesClients ? null : 'node-not-ready';
   }
 
   private findWhyNodePortIsClosed(
@@ -134,10 +155,10 @@ export class MemberEvaluator {
     if (cluster.isNodeReady(node) === false) return 'node-not-ready';
 
     const service = pool.service && cluster.getServiceDirectory().get(pool.service.name);
-    if (!service?.isTrafficPolicyLocal || pods === null) return null;
-    const mayRunOnNode = (pod: ServicePod) =>
-      pod.node === undefined || cluster.isSameNode(pod.node, node);
-    return pods.some((pod) => pod.isReady && mayRunOnNode(pod)) ? null : 'closed-node-port';
+    if (!service || pods === null) return null;
+    const mayServeNode = (pod: ServicePod) =>
+      !service.isTrafficPolicyLocal || pod.node === undefined || cluster.isSameNode(pod.node, node);
+    return pods.some((pod) => pod.isReady && mayServeNode(pod)) ? null : 'closed-node-port';
   }
 
   private belongsToOtherService({ kind, address }: Member, { service }: Pool): boolean {
@@ -148,23 +169,40 @@ export class MemberEvaluator {
   }
 
   /** A stale member of a pool without a Service may be a pod that no Service selects. A pod that is not ready may still respond. */
-  private isCertainlyDead(member: Member, absence: MemberProblem, { pool }: PoolBackend): boolean {
-    if (absence !== 'stale') return absence === 'other-service' || absence === 'closed-node-port';
+  private isCertainlyDead(member: Member, absence: MemberProblem, backend: PoolBackend): boolean {
+    const { pool, pods } = backend;
+    // If the Service has no ready pod at all, the pool is not at fault.
+    if (absence === 'closed-node-port')
+      return !member.isChecking && (pods?.some(({ isReady }) => isReady) ?? false);
+    if (absence !== 'stale') return absence === 'other-service';
     const hasPod =
       this.traffic.cluster.findLease(member.address) !== undefined &&
       this.findPingReply(member) !== false;
-    return pool.service !== null || !hasPod;
+    return pool.service !== null || !hasPod || !this.hasPath(member);
   }
 
   private findBreakage(member: Member, pool: Pool): MemberProblem | null {
     if (!this.hasPath(member)) return 'no-path';
     if (this.isObstructed(member)) return 'obstructed';
-    if (member.kind === 'pod' && this.#silentNodes.has(member.node ?? '')) return 'node-silent';
+    if (this.isOnSilentNode(member)) return 'node-silent';
     if (this.isUdpOnly(pool)) return null;
     const lacksSnat = pool.virtualServers.some(
       ({ snat, isEnabled }) => isEnabled && snat === 'none',
     );
     return lacksSnat && this.#oneWayMembers.has(formatMemberKey(member)) ? 'one-way' : null;
+  }
+
+  private isOnSilentNode(member: Member): boolean {
+    const node = member.node ?? '';
+    const evidence = this.traffic.nodes.get(node)?.evidence;
+    if (member.kind !== 'pod' || !evidence || !this.#silentNodes.has(node)) return false;
+    if (isMarkedDown(member)) return true;
+
+    // A pool that is down on every node may be broken itself, so it says nothing about a neighbour without a monitor.
+    const isNodeAtFault =
+      evidence.unansweredPing !== null ||
+      evidence.members.some(({ pool }) => this.#poolsWithMemberUp.has(pool));
+    return evidence.proof === null && isNodeAtFault;
   }
 
   /** A UDP Service, such as syslog, may never reply. */
@@ -213,6 +251,10 @@ export function hasWrongPort(
   const areKnown =
     expectedPorts.length > 0 && expectedPorts.every((expected) => typeof expected === 'number');
   return kind !== 'load-balancer' && areKnown && !expectedPorts.includes(port);
+}
+
+export function hasOnlyDisabledVirtualServers({ virtualServers }: Pool): boolean {
+  return virtualServers.length > 0 && virtualServers.every(({ isEnabled }) => !isEnabled);
 }
 
 /** Returns whether no route and no self IP takes packets to an address, and no routing protocol can have supplied a route. */

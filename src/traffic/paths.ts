@@ -10,7 +10,7 @@ import { groupBy } from '../util/group-by.ts';
 import { once } from '../util/once.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { EvidenceScale, MonitorDoubt } from './evidence.ts';
-import { provesPath } from './member-state.ts';
+import { isMarkedDown, provesPath } from './member-state.ts';
 import { createMaintainerLookup, type PathMaintainer } from './path-maintainer.ts';
 import { decidePathStatus, type Passage, type PathStatus } from './path-state.ts';
 import type { Member } from './pools.ts';
@@ -66,8 +66,11 @@ export interface PathInput {
 
 /** Returns whether a node is NotReady and has no ready member. Its path is not needed then, and CIS removes it on purpose. */
 export function isInMaintenance({ isNodeReady, members }: Destination): boolean {
-  const isReadyPod = ({ kind, endpoint }: Member) =>
-    kind === 'pod' && endpoint !== 'not-ready' && endpoint !== 'stale';
+  const isReadyPod = (member: Member) =>
+    member.kind === 'pod' &&
+    (member.endpoint === 'unknown'
+      ? !isMarkedDown(member)
+      : member.endpoint !== 'not-ready' && member.endpoint !== 'stale');
   return isNodeReady === false && !members.some(isReadyPod);
 }
 

@@ -177,12 +177,16 @@ export class Traffic {
     ),
   );
 
-  /** A member that is down says nothing about its path if its pod is not ready, or if its pool is ignored or retired. */
+  /**
+   * A member that is down says nothing about its path if its pod is not ready, or if its pool is ignored. A member of a retired pool counts
+   * only if it is up, so that it is not probed in place of a real pod.
+   */
   readonly #getWitnesses = once(() =>
     this.pools.flatMap(({ clusterMembers, isIgnored, isRetired }) =>
-      clusterMembers.filter(
-        (member) =>
-          !isMarkedDown(member) || (member.endpoint !== 'not-ready' && !isIgnored && !isRetired),
+      clusterMembers.filter((member) =>
+        isRetired
+          ? provesPath(member)
+          : !isMarkedDown(member) || (member.endpoint !== 'not-ready' && !isIgnored),
       ),
     ),
   );

@@ -221,7 +221,7 @@ function describeProblem(
       };
     case 'node-not-ready':
       return {
-        message: `${name} still selects node ports on nodes that are NotReady, in ${pools}: ${addresses}.`,
+        message: `${name} still selects members on nodes that are NotReady, in ${pools}: ${addresses}.`,
         advice: MONITOR_ADVICE,
       };
     case 'closed-node-port':
