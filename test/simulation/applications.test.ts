@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest';
+import { isHealthy } from '../../src/doctor/check.ts';
+import type { Diagnosis } from '../../src/doctor/diagnose.ts';
+import { listPoolRows } from '../../src/doctor/pool-table.ts';
+import { ADDITIONS, withAdditions } from './applications/additions.ts';
+import {
+  checkInvariance,
+  checkList,
+  checkStatusPage,
+  checkTrace,
+} from './applications/agreement-properties.ts';
+import { FAULTS } from './applications/faults.ts';
+import { buildWorld, generateRecipe, type Recipe } from './applications/generate.ts';
+import { observeWorld, probeWorld, runDoctor } from './applications/observe.ts';
+import { checkPoolRows, checkVerdict, listOutcomes } from './applications/verdict-properties.ts';
+import type { Unit, World } from './applications/world.ts';
+
+const SEED_COUNT = Number(process.env['APPLICATION_SEEDS'] ?? 60);
+const TIMEOUT_PER_SEED_MS = 1_000;
+
+/** A run must meet each of these, so that no property holds only because its condition never does. */
+const REQUIRED_FEATURES = [
+  ...FAULTS.map((fault) => `fault ${fault}`),
+  ...ADDITIONS.map((addition) => `addition ${addition}`),
+  ...['loss', 'own-state', 'warning', 'symptom', 'nothing'].map((level) => `revealed ${level}`),
+  ...['lost', 'verified', 'not-verified'].map((traffic) => `verdict ${traffic}`),
+  ...['ok', 'warning', 'at-risk', 'lost'].map((state) => `row ${state}`),
+  ...['no failure', 'only at risk', 'exit 0', 'exit 2', 'loss all', 'loss some'],
+];
+
+test(
+  'doctor, trace, the status page and list tell what happens to the clients of generated sites',
+  async () => {
+    const countByFeature = new Map<string, number>();
+    for (let seed = 1; seed <= SEED_COUNT; seed++) {
+      const recipe = generateRecipe(seed);
+      const { violations, features } = await examineSite(recipe);
+      expect.soft(violations, `Seed ${seed}: ${JSON.stringify(recipe)}`).toEqual([]);
+      for (const feature of new Set(features))
+        countByFeature.set(feature, (countByFeature.get(feature) ?? 0) + 1);
+    }
+
+    if (process.env['APPLICATION_SEEDS']) console.log([...countByFeature].sort().join('\n'));
+    expect(REQUIRED_FEATURES.filter((feature) => !countByFeature.has(feature))).toEqual([]);
+  },
+  SEED_COUNT * TIMEOUT_PER_SEED_MS,
+);
+
+async function examineSite(recipe: Recipe) {
+  const world = buildWorld(recipe);
+  const diagnosis = runDoctor(world, await probeWorld(world, observeWorld(world)));
+
+  const busyWorld = withAdditions(world, recipe.additions);
+  const observations = observeWorld(busyWorld);
+  const busyDiagnosis = runDoctor(busyWorld, await probeWorld(busyWorld, observations));
+  const passiveDiagnosis = runDoctor(busyWorld, observations);
+
+  const explain = (view: string, result: Diagnosis, violations: readonly string[]) =>
+    violations.map((violation) => `${violation} | ${view}: ${result.verdict.message}`);
+  const violations = [
+    ...explain('doctor', diagnosis, [
+      ...checkVerdict(world, diagnosis),
+      ...checkPoolRows(world, diagnosis),
+      ...checkTrace(world, diagnosis),
+    ]),
+    ...explain('with additions', busyDiagnosis, checkInvariance(diagnosis, busyDiagnosis)),
+    ...explain('with additions, without pings', passiveDiagnosis, [
+      ...checkVerdict(busyWorld, passiveDiagnosis),
+      ...checkPoolRows(busyWorld, passiveDiagnosis),
+      ...checkList(busyWorld, observations, passiveDiagnosis),
+      // `watch` needs a site file.
+      ...(world.setup.hasSiteFile ? checkStatusPage(observations, passiveDiagnosis) : []),
+    ]),
+  ];
+  return { violations, features: listFeatures(recipe, world, diagnosis) };
+}
+
+function listFeatures(recipe: Recipe, world: World, diagnosis: Diagnosis): string[] {
+  const { traffic, atRisk } = diagnosis.verdict;
+  const failures = listOutcomes(world, world.units[0] as Unit, diagnosis).flatMap(
+    (outcome) => outcome.failures,
+  );
+  return [
+    `paths ${recipe.setup.paths}`,
+    `verdict ${traffic}`,
+    `exit ${isHealthy(diagnosis.checks) ? 0 : 2}`,
+    ...(atRisk && traffic !== 'lost' ? ['only at risk'] : []),
+    ...(failures.length === 0 ? ['no failure'] : []),
+    ...recipe.faults.map(({ kind }) => `fault ${kind}`),
+    ...recipe.additions.map((addition) => `addition ${addition}`),
+    ...failures.flatMap(({ reason, revealed }) => [`failure ${reason}`, `revealed ${revealed}`]),
+    ...listPoolRows(diagnosis).flatMap(({ state, loss, problem }) => [
+      `row ${state}`,
+      ...(loss ? [`loss ${loss}`] : []),
+      ...(problem ? [`problem ${problem}`] : []),
+    ]),
+  ];
+}

@@ -1,0 +1,101 @@
+/** Checks that the views of one set of observations agree, and that bystanders change nothing. Each function returns its violations. */
+
+import { isHealthy, type Observations } from '../../../src/doctor/check.ts';
+import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
+import { buildPoolTable, listPoolRows } from '../../../src/doctor/pool-table.ts';
+import { traceApplication } from '../../../src/doctor/trace/trace.ts';
+import { listLeases } from '../../../src/list/lease-list.ts';
+import { addRoutesToRows } from '../../../src/list/node-routes.ts';
+import type { Clock } from '../../../src/util/clock.ts';
+import { createWatchPage } from '../../../src/watch/page.ts';
+import { formatCommand } from './observe.ts';
+import { listOutcomes } from './verdict-properties.ts';
+import { findNodeOfAddress, type Unit, usesTunnel, type World } from './world.ts';
+
+const CLOCK = { now: () => new Date(0) } as Clock;
+
+export function checkTrace(world: World, diagnosis: Diagnosis): string[] {
+  const activeUnit = world.units[0] as Unit;
+  const rows = listPoolRows(diagnosis).filter(({ bigip }) => bigip === activeUnit.name);
+
+  return listOutcomes(world, activeUnit, diagnosis).flatMap(({ application, failures }) => {
+    const row = rows.find(({ pool }) => pool === application.pool);
+    const isWorking = application.isEnabled && row?.loss === null && row.serving > 0;
+    const hasOnlyThisPool = rows.filter(({ service }) => service === row?.service).length === 1;
+    const targets = [
+      application.pool,
+      ...(row?.virtualServers ?? []),
+      ...(row?.service && hasOnlyThisPool ? [row.service] : []),
+    ];
+
+    const mustFail = failures.some(
+      ({ reason, revealed }) => revealed === 'loss' || reason === 'no-member',
+    );
+    return targets.flatMap((target) => {
+      const { ok, message } = traceApplication(diagnosis, target);
+      if (ok !== isWorking) return `trace disagrees with doctor: ${target}: ${message}`;
+      return ok && mustFail ? `trace passes a broken application: ${target}: ${message}` : [];
+    });
+  });
+}
+
+/** @param diagnosis the result of `doctor` without pings, which `watch` does not send */
+export function checkStatusPage({ site, observed }: Observations, diagnosis: Diagnosis): string[] {
+  const page = createWatchPage(formatCommand, CLOCK);
+  const isInSync = page.update(site, observed, []);
+  const html = page.render([], [], false);
+  const text = html.replaceAll(/<[^>]*>/g, '').replaceAll(/&#(39|x27);|&apos;/g, "'");
+
+  const { rows, notes } = buildPoolTable(diagnosis);
+  const expectedTexts = [
+    diagnosis.verdict.message,
+    ...rows.flatMap(({ cells }) => cells),
+    ...notes,
+  ];
+  return [
+    ...expectedTexts.flatMap((expected) =>
+      text.includes(expected) ? [] : `status page disagrees with doctor: it lacks "${expected}"`,
+    ),
+    ...(isInSync && !isHealthy(diagnosis.checks)
+      ? ['status page is in sync, but doctor fails']
+      : []),
+  ];
+}
+
+/** @param diagnosis the result of `doctor` without pings, which `list` does not send */
+export function checkList(world: World, { site, observed }: Observations, diagnosis: Diagnosis) {
+  if (usesTunnel(world.setup)) return [];
+  const routes = addRoutesToRows(listLeases(observed, site).leases, observed, site).flatMap(
+    (row) => row.routes ?? [],
+  );
+  if (routes.length !== world.nodes.length * world.units.length) return ['list omits a route'];
+
+  return routes.flatMap(({ bigip, subnet, state }) => {
+    const node = findNodeOfAddress(world, subnet.replace('/24', ''));
+    const fault = world.units.find(({ name }) => name === bigip)?.pathFaults.get(node?.id ?? 0);
+    const isListedAsBroken = state === 'missing' || state === 'wrong';
+    if (fault !== 'detour' && isListedAsBroken !== (fault !== undefined))
+      return `list disagrees with the world: ${bigip} ${subnet} is ${state}`;
+
+    const members = (diagnosis.applications.get(bigip) ?? [])
+      .flatMap((application) => application.members)
+      .filter(
+        ({ member }) => member.kind === 'pod' && findNodeOfAddress(world, member.address) === node,
+      );
+    const disagrees = isListedAsBroken
+      ? members.some(({ isServing }) => isServing) && fault !== 'detour'
+      : members.some(({ problem }) => problem === 'no-path');
+    return disagrees ? `list disagrees with doctor: ${bigip} ${subnet} is ${state}` : [];
+  });
+}
+
+export function checkInvariance(before: Diagnosis, after: Diagnosis): string[] {
+  const hasPool = [...before.applications.values()].every((applications) =>
+    applications.some(({ members }) => members.length > 0),
+  );
+  const summarize = ({ verdict: { traffic, atRisk }, checks }: Diagnosis) =>
+    JSON.stringify({ traffic, atRisk, ok: isHealthy(checks) });
+  return hasPool && summarize(before) !== summarize(after)
+    ? [`additions change the verdict: ${summarize(before)} becomes ${summarize(after)}`]
+    : [];
+}

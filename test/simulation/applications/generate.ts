@@ -1,0 +1,151 @@
+/** Generates a healthy production-like site from a seed, and then injects its faults. */
+
+import fc from 'fast-check';
+import { ADDITIONS, type Addition } from './additions.ts';
+import { FAULTS, type Fault, injectFault } from './faults.ts';
+import {
+  formatNodeIP,
+  formatPodIP,
+  type Setup,
+  TARGET_PORT,
+  type World,
+  type WorldApplication,
+} from './world.ts';
+
+/** The plain data from which a world is built. A failing test prints it. */
+export interface Recipe {
+  readonly setup: Setup;
+  readonly nodeCount: number;
+  readonly unitCount: number;
+  readonly applications: readonly ApplicationRecipe[];
+  readonly faults: readonly Fault[];
+  /** `buildWorld` leaves these out, because they must not change the verdict. */
+  readonly additions: readonly Addition[];
+}
+
+interface ApplicationRecipe
+  extends Pick<WorldApplication, 'isManagedByCis' | 'exposure' | 'hasMonitor' | 'hasSnat'> {
+  readonly hasNetworkPolicy: boolean;
+  /** The index of each pod's node. */
+  readonly placement: readonly number[];
+}
+
+const SERVICE_NAMES = ['web', 'api', 'cart', 'search'];
+const FIRST_NODE = 11;
+const HEALTHY_SITES_PER_ROUND = 3;
+
+const mostly = fc.constantFrom(true, true, true, true, false);
+const rarely = mostly.map((value) => !value);
+
+const anySetup = fc
+  .record<Setup>({
+    paths: fc.constantFrom(
+      'site-routes',
+      'cis-routes',
+      'manual-routes',
+      'site-tunnel',
+      'cis-tunnel',
+    ),
+    leases: fc.constantFrom('kubernetes', 'kubernetes', 'etcd'),
+    hasSiteFile: fc.boolean(),
+    hasDefaultRoute: fc.boolean(),
+    canReadSlices: mostly,
+    canReadServices: mostly,
+    canReadCis: mostly,
+    canPing: mostly,
+    hasClients: fc.boolean(),
+  })
+  .map(
+    (setup): Setup => ({
+      ...setup,
+      // CIS routes to the subnets in Kubernetes, so it cannot maintain a cluster whose leases are in etcd.
+      leases: setup.paths === 'cis-routes' ? 'kubernetes' : setup.leases,
+      hasSiteFile:
+        setup.paths === 'cis-tunnel' ? setup.hasSiteFile : setup.paths.startsWith('site-'),
+    }),
+  );
+
+const anyApplication = fc.record<ApplicationRecipe>({
+  isManagedByCis: mostly,
+  exposure: fc.constantFrom('pods', 'pods', 'pods', 'pods', 'node-ports', 'local-node-ports'),
+  hasMonitor: fc.constantFrom(true, true, false),
+  hasSnat: mostly,
+  hasNetworkPolicy: rarely,
+  placement: fc.array(fc.nat(59), { minLength: 1, maxLength: 4 }),
+});
+
+const anyFault = fc.record<Fault>({
+  kind: fc.constantFrom(...FAULTS),
+  application: fc.nat(11),
+  target: fc.nat(59),
+});
+
+const anyRecipe = fc.record<Recipe>({
+  setup: anySetup,
+  nodeCount: fc.integer({ min: 2, max: 5 }),
+  unitCount: fc.integer({ min: 1, max: 2 }),
+  applications: fc.array(anyApplication, { minLength: 1, maxLength: SERVICE_NAMES.length }),
+  faults: fc
+    .constantFrom(1, 1, 1, 1, 2, 2, 3)
+    .chain((length) => fc.array(anyFault, { minLength: length, maxLength: length })),
+  additions: fc.subarray([...ADDITIONS], { minLength: 1 }),
+});
+
+export function generateRecipe(seed: number): Recipe {
+  const [recipe] = fc.sample(anyRecipe, { seed, numRuns: 1, unbiased: true });
+  if (recipe === undefined) throw new Error(`Seed ${seed} generated no site.`);
+
+  // The seeds take turns at the kinds of fault, so that a short run meets them all.
+  const kind = FAULTS[seed % (FAULTS.length + HEALTHY_SITES_PER_ROUND)];
+  const [firstFault, ...otherFaults] = recipe.faults;
+  return { ...recipe, faults: firstFault && kind ? [{ ...firstFault, kind }, ...otherFaults] : [] };
+}
+
+export function buildWorld({ setup, nodeCount, unitCount, applications, faults }: Recipe): World {
+  const nodeIds = Array.from({ length: nodeCount }, (_, index) => FIRST_NODE + index);
+  const world: World = {
+    setup,
+    nodes: nodeIds.map((id) => ({ id, isRunning: true, isReady: true })),
+    units: Array.from({ length: unitCount }, (_, index) => ({
+      name: `bigip-${index + 1}`,
+      pathFaults: new Map(),
+    })),
+    applications: applications.map((recipe, index) => buildApplication(recipe, index, nodeIds)),
+    bystanders: [],
+  };
+  for (const fault of faults) injectFault(world, fault);
+  return world;
+}
+
+function buildApplication(
+  { placement, hasNetworkPolicy, ...options }: ApplicationRecipe,
+  index: number,
+  nodeIds: readonly number[],
+): WorldApplication {
+  const name = SERVICE_NAMES[index];
+  const nodePort = 30080 + index;
+  const pods = placement.map((position, replica) => {
+    const node = FIRST_NODE + (position % nodeIds.length);
+    return { ip: formatPodIP(node, 10 * (index + 1) + replica), node, state: 'ready' as const };
+  });
+  const targets =
+    options.exposure === 'pods'
+      ? pods.map(({ ip }) => ({ address: ip, port: TARGET_PORT }))
+      : nodeIds.map((id) => ({ address: formatNodeIP(id), port: nodePort }));
+
+  // `externalTrafficPolicy: Local` works only with a monitor. The fault `monitor-removed` covers the opposite.
+  const hasMonitor = options.hasMonitor || options.exposure === 'local-node-ports';
+  return {
+    ...options,
+    service: `shop/${name}`,
+    pool: options.isManagedByCis ? `/k8s/Shared/${name}_80_shop` : `/Common/pool-${index + 1}`,
+    nodePort,
+    hasMonitor,
+    // Without a monitor, nothing tells a pod that drops pings from one that is cut off.
+    dropsPings: hasNetworkPolicy && hasMonitor,
+    hasReturnRoute: !options.hasSnat,
+    isEnabled: true,
+    pods,
+    members: targets.map((target) => ({ ...target, session: 'enabled' })),
+  };
+}

@@ -1,0 +1,235 @@
+/** Derives what flannel-bigip reads of a world. The real code of `doctor` selects the pings and the counters. */
+
+import type { Observations } from '../../../src/doctor/check.ts';
+import { diagnoseDerivedSite } from '../../../src/doctor/derived/diagnose-derived.ts';
+import { type Diagnosis, diagnose } from '../../../src/doctor/diagnose.ts';
+import type { ProviderSet } from '../../../src/engine/providers.ts';
+import { buildFlannelAnnotations } from '../../../src/flannel/annotations.ts';
+import type { CisDeployment } from '../../../src/model/cis.ts';
+import type { KubeNode } from '../../../src/model/kube-node.ts';
+import type { ObservedState } from '../../../src/model/state.ts';
+import { pingPodsFromBigips } from '../../../src/probes/ping-pods.ts';
+import type { BigipProvider } from '../../../src/providers/bigip/provider.ts';
+import type { Site } from '../../../src/site/site.ts';
+import { flannelNode } from '../../unit/doctor/node-cluster.ts';
+import { kubeNode, NOT_READ, read } from '../../unit/doctor/observations.ts';
+import {
+  node as buildNodeLease,
+  buildObservedEtcd,
+  buildSite,
+  buildSnapshot,
+  NETWORK,
+  reservation,
+} from '../../unit/snapshots.ts';
+import { getUnitAddresses, observeDevice, TUNNEL } from './observe-device.ts';
+import { selectMembers, sendPing, sendRequest } from './requests.ts';
+import {
+  formatNodeName,
+  isPodReady,
+  SERVICE_PORT,
+  TARGET_PORT,
+  type Unit,
+  usesTunnel,
+  type World,
+} from './world.ts';
+
+const FORBIDDEN = 'no permission';
+
+export const formatCommand = (args: string) => `flannel-bigip ${args}`;
+
+/** Returns what `watch` and `list` can read. They send no pings, and read no counters. */
+export function observeWorld(world: World): Observations {
+  const cisDeployments = world.setup.canReadCis ? [observeCis(world)] : undefined;
+  const devices = world.units.map(
+    (unit) => [unit.name, read({ device: observeDevice(world, unit), unsaved: null })] as const,
+  );
+  return {
+    site: describeSite(world),
+    observed: {
+      etcd: world.setup.leases === 'etcd' ? observeEtcd(world) : NOT_READ,
+      host: NOT_READ,
+      nodes: read(observeNodes(world)),
+      bigips: new Map(devices),
+      flannelConfig: JSON.stringify(KUBERNETES_NETWORK),
+      ...observeServices(world),
+      ...(cisDeployments && { cisDeployments }),
+    },
+    pings: new Map(),
+    findings: [],
+    takenAt: '2026-01-02T03:04:05.000Z',
+    cisVersion: cisDeployments?.[0]?.version ?? null,
+    cisCalls: cisDeployments ?? FORBIDDEN,
+  };
+}
+
+/** Adds the pings and counters that `doctor` asks the BIG-IPs for. */
+export async function probeWorld(world: World, observations: Observations): Promise<Observations> {
+  const bigips = world.units.map(
+    (unit) => [unit.name, { provider: fakeBigip(world, unit) }] as const,
+  );
+  const providers = {
+    access: { bigips: new Map(bigips), host: { skipped: '' } },
+    waitWithProgress: (_: unknown, result: unknown) => result,
+  };
+  const pings = await pingPodsFromBigips(providers as unknown as ProviderSet, observations);
+  return { ...observations, pings };
+}
+
+export function runDoctor({ setup }: World, observations: Observations): Diagnosis {
+  if (setup.hasSiteFile) return diagnose(observations, formatCommand);
+  const flags = '--bigip 10.1.1.245';
+  const derivation = { bigipFlags: flags, initFlags: flags };
+  return diagnoseDerivedSite(observations, derivation, () => true, formatCommand);
+}
+
+function fakeBigip(world: World, unit: Unit): Pick<BigipProvider, 'ping' | 'readMemberStatistics'> {
+  const { canPing, hasClients } = world.setup;
+  return {
+    ping: async (addresses) => ({
+      answers: Object.fromEntries(
+        canPing ? addresses.map((address) => [address, sendPing(world, unit, address)]) : [],
+      ),
+      failure: canPing ? null : FORBIDDEN,
+    }),
+    readMemberStatistics: async ({ forTraffic }) => {
+      const isBusy = hasClients && unit === world.units[0];
+      const requests = world.applications
+        .filter(({ pool, isEnabled }) => isBusy && isEnabled && forTraffic.includes(pool))
+        .flatMap((application) =>
+          selectMembers(world, unit, application).map((member) => ({
+            key: { pool: application.pool, address: member.address, port: member.port },
+            errors: sendRequest(world, unit, application, member),
+          })),
+        );
+      const listMembersWith = (...results: unknown[]) =>
+        requests.flatMap(({ key, errors }) =>
+          errors.some((error) => results.includes(error)) ? key : [],
+        );
+      return {
+        activeMembers: listMembersWith(null, 'other-service'),
+        oneWayMembers: listMembersWith('no-reply'),
+        downReasons: [],
+      };
+    },
+  };
+}
+
+const KUBERNETES_NETWORK = { Network: '10.244.0.0/16', Backend: { Type: 'vxlan' } };
+
+const sitesByText = new Map<string, Site>();
+
+function describeSite(world: World): Site {
+  const { setup, units } = world;
+  const bigips = units.map((unit) => {
+    const { publicIP, managementIP, subnetPrefix, mac } = getUnitAddresses(world, unit);
+    const tunnel = {
+      subnet: `${subnetPrefix}.0/24`,
+      selfIP: `${subnetPrefix}.200`,
+      vtepMAC: mac,
+      cis: setup.paths === 'cis-tunnel',
+    };
+    return {
+      name: unit.name,
+      publicIP,
+      management: { url: `https://${managementIP}` },
+      ...(usesTunnel(setup) ? tunnel : { mode: 'static-routes' }),
+    };
+  });
+  const parts =
+    setup.leases === 'etcd'
+      ? { bigips, network: NETWORK, kubernetes: { kubeconfig: 'kubeconfig' } }
+      : { bigips, network: KUBERNETES_NETWORK, subnetManager: 'kubernetes' };
+
+  // Validating a site file takes longer than a diagnosis.
+  const text = JSON.stringify(parts);
+  const site = sitesByText.get(text) ?? buildSite(parts);
+  sitesByText.set(text, site);
+  return site;
+}
+
+function listTunnelEnds(world: World) {
+  const units = usesTunnel(world.setup) ? world.units : [];
+  return units.map((unit) => ({ name: unit.name, ...getUnitAddresses(world, unit) }));
+}
+
+function observeEtcd(world: World): ObservedState['etcd'] {
+  const reservations = listTunnelEnds(world).map(({ subnetPrefix, publicIP, mac }) =>
+    reservation(
+      `${subnetPrefix}.0-24`,
+      JSON.stringify({ PublicIP: publicIP, BackendType: 'vxlan', BackendData: { VtepMAC: mac } }),
+    ),
+  );
+  const leases = [...world.nodes.map(({ id }) => buildNodeLease(id)), ...reservations];
+  return read(buildObservedEtcd(buildSnapshot({ leases })));
+}
+
+function observeNodes(world: World): KubeNode[] {
+  if (world.setup.leases === 'etcd')
+    return world.nodes.map(({ id, isReady }) => kubeNode(id, { isReady }));
+
+  const bigipNodes = listTunnelEnds(world).map(({ name, subnetPrefix, publicIP, mac }) =>
+    kubeNode(0, {
+      name,
+      internalIPs: [],
+      isReady: false,
+      podCIDR: `${subnetPrefix}.0/24`,
+      podCIDRs: [`${subnetPrefix}.0/24`],
+      annotations: {
+        ...buildFlannelAnnotations(publicIP, mac),
+        'flannel.alpha.coreos.com/kube-subnet-manager': 'true',
+      },
+    }),
+  );
+  return [...world.nodes.map(({ id, isReady }) => flannelNode(id, { isReady })), ...bigipNodes];
+}
+
+function observeServices(world: World): Pick<ObservedState, 'pods' | 'serviceSlices' | 'services'> {
+  const { applications, setup } = world;
+  const services = applications.map(({ service, exposure, nodePort }) => ({
+    name: service,
+    ports: [
+      {
+        name: 'http',
+        protocol: 'TCP' as const,
+        port: SERVICE_PORT,
+        targetPort: TARGET_PORT,
+        ...(exposure !== 'pods' && { nodePort }),
+      },
+    ],
+    ...(exposure === 'local-node-ports' && { isTrafficPolicyLocal: true as const }),
+  }));
+  const serviceSlices = applications
+    .filter(({ pods }) => pods.length > 0)
+    .map(({ service, pods }) => ({
+      service,
+      ports: ['http'],
+      targetPorts: [TARGET_PORT],
+      ready: pods.filter((pod) => isPodReady(world, pod)).map(({ ip }) => ip),
+      notReady: pods.filter((pod) => !isPodReady(world, pod)).map(({ ip }) => ip),
+      nodeByIP: Object.fromEntries(pods.map(({ ip, node }) => [ip, formatNodeName(node)])),
+    }));
+  const runningPods = applications.flatMap(({ service, pods }) =>
+    pods
+      .filter(({ state }) => state !== 'terminating')
+      .map(({ ip, node }) => ({ ip, node: formatNodeName(node), service })),
+  );
+  return {
+    services: setup.canReadServices ? services : FORBIDDEN,
+    serviceSlices: setup.canReadSlices ? serviceSlices : FORBIDDEN,
+    pods: setup.canReadSlices ? runningPods : FORBIDDEN,
+  };
+}
+
+function observeCis({ setup }: World): CisDeployment {
+  return {
+    namespace: 'kube-system',
+    name: 'k8s-bigip-ctlr',
+    version: '2.16.1',
+    agent: 'as3',
+    tunnel: setup.paths === 'cis-tunnel' ? TUNNEL : null,
+    makesRoutes: setup.paths === 'cis-routes',
+    poolMemberType: 'auto',
+    partition: 'k8s',
+    bigipHost: '10.1.1.245',
+  };
+}

@@ -1,0 +1,118 @@
+/** Sends packets through a world. Clients, monitors and pings all take these paths. */
+
+import {
+  findDetourNode,
+  findNode,
+  findNodeOfAddress,
+  isPodAddress,
+  isPodReady,
+  type MonitorResult,
+  TARGET_PORT,
+  type Unit,
+  type World,
+  type WorldApplication,
+  type WorldMember,
+  type WorldPod,
+} from './world.ts';
+
+/** Why a connection to a member fails, or reaches the wrong application. */
+export type RequestError =
+  | 'no-path'
+  | 'node-dead'
+  | 'pod-gone'
+  | 'wrong-port'
+  | 'pod-not-listening'
+  | 'other-service'
+  /** kube-proxy has no ready pod to which it may forward the connection. */
+  | 'no-endpoint'
+  | 'no-reply';
+
+/** Returns every way in which a client's request to a member can end. Null stands for success. kube-proxy may pick any ready pod. */
+export function sendRequest(
+  world: World,
+  unit: Unit,
+  application: WorldApplication,
+  member: WorldMember,
+): (RequestError | null)[] {
+  return connect(world, unit, application, member).map((result) => {
+    if (typeof result === 'string') return result;
+    if (!application.pods.includes(result)) return 'other-service';
+    return application.hasSnat || application.hasReturnRoute ? null : 'no-reply';
+  });
+}
+
+/** The monitor opens a TCP connection from the self IP. One success in several attempts keeps the member up. */
+export function runMonitor(
+  world: World,
+  unit: Unit,
+  application: WorldApplication,
+  member: WorldMember,
+): MonitorResult {
+  if (!application.hasMonitor || member.session === 'forced-offline') return null;
+  const results = connect(world, unit, application, member);
+  return results.some((result) => typeof result !== 'string') ? 'up' : 'down';
+}
+
+export function sendPing(world: World, unit: Unit, address: string): boolean {
+  if (findNodeOfAddress(world, address) === undefined || reachNode(world, unit, address) !== null)
+    return false;
+  const isFlannelDevice = address.endsWith('.0');
+  if (!isPodAddress(address) || isFlannelDevice) return true;
+  return world.applications.some(
+    ({ pods, dropsPings }) => !dropsPings && pods.some(({ ip }) => ip === address),
+  );
+}
+
+/** Lists the members to which a unit sends new clients. */
+export function selectMembers(
+  world: World,
+  unit: Unit,
+  application: WorldApplication,
+): WorldMember[] {
+  return application.members.filter(
+    (member) =>
+      member.session === 'enabled' && runMonitor(world, unit, application, member) !== 'down',
+  );
+}
+
+export function hasPathToPods(world: World, unit: Unit, node: number): boolean {
+  const fault = unit.pathFaults.get(node);
+  return fault === 'detour' ? findDetourNode(world, node)?.isRunning === true : fault === undefined;
+}
+
+function connect(
+  world: World,
+  unit: Unit,
+  application: WorldApplication,
+  { address, port }: WorldMember,
+): (WorldPod | RequestError)[] {
+  const error = reachNode(world, unit, address);
+  if (error !== null) return [error];
+
+  if (isPodAddress(address)) {
+    const pod = world.applications.flatMap(({ pods }) => pods).find(({ ip }) => ip === address);
+    if (pod === undefined) return ['pod-gone'];
+    return [port === TARGET_PORT ? connectToPod(world, pod) : 'wrong-port'];
+  }
+
+  if (port !== application.nodePort) return ['wrong-port'];
+  const node = findNodeOfAddress(world, address);
+  const endpoints = application.pods.filter(
+    (pod) =>
+      isPodReady(world, pod) &&
+      (application.exposure !== 'local-node-ports' || pod.node === node?.id),
+  );
+  return endpoints.length > 0 ? endpoints.map((pod) => connectToPod(world, pod)) : ['no-endpoint'];
+}
+
+function connectToPod(world: World, pod: WorldPod): WorldPod | RequestError {
+  if (!findNode(world, pod.node)?.isRunning) return 'node-dead';
+  return pod.state === 'ready' || pod.state === 'terminating' ? pod : 'pod-not-listening';
+}
+
+function reachNode(world: World, unit: Unit, address: string): RequestError | null {
+  const node = findNodeOfAddress(world, address);
+  if (node === undefined) return 'pod-gone';
+  if (isPodAddress(address) && !hasPathToPods(world, unit, node.id)) return 'no-path';
+  return node.isRunning ? null : 'node-dead';
+}

@@ -1,0 +1,142 @@
+/** Compares a diagnosis with what the oracle's clients experience. Each function returns the violations that it finds. */
+
+import { isHealthy } from '../../../src/doctor/check.ts';
+import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
+import { listPoolRows, type PoolRow } from '../../../src/doctor/pool-table.ts';
+import { type Failure, listCutOffNodes, type Outcome, sendClientRequests } from './oracle.ts';
+import { runMonitor } from './requests.ts';
+import { TARGET_PORT, type Unit, type World, type WorldApplication } from './world.ts';
+
+export function listOutcomes(world: World, unit: Unit, { pings }: Diagnosis): Outcome[] {
+  return sendClientRequests(world, unit, pings.get(unit.name)?.answers);
+}
+
+export function checkVerdict(world: World, diagnosis: Diagnosis): string[] {
+  const { verdict, checks } = diagnosis;
+  const outcomesByUnit = world.units.map((unit) => listOutcomes(world, unit, diagnosis));
+  const [outcomes = []] = outcomesByUnit;
+  const isLost = verdict.traffic === 'lost';
+  const isNamed = ({ application: { service, pool } }: Outcome) =>
+    verdict.message.includes(service) || verdict.message.includes(pool);
+
+  const violations = outcomes.flatMap((outcome) => {
+    if (isLost) return [];
+    if (reveals(outcome, 'loss')) return `missed loss: ${describe(outcome)}`;
+    const needsMention = reveals(outcome, 'own-state', 'warning', 'symptom') && !isNamed(outcome);
+    return needsMention ? `unnamed application: ${describe(outcome)}` : [];
+  });
+  if (isLost && !outcomes.some((outcome) => mayBeLost(world, outcome)))
+    violations.push('false loss');
+
+  const hasCutOffNode = world.units.some((unit) => listRevealedCutOffNodes(world, unit).length > 0);
+  const isFailoverUnsafe = outcomesByUnit.flat().some((outcome) => reveals(outcome, 'loss'));
+  const mustFail = isLost || hasCutOffNode || isFailoverUnsafe;
+  if (mustFail && isHealthy(checks)) violations.push('exit status 0 despite a loss or a risk');
+  if (mustFail && !isLost && !verdict.atRisk) violations.push('missed risk');
+
+  const mayFail =
+    hasFaultyReadyNode(world) ||
+    mayBlamePolicyOnNetwork(world) ||
+    mayBlamePodOnNode(world) ||
+    outcomesByUnit.flat().some((outcome) => mayBeLost(world, outcome));
+  if (!mayFail && (!isHealthy(checks) || verdict.atRisk)) violations.push('false alarm');
+  return violations;
+}
+
+/** Checks the row of each application on each unit in the table of pools. */
+export function checkPoolRows(world: World, diagnosis: Diagnosis): string[] {
+  const rows = listPoolRows(diagnosis);
+  return world.units.flatMap((unit) =>
+    listOutcomes(world, unit, diagnosis).flatMap((outcome) => {
+      const row = rows.find(
+        ({ bigip, pool }) => bigip === unit.name && pool === outcome.application.pool,
+      );
+      const violation = checkPoolRow(world, outcome, row);
+      return violation ? `${violation}: ${unit.name} ${describe(outcome)}` : [];
+    }),
+  );
+}
+
+function checkPoolRow(world: World, outcome: Outcome, row: PoolRow | undefined): string | null {
+  const loss = row?.loss ?? null;
+  if (loss === null && reveals(outcome, 'loss')) return 'row without its loss';
+  if (loss !== null && !mayBeLost(world, outcome)) return 'row with a false loss';
+  if (mayDoubtDetour(world, outcome)) return null;
+  if (loss === 'all' && outcome.servesClients) return 'row exaggerates the loss';
+
+  const isAllRevealed = outcome.failures.every(({ revealed }) => revealed === 'loss');
+  if (loss === 'some' && !outcome.servesClients && isAllRevealed) return 'row understates the loss';
+  if (row?.state === 'ok' && reveals(outcome, 'own-state', 'warning', 'symptom'))
+    return 'row without its problem';
+  return null;
+}
+
+function reveals({ failures }: Outcome, ...levels: Failure['revealed'][]): boolean {
+  return failures.some(({ revealed }) => levels.includes(revealed));
+}
+
+/** Traffic may count as lost if a request fails, unless the observations show the application's own state or a mere warning. */
+function mayBeLost(world: World, outcome: Outcome): boolean {
+  const servesNobody = reveals(outcome, 'warning') && !outcome.servesClients;
+  return (
+    servesNobody || reveals(outcome, 'loss', 'symptom', 'nothing') || mayDoubtDetour(world, outcome)
+  );
+}
+
+/** Allowance: a route through another node works, but without a monitor or a ping it looks like any other wrong route. */
+function mayDoubtDetour({ units }: World, { application }: Outcome): boolean {
+  const usesDetour = application.pods.some(({ node }) =>
+    units.some(({ pathFaults }) => pathFaults.get(node) === 'detour'),
+  );
+  return usesDetour && application.exposure === 'pods' && !application.hasMonitor;
+}
+
+/** The paths to the pods matter only while a pool holds pod addresses. A detour through a dead node looks like one that works. */
+function listRevealedCutOffNodes(world: World, unit: Unit): number[] {
+  const hasPodPool = world.applications.some(
+    ({ exposure, members, pods }) =>
+      exposure === 'pods' &&
+      members.length > 0 &&
+      members.every(({ address }) => pods.some(({ ip }) => ip === address)),
+  );
+  return hasPodPool ? listCutOffNodes(world, unit) : [];
+}
+
+/** Returns whether a new pod on some Ready node would be cut off, now or after another node's reboot. */
+function hasFaultyReadyNode({ nodes, units }: World): boolean {
+  return nodes.some(
+    ({ id, isReady, isRunning }) =>
+      isReady && (!isRunning || units.some(({ pathFaults }) => pathFaults.has(id))),
+  );
+}
+
+/** Allowance: if no monitor gets a reply from any pod, a network policy that drops pings looks like a broken network. */
+function mayBlamePolicyOnNetwork(world: World): boolean {
+  const { applications, units } = world;
+  const hasPodUp = (unit: Unit) =>
+    applications.some(
+      (application) =>
+        application.exposure === 'pods' &&
+        application.members.some((member) => runMonitor(world, unit, application, member) === 'up'),
+    );
+  return applications.some(({ dropsPings }) => dropsPings) && !units.every(hasPodUp);
+}
+
+/** Allowance: without the EndpointSlices, a member whose pod is gone or crashing looks like a node that is cut off, even if it is disabled. */
+function mayBlamePodOnNode({ applications, setup }: World): boolean {
+  const hasDeadMember = ({ exposure, members, pods }: WorldApplication) =>
+    exposure === 'pods' &&
+    members.some(
+      ({ address, port, session }) =>
+        session !== 'enabled' &&
+        !pods.some(({ ip, state }) => ip === address && state === 'ready' && port === TARGET_PORT),
+    );
+  return !setup.canReadSlices && applications.some(hasDeadMember);
+}
+
+function describe({ application, failures }: Outcome): string {
+  const details = failures.map(
+    ({ reason, member = '', revealed }) => `${reason} ${member} (${revealed})`,
+  );
+  return `${application.service} [${details.join(', ')}]`;
+}
