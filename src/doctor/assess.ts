@@ -215,7 +215,14 @@ function toCheck(
         input,
       )
     : null;
-  const base = { id, subjects, message, effect, nodes: nodes?.size ? [...nodes] : undefined };
+  const base = {
+    id,
+    subjects,
+    message,
+    effect,
+    pools: finding.pools,
+    nodes: nodes?.size ? [...nodes] : undefined,
+  };
   const outcome = (
     {
       problem: problemStatus,

@@ -90,6 +90,8 @@ export interface Check<Command = string> {
   readonly effect?: Effect | undefined;
   /** The nodes whose paths a failure affects, by the names of their leases. Absent if it names none. */
   readonly nodes?: readonly string[] | undefined;
+  /** The full paths of the pools that the result is about. Its message may name only the first few. */
+  readonly pools?: readonly string[] | undefined;
 }
 
 /**

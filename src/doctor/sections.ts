@@ -72,7 +72,7 @@ function mergeAcrossBigips(checks: readonly Check[], bigips: readonly BigIp[]): 
     const words = splitMessageWithoutBigipNames(message, subjects).filter(
       (word) => !addresses.has(word),
     );
-    return JSON.stringify({ ...check, subjects: null, effect: null, message: words });
+    return JSON.stringify({ ...check, subjects: null, effect: null, pools: null, message: words });
   });
 
   return [...groups.values()].flatMap((group) => {

@@ -30,6 +30,7 @@ interface Outcome {
   readonly status: 'pass' | 'warn' | 'skip';
   readonly message: string;
   readonly advice?: string;
+  readonly pools?: readonly string[];
 }
 
 const NO_POOLS: Outcome = {
@@ -66,9 +67,9 @@ export function checkPoolMembers(context: CheckContext): void {
   for (const group of groupBy(outcomes, ({ outcome }) => outcome.message).values()) {
     const [first] = group;
     if (first === undefined) continue;
-    const { status, message, advice } = first.outcome;
+    const { status, message, advice, pools } = first.outcome;
     const subjects = group.map(({ name }) => name);
-    const details = { message: `${subjects.join(', ')}: ${message}`, subjects, advice };
+    const details = { message: `${subjects.join(', ')}: ${message}`, subjects, advice, pools };
     if (status === 'warn') report.warn(CHECK_ID, details);
     else if (status === 'pass') report.confirm(CHECK_ID, details);
     else report.skip(CHECK_ID, details);
@@ -106,6 +107,7 @@ function describePoolComparison(
       status: 'warn',
       message: `Pods of this cluster are pool members in route domain ${domain}, but this site's routes are in route domain ${siteDomain}. This affects ${formatAddresses(addresses)} in ${formatPools(pools)}.`,
       advice: suggestMovingMembersToRouteDomain(siteDomain),
+      pools,
     };
   });
   if (differences.length > 0) {
@@ -113,6 +115,7 @@ function describePoolComparison(
       status: 'warn',
       message: describeDifferences(differences),
       advice: suggestFixForDifferences(differences, cisDeployments),
+      pools: differences.map(({ pool }) => pool),
     });
   }
   warnings.push(...compareLocalNodePorts(traffic, cisDeployments));

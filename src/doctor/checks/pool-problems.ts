@@ -123,6 +123,7 @@ function reportDownPools(
     message: `${bigipName} marks every member of ${formatPoolsOf(applications)} as down.${nodeNote}`,
     subjects: [bigipName],
     advice: suggestFixForDownMembers(members, traffic, context),
+    pools: listPaths(applications),
     impact: BREAKS_APPLICATIONS,
     causedBy: kind === 'unplaced' ? [] : [packetLossOn(bigipName, nodes, causeIds)],
   });
@@ -153,6 +154,7 @@ function reportProblem(
   context.report.problem(id, {
     ...describeProblem(problem, { applications, members, traffic, context }),
     subjects: [bigipName],
+    pools: listPaths(applications),
     impact: loss === null ? BREAKS_NOTHING : BREAKS_APPLICATIONS,
     supersededBy: problem === 'no-path' ? pathFailure : [],
     causedBy: problem === 'monitor-down' || problem === 'served-elsewhere' ? pathFailure : [],
@@ -343,7 +345,11 @@ function suggestIgnoringRetiredPools(
 }
 
 function formatPoolsOf(applications: readonly Application[]): string {
-  return formatPools(applications.map(({ pool }) => pool.path));
+  return formatPools(listPaths(applications));
+}
+
+function listPaths(applications: readonly Application[]): string[] {
+  return applications.map(({ pool }) => pool.path);
 }
 
 function listNodes(members: readonly Member[]): string[] {

@@ -79,6 +79,7 @@ function reportDownNodes(
     context.report.problem(CHECK_ID, {
       message: `${bigipName} marks every pool member on ${truncatedList(nodeNames)} as down.`,
       subjects: [bigipName],
+      pools: [...new Set(members.map(({ pool }) => pool))],
       advice: suggestFixForDownMembers(members, traffic, context),
       impact:
         kind === 'single-member' ? BREAKS_NOTHING : [{ what: 'missing-paths', nodes: nodeNames }],

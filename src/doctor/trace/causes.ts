@@ -2,7 +2,6 @@
 
 import type { Application } from '../../traffic/applications.ts';
 import type { MemberProblem } from '../../traffic/member-service.ts';
-import { nameApplication } from '../application-wording.ts';
 import type { Check, CheckId } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
 
@@ -15,14 +14,14 @@ const PATH_PROBLEMS: readonly (MemberProblem | null)[] = ['no-path', 'obstructed
 export function findCauses(
   application: Application,
   bigipName: string,
-  { checks, applications, site }: Pick<Diagnosis, 'checks' | 'applications' | 'site'>,
+  { checks, site }: Pick<Diagnosis, 'checks' | 'site'>,
 ): Check[] {
   if (application.problem === null) return [];
 
   const isAboutOtherBigip = ({ subjects }: Check) =>
     !subjects.includes(bigipName) && site.bigips.some(({ name }) => subjects.includes(name));
   const results = checks.filter((check) => !isAboutOtherBigip(check));
-  const poolResults = findPoolResults(application, applications.get(bigipName) ?? [], results);
+  const poolResults = results.filter(({ pools }) => pools?.includes(application.pool.path));
   const pathFailures = findPathFailures(application, results);
 
   const unexplainedIds = poolResults
@@ -51,30 +50,4 @@ function findPathFailures({ members }: Application, results: readonly Check[]): 
     const nodeFailures = failures.filter(({ nodes }) => node !== null && nodes?.includes(node));
     return nodeFailures.length > 0 ? nodeFailures : losingFailures;
   });
-}
-
-/** One result covers all pools with the same problem, but its message names only the first few of them. */
-function findPoolResults(
-  application: Application,
-  allApplications: readonly Application[],
-  results: readonly Check[],
-): Check[] {
-  const problems = results.filter(
-    ({ id, status, outcome = status }) =>
-      POOL_CHECKS.includes(id) && (outcome === 'fail' || outcome === 'warn'),
-  );
-  const listResultsNaming = (applications: readonly Application[]) => {
-    const names = new Set(applications.flatMap((item) => [item.pool.path, nameApplication(item)]));
-    return problems.filter(({ message }) =>
-      message.split(/[.,:]?(?: |$)/).some((word) => names.has(word)),
-    );
-  };
-
-  const ownResults = listResultsNaming([application]);
-  if (ownResults.length > 0) return ownResults;
-  const alike = allApplications.filter(
-    ({ problem, loss }) =>
-      problem === application.problem && (loss === null) === (application.loss === null),
-  );
-  return listResultsNaming(alike).filter(({ message }) => / and \d+ more/.test(message));
 }

@@ -83,7 +83,7 @@ const CASES = {
     says: [
       /✓ bigip-routes .*CIS maintains the routes/,
       /0 warnings/,
-      /Traffic is verified on 3 nodes\.\n$/,
+      /Traffic is verified for 1 pool on 3 nodes\.\n$/,
     ],
     neverSays: /flannel-bigip apply/,
   },
@@ -98,7 +98,7 @@ const CASES = {
     says: [
       /✓ bigip-routes .*\(BGP\) maintains the routes/,
       /0 warnings/,
-      /Traffic is verified on 3 nodes\.\n$/,
+      /Traffic is verified for 1 pool on 3 nodes\.\n$/,
     ],
     neverSays: /flannel-bigip apply/,
   },
@@ -233,7 +233,7 @@ describe.each(WAYS)('doctor with %s', (way) => {
 
     const result = await doctor();
     expect(result).toEndWith(0, {
-      stdout: ['CIS maintains the records', 'Traffic is verified on 3 nodes.'],
+      stdout: ['CIS maintains the records', 'Traffic is verified for 1 pool on 3 nodes.'],
     });
   });
 });
@@ -272,7 +272,7 @@ describe('other commands', () => {
     ]);
 
     network.replying = /^10\.1\.10\.2[12]$|^10\.244\.[12]\.[015]$/;
-    const stdout = ['Traffic is verified on 2 nodes.'];
+    const stdout = ['Traffic is verified for 1 pool on 2 nodes.'];
     expect(await setup.run(['doctor'])).toEndWith(0, { stdout });
     expect(await setup.doctor()).toEndWith(0, { stdout });
   });
@@ -316,7 +316,7 @@ describe('other commands', () => {
     writeFileSync(path.join(setup.folder, 'flannel-bigip.yaml'), siteFile);
 
     expect(await setup.run(['doctor'])).toEndWith(0, {
-      stdout: ['Traffic is verified on 2 nodes.'],
+      stdout: ['Traffic is verified for 1 pool on 2 nodes.'],
     });
   });
 });

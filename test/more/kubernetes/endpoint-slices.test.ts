@@ -14,12 +14,7 @@ const startDevice = useBigipSimulators();
 let api: ApiServer;
 
 function readySlice(service: string, addresses: readonly string[]) {
-  const slice = sliceOf(service, Object.fromEntries(addresses.map((ip) => [ip, 'node-151'])));
-  const endpoints = slice.endpoints.map((endpoint) => ({
-    ...endpoint,
-    conditions: { ready: true },
-  }));
-  return { ...slice, endpoints };
+  return sliceOf(service, Object.fromEntries(addresses.map((ip) => [ip, 'node-151'])));
 }
 
 beforeEach(async () => {
@@ -71,6 +66,7 @@ bigips:
     management: { url: "${bigip.url}", ca: "${bigip.ca}" }
 `;
   const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': siteFile });
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
   await site.run(['doctor', 'bundle', 'case.tar.gz']);
 
   for (const source of [[], ['--from', 'case.tar.gz']]) {

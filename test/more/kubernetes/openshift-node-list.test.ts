@@ -1,7 +1,11 @@
 import { expect, it } from 'vitest';
 import { cisDeployment } from '../../lab/cis.ts';
 import { BigIpSite } from '../../support/bigip/site.ts';
+import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
+import { siteFileHeader } from '../../support/sites.ts';
+
+const startDevice = useBigipSimulators();
 
 function buildNode(name: string, address: string, annotations: Record<string, string>) {
   const nodeInfo = { kubeletVersion: 'v1.29.3' };
@@ -38,10 +42,25 @@ it('detects OVN-Kubernetes although most pods run on Windows nodes', async () =>
   expect(stderr).toContain('[node-on-hybrid-overlay]');
 });
 
-it('checks the arguments of a CIS Deployment in the node list', async () => {
-  const { site } = await initSite(LINUX_NODE, { ...cisDeployment(), kind: 'Deployment' });
+it.each([
+  ['checks the arguments of a CIS Deployment in the node list', true, 'warn'],
+  ['gives no advice on CIS while the BIG-IP is unread', false, 'skip'],
+])('%s', async (_, isBigipRead, status) => {
+  const bigip = await startDevice();
+  const management = isBigipRead ? `, management: { url: "${bigip.url}", ca: "${bigip.ca}" }` : '';
+  const items = [LINUX_NODE, { ...cisDeployment(), kind: 'Deployment' }];
+  const site = new BigIpSite([bigip], {
+    'nodes.json': JSON.stringify({ kind: 'List', items }),
+    'flannel-bigip.yaml': `${siteFileHeader('site-b')}cni: ovn-kubernetes
+network: { Network: 10.128.0.0/14 }
+kubernetes: { nodeList: nodes.json }
+bigips:
+  - { name: bigip-1, mode: static-routes, publicIP: 10.1.10.245${management} }
+`,
+  });
+
   const { stdout } = await site.run(['doctor', '--output', 'json']);
   expect(JSON.parse(stdout).checks).toContainEqual(
-    expect.objectContaining({ id: 'nodes-cis', status: 'warn' }),
+    expect.objectContaining({ id: 'nodes-cis', status }),
   );
 });

@@ -14,12 +14,7 @@ let api: ApiServer;
 let bigip: Awaited<ReturnType<typeof startDevice>>;
 
 function readySlice(service: string, address: string) {
-  const slice = sliceOf(service, { [address]: 'node-151' });
-  const endpoints = slice.endpoints.map((endpoint) => ({
-    ...endpoint,
-    conditions: { ready: true },
-  }));
-  return { ...slice, ports: [{ name: 'http', port: 8080 }], endpoints };
+  return { ...sliceOf(service, { [address]: 'node-151' }), ports: [{ name: 'http', port: 8080 }] };
 }
 
 function createSite(extraKeys = ''): BigIpSite {
@@ -51,16 +46,14 @@ beforeEach(async () => {
 });
 afterEach(() => api.stop());
 
-it('doctor fails for a pool of old pod IPs, and passes once the suggested setting ignores the pool', async () => {
+it('doctor fails for a pool of old pod IPs, and passes once the site file ignores the pool', async () => {
   bigip.put('ltm/pool', {
     name: 'cms',
     members: [{ address: OLD_POD, port: 8080, state: 'down' }],
   });
   expect(await createSite().run(['doctor'])).toEndWith(2, { stdout: ['pool /Common/cms as down'] });
 
-  const [failure] = await runChecks('bigip-pools');
-  const [setting] = /ignorePools: \[.*\]/.exec(JSON.stringify(failure)) ?? [];
-  expect(await createSite(setting).run(['doctor'])).toEndWith(0);
+  expect(await createSite('ignorePools: [/Common/cms]').run(['doctor'])).toEndWith(0);
 });
 
 it('rejects an ignored pool that is not a full path', async () => {
@@ -69,7 +62,7 @@ it('rejects an ignored pool that is not a full path', async () => {
 
 it.each([
   [{ port: 8080, state: 'checking' }, 'have no result yet'],
-  [{ port: 8080, state: 'user-down' }, 'is forced offline'],
+  [{ port: 8080, state: 'user-down' }, 'disabled or forced offline'],
   [{ port: 80, state: 'up' }, 'uses port 80,'],
   [{ name: 'cms-1:81', state: 'up' }, 'uses port 81,'],
   [{ name: 'fd00::5%2.82', state: 'up' }, 'uses port 82,'],

@@ -1,7 +1,7 @@
 const DEFAULT_MANAGER = 'endpointslice-controller.k8s.io';
 
 /**
- * Returns an EndpointSlice as the EndpointSlice controller writes it.
+ * Returns an EndpointSlice as the EndpointSlice controller writes it. Pods are ready, unless their address ends with `.99`.
  *
  * @param pods the Node name for each pod IP
  */
@@ -12,7 +12,7 @@ export function sliceOf(
 ) {
   const endpoints = Object.entries(pods).map(([ip, node]) => ({
     ...{ addresses: [ip], nodeName: node, targetRef: { kind: 'Pod', uid: `of ${ip} on ${node}` } },
-    conditions: { ready: false, terminating: ip.endsWith('.99') },
+    conditions: { ready: !ip.endsWith('.99'), terminating: ip.endsWith('.99') },
   }));
   const labels = {
     'endpointslice.kubernetes.io/managed-by': managedBy,

@@ -69,8 +69,8 @@ describe('a pool of pods in another route domain than the routes', () => {
   it.each<[string, (bigip: BigIpSimulator) => void]>([
     ['its members are up', (bigip) => putPool(bigip, 'web', MEMBERS, 'up')],
     [
-      'a member is not a pod of this cluster',
-      (bigip) => putPool(bigip, 'web', [...MEMBERS, '10.244.23.77%7'], 'down'),
+      'half of its members are not pods of this cluster',
+      (bigip) => putPool(bigip, 'web', [...MEMBERS, '10.244.23.77%7', '10.244.23.78%7'], 'down'),
     ],
     [
       'its route domain has a route of its own',

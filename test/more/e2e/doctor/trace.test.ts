@@ -14,12 +14,6 @@ const startBigip = useBigipSimulators();
 const WEB_IP = '10.244.23.5';
 const API_IP = '10.244.61.5';
 
-function readySliceOf(service: string, pods: Readonly<Record<string, string>>) {
-  const slice = sliceOf(service, pods);
-  const endpoints = slice.endpoints.map((pod) => ({ ...pod, conditions: { ready: true } }));
-  return { ...slice, endpoints };
-}
-
 /** Serves two applications. The BIG-IP has a route to the node of shop/web, but not to that of shop/api. */
 async function serveShop(): Promise<ExistingSetup> {
   const bigip = await startBigip({ isAnswering: (address) => !address.startsWith('10.244.61.') });
@@ -30,8 +24,8 @@ async function serveShop(): Promise<ExistingSetup> {
   putVirtualServer(bigip, '/Common/api_vs', { destination: '192.0.2.81:443', pool: '/Common/api' });
 
   const api = await serveFlannelCluster(NODES, [
-    readySliceOf('web', { [WEB_IP]: 'node-151' }),
-    readySliceOf('api', { [API_IP]: 'node-152' }),
+    sliceOf('web', { [WEB_IP]: 'node-151' }),
+    sliceOf('api', { [API_IP]: 'node-152' }),
   ]);
   api.lists.set(
     '/api/v1/services',
