@@ -41,6 +41,7 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     retired: () => 'Retired: no Service and no virtual server uses it',
     'virtual-server-disabled': () => 'The virtual server is disabled',
     'served-elsewhere': () => 'Only members outside this cluster serve',
+    'missing-pods': () => 'Ready pods of the Service are not members',
     empty: () =>
       `The pool is empty, but ${pluralize(readyCount, 'pod')} ${readyCount === 1 ? 'is' : 'are'} ready`,
     'empty-without-service': () => 'The pool is empty, and its Service is unknown',

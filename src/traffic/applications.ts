@@ -11,6 +11,7 @@ import {
   type PoolBackend,
 } from './member-service.ts';
 import { isSelectable } from './member-state.ts';
+import { listPoolDifferences } from './pool-differences.ts';
 import type { ServicePod } from './service-index.ts';
 import type { Traffic } from './traffic.ts';
 
@@ -21,6 +22,8 @@ export type PoolProblem =
   | 'virtual-server-disabled'
   /** Only members outside this cluster serve. */
   | 'served-elsewhere'
+  /** The pool serves, but lacks ready pods of its Service. */
+  | 'missing-pods'
   /** The pool has no member, although its Service has ready pods. */
   | 'empty'
   | 'empty-without-service'
@@ -76,6 +79,10 @@ export function evaluateApplications(
 
   const evaluator = new MemberEvaluator(traffic, isObstructed);
   const endpoints = traffic.cluster.getEndpoints();
+  const differences = listPoolDifferences(traffic) ?? [];
+  const incompletePools = new Set(
+    differences.filter(({ missing }) => missing.length > 0).map(({ pool }) => pool),
+  );
   return pools.map((pool) => {
     const backend = {
       pool,
@@ -84,12 +91,9 @@ export function evaluateApplications(
     const members = pool.members.map((member) => evaluator.evaluate(member, backend));
     const servingCount = members.filter(({ isServing }) => isServing).length;
     const ownMembers = members.filter(({ member }) => member.kind !== 'foreign');
-    return {
-      ...backend,
-      members,
-      servingCount,
-      ...conclude(backend, ownMembers, servingCount, traffic.cluster),
-    };
+    const { problem, loss } = conclude(backend, ownMembers, servingCount, traffic.cluster);
+    const lesserProblem = incompletePools.has(pool.path) ? 'missing-pods' : null;
+    return { ...backend, members, servingCount, problem: problem ?? lesserProblem, loss };
   });
 }
 

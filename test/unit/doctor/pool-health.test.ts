@@ -265,7 +265,7 @@ describe('the cause of a pool that is down', () => {
   it('is an earlier failure only if that explains every member', () => {
     const pools = [pool('one', 'down', [A1]), pool('both', 'down', [A2, B2])];
     const bigip = read({ ...UNCONFIGURED_DEVICE, routes: routes.slice(1), members: pools.flat() });
-    expect(checkPools(pools, { bigip, silent: [A1, A2] })).toMatchObject([
+    expect(checkPools(pools, { bigip, pings: { answers: {} } })).toMatchObject([
       result('fail', '/k8s/both'),
       { ...result('skip', '/k8s/one'), because: 'bigip-routes' },
     ]);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkPoolMembers } from '../../../src/doctor/checks/pool-members.ts';
+import { listPoolRows } from '../../../src/doctor/pool-table.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';
@@ -76,6 +77,14 @@ describe('bigip-pool-members', () => {
     ['a host-network pod', [A], [slice([A, '10.1.10.12'])]],
   ])('passes with %s', (_, members, slices) => {
     expect(checkPools({ members: pool(members) }, slices)).toMatchObject([{ status: 'pass' }]);
+  });
+
+  it('does not count a pool as healthy if ready pods are missing from it', () => {
+    const diagnosis = diagnoseDevice(
+      { members: pool([A], 'up') },
+      { serviceSlices: [slice([A, B])] },
+    );
+    expect(listPoolRows(diagnosis)).toMatchObject([{ state: 'warning', problem: 'missing-pods' }]);
   });
 
   it('warns about a member that the BIG-IP selects although its pod is not ready', () => {
