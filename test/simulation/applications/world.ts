@@ -33,7 +33,7 @@ export interface WorldNode {
 }
 
 /** `wrong`: the path leads to an address that no host has. `detour`: it leads to another node, which forwards the packets. */
-export type PathFault = 'missing' | 'wrong' | 'detour';
+type PathFault = 'missing' | 'wrong' | 'detour';
 
 export interface Unit {
   readonly name: string;
