@@ -226,9 +226,15 @@ export class SourceEvidence {
       const compared = { podSubnet, subnets: [destination], isLeased: trace !== undefined };
       if (target === null) return [{ ...compared, status: 'dead' }];
 
-      const leadsToNode = trace !== undefined && isNextHopOfNode(target, trace, this.input);
-      if (leadsToNode && !isOtherMac(mac, trace.lease)) return [{ ...compared, status: 'agrees' }];
-      const isOutdated = formerAddresses.get(podSubnet)?.has(leadsToNode && mac ? mac : target);
+      const hasLeasedIP = trace !== undefined && isNextHopOfNode(target, trace, this.input);
+      const hasLeasedMac = mac === null || (trace !== undefined && !isOtherMac(mac, trace.lease));
+      if (hasLeasedIP && hasLeasedMac) return [{ ...compared, status: 'agrees' }];
+
+      // Another cluster's node can have the same IP, so events must explain every address that differs.
+      const differingAddresses = [hasLeasedIP ? [] : target, hasLeasedMac ? [] : mac].flat();
+      const isOutdated = differingAddresses.every((address) =>
+        formerAddresses.get(podSubnet)?.has(address),
+      );
       return [{ ...compared, status: isOutdated ? 'outdated' : 'contradicted' }];
     });
   }

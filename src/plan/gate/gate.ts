@@ -158,8 +158,12 @@ function withholdChangesToObjectsAtRisk(
   });
 }
 
-/** Returns whether a risk exists because pool members are up. Members without a monitor do not show that a path works. */
+/**
+ * Returns whether a risk exists because pool members are up behind a route. Members without a monitor do not show that a path works, and
+ * members that one unit reaches through a routing protocol do not show that the peer's static route is right.
+ */
 function restsOnLiveMembers({ id, suspicion }: Risk): boolean {
+  if (id === 'dynamic-route-overridden' || id === 'unknown-path-in-use') return false;
   if (suspicion) return suspicion.members.some(provesPath);
   return (
     LIVE_TRAFFIC_RISKS.includes(id) &&

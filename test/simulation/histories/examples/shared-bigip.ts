@@ -79,4 +79,22 @@ export const SHARED_BIGIP_EXAMPLES: Readonly<Record<string, History>> = {
     [3, otherCluster],
     [70, apply],
   ),
+  'an event of another cluster does not move the route of a node that shares only its IP': history(
+    {
+      leases: 'etcd',
+      mode: 'vxlan',
+      nodeCount: 3,
+      members: 'unmonitored',
+      denied: 'services-and-slices',
+    },
+    [1, { ...otherCluster, sharedNode: 1, seconds: 90 }],
+    [1, watch],
+    [12, { ...otherCluster, seconds: 30 }],
+  ),
+  'BGP on one unit does not keep watch from updating the static route of its peer': history(
+    { leases: 'etcd', units: 'pair', nodeCount: 4, members: 'monitored', widerRoute: 'bgp' },
+    [25, watch],
+    [25, { type: 'route-is-edited', unit: 0, subnet: 4, edit: 'deleted' }],
+    ['exit', changeNodes(2, 'replaced')],
+  ),
 };
