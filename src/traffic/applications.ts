@@ -45,7 +45,7 @@ export interface Application extends PoolBackend {
 
 type Conclusion = Pick<Application, 'problem' | 'loss'>;
 
-/** The problems of members, worst first. The others are normal, unless the pool serves nobody or the BIG-IP selects the member. */
+/** The problems of members, worst first. The others are normal, unless the pool serves no client or the BIG-IP selects the member. */
 const MEMBER_PROBLEMS: readonly MemberProblem[] = [
   'no-path',
   'misplaced',

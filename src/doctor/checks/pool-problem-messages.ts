@@ -129,24 +129,24 @@ export function describeProblem(
       };
     case 'pods-lost-with-nodes':
       return {
-        message: `${name}: ${pools} serves nobody, because the pods of ${services} were lost with their nodes.`,
+        message: `${name}: ${pools} serves no client, because the pods of ${services} were lost with their nodes.`,
         advice:
           'Restore the nodes, or make room for the pods on other nodes. To see their state, run:\n  kubectl get nodes',
       };
     case 'pods-not-ready':
       return {
-        message: `${name}: ${pools} serves nobody, because the pods of ${services} are not ready.`,
+        message: `${name}: ${pools} serves no client, because the pods of ${services} are not ready.`,
         advice: 'Check the application: the events, logs and readiness probes of its pods.',
       };
     case 'no-endpoints':
       return {
-        message: `${name}: ${pools} serves nobody, because ${services} has no endpoints.`,
+        message: `${name}: ${pools} serves no client, because ${services} has no endpoints.`,
         advice:
           "Unless the application is scaled to zero on purpose, check that the Service's selector matches its pods.",
       };
     default:
       return {
-        message: `${name}: ${pools} serves nobody.`,
+        message: `${name}: ${pools} serves no client.`,
         advice: suggestFixForDownMembers(downMembers, traffic, context),
       };
   }

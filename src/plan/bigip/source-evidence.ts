@@ -226,17 +226,26 @@ export class SourceEvidence {
       const compared = { podSubnet, subnets: [destination], isLeased: trace !== undefined };
       if (target === null) return [{ ...compared, status: 'dead' }];
 
-      const hasLeasedIP = trace !== undefined && isNextHopOfNode(target, trace, this.input);
-      const hasLeasedMac = mac === null || (trace !== undefined && !isOtherMac(mac, trace.lease));
-      if (hasLeasedIP && hasLeasedMac) return [{ ...compared, status: 'agrees' }];
+      const differingAddresses = this.listAddressesNotLeased(target, mac, trace);
+      if (differingAddresses.length === 0) return [{ ...compared, status: 'agrees' }];
 
       // Another cluster's node can have the same IP, so events must explain every address that differs.
-      const differingAddresses = [hasLeasedIP ? [] : target, hasLeasedMac ? [] : mac].flat();
       const isOutdated = differingAddresses.every((address) =>
         formerAddresses.get(podSubnet)?.has(address),
       );
       return [{ ...compared, status: isOutdated ? 'outdated' : 'contradicted' }];
     });
+  }
+
+  /** Lists those of a route's next hop and VTEP MAC that the subnet's node does not have. */
+  private listAddressesNotLeased(
+    target: string,
+    mac: string | null,
+    trace: Reachability | undefined,
+  ): string[] {
+    const hasIP = trace !== undefined && isNextHopOfNode(target, trace, this.input);
+    const hasMac = mac === null || (trace !== undefined && !isOtherMac(mac, trace.lease));
+    return [hasIP ? [] : target, hasMac ? [] : mac].flat();
   }
 }
 
