@@ -47,7 +47,7 @@ export function explainDeviceConnectionError(url: string, error: unknown): Devic
   const server = {
     name: 'the BIG-IP',
     url,
-    addressSetting: 'management.url in the site file',
+    addressSetting: 'the URL (management.url or --bigip)',
     untrustedServerFix:
       "In the site file, set management.ca to the BIG-IP's CA certificate, or management.fingerprint to the fingerprint of its certificate.",
     clientCertificateFix: 'Configure the BIG-IP to accept clients without a certificate.',

@@ -227,7 +227,7 @@ function timeoutFailure(bigipAtHost: string, operation: string): TemporaryFailur
 
 function notIControlRestFailure(bigipAtHost: string, symptom: string): RequestOutcome {
   const message = `${bigipAtHost} does not respond like an iControl REST endpoint. ${symptom}`;
-  return permanentFailure('not-a-bigip', message, 'Check management.url in the site file.');
+  return permanentFailure('not-a-bigip', message, 'Check the URL (management.url or --bigip).');
 }
 
 /** Formats a BIG-IP's error message as a sentence to append to another. Empty if there is no message. */

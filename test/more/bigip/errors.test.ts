@@ -296,7 +296,7 @@ describe('a device that is not ready', () => {
         "The BIG-IP did not recognize the request's authentication header. Try again later, or increase --timeout.",
       reset:
         'Cannot connect to the BIG-IP: the server closed the connection. Make sure that the BIG-IP is running, and check any firewalls or proxies in between.',
-      hang: 'Cannot connect to the BIG-IP: the request timed out. Check management.url in the site file and any firewalls, or increase --timeout.',
+      hang: 'Cannot connect to the BIG-IP: the request timed out. Check the URL (management.url or --bigip) and any firewalls, or increase --timeout.',
     };
     const answers = Object.keys(messages) as BigIpFault['answer'][];
     const results = answers.map(async (answer) => {
@@ -317,7 +317,7 @@ describe('a server that is not a BIG-IP', () => {
   it.each([
     [
       'redirect',
-      /does not respond like an iControl REST endpoint\. The request \S+ \S+ was redirected\. Check management\.url/,
+      /does not respond like an iControl REST endpoint\. The request \S+ \S+ was redirected\. Check the URL \(management\.url/,
     ],
     [
       'html-200',
