@@ -4,7 +4,7 @@ import { groupBy } from '../util/group-by.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import { describePoolProblem } from './application-wording.ts';
 import type { Diagnosis } from './diagnose.ts';
-import { listBigipsWithoutPools } from './verdict.ts';
+import { listBigipsWithoutPools, mayBeWrongCluster } from './verdict.ts';
 
 /** One pool on one BIG-IP. The JSON output has these fields, so they must not be renamed. */
 export interface PoolRow {
@@ -118,8 +118,9 @@ function describeHealthyPools(
 function askAboutContext(diagnosis: Pick<Diagnosis, 'observed' | 'trafficByBigip'>): string[] {
   const names = listBigipsWithoutPools(diagnosis);
   if (names.length === 0) return [];
+  const statement = `No pool on ${truncatedList(names)} belongs to this cluster.`;
+  if (!mayBeWrongCluster(diagnosis)) return [statement];
+
   const source = diagnosis.observed.nodes.state === 'read' ? 'Kubernetes context' : 'etcd';
-  return [
-    `No pool on ${truncatedList(names)} belongs to this cluster. Is this the right ${source}? Check that before you change anything.`,
-  ];
+  return [`${statement} Is this the right ${source}? Check that before you change anything.`];
 }

@@ -1,8 +1,9 @@
 /** Sums up what the traffic model shows about the clients of the BIG-IPs. */
 
+import { toPlainAddress } from '../model/bigip/addresses.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import type { Application, PoolProblem } from '../traffic/applications.ts';
-import { provesPath } from '../traffic/member-state.ts';
+import { isMarkedDown, provesPath } from '../traffic/member-state.ts';
 import { isInMaintenance } from '../traffic/paths.ts';
 import type { Pool } from '../traffic/pools.ts';
 import type { Traffic } from '../traffic/traffic.ts';
@@ -75,11 +76,7 @@ export function reachVerdict(input: VerdictInput): Verdict {
     doubt === null
       ? `Traffic is verified ${describeCoverage(testedUnits, input)}.`
       : `Traffic is not verified: ${doubt}.`,
-    ...(activeUnits.length === 0 && testedUnits.length > 0
-      ? [
-          `Today's traffic was not checked, because ${listNames(testedUnits)} is not the active unit.`,
-        ]
-      : []),
+    ...describeActiveUnits(activeUnits, input),
     ...describeMissingPools(input),
     ...describeApplications('Not serving', APPLICATION_STATES, liveApplications),
     ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
@@ -107,27 +104,55 @@ function describeLosses(
   return `: ${isTotal && losses.length > 1 ? 'no pool of this cluster serves its clients' : clauses.join(', and ')}`;
 }
 
-/** Explains in a clause why some BIG-IP has no evidence of working traffic. Returns null if each of them has. */
-function explainMissingEvidence(
-  units: readonly Traffic[],
-  { site, trafficByBigip, checks }: VerdictInput,
-): string | null {
+/** Says what is known about today's traffic if only some units were read. */
+function describeActiveUnits(activeUnits: readonly Traffic[], input: VerdictInput): string[] {
+  const units = [...input.trafficByBigip.values()];
+  if (units.length === 0) return [];
+  if (activeUnits.length === 0) {
+    const state = units.length === 1 ? 'is not the active unit' : 'are not active';
+    return [`Today's traffic was not checked, because ${listNames(units)} ${state}.`];
+  }
+  return listUnreadBigips(input).length > 0 && activeUnits.every(hasEvidence)
+    ? [`On ${listNames(activeUnits)}, it is verified ${describeCoverage(activeUnits, input)}.`]
+    : [];
+}
+
+/** Lists the BIG-IPs that were selected, but not read. */
+function listUnreadBigips({ site, trafficByBigip, checks }: VerdictInput): string[] {
   const checkedNames = new Set(checks.flatMap(({ subjects }) => subjects));
-  const unreadNames = site.bigips
+  return site.bigips
     .map(({ name }) => name)
     .filter((name) => checkedNames.has(name) && !trafficByBigip.has(name));
+}
+
+/** Explains in a clause why some BIG-IP has no evidence of working traffic. Returns null if each of them has. */
+function explainMissingEvidence(units: readonly Traffic[], input: VerdictInput): string | null {
+  const unreadNames = listUnreadBigips(input);
   if (unreadNames.length > 0) return `doctor did not read ${truncatedList(unreadNames)}`;
   if (units.length === 0) return 'no BIG-IP was checked';
 
-  const untestedUnits = units.filter(
-    (traffic) => listVerifiedNodes(traffic).length === 0 && !hasLoadBalancerUp(traffic),
-  );
+  const untestedUnits = units.filter((traffic) => !hasEvidence(traffic));
   if (untestedUnits.length === 0) return null;
+  if (untestedUnits.every(hasDownMemberThatReplies))
+    return `pods reply to pings from ${listNames(untestedUnits)}, but their health monitors fail`;
   const hasPodUp = ({ clusterMembers }: Traffic) =>
     clusterMembers.some((member) => member.kind === 'pod' && provesPath(member));
   return untestedUnits.every(hasPodUp)
     ? 'some pool members are up, but doctor cannot tell on which nodes they run'
     : `no health monitor or ping on ${listNames(untestedUnits)} proves a path to the pods`;
+}
+
+function hasEvidence(traffic: Traffic): boolean {
+  return listVerifiedNodes(traffic).length > 0 || hasLoadBalancerUp(traffic);
+}
+
+function hasDownMemberThatReplies({ clusterMembers, options }: Traffic): boolean {
+  return clusterMembers.some(
+    (member) =>
+      member.kind === 'pod' &&
+      isMarkedDown(member) &&
+      options.pings?.answers[toPlainAddress(member.address)] === true,
+  );
 }
 
 /** If any pool holds pod addresses, a node port that responds verifies nothing. */
@@ -144,9 +169,7 @@ function describeCoverage(units: readonly Traffic[], { applications }: VerdictIn
   const pools = new Set(
     units
       .flatMap(({ bigip }) => applications.get(bigip.name) ?? [])
-      .filter(
-        ({ pool, servingCount }) => servingCount > 0 && !pool.isRetired && !pool.isControlPlane,
-      )
+      .filter(servesClientsFromCluster)
       .map(({ pool }) => pool.path),
   );
   const verifiedNodes = new Set(units.flatMap(listVerifiedNodes));
@@ -159,14 +182,29 @@ function describeCoverage(units: readonly Traffic[], { applications }: VerdictIn
     ...(pools.size > 0 ? [`for ${pluralize(pools.size, 'pool')}`] : []),
     ...(verifiedNodes.size > 0 ? [`on ${pluralize(verifiedNodes.size, 'node')}`] : []),
   ].join(' ');
+  // A load balancer's address is on no node, and its pool may be idle.
+  if (scope === '') return 'as far as the load balancer addresses';
   return untestedNodes.length > 0
     ? `${scope}, but not on ${truncatedList([...new Set(untestedNodes)])}`
     : scope;
 }
 
+function servesClientsFromCluster({ pool, servingCount, problem }: Application): boolean {
+  const isIdle = problem === 'virtual-server-disabled' || problem === 'served-elsewhere';
+  return servingCount > 0 && !isIdle && !pool.isRetired && !pool.isControlPlane;
+}
+
 function describeMissingPools(input: VerdictInput): string[] {
   const names = listBigipsWithoutPools(input);
   return names.length > 0 ? [`No pool on ${truncatedList(names)} belongs to this cluster.`] : [];
+}
+
+/** Returns whether no BIG-IP has a pool of this cluster. If one of them has, the cluster is the right one. */
+export function mayBeWrongCluster(
+  input: Pick<VerdictInput, 'trafficByBigip' | 'observed'>,
+): boolean {
+  const { length } = listBigipsWithoutPools(input);
+  return length > 0 && length === input.trafficByBigip.size;
 }
 
 /** Lists the BIG-IPs whose pools were read, and of which none belongs to this cluster. */

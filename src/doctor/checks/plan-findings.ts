@@ -166,8 +166,10 @@ function createTakeoverOnlyFindingPredicate({
 
 function describeUncheckedPeer({ bigip, device }: PathAnalysis): Pick<Finding, 'message' | 'fix'> {
   const peers = device.peers.map(({ hostname }) => hostname).join(', ');
+  const untestedTraffic =
+    device.failoverState === 'standby' ? "Today's traffic" : 'Traffic after a failover';
   return {
-    message: `${bigip.name} has the HA peer ${peers}, which was not checked. Traffic after a failover is not verified.`,
+    message: `${bigip.name} has the HA peer ${peers}, which was not checked. ${untestedTraffic} is not verified.`,
     fix: 'Pass --bigip once for each device of the HA pair.',
   };
 }

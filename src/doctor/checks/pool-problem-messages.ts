@@ -38,7 +38,10 @@ export function describeProblem(
   const { applications, members, traffic, context } = affected;
   const { name } = traffic.bigip;
   const pools = formatPoolsOf(applications);
-  const services = truncatedList([...new Set(applications.map(nameApplication))]);
+  const serviceNames = [...new Set(applications.map(nameApplication))];
+  const services = truncatedList(serviceNames);
+  const servicesHave = `${services} ${serviceNames.length === 1 ? 'has' : 'have'}`;
+  const poolsServeNoClient = `${pools} ${applications.length === 1 ? 'serves' : 'serve'} no client`;
   const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
   const cisAdvice = suggestCisTroubleshooting(context.cisCalls);
   const downMembers = applications.flatMap(({ pool }) => pool.clusterMembers.filter(isMarkedDown));
@@ -81,7 +84,10 @@ export function describeProblem(
     case 'not-ready':
       return {
         message: `${name} still selects members of ${pools} whose pods are not ready: ${addresses}.`,
-        advice: `That is normal for a moment during a rollout. ${cisAdvice}`,
+        advice: suggestCisTroubleshooting(
+          context.cisCalls,
+          'That is normal for a moment during a rollout. If it lasts, CIS has probably stopped updating the pool.',
+        ),
       };
     case 'node-not-ready':
       return {
@@ -119,34 +125,34 @@ export function describeProblem(
       };
     case 'empty':
       return {
-        message: `${name} has no member in ${pools}, although ${services} has ready pods.`,
+        message: `${name} has no member in ${pools}, although ${servicesHave} ready pods.`,
         advice: adviseOnEmptyPools(applications, traffic, context),
       };
     case 'empty-without-service':
       return {
-        message: `${name} has no member in ${pools}, and no Service is known to belong to it.`,
+        message: `${name} has no member in ${pools}, and no Service is known to belong to ${applications.length === 1 ? 'it' : 'them'}.`,
         advice: `Check that the resource which declares the pool names an existing Service and one of its ports. ${AS3_LABELS_ADVICE}`,
       };
     case 'pods-lost-with-nodes':
       return {
-        message: `${name}: ${pools} serves no client, because the pods of ${services} were lost with their nodes.`,
+        message: `${name}: ${poolsServeNoClient}, because the pods of ${services} were lost with their nodes.`,
         advice:
           'Restore the nodes, or make room for the pods on other nodes. To see their state, run:\n  kubectl get nodes',
       };
     case 'pods-not-ready':
       return {
-        message: `${name}: ${pools} serves no client, because the pods of ${services} are not ready.`,
+        message: `${name}: ${poolsServeNoClient}, because the pods of ${services} are not ready.`,
         advice: 'Check the application: the events, logs and readiness probes of its pods.',
       };
     case 'no-endpoints':
       return {
-        message: `${name}: ${pools} serves no client, because ${services} has no endpoints.`,
+        message: `${name}: ${poolsServeNoClient}, because ${servicesHave} no endpoints.`,
         advice:
           "Unless the application is scaled to zero on purpose, check that the Service's selector matches its pods.",
       };
     default:
       return {
-        message: `${name}: ${pools} serves no client.`,
+        message: `${name}: ${poolsServeNoClient}.`,
         advice: suggestFixForDownMembers(downMembers, traffic, context),
       };
   }

@@ -117,7 +117,7 @@ export function checkNodeReachability(
 function reportNodesInMaintenance({ bigip, nodes }: Traffic, report: Report): void {
   const names = [...nodes.values()].filter(isInMaintenance).map(({ node }) => node);
   if (names.length === 0) return;
-  const message = `Not needed on ${bigip.name}: the paths to ${truncatedList(names)}, which ${names.length === 1 ? 'is' : 'are'} NotReady and without a ready pool member`;
+  const message = `${bigip.name} needs no path to ${truncatedList(names)}, which ${names.length === 1 ? 'is NotReady and has' : 'are NotReady and have'} no ready pool member`;
   report.skip('bigip-routes', { message, subjects: [bigip.name], isAside: true });
 }
 

@@ -1,5 +1,6 @@
 import { type Check, findFirstFailure, isReadFailure } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
+import { mayBeWrongCluster } from '../verdict.ts';
 import type { Derivation } from './derivation.ts';
 
 interface NextCommands {
@@ -15,21 +16,25 @@ interface NextCommands {
 
 /** Tells a user without a site file what to do after `doctor`. Commands in the text are on indented lines of their own. */
 export function chooseNextStep(
-  { checks, verdict }: Pick<Diagnosis, 'checks' | 'verdict'>,
+  diagnosis: Diagnosis,
   { unroutable }: Derivation,
   commands: NextCommands,
 ): string {
+  const { checks, verdict } = diagnosis;
   const runAgain = `run doctor again:\n  ${commands.doctor}`;
   const firstFailure = findFirstFailure(checks);
   // If a check has failed, the report shows only the fix for the first failure.
   const initHint = suggestInit(firstFailure ? [firstFailure] : checks, commands);
 
   if (firstFailure) {
-    const step = `Fix the first failure, and then ${runAgain}`;
+    const step = `${introduceFix(diagnosis)}, and then ${runAgain}`;
     const startsWithInit = firstFailure.remediation?.commands.includes(commands.init);
     if (isReadFailure(firstFailure) || startsWithInit) return step;
     return [step, unroutable ? unroutable.fix : initHint].filter(Boolean).join('\n');
   }
+
+  if (verdict.traffic === 'lost')
+    return `The selected checks do not show why traffic is lost. Run all checks:\n  ${commands.doctor}`;
 
   const hasResult = (id: Check['id'], status: Check['status']) =>
     checks.some((check) => check.id === id && check.status === status);
@@ -49,6 +54,13 @@ export function chooseNextStep(
   return lacksEvidence
     ? `No check failed. To verify traffic, add a health monitor to a pool or use a BIG-IP account with permission to run ping, and ${runAgain}`
     : 'Nothing to do.';
+}
+
+/** The fix may write to the BIG-IP, which would be wrong for another cluster. */
+function introduceFix(diagnosis: Diagnosis): string {
+  return mayBeWrongCluster(diagnosis)
+    ? 'No pool belongs to this cluster, so check that it is the right one. If it is, fix the first failure'
+    : 'Fix the first failure';
 }
 
 function suggestInit(shownChecks: readonly Check[], commands: NextCommands): string | undefined {

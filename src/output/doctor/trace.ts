@@ -59,7 +59,7 @@ const MEMBER_PROBLEM_LABELS: Record<MemberProblem, string> = {
   'wrong-port': 'The Service uses another port',
   'not-ready': 'The pod is not ready',
   'node-not-ready': 'The node is NotReady',
-  'closed-node-port': 'externalTrafficPolicy: Local closes the node port',
+  'closed-node-port': 'The node port is closed (no ready pod, or externalTrafficPolicy: Local)',
   disabled: 'Gets no new clients',
 };
 

@@ -1,0 +1,96 @@
+import { describe, expect, it } from 'vitest';
+import { diagnoseDerivedSite } from '../../../src/doctor/derived/diagnose-derived.ts';
+import { diagnose } from '../../../src/doctor/diagnose.ts';
+import { buildPoolTable } from '../../../src/doctor/pool-table.ts';
+import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import {
+  CIS_ROUTES,
+  diagnoseApplications,
+  members,
+  observeApplications,
+  service,
+  WEB_PODS,
+  WEB_POOL,
+} from './application-site.ts';
+import { buildClusterSite, ROUTED_BIGIP } from './node-cluster.ts';
+import { failed, read } from './observations.ts';
+
+const UP_MEMBERS = members(WEB_PODS, 'up');
+const PAIR = buildClusterSite({
+  bigips: [ROUTED_BIGIP, { ...ROUTED_BIGIP, name: 'bigip-2', publicIP: '10.1.10.246' }],
+});
+
+describe('the verdict', () => {
+  it('says that the active unit is verified although its peer is unreachable', () => {
+    const input = observeApplications({ site: PAIR, device: { members: UP_MEMBERS } });
+    const bigips = new Map([...input.observed.bigips, ['bigip-2', failed('Connection refused.')]]);
+    const { verdict } = diagnose({ ...input, observed: { ...input.observed, bigips } }, String);
+    expect(verdict.traffic).toBe('not-verified');
+    expect(verdict.message).toContain('read bigip-2. On bigip-1, it is verified for 1 pool');
+  });
+
+  it('does not count a pool whose virtual server is disabled as verified', () => {
+    const automap = [{ path: '/k8s/vs', pool: WEB_POOL, rules: [], trafficGroup: '' }];
+    const { text } = diagnoseApplications({
+      device: {
+        members: UP_MEMBERS,
+        automap: automap.map((server) => ({ ...server, isDisabled: true })),
+      },
+    });
+    expect(text).toMatch(/Traffic is verified on 2 nodes.* has a disabled virtual server/);
+  });
+
+  it('does not deny that pods reply to pings while their monitors fail', () => {
+    const { text } = diagnoseApplications({
+      device: { members: [...members(WEB_PODS, 'down'), ...members(['172.16.1.1'], 'up')] },
+      pings: { answers: Object.fromEntries(WEB_PODS.map((ip) => [ip, true])) },
+    });
+    expect(text).toContain('pods reply to pings from bigip-1, but their health monitors fail');
+  });
+});
+
+describe('the next step', () => {
+  it('is to run all checks if --only hides why traffic is lost', () => {
+    const { verdict, nextStep } = diagnoseDerivedSite(
+      observeApplications({ device: { members: members(WEB_PODS, 'down'), routes: [] } }),
+      { bigipFlags: '--bigip URL', initFlags: '--bigip URL' },
+      (id) => id === 'bigip-reachable',
+      String,
+    );
+    expect(verdict.traffic).toBe('lost');
+    expect(nextStep).toMatch(/Run all checks:\n {2}doctor --bigip URL$/);
+  });
+
+  it('questions the cluster before any fix if no pool belongs to it', () => {
+    const { text } = diagnoseApplications({ device: { routes: CIS_ROUTES.slice(1) } });
+    expect(text).toContain('Next step: No pool belongs to this cluster, so check that it is');
+  });
+});
+
+describe('a message', () => {
+  it('does not question the context if the peer has a pool of this cluster', () => {
+    const input = observeApplications({ site: PAIR, device: { members: UP_MEMBERS } });
+    const peer = read({ device: UNCONFIGURED_DEVICE, unsaved: null });
+    const bigips = new Map([...input.observed.bigips, ['bigip-2', peer]]);
+    const diagnosis = diagnose({ ...input, observed: { ...input.observed, bigips } }, String);
+    expect(buildPoolTable(diagnosis).notes).toContain(
+      'No pool on bigip-2 belongs to this cluster.',
+    );
+  });
+
+  it('uses the plural for several pools and Services', () => {
+    const { text } = diagnoseApplications({
+      services: [service('web', []), service('api', [])],
+      device: { emptyPools: [WEB_POOL, '/k8s/Shared/api_8080_shop'] },
+    });
+    expect(text).toContain('serve no client, because shop/api, shop/web have no endpoints');
+  });
+
+  it("says that today's traffic is untested if the peer of a standby unit is not named", () => {
+    const peers = [{ hostname: 'peer', address: '10.1.1.246', failoverState: 'active' }];
+    const { text } = diagnoseApplications({
+      device: { members: UP_MEMBERS, failoverState: 'standby', peers },
+    });
+    expect(text).toContain("HA peer peer, which was not checked. Today's traffic is not verified");
+  });
+});
