@@ -21,6 +21,28 @@ const PAIR = buildClusterSite({
 });
 
 describe('the verdict', () => {
+  it('is at risk if ConfigSync has not copied a pool to the standby unit', () => {
+    const input = observeApplications({ site: PAIR, device: { members: UP_MEMBERS } });
+    const device = {
+      ...UNCONFIGURED_DEVICE,
+      hostname: 'standby',
+      failoverState: 'standby',
+      peers: [
+        { hostname: UNCONFIGURED_DEVICE.hostname, address: '10.1.1.245', failoverState: 'active' },
+      ],
+      routes: CIS_ROUTES,
+    };
+    const bigips = new Map([
+      ...input.observed.bigips,
+      ['bigip-2', read({ device, unsaved: null })],
+    ]);
+    const { verdict } = diagnose({ ...input, observed: { ...input.observed, bigips } }, String);
+    expect(verdict).toMatchObject({ traffic: 'verified', atRisk: true });
+    expect(verdict.message).toContain(
+      'failover to bigip-2 would lose traffic, because bigip-pools',
+    );
+  });
+
   it('says that the active unit is verified although its peer is unreachable', () => {
     const input = observeApplications({ site: PAIR, device: { members: UP_MEMBERS } });
     const bigips = new Map([...input.observed.bigips, ['bigip-2', failed('Connection refused.')]]);
