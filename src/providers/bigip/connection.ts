@@ -122,7 +122,7 @@ function checkPinnedCertificate(
     'tls-untrusted',
     `The certificate of the BIG-IP at ${new URL(url).host} does not match the configured fingerprint. The BIG-IP presented ${presented ?? 'no certificate'}.`,
     {
-      fix: 'Find out why the certificate changed. If it was renewed, update management.fingerprint in the site file.',
+      fix: 'Find out why the certificate changed. If it was renewed, update the fingerprint (management.fingerprint or --bigip).',
     },
   );
 }
@@ -147,7 +147,7 @@ function readCaFile(file: string): string {
     new X509Certificate(pem);
     return pem;
   } catch (cause) {
-    const fix = 'Set management.ca in the site file to a CA certificate in PEM format.';
+    const fix = 'Name a CA certificate in PEM format (management.ca, or ca= in --bigip).';
     throw fileAccessError(`Cannot load the CA file ${file}`, cause, fix);
   }
 }

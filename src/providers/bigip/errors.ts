@@ -49,7 +49,7 @@ export function explainDeviceConnectionError(url: string, error: unknown): Devic
     url,
     addressSetting: 'the URL (management.url or --bigip)',
     untrustedServerFix:
-      "In the site file, set management.ca to the BIG-IP's CA certificate, or management.fingerprint to the fingerprint of its certificate.",
+      "Set management.ca to the BIG-IP's CA certificate, or management.fingerprint to the fingerprint of its certificate. With --bigip, add ca= or fingerprint=.",
     clientCertificateFix: 'Configure the BIG-IP to accept clients without a certificate.',
   };
   const { message, fix } = describeConnectionFailure(server, failure);
