@@ -6,6 +6,7 @@ import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { useWatch } from '../../support/cli/watch.ts';
 import { startApiServer } from '../../support/kubernetes/api-server.ts';
 import { nodeObject } from '../../support/kubernetes/nodes.ts';
+import { sliceOf } from '../../support/kubernetes/slices.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import {
   ALERT_RULE_FILE,
@@ -178,7 +179,9 @@ async function scrapeWatch(): Promise<string> {
   const podCIDR = '10.244.151.0/24';
   const api = await startApiServer([{ ...nodeObject(151), spec: { podCIDR } }]);
   onTestFinished(() => api.stop());
-  api.lists.set('/apis/discovery.k8s.io/v1/endpointslices', []);
+  api.lists.set('/apis/discovery.k8s.io/v1/endpointslices', [
+    sliceOf('web', { '10.244.151.5': 'node-151' }),
+  ]);
   const device = await startDevice();
   device.put('ltm/pool', { name: 'web', members: [{ address: '10.244.151.5', state: 'down' }] });
   const site = new BigIpSite([device], {

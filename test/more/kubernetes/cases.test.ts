@@ -272,7 +272,7 @@ describe('other commands', () => {
     ]);
 
     network.replying = /^10\.1\.10\.2[12]$|^10\.244\.[12]\.[015]$/;
-    const stdout = ['Traffic is verified for 1 pool on 2 nodes.'];
+    const stdout = ['Traffic is verified on 2 nodes.'];
     expect(await setup.run(['doctor'])).toEndWith(0, { stdout });
     expect(await setup.doctor()).toEndWith(0, { stdout });
   });

@@ -121,12 +121,9 @@ it('deletes no original route if the BIG-IP loses the temporary routes of an ado
   );
 });
 
-it.each([
-  [['BGP'], 64],
-  [[], 0],
-])(
+it.each([[['BGP']], [[]]])(
   'protects members that are up without a route if the protocols are %j',
-  async (protocols, code) => {
+  async (protocols) => {
     bigip.put('net/route-domain', {
       partition: 'Common',
       name: '0',
@@ -136,7 +133,7 @@ it.each([
     const members = [{ name: '10.244.23.5:80', address: '10.244.23.5', state: 'up' }];
     bigip.put('ltm/pool', { partition: 'Common', name: 'web', members });
 
-    expect(await site.run(['apply', '--yes'])).toEndWith(code);
-    expect(listNetworks()).toHaveLength(code === 0 ? NODE_NUMBERS.length : 0);
+    expect(await site.run(['apply', '--yes'])).toEndWith(64);
+    expect(listNetworks()).toEqual([]);
   },
 );
