@@ -419,7 +419,7 @@ describe('a certificate', () => {
     [
       'is not a certificate',
       'FILE',
-      /Cannot load the CA file \S+ \(\w+\)\. Set management\.ca in the site file to a CA certificate in PEM format/,
+      /Cannot load the CA file \S+ \(\w+\)\. Name a CA certificate in PEM format \(management\.ca/,
     ],
   ])(
     'cannot be verified with a CA file that %s, and the error names the file',
