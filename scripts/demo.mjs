@@ -161,7 +161,20 @@ async function showStaticRoutes(device, cluster) {
     env: credentialsFor(device),
   });
   await step('apply adds one route for each node.', 0, 'apply', '--yes');
-  await step('doctor checks that pods respond to the BIG-IP.', 0, 'doctor', '--only', 'bigip-1');
+
+  const members = NODES.map(({ subnet }) => ({
+    address: podAddressIn(subnet),
+    port: 80,
+    state: 'up',
+  }));
+  device.put('ltm/pool', { name: 'web', monitor: '/Common/http', members });
+  await step(
+    'Once the pods are in a pool, doctor checks that they respond to the BIG-IP.',
+    0,
+    'doctor',
+    '--only',
+    'bigip-1',
+  );
 }
 
 async function showTunnel(device) {
