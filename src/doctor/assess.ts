@@ -11,7 +11,7 @@ import { concernsBigip, type Failure, findCause } from './causes.ts';
 import type { Check } from './check.ts';
 import { CHECKS, type CheckStatus, type Effect, type Observations } from './check.ts';
 import { filterSelectedChecks } from './check-selection.ts';
-import { BREAKS_NOTHING, type CheckFinding } from './findings.ts';
+import { BREAKS_NOTHING, type CheckFinding, type Problem } from './findings.ts';
 import {
   affectsOnlyNodesInMaintenance,
   arePoolsKnown,
@@ -36,8 +36,6 @@ interface AssessmentInput extends ImpactContext, Pick<Observations, 'isSiteDeriv
   readonly isSelected: ProviderFilter;
   readonly renderFix: FixRenderer;
 }
-
-type Problem = CheckFinding & { readonly kind: 'problem' };
 
 /** A finding, with the failure that explains it. */
 interface Explained {

@@ -1,11 +1,11 @@
 // Finds the failure that explains a finding.
 
 import { CHECKS, type CheckId } from './check.ts';
-import type { Cause, CheckFinding } from './findings.ts';
+import type { Cause, CheckFinding, Problem } from './findings.ts';
 
 /** A problem that is reported as a failure, and not as a warning or a symptom. */
 export interface Failure {
-  readonly finding: CheckFinding & { readonly kind: 'problem' };
+  readonly finding: Problem;
   /** The nodes whose paths the failure may break now. Null stands for every node. */
   readonly nodes: ReadonlySet<string> | null;
 }

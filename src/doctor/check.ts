@@ -182,3 +182,6 @@ export interface Observations extends KnownCis {
   /** The time of the observations, in ISO 8601 format. */
   readonly takenAt: string;
 }
+
+/** The checks of the pools themselves, as opposed to the paths to their members. */
+export const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];

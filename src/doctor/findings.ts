@@ -95,6 +95,8 @@ export type CheckFinding = { readonly id: CheckId; readonly subjects: readonly s
   | (CheckDetails & { readonly kind: 'pass' | 'skip' | 'inconclusive' | 'not-applicable' })
 );
 
+export type Problem = CheckFinding & { readonly kind: 'problem' };
+
 /** The leases are unknown if one of these checks has failed. */
 const UNKNOWN_LEASES = failureOf(['etcd-reachable', 'etcd-leases']);
 

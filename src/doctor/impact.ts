@@ -9,10 +9,8 @@ import type { Traffic } from '../traffic/traffic.ts';
 import { concernsBigip } from './causes.ts';
 import { CHECKS } from './check.ts';
 import type { CheckContext } from './check-context.ts';
-import type { Breakage, CheckFinding, Impact } from './findings.ts';
+import type { Breakage, CheckFinding, Impact, Problem } from './findings.ts';
 import { reachesEveryNode } from './paths/pod-paths.ts';
-
-type Problem = CheckFinding & { readonly kind: 'problem' };
 
 export interface ImpactContext extends Pick<CheckContext, 'site' | 'observed' | 'trafficByBigip'> {
   /** The lease name of the node on which `doctor` runs. */

@@ -8,10 +8,9 @@ import {
   findFirstFailure,
   isCheckApplicable,
   listSectionCheckIds,
+  POOL_CHECKS,
 } from './check.ts';
 import type { Diagnosis } from './diagnose.ts';
-
-const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];
 
 const DISPLAY_SECTIONS: readonly { title: string; ids: readonly CheckId[] }[] = [
   { title: 'Configuration', ids: listSectionCheckIds('site') },

@@ -1,4 +1,4 @@
-import type { CheckId } from '../doctor/check.ts';
+import { POOL_CHECKS } from '../doctor/check.ts';
 import { type Diagnosis, diagnose } from '../doctor/diagnose.ts';
 import { arePoolsKnown } from '../doctor/impact.ts';
 import { type ProblemStartTimes, updateProblemStartTimes } from '../doctor/problem-start-times.ts';
@@ -6,8 +6,6 @@ import { isWatchedSiteInSync, renderWatchPage } from '../output/doctor/html/watc
 import type { Clock } from '../util/clock.ts';
 import { collectOwnedPools } from './pools/pool-status.ts';
 import type { WatchPage } from './watch.ts';
-
-const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];
 
 /**
  * Creates the status page of `watch`, which shows the checks of `doctor` for the state that `watch` has read.

@@ -2,10 +2,8 @@
 
 import type { Application } from '../../traffic/applications.ts';
 import type { MemberProblem } from '../../traffic/member-service.ts';
-import type { Check, CheckId } from '../check.ts';
+import { type Check, POOL_CHECKS } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
-
-const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];
 
 /** A check of the paths, and not of the pools, reports the cause of these problems of a pod. */
 const PATH_PROBLEMS: readonly (MemberProblem | null)[] = ['no-path', 'obstructed', 'node-silent'];
