@@ -48,7 +48,9 @@ const MAX_QUOTED_LENGTH = 300;
 /** Matches a BIG-IP's own timeout, in JSON or HTML. The BIG-IP still continues to process the request. */
 const SERVER_TIMEOUT = /AsyncContext timeout|TimeoutException|remoteSender:/;
 
-const ROLE_FIX =
+const READ_ROLE_FIX =
+  'Use an account with the Auditor role on all partitions to read, or with the Resource Administrator role to make changes. On BIG-IP 13.0 or earlier, every request requires the Administrator role.';
+const WRITE_ROLE_FIX =
   "Use an account with the Resource Administrator role. Reading a tunnel's MAC address requires the Administrator role. On BIG-IP 13.0 or earlier, every request requires the Administrator role.";
 const HTTPD_ALLOW_FIX =
   "The BIG-IP's web server accepts only the client addresses in `sys httpd allow`. Check them with `tmsh list sys httpd allow`, and add the address from which flannel-bigip connects.";
@@ -120,16 +122,19 @@ function classifyByMessage(
   operation: string,
   deviceMessage: string,
 ): RequestOutcome | null {
-  if (/Authorization failed: user=/.test(deviceMessage)) {
-    // Every user with REST access may read, so a denied GET means that the user has no REST access.
-    const message = operation.startsWith('GET ')
-      ? `${bigipAtHost} does not allow this user to access iControl REST.`
-      : `${bigipAtHost} does not allow ${operation} for this user's role.`;
-    return permanentFailure('role', message, ROLE_FIX);
+  if (/no user authentication header or token/.test(deviceMessage)) {
+    // This message also starts with "Authorization failed", but a BIG-IP sends it sporadically under load.
+    return temporaryFailure(
+      `${bigipAtHost} did not recognize the request's authentication header.`,
+    );
+  }
+  if (/^Authorization failed|Authorization failed: user=/.test(deviceMessage)) {
+    const message = `${bigipAtHost} does not allow ${operation} for this user's role.`;
+    return permanentFailure('role', message, chooseRoleFix(operation));
   }
   if (/^01070822:/.test(deviceMessage)) {
     const message = `${bigipAtHost} does not allow ${operation} for this user's role.${quoteResponse(deviceMessage)}`;
-    return permanentFailure('role', message, ROLE_FIX);
+    return permanentFailure('role', message, chooseRoleFix(operation));
   }
   if (/maximum active login tokens/.test(deviceMessage)) {
     const message = `${bigipAtHost} has reached its limit of 100 active login tokens for this user.`;
@@ -148,17 +153,15 @@ function classifyByMessage(
   return /loginProviderName is invalid/.test(deviceMessage) ? { kind: 'absent' } : null;
 }
 
+function chooseRoleFix(operation: string): string {
+  return operation.startsWith('GET ') ? READ_ROLE_FIX : WRITE_ROLE_FIX;
+}
+
 function classifyUnauthorized(
   bigipAtHost: string,
   deviceMessage: string,
   { operation, hasToken, credentialsSource = 'the user name and password' }: RequestContext,
 ): RequestOutcome {
-  if (/no user authentication header or token/.test(deviceMessage)) {
-    return temporaryFailure(
-      `${bigipAtHost} did not recognize the request's authentication header.`,
-    );
-  }
-
   // `deviceMessage` is empty if the reply is an HTML page from the BIG-IP's Apache front end.
   const detail = quoteResponse(deviceMessage);
   if (hasToken) {

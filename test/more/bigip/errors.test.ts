@@ -224,6 +224,15 @@ describe('missing permissions', () => {
     expect(readBigipLeaseValue(site)).toContain(bigip.macOf('/Common/fl-tunnel'));
   });
 
+  it('are reported with the denied URL, and cause neither a retry nor another login', async () => {
+    const bigip = await startSimulator({ role: 'none' });
+    expect(await runDiff(new BigIpSite([bigip]))).toEndWith(1, {
+      stderr: /does not allow GET \/mgmt\/tm\/sys\/version for this user's role/,
+    });
+    expect(bigip.requests.filter(({ method }) => method === 'GET')).toHaveLength(1);
+    expect(bigip.issued).toHaveLength(1);
+  });
+
   it('are reported with the required role', async () => {
     const bigip = await startSimulator({ role: 'manager' });
     const result = await applyBigipsOnly(new BigIpSite([bigip]));
@@ -235,7 +244,7 @@ describe('missing permissions', () => {
     expect(none).toEqual({
       code: 1,
       stderr:
-        "error: The BIG-IP does not allow this user to access iControl REST. Use an account with the Resource Administrator role. Reading a tunnel's MAC address requires the Administrator role. On BIG-IP 13.0 or earlier, every request requires the Administrator role.\n",
+        "error: The BIG-IP does not allow GET /mgmt/tm/sys/version for this user's role. Use an account with the Auditor role on all partitions to read, or with the Resource Administrator role to make changes. On BIG-IP 13.0 or earlier, every request requires the Administrator role.\n",
     });
   });
 
