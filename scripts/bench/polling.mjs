@@ -25,7 +25,7 @@ function createMember(poolName, address) {
     port: 8080,
     state: 'up',
     generation: 1,
-    selfLink: `https://localhost/mgmt/tm/ltm/pool/~Common~${poolName}/members/~Common~${address}:8080?ver=15.1.5`,
+    selfLink: `https://localhost/mgmt/tm/ltm/pool/~Common~${poolName}/members/~Common~${address}:8080?ver=17.5.1`,
     connectionLimit: 0,
     dynamicRatio: 1,
     fqdn: { autopopulate: 'disabled' },

@@ -107,6 +107,15 @@ describe('a login', () => {
     }
   });
 
+  it.each(['12.1.0', '15.1.5', '17.5.1'])('writes with a token on release %s', async (version) => {
+    const bigip = await startSimulator({ version });
+    const site = new BigIpSite([bigip]);
+    expect(await applyBigipsOnly(site)).toEndWith(0, { stderr: '' });
+    const writes = bigip.requests.filter(({ path }) => path.includes('/tm/net/'));
+    expect(new Set(writes.map(({ auth }) => auth))).toEqual(new Set(['token']));
+    expect((await site.run(['list', 'bigip-1'])).stdout).toContain(version);
+  });
+
   it('takes its password from a file', async () => {
     const bigip = await startSimulator();
     const folder = temporaryFolder({ password: `${bigip.password}\n` });

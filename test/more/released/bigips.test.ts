@@ -28,7 +28,7 @@ it('bigip show lists what a BIG-IP holds, with the JSON fields of 0.1', async ()
       {
         name: 'bigip-1',
         url: bigip.url,
-        version: '15.1.5',
+        version: '17.5.1',
         build: '0.0.9',
         hostname: 'bigip-1.example.com',
         failoverState: 'active',

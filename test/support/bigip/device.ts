@@ -32,7 +32,7 @@ import type {
 export type { BigIpFault, BigIpOptions, BigIpSimulator } from './types.ts';
 
 export const DEFAULT_SIMULATOR_SETTINGS: SimulatorSettings = {
-  version: '15.1.5',
+  version: '17.5.1',
   hostname: 'bigip-1.example.com',
   user: 'fluser',
   password: 'S3cret-of-the-unit',

@@ -63,7 +63,7 @@ export interface BigIpFault {
 
 export interface BigIpOptions {
   /**
-   * The TMOS version. Defaults to 15.1.5. Before 12.1, FDB records are inline. Before 12.0, a token
+   * The TMOS version. Defaults to 17.5.1. Before 12.1, FDB records are inline. Before 12.0, a token
    * does not permit writes.
    */
   readonly version?: string;
