@@ -80,12 +80,13 @@ export async function parseBigipsFromTmshOutput(
   for (const bigip of offlineBigips) {
     devices.set(bigip.name, await readDeviceFromListing(listing ?? EMPTY_LISTING, bigip, config));
   }
+  const hasListedPeer = [...devices.values()].some(({ device }) => device.peers.length > 0);
   return {
     site: useObjectNamesFromTmsh(site, devices),
     offlineBigips,
     devices,
     listing,
-    listCommand,
+    listCommand: hasListing ? buildTmshListCommand(firstBigip, site, hasListedPeer) : listCommand,
   };
 }
 
@@ -161,8 +162,8 @@ function useObjectNamesFromTmsh(site: Site, devices: ReadonlyMap<string, ListedB
 }
 
 /**
- * Converts a BIG-IP's state from `tmsh list` to a read result. If the output has no `cm device` section, the other BIG-IPs in the
- * site file are assumed to be the HA peers.
+ * Converts a BIG-IP's state from `tmsh list` to a read result. The other BIG-IPs in the site file are assumed to be the HA
+ * peers. If there are none, the peers are those that the output shows.
  */
 function buildReadResultFromTmshOutput(
   listing: TmshListing | null,
@@ -171,14 +172,14 @@ function buildReadResultFromTmshOutput(
   site: Site,
 ): ReadResult<ObservedBigip> {
   const otherBigips = site.bigips.filter((bigip) => bigip.name !== name);
-  const peers = otherBigips.map((bigip) => ({ hostname: bigip.name, failoverState: null }));
-  const hasDeviceSection = device.hostname !== '';
-  const isStandalone = !hasDeviceSection && routedBigips(site).length === 1 && peers.length === 0;
+  const assumedPeers = otherBigips.map((bigip) => ({ hostname: bigip.name, failoverState: null }));
+  const peers = assumedPeers.length > 0 ? assumedPeers : device.peers;
+  const isStandalone = routedBigips(site).length === 1 && peers.length === 0;
 
   const source =
     listing === null ? 'assuming that nothing is set up there yet' : 'as tmsh list shows it';
   const value: ObservedBigip = {
-    device: hasDeviceSection ? device : { ...device, peers },
+    device: { ...device, peers },
     unsaved: null,
     isFromTmsh: true,
   };

@@ -137,3 +137,6 @@ export function scopeToRouteDomain(device: DeviceState, routeDomain: number): De
     members: device.members.filter(({ address }) => isInScope(address)),
   };
 }
+
+/** Takes the place of an HA peer's hostname if tmsh output shows that a peer exists, but not which device it is. */
+export const UNIDENTIFIED_PEER = 'another BIG-IP';

@@ -1,7 +1,7 @@
 // Finds the HA peers of a BIG-IP, and orders the writes to the units of a pair so that neither a mistake nor ConfigSync
 // interrupts traffic.
 
-import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { type DeviceState, UNIDENTIFIED_PEER } from '../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../model/bigip/full-paths.ts';
 import { LOCAL_FOLDER } from '../../model/bigip/objects.ts';
 import { type Change, isDeviceChange, type Plan } from '../../model/change.ts';
@@ -130,7 +130,8 @@ function createMissingPeerWarning(
   { name, management, entry }: BigIp,
   { hostname, address }: DeviceState['peers'][number],
 ): Finding {
-  const [shortName = hostname] = hostname.split('.');
+  const [shortName = hostname] =
+    hostname === UNIDENTIFIED_PEER ? ['PEER-NAME'] : hostname.split('.');
   const port = /:\d+$/.exec(management?.url ?? '')?.[0] ?? '';
   const url = `https://${formatUrlHost(address ?? 'MANAGEMENT-IP')}${port}`;
   const message = `${hostname} is an HA peer of ${name} but is not in the site file. After a failover, it would not reach any pod.`;

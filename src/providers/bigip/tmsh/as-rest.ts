@@ -3,7 +3,8 @@ import { ownValue } from '../../../util/json-object.ts';
 import type { DeviceReader } from '../client.ts';
 import { DeviceError } from '../errors.ts';
 import type { RestObject } from '../reply.ts';
-import { fdbRecordsUrl, TM_URL } from '../urls.ts';
+import { DEVICES_URL, fdbRecordsUrl, TM_URL } from '../urls.ts';
+import { listFailoverUnits } from './failover-units.ts';
 import { parseTmshFields, type TmshBlock, type TmshFields } from './object.ts';
 import { type ListedObject, resolveTmshPath, type TmshListing } from './parse.ts';
 
@@ -24,12 +25,12 @@ const REFERENCE_FIELDS = ['profile', 'vlan', 'trafficGroup', 'pool', 'tmInterfac
  *
  * @param siteRouteDomain assumed as the default route domain of unlisted partitions, except Common
  */
-export function createListingClient(
-  { objects, lines }: TmshListing,
-  siteRouteDomain: number,
-): DeviceReader {
+export function createListingClient(listing: TmshListing, siteRouteDomain: number): DeviceReader {
+  const { objects, lines } = listing;
   return {
     async get(url) {
+      if (url === DEVICES_URL) return { items: listFailoverUnits(listing) };
+
       const object = objects.find((listed) => buildObjectUrl(listed) === decodeURIComponent(url));
       if (object !== undefined) return toRestObject(object);
 

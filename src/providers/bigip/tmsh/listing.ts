@@ -11,8 +11,12 @@ import { type BigIp, hasPodRoutes, type Site } from '../../../site/site.ts';
 import { InvalidListingError, ListingLimitError } from './object.ts';
 import { parseTmshListing, type TmshListing } from './parse.ts';
 
-/** Builds the shell command that lists all objects that flannel-bigip manages on this BIG-IP. */
-export function buildTmshListCommand(bigip: BigIp, site: Site): string {
+/**
+ * Builds the shell command that lists all objects that flannel-bigip manages on this BIG-IP.
+ *
+ * @param hasListedPeer true if earlier output showed an HA peer. The command then lists that peer again.
+ */
+export function buildTmshListCommand(bigip: BigIp, site: Site, hasListedPeer = false): string {
   const hasRoutes = hasPodRoutes(bigip);
   const { partition, routeDomain } = resolveDeviceNames(bigip);
   const tunnelKinds = [
@@ -25,12 +29,14 @@ export function buildTmshListCommand(bigip: BigIp, site: Site): string {
     ...(bigip.mode === 'vxlan' ? tunnelKinds : []),
     ...(bigip.mode === 'vxlan' && !bigip.cis ? ['net fdb tunnel', 'net arp'] : []),
     ...(hasRoutes ? ['net route'] : []),
+    ...(hasListedPeer ? ['cm device', 'cm device-group'] : []),
   ];
 
   // A plain `tmsh list` shows only /Common. That is not enough for another partition, or for the routes of an HA pair,
   // which are in a separate folder.
   const isInCommon = partition === 'Common';
-  const isSingleFolder = isInCommon && !(hasRoutes && site.bigips.length > 1);
+  const isPair = hasListedPeer || site.bigips.length > 1;
+  const isSingleFolder = isInCommon && !(hasRoutes && isPair);
   return isSingleFolder
     ? kinds.map(buildListCommandForCommonPartition).join('; ')
     : buildRecursiveListCommand(kinds, !isInCommon);
