@@ -1,7 +1,9 @@
 import type { Assumption } from './assumption.ts';
 import { LIFECYCLE_ASSUMPTIONS } from './lifecycle.ts';
+import { LTM_ASSUMPTIONS } from './ltm-assumptions.ts';
+import { PAGING_ASSUMPTION } from './paging-assumption.ts';
 import { MANUAL_ASSUMPTIONS, REST_ASSUMPTIONS } from './rest-assumptions.ts';
-import { ROLE_ASSUMPTION } from './role-assumption.ts';
+import { ROLE_ASSUMPTIONS } from './role-assumptions.ts';
 import { SAVE_ASSUMPTION } from './save-assumption.ts';
 import { TUNNEL_ASSUMPTIONS } from './tunnel-assumptions.ts';
 
@@ -9,8 +11,10 @@ import { TUNNEL_ASSUMPTIONS } from './tunnel-assumptions.ts';
 export const ASSUMPTIONS: readonly Assumption[] = [
   ...LIFECYCLE_ASSUMPTIONS,
   ...REST_ASSUMPTIONS,
+  PAGING_ASSUMPTION,
+  ...LTM_ASSUMPTIONS,
   ...TUNNEL_ASSUMPTIONS,
-  ROLE_ASSUMPTION,
+  ...ROLE_ASSUMPTIONS,
   SAVE_ASSUMPTION,
   ...MANUAL_ASSUMPTIONS,
 ];

@@ -1,6 +1,6 @@
 /**
  * The suite's own partition. Every configuration change of the suite goes through this class, which
- * can address nothing outside the partition except one temporary account. It records how to delete
+ * can address nothing outside the partition except the temporary accounts. It records how to delete
  * an object before creating it, so an object is also deleted if the reply to its creation was lost.
  */
 import { randomUUID } from 'node:crypto';
@@ -8,6 +8,7 @@ import { DeviceError, isVlanNotReady } from '../../src/providers/bigip/errors.ts
 import { getStringField } from '../../src/providers/bigip/objects.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
 import { partitionUrl, TM_URL } from '../../src/providers/bigip/urls.ts';
+import { ACCOUNT_PASSWORD, ACCOUNTS, nameAccount, type TestAccount } from './accounts.ts';
 import { buildDeletionStep, CleanupStack } from './cleanup.ts';
 import { type SuiteClient, UnavailableEndpointError } from './client.ts';
 
@@ -15,10 +16,7 @@ export const PARTITION = 'flannel-test';
 export const ROUTE_DOMAIN = 65000;
 export const NON_FLOATING = '/Common/traffic-group-local-only';
 
-export const AUDITOR = 'flannel-test-auditor';
-export const AUDITOR_OBJECT = `auth user ${AUDITOR}`;
 const USERS_URL = `${TM_URL}/auth/user`;
-const AUDITOR_URL = `${USERS_URL}/${AUDITOR}`;
 
 const FOLDER_OBJECT = `sys folder /${PARTITION}`;
 export const PARTITION_OBJECTS = [FOLDER_OBJECT, nameObject('net/route-domain', 'test')];
@@ -26,6 +24,8 @@ export const PARTITION_OBJECTS = [FOLDER_OBJECT, nameObject('net/route-domain', 
 /** If the partition cannot be deleted, these collections are searched for its objects. */
 const SEARCHED_COLLECTIONS = [
   'ltm/virtual',
+  'ltm/virtual-address',
+  'ltm/policy',
   'ltm/rule',
   'ltm/pool',
   'ltm/node',
@@ -133,14 +133,16 @@ export class TestPartition {
   }
 
   /** Creates a read-only account without a shell. An existing account of that name is left alone. */
-  async createAuditor(password: string): Promise<void> {
-    if ((await this.client.get(AUDITOR_URL)) !== null) {
-      throw new DeviceError('refused', `The account ${AUDITOR} already exists.`);
+  async createAccount(account: TestAccount): Promise<void> {
+    const { name, role, partition } = account;
+    const url = `${USERS_URL}/${name}`;
+    if ((await this.client.get(url)) !== null) {
+      throw new DeviceError('refused', `The account ${name} already exists.`);
     }
-    this.#cleanup.push(buildDeletionStep(AUDITOR_URL, AUDITOR_OBJECT));
-    const partitionAccess = [{ name: 'all-partitions', role: 'auditor' }];
-    const body = { name: AUDITOR, password, partitionAccess, shell: 'none' };
-    await this.#post(USERS_URL, body, AUDITOR_URL);
+    this.#cleanup.push(buildDeletionStep(url, nameAccount(account)));
+    const partitionAccess = [{ name: partition, role }];
+    const body = { name, password: ACCOUNT_PASSWORD, partitionAccess, shell: 'none' };
+    await this.#post(USERS_URL, body, url);
   }
 
   /** Adds an FDB record. It is deleted with its tunnel. */
@@ -189,10 +191,13 @@ export class TestPartition {
    * @throws DeviceError
    */
   async readLeftovers(): Promise<string[]> {
-    const hasAuditor =
-      this.undeletedObjects.includes(AUDITOR_OBJECT) &&
-      (await this.client.get(AUDITOR_URL).catch(() => 'unknown')) !== null;
-    const accounts = hasAuditor ? [AUDITOR_OBJECT] : [];
+    const accounts: string[] = [];
+    for (const account of ACCOUNTS) {
+      const isLeft =
+        this.undeletedObjects.includes(nameAccount(account)) &&
+        (await this.client.get(`${USERS_URL}/${account.name}`).catch(() => 'unknown')) !== null;
+      if (isLeft) accounts.push(nameAccount(account));
+    }
     // A BIG-IP deletes a folder only if it is empty.
     if ((await this.client.get(FOLDER_URL)) === null) return accounts;
 

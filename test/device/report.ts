@@ -13,7 +13,8 @@ export interface Report {
 }
 
 const MASK = '[redacted]';
-const MAX_DETAIL_LENGTH = 400;
+/** This leaves room to name every request that a role may not send. */
+const MAX_DETAIL_LENGTH = 1_500;
 
 const TOKEN = /\b[A-Z0-9]{26}\b/g;
 const IPV4_ADDRESS = /\b\d{1,3}(\.\d{1,3}){3}\b/g;

@@ -249,8 +249,8 @@ export const MANUAL_ASSUMPTIONS: readonly Assumption[] = [
     'It needs client traffic.',
   ),
   manualAssumption(
-    'member-of-down-node',
-    'A pool member whose node monitor fails is down, with the monitor status `address-down`',
-    'It needs a node monitor that fails.',
+    'no-probes-through-management',
+    'Neither a monitor nor `util/ping` reaches an address through the management interface',
+    'It needs packets in route domain 0 that leave the BIG-IP.',
   ),
 ];

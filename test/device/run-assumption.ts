@@ -1,6 +1,7 @@
 /** Tests one assumption, so that its failure cannot affect the results of the others. */
 import { CliError } from '../../src/model/errors.ts';
 import { DeviceError, isDeviceRejection } from '../../src/providers/bigip/errors.ts';
+import { isDeniedToRole } from './accounts.ts';
 import {
   type Assumption,
   notTestable,
@@ -78,6 +79,5 @@ function explainError(error: unknown, isPrepared: boolean): Verdict {
     return { ...notTestable(`The suite itself failed. ${reason}`), isSuiteError: true };
   }
   if (!isPrepared) return notTestable(`The test could not be set up. ${reason}`);
-  const isDeniedToRole = error instanceof DeviceError && error.kind === 'role';
-  return isDeniedToRole ? notTestable(reason) : refuted(reason);
+  return isDeniedToRole(error) ? notTestable(reason) : refuted(reason);
 }

@@ -7,12 +7,13 @@ import { CliError, EXIT, type ExitCode, formatErrorWithFix } from '../../src/mod
 import { DeviceError, isDeviceRejection } from '../../src/providers/bigip/errors.ts';
 import { systemClock } from '../../src/system-clock.ts';
 import type { Clock } from '../../src/util/clock.ts';
+import { ACCOUNTS, nameAccount } from './accounts.ts';
 import { type Assumption, notTestable, type TestContext, type Verdict } from './assumption.ts';
 import { ASSUMPTIONS } from './assumptions.ts';
 import { SuiteClient } from './client.ts';
 import { formatObjectList, HELP, parseSuiteOptions } from './command-line.ts';
 import { createUnderlay } from './network.ts';
-import { AUDITOR, AUDITOR_OBJECT, PARTITION, ROUTE_DOMAIN, TestPartition } from './partition.ts';
+import { PARTITION, ROUTE_DOMAIN, TestPartition } from './partition.ts';
 import { requireSafeDevice } from './preflight.ts';
 import { formatReport, formatResult } from './report.ts';
 import { runAssumption } from './run-assumption.ts';
@@ -130,11 +131,15 @@ async function warnBeforeWriting(
   assumptions: readonly Assumption[],
   { log, isInteractive, signal }: SuiteRuntime,
 ): Promise<void> {
-  const createsAuditor = assumptions.some(({ creates }) => creates.includes(AUDITOR_OBJECT));
-  const account = createsAuditor ? `, the read-only account ${AUDITOR},` : '';
+  const objects = assumptions.flatMap(({ creates }) => creates);
+  const accounts = ACCOUNTS.filter((account) => objects.includes(nameAccount(account)));
   log(
-    `warning: The suite creates and deletes the partition ${PARTITION}${account} and route domain ${ROUTE_DOMAIN} on ${hostname}. The whole configuration will be saved, including any unsaved changes of other users.`,
+    `warning: The suite creates and deletes the partition ${PARTITION} and route domain ${ROUTE_DOMAIN} on ${hostname}. The whole configuration will be saved, including any unsaved changes of other users.`,
   );
+  if (accounts.length > 0) {
+    const names = accounts.map(({ name }) => name).join(', ');
+    log(`warning: The suite also creates and deletes these read-only accounts: ${names}`);
+  }
   if (!isInteractive) return;
   log(
     `Starting ${assumptions.length} of ${ASSUMPTIONS.length} tests in ${SECONDS_TO_CANCEL} seconds. Press Ctrl-C to cancel.`,

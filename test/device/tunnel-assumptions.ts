@@ -10,6 +10,7 @@ import {
   refuted,
   type TestContext,
 } from './assumption.ts';
+import type { SuiteClient } from './client.ts';
 import {
   createArpEntry,
   createOverlay,
@@ -54,8 +55,18 @@ async function pingPod({ client }: TestContext): Promise<void> {
   await client.write('POST', PING_URL, { command: 'run', utilCmdArgs });
 }
 
-async function readTunnelStats({ client }: TestContext): Promise<string> {
+async function readTunnelStats({ client }: Pick<TestContext, 'client'>): Promise<string> {
   return JSON.stringify(await client.get(tunnelStatsUrl(TUNNEL_PATH)));
+}
+
+export async function hasMacInTunnelStats(client: SuiteClient): Promise<boolean> {
+  return /"[\da-f]{2}(:[\da-f]{2}){5}"/i.test(await readTunnelStats({ client }));
+}
+
+/** Creates the overlay, and waits until the new tunnel has a MAC address. */
+export async function createOverlayWithMac(context: TestContext): Promise<void> {
+  await createOverlay(context);
+  await readTunnelMac(context.client, TUNNEL_PATH);
 }
 
 /** Returns NaN if the statistics have no such counter. */
@@ -116,14 +127,9 @@ export const TUNNEL_ASSUMPTIONS: readonly Assumption[] = [
     creates: OVERLAY_OBJECTS,
     isHarmless: true,
     simulatorGap: 'No recording shows the statistics of a VXLAN tunnel.',
-    async prepare(context) {
-      await createOverlay(context);
-      // This waits until the new tunnel has a MAC address.
-      await readTunnelMac(context.client, TUNNEL_PATH);
-    },
-    async test(context) {
-      const hasMac = /"[\da-f]{2}(:[\da-f]{2}){5}"/i.test(await readTunnelStats(context));
-      return confirmedIf(hasMac, 'The statistics have no MAC address.');
+    prepare: createOverlayWithMac,
+    async test({ client }) {
+      return confirmedIf(await hasMacInTunnelStats(client), 'The statistics have no MAC address.');
     },
   },
   {

@@ -56,10 +56,13 @@ describe('without the opt-in', { timeout: 60_000 }, () => {
       /^\[1\/\d+\] lifecycle-static-routes\n( {2}flannel-bigip .*\n)+ {2}confirmed\n\[2\//m,
     );
     expect(listIds(stdout, 'not testable')).toEqual([
+      'member-of-down-node',
       'mac-from-rest',
       'route-beats-connected-network',
       'static-arp-is-used',
       'snat-irule',
+      'mac-as-auditor',
+      'mac-as-guest',
       'configsync-skips-local-folder',
       'snat-pool-per-unit',
       'partition-list-restricted',
@@ -67,7 +70,7 @@ describe('without the opt-in', { timeout: 60_000 }, () => {
       'ping-locked-self-ip',
       'ping-without-arp',
       'member-counter-direction',
-      'member-of-down-node',
+      'no-probes-through-management',
     ]);
   });
 });

@@ -61,15 +61,18 @@ const KINDS: Readonly<Record<string, CollectionSchema>> = {
   'auth/user': { type: 'user', fields: ['password', 'partitionAccess', 'shell'], isGlobal: true },
   'cm/device': { type: 'device', fields: [] },
   'cm/device-group': { type: 'device group', fields: [] },
-  'ltm/node': { type: 'Node', fields: ['address'] },
-  'ltm/policy': { type: 'Policy', fields: [] },
+  'ltm/node': { type: 'Node', fields: ['address', 'monitor'] },
+  'ltm/policy': { type: 'Policy', fields: ['legacy', 'strategy', 'controls', 'requires', 'rules'] },
   'ltm/pool': { type: 'Pool', fields: ['members'] },
   // The text of an iRule is stored, but not parsed.
   'ltm/rule': { type: 'iRule', fields: ['apiAnonymous'] },
   'ltm/snat-translation': { type: 'SNAT Translation', fields: [] },
   'ltm/snatpool': { type: 'SNAT Pool', fields: ['members'] },
-  'ltm/virtual': { type: 'Virtual Server', fields: [] },
-  'ltm/virtual-address': { type: 'Virtual Address', fields: [] },
+  'ltm/virtual': {
+    type: 'Virtual Server',
+    fields: ['destination', 'disabled', 'ipProtocol', 'profiles', 'policies'],
+  },
+  'ltm/virtual-address': { type: 'Virtual Address', fields: ['address', 'arp'] },
 };
 
 /** Returns the schema of a collection, or null if the simulator does not have that collection. */

@@ -24,6 +24,9 @@ const COLLECTIONS = [
   'ltm/pool',
   'ltm/snatpool',
   'ltm/rule',
+  'ltm/policy',
+  'ltm/virtual',
+  'ltm/virtual-address',
 ];
 
 export type Variables = Record<string, string>;
