@@ -16,7 +16,7 @@ export const PARTITION = 'flannel-test';
 export const ROUTE_DOMAIN = 65000;
 export const NON_FLOATING = '/Common/traffic-group-local-only';
 
-const USERS_URL = `${TM_URL}/auth/user`;
+export const USERS_URL = `${TM_URL}/auth/user`;
 
 const FOLDER_OBJECT = `sys folder /${PARTITION}`;
 export const PARTITION_OBJECTS = [FOLDER_OBJECT, nameObject('net/route-domain', 'test')];

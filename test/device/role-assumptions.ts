@@ -34,7 +34,7 @@ import {
   recordDoctorRequests,
 } from './doctor-requests.ts';
 import { OVERLAY_OBJECTS } from './network.ts';
-import { nameObject, PARTITION, pathInPartition } from './partition.ts';
+import { nameObject, PARTITION, pathInPartition, USERS_URL } from './partition.ts';
 import { createOverlayWithMac, hasMacInTunnelStats } from './tunnel-assumptions.ts';
 
 /** A new account may take a moment to reach the REST service. A login is tried only once, to avoid a lockout. */
@@ -145,8 +145,11 @@ async function inspectInaccessiblePartition(reader: SuiteClient): Promise<Verdic
   const partition = await observe(isListed(PARTITIONS_URL, 'name', PARTITION));
   const pool = await observe(isListed(POOLS_URL, 'fullPath', poolPath));
   const members = await observe(reader.get(poolMembersUrl(poolPath)).then((body) => body !== null));
+  const grants = await observe(
+    reader.get(ownAccountUrl(reader)).then((body) => Array.isArray(body?.['partitionAccess'])),
+  );
 
-  const detail = `In the list of partitions: ${partition}. In the list of pools: ${pool}. By the pool's own URL: ${members}.`;
+  const detail = `In the list of partitions: ${partition}. In the list of pools: ${pool}. By the pool's own URL: ${members}. The account's own \`partitionAccess\`: ${grants}.`;
   if (pool === 'denied') return notTestable(`The Guest role may not list pools. ${detail}`);
   return pool === 'hidden' && partition !== 'hidden' ? refuted(detail) : confirmed(detail);
 }
@@ -163,13 +166,13 @@ async function compareReads(
   const skippedEndpoints: string[] = [];
   for (const url of urls) {
     signal.throwIfAborted();
-    const endpoint = url.replace(`${TM_URL}/`, '').replace(/\?.*$/, '');
-    const expected = await client.get(url).then(summarizeReply, () => null);
+    const endpoint = adaptToAccount(url, reader).replace(`${TM_URL}/`, '').replace(/\?.*$/, '');
+    const expected = await client.get(adaptToAccount(url, client)).then(summarizeReply, () => null);
     if (expected === null) {
       skippedEndpoints.push(endpoint);
       continue;
     }
-    const actual = await reader.get(url).then(summarizeReply, (error) => {
+    const actual = await reader.get(adaptToAccount(url, reader)).then(summarizeReply, (error) => {
       reasons.add(describeRequestFailure(error));
       return 'an error';
     });
@@ -187,6 +190,15 @@ async function compareReads(
     );
   }
   return confirmed(`${urls.length} requests were compared.`);
+}
+
+function ownAccountUrl({ access }: SuiteClient): string {
+  return `${USERS_URL}/${encodeURIComponent(access.user)}`;
+}
+
+/** `doctor` reads the account that it is logged in to, so a recorded URL names the simulator's account. */
+function adaptToAccount(url: string, client: SuiteClient): string {
+  return url.startsWith(`${USERS_URL}/`) ? ownAccountUrl(client) : url;
 }
 
 /** A role may also hide objects without an error, so the summary includes their number. */

@@ -181,7 +181,7 @@ describe('read-only-role', { timeout: 60_000 }, () => {
     ...new Set(
       requests
         .filter(({ method, url }) => method === 'GET' && url !== ONBOARDING_INFO_URL)
-        .map(({ url }) => url.replace(/~[^/?]+/g, 'NAME')),
+        .map(({ url }) => url.replace(/(~|(?<=auth\/user\/))[^/?]+/g, 'NAME')),
     ),
   ];
 
