@@ -34,6 +34,8 @@ type ReasonForOurs =
   | 'path-to-node'
   | 'endpoints'
   | 'cis-partition'
+  /** The pool is empty, and the AS3 labels of a Service name it. */
+  | 'service-labels'
   /** The pool was ours in an earlier read, and is now empty or holds only pod addresses that are down. */
   | 'remembered';
 
@@ -116,6 +118,9 @@ export class PoolOwnershipRules {
     if (members.some((member) => this.hasPathToItsNode(member))) return 'path-to-node';
     if (this.areMostlyEndpoints(members)) return 'endpoints';
     if (this.#getCisPartitions().has(getPartition(poolPath))) return 'cis-partition';
+    // Another cluster may have a Service with the same labels, so they decide nothing about a pool that has members.
+    if (members.length === 0 && cluster.getServiceDirectory().isLabelledPool(poolPath))
+      return 'service-labels';
 
     const isDeadPod = (member: PoolMember) =>
       isMarkedDown(member) && cluster.isInClusterCidr(member.address);

@@ -51,6 +51,11 @@ export class ServiceDirectory {
     );
   }
 
+  /** Returns whether the AS3 labels of a Service name a pool. */
+  isLabelledPool(poolPath: string): boolean {
+    return this.#byLabelledPool.has(poolPath);
+  }
+
   isLoadBalancerIP(ip: string): boolean {
     return this.#byLoadBalancerIP.has(ip);
   }

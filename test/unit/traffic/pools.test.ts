@@ -66,6 +66,18 @@ describe('the owner of a pool', () => {
       {},
       'ours path-to-node',
     ],
+    [
+      "no members, and the path in a Service's labels",
+      { emptyPools: ['/shop/app/web'] },
+      { ...WITH_POD, services: [{ ...WEB, labelledPool: '/shop/app/web' }] },
+      'ours service-labels',
+    ],
+    [
+      "another cluster's pods, and the path in a Service's labels",
+      holding('10.9.0.1'),
+      { ...WITH_POD, services: [{ ...WEB, labelledPool: memberOf('10.9.0.1').pool }] },
+      'foreign not-in-cluster',
+    ],
     ['pods without a route', holding(POD), WITH_POD, 'ours endpoints'],
     [
       'a pod without a route, and more pods of another cluster',
