@@ -58,7 +58,13 @@ export function openStaticRouteBigips(
     const { name, mode, management } = bigip;
     if (mode !== 'static-routes' || management === null) return [];
     const names = resolveDeviceNames(bigip);
-    const provider = createProvider({ name, names, management, needsMac: false });
+    const provider = createProvider({
+      name,
+      names,
+      management,
+      needsMac: false,
+      needsTunnel: false,
+    });
     return [[name, openForReading(provider)] as const];
   });
   return new Map(slots);

@@ -75,7 +75,10 @@ export const restoreCommand = defineCommand({
     requireManagementUrls(providers, loaded.site);
     const isSelected = (providerName: string) => providers.has(providerName);
     const overrides = providers.has('nodes') ? ({ nodesRole: 'write' } as const) : {};
-    const access = await openSiteProviders(flags, loaded, isSelected, runtime, overrides);
+    const access = await openSiteProviders(flags, loaded, isSelected, runtime, {
+      ...overrides,
+      mayRestoreTunnel: true,
+    });
     return rollBackSite(request, loaded.site, { ...access, selectedByBackupFile: byFile }, context);
   },
 });

@@ -27,7 +27,7 @@ const RULES_BREAKING_NODE_PORTS: readonly (RuleId | undefined)[] = [
 /** Says why no pool uses the path that a finding is about, as a clause that follows "because". Returns null if a pool may use it. */
 export function explainWhyPathIsUnused(
   { id, subjects, rule }: CheckFinding,
-  { site, trafficByBigip }: ImpactContext,
+  { site, observed, trafficByBigip }: ImpactContext,
 ): string | null {
   const check = CHECKS.find((candidate) => candidate.id === id);
   if (
@@ -41,7 +41,8 @@ export function explainWhyPathIsUnused(
   const reasons = (namedBigips.length > 0 ? namedBigips : site.bigips).map(({ name }) => {
     const traffic = trafficByBigip.get(name);
     if (traffic === undefined) return null;
-    if (!traffic.needsPodPaths) return 'the pools hold only node addresses';
+    if (!traffic.needsPodPaths && arePoolsKnown(name, observed))
+      return 'the pools hold only node addresses';
     return check.serves === 'tunnel' && bypassesTunnel(traffic)
       ? 'the pods are reached without the tunnel'
       : null;

@@ -1,6 +1,7 @@
 /** Sums up what the traffic model shows about the clients of the BIG-IPs. */
 
 import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { findUnreadPart } from '../model/bigip/device-state.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import type { Application, PoolProblem } from '../traffic/applications.ts';
 import { isMarkedDown, provesPath } from '../traffic/member-state.ts';
@@ -130,6 +131,10 @@ function explainMissingEvidence(units: readonly Traffic[], input: VerdictInput):
   const unreadNames = listUnreadBigips(input);
   if (unreadNames.length > 0) return `doctor did not read ${truncatedList(unreadNames)}`;
   if (units.length === 0) return 'no BIG-IP was checked';
+
+  const unitsWithoutPools = units.filter(({ device }) => findUnreadPart(device, 'pools'));
+  if (unitsWithoutPools.length > 0)
+    return `doctor could not read all pools of ${listNames(unitsWithoutPools)}`;
 
   const untestedUnits = units.filter((traffic) => !hasEvidence(traffic));
   if (untestedUnits.length === 0) return null;

@@ -1,5 +1,6 @@
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
 import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { CliError } from '../model/errors.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import type { ObservedState } from '../model/state.ts';
 import { getObservedDevice } from '../model/state.ts';
@@ -12,21 +13,36 @@ import { isMarkedDown } from '../traffic/member-state.ts';
 export async function readClusterDetails(
   cluster: KubernetesProvider | NodeListProvider,
   state: Pick<ObservedState, 'etcd' | 'nodes' | 'bigips'>,
-): Promise<ClusterDetails> {
+): Promise<ClusterDetails & Pick<ObservedState, 'cisDeployments'>> {
   if (state.nodes.state !== 'read') return {};
   const nodes = state.nodes.value;
 
   // The guards that count routes ask whether a pool member that is down is one of this cluster's pods.
-  const details: ClusterDetails = await cluster.readClusterDetails(
-    nodes,
-    listDownPodMembers(state.bigips, nodes),
-  );
+  const details: ClusterDetails = {
+    ...(await cluster.readClusterDetails(nodes, listDownPodMembers(state.bigips, nodes))),
+    ...(await readCisIfPoolsMayBeHidden(cluster, state)),
+  };
   if (cluster.isFile || details.serviceSlices !== undefined || !mayNeedAllEndpoints(state))
     return details;
 
   // The plan must not depend on whether all pods were read, so it keeps the sample.
   const { pods: _, orphanedPods: __, ...endpoints } = await cluster.readServiceSlices(nodes);
   return { ...details, ...endpoints };
+}
+
+/** The CIS Deployments name the partitions that an account must be able to see. Not every setup may list them. */
+async function readCisIfPoolsMayBeHidden(
+  cluster: KubernetesProvider | NodeListProvider,
+  state: Pick<ObservedState, 'bigips'>,
+): Promise<Pick<ObservedState, 'cisDeployments'>> {
+  const mayHidePools = (name: string) => getObservedDevice(state, name)?.partitionAccess;
+  if (![...state.bigips.keys()].some(mayHidePools)) return {};
+  try {
+    return { cisDeployments: await cluster.listCisDeployments() };
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    return {};
+  }
 }
 
 /** Lists the addresses of the pool members that are down and lie in the pod subnet of a Node. */

@@ -189,8 +189,8 @@ export interface ObservedBigip {
   /** Explains why it is unknown whether F5's Declarative Onboarding is installed. Absent if that is known, or was not checked. */
   readonly onboardingUnknownBecause?: string;
   /**
-   * A sentence that explains why the pools could not be read, which leaves `device.members` empty. Only `watch` continues without
-   * pools.
+   * A sentence that explains why the pools could not be read. `device.members` is then empty, or has only the members of the
+   * partitions that the account can see.
    */
   readonly poolsUnknownBecause?: string;
   /** True if the pools are unknown only because `watch` has yet to request them, and not because their read failed. */

@@ -130,6 +130,7 @@ async function readCisDeployments(
 ): Promise<Observations['cisCalls']> {
   const kubernetes = getRequiredProvider(providers.access.nodes);
   if (observed.nodes.state !== 'read' || kubernetes === null) return [];
+  if (observed.cisDeployments !== undefined) return observed.cisDeployments;
 
   try {
     return await providers.waitWithProgress(kubernetes, kubernetes.listCisDeployments());

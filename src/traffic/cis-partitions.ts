@@ -4,11 +4,16 @@ import type { CisDeployment } from '../model/cis.ts';
 import type { BigIp } from '../site/site.ts';
 import { toCanonicalIP } from './service-index.ts';
 
-/** Collects the BIG-IP partitions in which these CIS Deployments create pools. With AS3, CIS 1.x adds `_AS3` to the name. */
+/** Collects the BIG-IP partitions in which these CIS Deployments create pools. */
 export function collectCisPartitions(deployments: readonly CisDeployment[]): ReadonlySet<string> {
   return new Set(
-    deployments.flatMap(({ partition }) => (partition ? [partition, `${partition}_AS3`] : [])),
+    deployments.flatMap(({ partition }) => (partition ? listPartitionNames(partition) : [])),
   );
+}
+
+/** Lists the partitions that a value of `--bigip-partition` stands for. With AS3, CIS 1.x adds `_AS3` to the name. */
+export function listPartitionNames(partition: string): string[] {
+  return [partition, `${partition}_AS3`];
 }
 
 /** Returns whether the `--bigip-url` of CIS names a BIG-IP or its HA peer, to which ConfigSync copies the pools. */

@@ -24,11 +24,17 @@ export type BigipFlags = Partial<
   ParsedFlags<typeof BIGIP_OPTIONS & Pick<typeof ETCD_OPTIONS, 'timeout'>>
 >;
 
+export interface BigipReadOptions {
+  /** If set, reading a BIG-IP succeeds even if the account may not read the MAC address of its tunnel. */
+  readonly isMacOptional?: boolean;
+  /** Set by `restore`, whose backups may contain a tunnel even if the BIG-IP now uses static routes. */
+  readonly mayRestoreTunnel?: boolean;
+}
+
 /**
  * Creates a client for each BIG-IP that `--only` selects, and records why the other BIG-IPs are skipped.
  *
  * @param callerReportsSkippedBigips true if the command lists skipped BIG-IPs itself, so no warning is needed
- * @param isMacOptional true if the command can continue without a tunnel's MAC address
  * @returns for every BIG-IP of the site, by name, its client or the reason why it is skipped
  */
 export function openSiteBigips(
@@ -37,7 +43,7 @@ export function openSiteBigips(
   only: ProviderFilter,
   runtime: Runtime,
   callerReportsSkippedBigips: boolean,
-  isMacOptional = false,
+  { isMacOptional = false, mayRestoreTunnel = false }: BigipReadOptions = {},
 ): ReadonlyMap<string, ProviderSlot<BigipProvider>> {
   const createProvider = createBigipProviderFactory(flags, folder, runtime);
   const skippedBigips =
@@ -59,8 +65,9 @@ export function openSiteBigips(
     // The tunnel's MAC address is needed only to announce the BIG-IP to flannel, in an etcd lease or a placeholder Node.
     const writesLeaseOrNode = !isMacOptional && (only('etcd') || only('nodes'));
     const needsMac = writesLeaseOrNode && bigip.mode === 'vxlan' && bigip.ipv4.vtepMAC === null;
+    const needsTunnel = bigip.mode === 'vxlan' || mayRestoreTunnel;
     return openForWriting(
-      createProvider({ name, names: resolveDeviceNames(bigip), management, needsMac }),
+      createProvider({ name, names: resolveDeviceNames(bigip), management, needsMac, needsTunnel }),
     );
   };
   return new Map(site.bigips.map((bigip) => [bigip.name, openBigip(bigip)]));
@@ -90,7 +97,7 @@ function listBigipsSkippedWithoutCredentials(site: Site): readonly BigIp[] {
     : vxlanBigips(site).filter(({ management }) => management);
 }
 
-type ManagedBigip = Pick<BigipAccess, 'name' | 'names' | 'needsMac'> & {
+type ManagedBigip = Pick<BigipAccess, 'name' | 'names' | 'needsMac' | 'needsTunnel'> & {
   readonly management: ManagementEndpoint;
 };
 
@@ -111,7 +118,7 @@ export function createBigipProviderFactory(
   const timeout = parseDuration(flags.timeout ?? '10s', 'timeout');
   const sharedCredentials = createSharedCredentials(flags.bigipPasswordFile, runtime);
 
-  return ({ name, names, needsMac, management: { url, ca, fingerprint } }) => {
+  return ({ name, names, needsMac, needsTunnel = true, management: { url, ca, fingerprint } }) => {
     if (insecure && !hasWarnedAboutInsecure) warnAboutInsecureTls(name, url, runtime);
     const server = {
       url,
@@ -134,6 +141,7 @@ export function createBigipProviderFactory(
           `/${names.partition}/${names.tunnel}`,
         ),
         needsMac,
+        needsTunnel,
         clock: runtime.clock,
         async getCredentials() {
           credentials = await sharedCredentials.get();

@@ -36,12 +36,15 @@ interface UntrustedCertificate {
   readonly pinnedFlagValue: string;
 }
 
-/** Connects to the BIG-IPs named by `doctor --bigip`. Each is read once to generate a site file in memory, and again to run the checks. */
+/** Connects to the BIG-IPs named by `doctor --bigip`. One login and one read serve both to generate a site file in memory, and to run the checks. */
 export class ExistingBigips {
   readonly #endpoints: readonly ManagementEndpoint[];
   readonly #createProvider: ReturnType<typeof createBigipProviderFactory>;
   /** The errors of the last `read`, by management URL. */
   readonly #errors = new Map<string, CliError>();
+  /** The providers of the last `read`, by management URL. They stay logged in until `open` or `close` is called. */
+  readonly #discoverers = new Map<string, BigipProvider>();
+  readonly #removeExitHandler: () => void;
 
   /** @throws CliError (exit 64) if a flag has no valid management URL */
   constructor(
@@ -52,6 +55,7 @@ export class ExistingBigips {
     this.#createProvider = createBigipProviderFactory(flags, runtime.cwd, runtime, {
       hasWarnedAboutInsecure: true,
     });
+    this.#removeExitHandler = runtime.beforeExit(() => this.logOut());
   }
 
   /** True if a BIG-IP has rejected the credentials. The caller must then stop retrying, because that could lock the account. */
@@ -63,38 +67,56 @@ export class ExistingBigips {
   async read(): Promise<ReadonlyMap<string, DeviceState>> {
     const devicesByUrl = new Map<string, DeviceState>();
     this.#errors.clear();
+    await this.logOut();
     if (!canGetBigipCredentials(this.flags, this.runtime)) return devicesByUrl;
 
     const readDevice = async (management: ManagementEndpoint) => {
       const { url } = management;
-      const provider = this.createProvider(url, DEFAULT_DEVICE_NAMES, management);
-      const removeExitHandler = this.runtime.beforeExit(() => provider.close());
+      const provider = this.createProvider(url, DEFAULT_DEVICE_NAMES, management, false);
+      this.#discoverers.set(url, provider);
       try {
-        devicesByUrl.set(url, (await provider.read()).device);
+        devicesByUrl.set(url, await provider.discover());
       } catch (error) {
         if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
         this.#errors.set(url, error);
-      } finally {
-        removeExitHandler();
-        await provider.close();
       }
     };
-    await Promise.all(this.#endpoints.map(readDevice));
+    const endpointsByUrl = new Map(this.#endpoints.map((endpoint) => [endpoint.url, endpoint]));
+    await Promise.all([...endpointsByUrl.values()].map(readDevice));
     return devicesByUrl;
   }
 
   /** Creates a read-only client for a BIG-IP. If the last `read` of that BIG-IP failed, the client throws the same error without connecting. */
   open(bigip: BigIp): ProviderSlot<BigipProvider> {
-    const { name, management } = bigip;
+    const { name, mode, management } = bigip;
     if (management === null || !canGetBigipCredentials(this.flags, this.runtime)) {
       return { skipped: NO_CREDENTIALS_REASON };
     }
 
-    const provider = this.createProvider(name, resolveDeviceNames(bigip), management);
+    const provider = this.createProvider(
+      name,
+      resolveDeviceNames(bigip),
+      management,
+      mode === 'vxlan',
+    );
     const error = this.#errors.get(management.url);
-    if (error === undefined) return openForReading(provider);
+    if (error === undefined) {
+      const discoverer = this.#discoverers.get(management.url);
+      if (discoverer) provider.takeOver(discoverer);
+      return openForReading(provider);
+    }
     const failingAccess = { ...provider.access, getCredentials: () => Promise.reject(error) };
     return openForReading(new BigipProvider(failingAccess, management.url));
+  }
+
+  /** Logs out of the BIG-IPs that were read but never opened. */
+  async close(): Promise<void> {
+    await this.logOut();
+    this.#removeExitHandler();
+  }
+
+  private async logOut(): Promise<void> {
+    await Promise.all([...this.#discoverers.values()].map((provider) => provider.close()));
   }
 
   /** Creates a BIG-IP client that does not require the tunnel's MAC address, which only the Administrator role can read. */
@@ -102,8 +124,9 @@ export class ExistingBigips {
     name: string,
     names: DeviceNames,
     management: ManagementEndpoint,
+    needsTunnel: boolean,
   ): BigipProvider {
-    return this.#createProvider({ name, names, management, needsMac: false });
+    return this.#createProvider({ name, names, management, needsMac: false, needsTunnel });
   }
 }
 

@@ -15,7 +15,7 @@ import { escapeUnprintable, escapeUnprintableLines } from '../../util/printable.
 import { didYouMean } from '../../util/suggest.ts';
 import type { ParsedFlags } from '../command.ts';
 import type { BIGIP_OPTIONS, KUBERNETES_OPTIONS } from '../options.ts';
-import { openSiteBigips } from './bigips.ts';
+import { type BigipReadOptions, openSiteBigips } from './bigips.ts';
 import { type EtcdFlags, resolveEtcdConnection } from './etcd-connection.ts';
 import { openNodesAsLeaseSource, openNodesForAnnotations } from './nodes.ts';
 import { skipNodesWithoutUsableKubeconfig } from './site-context.ts';
@@ -82,13 +82,11 @@ function hasNoNetworkConfig({ snapshot }: DecodedSnapshot): boolean {
 }
 
 /** Lets a command such as `doctor` change what is read from etcd, the Nodes, the BIG-IPs and this host. */
-interface ProviderOverrides {
+interface ProviderOverrides extends BigipReadOptions {
   readonly etcd?: Pick<EtcdProviderOptions, 'readOtherStore' | 'readTtls' | 'isInspectOnly'>;
   readonly host?: ProviderAccess['host'];
   /** Reads all pods. By default, only enough pods are read to detect the CNI plugin. */
   readonly pods?: 'all';
-  /** If set, reading a BIG-IP succeeds even if the account may not read the MAC address of its tunnel. */
-  readonly isMacOptional?: true;
   /** Set by `watch`. */
   readonly isService?: true;
   /** Sets whether the Nodes are written, read, or read only if possible. It applies only if the pod subnets are stored in Kubernetes. */
@@ -113,7 +111,7 @@ export async function openSiteProviders(
     only,
     runtime,
     overrides.host !== undefined,
-    overrides.isMacOptional,
+    overrides,
   );
 
   if (storesSubnetsInKubernetes(site)) {

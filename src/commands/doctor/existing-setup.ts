@@ -42,6 +42,9 @@ interface DerivedSite {
   readonly isLoginRefused: boolean;
 }
 
+/** Derives the site. It retries an unreadable cluster until the deadline. */
+type SiteDeriver = (deadline: number) => Promise<DerivedSite>;
+
 /**
  * Generates a site file in memory from the cluster and the BIG-IPs in `--bigip`, and runs the checks of `doctor` with it.
  *
@@ -53,36 +56,53 @@ export async function diagnoseExistingSetup(
   timeLimitMs = 0,
 ): Promise<DerivedSite & { readonly diagnosis: Diagnosis }> {
   const { clock } = context.runtime;
-  const deriveSite = await createSiteDeriver(flags, context);
-
-  const deadline = clock.monotonicMs() + timeLimitMs;
-  for (;;) {
-    const derived = await deriveSite(deadline);
-    const remainingMs = derived.isLoginRefused ? 0 : deadline - clock.monotonicMs();
-    const limit = Math.min(remainingMs, DERIVATION_INTERVAL_MS);
-    const diagnosis = await diagnoseLive(flags, derived.probeContext, { limit });
-    if (isHealthy(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS)
-      return { ...derived, diagnosis };
-  }
+  return withSiteDeriver(flags, context, async (deriveSite) => {
+    const deadline = clock.monotonicMs() + timeLimitMs;
+    for (;;) {
+      const derived = await deriveSite(deadline);
+      const remainingMs = derived.isLoginRefused ? 0 : deadline - clock.monotonicMs();
+      const limit = Math.min(remainingMs, DERIVATION_INTERVAL_MS);
+      const diagnosis = await diagnoseLive(flags, derived.probeContext, { limit });
+      if (isHealthy(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS)
+        return { ...derived, diagnosis };
+    }
+  });
 }
 
-/** Generates a site file in memory from the cluster and the BIG-IPs in `--bigip`, and returns the context in which to probe that site. */
-export async function deriveProbeContext(
+/** Generates a site file in memory from the cluster and the BIG-IPs in `--bigip`, and runs a probe on that site. */
+export function probeExistingSetup<T>(
   flags: DiagnosisFlags,
   context: CommandContext,
-): Promise<ProbeContext> {
-  const deriveSite = await createSiteDeriver(flags, context);
-  return (await deriveSite(context.runtime.clock.monotonicMs())).probeContext;
+  probe: (probeContext: ProbeContext) => Promise<T>,
+): Promise<T> {
+  return withSiteDeriver(flags, context, async (deriveSite) => {
+    const { probeContext } = await deriveSite(context.runtime.clock.monotonicMs());
+    return probe(probeContext);
+  });
 }
 
-/** Verifies the certificates, and returns a function that derives the site. That function retries an unreadable cluster until a deadline. */
-async function createSiteDeriver(
+/** Verifies the certificates, runs `work`, and logs out of the BIG-IPs even if it throws. */
+async function withSiteDeriver<T>(
   givenFlags: DiagnosisFlags,
   context: CommandContext,
-): Promise<(deadline: number) => Promise<DerivedSite>> {
+  work: (deriveSite: SiteDeriver) => Promise<T>,
+): Promise<T> {
   const { runtime } = context;
   const flags = { ...givenFlags, bigip: await requireTrustedCertificates(givenFlags, runtime) };
   const bigips = new ExistingBigips(flags, runtime);
+  try {
+    return await work(createSiteDeriver(flags, bigips, context));
+  } finally {
+    await bigips.close();
+  }
+}
+
+function createSiteDeriver(
+  flags: DiagnosisFlags,
+  bigips: ExistingBigips,
+  context: CommandContext,
+): SiteDeriver {
+  const { runtime } = context;
 
   // etcd is opened several times, but its password is read or prompted for only once.
   let etcdPassword: string | undefined;

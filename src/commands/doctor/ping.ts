@@ -44,8 +44,9 @@ export const doctorPingCommand = defineCommand({
   async run(flags, context) {
     const { runtime } = context;
     const count = parsePacketCount(flags.count);
-    const probeContext = await openSite(flags, context);
-    const { pinged, causes } = await pingDestinations(flags.to, count, probeContext);
+    const { pinged, causes } = await probeSite(flags, context, (probeContext) =>
+      pingDestinations(flags.to, count, probeContext),
+    );
 
     if (flags.output === 'json') {
       await writeDocument(runtime.stdout, 'json', pingReportToJson(pinged, causes));
@@ -59,11 +60,15 @@ export const doctorPingCommand = defineCommand({
   },
 });
 
-async function openSite(flags: DiagnosisFlags, context: CommandContext): Promise<ProbeContext> {
+async function probeSite<T>(
+  flags: DiagnosisFlags,
+  context: CommandContext,
+  probe: (probeContext: ProbeContext) => Promise<T>,
+): Promise<T> {
   if (flags.bigip === undefined)
-    return createProbeContext(flags, await loadSiteDraft(flags, context.runtime), context);
-  const { deriveProbeContext } = await import('./existing-setup.ts');
-  return deriveProbeContext(flags, context);
+    return probe(createProbeContext(flags, await loadSiteDraft(flags, context.runtime), context));
+  const { probeExistingSetup } = await import('./existing-setup.ts');
+  return probeExistingSetup(flags, context, probe);
 }
 
 function parsePacketCount(text = '3'): number {

@@ -9,6 +9,7 @@ import {
   runBigipToPodChecks,
 } from '../diagnose.ts';
 import { Report } from '../findings.ts';
+import { markHiddenPools } from '../restricted-access.ts';
 import { modelSiteTraffic } from '../site-traffic.ts';
 import type { Derivation } from './derivation.ts';
 
@@ -21,7 +22,7 @@ export function diagnosePoolsOnly(
   formatCommand: Report['formatCommand'],
   options: DiagnosisOptions,
 ): Diagnosis {
-  const observations = { ...input, site: resolveSite(input.site, input.observed) };
+  const observations = markHiddenPools({ ...input, site: resolveSite(input.site, input.observed) });
   const { site, observed } = observations;
   const leases = getLeasesForReachability(observed, site);
   const trafficByBigip = modelSiteTraffic(observations, leases, true);

@@ -1,6 +1,8 @@
 // `doctor trace` shows one application of a diagnosis. It takes every conclusion about pools and members from that diagnosis, so that it
 // cannot disagree with `doctor`.
 
+import { findUnreadPart } from '../../model/bigip/device-state.ts';
+import { describeUnreadPart } from '../../model/bigip/restricted-access.ts';
 import { CliError, EXIT } from '../../model/errors.ts';
 import type { Application } from '../../traffic/applications.ts';
 import type { PoolFrontend } from '../../traffic/pool-usage.ts';
@@ -50,6 +52,8 @@ export function traceApplication(diagnosis: Diagnosis, target: string): Trace {
     arePoolsKnown(bigip.name, observed),
   );
   if (units.length === 0) throw createUnreadError(diagnosis);
+
+  requireVirtualServers(units);
 
   const subject = resolveTarget(target, units, observed);
   const allPools = units.flatMap((traffic) => tracePools(subject, traffic, diagnosis));
@@ -202,6 +206,18 @@ function listPoolsNamedAfter({ kind, names }: TraceSubject, { pools, cluster }: 
 
 function describeUnreadSystems({ checks }: Diagnosis): string[] {
   return checks.filter(isReadFailure).map(({ message }) => `Not read: ${withFullStop(message)}`);
+}
+
+/** Without the virtual servers, every application would seem to have none. */
+function requireVirtualServers(units: readonly Traffic[]): void {
+  for (const { bigip, device } of units) {
+    const unread = findUnreadPart(device, 'virtual-servers');
+    if (unread === undefined) continue;
+    throw new CliError(describeUnreadPart(bigip.name, unread), {
+      exit: EXIT.found,
+      fix: unread.fix,
+    });
+  }
 }
 
 function createUnreadError({ checks, observed }: Diagnosis): CliError {

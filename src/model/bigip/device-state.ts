@@ -15,6 +15,7 @@ import type {
   VirtualServer,
   VxlanProfile,
 } from './objects.ts';
+import type { OptionalPart, PartitionAccess, UnreadPart } from './restricted-access.ts';
 
 /** Another BIG-IP in the same device group. */
 interface PeerDevice {
@@ -46,6 +47,8 @@ export interface PoolListing {
   readonly emptyPools?: readonly string[];
   /** The LTM policies that select a pool. Absent if the policies were not read, as in support bundles up to 0.6. */
   readonly policies?: readonly Named<Policy>[];
+  /** Absent if the account has access to all partitions, and in support bundles up to 0.6. */
+  readonly partitionAccess?: PartitionAccess;
 }
 
 /** The observed objects of one BIG-IP that are relevant to a site. */
@@ -62,7 +65,7 @@ export interface DeviceState extends PoolListing {
   readonly managementAddress?: string;
   readonly failoverState: string | null;
   readonly peers: readonly PeerDevice[];
-  /** Whether ConfigSync copies tunnels to the peer (`sys db iptunnel.configsync`). Null if unknown. */
+  /** Whether ConfigSync copies tunnels to the peer (`sys db iptunnel.configsync`). Null if unknown, or not needed. */
   readonly configsync: boolean | null;
   /** The VXLAN profile that the site file names. Null if it does not exist. */
   readonly profile: Named<VxlanProfile> | null;
@@ -74,7 +77,7 @@ export interface DeviceState extends PoolListing {
   readonly fdb: readonly FdbRecord[];
   /** The static ARP entries in the tunnel's partition. */
   readonly arp: readonly Named<ArpEntry>[];
-  /** SNAT addresses, virtual addresses, and the addresses of ARP entries in other partitions. */
+  /** SNAT addresses, virtual addresses, and the addresses of ARP entries in other partitions. They may be incomplete unless a tunnel exists or is planned. */
   readonly addressesInUse: readonly string[];
   readonly routes: readonly Named<StaticRoute>[];
   /** The folders that may contain a site's routes. They are read only if the BIG-IP has an HA peer. */
@@ -96,6 +99,8 @@ export interface DeviceState extends PoolListing {
   readonly routeDomainVlans?: readonly Named<RouteDomain>[];
   /** The dynamic routing protocols by route domain ID. Absent if no route domain runs one, and null without permission to read them. */
   readonly routingProtocols?: Readonly<Record<number, readonly string[]>> | null;
+  /** The parts that could not be read, whose properties are therefore empty. Absent if there are none. */
+  readonly unreadParts?: readonly UnreadPart[];
 }
 
 /** The default route domain of each partition. Partitions that use route domain 0 are omitted. */
@@ -107,6 +112,13 @@ export function listRoutingProtocols(
   routeDomain: number,
 ): readonly string[] | null {
   return routingProtocols === null ? null : (routingProtocols?.[routeDomain] ?? []);
+}
+
+export function findUnreadPart(
+  { unreadParts }: DeviceState,
+  part: OptionalPart,
+): UnreadPart | undefined {
+  return unreadParts?.find((unread) => unread.part === part);
 }
 
 /** Lists the self IPs that are on the site's VXLAN tunnel. */

@@ -1,5 +1,10 @@
-import { type DeviceState, listTunnelSelfIps } from '../../model/bigip/device-state.ts';
+import {
+  type DeviceState,
+  findUnreadPart,
+  listTunnelSelfIps,
+} from '../../model/bigip/device-state.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
+import { describeUnreadPart, type OptionalPart } from '../../model/bigip/restricted-access.ts';
 import { type CliError, formatErrorWithFix } from '../../model/errors.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { formatTable } from '../terminal/table.ts';
@@ -18,6 +23,10 @@ interface ReadBigip {
 export type BigipListEntry =
   ReadBigip | (Pick<ReadBigip, 'name' | 'url'> & { readonly error: CliError });
 
+const LISTED_PARTS: readonly OptionalPart[] = ['sync-settings', 'tunnel-sync', 'tunnel-objects'];
+
+const ARP_LABEL = 'ARP entries';
+
 type Property = readonly [label: string, value: string];
 
 /** Builds the output of `list bigip -o json` and `-o yaml`. */
@@ -32,6 +41,7 @@ function bigipToJson(bigip: BigipListEntry): unknown {
   const { device, macNote } = bigip;
   const { tunnel, configsync } = device;
   const profile = findTunnelProfile(device);
+  const notRead = explainUnreadValues(bigip);
   return {
     name,
     url,
@@ -59,7 +69,15 @@ function bigipToJson(bigip: BigipListEntry): unknown {
     fdb: device.fdb,
     arp: device.arp.map(({ path, ...entry }) => ({ name: getObjectName(path), ...entry })),
     routes: device.routes.map((route) => ({ name: getObjectName(route.path), ...route })),
+    ...(notRead.length > 0 ? { notRead } : {}),
   };
+}
+
+/** Explains why some of the listed values are missing. */
+function explainUnreadValues({ name, device }: ReadBigip): string[] {
+  return (device.unreadParts ?? [])
+    .filter(({ part }) => LISTED_PARTS.includes(part))
+    .map((unread) => describeUnreadPart(name, unread));
 }
 
 /** In VXLAN mode, only the self IPs on the tunnel are relevant to flannel. */
@@ -92,9 +110,13 @@ function formatBigip(bigip: ReadBigip, style: Style): string {
   const tables = buildObjectTables(bigip);
   const emptyTables = tables.filter(({ rows }) => rows.length === 0);
   const filledTables = tables.filter(({ rows }) => rows.length > 0);
+  const isArpUnread = findUnreadPart(device, 'tunnel-objects') !== undefined;
   const properties = [
     ...listProperties(bigip),
-    ...emptyTables.map(({ label }): Property => [label, 'none']),
+    ...emptyTables.map(
+      ({ label }): Property => [label, label === ARP_LABEL && isArpUnread ? 'unknown' : 'none'],
+    ),
+    ...explainUnreadValues(bigip).map((reason): Property => ['not read', reason]),
   ];
 
   return [
@@ -156,7 +178,7 @@ function buildObjectTables(bigip: ReadBigip) {
       rows: fdb.map((record) => [record.mac, record.endpoint, valueOrDash(record.description)]),
     },
     {
-      label: 'ARP entries',
+      label: ARP_LABEL,
       header: ['ARP ENTRY', 'ADDRESS', 'MAC'],
       rows: arp.map((entry) => [getObjectName(entry.path), entry.ipAddress, entry.macAddress]),
     },

@@ -21,6 +21,7 @@ import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from
 import { addTmshCommandsToFixes } from './manual-steps.ts';
 import { describeMissingObject } from './path-wording.ts';
 import { countReachableNodes } from './reachable-nodes.ts';
+import { checkUnreadParts, markHiddenPools } from './restricted-access.ts';
 import { assessRisks } from './risks.ts';
 import { listRouteMoves } from './route-moves.ts';
 import { disownRoutesOfSameNamedSite } from './routes/name-collisions.ts';
@@ -56,7 +57,8 @@ interface Simulation extends Pick<Plan, 'changes' | 'findings'> {
 }
 
 /** Plans the changes for one BIG-IP, and simulates them to find any nodes that would become unreachable. */
-export function planBigip(observedInput: DevicePlanInput, observed: ObservedState): DevicePlan {
+export function planBigip(givenInput: DevicePlanInput, observed: ObservedState): DevicePlan {
+  const observedInput = markHiddenPools(givenInput);
   const { device, findings: nameCollisions } = disownRoutesOfSameNamedSite(observedInput, observed);
   const input = { ...observedInput, device };
   const traffic = new Traffic(input.bigip, device, input.cluster);
@@ -134,7 +136,7 @@ export function buildDevicePlanInput(
   const result = observed.bigips.get(bigip.name);
   if (result?.state !== 'read') return null;
   const pods = getKnownPods(observed.pods);
-  return {
+  return markHiddenPools({
     ...DEFAULT_APPLY_OPTIONS,
     ...result.value,
     bigip,
@@ -144,7 +146,7 @@ export function buildDevicePlanInput(
     pods,
     canMoveRoutes: false,
     areLeasesUnknown: areLeasesUnknown(observed, site),
-  };
+  });
 }
 
 /** Turns the steps of `remove` or `restore` into a plan, with the same simulation and risk checks as for `apply`. */
@@ -223,7 +225,7 @@ function buildPlanWithRisks(
   return {
     ...EMPTY_PLAN,
     changes,
-    findings: [...findingsWithAdvice, ...takeovers.findings],
+    findings: [...findingsWithAdvice, ...takeovers.findings, ...checkUnreadParts(input, changes)],
     risks,
     reach: leases ? [reach] : [],
   };

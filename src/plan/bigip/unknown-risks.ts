@@ -16,7 +16,30 @@ export function assessRisksOfUnreadState(
   changes: readonly Change[],
   moves: readonly RouteMove[],
 ): Risk[] {
-  return [...assessUnknownLeases(input, changes, moves), ...assessUnknownPools(input, moves)];
+  return [
+    ...assessUnknownLeases(input, changes, moves),
+    ...assessUnknownPools(input, moves),
+    ...assessTunnelChangesWithUnknownPools(input, changes),
+  ];
+}
+
+/** A self IP on a tunnel attracts the traffic to its whole network, without any route. */
+function assessTunnelChangesWithUnknownPools(
+  { bigip, poolsUnknownBecause, arePoolsPending }: DevicePlanInput,
+  changes: readonly Change[],
+): Risk[] {
+  if (poolsUnknownBecause === undefined || arePoolsPending) return [];
+  const objects = changes.filter(mayDivertTunnelTraffic).map(({ object }) => object);
+  if (objects.length === 0) return [];
+
+  const message = `The pools of ${bigip.name} were not read, so it is unknown whether changing ${truncatedList(objects)} would interrupt live traffic. ${poolsUnknownBecause}`;
+  return [{ id: 'pools-unknown', place: bigip.name, objects, message }];
+}
+
+function mayDivertTunnelTraffic(change: Change): boolean {
+  if (change.kind !== 'device') return false;
+  if (change.target === 'self-ip') return change.action === 'create' || altersExistingPath(change);
+  return change.target === 'tunnel' && altersExistingPath(change);
 }
 
 function assessUnknownPools(input: DevicePlanInput, moves: readonly RouteMove[]): Risk[] {

@@ -173,6 +173,11 @@ export class DeviceClient {
     return this.#defaultRouteDomains.lookUp(partition);
   }
 
+  /** Lists the partitions that the user can see. */
+  async listPartitions(): Promise<string[]> {
+    return this.#defaultRouteDomains.listPartitions();
+  }
+
   /** Waits between two requests, so that the BIG-IP's state has time to change. */
   sleep(delayMs: number): Promise<void> {
     return this.access.clock.sleep(delayMs);

@@ -4,7 +4,12 @@ import {
   writeUnsavedMarker,
 } from '../../files/unsaved-device.ts';
 import { buildRollbackRecord, type RollbackRecord } from '../../model/backup.ts';
-import { listTunnelSelfIps, type PoolListing } from '../../model/bigip/device-state.ts';
+import {
+  type DeviceState,
+  findUnreadPart,
+  listTunnelSelfIps,
+  type PoolListing,
+} from '../../model/bigip/device-state.ts';
 import {
   mergeFdbRecords,
   type Named,
@@ -27,7 +32,10 @@ import type { DeviceAccess } from './connection.ts';
 import { DeviceError } from './errors.ts';
 import { LoginHistory } from './login-history.ts';
 import type { MemberStatistics, PoolsToSample } from './member-stats.ts';
+import { PartitionAccessReader } from './partition-access.ts';
+import type { ReadDeviceOptions } from './read-device.ts';
 import type { PolicySource } from './read-pools.ts';
+import { recordReplies, type StateReader } from './recorded-replies.ts';
 import { ONBOARDING_INFO_URL } from './urls.ts';
 
 export interface BigipAccess {
@@ -35,6 +43,8 @@ export interface BigipAccess {
   readonly names: DeviceNames;
   /** If true, a read fails unless the tunnel's MAC is readable, which requires the Administrator role. */
   readonly needsMac: boolean;
+  /** Set to false for static routes, to skip the settings that only a tunnel needs. */
+  readonly needsTunnel?: boolean;
   /** The file that records that the BIG-IP has unsaved changes. Null if no such file is used. */
   readonly unsavedStateFile: string | null;
   readonly clock: Clock;
@@ -59,6 +69,9 @@ export class BigipProvider implements Provider<ObservedBigip> {
   /** Remembers rejected logins. `watch` replaces it with a longer-lived history, which it shares with later providers. */
   loginHistory: LoginHistory;
   #client: DeviceClient | null = null;
+  /** The replies that the next `read` reuses. */
+  #recordedReplies: StateReader | null = null;
+  readonly #partitionAccess = new PartitionAccessReader();
 
   constructor(
     readonly access: BigipAccess,
@@ -86,18 +99,51 @@ export class BigipProvider implements Provider<ObservedBigip> {
   }
 
   async read(withPools = true): Promise<ObservedBigip> {
-    const { names, needsMac } = this.access;
+    const { needsMac, needsTunnel = true } = this.access;
     const { unsavedStateFile } = this;
-    this.#client?.clearCache();
+    const recordedReplies = this.#recordedReplies;
+    this.#recordedReplies = null;
+    if (recordedReplies === null) this.#client?.clearCache();
 
-    const { readDevice } = await import('./read-device.ts');
     const client = await this.connect();
-    const device = await readDevice(client, names, { needsMac, withPools });
-    const onboarding = await detectOnboarding(client);
+    const reader = recordedReplies ?? client;
     const unsaved = unsavedStateFile === null ? null : readUnsavedMarker(unsavedStateFile);
+    // An interrupted run may have deleted the tunnel, but not yet its profile.
+    const options = { needsMac, withPools, needsTunnel: needsTunnel || unsaved !== null };
+    const state = await this.readDevice(reader, options);
+    const deniedPools = findUnreadPart(state, 'pools');
+    const device =
+      withPools && !deniedPools ? await this.#partitionAccess.addTo(state, reader) : state;
+
+    const observed = {
+      device,
+      unsaved,
+      ...(deniedPools && { poolsUnknownBecause: deniedPools.reason }),
+    };
+    const onboarding = await detectOnboarding(reader);
     return 'unknownBecause' in onboarding
-      ? { device, unsaved, onboardingUnknownBecause: onboarding.unknownBecause }
-      : { device: { ...device, hasOnboarding: onboarding.isInstalled }, unsaved };
+      ? { ...observed, onboardingUnknownBecause: onboarding.unknownBecause }
+      : { ...observed, device: { ...device, hasOnboarding: onboarding.isInstalled } };
+  }
+
+  /** Reads enough to find out how the BIG-IP is set up, and keeps the replies for `takeOver`. */
+  async discover(): Promise<DeviceState> {
+    this.#recordedReplies = recordReplies(await this.connect());
+    const options = { needsMac: false, withMac: false, needsTunnel: false };
+    return this.readDevice(this.#recordedReplies, options);
+  }
+
+  /** Takes the login of a provider that has run `discover`. The next `read` then requests only what `discover` did not. */
+  takeOver(discoverer: BigipProvider): void {
+    this.#client = discoverer.#client;
+    this.#recordedReplies = discoverer.#recordedReplies;
+    discoverer.#client = null;
+    discoverer.#recordedReplies = null;
+  }
+
+  private async readDevice(reader: StateReader, options: ReadDeviceOptions): Promise<DeviceState> {
+    const { readDevice } = await import('./read-device.ts');
+    return readDevice(reader, this.access.names, options);
   }
 
   /**
@@ -153,7 +199,8 @@ export class BigipProvider implements Provider<ObservedBigip> {
   /** @throws DeviceError */
   async readAllPools(obtainPolicies?: PolicySource): Promise<PoolListing> {
     const { readPools } = await import('./read-pools.ts');
-    return readPools(await this.connect(), obtainPolicies);
+    const client = await this.connect();
+    return this.#partitionAccess.addTo(await readPools(client, obtainPolicies), client);
   }
 
   /** @throws DeviceError */
@@ -200,6 +247,7 @@ export class BigipProvider implements Provider<ObservedBigip> {
   async close(): Promise<void> {
     await this.#client?.close();
     this.#client = null;
+    this.#recordedReplies = null;
   }
 
   /** Returns a client that is logged in. */
@@ -238,7 +286,7 @@ function recreatesTunnel(changes: readonly DeviceChange[]): boolean {
  * its endpoint rejects every role except Administrator.
  */
 async function detectOnboarding(
-  client: DeviceClient,
+  client: StateReader,
 ): Promise<{ readonly isInstalled: boolean } | { readonly unknownBecause: string }> {
   const status = await client.probeHttpStatus(ONBOARDING_INFO_URL);
   if (status === 200 || status === 404) return { isInstalled: status === 200 };

@@ -14,11 +14,11 @@ import { isOlderRelease } from '../../model/bigip/release.ts';
 import type { DeviceNames } from '../../site/site.ts';
 import type { DeviceReader } from './client.ts';
 import { isDeviceRejection } from './errors.ts';
+import { LtmAddresses } from './ltm-addresses.ts';
 import {
   getCollectionItems,
   getStringField,
   getSubcollectionItems,
-  parseRestAddress,
   parseRestArpEntry,
   parseRestFdbRecord,
   parseRestFolder,
@@ -27,10 +27,11 @@ import {
   parseRestSelfIp,
   parseRestTunnel,
 } from './objects.ts';
-import { parseWithDefaultRouteDomains, readCollection } from './read-collection.ts';
+import { OptionalReads } from './optional-reads.ts';
+import { readCollection } from './read-collection.ts';
 import { checkMacIsReadable, readTunnelMac } from './read-mac.ts';
 import { readPools } from './read-pools.ts';
-import { parseRestVirtualAddress, readVirtualServers } from './read-virtual-servers.ts';
+import { readVirtualServers } from './read-virtual-servers.ts';
 import type { RestObject } from './reply.ts';
 import { indexRoutingProtocolsByRouteDomain, readRouteDomains } from './route-domains.ts';
 import {
@@ -39,54 +40,58 @@ import {
   DEVICES_URL,
   fdbRecordsUrl,
   objectUrl,
-  SNAT_ADDRESSES_URL,
-  VIRTUAL_ADDRESSES_URL,
+  POLICIES_URL,
 } from './urls.ts';
 
 /** Every BIG-IP has these tunnels by default. Neither uses VXLAN. */
 const BUILT_IN_TUNNELS = ['/Common/http-tunnel', '/Common/socks-tunnel'];
 
-interface ReadDeviceOptions {
+export interface ReadDeviceOptions {
   /** If true, the read fails unless the tunnel's MAC is readable, which requires the Administrator role. */
   readonly needsMac: boolean;
   /** Set to false to skip the pools, which may have thousands of members, and the LTM policies. */
   readonly withPools?: boolean;
+  /** Set to false to skip the tunnel's MAC, whose read runs a shell command. */
+  readonly withMac?: boolean;
+  /** Set to false for static routes. The settings that only a tunnel needs are then skipped, unless the BIG-IP has the site's tunnel. */
+  readonly needsTunnel?: boolean;
 }
 
 /**
- * Reads the BIG-IP objects that planning and checks depend on.
+ * Reads the BIG-IP objects that planning and checks depend on. If the account may not read an `OptionalPart`, the result lists it in
+ * `unreadParts`.
  *
  * @throws DeviceError
  */
 export async function readDevice(
   client: DeviceReader,
   names: DeviceNames,
-  { needsMac, withPools = true }: ReadDeviceOptions,
+  { needsMac, withPools = true, withMac = true, needsTunnel = true }: ReadDeviceOptions,
 ): Promise<DeviceState> {
+  const optional = new OptionalReads();
   const toFullPath = (name: string) => `/${names.partition}/${name}`;
   const partitionPrefix = toFullPath('');
   const tunnelPath = toFullPath(names.tunnel);
 
   const { version, build } = await client.version();
-  const units = await readFailoverUnits(client);
-  const configsync = await client.get(objectUrl('db', TUNNEL_CONFIGSYNC_VARIABLE));
+  const units = await readFailoverUnits(client, optional);
   const tunnels = await readCollection(client, collectionUrl('tunnel'), parseRestTunnel);
   const tunnel = tunnels.find(({ path }) => path === tunnelPath) ?? null;
-  const profile = await readProfile(client, toFullPath(names.profile));
-  const arpEntries = await readCollection(client, collectionUrl('arp-entry'), parseRestArpEntry);
-  const foreignArpEntries = arpEntries.filter(({ path }) => !path.startsWith(partitionPrefix));
-  const folders = units.length > 1 ? await readFolders(client, names.partition) : [];
-  const folderPaths = folders.map(({ path }) => path);
-  const virtualAddresses = await readCollection(
-    client,
-    VIRTUAL_ADDRESSES_URL,
-    parseRestVirtualAddress,
+  const otherTunnels = tunnels.filter(
+    (other) => other !== tunnel && !BUILT_IN_TUNNELS.includes(other.path),
   );
-  const snatAddresses = await client.list(SNAT_ADDRESSES_URL);
+  const withTunnelSettings = needsTunnel || tunnel !== null;
+  const { arpEntries, ...tunnelSettings } = await readTunnelObjects(client, optional, {
+    tunnel,
+    profilePath: withTunnelSettings ? toFullPath(names.profile) : null,
+  });
+  const foreignArpEntries = arpEntries.filter(({ path }) => !path.startsWith(partitionPrefix));
+
+  const folders = units.length > 1 ? await readFolders(client, optional, names.partition) : [];
+  const folderPaths = folders.map(({ path }) => path);
   const selfIps = await readCollection(client, collectionUrl('self-ip'), parseRestSelfIp);
   const routeDomains = await readDefaultRouteDomains(client, [partitionPrefix, ...folderPaths]);
-
-  const allRouteDomains = await readRouteDomains(client);
+  const allRouteDomains = await optional.attempt('route-domains', () => readRouteDomains(client));
 
   // A route domain other than 0 may be in use although the site file names none, so also check the tunnel, the self IPs
   // and the partitions.
@@ -97,23 +102,18 @@ export async function readDevice(
     ...Object.values(routeDomains),
   ].some((id) => id !== 0);
 
+  const addresses = new LtmAddresses(client, optional);
   const device = {
     version,
     build,
     ...parseFailoverUnits(units),
-    configsync: configsync === null ? null : getStringField(configsync, 'value') === 'enable',
-    profile,
+    ...tunnelSettings,
     tunnel,
-    tunnelProfile: await readTunnelProfileIfDifferent(client, tunnel, profile),
-    otherTunnels: tunnels.filter(
-      (other) => other !== tunnel && !BUILT_IN_TUNNELS.includes(other.path),
-    ),
+    otherTunnels,
     selfIps,
-    fdb: tunnel === null ? [] : await readFdbRecords(client, tunnel.path),
     arp: arpEntries.filter(({ path }) => path.startsWith(partitionPrefix)),
     addressesInUse: [
-      ...virtualAddresses.map(({ address }) => address),
-      ...(await parseWithDefaultRouteDomains(client, snatAddresses, parseRestAddress)),
+      ...(withTunnelSettings ? await addresses.listAll() : []),
       ...foreignArpEntries.map(({ ipAddress }) => ipAddress),
     ],
     routes: await readCollection(client, collectionUrl('route'), parseRestRoute),
@@ -123,15 +123,62 @@ export async function readDevice(
     ...indexRoutingProtocolsByRouteDomain(allRouteDomains),
   };
 
-  const pools: PoolListing = withPools ? await readPools(client) : { members: [] };
+  const pools = withPools ? await readPoolsIfPermitted(client, optional) : { members: [] };
   const withPolicies = (pools.policies ?? []).length > 0;
+  const { unreadParts } = optional;
   return {
     ...device,
     ...pools,
-    ...(await readVirtualServers(client, { virtualAddresses, snatAddresses, withPolicies })),
-    mac: tunnel === null ? null : await readMacIfPermitted(client, tunnel.path, needsMac),
+    ...(await readVirtualServers(client, { addresses, optional, withPolicies })),
+    mac: tunnel && withMac ? await readMacIfPermitted(client, tunnel.path, needsMac) : null,
     ...(tunnel === null && needsMac ? await checkMacIsReadable(client, tunnelPath) : {}),
+    ...(unreadParts.length > 0 ? { unreadParts } : {}),
   };
+}
+
+/** Reads the objects around the site's tunnel. Without a `profilePath`, only the ARP entries are read, which also affect static routes. */
+async function readTunnelObjects(
+  client: DeviceReader,
+  optional: OptionalReads,
+  { tunnel, profilePath }: { tunnel: Named<Tunnel> | null; profilePath: string | null },
+) {
+  // The paths through an existing tunnel cannot be traced without these objects.
+  const attempt = <T>(read: () => Promise<T>) =>
+    tunnel === null ? optional.attempt('tunnel-objects', read) : read();
+
+  const configsync =
+    profilePath === null
+      ? null
+      : await optional.attempt('tunnel-sync', () => readTunnelConfigsync(client));
+  const profile =
+    profilePath === null ? null : await attempt(() => readProfile(client, profilePath));
+  const arpEntries = await attempt(() =>
+    readCollection(client, collectionUrl('arp-entry'), parseRestArpEntry),
+  );
+  return {
+    configsync,
+    profile,
+    tunnelProfile: await readTunnelProfileIfDifferent(client, tunnel, profile),
+    fdb: tunnel === null ? [] : await readFdbRecords(client, tunnel.path),
+    arpEntries: arpEntries ?? [],
+  };
+}
+
+async function readTunnelConfigsync(client: DeviceReader): Promise<boolean | null> {
+  const variable = await client.get(objectUrl('db', TUNNEL_CONFIGSYNC_VARIABLE));
+  return variable === null ? null : getStringField(variable, 'value') === 'enable';
+}
+
+async function readPoolsIfPermitted(
+  client: DeviceReader,
+  optional: OptionalReads,
+): Promise<PoolListing> {
+  const pools = await optional.attempt('pools', () => readPools(client));
+  if (pools !== null && pools.policies === undefined) {
+    const reason = `The request GET ${POLICIES_URL.replace(/\?.*/, '')} failed or was denied.`;
+    optional.unreadParts.push({ part: 'policies', reason });
+  }
+  return pools ?? { members: [] };
 }
 
 /** Reads the default route domain of each path's partition. Partitions that use 0 are omitted. */
@@ -157,12 +204,17 @@ async function readMacIfPermitted(client: DeviceReader, tunnel: string, isRequir
 }
 
 /** Reads this BIG-IP and its failover peers. Devices that only share configuration are omitted. */
-async function readFailoverUnits(client: DeviceReader): Promise<RestObject[]> {
+async function readFailoverUnits(
+  client: DeviceReader,
+  optional: OptionalReads,
+): Promise<RestObject[]> {
   const units = getCollectionItems(await client.get(DEVICES_URL));
   if (units.length < 2) return units;
 
   const self = units.find(isSelfDevice);
-  const groups = getCollectionItems(await client.get(DEVICE_GROUPS_URL));
+  const groups = getCollectionItems(
+    await optional.attempt('sync-settings', () => client.get(DEVICE_GROUPS_URL)),
+  );
   if (self === undefined || groups.length === 0) return units;
 
   const selfName = getUnitName(self);
@@ -221,10 +273,16 @@ function getUnitName(unit: RestObject): string {
 }
 
 /** Reads `LOCAL_FOLDER` and the partition's folder, omitting any that does not exist. */
-async function readFolders(client: DeviceReader, partition: string): Promise<Named<Folder>[]> {
+async function readFolders(
+  client: DeviceReader,
+  optional: OptionalReads,
+  partition: string,
+): Promise<Named<Folder>[]> {
   const paths = new Set([LOCAL_FOLDER, `/${partition}`]);
-  const bodies = await Promise.all([...paths].map((path) => client.get(objectUrl('folder', path))));
-  return bodies.filter((body) => body !== null).map(parseRestFolder);
+  const bodies = await optional.attempt('sync-settings', () =>
+    Promise.all([...paths].map((path) => client.get(objectUrl('folder', path)))),
+  );
+  return (bodies ?? []).filter((body) => body !== null).map(parseRestFolder);
 }
 
 async function readProfile(

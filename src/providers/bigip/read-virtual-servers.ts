@@ -2,47 +2,35 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP, SNAT_RULE } from '../../model/bigip/objects.ts';
 import type { DeviceReader } from './client.ts';
-import {
-  getStringField,
-  getStringListField,
-  getSubcollectionItems,
-  parseRestAddress,
-} from './objects.ts';
+import type { LtmAddresses, VirtualAddress } from './ltm-addresses.ts';
+import { getStringField, getStringListField, getSubcollectionItems } from './objects.ts';
+import type { OptionalReads } from './optional-reads.ts';
 import type { RestObject } from './reply.ts';
 import { ATTACHED_POLICIES_URL, SNAT_POOLS_URL, VIRTUAL_SERVERS_URL } from './urls.ts';
 
-/** A virtual address (`ltm virtual-address`). Its name is usually but not always its IP address. */
-interface VirtualAddress {
-  readonly path: string;
-  readonly address: string;
-  readonly trafficGroup: string;
-}
-
 interface VirtualServerInputs {
-  readonly virtualAddresses: readonly VirtualAddress[];
-  readonly snatAddresses: readonly RestObject[];
+  readonly addresses: LtmAddresses;
+  readonly optional: OptionalReads;
   /** Whether to read the LTM policies of each virtual server, which takes a second list. */
   readonly withPolicies: boolean;
 }
 
-export function parseRestVirtualAddress(body: RestObject, defaultDomain: number): VirtualAddress {
-  return {
-    path: getStringField(body, 'fullPath'),
-    address: parseRestAddress(body, defaultDomain),
-    trafficGroup: getStringField(body, 'trafficGroup'),
-  };
-}
+/** The virtual addresses by their full path. Null if they could not be read. */
+type VirtualAddressIndex = ReadonlyMap<string, VirtualAddress> | null;
 
 /** Reads the virtual servers, and the SNAT settings that determine the source address of their traffic to pods. */
 export async function readVirtualServers(
   client: DeviceReader,
-  { virtualAddresses, snatAddresses, withPolicies }: VirtualServerInputs,
+  { addresses, optional, withPolicies }: VirtualServerInputs,
 ): Promise<Pick<DeviceState, 'automap' | 'otherVirtuals' | 'snatPools'>> {
-  const allServers = await client.list(VIRTUAL_SERVERS_URL);
+  const allServers =
+    (await optional.attempt('virtual-servers', () => client.list(VIRTUAL_SERVERS_URL))) ?? [];
   // Forwarding virtual servers are skipped because they have no pool.
   const servers = allServers.filter((server) => !isForwarding(server));
 
-  const addressByPath = new Map(virtualAddresses.map((address) => [address.path, address]));
+  const virtualAddresses = servers.length > 0 ? await addresses.readVirtualAddresses() : [];
+  const addressByPath =
+    virtualAddresses && new Map(virtualAddresses.map((address) => [address.path, address]));
   const needsPolicies = withPolicies && servers.length > 0;
   const policiesByServer = needsPolicies ? await readAttachedPolicies(client) : new Map();
   const parse = (server: RestObject) => parseVirtualServer(server, addressByPath, policiesByServer);
@@ -57,7 +45,10 @@ export async function readVirtualServers(
     });
 
   const usesSnatRule = automap.some(({ rules }) => rules.includes(SNAT_RULE));
-  const snatPools = await readSnatPools(client, allServers, snatAddresses, usesSnatRule);
+  const snatPools =
+    (await optional.attempt('snat-pools', () =>
+      readSnatPools(client, allServers, addresses, usesSnatRule),
+    )) ?? [];
   return { automap, ...(otherVirtuals.length > 0 ? { otherVirtuals } : {}), snatPools };
 }
 
@@ -75,7 +66,7 @@ async function readAttachedPolicies(client: DeviceReader): Promise<Map<string, s
 
 function parseVirtualServer(
   body: RestObject,
-  addressByPath: ReadonlyMap<string, VirtualAddress>,
+  addressByPath: VirtualAddressIndex,
   policiesByServer: ReadonlyMap<string, readonly string[]>,
 ) {
   const path = getStringField(body, 'fullPath');
@@ -84,13 +75,15 @@ function parseVirtualServer(
   // A destination is the path of a virtual address followed by a port: `/Common/10.1.20.5:443` or `/Common/fd00::5.443`.
   const [, addressPath = '', port] =
     /^(.+)[:.](\w+)$/.exec(getStringField(body, 'destination')) ?? [];
-  const virtualAddress = addressByPath.get(addressPath);
+  const virtualAddress = addressByPath?.get(addressPath);
   const address = virtualAddress?.address || getObjectName(addressPath);
+  // Without the virtual addresses, the traffic group is unknown, and must not match that of a self IP.
+  const defaultTrafficGroup = addressByPath === null ? '' : DEFAULT_FLOATING_TRAFFIC_GROUP;
   const portSeparator = address.includes(':') ? '.' : ':';
 
   return {
     path,
-    trafficGroup: virtualAddress?.trafficGroup || DEFAULT_FLOATING_TRAFFIC_GROUP,
+    trafficGroup: virtualAddress?.trafficGroup || defaultTrafficGroup,
     rules: getStringListField(body, 'rules'),
     pool: getStringField(body, 'pool') || null,
     ...(port === undefined ? {} : { destination: `${address}${portSeparator}${port}` }),
@@ -108,7 +101,7 @@ function parseVirtualServer(
 async function readSnatPools(
   client: DeviceReader,
   servers: readonly RestObject[],
-  snatAddresses: readonly RestObject[],
+  addresses: LtmAddresses,
   usesSnatRule: boolean,
 ): Promise<DeviceState['snatPools']> {
   const poolSettings = servers.map(getSnatSetting).filter(({ type }) => type === 'snat');
@@ -116,6 +109,7 @@ async function readSnatPools(
   if (usedPools.size === 0 && !usesSnatRule) return [];
 
   const pools = await client.list(SNAT_POOLS_URL);
+  const snatAddresses = (await addresses.readSnatTranslations()) ?? [];
   // A member of a SNAT pool is a SNAT translation, which is usually but not always named after its address.
   const addressByPath = new Map(
     snatAddresses.map((body) => [

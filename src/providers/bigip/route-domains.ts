@@ -4,18 +4,13 @@ import type { Named, RouteDomain } from '../../model/bigip/objects.ts';
 import { setTunnelInVlanList, splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
 import type { DeviceChange } from '../../model/change.ts';
 import type { DeviceClient, DeviceReader } from './client.ts';
-import { DeviceError, isDeviceRejection } from './errors.ts';
+import { DeviceError } from './errors.ts';
 import { parseRestRouteDomain } from './objects.ts';
 import { objectUrl, ROUTE_DOMAINS_URL } from './urls.ts';
 
-/** Reads all route domains with their VLAN lists. Returns null if the user's role may not list them. */
-export async function readRouteDomains(client: DeviceReader): Promise<Named<RouteDomain>[] | null> {
-  try {
-    return (await client.list(ROUTE_DOMAINS_URL)).map(parseRestRouteDomain);
-  } catch (error) {
-    if (!isDeviceRejection(error)) throw error;
-    return null;
-  }
+/** Reads all route domains with their VLAN lists. */
+export async function readRouteDomains(client: DeviceReader): Promise<Named<RouteDomain>[]> {
+  return (await client.list(ROUTE_DOMAINS_URL)).map(parseRestRouteDomain);
 }
 
 export function indexRoutingProtocolsByRouteDomain(

@@ -44,6 +44,11 @@ export function partitionUrl(partition: string): string {
   return `${TM_URL}/auth/partition/${encodeURIComponent(partition)}`;
 }
 
+/** Returns the URL of a local account. */
+export function userUrl(user: string): string {
+  return `${TM_URL}/auth/user/${encodeURIComponent(user)}`;
+}
+
 /** Returns the URL of a tunnel's statistics, the closest REST equivalent of `tmsh show`. */
 export function tunnelStatsUrl(tunnel: string): string {
   return `${objectUrl('tunnel', tunnel)}/stats?options=all-properties`;

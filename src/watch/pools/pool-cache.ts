@@ -79,3 +79,8 @@ export function addPools(
   }
   return { ...observed, bigips };
 }
+
+/** Returns whether pools were listed by an account that is not known to see all partitions. */
+export function mayOmitPartitions(pools: PoolListing | string): boolean {
+  return typeof pools === 'object' && pools.partitionAccess !== undefined;
+}

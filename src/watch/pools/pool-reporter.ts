@@ -1,10 +1,12 @@
 import type { PoolListing } from '../../model/bigip/device-state.ts';
-import type { CliError } from '../../model/errors.ts';
-import { getObservedDevice } from '../../model/state.ts';
+import { AUDITOR_ADVICE } from '../../model/bigip/restricted-access.ts';
+import { CliError } from '../../model/errors.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import type { WatchSession } from '../session.ts';
 import { logOutageChanges } from './outage-log.ts';
-import { addPools } from './pool-cache.ts';
+import { addPools, mayOmitPartitions } from './pool-cache.ts';
 import { getPoolReadPeriodMs, type ReadTimes } from './pool-reader.ts';
 import { type PoolStatus, summarizePools } from './pool-status.ts';
 import { NOT_CONNECTED, type SliceReader, type SliceState } from './slice-reader.ts';
@@ -18,7 +20,7 @@ const MIN_RESULT_LIFETIME_MS = 180_000;
 /** The result of one successful periodic read of a BIG-IP's pools. */
 interface PoolReading {
   readonly listing: PoolListing;
-  /** Null if the BIG-IP has no pool. */
+  /** Null if the BIG-IP is known to have no pool. */
   readonly slices: SliceState | null;
   readonly status: PoolStatus;
   /** The monotonic time at which this reading is too old for the metrics and the status page. */
@@ -94,7 +96,10 @@ export class PoolReporter {
     const observed = addPools({ ...session.observed, bigips }, [[name, listing]]);
     const hasPools = listing.members.length > 0 || Boolean(listing.emptyPools?.length);
     const isConnected = session.getStateForDisplay().nodes.state === 'read';
-    const slices = hasPools ? await (isConnected ? this.sliceReader.poll() : NOT_CONNECTED) : null;
+    const needsCluster = hasPools || mayOmitPartitions(listing);
+    const slices = needsCluster
+      ? await (isConnected ? this.sliceReader.poll() : NOT_CONNECTED)
+      : null;
     if (session.hasEnded) return;
 
     const previousOutages = this.#lastStatus?.outages ?? [];
@@ -102,7 +107,9 @@ export class PoolReporter {
     const status = summarizePools(name, watched.site, withSlices, this.#lastStatus);
     if (slices && status.pools.length > 0) this.warnIfUnreadable(slices);
     const log = service.conditions.log.bind(service.conditions);
-    if (this.#lastOutcome === 'failed')
+    const hiddenPoolsError = this.findHiddenPools({ ...session.observed, ...withSlices });
+    if (hiddenPoolsError) this.recordFailure(hiddenPoolsError);
+    else if (this.#lastOutcome === 'failed')
       log('info', `The pools of ${name} are readable again`, { source: name });
     logOutageChanges(log, name, previousOutages, status);
 
@@ -111,11 +118,22 @@ export class PoolReporter {
     const expiresAt = now + Math.max(PERIODS_UNTIL_OUTDATED * periodMs, MIN_RESULT_LIFETIME_MS);
     this.reading = { listing, slices, status, expiresAt };
     this.#lastStatus = status;
-    this.#lastOutcome = 'read';
     this.#needsConfirmation = status.outages.some(
       ({ kind, confirmedCount }) => kind !== 'unready-pool' && confirmedCount === 0,
     );
+    // The visible pools are still monitored, but the read does not count as successful.
+    if (hiddenPoolsError) return;
+    this.#lastOutcome = 'read';
     session.metrics.lastPoolRead.set({ bigip: name }, clock.now().getTime() / 1000);
+  }
+
+  /** Returns an error if the account cannot see the partition of CIS. */
+  private findHiddenPools(observed: ObservedState): CliError | null {
+    const { site } = this.session.watched;
+    const bigip = site.bigips.find(({ name }) => name === this.name);
+    const device = getObservedDevice(observed, this.name);
+    const reason = bigip && device && explainHiddenPools(bigip, device, site, observed);
+    return reason ? new CliError(reason, { fix: AUDITOR_ADVICE }) : null;
   }
 
   private warnIfUnreadable(slices: SliceState): void {

@@ -36,24 +36,37 @@ export class SliceReader {
     return this.#sharedRead.state;
   }
 
-  /** Starts a read. Unreadable Deployments are omitted silently, because not every setup grants the permission. */
+  /**
+   * Adds the CIS Deployments to the session's observed state, unless they were read recently. A failure is ignored, because not every
+   * setup grants the permission.
+   */
+  refreshDeployments(): Promise<void> {
+    const { session } = this;
+    const kubernetes = getKubernetesProvider(session.watched.access);
+    const now = session.clock.monotonicMs();
+    if (kubernetes !== null && now >= this.#deploymentsExpireAt) {
+      this.#deploymentsExpireAt = now + DEPLOYMENT_READ_INTERVAL_MS;
+      const read = () => kubernetes.listCisDeployments();
+      this.#deploymentsWait = this.#deployments.refresh(async () => {
+        const result = await attemptRead({ at: kubernetes.at, read });
+        if (result.state === 'read') session.updateObserved({ cisDeployments: result.value });
+        return result;
+      });
+    }
+    return this.#deploymentsWait;
+  }
+
+  /** Starts a read. */
   async read(): Promise<SliceState> {
     const { watched, observed, clock } = this.session;
     const kubernetes = getKubernetesProvider(watched.access);
     if (kubernetes === null || this.session.hasEnded) return NOT_CONNECTED;
 
     const startedAt = clock.monotonicMs();
-    if (startedAt >= this.#deploymentsExpireAt) {
-      this.#deploymentsExpireAt = startedAt + DEPLOYMENT_READ_INTERVAL_MS;
-      const read = () => kubernetes.listCisDeployments();
-      this.#deploymentsWait = this.#deployments.refresh(() =>
-        attemptRead({ at: kubernetes.at, read }),
-      );
-    }
     const [{ pods: _, orphanedPods: __, hasPodReadFailed, ...slices }] = await Promise.all([
       kubernetes.readEndpointSlices(getKnownNodes(observed.nodes)),
       this.#services.refresh(() => kubernetes.readServices()),
-      this.#deploymentsWait,
+      this.refreshDeployments(),
     ]);
     const deployments = this.#deployments.latest;
     const state = {

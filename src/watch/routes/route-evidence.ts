@@ -3,7 +3,7 @@ import { LIVE_TRAFFIC_RISKS } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { isUntested, provesPath } from '../../traffic/member-state.ts';
-import { addPools } from '../pools/pool-cache.ts';
+import { addPools, mayOmitPartitions } from '../pools/pool-cache.ts';
 import {
   getPoolReadPeriodMs,
   MEMBER_POLL_INTERVAL_MS,
@@ -82,6 +82,10 @@ export class RouteEvidence {
       await Promise.all(
         readableUnits.map((unit) => this.readPoolsInSubnets(unit, subnets, timeLimitMs)),
       );
+
+    // The CIS Deployments show whether the account sees the partitions that matter.
+    if (readableUnits.some(({ pools }) => mayOmitPartitions(pools.latest)))
+      await this.slices.refreshDeployments();
 
     this.#needs = 'pools';
     if (!needsSlices) decision = decide(this.getState(units));

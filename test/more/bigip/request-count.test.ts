@@ -96,6 +96,7 @@ describe('the default route domain of a partition', () => {
 
   it('is not assumed to be 0 if the user may not read the partition', async () => {
     const { bigip, client } = await connect();
+    bigip.put('net/route-domain', { name: '7', id: 7 });
     bigip.fail({ path: '/auth/partition', answer: 'role', times: 2 });
     await expect(client.defaultRouteDomain('blue')).rejects.toMatchObject({ kind: 'role' });
   });

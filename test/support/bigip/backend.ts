@@ -9,6 +9,7 @@ import {
   restError,
   type SimulatorResponse,
 } from './responses.ts';
+import { RestrictedAccount } from './restrictions.ts';
 import { Sessions } from './sessions.ts';
 import type { JsonFields, ParsedRestRequest, SimulatorSettings } from './types.ts';
 
@@ -89,6 +90,8 @@ export class SimulatorBackend {
   async handle(call: ParsedRestRequest, headers: IncomingHttpHeaders): Promise<SimulatorResponse> {
     const sessionAnswer = this.sessions.handle(call, headers);
     if (sessionAnswer) return sessionAnswer;
+    const account = new RestrictedAccount(this.settings).handle(call.method, call.path);
+    if (account) return account;
     switch (call.path) {
       case '/mgmt/tm/sys/version':
         return okResponse(this.#version());

@@ -40,6 +40,7 @@ export const DEFAULT_SIMULATOR_SETTINGS: SimulatorSettings = {
   disableBash: false,
   showsMac: false,
   deniedToReaders: [],
+  restrictions: {},
   addsTunnelsToRouteDomain: false,
   peer: null,
   peerAddress: '',

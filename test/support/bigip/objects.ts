@@ -15,6 +15,7 @@ import {
   type SimulatorResponse,
   unrecordedError,
 } from './responses.ts';
+import { RestrictedAccount } from './restrictions.ts';
 import type { JsonFields, ParsedRestRequest, SimulatorSettings } from './types.ts';
 import { OBJECT_VALIDATORS, validateDeletion, validateFdbRecord } from './validation.ts';
 
@@ -91,7 +92,9 @@ export class ObjectHandler {
   }
 
   #list(collection: string, query: URLSearchParams): SimulatorResponse {
-    const items = selectPage(this.configuration.all(collection), query);
+    const account = new RestrictedAccount(this.settings);
+    const objects = account.selectVisible(collection, this.configuration.all(collection));
+    const items = selectPage(objects, query);
     if (items.length > MAX_ITEMS_PER_RESPONSE) return BACKEND_TIMEOUT;
     return okResponse({
       items: items.map((item) => describeListedObject(collection, item, query)),

@@ -1,3 +1,5 @@
+import type { AccountRestrictions } from './restrictions.ts';
+
 /** A request that the simulator received, with the status of its response. */
 export interface BigIpRequest {
   readonly method: string;
@@ -78,6 +80,7 @@ export interface BigIpOptions {
   readonly role?: 'administrator' | 'resource-admin' | 'manager' | 'none';
   /** Substrings of the paths that the accounts in `auth/user` may not read. Those accounts can never write. */
   readonly deniedToReaders?: readonly string[];
+  readonly restrictions?: AccountRestrictions;
   /** Adds a new tunnel to the default route domain of its partition. No recording of a real device confirms this. */
   readonly addsTunnelsToRouteDomain?: boolean;
   /** The hostname of the HA peer. */

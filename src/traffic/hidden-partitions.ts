@@ -1,0 +1,70 @@
+// An account that cannot see the partition of CIS gets a list of pools without this cluster's pools. That must not look like a BIG-IP
+// without applications. A partition can also be missing for good reasons: AS3 deletes an empty one, and a declaration may name others.
+
+import { isAddressInSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import { getPartition } from '../model/bigip/full-paths.ts';
+import { getKnownNodes } from '../model/state.ts';
+import type { BigIp, Site } from '../site/site.ts';
+import { truncatedList } from '../util/wording.ts';
+import { doesCisTarget, listPartitionNames } from './cis-partitions.ts';
+import type { ClusterState } from './cluster-view.ts';
+
+/** Explains in a sentence why the pools that CIS creates may be missing from a BIG-IP's listing. Returns null if nothing suggests that. */
+export function explainHiddenPools(
+  bigip: BigIp,
+  device: DeviceState,
+  site: Site,
+  state: ClusterState,
+): string | null {
+  const { partitionAccess: access, members, emptyPools = [] } = device;
+  if (access === undefined) return null;
+
+  const pools = [...members.map(({ pool }) => pool), ...emptyPools];
+  const partitionsWithPools = new Set(pools.map(getPartition));
+  const isHidden = (partition: string) =>
+    !listPartitionNames(partition).some(
+      (name) => partitionsWithPools.has(name) || access.partitions.includes(name),
+    );
+
+  const { cisDeployments = [], services } = state;
+  const certainPartitions = cisDeployments
+    .filter((cis) => doesCisTarget(cis, bigip, device))
+    .flatMap(({ partition }) => partition ?? []);
+  // These partitions may be on another BIG-IP.
+  const possiblePartitions = [
+    ...cisDeployments.flatMap(({ partition, bigipHost }) => (!bigipHost && partition) || []),
+    ...(typeof services === 'object' ? services : []).flatMap(({ labelledPool }) =>
+      labelledPool ? getPartition(labelledPool) : [],
+    ),
+  ];
+
+  // If either the account's limits or the BIG-IP of CIS is uncertain, a visible pool of this cluster settles the doubt.
+  const lacksPools = !hasClusterMember(device, site, state);
+  const suspects = access.isLimited
+    ? [...certainPartitions, ...(lacksPools ? possiblePartitions : [])]
+    : lacksPools
+      ? certainPartitions
+      : [];
+  const hidden = [...new Set(suspects.filter(isHidden))];
+  if (hidden.length === 0) return null;
+
+  const partitions = `${hidden.length === 1 ? 'partition' : 'partitions'} ${truncatedList(hidden)}, in which CIS creates pools`;
+  return access.isLimited
+    ? `The account has no access to the ${partitions}.`
+    : `The account cannot see the ${partitions}. Either it has no access, or no such partition exists.`;
+}
+
+function hasClusterMember({ members }: DeviceState, site: Site, { nodes }: ClusterState): boolean {
+  const nodeIPs = new Set(
+    getKnownNodes(nodes).flatMap(({ internalIPs, externalIPs }) => [
+      ...internalIPs,
+      ...externalIPs,
+    ]),
+  );
+  return members.some(
+    ({ address }) =>
+      nodeIPs.has(toPlainAddress(address)) ||
+      site.network.pods.some((cidr) => isAddressInSubnet(address, cidr)),
+  );
+}
