@@ -2,8 +2,8 @@
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { CliError, EXIT } from '../../model/errors.ts';
-import { escapeUnprintable, escapeUnprintableLines } from '../../util/printable.ts';
-import type { WatchMetrics } from './metrics.ts';
+import { escapeUnprintable } from '../../util/printable.ts';
+import { renderMetrics, type WatchMetrics } from './metrics.ts';
 
 interface Readiness {
   readonly isReady: boolean;
@@ -35,7 +35,7 @@ export async function serveStatusEndpoints(
     if (path === '/metrics') {
       // Readiness is evaluated for each request, so that the gauge cannot differ from `/readyz`.
       ready.set(getReadiness().isReady ? 1 : 0);
-      return [200, escapeUnprintableLines(await registry.metrics()), registry.contentType];
+      return [200, await renderMetrics(registry), registry.contentType];
     }
     if (path === '/healthz') return [200, 'ok\n'];
     if (path === '/readyz') return formatReadiness(getReadiness());

@@ -1,8 +1,20 @@
 /** The Prometheus metrics that `watch --listen` exposes. */
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { type Change, isDeviceChange } from '../../model/change.ts';
+import { escapeUnprintable } from '../../util/printable.ts';
 
 export type WatchMetrics = ReturnType<typeof createWatchMetrics>;
+
+/**
+ * Returns the metrics in Prometheus's text format, which has escapes only for a backslash, a quote and a line feed. Any other
+ * control character in a label becomes text such as `\u001b`, as in the log. The backslash of that text must be escaped too.
+ */
+export async function renderMetrics(registry: Registry): Promise<string> {
+  const text = await registry.metrics();
+  return text.replace(/[^\n\x20-\x7e]+/g, (characters) =>
+    escapeUnprintable(characters).replaceAll('\\', '\\\\'),
+  );
+}
 
 /** Creates the metrics for one run of `watch`, in a registry of their own. */
 export function createWatchMetrics() {
