@@ -8,8 +8,12 @@ import { checkJsonData, describeExceededLimit } from '../util/input-limits.ts';
  */
 export function rejectOversizedJson(text: string, file: string): void {
   const excess = checkJsonData(text);
-  if (excess === null) return;
-  throw new CliError(describeExceededLimit(file, excess), {
+  if (excess !== null) throw oversizedJsonError(file, excess);
+}
+
+/** @param excess a phrase without a subject that names the exceeded limit */
+export function oversizedJsonError(file: string, excess: string): CliError {
+  return new CliError(describeExceededLimit(file, excess), {
     exit: EXIT.invalid,
     fix: 'Check that this is the right file.',
   });

@@ -4,7 +4,7 @@
 export const MIB = 1024 * 1024;
 
 /** The nesting limit for a node list, dump, backup, plan or reply. Kubernetes objects have about 15 levels. */
-const MAX_DATA_DEPTH = 72;
+export const MAX_DATA_DEPTH = 72;
 
 /** Input with at most this many JSON values or lines is always accepted, because parsing it takes little memory. */
 const ALWAYS_ALLOWED_VALUES = 1_000_000;
@@ -25,10 +25,10 @@ const MIN_BYTES_PER_LINE = 12;
  * The limit on object shapes (different lists of keys), because `JSON.parse` allocates memory for each. Real data has a few
  * thousand.
  */
-const MAX_OBJECT_SHAPES = 250_000;
+export const MAX_OBJECT_SHAPES = 250_000;
 
 /** Only this many keys of an object count towards its shape, because V8 stores larger objects as cheaper hash tables. */
-const MAX_KEYS_PER_SHAPE = 128;
+export const MAX_KEYS_PER_SHAPE = 128;
 
 /**
  * Builds the message for input that exceeds a size or nesting limit of flannel-bigip, although it may be valid.
@@ -142,14 +142,23 @@ export function checkJsonData(text: string): string | null {
   // A text with at most `MAX_OBJECT_SHAPES` values cannot exceed the other limits, so typical input needs only this scan.
   if (findExceededJsonLimit(text, MAX_DATA_DEPTH, MAX_OBJECT_SHAPES) === null) return null;
 
-  const maxValues = Math.max(ALWAYS_ALLOWED_VALUES, Math.floor(text.length / MIN_BYTES_PER_VALUE));
-  const exceeded = findExceededJsonLimit(text, MAX_DATA_DEPTH, maxValues);
-  if (exceeded === 'depth') return `is nested more than ${MAX_DATA_DEPTH} levels deep`;
-  if (exceeded)
-    return `has more than ${formatLimit(maxValues)} values, which is the limit for input of this size`;
-  return hasTooManyObjectShapes(text)
-    ? `has more than ${formatLimit(MAX_OBJECT_SHAPES)} different combinations of keys`
-    : null;
+  const exceeded =
+    findExceededJsonLimit(text, MAX_DATA_DEPTH, getMaxJsonValues(text.length)) ??
+    (hasTooManyObjectShapes(text) ? 'shapes' : null);
+  return exceeded === null ? null : describeJsonExcess(exceeded, text.length);
+}
+
+/** Returns how many values machine-generated JSON of this length may have. */
+export function getMaxJsonValues(length: number): number {
+  return Math.max(ALWAYS_ALLOWED_VALUES, Math.floor(length / MIN_BYTES_PER_VALUE));
+}
+
+/** Names the limit that machine-generated JSON of this length exceeds, as a phrase without a subject. */
+export function describeJsonExcess(limit: 'depth' | 'values' | 'shapes', length: number): string {
+  if (limit === 'depth') return `is nested more than ${MAX_DATA_DEPTH} levels deep`;
+  return limit === 'values'
+    ? `has more than ${formatLimit(getMaxJsonValues(length))} values, which is the limit for input of this size`
+    : `has more than ${formatLimit(MAX_OBJECT_SHAPES)} different combinations of keys`;
 }
 
 /**
