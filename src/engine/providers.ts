@@ -218,7 +218,7 @@ export function describeProvider({
   label,
   task,
 }: Pick<Provider, 'name' | 'at' | 'label' | 'task'>): string {
-  if (task) return `${name}, which is busy with ${task}`;
+  if (task) return `${name}, which is ${task}`;
   return label ?? location;
 }
 

@@ -257,7 +257,7 @@ export interface Provider<T = unknown> {
   readonly label?: string;
   /** Explains why the provider cannot write. Null or absent if it can. The value is known after `read`. */
   readonly readOnly?: string | null;
-  /** Describes the step that the provider is currently waiting for. Null or absent if unknown. */
+  /** Says what the system is doing while the provider waits, e.g. `busy with AS3`. Null or absent if unknown. */
   readonly task?: string | null;
   /**
    * Connects if necessary, and reads the system's current state.

@@ -1,10 +1,9 @@
-import { type Agent, request } from 'undici';
 import { isOlderRelease } from '../../model/bigip/release.ts';
 import { EXIT } from '../../model/errors.ts';
-import { readBoundedReply } from '../../util/bounded-reply.ts';
 import type { Clock } from '../../util/clock.ts';
-import { createDeviceAgent, type DeviceAccess } from './connection.ts';
+import type { DeviceAccess } from './connection.ts';
 import { DeviceError, explainDeviceConnectionError } from './errors.ts';
+import { DeviceHttp, type RestMethod } from './http.ts';
 import { LoginHistory } from './login-history.ts';
 import { CollectionReader, type PageOptions, PageTimeoutError } from './paging.ts';
 import { DefaultRouteDomainCache } from './partitions.ts';
@@ -15,9 +14,7 @@ import {
   type RestObject,
   type TemporaryFailure,
 } from './reply.ts';
-import { POOLS_URL, SAVE_CONFIG_URL } from './urls.ts';
-
-type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE';
+import { SAVE_CONFIG_URL, stripQuery } from './urls.ts';
 
 interface Release {
   readonly version: string;
@@ -26,6 +23,8 @@ interface Release {
 
 interface RequestOptions extends PageOptions {
   readonly body?: RestObject | undefined;
+  /** True if the request reads a page of a collection. */
+  readonly isList?: boolean;
   /** Decides whether to retry if the BIG-IP does not recognize the URL. Without a retry, the request returns null. */
   readonly shouldRetryUnknownPath?: () => Promise<boolean>;
 }
@@ -47,7 +46,7 @@ const INITIAL_RETRY_DELAY_MS = 200;
 const MAX_RETRY_DELAY_MS = 2_000;
 
 /**
- * Saving the configuration and listing pools are slow, so their timeout is `--timeout` times this
+ * Saving the configuration and listing any collection can be slow, so their timeout is `--timeout` times this
  * factor. By default that is 60 s, the BIG-IP's own limit.
  */
 const SLOW_REQUEST_TIMEOUT_FACTOR = 6;
@@ -67,18 +66,18 @@ const DEFAULT_TOKEN_LIFETIME_SECONDS = 1_200;
 const TOKEN_RENEWAL_FRACTION = 0.75;
 
 const TOKEN_DELETION_TIMEOUT_MS = 3_000;
-const TOKEN_DELETION_RETRY_DELAY_MS = 500;
 
 /** An iControl REST client for one BIG-IP and one user. It handles authentication and retries. */
 export class DeviceClient {
   readonly host: string;
+  readonly #http: DeviceHttp;
   /** The background task, such as `AS3`, that made the BIG-IP too busy for the last request. Null if there was none. */
-  task: string | null = null;
-  #agent: Agent;
-  #pendingRequests = 0;
+  #backgroundTask: string | null = null;
   /** The logout that `close` started, or null. Once it is set, no request is retried, because waiting would delay the exit. */
   #closing: Promise<void> | null = null;
   #token: string | null = null;
+  /** The token that a new login has replaced, until it is deleted. */
+  #replacedToken: string | null = null;
   /** The monotonic time at which the login token is renewed, early enough that it does not expire between two writes. */
   #renewTokenAt = Number.POSITIVE_INFINITY;
   /**
@@ -96,10 +95,17 @@ export class DeviceClient {
     readonly loginHistory = new LoginHistory(access.clock),
   ) {
     this.host = new URL(access.url).host;
-    this.#agent = createDeviceAgent(access);
+    this.#http = new DeviceHttp(access);
     this.#collections = new CollectionReader(access.url, access.clock, (path, options) =>
-      this.sendAuthenticated('GET', path, options),
+      this.sendAuthenticated('GET', path, { ...options, isList: true }),
     );
+  }
+
+  /** Says what the BIG-IP is doing, such as `busy with AS3`, for progress messages. Null if there is nothing to add to its name. */
+  get task(): string | null {
+    if (this.#backgroundTask !== null) return `busy with ${this.#backgroundTask}`;
+    const path = this.#collections.longestPendingPath;
+    return path === null ? null : `listing ${stripQuery(path)}`;
   }
 
   /**
@@ -133,8 +139,9 @@ export class DeviceClient {
    * It does not retry, because a missing extension gives the same reply as a BIG-IP that is still starting.
    */
   async probeHttpStatus(path: string): Promise<number | null> {
-    const { timeout } = this.access;
-    const reply = await this.sendHttpRequest('GET', path, undefined, timeout).catch(() => null);
+    const reply = await this.#http
+      .send({ method: 'GET', path, auth: this.chooseAuth(path), timeoutMs: this.access.timeout })
+      .catch(() => null);
     return reply?.status ?? null;
   }
 
@@ -155,7 +162,7 @@ export class DeviceClient {
    * @throws DeviceError of kind `lost` if it is unknown whether the BIG-IP applied the write
    */
   async write(
-    method: Exclude<Method, 'GET'>,
+    method: Exclude<RestMethod, 'GET'>,
     path: string,
     body?: RestObject,
   ): Promise<RestObject | null> {
@@ -190,13 +197,11 @@ export class DeviceClient {
   }
 
   private async logOut(): Promise<void> {
-    if (this.#pendingRequests > 0) {
-      // Abort pending requests, so that an interrupted run exits without waiting for them.
-      void this.#agent.destroy();
-      this.#agent = createDeviceAgent(this.access);
-    }
+    // An interrupted run must exit without waiting for its requests.
+    this.#http.abortPendingRequests();
+    await this.deleteToken(this.#replacedToken);
     await this.discardToken();
-    await this.#agent.destroy();
+    await this.#http.close();
   }
 
   private startLogin(): Promise<void> {
@@ -217,11 +222,12 @@ export class DeviceClient {
       shouldRetryUnknownPath: () => this.maySupportTokens(),
     });
 
-    const previousToken = this.#token;
+    this.#replacedToken = this.#token;
     const { token, lifetimeMs } = parseLoginReply(reply);
     this.#token = token;
     this.#renewTokenAt = this.access.clock.monotonicMs() + lifetimeMs * TOKEN_RENEWAL_FRACTION;
-    await this.deleteToken(previousToken);
+    await this.deleteToken(this.#replacedToken);
+    this.#replacedToken = null;
   }
 
   /**
@@ -258,27 +264,29 @@ export class DeviceClient {
   }
 
   /**
-   * Deletes a token on the BIG-IP. Tries twice, because BIG-IP 17.1.2 sometimes rejects the
-   * deletion and then keeps the token forever.
+   * Deletes a token on the BIG-IP, and never throws. Every rejection of the token is retried, because BIG-IP 17.1.2
+   * sometimes rejects the deletion and then keeps the token forever.
    */
   private async deleteToken(token: string | null): Promise<void> {
     if (token === null) return;
-    const sendDelete = () =>
-      this.sendOnce('DELETE', `${TOKENS_URL}/${token}`, undefined, TOKEN_DELETION_TIMEOUT_MS);
-
-    const outcome = await sendDelete();
-    if (outcome.kind === 'failed' && outcome.error.kind === 'refused-token') {
-      await this.sleep(TOKEN_DELETION_RETRY_DELAY_MS);
-      await sendDelete();
-    }
+    const path = `${TOKENS_URL}/${token}`;
+    const auth = { token: this.#token ?? token };
+    const context = { host: this.host, operation: 'DELETE', secrets: [], hasToken: true };
+    const isTokenRejected = (reply: RawReply) => {
+      const outcome = classifyReply(reply, context);
+      return outcome.kind === 'failed' && outcome.error.kind === 'refused-token';
+    };
+    await this.#http
+      .send({ method: 'DELETE', path, auth, timeoutMs: TOKEN_DELETION_TIMEOUT_MS }, isTokenRejected)
+      .catch(() => null);
   }
 
   /**
-   * Sends a request. If the token is rejected, logs in again and repeats the request once. A reboot
-   * or a failover invalidates tokens, and some releases occasionally reject a valid one.
+   * Sends a request. If the token stays rejected, logs in again and repeats the request, because a reboot
+   * or a failover invalidates tokens.
    */
   private async sendAuthenticated(
-    method: Method,
+    method: RestMethod,
     path: string,
     options: RequestOptions = {},
   ): Promise<RestObject | null> {
@@ -297,11 +305,12 @@ export class DeviceClient {
 
   /** Repeats a request, with exponential backoff, until the BIG-IP is ready or the timeout expires. */
   private async sendWithRetries(
-    method: Method,
+    method: RestMethod,
     path: string,
-    { body, shouldRetryUnknownPath, canRequestSmallerPage, isOptional }: RequestOptions,
+    { body, shouldRetryUnknownPath, canRequestSmallerPage, isOptional, isList }: RequestOptions,
   ): Promise<RestObject | null> {
-    const timeoutMs = this.chooseTimeout(path);
+    const isSlow = isList === true || path === SAVE_CONFIG_URL;
+    const timeoutMs = this.chooseTimeout(isSlow);
     const startedAt = this.access.clock.monotonicMs();
     let deadline = startedAt + timeoutMs;
     let delayMs = INITIAL_RETRY_DELAY_MS;
@@ -318,83 +327,77 @@ export class DeviceClient {
         return null;
       }
 
-      deadline = Math.max(deadline, startedAt + this.chooseTimeout(path, outcome.task));
+      deadline = Math.max(deadline, startedAt + this.chooseTimeout(isSlow, outcome.task));
       delayMs = await sleepBeforeRetry(delayMs, deadline, outcome.error, this.access.clock);
     }
   }
 
   /**
-   * Returns the timeout of a request in milliseconds. It is extended for slow URLs, and while a background `task` keeps
+   * Returns the timeout of a request in milliseconds. It is extended for slow requests, and while a background `task` keeps
    * the BIG-IP busy. `watch` gets no extension for a task, because it retries later anyway and must shut down promptly.
    */
-  private chooseTimeout(path: string, task: string | null = null): number {
+  private chooseTimeout(isSlow: boolean, task: string | null = null): number {
     const { timeout } = this.access;
     if (task !== null && !this.loginHistory.isService) return timeout * BUSY_DEVICE_TIMEOUT_FACTOR;
-    const isSlow = [SAVE_CONFIG_URL, POOLS_URL].some((slowUrl) => path.startsWith(slowUrl));
     return isSlow ? timeout * SLOW_REQUEST_TIMEOUT_FACTOR : timeout;
   }
 
-  /** Sends one request and classifies the result. Never throws. */
+  /** Makes one attempt at a request and classifies the result. Never throws. */
   private async sendOnce(
-    method: Method,
+    method: RestMethod,
     path: string,
     body?: RestObject,
     timeoutMs = this.access.timeout,
   ): Promise<RequestOutcome> {
-    const hasToken = path !== LOGIN_URL && this.#token !== null;
+    const auth = this.chooseAuth(path);
+    const hasToken = typeof auth === 'object';
     const rejection = hasToken
       ? null
       : this.loginHistory.findEarlierRejection(this.buildLoginKey(path));
     if (rejection !== null) return { kind: 'failed', error: rejection };
 
     const secrets = [this.access.password, this.#token ?? ''];
+    const operation = `${method} ${stripQuery(path)}`;
     let reply: RawReply;
-    this.#pendingRequests++;
     try {
-      reply = await this.sendHttpRequest(method, path, body, Math.max(timeoutMs, 1));
+      reply = await this.#http.send({ method, path, body, auth, timeoutMs });
     } catch (cause) {
-      return classifyConnectionFailure(this.access.url, cause);
-    } finally {
-      this.#pendingRequests--;
+      return this.classifyMissingReply(operation, cause);
     }
 
     const outcome = classifyReply(reply, {
       host: this.host,
-      operation: `${method} ${path.replace(/\?.*$/, '')}`,
+      operation,
       secrets,
       hasToken,
       credentialsSource: this.access.credentialsSource,
     });
-    this.task = outcome.kind === 'wait' ? outcome.task : null;
+    this.#backgroundTask = outcome.kind === 'wait' ? outcome.task : null;
     return hasToken ? outcome : this.loginHistory.recordAttempt(this.buildLoginKey(path), outcome);
   }
 
-  private async sendHttpRequest(
-    method: Method,
-    path: string,
-    body: RestObject | undefined,
-    timeoutMs: number,
-  ): Promise<RawReply> {
-    const send = this.access.transport?.sendHttpRequest ?? request;
-    const response = await send(`${this.access.url}${path}`, {
-      method,
-      dispatcher: this.#agent,
-      headers: {
-        accept: 'application/json',
-        ...(body === undefined ? {} : { 'content-type': 'application/json' }),
-        ...this.buildAuthHeaders(path),
-      },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-      signal: this.access.clock.timeoutSignal(timeoutMs),
-    });
-    return { status: response.statusCode, text: await readBoundedReply(response.body) };
+  /**
+   * Decides whether to retry a request that got no reply. Timeouts and closed connections are temporary.
+   * Other errors, such as an untrusted certificate, would recur.
+   */
+  private classifyMissingReply(operation: string, cause: unknown): RequestOutcome {
+    const connectionError = explainDeviceConnectionError(this.access.url, cause);
+    // After a login, the address and the firewalls are known to be right, so a timeout is not a failure to connect.
+    const isLoggedIn =
+      this.#token !== null || this.loginHistory.hasSucceeded(this.buildLoginKey(VERSION_URL));
+    const error =
+      isLoggedIn && connectionError.kind === 'timeout'
+        ? slowRequestError(this.host, operation, cause)
+        : connectionError;
+
+    const isTimeout = cause instanceof Error && ['TimeoutError', 'AbortError'].includes(cause.name);
+    if (error.kind !== 'closed' && !isTimeout) return { kind: 'failed', error };
+    return { kind: 'wait', error, mayBeApplied: true, isUnknownPath: false, task: null };
   }
 
-  private buildAuthHeaders(path: string): Record<string, string> {
-    if (path === LOGIN_URL) return {};
-    if (this.#token !== null) return { 'x-f5-auth-token': this.#token };
-    const { user, password } = this.access;
-    return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` };
+  private chooseAuth(path: string) {
+    if (path === LOGIN_URL) return 'none';
+    return this.#token === null ? 'basic' : { token: this.#token };
   }
 }
 
@@ -426,19 +429,14 @@ function throwIfRequestMustNotBeRepeated(
 }
 
 /** Returns whether a request may change the configuration. A login is a POST, but is safe to repeat. */
-function isWrite(method: Method, path: string): boolean {
+function isWrite(method: RestMethod, path: string): boolean {
   return method !== 'GET' && path !== LOGIN_URL;
 }
 
-/**
- * Decides whether to retry after a connection error. Timeouts and closed connections are temporary.
- * Other errors, such as an untrusted certificate, would recur.
- */
-function classifyConnectionFailure(url: string, cause: unknown): RequestOutcome {
-  const error = explainDeviceConnectionError(url, cause);
-  const isTimeout = cause instanceof Error && ['TimeoutError', 'AbortError'].includes(cause.name);
-  if (error.kind !== 'closed' && !isTimeout) return { kind: 'failed', error };
-  return { kind: 'wait', error, mayBeApplied: true, isUnknownPath: false, task: null };
+function slowRequestError(host: string, operation: string, cause: unknown): DeviceError {
+  const message = `The BIG-IP at ${host} did not respond to ${operation} in time.`;
+  const fix = 'Check whether the BIG-IP is overloaded, or increase --timeout.';
+  return new DeviceError('timeout', message, { fix, cause });
 }
 
 function lostWriteError(cause: DeviceError): DeviceError {

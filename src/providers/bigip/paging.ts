@@ -11,17 +11,15 @@ import type { Clock } from '../../util/clock.ts';
 import { DeviceError, explainDeviceConnectionError } from './errors.ts';
 import { getCollectionItems, getStringField } from './objects.ts';
 import type { RestObject } from './reply.ts';
-import { ATTACHED_POLICIES_URL, POLICIES_URL, POOLS_URL } from './urls.ts';
+import { stripQuery } from './urls.ts';
 
 const PAGE_SIZE = 500;
 
-/**
- * These collections are read with their subcollections, such as the members of pools, which is slow. After timeouts, the
- * page size shrinks towards the 10 to 30 objects that F5's own tools request.
- */
-const SLOW_COLLECTIONS = [POOLS_URL, POLICIES_URL, ATTACHED_POLICIES_URL];
-const INITIAL_SLOW_PAGE_SIZE = 100;
-const MIN_SLOW_PAGE_SIZE = 10;
+/** The page size for a collection that is read with its subcollections, such as the members of pools, and the largest after a timeout. */
+const SMALL_PAGE_SIZE = 100;
+
+/** After timeouts, the page size shrinks towards the 10 to 30 objects that F5's own tools request. */
+const MIN_PAGE_SIZE = 10;
 
 /** After a timeout, an optional collection is not requested for this long, so that it does not delay every poll of `watch`. */
 const OPTIONAL_READ_PAUSE_MS = 300_000;
@@ -53,7 +51,10 @@ interface Page {
 
 /** Reads the collections of one BIG-IP, and remembers how many objects per page it can return without a timeout. */
 export class CollectionReader {
-  readonly #slowPageSizes = new Map(SLOW_COLLECTIONS.map((path) => [path, INITIAL_SLOW_PAGE_SIZE]));
+  /** The page size of each collection that has had a timeout. */
+  readonly #reducedPageSizes = new Map<string, number>();
+  /** The reads in progress, oldest first. */
+  readonly #pendingReads = new Set<{ readonly path: string }>();
   /** The monotonic time until which each optional collection is not requested. */
   readonly #pausedUntil = new Map<string, number>();
 
@@ -63,6 +64,12 @@ export class CollectionReader {
     private readonly requestPage: PageRequest,
   ) {}
 
+  /** The collection whose read has been in progress for the longest time, or null if none is being read. */
+  get longestPendingPath(): string | null {
+    const [oldestRead] = this.#pendingReads;
+    return oldestRead?.path ?? null;
+  }
+
   /**
    * Returns every object that exists throughout the read. An object that is created or deleted in
    * the meantime may or may not be included.
@@ -70,6 +77,16 @@ export class CollectionReader {
    * @throws DeviceError if the list might be incomplete
    */
   async readAll(path: string, isOptional = false): Promise<RestObject[]> {
+    const read = { path };
+    this.#pendingReads.add(read);
+    try {
+      return await this.readPages(path, isOptional);
+    } finally {
+      this.#pendingReads.delete(read);
+    }
+  }
+
+  private async readPages(path: string, isOptional: boolean): Promise<RestObject[]> {
     const objectsByPath = new Map<string, RestObject>();
     let offset = 0;
     let pagesWithoutProgress = 0;
@@ -110,7 +127,7 @@ export class CollectionReader {
     } catch (error) {
       if (!(error instanceof DeviceError) || error.exit === EXIT.interrupted) throw error;
       if (error.kind === 'timeout') {
-        this.halvePageSize(path, this.getPageSize(path));
+        this.reducePageSize(path, this.getPageSize(path));
         this.#pausedUntil.set(path, this.clock.monotonicMs() + OPTIONAL_READ_PAUSE_MS);
       }
       return null;
@@ -118,7 +135,7 @@ export class CollectionReader {
   }
 
   /**
-   * Reads the page at an offset. After a timeout, a page of a slow collection that is not optional is requested again at half the size.
+   * Reads the page at an offset. After a timeout, a smaller page is requested, unless the collection is optional.
    *
    * @param isRetry if true, the page size is reduced by one. Some collections ignore paging. If such a collection had
    *   exactly one page of objects, every reply would look like a full page, and the read would never end.
@@ -132,8 +149,7 @@ export class CollectionReader {
       const pageSize = this.getPageSize(path);
       const limit = isRetry ? pageSize - 1 : pageSize;
       const query = `${path.includes('?') ? '&' : '?'}$top=${limit}&$skip=${offset}`;
-      const canRequestSmallerPage =
-        !isOptional && this.#slowPageSizes.has(path) && pageSize > MIN_SLOW_PAGE_SIZE;
+      const canRequestSmallerPage = !isOptional && pageSize > MIN_PAGE_SIZE;
       try {
         const objects = getCollectionItems(
           await this.requestPage(`${path}${query}`, { canRequestSmallerPage, isOptional }),
@@ -141,23 +157,24 @@ export class CollectionReader {
         return { objects, isLast: objects.length !== limit };
       } catch (error) {
         if (!(error instanceof PageTimeoutError)) throw error;
-        this.halvePageSize(path, pageSize);
+        this.reducePageSize(path, pageSize);
       }
     }
   }
 
   private getPageSize(path: string): number {
-    return this.#slowPageSizes.get(path) ?? PAGE_SIZE;
+    const initialSize = path.includes('expandSubcollections=true') ? SMALL_PAGE_SIZE : PAGE_SIZE;
+    return this.#reducedPageSizes.get(path) ?? initialSize;
   }
 
-  private halvePageSize(path: string, failedSize: number): void {
-    const halvedSize = Math.max(Math.floor(failedSize / 2), MIN_SLOW_PAGE_SIZE);
+  private reducePageSize(path: string, failedSize: number): void {
+    const halvedSize = Math.max(Math.floor(failedSize / 2), MIN_PAGE_SIZE);
     // A concurrent read may already have chosen an even smaller page size.
-    this.#slowPageSizes.set(path, Math.min(this.getPageSize(path), halvedSize));
+    this.#reducedPageSizes.set(path, Math.min(this.getPageSize(path), halvedSize, SMALL_PAGE_SIZE));
   }
 
   private incompleteListError(path: string): DeviceError {
-    const collection = path.replace(/\?.*$/, '');
+    const collection = stripQuery(path);
     const message = `Cannot read a complete list of ${collection} from the BIG-IP at ${new URL(this.deviceUrl).host}, because the list kept changing while it was read page by page.`;
     return new DeviceError('incomplete-list', message, {
       fix: 'Another client may be changing many objects. Run the command again when it has finished.',

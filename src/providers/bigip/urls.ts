@@ -63,6 +63,11 @@ export function memberStatsUrl(pool: string): string {
   return `${poolMembersUrl(pool)}/stats`;
 }
 
+/** Returns a URL without its query, as messages name it. */
+export function stripQuery(url: string): string {
+  return url.replace(/\?.*$/, '');
+}
+
 /** Encodes a full path as one URL segment: `/Common/fl-tunnel` becomes `~Common~fl-tunnel`. */
 function encodeFullPath(path: string): string {
   return path

@@ -159,22 +159,22 @@ describe('a login', () => {
     expect(bigip.tokens.size).toBe(100);
   });
 
-  it.each(['401-dead-token', '401-page'] as const)(
-    'is repeated once when a token is rejected (%s)',
-    async (answer) => {
-      const bigip = await startSimulator();
-      bigip.fail({ path: '/net/self', answer });
-      expect(await runDiff(new BigIpSite([bigip]))).toEndWith(EXIT_DRIFT);
-      expect(bigip.issued.length).toBe(2);
-      bigip.fail({ path: '/net/self', answer, times: 9 });
-      expect(await runDiff(new BigIpSite([bigip]))).toEndWith(1, {
-        stderr:
-          /^error: The BIG-IP accepted the login, but rejected the token for GET \/mgmt\/tm\/net\/self/,
-      });
-      expect(bigip.issued.length).toBe(4);
-      expect([...bigip.tokens]).toEqual([]);
-    },
-  );
+  it.each([
+    ['401-dead-token', 1],
+    ['401-page', 4],
+  ] as const)('is repeated once when a token is rejected (%s, %i times)', async (answer, times) => {
+    const bigip = await startSimulator();
+    bigip.fail({ path: '/net/self', answer, times });
+    expect(await runDiff(new BigIpSite([bigip]))).toEndWith(EXIT_DRIFT);
+    expect(bigip.issued.length).toBe(2);
+    bigip.fail({ path: '/net/self', answer, times: 9 });
+    expect(await runDiff(new BigIpSite([bigip]))).toEndWith(1, {
+      stderr:
+        /^error: The BIG-IP accepted the login, but rejected the token for GET \/mgmt\/tm\/net\/self/,
+    });
+    expect(bigip.issued.length).toBe(4);
+    expect([...bigip.tokens]).toEqual([]);
+  });
 });
 
 describe('missing permissions', () => {
@@ -314,13 +314,14 @@ describe('a device that is not ready', () => {
         "The BIG-IP did not recognize the request's authentication header. Try again later, or increase --timeout.",
       reset:
         'Cannot connect to the BIG-IP: the server closed the connection. Make sure that the BIG-IP is running, and check any firewalls or proxies in between.',
-      hang: 'Cannot connect to the BIG-IP: the request timed out. Check the URL (management.url or --bigip) and any firewalls, or increase --timeout.',
+      hang: 'The BIG-IP did not respond to GET /mgmt/tm/sys/db/iptunnel.configsync in time. Check whether the BIG-IP is overloaded, or increase --timeout.',
     };
     const answers = Object.keys(messages) as BigIpFault['answer'][];
     const results = answers.map(async (answer) => {
       const bigip = await startSimulator();
-      bigip.fail({ path: '/net/tunnels/tunnel', answer, times: 1000 });
-      // The clock skips the pauses between retries, but a request that hangs takes real time.
+      // The clock skips the pauses between retries, but a request that hangs takes real time, and a list would take the longest.
+      const path = answer === 'hang' ? '/sys/db' : '/net/tunnels/tunnel';
+      bigip.fail({ path, answer, times: 1000 });
       const timeout = answer === 'hang' ? '1s' : '10s';
       const { code, stderr } = await runDiff(new BigIpSite([bigip]), '--timeout', timeout);
       return [answer, code, stderr];
@@ -328,6 +329,14 @@ describe('a device that is not ready', () => {
     expect(await Promise.all(results)).toEqual(
       answers.map((answer) => [answer, 1, `error: ${messages[answer]}\n`]),
     );
+  });
+});
+
+it('reports a failure to connect if the login gets no response', async () => {
+  const bigip = await startSimulator();
+  bigip.fail({ answer: 'hang', times: 1000 });
+  expect(await runDiff(new BigIpSite([bigip]), '--timeout', '200ms')).toEndWith(1, {
+    stderr: /^error: Cannot connect to the BIG-IP: the request timed out\./,
   });
 });
 
@@ -459,7 +468,7 @@ describe('secrets', () => {
     const faults: BigIpFault[] = [
       { path: '/net/self', answer: '401-dead-token', times: 3 },
       { path: '/net/self', answer: '503-html', times: 100 },
-      { path: '/net/self', answer: 'hang' },
+      { path: '/sys/db', answer: 'hang' },
       { path: '/net/self', answer: 'html-200' },
       { path: '/net/self', answer: 'role' },
       { path: '/authn/login', answer: '401-no-auth', times: 100 },

@@ -118,15 +118,15 @@ it('uses a token for most of its 20 minutes, and renews it before it expires', a
 });
 
 it.each([
-  [1, 0],
-  [9, 1],
+  [1, 2, 0],
+  [9, 4, 1],
 ])(
-  'retries the deletion of a token once if the BIG-IP rejects it %i times',
-  async (times, remainingTokens) => {
+  'retries the deletion of a token for two seconds if the BIG-IP rejects it %i times',
+  async (times, deletions, remainingTokens) => {
     const bigip = await startSimulator();
     bigip.fail({ method: 'DELETE', answer: '401-page', times });
     expect(await tryLogin(bigip, new LoginHistory(clock))).toBe('ok');
-    expect(bigip.requests.filter(({ method }) => method === 'DELETE')).toHaveLength(2);
+    expect(bigip.requests.filter(({ method }) => method === 'DELETE')).toHaveLength(deletions);
     expect(bigip.tokens.size).toBe(remainingTokens);
   },
 );

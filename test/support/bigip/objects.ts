@@ -96,9 +96,9 @@ export class ObjectHandler {
     const objects = account.selectVisible(collection, this.configuration.all(collection));
     const items = selectPage(objects, query);
     if (items.length > MAX_ITEMS_PER_RESPONSE) return BACKEND_TIMEOUT;
-    return okResponse({
-      items: items.map((item) => describeListedObject(collection, item, query)),
-    });
+    const described = items.map((item) => describeListedObject(collection, item, query));
+    const delay = this.settings.listTime(collection, items.length);
+    return { ...okResponse({ items: described }), delay };
   }
 
   /**

@@ -27,6 +27,7 @@ export function detectAuthMethod(headers: IncomingHttpHeaders): BigIpRequest['au
 export class Sessions {
   readonly tokens = new Set<string>();
   readonly issued: string[] = [];
+  readonly #issuedAtByToken = new Map<string, number>();
   readonly #readersByToken = new Map<string, string>();
 
   constructor(
@@ -39,6 +40,7 @@ export class Sessions {
     const token = randomBytes(13).toString('hex').toUpperCase();
     this.tokens.add(token);
     this.issued.push(token);
+    this.#issuedAtByToken.set(token, this.settings.now());
     return token;
   }
 
@@ -75,7 +77,7 @@ export class Sessions {
     const { user, password, role, version } = this.settings;
     const isWrite = call.method !== 'GET' && call.path.startsWith('/mgmt/tm');
     if (detectAuthMethod(headers) === 'token') {
-      if (!this.tokens.has(String(headers['x-f5-auth-token']))) throw invalidTokenError();
+      this.#checkToken(String(headers['x-f5-auth-token']));
       if (isWrite && !isTmosAtLeast(version, 12)) throw this.#unauthorized(call);
     } else {
       const expectedCredentials = Buffer.from(`${user}:${password}`).toString('base64');
@@ -84,6 +86,12 @@ export class Sessions {
     }
     if (role === 'none') throw this.#unauthorized(call);
     if (isWrite && role === 'manager') throw accessDeniedError(user, 'create', call.path);
+  }
+
+  #checkToken(token: string): void {
+    if (!this.tokens.has(token)) throw invalidTokenError();
+    const ageMs = this.settings.now() - (this.#issuedAtByToken.get(token) ?? 0);
+    if (ageMs < this.settings.tokenDelay) throw new SimulatorError(UNAUTHORIZED);
   }
 
   #authorizeReader({ method, path }: ParsedRestRequest, headers: IncomingHttpHeaders): void {

@@ -102,6 +102,12 @@ export interface BigIpOptions {
    * How long a save takes, in milliseconds. Defaults to 0. Disconnecting does not cancel a save.
    */
   readonly saveTime?: number;
+  /** For how many milliseconds Apache rejects a new token with an HTML 401 (F5 bug 1108181). Defaults to 0. */
+  readonly tokenDelay?: number;
+  /** Returns the monotonic time in milliseconds for `tokenDelay`, so that a test can supply its clock. */
+  readonly now?: () => number;
+  /** Returns how many milliseconds it takes to list this number of objects of a collection, e.g. `ltm/virtual`. Defaults to 0. */
+  readonly listTime?: (collection: string, objectCount: number) => number;
   /** Uses a self-signed server certificate instead of one signed by the test CA. */
   readonly selfSigned?: boolean;
   readonly certificate?: 'server' | 'misnamed' | 'expired';

@@ -131,6 +131,18 @@ describe('the page size', () => {
     expect(pageSizes).toEqual([100, 50, 25, 12, 10]);
   });
 
+  it('of any other list shrinks too, and the error then names the request', async () => {
+    const { client, listNames, pageSizes } = connect((_, top) => (top > 0 ? 'hang' : []));
+    await client.open();
+    await client.version();
+    pageSizes.length = 0;
+
+    await expect(listNames(ROUTES_URL)).rejects.toThrow(
+      'The BIG-IP at 127.0.0.1 did not respond to GET /mgmt/tm/net/route in time.',
+    );
+    expect(pageSizes).toEqual([500, 100, 50, 25, 12, 10]);
+  });
+
   it('stays the same while the BIG-IP is busy', async () => {
     const { listNames, pageSizes } = connect(() => (pageSizes.length < 3 ? 503 : names));
     expect(await listNames(POOLS_URL)).toEqual(names);
@@ -150,7 +162,7 @@ describe('a list of policies', () => {
     const { client, clock, pageSizes } = connect((_, top) => (top > 50 ? 'hang' : ['policy']));
     const [policies] = await Promise.all([
       client.listIfAvailable(POLICIES_URL),
-      clock.advance(10_000),
+      clock.advance(60_000),
     ]);
     expect(policies).toBeNull();
     expect(await client.listIfAvailable(POLICIES_URL)).toBeNull();
