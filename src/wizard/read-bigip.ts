@@ -1,3 +1,4 @@
+import { describeProvider } from '../engine/providers.ts';
 import { resolveUserPath } from '../files/home-folder.ts';
 import { readBigipPasswordVariable, readPasswordFile } from '../files/password-file.ts';
 import type { Answers, DiscoveredBigip } from '../init/answers.ts';
@@ -6,6 +7,7 @@ import type { InitOptions } from '../init/options.ts';
 import { CliError, EXIT, formatErrorWithFix } from '../model/errors.ts';
 import { canPrompt, type Runtime } from '../output/runtime.ts';
 import { askChoice, promptForPassword } from '../output/terminal/ask.ts';
+import { showWhileWaiting } from '../output/terminal/progress.ts';
 import { escapeUnprintable } from '../output/terminal/style.ts';
 import { writeWrapped } from '../output/terminal/write-wrapped.ts';
 import type { DeviceAccess } from '../providers/bigip/connection.ts';
@@ -205,7 +207,8 @@ export class BigipDiscovery {
     );
 
     try {
-      const { device } = await provider.read();
+      const describeWait = () => `Waiting for ${describeProvider(provider)}`;
+      const { device } = await showWhileWaiting(this.runtime, describeWait, provider.read());
       if (device.hasOnboarding) {
         writeWrapped(this.runtime.stderr, ONBOARDING_WARNING, this.runtime.env);
       }

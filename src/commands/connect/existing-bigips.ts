@@ -1,9 +1,10 @@
-import { openForReading, type ProviderSlot } from '../../engine/providers.ts';
+import { describeProvider, openForReading, type ProviderSlot } from '../../engine/providers.ts';
 import { type InitOptions, parseBigipOption } from '../../init/options.ts';
 import { describeUntrustedCertificate } from '../../init/untrusted-certificate.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { CliError, EXIT, usageError } from '../../model/errors.ts';
 import { canPrompt, type Runtime } from '../../output/runtime.ts';
+import { showWhileWaiting } from '../../output/terminal/progress.ts';
 import { fetchServerCertificate } from '../../providers/bigip/connection.ts';
 import { DeviceError } from '../../providers/bigip/errors.ts';
 import { BigipProvider } from '../../providers/bigip/provider.ts';
@@ -75,7 +76,11 @@ export class ExistingBigips {
       const provider = this.createProvider(url, DEFAULT_DEVICE_NAMES, management, false);
       this.#discoverers.set(url, provider);
       try {
-        devicesByUrl.set(url, await provider.discover());
+        const describeWait = () => `Waiting for ${describeProvider(provider)}`;
+        devicesByUrl.set(
+          url,
+          await showWhileWaiting(this.runtime, describeWait, provider.discover()),
+        );
       } catch (error) {
         if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
         this.#errors.set(url, error);

@@ -83,7 +83,7 @@ export class BigipProvider implements Provider<ObservedBigip> {
   }
 
   get label(): string {
-    return `${this.name} at ${this.at}`;
+    return this.name === this.at ? this.at : `${this.name} at ${this.at}`;
   }
 
   get task(): string | null {

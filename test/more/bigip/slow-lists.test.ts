@@ -3,6 +3,7 @@ import type { BigIpSimulator } from '../../support/bigip/device.ts';
 import { BigIpSite } from '../../support/bigip/site.ts';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { openTerminal } from '../../support/cli/terminal.ts';
+import { ExistingSetup } from '../../support/existing-setup.ts';
 
 const startSimulator = useBigipSimulators();
 
@@ -39,12 +40,12 @@ describe('a slow list', () => {
     expect(listPageSizes(bigip, 'ltm/virtual')).toEqual([500, 100, 50, 50, 50]);
   });
 
-  it('is named on a terminal while it is being read', async () => {
+  it('is named on a terminal while doctor --bigip reads it', async () => {
     const bigip = await startSimulator();
     bigip.fail({ path: '/net/self', answer: 'hang' });
-    const site = new BigIpSite([bigip]);
-    const terminal = openTerminal(DIFF_BIGIPS, site.folder, { env: site.env });
-    await terminal.waitForText('Waiting for bigip-1, which is listing /mgmt/tm/net/self');
+    const { flags, folder, env } = new ExistingSetup([bigip]);
+    const terminal = openTerminal(['doctor', ...flags], folder, { env });
+    await terminal.waitForText(`Waiting for ${bigip.url}, which is listing /mgmt/tm/net/self`);
 
     terminal.sendKeys('\u0003');
     await terminal.ended;
