@@ -51,6 +51,7 @@ export const ROLE_ASSUMPTIONS: readonly Assumption[] = [
     id: 'inaccessible-partition',
     statement: "If an account's list of pools omits a partition, so does its list of partitions",
     creates: [nameObject('ltm/pool', 'web'), nameAccount(COMMON_GUEST)],
+    simulatorGap: 'No recording shows what an account sees of a partition without access.',
     async prepare({ partition }) {
       await partition.create('ltm/pool', 'web');
       await partition.createAccount(COMMON_GUEST);

@@ -8,6 +8,7 @@ import {
   runSuite,
   useLabDevices,
 } from '../../support/bigip/lab-device.ts';
+import type { AccountRestrictions } from '../../support/bigip/restrictions.ts';
 
 const startLabDevice = useLabDevices();
 
@@ -37,7 +38,6 @@ it.each([
   'guest-role',
   'mac-as-auditor',
   'mac-as-guest',
-  'inaccessible-partition',
 ])('%s is confirmed by a BIG-IP that behaves as assumed', async (id) => {
   const [code, result] = await runTest(await startLabDevice({ showsMac: true }), id);
   expect([code, result]).toEqual([0, 'confirmed']);
@@ -141,6 +141,21 @@ describe('a read-only role', () => {
       0,
       result,
       expect.any(String),
+    ]);
+  });
+
+  it('confirms inaccessible-partition if it sees neither the partition nor its pool', async () => {
+    const restrictions: AccountRestrictions = {};
+    const device = await startLabDevice({ restrictions });
+    device.before(() => {
+      // The simulator restricts all accounts alike, so it may do so only while the temporary account is logged in.
+      if (device.tokens.size > 1) restrictions.partitions = [];
+      else delete restrictions.partitions;
+    });
+    expect(await runTest(device, 'inaccessible-partition')).toEqual([
+      0,
+      'confirmed',
+      expect.stringContaining('partitions: hidden. In the list of pools: hidden.'),
     ]);
   });
 

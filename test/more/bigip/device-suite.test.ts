@@ -63,6 +63,7 @@ describe('without the opt-in', { timeout: 60_000 }, () => {
       'snat-irule',
       'mac-as-auditor',
       'mac-as-guest',
+      'inaccessible-partition',
       'configsync-skips-local-folder',
       'snat-pool-per-unit',
       'partition-list-restricted',
