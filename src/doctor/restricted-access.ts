@@ -6,7 +6,7 @@ import {
   type OptionalPart,
   type UnreadPart,
 } from '../model/bigip/restricted-access.ts';
-import type { ObservedBigip, ObservedState } from '../model/state.ts';
+import type { ObservedBigip } from '../model/state.ts';
 import { explainHiddenPools } from '../traffic/hidden-partitions.ts';
 import type { CheckId, Observations } from './check.ts';
 import { BREAKS_CHECKS, BREAKS_NOTHING, type CheckFinding, failureOf } from './findings.ts';
@@ -53,15 +53,23 @@ export function markHiddenPools(observations: Observations): Observations {
 /** Adds a finding for each part that was not read, and replaces the results that rest on its absence. */
 export function accountForUnreadParts(
   findings: readonly CheckFinding[],
-  { bigips }: ObservedState,
+  { observed, pings }: Pick<Observations, 'observed' | 'pings'>,
 ): readonly CheckFinding[] {
   let adjusted = findings;
-  for (const [name, result] of bigips) {
+  for (const [name, result] of observed.bigips) {
     const unreadParts = result.state === 'read' ? (result.value.device.unreadParts ?? []) : [];
     for (const unread of unreadParts)
       adjusted = [...skipDependentChecks(adjusted, name, unread), reportUnreadPart(name, unread)];
   }
-  return adjusted;
+  return [...adjusted, ...reportDeniedStatistics(pings)];
+}
+
+function reportDeniedStatistics(pings: Observations['pings']): CheckFinding[] {
+  return [...pings].flatMap(([name, { statisticsDenial }]): CheckFinding[] => {
+    if (statisticsDenial === undefined) return [];
+    const message = `The client traffic of pool members on ${name} was not checked. ${statisticsDenial}`;
+    return [{ id: 'bigip-pools', kind: 'skip', subjects: [name], message, isAside: true }];
+  });
 }
 
 /** Unread pools are a failure, because they may hide an outage. Without the LTM policies, only some virtual servers are missing. */

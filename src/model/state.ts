@@ -236,6 +236,8 @@ export interface BigipPingResults {
   readonly oneWayMembers?: readonly MemberKey[];
   /** The BIG-IP's own explanations for a sample of the members that are down. Absent in support bundles up to 0.6. */
   readonly downReasons?: readonly DownReason[];
+  /** A sentence that names the denied request for statistics. Absent if none was denied. */
+  readonly statisticsDenial?: string;
   /** The firewall rules that may have dropped pings to a pod on this host. Null if no ping was lost. */
   readonly drops: PacketDrops | null;
   /** Explains why the BIG-IP could not run ping. Null if ping ran. */

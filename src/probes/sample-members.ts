@@ -11,7 +11,10 @@ import type { Traffic } from '../traffic/traffic.ts';
 const MAX_POOLS_FOR_TRAFFIC = 20;
 const MAX_POOLS_FOR_DOWN_REASONS = 20;
 
-type SampleResults = Pick<BigipPingResults, 'activeMembers' | 'oneWayMembers' | 'downReasons'>;
+type SampleResults = Pick<
+  BigipPingResults,
+  'activeMembers' | 'oneWayMembers' | 'downReasons' | 'statisticsDenial'
+>;
 
 /**
  * Reads which members have client traffic, and why members are down.
@@ -40,6 +43,7 @@ export async function sampleClusterMembers(
     activeMembers: [...new Set(activeIPs)],
     ...(oneWayMembers.length > 0 && { oneWayMembers }),
     ...(downReasons.length > 0 && { downReasons }),
+    ...(statistics.denial && { statisticsDenial: statistics.denial }),
   };
 }
 

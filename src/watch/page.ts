@@ -41,11 +41,12 @@ export function createWatchPage(formatCommand: (args: string) => string, clock: 
       const { checks } = diagnosis;
       startTimes = updateProblemStartTimes(startTimes, checks, clock.now());
 
-      // Some warnings must not prevent "In sync": those about pools describe the applications, and the reminder about Azure's route table is
-      // permanent.
+      // Some warnings must not prevent "In sync": those about pools describe the applications, and those about Azure's route table and
+      // denied requests are permanent.
       const syncChecks = checks.filter(
         ({ id, status, rule }) =>
-          status !== 'warn' || !(POOL_CHECKS.includes(id) || rule === 'azure-route-table'),
+          status !== 'warn' ||
+          !(POOL_CHECKS.includes(id) || rule === 'azure-route-table' || rule === 'read-denied'),
       );
       const syncDiagnosis = { ...diagnosis, checks: syncChecks };
       return isWatchedSiteInSync({ diagnosis: syncDiagnosis, since: startTimes, conditions });

@@ -34,6 +34,8 @@ export interface MemberStatistics {
   /** The members that were sent client packets, and sent none back. */
   readonly oneWayMembers: readonly MemberKey[];
   readonly downReasons: readonly DownReason[];
+  /** A sentence that names the request that the BIG-IP denied. Absent if it denied none. */
+  readonly denial?: string;
 }
 
 type StatsFields = Readonly<
@@ -56,7 +58,10 @@ export async function readMemberStatistics(
   client: DeviceClient,
   { forTraffic, forDownReasons }: PoolsToSample,
 ): Promise<MemberStatistics> {
-  const firstSamples = await sampleMembers(client, [...forTraffic, ...forDownReasons]);
+  const { samples: firstSamples, denial } = await sampleMembers(client, [
+    ...forTraffic,
+    ...forDownReasons,
+  ]);
   const downReasons = [...firstSamples.values()].flatMap(({ downReason }) => downReason ?? []);
 
   const usedPools = new Set(
@@ -69,12 +74,12 @@ export async function readMemberStatistics(
 
   const activeMembers: MemberKey[] = [];
   const oneWayMembers: MemberKey[] = [];
-  for (const [url, after] of await sampleMembers(client, poolsToRepeat)) {
+  for (const [url, after] of (await sampleMembers(client, poolsToRepeat)).samples) {
     const traffic = classifyTraffic(firstSamples.get(url) ?? after, after);
     if (traffic === 'two-way') activeMembers.push(after.member);
     if (traffic === 'one-way') oneWayMembers.push(after.member);
   }
-  return { activeMembers, oneWayMembers, downReasons };
+  return { activeMembers, oneWayMembers, downReasons, ...(denial && { denial }) };
 }
 
 /** Returns null if the samples prove nothing, as for an idle member or after a reset of the statistics. */
@@ -93,7 +98,7 @@ function classifyTraffic(before: MemberSample, after: MemberSample): 'two-way' |
 async function sampleMembers(
   client: DeviceClient,
   pools: readonly string[],
-): Promise<ReadonlyMap<string, MemberSample>> {
+): Promise<{ readonly samples: ReadonlyMap<string, MemberSample>; readonly denial?: string }> {
   const samples = new Map<string, MemberSample>();
   try {
     for (const pool of pools) {
@@ -106,8 +111,9 @@ async function sampleMembers(
     }
   } catch (error) {
     if (!(error instanceof DeviceError)) throw error;
+    if (error.kind === 'role') return { samples, denial: error.message };
   }
-  return samples;
+  return { samples };
 }
 
 function parseMemberSample(fields: StatsFields, pool: string, defaultDomain: number): MemberSample {

@@ -3,6 +3,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { parseMac } from '../../net/mac.ts';
 import type { DeviceReader } from './client.ts';
 import { DeviceError, isDeviceRejection } from './errors.ts';
+import { getIfPermitted } from './optional-reads.ts';
 import { BASH_URL, objectUrl, tunnelStatsUrl } from './urls.ts';
 
 /** A new tunnel gets its MAC address only after a short delay, so the address is read up to this many times. */
@@ -85,11 +86,11 @@ async function readMacOnce(
   } catch (error) {
     if (!isDeviceRejection(error)) throw error;
 
-    const stats = JSON.stringify(await client.get(tunnelStatsUrl(tunnel)));
+    const stats = JSON.stringify(await getIfPermitted(client, tunnelStatsUrl(tunnel)));
     const [mac] = /(?<=")[\da-f]{2}(:[\da-f]{2}){5}(?=")/i.exec(stats) ?? [];
     if (mac !== undefined) return parseMac(mac);
 
-    const setting = await client.get(objectUrl('db', DISABLE_BASH_VARIABLE));
+    const setting = await getIfPermitted(client, objectUrl('db', DISABLE_BASH_VARIABLE));
     const isShellDisabled = setting?.['value'] === 'true';
     const reason = isShellDisabled
       ? ` The sys db variable ${DISABLE_BASH_VARIABLE} is true, which disables the shell even for Administrators.`

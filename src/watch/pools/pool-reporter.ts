@@ -39,6 +39,8 @@ export class PoolReporter {
   #lastStatus: PoolStatus | null = null;
   #lastOutcome: 'none' | 'read' | 'failed' = 'none';
   #needsConfirmation = false;
+  /** The denied requests that have been logged, and were still denied at the last read. */
+  #loggedDenials: readonly string[] = [];
 
   /** @param warnings is shared by all BIG-IPs, so that a problem of the cluster is logged once */
   constructor(
@@ -87,6 +89,7 @@ export class PoolReporter {
     // Capture the BIG-IP's configuration now. Evaluating the members needs it, and the BIG-IP can become unreachable during the read.
     const bigips = new Map([...session.observed.bigips].filter(([other]) => other === name));
     this.#needsConfirmation = false;
+    this.logNewDenials();
 
     const result = await this.poller.pools.readAll();
     if (result.state === 'failed' && !session.hasEnded) this.recordFailure(result.why);
@@ -134,6 +137,17 @@ export class PoolReporter {
     const device = getObservedDevice(observed, this.name);
     const reason = bigip && device && explainHiddenPools(bigip, device, site, observed);
     return reason ? new CliError(reason, { fix: AUDITOR_ADVICE }) : null;
+  }
+
+  private logNewDenials(): void {
+    const { session, name } = this;
+    const unreadParts = getObservedDevice(session.observed, name)?.unreadParts ?? [];
+    for (const { reason, fix } of unreadParts) {
+      if (this.#loggedDenials.includes(reason)) continue;
+      const message = `Some checks of ${name} cannot run, because a request was denied`;
+      session.service.conditions.log('warn', message, { source: name, reason, fix });
+    }
+    this.#loggedDenials = unreadParts.map(({ reason }) => reason);
   }
 
   private warnIfUnreadable(slices: SliceState): void {

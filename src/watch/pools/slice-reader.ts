@@ -63,10 +63,11 @@ export class SliceReader {
     if (kubernetes === null || this.session.hasEnded) return NOT_CONNECTED;
 
     const startedAt = clock.monotonicMs();
+    const deploymentsWait = this.refreshDeployments();
     const [{ pods: _, orphanedPods: __, hasPodReadFailed, ...slices }] = await Promise.all([
       kubernetes.readEndpointSlices(getKnownNodes(observed.nodes)),
       this.#services.refresh(() => kubernetes.readServices()),
-      this.refreshDeployments(),
+      deploymentsWait,
     ]);
     const deployments = this.#deployments.latest;
     const state = {

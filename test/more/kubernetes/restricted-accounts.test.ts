@@ -116,12 +116,21 @@ describe('a denied request', () => {
     const { device, restrictions, diagnose } = await createWorkingSite();
     putWebPool(device, 'down');
     restrictions.deniedPaths = [
-      ...['/net/arp', '/ltm/virtual', '/ltm/policy', `/auth/user/${device.user}`],
+      ...['/net/arp', '/ltm/virtual', '/ltm/policy', '/members/stats', `/auth/user/${device.user}`],
       ...['/auth/partition', '/auth/partition/Common', '/auth/partition/k8s'],
     ];
     const { code, listIds, stdout } = await diagnose();
     expect([code, listIds('fail')]).toEqual([2, ['bigip-pools']]);
     expect(stdout).toContain('GET /mgmt/tm/ltm/policy');
+    expect(stdout).toContain('/members/stats');
+  });
+
+  it('for the virtual servers does not keep watch from being in sync', async () => {
+    const { site, restrictions } = await createWorkingSite();
+    restrictions.deniedPaths = ['/ltm/virtual'];
+    const watch = await startWatch(site);
+    await watch.untilLogged('In sync with the site file');
+    expect(watch.listRecords('GET /mgmt/tm/ltm/virtual')).toHaveLength(1);
   });
 
   it('for the routes makes the BIG-IP unreadable', async () => {
