@@ -11,7 +11,6 @@ import {
   type PoolBackend,
 } from './member-service.ts';
 import { isSelectable } from './member-state.ts';
-import { listPoolDifferences } from './pool-differences.ts';
 import type { ServicePod } from './service-index.ts';
 import type { Traffic } from './traffic.ts';
 
@@ -79,7 +78,7 @@ export function evaluateApplications(
 
   const evaluator = new MemberEvaluator(traffic, isObstructed);
   const endpoints = traffic.cluster.getEndpoints();
-  const differences = listPoolDifferences(traffic) ?? [];
+  const differences = traffic.poolDifferences ?? [];
   const incompletePools = new Set(
     differences.filter(({ missing }) => missing.length > 0).map(({ pool }) => pool),
   );

@@ -3,8 +3,8 @@
 import type { PoolMember } from '../model/bigip/objects.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { ClusterView } from './cluster-view.ts';
+import type { Pool } from './pools.ts';
 import { type ServiceIndex, toCanonicalIP } from './service-index.ts';
-import type { Traffic } from './traffic.ts';
 
 export interface PoolDifference {
   /** The full path of the pool. */
@@ -26,7 +26,10 @@ interface WrongPort {
 }
 
 /** Lists how the pod members of each pool differ from the pods of its Service. Returns null unless all EndpointSlices were read. */
-export function listPoolDifferences({ clusterPools, cluster }: Traffic): PoolDifference[] | null {
+export function listPoolDifferences(
+  clusterPools: readonly Pool[],
+  cluster: ClusterView,
+): PoolDifference[] | null {
   const endpoints = cluster.getEndpoints();
   if (endpoints === null) return null;
   return clusterPools.flatMap(({ path, clusterMembers }) => {

@@ -27,6 +27,7 @@ import {
   type SubnetPath,
   type TrafficOptions,
 } from './paths.ts';
+import { listPoolDifferences, type PoolDifference } from './pool-differences.ts';
 import { evaluatePools, hasOnlyNodeMembers, type Member, type Pool } from './pools.ts';
 import {
   type IndirectPath,
@@ -66,6 +67,11 @@ export class Traffic {
       ({ owner, clusterMembers, isIgnored }) =>
         (owner === 'ours' || clusterMembers.length > 0) && !isIgnored,
     );
+  }
+
+  /** How the members of each pool differ from the pods of its Service. Null unless all EndpointSlices were read. */
+  get poolDifferences(): readonly PoolDifference[] | null {
+    return this.#getPoolDifferences();
   }
 
   /** False for the standby unit of an HA pair, and for a unit that is offline. */
@@ -170,6 +176,8 @@ export class Traffic {
   readonly #getClusterPools = once(() =>
     this.pools.filter(({ clusterMembers, isIgnored }) => clusterMembers.length > 0 && !isIgnored),
   );
+
+  readonly #getPoolDifferences = once(() => listPoolDifferences(this.clusterPools, this.cluster));
 
   readonly #getClusterMembers = once(() =>
     this.clusterPools.flatMap(({ clusterMembers, isRetired, isControlPlane }) =>

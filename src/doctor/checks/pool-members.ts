@@ -6,7 +6,6 @@ import type { KnownCis } from '../../plan/nodes/cis.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { evaluateApplications } from '../../traffic/applications.ts';
 import type { PoolDifference } from '../../traffic/pool-differences.ts';
-import { listPoolDifferences } from '../../traffic/pool-differences.ts';
 import { hasOnlyNodeMembers } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
@@ -55,7 +54,7 @@ export function checkPoolMembers(context: CheckContext): void {
       traffic.pools.filter(({ isRetired }) => isRetired).map(({ path }) => path),
     );
     const differences =
-      listPoolDifferences(traffic)?.filter(({ pool }) => !retiredPools.has(pool)) ?? null;
+      traffic.poolDifferences?.filter(({ pool }) => !retiredPools.has(pool)) ?? null;
     if (differences === null) {
       reportUnreadEndpointSlices([...trafficByBigip.keys()], context);
       return;

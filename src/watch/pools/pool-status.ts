@@ -8,7 +8,7 @@ import { findNodeNamesByLease } from '../../plan/nodes/node-names.ts';
 import { viewCluster } from '../../plan/nodes/node-reservations.ts';
 import type { Site } from '../../site/site.ts';
 import { formatMemberKey, isMarkedDown } from '../../traffic/member-state.ts';
-import { listPoolDifferences, type PoolDifference } from '../../traffic/pool-differences.ts';
+import type { PoolDifference } from '../../traffic/pool-differences.ts';
 import type { Member, Pool } from '../../traffic/pools.ts';
 import { listDownNodes, Traffic } from '../../traffic/traffic.ts';
 
@@ -83,7 +83,7 @@ export function summarizePools(
     ownedPools: collectOwnedPools(traffic),
     upNodes: new Set(upNodes.map(({ node }) => nameNode(node))),
     outages: [...nodeOutages, ...poolOutages],
-    differences: listPoolDifferences(traffic),
+    differences: traffic.poolDifferences,
   };
 }
 

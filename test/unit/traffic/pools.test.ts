@@ -3,7 +3,6 @@ import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { KubeService } from '../../../src/model/service.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
-import { listPoolDifferences } from '../../../src/traffic/pool-differences.ts';
 import { isReached } from '../../../src/traffic/reachability.ts';
 import {
   DEFAULT_ROUTE,
@@ -186,7 +185,7 @@ describe('a pool that clusters share', () => {
         members: [{ kind: 'pod' }, { kind: 'foreign' }, { kind: 'foreign' }],
       },
     ]);
-    expect(listPoolDifferences(traffic)).toEqual([]);
+    expect(traffic.poolDifferences).toEqual([]);
   });
 
   it('proves no path through a foreign member, but still protects that member', () => {
