@@ -208,13 +208,12 @@ async function readFailoverUnits(
   client: DeviceReader,
   optional: OptionalReads,
 ): Promise<RestObject[]> {
-  const units = getCollectionItems(await client.get(DEVICES_URL));
+  const units = await client.list(DEVICES_URL);
   if (units.length < 2) return units;
 
   const self = units.find(isSelfDevice);
-  const groups = getCollectionItems(
-    await optional.attempt('sync-settings', () => client.get(DEVICE_GROUPS_URL)),
-  );
+  const groups =
+    (await optional.attempt('sync-settings', () => client.list(DEVICE_GROUPS_URL))) ?? [];
   if (self === undefined || groups.length === 0) return units;
 
   const selfName = getUnitName(self);
@@ -312,7 +311,7 @@ export async function readFdbRecords(client: DeviceReader, tunnel: string): Prom
   const routeDomain = await readEndpointRouteDomain(client, tunnel);
   const collection = hasInlineFdbRecordsOnly(version)
     ? { items: (await client.get(objectUrl('fdb', tunnel)))?.['records'] }
-    : await client.get(fdbRecordsUrl(tunnel));
+    : { items: await client.list(fdbRecordsUrl(tunnel)) };
   return getCollectionItems(collection)
     .map((record) => parseRestFdbRecord(record, routeDomain))
     .toSorted((a, b) => (a.mac < b.mac ? -1 : 1));
