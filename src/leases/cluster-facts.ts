@@ -21,8 +21,8 @@ export function doAllMachinesMatch(
   nodes: readonly KubeNode[],
   predicate: (node: KubeNode) => boolean,
 ): boolean {
-  const machines = nodes.filter((node) => isMachineNode(node) && !isVirtualKubeletNode(node));
-  return machines.length > 0 && machines.every(predicate);
+  const isMachine = (node: KubeNode) => isMachineNode(node) && !isVirtualKubeletNode(node);
+  return nodes.some(isMachine) && nodes.every((node) => !isMachine(node) || predicate(node));
 }
 
 export function describeNodesByName(nodes: readonly KubeNode[]): string {

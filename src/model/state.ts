@@ -7,6 +7,7 @@ import type { LeaseValue } from '../flannel/lease.ts';
 import type { DecodedSnapshot, StoreApi } from '../flannel/snapshot.ts';
 import type { BackupDocument } from '../generated/documents.ts';
 import type { RollbackRecord } from './backup.ts';
+import type { Attributes } from './bigip/attributes.ts';
 import type { DeviceState } from './bigip/device-state.ts';
 import type { FdbRecord, Named, PoolMember, SelfIp, StaticRoute } from './bigip/objects.ts';
 import type { Change } from './change.ts';
@@ -319,6 +320,8 @@ export interface WriteResult {
   readonly revision?: string;
   /** The value that was written, if the plan could not know all of it, such as the MAC of a new tunnel. */
   readonly after?: unknown;
+  /** A route, ARP entry, FDB record or folder as the BIG-IP has returned it. Null after a deletion, and absent if the reply did not show it. */
+  readonly stored?: Attributes | null;
   /** The object's actual name, if the plan could not know it in advance. */
   readonly object?: string;
   /** The podCIDR that Kubernetes allocated to a new Node. */

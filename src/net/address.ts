@@ -37,9 +37,20 @@ export function addressBitLength(family: Family): number {
 /** Parses an IPv4 address. Returns null for text that Go's `net.ParseIP` rejects, such as octets with leading zeros. */
 export function parseIpv4(text: string): bigint | null {
   if (!DOTTED_QUAD.test(text)) return null;
-  return BigInt(text.split('.').reduce((value, octet) => value * 256 + Number(octet), 0));
+
+  // A large cluster has so many addresses that splitting each into strings would take most of the planning time.
+  let value = 0;
+  let octet = 0;
+  for (let index = 0; index < text.length; index++) {
+    if (text[index] === '.') {
+      value = value * 256 + octet;
+      octet = 0;
+    } else octet = octet * 10 + text.charCodeAt(index) - CHAR_CODE_OF_ZERO;
+  }
+  return BigInt(value * 256 + octet);
 }
 
+const CHAR_CODE_OF_ZERO = '0'.charCodeAt(0);
 const OCTET = String.raw`(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)`;
 const DOTTED_QUAD = new RegExp(`^${OCTET}(?:\\.${OCTET}){3}$`);
 

@@ -1,6 +1,15 @@
+import { isDeepStrictEqual } from 'node:util';
 import { advise, citeCommand } from '../model/advice.ts';
+import type { Named, StaticRoute } from '../model/bigip/objects.ts';
 import { EMPTY_PLAN } from '../model/change.ts';
-import { getObservedDevice, type ObservedBigip, type ReadResult } from '../model/state.ts';
+import type { ManualStep } from '../model/finding.ts';
+import {
+  getObservedDevice,
+  type ObservedBigip,
+  type ReadResult,
+  type WriteResult,
+} from '../model/state.ts';
+import { simulateChanges } from '../plan/bigip/simulate.ts';
 import { stepsToChanges } from '../plan/bigip/step.ts';
 import { decideWrites } from '../plan/gate/gate.ts';
 import { DeviceError } from '../providers/bigip/errors.ts';
@@ -18,6 +27,8 @@ import {
 
 const SAVE_INTERVAL_MS = 60_000;
 
+const MAX_SINGLE_ROUTE_READS = 10;
+
 /**
  * Holds the session's connection to one BIG-IP. It polls the BIG-IP at every `--interval`, because a reboot or a recreated tunnel
  * produces no event, and saves its configuration after `watch` has changed it.
@@ -25,15 +36,20 @@ const SAVE_INTERVAL_MS = 60_000;
 export class BigipPoller implements Reconciler {
   readonly name: string;
   readonly pools: PoolReader;
-  /** The monotonic time at which the last read of the BIG-IP's configuration began. */
+  /** The monotonic time at which the last finished read of the BIG-IP's configuration began. */
   lastReadAt = Number.NEGATIVE_INFINITY;
   /** The monotonic time at which the last poll ended, or `pollSoon` was called. The delay until the next poll starts then. */
   lastPollAt = Number.NEGATIVE_INFINITY;
+  /** The monotonic time at which the first poll ended. */
+  firstPollAt = Number.POSITIVE_INFINITY;
   #pollIntervalMs: number;
   #lastSaveAt = Number.NEGATIVE_INFINITY;
   /** The errors from the last attempt to save the BIG-IP's configuration. They are reported until the next attempt. */
   #saveConditions: readonly Condition[] = [];
   #lastOperation: Promise<unknown> = Promise.resolve();
+  #lastRead: Promise<unknown> = Promise.resolve();
+  /** The writes that have succeeded since the latest read began. That read may have missed them. */
+  #writesSinceRead: readonly ManualStep[] = [];
 
   constructor(
     readonly session: WatchSession,
@@ -45,12 +61,12 @@ export class BigipPoller implements Reconciler {
     session.service.unsavedChanges.load(provider, session.watched.site);
   }
 
-  runRound(): Promise<RoundResult> {
-    return this.runExclusively(async () => {
-      if (this.getTimeUntilPollMs() <= 0) await this.poll();
-      if (this.getTimeUntilSaveMs() <= 0) await this.saveConfig(false);
-      return { conditions: this.#saveConditions, isDone: true };
-    });
+  /** A poll takes no lock, so that a slow one delays no write. */
+  async runRound(): Promise<RoundResult> {
+    if (this.getTimeUntilPollMs() <= 0) await this.poll();
+    if (this.getTimeUntilSaveMs() <= 0 && !this.session.hasEnded)
+      await this.runExclusively(() => this.saveConfig(false));
+    return { conditions: this.#saveConditions, isDone: true };
   }
 
   getTimeUntilNextRoundMs(): number {
@@ -64,17 +80,51 @@ export class BigipPoller implements Reconciler {
     this.session.updateObserved({});
   }
 
-  /** Runs an operation after all earlier ones on this BIG-IP have finished. Use it for every write, and for every read that a plan relies on. */
+  /** Runs an operation after all earlier ones on this BIG-IP have finished. Use it for every write, together with its plan. */
   runExclusively<T>(operation: () => Promise<T>): Promise<T> {
     const result = this.#lastOperation.then(operation);
     this.#lastOperation = result.catch(() => undefined);
     return result;
   }
 
+  /** Resolves when the operations that are running or waiting have finished. */
+  async waitUntilIdle(): Promise<void> {
+    await this.#lastOperation;
+  }
+
   /** Reads the BIG-IP's configuration again. After a failed read, it leaves the retry to the next poll. */
   async rereadConfiguration(): Promise<void> {
-    if (getObservedDevice(this.session.observed, this.name) === null) return;
-    this.publishToSession(await this.readConfiguration());
+    const isReadable = () => getObservedDevice(this.session.observed, this.name) !== null;
+    if (!isReadable()) return;
+    await this.queueRead(async () => {
+      if (isReadable()) this.publishToSession(await this.readConfiguration());
+    });
+  }
+
+  /**
+   * Brings the known configuration up to date after an attempt to write to the BIG-IP's HA group. The replies are enough if every write
+   * succeeded. A unit without writes is read again, because ConfigSync may have copied its peer's changes.
+   */
+  async updateAfterWrites(groupResults: readonly WriteResult[]): Promise<void> {
+    const results = groupResults.filter(({ change }) => change.place === this.name);
+    const steps = results.flatMap(({ change, stored }) =>
+      change.kind === 'device' && stored !== undefined ? { ...change, after: stored } : [],
+    );
+    this.#writesSinceRead = [...this.#writesSinceRead, ...steps];
+    const known = this.session.observed.bigips.get(this.name);
+    if (known?.state === 'read' && steps.length > 0)
+      this.publishToSession(applySteps(known, steps));
+    if (steps.length === 0 || steps.length < results.length) await this.rereadConfiguration();
+  }
+
+  /** Reads some known routes again, and the whole configuration if one of them has changed or that takes fewer requests. */
+  async rereadRoutes(routes: readonly Named<StaticRoute>[]): Promise<void> {
+    if (routes.length === 0) return;
+    const read = () => this.provider.verifyRoutes(routes);
+    const areUnchanged =
+      routes.length <= MAX_SINGLE_ROUTE_READS &&
+      (await attemptRead({ at: this.provider.at, read })).state === 'read';
+    if (!areUnchanged) await this.rereadConfiguration();
   }
 
   /** Saves any unsaved changes on the BIG-IP when the session ends, and logs a warning if that fails. */
@@ -101,18 +151,32 @@ export class BigipPoller implements Reconciler {
     return this.#lastSaveAt + SAVE_INTERVAL_MS - clock.monotonicMs();
   }
 
-  private async poll(): Promise<void> {
+  private poll(): Promise<unknown> {
     const { clock, service } = this.session;
-    const configuration = await this.readConfiguration();
-    this.lastPollAt = clock.monotonicMs();
-    this.#pollIntervalMs = Math.min(this.#pollIntervalMs * 2, service.intervalMs);
-    this.publishToSession(configuration);
+    return this.queueRead(async () => {
+      const configuration = await this.readConfiguration();
+      this.lastPollAt = clock.monotonicMs();
+      this.firstPollAt = Math.min(this.firstPollAt, this.lastPollAt);
+      this.#pollIntervalMs = Math.min(this.#pollIntervalMs * 2, service.intervalMs);
+      this.publishToSession(configuration);
+    });
+  }
+
+  /** Starts a read when the earlier ones have ended, so that no result replaces a newer one. The end of the session ends the wait. */
+  private queueRead(read: () => Promise<void>): Promise<unknown> {
+    const result = this.#lastRead.then(() => (this.session.hasEnded ? undefined : read()));
+    this.#lastRead = result.catch(() => undefined);
+    return this.session.waitForRead(result);
   }
 
   private async readConfiguration(): Promise<ReadResult<ObservedBigip>> {
     const { session, provider, name } = this;
-    this.lastReadAt = session.clock.monotonicMs();
+    const startedAt = session.clock.monotonicMs();
+    this.#writesSinceRead = [];
     const result = await attemptRead({ at: provider.at, read: () => provider.read(false) });
+    if (session.hasEnded) return result;
+
+    this.lastReadAt = startedAt;
     const error = result.state === 'failed' ? result.why : null;
     const errorKind = error instanceof DeviceError ? error.kind : null;
     // After a TLS error, close the connection so that the next read reloads the CA file. After other
@@ -122,19 +186,27 @@ export class BigipPoller implements Reconciler {
     session.metrics.credentialsRejected.set({ bigip: name }, errorKind === 'refused-login' ? 1 : 0);
     if (error !== null) session.metrics.unreachableNodes.remove({ bigip: name });
     if (result.state !== 'read') return result;
-    return {
-      ...result,
-      value: { ...result.value, poolsUnknownBecause: POOLS_NOT_REQUESTED, arePoolsPending: true },
-    };
+    const pendingPools = {
+      poolsUnknownBecause: POOLS_NOT_REQUESTED,
+      arePoolsPending: true,
+    } as const;
+    return applySteps(
+      { ...result, value: { ...result.value, ...pendingPools } },
+      this.#writesSinceRead,
+    );
   }
 
   private publishToSession(configuration: ReadResult<ObservedBigip>): void {
     const { session, name } = this;
+    if (session.hasEnded) return;
     session.recordConnectionStatus(
       name,
       configuration.state === 'failed' ? configuration.why : null,
     );
-    session.updateObserved({ bigips: new Map(session.observed.bigips).set(name, configuration) });
+    // Keeping an equal result lets the planner recognize unchanged routes without comparing them.
+    const known = session.observed.bigips.get(name);
+    const result = known && isDeepStrictEqual(known, configuration) ? known : configuration;
+    session.updateObserved({ bigips: new Map(session.observed.bigips).set(name, result) });
   }
 
   /** Saves the BIG-IP's configuration, so that the changes of `watch` survive a reboot. */
@@ -154,6 +226,14 @@ export class BigipPoller implements Reconciler {
       await session.writer.runTask(objectsLabel, task, { isShuttingDown })
     ).conditions;
   }
+}
+
+function applySteps(
+  result: Extract<ReadResult<ObservedBigip>, { state: 'read' }>,
+  steps: readonly ManualStep[],
+): ReadResult<ObservedBigip> {
+  const device = simulateChanges(result.value.device, steps);
+  return { ...result, value: { ...result.value, device } };
 }
 
 /** Runs an operation while it has exclusive use of all the BIG-IPs. To avoid a deadlock, pass `pollers` in the order of the site file. */

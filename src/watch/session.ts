@@ -58,6 +58,8 @@ export class WatchSession {
   lastRelistAt = Number.NEGATIVE_INFINITY;
   /** Increases whenever etcd or the Nodes change, or their connection is lost or restored. */
   leaseVersion = 0;
+  /** Holds the monotonic time at which etcd or the Nodes last changed. */
+  leaseVersionAt = Number.NEGATIVE_INFINITY;
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);
   readonly nodeHistory: NodeHistory;
@@ -119,7 +121,10 @@ export class WatchSession {
   /** Merges an update into the observed state and wakes all reconcilers. An empty update only wakes them. */
   updateObserved(update: Partial<ObservedState>): void {
     this.observed = { ...this.observed, ...update, leaseEvents: this.leaseHistory.events };
-    if (update.etcd || update.nodes) this.leaseVersion++;
+    if (update.etcd || update.nodes) {
+      this.leaseVersion++;
+      this.leaseVersionAt = this.clock.monotonicMs();
+    }
     if (update.etcd) this.lastLeaseChangeAt = this.clock.monotonicMs();
     for (const listener of this.#observedChangeListeners) listener();
     this.#wakeUp.abort();

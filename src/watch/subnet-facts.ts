@@ -11,6 +11,7 @@ import type { StaticRoute } from '../model/bigip/objects.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { formatSubnet } from '../net/address.ts';
+import { createOverlapTest, type FamilyRange, parseRange } from '../net/overlap.ts';
 import { findNetworksWithPoolMembers, findPodSubnet } from '../plan/bigip/routes/route-steps.ts';
 import type { SubnetFact } from '../plan/gate/approval.ts';
 import { scopeToSite } from '../site/route-domain.ts';
@@ -34,7 +35,7 @@ export class SubnetFacts {
   /** The destinations of the site's routes when the BIG-IP was first read. Null until then. */
   #routedAtStart: ReadonlySet<string> | null = null;
   /** The destinations, without a route domain, of all routes that the site has had since startup. */
-  readonly #routedEarlier = new Set<string>();
+  readonly #routedEarlier = new Map<string, FamilyRange | null>();
   #lastSeenDevice: DeviceState | null = null;
 
   constructor(
@@ -50,7 +51,9 @@ export class SubnetFacts {
     this.#lastSeenDevice = device;
 
     const routes = device === null ? [] : listOwnedRoutes(device, this.site);
-    for (const { network } of routes) this.#routedEarlier.add(toPlainSubnet(network));
+    for (const network of routes.map((route) => toPlainSubnet(route.network))) {
+      if (!this.#routedEarlier.has(network)) this.#routedEarlier.set(network, parseRange(network));
+    }
     if (device !== null) this.#routedAtStart ??= new Set(routes.map(({ network }) => network));
     if (this.#unroutedSinceStart?.size === 0) return;
 
@@ -71,13 +74,10 @@ export class SubnetFacts {
     const createFacts = (kind: SubnetFact['kind'], subnets: Iterable<string>) =>
       [...subnets].map((subnet) => ({ kind, place, subnet }));
     const podSubnets = listPodSubnets(this.site, observed) ?? new Set<string>();
-    // A route may cover half of a pod subnet, and the gate looks up the facts of the whole subnet.
-    const routedEarlier = new Set(
-      [...this.#routedEarlier].map((network) => findPodSubnet(network, podSubnets)),
-    );
+    const routedEarlier = this.selectSubnetsRoutedEarlier(podSubnets);
     const newOrRouted = [...podSubnets].filter((subnet) => !unroutedSinceStart.has(subnet));
     const newSubnets = newOrRouted.filter((subnet) => !routedEarlier.has(subnet));
-    const wereAllRouted = routedEarlier.size > 0 && unroutedSinceStart.size === 0;
+    const wereAllRouted = this.#routedEarlier.size > 0 && unroutedSinceStart.size === 0;
     const { nodes } = observed;
     const hasNodeSubnets = storesSubnetsInKubernetes(this.site) && nodes.state === 'read';
     return [
@@ -87,6 +87,16 @@ export class SubnetFacts {
       ...(unroutedSinceStart.size > 0 ? this.findSubnetsBesideRoutedOnes(device, observed) : []),
       ...(hasNodeSubnets ? this.explainOutdatedRoutes(device, nodes.value) : []),
     ];
+  }
+
+  /** A route may cover half of a pod subnet, and the gate looks up the facts of the whole subnet. */
+  private selectSubnetsRoutedEarlier(podSubnets: ReadonlySet<string>): ReadonlySet<string> {
+    const overlapsPodSubnet = createOverlapTest([...podSubnets].map(parseRange));
+    const selected = new Set<string>();
+    for (const [network, range] of this.#routedEarlier) {
+      if (overlapsPodSubnet(range)) selected.add(findPodSubnet(network, podSubnets));
+    }
+    return selected;
   }
 
   /**

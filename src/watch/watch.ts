@@ -21,10 +21,12 @@ import { NodeFeed } from './nodes/node-feed.ts';
 import { NodeReconciler } from './nodes/node-reconciler.ts';
 import { PoolMonitor } from './pools/pool-monitor.ts';
 import { SliceReader } from './pools/slice-reader.ts';
+import { Postponement } from './postponement.ts';
 import { RestoreHistory } from './restore-history.ts';
 import { PruneReconciler } from './routes/prune-reconciler.ts';
 import { RouteReconciler } from './routes/route-reconciler.ts';
 import { RoutedUnit } from './routes/routed-unit.ts';
+import { limitWaitForFirstReads } from './routes/slow-units.ts';
 import type { WatchedSite, WatchService } from './service.ts';
 import { RETRY_INTERVAL_MS, type Reconciler, WatchSession } from './session.ts';
 import { pauseAfterStatusPageChecks } from './status/check-pause.ts';
@@ -180,9 +182,10 @@ async function runSession(
       const poller = pollers.find(({ name }) => name === bigipName);
       // A BIG-IP that is unreachable or has not responded yet must not delay the restore of its lease.
       if (getObservedDevice(session.observed, bigipName) === null) return;
-      await poller?.runExclusively(() => poller.rereadConfiguration());
+      await poller?.rereadConfiguration();
     };
-    const leaseReconcilers = isSelected('etcd') ? [new LeaseReconciler(session, refreshBigip)] : [];
+    const restoresLeases = isSelected('etcd') && !storesSubnetsInKubernetes(watched.site);
+    const leaseReconcilers = restoresLeases ? [new LeaseReconciler(session, refreshBigip)] : [];
     const reconcilers = [
       { runRound: async () => ({ conditions: session.clusterSelection.report(), isDone: true }) },
       ...(clusterSupport ? [clusterSupport] : []),
@@ -192,7 +195,10 @@ async function runSession(
       ...createRouteReconcilers(session, pollers, clusterSupport, nodeFeed, slices),
     ];
 
+    const pagePostponement = new Postponement(session);
+
     reportFirstConnections(session, pollers);
+    limitWaitForFirstReads(session);
 
     // An error in any of these loops is a bug and stops `watch`. Only errors of the status page are tolerated.
     await Promise.all([
@@ -203,7 +209,7 @@ async function runSession(
       nodeFeed?.run(),
       ...reconcilers.map((reconciler) => session.reconcile(reconciler)),
       session
-        .repeat(() => updateStatusPage(session, page, poolMonitor))
+        .repeat(() => updateStatusPage(session, page, poolMonitor, pagePostponement))
         .catch((error: unknown) => {
           service.conditions.update('page', [
             { about: 'page', message: 'The status page is no longer updated', reason: `${error}` },
@@ -233,10 +239,12 @@ async function updateStatusPage(
   session: WatchSession,
   page: WatchPage,
   poolMonitor: PoolMonitor,
+  postponement: Postponement,
 ): Promise<boolean> {
   const { watched, service } = session;
   // The same event also wakes the reconcilers. Yield once, so that they can report their problems first.
   await nextEventLoopTurn();
+  await postponement.waitForTurn();
   const startedAt = session.clock.monotonicMs();
   const isInSync = page.update(
     watched.site,

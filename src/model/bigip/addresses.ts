@@ -1,6 +1,7 @@
 /** Helpers for addresses in the BIG-IP's notation, which may include a route domain: `10.0.0.1%2/24`. */
 
 import { containsAddress, parseAddress, parseSubnet, type Subnet } from '../../net/address.ts';
+import { addressToRange, type FamilyRange } from '../../net/overlap.ts';
 
 /** Strips the route domain and the prefix length from an address: `10.0.0.1%2/24` becomes `10.0.0.1`. */
 export function toPlainAddress(address: string): string {
@@ -15,6 +16,12 @@ export function toPlainSubnet(network: string): string {
 /** Parses the network of a route or self IP, ignoring its route domain. Returns null for the default route. */
 export function parseBigipSubnet(network: string): Subnet | null {
   return parseSubnet(toPlainSubnet(network));
+}
+
+/** Parses an address as a range of one address, ignoring its route domain. Returns null for a host name. */
+export function parseAddressAsRange(address: string): FamilyRange | null {
+  const parsed = parseAddress(toPlainAddress(address));
+  return parsed && addressToRange(parsed);
 }
 
 /** Parses the destination of a route. Unlike `parseBigipSubnet`, it also accepts the BIG-IP's names for the default route. */

@@ -50,18 +50,22 @@ const PARSERS: Readonly<Record<ObjectKind, (body: RestObject, routeDomain: numbe
  * iControl REST has no conditional writes, so the object is read immediately before the write and
  * compared with the state that the plan expects. A new object needs no such read, because the BIG-IP rejects duplicates.
  *
+ * @returns the object as the BIG-IP now has it, null if it no longer exists, or undefined if no reply has shown it
  * @throws DeviceError of kind `conflict` if another client has changed the object
  */
-export async function applyDeviceChange(client: DeviceClient, change: DeviceChange): Promise<void> {
+export async function applyDeviceChange(
+  client: DeviceClient,
+  change: DeviceChange,
+): Promise<Attributes | null | undefined> {
   if (change.target === 'saved-config') return saveConfiguration(client);
   if (change.target === 'fdb-record') await assertSupportsSingleFdbRecords(client);
 
   let current = change.action === 'create' ? null : await readCurrentAttributes(client, change);
   for (let attempt = 1; ; attempt++) {
-    if (!isWriteStillNeeded(client, change, current)) return;
+    if (!isWriteStillNeeded(client, change, current)) return current;
     try {
-      await sendWriteRequest(client, change, current);
-      return;
+      const stored = await sendWriteRequest(client, change, current);
+      return stored !== undefined && compareWithChange(change, stored).isAfter ? stored : undefined;
     } catch (error) {
       if (attempt === MAX_WRITE_ATTEMPTS) throw error;
       await waitForRetryOrRethrow(client, error);
@@ -77,7 +81,10 @@ export async function applyDeviceChange(client: DeviceClient, change: DeviceChan
 async function waitForRetryOrRethrow(client: DeviceClient, error: unknown): Promise<void> {
   if (isVlanNotReady(error)) return client.sleep(VLAN_READY_DELAY_MS);
   const isRetryable = error instanceof DeviceError && ['lost', 'conflict'].includes(error.kind);
-  if (!isRetryable) throw error;
+  // Another request would probably time out too. `watch` retries by itself, and must not keep an HA peer waiting.
+  const hasTimedOutInService =
+    isRetryable && client.loginHistory.isService && isDeviceTimeout(error.cause);
+  if (!isRetryable || hasTimedOutInService) throw error;
 }
 
 /** @throws DeviceError of kind `conflict` if the object matches neither the state before the change nor the state after it */
@@ -104,7 +111,7 @@ async function assertSupportsSingleFdbRecords(client: DeviceClient): Promise<voi
  * Saves the running configuration so that it survives a reboot. A save that times out is not
  * retried: it continues on the BIG-IP, and a second save would slow it down.
  */
-async function saveConfiguration(client: DeviceClient): Promise<void> {
+async function saveConfiguration(client: DeviceClient): Promise<undefined> {
   for (let attempt = 1; ; attempt++) {
     try {
       const reply = await client.write('POST', SAVE_CONFIG_URL, { command: 'save' });
@@ -139,35 +146,41 @@ async function readCurrentAttributes(
   return { ...PARSERS[kind](body, routeDomain) };
 }
 
+/** @returns the object in the reply, null after a deletion, or undefined for a kind of object that has no URL of its own */
 async function sendWriteRequest(
   client: DeviceClient,
   change: DeviceChange,
   current: Attributes | null,
-): Promise<void> {
+): Promise<Attributes | null | undefined> {
   const { action, target: kind, object: path, after } = change;
-  if (kind === 'saved-config') return;
-  if (kind === 'route-domain-vlan') return writeRouteDomainMembership(client, change);
+  if (kind === 'saved-config') return undefined;
+  if (kind === 'route-domain-vlan') {
+    await writeRouteDomainMembership(client, change);
+    return undefined;
+  }
   if (kind === 'fdb') {
     const retainedRecords = isFdbRestore(change) ? getFdbRecords(current) : [];
-    return replaceFdbTable(client, path, mergeFdbRecords(retainedRecords, getFdbRecords(after)));
+    await replaceFdbTable(client, path, mergeFdbRecords(retainedRecords, getFdbRecords(after)));
+    return undefined;
   }
 
   const url = buildObjectUrl(kind, path);
-  const desired =
-    after &&
-    qualifyAddressesForPartition(after, await client.defaultRouteDomain(getPartition(path)));
-  if (action === 'delete' || desired === null) {
+  if (action === 'delete' || after === null) {
     await client.write('DELETE', url);
-  } else if (action === 'update') {
-    const body = {
-      ...toRestBody(kind, desired),
-      ...buildFieldsThatClearAttributes(kind, desired, current),
-    };
-    const reply = await client.write('PATCH', url, body);
-    if (reply === null) throw conflictError(client, change);
-  } else {
-    await createObject(client, kind, path, desired);
+    return null;
   }
+
+  const defaultDomain = await client.defaultRouteDomain(getPartition(path));
+  const desired = qualifyAddressesForPartition(after, defaultDomain);
+  const reply =
+    action === 'update'
+      ? await client.write('PATCH', url, {
+          ...toRestBody(kind, desired),
+          ...buildFieldsThatClearAttributes(kind, desired, current),
+        })
+      : await createObject(client, kind, path, desired);
+  if (reply === null) throw conflictError(client, change);
+  return { ...PARSERS[kind](reply, defaultDomain) };
 }
 
 async function createObject(
@@ -175,12 +188,13 @@ async function createObject(
   kind: ObjectKind,
   path: string,
   attributes: Attributes,
-): Promise<void> {
+): Promise<RestObject> {
   const url = buildCollectionUrl(kind, path);
   const identity = await buildNameFieldsForPost(client, kind, path);
   const body = { ...identity, ...toRestBody(kind, omitDefaultAllowService(attributes)) };
   const reply = await client.write('POST', url, body);
   if (reply === null) throw missingEndpointError(client, url);
+  return reply;
 }
 
 /** Replaces all FDB records of a tunnel with one PATCH. F5 Container Ingress Services writes them the same way. */

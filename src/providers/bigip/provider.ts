@@ -10,6 +10,7 @@ import {
   listTunnelSelfIps,
   type PoolListing,
 } from '../../model/bigip/device-state.ts';
+import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
 import {
   mergeFdbRecords,
   type Named,
@@ -303,8 +304,9 @@ async function applyChangeAndReportResult(
 ): Promise<WriteResult> {
   const { applyDeviceChange } = await import('./apply-change.ts');
   try {
-    await applyDeviceChange(client, change);
-    return { change, status: 'done' };
+    const stored = await applyDeviceChange(client, change);
+    const isKnown = stored !== undefined && RESOURCE_KINDS[change.target].followsNodes;
+    return { change, status: 'done', ...(isKnown && { stored }) };
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     const kind = error instanceof DeviceError ? error.kind : null;

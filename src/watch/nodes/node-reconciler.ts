@@ -1,12 +1,17 @@
-import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { getLeaseProviderName, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import type { Change, Plan } from '../../model/change.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
+import { getKnownNodes } from '../../model/state.ts';
 import { planApply } from '../../plan/apply.ts';
 import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../../plan/gate/gate.ts';
+import { findBigipNode } from '../../site/allocated-subnet.ts';
+import { vxlanBigips } from '../../site/site.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
+import { Postponement } from '../postponement.ts';
 import {
   combineRoundResults,
   type Reconciler,
@@ -23,6 +28,9 @@ import type { NodeFeed } from './node-feed.ts';
  */
 export class NodeReconciler implements Reconciler {
   readonly #guard: AnnotationGuard;
+  readonly #postponement: Postponement;
+  /** The Nodes of the BIG-IPs in the last plan that had nothing to restore. Null if the last plan had changes. */
+  #correctBigipNodes: readonly (KubeNode | undefined)[] | null = null;
   #loggedMessages = new Set<string>();
   /** The monotonic time of the last lease change that has been copied to the Node annotations. */
   #lastProcessedLeaseChangeAt = 0;
@@ -33,25 +41,40 @@ export class NodeReconciler implements Reconciler {
     pollers: readonly BigipPoller[],
   ) {
     this.#guard = new AnnotationGuard(session, pollers);
+    this.#postponement = new Postponement(session);
   }
 
   async runRound(): Promise<RoundResult> {
     const { session, feed } = this;
     const { site, only: isSelected } = session.watched;
     const { nodes, provider } = feed;
-    if (nodes === null || getObservedLeases(session.observed, site) === null) {
+    if (nodes === null || session.observed[getLeaseProviderName(site)].state !== 'read') {
       return { conditions: [], isDone: true };
     }
 
     this.session.metrics.nodes.set(nodes.size);
     const observed = { ...session.observed, nodes: feed.toReadResult(nodes) };
+    // While the Nodes of the BIG-IPs stay as they are, the plan would only update the findings.
+    const bigipNodes = vxlanBigips(site).map((bigip) =>
+      findBigipNode(bigip, getKnownNodes(observed.nodes)),
+    );
+    const canWait =
+      storesSubnetsInKubernetes(site) && isDeepStrictEqual(bigipNodes, this.#correctBigipNodes);
+    if (canWait && this.#postponement.mustWait()) return { conditions: [], isDone: true };
+
+    this.#postponement.recordRun();
     const plan = planApply(site, observed, (name) => name === provider.name);
+    this.#correctBigipNodes = plan.changes.length === 0 ? bigipNodes : null;
     this.logFindings(plan);
     if (!storesSubnetsInKubernetes(site)) return this.annotateNodes(plan, observed, nodes);
 
     const decide = (changes: readonly Change[]) =>
       decideWrites({ ...plan, changes }, observed, { level: 'unattended' }).changes;
     return this.restoreBigipNodes(isSelected(provider.name) ? plan.changes : [], decide);
+  }
+
+  getTimeUntilNextRoundMs(): number {
+    return this.#postponement.remainingMs;
   }
 
   /** @param nodes the cached Nodes by name, which receive the written annotations */

@@ -1,6 +1,8 @@
+import { parseAddressAsRange } from '../../model/bigip/addresses.ts';
 import type { PoolListing } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import type { ObservedState } from '../../model/state.ts';
+import type { FamilyRange, OverlapTest } from '../../net/overlap.ts';
 import { groupBy } from '../../util/group-by.ts';
 
 export const POOLS_NOT_REQUESTED = 'watch reads the pools before it makes the change.';
@@ -83,4 +85,15 @@ export function addPools(
 /** Returns whether pools were listed by an account that is not known to see all partitions. */
 export function mayOmitPartitions(pools: PoolListing | string): boolean {
   return typeof pools === 'object' && pools.partitionAccess !== undefined;
+}
+
+/** Several decisions use the same read of the pools, and parsing thousands of members takes longer than the rest of a decision. */
+const addressesByMembers = new WeakMap<readonly PoolMember[], readonly (FamilyRange | null)[]>();
+
+/** Returns whether the address of a pool member passes a test. The route domain is ignored. */
+export function hasMemberIn({ members }: PoolListing, overlaps: OverlapTest): boolean {
+  const addresses =
+    addressesByMembers.get(members) ?? members.map(({ address }) => parseAddressAsRange(address));
+  addressesByMembers.set(members, addresses);
+  return addresses.some(overlaps);
 }

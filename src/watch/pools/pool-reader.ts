@@ -37,7 +37,7 @@ interface ScheduleEntry {
 }
 
 /**
- * Makes all reads of one BIG-IP's pools. A write rests on a read that its reconciler starts and awaits. Polls run in the background and
+ * Makes all reads of one BIG-IP's pools. A write rests on a read that its reconciler starts and awaits, or for a new node on `recent`. Polls run in the background and
  * take no lock on the BIG-IP, so they cannot delay a write.
  */
 export class PoolReader {
@@ -65,6 +65,14 @@ export class PoolReader {
   /** The pools as last read, or a sentence that explains why they are unknown. */
   get latest(): PoolListing | string {
     return this.#cache.pools;
+  }
+
+  /** The pools as last read, if all of them were read within the last `--interval`. */
+  get recent(): PoolListing | null {
+    const { clock, service } = this.session;
+    const isRecent = clock.monotonicMs() - this.#lastFullRead.endedAt <= service.intervalMs;
+    const pools = this.latest;
+    return isRecent && typeof pools !== 'string' ? pools : null;
   }
 
   /** Starts a read of all pools. A failure does not mark the BIG-IP as disconnected, because most changes do not depend on pools. */

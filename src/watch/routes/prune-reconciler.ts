@@ -120,12 +120,33 @@ export class PruneReconciler implements Reconciler {
     for (const units of groupRoutedUnits(this.units, observed)) {
       const subnets = this.listSubnetsOfDepartedNodes(observed, units);
       if (!subnets.some((subnet) => dueSubnets.has(subnet))) continue;
-      const pollers = units.map(({ poller }) => poller);
-      conditions.push(
-        ...(await runExclusivelyOnAll(pollers, () => this.pruneGroup(units, roundStartedAt))),
-      );
+      conditions.push(...(await this.readAndPruneGroup(units, roundStartedAt)));
     }
     return conditions;
+  }
+
+  /** The BIG-IPs are read without their locks, so that a slow one does not delay the routes of new nodes. */
+  private async readAndPruneGroup(
+    units: readonly RoutedUnit[],
+    roundStartedAt: number,
+  ): Promise<Condition[]> {
+    const { session } = this;
+    await Promise.all(
+      units.map(async ({ name, poller, pools }) => {
+        await poller.waitUntilIdle();
+        await poller.rereadConfiguration();
+        if (getObservedDevice(session.observed, name) !== null) await pools.readAll();
+      }),
+    );
+
+    const readAt = session.clock.monotonicMs();
+    const pollers = units.map(({ poller }) => poller);
+    await Promise.all(pollers.map((poller) => poller.waitUntilIdle()));
+    const conditions = await runExclusivelyOnAll(pollers, async () => {
+      const areReadsOutdated = session.clock.monotonicMs() - readAt > RETRY_INTERVAL_MS;
+      return areReadsOutdated ? null : this.pruneGroup(units, roundStartedAt);
+    });
+    return conditions ?? (session.hasEnded ? [] : this.readAndPruneGroup(units, roundStartedAt));
   }
 
   private async pruneGroup(
@@ -156,7 +177,7 @@ export class PruneReconciler implements Reconciler {
     const results =
       (await session.writer.write(taskKey, changes, formatStaleRoutesKey, options)) ?? [];
     if (results.length > 0)
-      await Promise.all(units.map(({ poller }) => poller.rereadConfiguration()));
+      await Promise.all(units.map(({ poller }) => poller.updateAfterWrites(results)));
 
     const fix =
       suggestApplyIfMostRoutesAreStale(names, plan, site) ??
@@ -167,15 +188,9 @@ export class PruneReconciler implements Reconciler {
     ];
   }
 
-  /** Reads everything that pruning depends on. The slow pools come first, so that the Nodes and leases are as recent as possible. */
+  /** Reads the rest of what pruning depends on. The slow pools came first, so that the Nodes and leases are as recent as possible. */
   private async readCurrentState(units: readonly RoutedUnit[]): Promise<ObservedState> {
     const { session } = this;
-    await Promise.all(
-      units.map(async ({ name, poller, pools }) => {
-        await poller.rereadConfiguration();
-        if (getObservedDevice(session.observed, name) !== null) await pools.readAll();
-      }),
-    );
     const poolsByBigip = units.map(({ name, pools }) => [name, pools.latest] as const);
     await session.waitForRead(this.slices.read());
     const slices = this.slices.latest.hasFailed ? {} : this.slices.latest.state;

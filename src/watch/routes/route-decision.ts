@@ -3,12 +3,18 @@
 import { needsRecheck } from '../../engine/recheck.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
 import { isAddressInSubnet, toPlainSubnet } from '../../model/bigip/addresses.ts';
-import { isCisRoute, type PoolMember } from '../../model/bigip/objects.ts';
+import {
+  isCisRoute,
+  type Named,
+  type PoolMember,
+  type StaticRoute,
+} from '../../model/bigip/objects.ts';
 import { filterDeviceChanges, isDeviceChange, type Plan } from '../../model/change.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { createOverlapTest, parseRange } from '../../net/overlap.ts';
 import { planApply } from '../../plan/apply.ts';
-import { findNetworksWithPoolMembers } from '../../plan/bigip/routes/route-steps.ts';
+import { findNetworksWithPoolMembers, findPodSubnet } from '../../plan/bigip/routes/route-steps.ts';
 import { mapChangesToSubnets } from '../../plan/gate/change-subnets.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../plan/options.ts';
@@ -137,4 +143,22 @@ export function groupSiteMembersBySubnet(
   });
   membersBySubnet.delete('');
   return membersBySubnet;
+}
+
+/** Lists the routes to some pod subnets, or to parts of them, that a BIG-IP had in a planned state and that no write has replaced since. */
+export function listUnchangedRoutesInSubnets(
+  bigipName: string,
+  subnets: readonly string[],
+  plannedState: ObservedState,
+  currentState: ObservedState,
+): Named<StaticRoute>[] {
+  const candidates = new Set(subnets);
+  const overlapsSubnets = createOverlapTest(subnets.map(parseRange));
+  const currentRoutes = getObservedDevice(currentState, bigipName)?.routes ?? [];
+  return (getObservedDevice(plannedState, bigipName)?.routes ?? []).filter(
+    (route) =>
+      overlapsSubnets(parseRange(toPlainSubnet(route.network))) &&
+      candidates.has(findPodSubnet(route.network, candidates)) &&
+      currentRoutes.includes(route),
+  );
 }

@@ -1,9 +1,10 @@
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import { LIVE_TRAFFIC_RISKS } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { createOverlapTest, parseRange } from '../../net/overlap.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { isUntested, provesPath } from '../../traffic/member-state.ts';
-import { addPools, mayOmitPartitions } from '../pools/pool-cache.ts';
+import { addPools, hasMemberIn, mayOmitPartitions } from '../pools/pool-cache.ts';
 import {
   getPoolReadPeriodMs,
   MEMBER_POLL_INTERVAL_MS,
@@ -11,6 +12,7 @@ import {
 } from '../pools/pool-reader.ts';
 import type { SliceReader } from '../pools/slice-reader.ts';
 import { RESYNC_INTERVAL_MS, type WatchSession } from '../session.ts';
+import type { JoinedSubnets } from './joined-subnets.ts';
 import {
   groupSiteMembersBySubnet,
   listSubnetsAwaitingPoolRead,
@@ -20,6 +22,7 @@ import {
   requiresSuccessfulRead,
 } from './route-decision.ts';
 import type { RoutedUnit } from './routed-unit.ts';
+import type { PeerPatience } from './slow-units.ts';
 
 /** The interval for polling pool members is at least this long for each polled pool, which limits the load on the BIG-IP. */
 const MEMBER_POLL_MS_PER_POOL = 500;
@@ -45,6 +48,8 @@ export class RouteEvidence {
   constructor(
     readonly session: WatchSession,
     readonly slices: SliceReader,
+    readonly joinedSubnets: JoinedSubnets,
+    readonly patience: PeerPatience,
   ) {}
 
   /** Returns a state that shows whether there is work to do. Its pools may be old, so no write may rest on it. */
@@ -55,7 +60,10 @@ export class RouteEvidence {
     return this.getState(units);
   }
 
-  /** Decides without pools, and then again with as much as the gate asks for. Everything that it passes to `decide` is read anew. */
+  /**
+   * Decides without pools, and then again with as much as the gate asks for. Everything that it passes to `decide` is read anew,
+   * except that the route of a new node may rest on recent pools.
+   */
   async decideOnFreshReads<Decision extends WriteDecision>(
     units: readonly RoutedUnit[],
     decide: (observed: ObservedState) => Decision,
@@ -65,12 +73,21 @@ export class RouteEvidence {
     const subnets = listSubnetsAwaitingPoolRead(decision);
     if (subnets.length === 0) return decision;
 
+    if (this.areRecentPoolsEnough(units, decision, subnets)) {
+      await this.readCisPartitionsIfNeeded(units);
+      this.#needs = 'pools';
+      const decisionOnRecentPools = decide(this.getState(units));
+      this.#decidedAt = this.session.clock.monotonicMs();
+      if (onlyCreates(decisionOnRecentPools) && decisionOnRecentPools.withheld.length === 0)
+        return decisionOnRecentPools;
+    }
+
     // These reads take the place of the next poll of all pools.
     for (const { pools } of units) pools.schedule('guard-evidence', null);
     const readableUnits = this.selectReadable(units);
     const timeLimitMs = requiresSuccessfulRead(decision) ? undefined : POOL_READ_PATIENCE_MS;
     const readAllPools = () =>
-      Promise.all(readableUnits.map(({ pools }) => pools.readAll(timeLimitMs)));
+      this.patience.runOnAll(readableUnits, ({ pools }) => pools.readAll(timeLimitMs));
     const needsSlices = listSuspicions(decision).length > 0;
     // It is known which pools have members in a subnet only while a change to that subnet is withheld.
     const readsAllPools =
@@ -79,13 +96,10 @@ export class RouteEvidence {
       readableUnits.some(({ pools }) => typeof pools.latest === 'string');
     if (readsAllPools) await readAllPools();
     else
-      await Promise.all(
-        readableUnits.map((unit) => this.readPoolsInSubnets(unit, subnets, timeLimitMs)),
+      await this.patience.runOnAll(readableUnits, (unit) =>
+        this.readPoolsInSubnets(unit, subnets, timeLimitMs),
       );
-
-    // The CIS Deployments show whether the account sees the partitions that matter.
-    if (readableUnits.some(({ pools }) => mayOmitPartitions(pools.latest)))
-      await this.slices.refreshDeployments();
+    await this.readCisPartitionsIfNeeded(readableUnits);
 
     this.#needs = 'pools';
     if (!needsSlices) decision = decide(this.getState(units));
@@ -98,6 +112,26 @@ export class RouteEvidence {
     this.#decidedAt = this.session.clock.monotonicMs();
     this.session.updateObserved({});
     return decision;
+  }
+
+  /** The CIS Deployments show whether a restricted account sees the partitions that matter. */
+  private async readCisPartitionsIfNeeded(units: readonly RoutedUnit[]): Promise<void> {
+    if (units.some(({ pools }) => mayOmitPartitions(pools.latest)))
+      await this.slices.refreshDeployments();
+  }
+
+  /** A subnet that has just appeared and had no pool members at the last poll has no traffic that its new route could divert. */
+  private areRecentPoolsEnough(
+    units: readonly RoutedUnit[],
+    decision: WriteDecision,
+    subnets: readonly string[],
+  ): boolean {
+    const overlapsSubnets = createOverlapTest(subnets.map(parseRange));
+    return (
+      onlyCreates(decision) &&
+      subnets.every((subnet) => this.joinedSubnets.hasJustJoined(subnet)) &&
+      units.every(({ pools: { recent } }) => recent && !hasMemberIn(recent, overlapsSubnets))
+    );
   }
 
   /** Schedules the polls that notice when a withheld change becomes safe. A failed read is not polled, because the reconciler retries it. */
@@ -213,4 +247,9 @@ export class RouteEvidence {
 function getEvidencePollDueAt({ startedAt, endedAt }: ReadTimes): number {
   const periodMs = getPoolReadPeriodMs(FULL_READ_INTERVAL_MS, endedAt - startedAt);
   return Math.min(startedAt + periodMs, endedAt + RESYNC_INTERVAL_MS);
+}
+
+function onlyCreates({ changes, withheld }: WriteDecision): boolean {
+  const requested = [...changes, ...withheld.flatMap((withholding) => withholding.changes)];
+  return requested.every(({ action }) => action === 'create');
 }

@@ -26,6 +26,8 @@ export class RoutedUnit {
   readonly name: string;
   readonly pools: PoolReader;
   readonly facts: SubnetFacts;
+  /** True while the unit is reconciled apart from its HA group, which has stopped waiting for it. See `slow-units.ts`. */
+  isCatchingUp = false;
   readonly #restores: RestoreHistory;
   /** The results of the last attempt to write to this BIG-IP. */
   #writeResults: readonly WriteResult[] = [];

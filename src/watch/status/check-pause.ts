@@ -1,4 +1,5 @@
 /** Limits how much time `watch` spends on the checks of its status page, which take seconds with thousands of nodes. */
+import { QUIET_PERIOD_MS } from '../postponement.ts';
 import type { WatchSession } from '../session.ts';
 
 /** The pause after the status page's checks is their duration times one of these factors, so that they rarely delay the reconcilers. */
@@ -9,9 +10,6 @@ const PAGE_VISIT_TIMEOUT_MS = 600_000;
 
 /** `watch` logs "In sync" only after the status page's checks have run. If the site may have just converged, they wait at most this long. */
 const MAX_PAUSE_UNTIL_IN_SYNC_MS = 5_000;
-
-/** A burst of writes counts as finished after this long without a write. Running the status page's checks sooner would delay the next write. */
-const QUIET_PERIOD_MS = 5_000;
 
 const REEVALUATION_INTERVAL_MS = 250;
 

@@ -54,6 +54,7 @@ class Network {
     };
     const unit = this.stage.world.units.find(({ host }) => host === url.host);
     const sentAt = this.actor.beginRequest();
+    if (unit) this.actor.beginUnitRequest(unit);
     let isAnswered = false;
     try {
       const exchange = unit

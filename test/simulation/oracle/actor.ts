@@ -7,11 +7,17 @@ import { isConfigurationWrite, type Unit } from '../world/unit.ts';
 /** A longer time without a request is a wait. A shorter one may be the pause before a retry. */
 const MAX_PAUSE_MS = 5_000;
 
+/** A client waits at most this long before it repeats a request. */
+const MAX_RETRY_PAUSE_MS = 2_000;
+
 /**
  * iControl REST has no conditional write, so a change takes up to this many requests after the last decision: reads of the
  * object and of the two routes that cover it. The write itself is not counted.
  */
 const CHECKS_BEFORE_WRITE = 3;
+
+/** docs/ha-pairs.md: `watch` stops waiting for a unit that keeps it waiting for this long. */
+const PEER_PATIENCE_MS = 8_000;
 
 const LAST_PATH_OF_A_READ = '/mgmt/shared/declarative-onboarding/info';
 
@@ -56,6 +62,11 @@ export class Actor {
   readonly unreadableUntil = new Map<Unit, number>();
   /** The times at which the latest successful requests to each unit were sent. */
   readonly #requestTimes = new Map<Unit, number[]>();
+  /** The latest period in which each unit had requests of this actor without a pause, and the end of its latest long one. */
+  readonly #busyPeriods = new Map<
+    Unit,
+    { pending: number; since: number; until: number; longUntil: number }
+  >();
   #pendingRequestCount = 0;
   #idleSince: number;
 
@@ -100,7 +111,35 @@ export class Actor {
     this.#idleSince = this.clock.monotonicMs();
   }
 
+  /** Returns whether a unit has kept this actor waiting for long, in a period that lasted until after `time`. */
+  wasKeptWaitingBy(unit: Unit, time: number): boolean {
+    const period = this.#busyPeriods.get(unit);
+    if (period === undefined) return false;
+    const isLongNow =
+      period.pending > 0 && this.clock.monotonicMs() - period.since >= PEER_PATIENCE_MS;
+    return isLongNow || period.longUntil >= time;
+  }
+
+  beginUnitRequest(unit: Unit): void {
+    const now = this.clock.monotonicMs();
+    const period = this.#busyPeriods.get(unit) ?? {
+      pending: 0,
+      since: now,
+      until: now,
+      longUntil: -1,
+    };
+    if (period.pending++ === 0 && now - period.until > MAX_RETRY_PAUSE_MS) period.since = now;
+    this.#busyPeriods.set(unit, period);
+  }
+
   recordUnitRequest(unit: Unit, request: ServerRequest, sentAt: number, isAnswered: boolean): void {
+    const period = this.#busyPeriods.get(unit);
+    if (period) {
+      period.pending--;
+      period.until = this.clock.monotonicMs();
+      if (period.until - period.since >= PEER_PATIENCE_MS) period.longUntil = period.until;
+    }
+
     if (!isAnswered) {
       if (!isConfigurationWrite(request)) this.unreadableUntil.set(unit, Number.POSITIVE_INFINITY);
     } else if (request.path === LAST_PATH_OF_A_READ) {

@@ -65,6 +65,8 @@ function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): bo
   // docs/ha-pairs.md: the active unit is updated anyway if the standby unit is unreachable, or if its plan is rejected.
   const wasUnreadable = (actor.unreadableUntil.get(standby) ?? -1) >= actor.waitEndedAt;
   if (wasUnreadable || isPlanRejected(world, standby, write)) return false;
+  // docs/ha-pairs.md: `watch` does not wait for a slow standby unit, which catches up by itself.
+  if (actor.isWatch && actor.wasKeptWaitingBy(standby, actor.waitEndedAt)) return false;
   if (isWithheldOnStandby(world, standby, write) || isStillUsedOnStandby(standby, write))
     return false;
   if (isLeftoverOnStandby(world, standby, write) || isKeptForMembers(standby, write)) return false;

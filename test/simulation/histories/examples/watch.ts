@@ -110,7 +110,7 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
   'watch waits for the first read of a slow standby unit': history(
     { units: 'pair' },
     [1, nodeJoins],
-    [1, { ...slowUnit, unit: 1 }],
+    [1, { ...slowUnit, unit: 1, latencyMs: 200 }],
     [1, watch],
   ),
   'watch notices that the standby unit has lost a route too': history(

@@ -9,8 +9,10 @@ import type { BigipProvider } from '../../../../src/providers/bigip/provider.ts'
 import { ConditionTracker } from '../../../../src/watch/log.ts';
 import { PoolReader } from '../../../../src/watch/pools/pool-reader.ts';
 import { SliceReader } from '../../../../src/watch/pools/slice-reader.ts';
+import { JoinedSubnets } from '../../../../src/watch/routes/joined-subnets.ts';
 import { RouteEvidence } from '../../../../src/watch/routes/route-evidence.ts';
 import type { RoutedUnit } from '../../../../src/watch/routes/routed-unit.ts';
+import { PeerPatience } from '../../../../src/watch/routes/slow-units.ts';
 import { WatchSession } from '../../../../src/watch/session.ts';
 import { createWatchMetrics } from '../../../../src/watch/status/metrics.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
@@ -82,7 +84,12 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
   void pools.run();
   const unit = { name: 'bigip-1', pools, poller: { lastPollAt: 0 } };
   const units = [unit as unknown as RoutedUnit];
-  const evidence = new RouteEvidence(session, new SliceReader(session));
+  const evidence = new RouteEvidence(
+    session,
+    new SliceReader(session),
+    new JoinedSubnets(session),
+    new PeerPatience(session),
+  );
   const decideOnCache = () => decide(evidence.getCachedState(units), verdict);
 
   async function decideAndPoll() {

@@ -1,0 +1,76 @@
+import { describe, expect, it } from 'vitest';
+import { importSimulation } from '../../scripts/import-simulation.mjs';
+import {
+  history,
+  nodeChangesAddress,
+  nodeJoins,
+  slowUnit,
+  watch,
+} from './histories/examples/shorthand.ts';
+import type { History } from './histories/history.ts';
+
+const { formatOutcome, runHistory } = await importSimulation();
+
+/** Returns the seconds from the last event of a history to the next write of a route on each unit. */
+async function timeWrites(events: History) {
+  const outcome = await runHistory(events);
+  expect(outcome.violation, formatOutcome(events, outcome)).toBeNull();
+
+  const lastType = events.steps.at(-1)?.event.type;
+  const start = outcome.trace.findIndex((line) => line.includes(`* ${lastType}`));
+  const lines = outcome.trace.slice(start);
+  const timeWriteOn = (role: string) => {
+    const write = lines.find((line) => /watch writes route/.test(line) && line.includes(role));
+    return Number.parseFloat(write ?? '') - Number.parseFloat(lines[0] ?? '');
+  };
+  return { active: timeWriteOn('(active)'), standby: timeWriteOn('(standby)') };
+}
+
+const PAIR = { units: 'pair', members: 'monitored' } as const;
+
+describe.each([600, 3_000])('a standby unit that takes %i ms for each request', (latencyMs) => {
+  const slowStandby = { ...slowUnit, unit: 1, latencyMs, seconds: 400 };
+
+  it.each([
+    ['a route at the start', history(PAIR, [1, nodeJoins], [1, slowStandby], [1, watch])],
+    // The poll of the standby unit is in progress at the second of these times.
+    ...[10, 62].flatMap((delay): [string, History][] => [
+      [
+        `a new route after ${delay} s`,
+        history(PAIR, [1, watch], [1, slowStandby], [delay, nodeJoins]),
+      ],
+      [
+        `an update after ${delay} s`,
+        history(PAIR, [1, watch], [1, slowStandby], [delay, nodeChangesAddress(0)]),
+      ],
+    ]),
+  ])(
+    'delays %s on its peer by at most 10 s, and gets it too while it is slow',
+    async (_, events) => {
+      const { active, standby } = await timeWrites(events);
+      expect(active).toBeLessThanOrEqual(10);
+      expect(standby).toBeLessThan(200);
+    },
+  );
+});
+
+it('a standby unit that does not respond at the start delays its peer by at most 10 s', async () => {
+  const silence = {
+    type: 'requests-fail',
+    unit: 1,
+    requests: 'any',
+    failure: 'hang',
+    count: 3,
+  } as const;
+  const { active } = await timeWrites(history(PAIR, [1, nodeJoins], [1, silence], [1, watch]));
+  expect(active).toBeLessThanOrEqual(10);
+});
+
+it('two equally slow units are still written in order', async () => {
+  const slow = { ...slowUnit, latencyMs: 1_000, seconds: 400 };
+  const { active, standby } = await timeWrites(
+    history(PAIR, [1, watch], [1, slow], [0, { ...slow, unit: 1 }], [10, nodeChangesAddress(0)]),
+  );
+  expect(standby).toBeGreaterThan(10);
+  expect(active).toBeGreaterThan(standby);
+});
