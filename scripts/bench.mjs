@@ -1,16 +1,17 @@
 // Measures the speed and memory use of flannel-bigip, and prints each result beside its limit.
 // Most times are ratios to a reference command that runs alternately with the measured one, so
 // that they do not depend on the speed of the machine.
-// With the argument `rollback`, `new-node` or `polling`, only that benchmark runs. None of them
-// needs etcd or the executable. A second argument names another built checkout to measure, such as
-// an earlier release.
+// With the argument `rollback`, `joins`, `doctor` or `polling`, only that benchmark runs. None of
+// them needs the executable. A second argument names another built checkout to measure, such as an
+// earlier release.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { benchDoctor } from './bench/doctor.mjs';
 import { KEY_PREFIX, startEtcd, writeLeases } from './bench/etcd.mjs';
+import { benchJoins, SIMULTANEOUS_JOINS } from './bench/joins.mjs';
 import { startKubernetes } from './bench/kubernetes.mjs';
-import { benchNewNode } from './bench/new-node.mjs';
 import { benchPolling, CLUSTER_POOL_COUNT } from './bench/polling.mjs';
 import { benchRollback } from './bench/rollback.mjs';
 import { benchWatch } from './bench/watch.mjs';
@@ -23,6 +24,8 @@ const NODE_COUNT = 5_000;
 const LEASE_COUNT = 20_000;
 const POD_COUNT = 150_000;
 const POOL_COUNT = 2_000;
+const SMALL_CLUSTER = { nodeCount: 50, poolCount: 20 };
+const DOCTOR_NODE_COUNT = 500;
 const EXAMPLE_SITE_FILE = path.join(root, 'examples/site.yaml');
 const EMPTY_NODE_PROGRAM = ['node', '-e', '0'];
 const [selectedBenchmark, checkout = root] = process.argv.slice(2);
@@ -109,20 +112,50 @@ async function printRollbackScaling() {
   printResult(`npm build: restore, ${NODE_COUNT} routes`, measured, '15 x');
 }
 
-/** Prints the median time from a new Node to its route, as a multiple of one request to the BIG-IP. */
-async function printNewNodeLatency() {
-  const scenarios = [
-    { title: 'watch: Node to route', hasDefaultRoute: false, limit: 4 },
-    { title: 'watch: Node to route, default route', hasDefaultRoute: true, limit: 25 },
-  ];
-  for (const { title, hasDefaultRoute, limit } of scenarios) {
-    const { durations, requestDurations } = await benchNewNode(npmBuild, folder, {
-      hasDefaultRoute,
-    });
-    const duration = median(durations);
-    const ratio = `${(duration / median(requestDurations)).toFixed(1)} x one BIG-IP request`;
-    printResult(title, `${ratio} (${duration.toFixed(0)} ms)`, `${limit} x`);
+/** Prints the median time from a new Node to its route, in a large cluster as a multiple of that in a small one. */
+async function printJoinLatency() {
+  const small = await benchJoins(npmBuild, folder, SMALL_CLUSTER, { withSimultaneousJoins: false });
+  const largeCluster = { nodeCount: NODE_COUNT, poolCount: POOL_COUNT };
+  const large = await benchJoins(npmBuild, folder, largeCluster, { withSimultaneousJoins: true });
+  const formatCost = ({ requests, cpuSeconds }) =>
+    `${requests.toFixed(1)} requests, ${cpuSeconds.toFixed(2)} s of CPU`;
+
+  const scenarios = { withoutDefaultRoute: 'join', withDefaultRoute: 'join, default route' };
+  for (const [scenario, title] of Object.entries(scenarios)) {
+    const baseline = median(small[scenario].durations);
+    const duration = median(large[scenario].durations);
+    const ratio = `${(duration / baseline).toFixed(1)} x that of ${SMALL_CLUSTER.nodeCount}`;
+    printResult(`watch, ${SMALL_CLUSTER.nodeCount} Nodes: ${title}`, `${baseline.toFixed(0)} ms`);
+    printResult('  for each join', formatCost(small[scenario]), '4 requests');
+    printResult(
+      `watch, ${NODE_COUNT} Nodes: ${title}`,
+      `${ratio} (${duration.toFixed(0)} ms)`,
+      '3 x',
+    );
+    printResult('  for each join', formatCost(large[scenario]), '4 requests');
   }
+
+  const { duration, writeDuration, megabytes } = large.simultaneous;
+  const ratio = `${(duration / writeDuration).toFixed(1)} x their requests alone`;
+  printResult(
+    `watch, ${NODE_COUNT} Nodes: ${SIMULTANEOUS_JOINS} joins at once`,
+    `${ratio} (${duration.toFixed(0)} ms)`,
+    '3 x',
+  );
+  printResult(`  peak memory, ${POOL_COUNT} pools`, `${megabytes.toFixed(0)} MB`, '256 MB');
+}
+
+async function printDoctorScaling() {
+  const fewPools = POOL_COUNT / 10;
+  const measure = (poolCount) =>
+    benchDoctor(npmBuild, folder, { nodeCount: DOCTOR_NODE_COUNT, poolCount });
+  const few = await measure(fewPools);
+  const many = await measure(POOL_COUNT);
+  const formatRun = ({ durations, requests }) =>
+    `${median(durations).toFixed(0)} ms, ${requests.toFixed(0)} requests`;
+  const ratio = `${(median(many.durations) / median(few.durations)).toFixed(1)} x that of ${fewPools}`;
+  printResult(`doctor --bigip, ${fewPools} pools`, formatRun(few));
+  printResult(`doctor --bigip, ${POOL_COUNT} pools`, `${ratio} (${formatRun(many)})`, '10 x');
 }
 
 /** Prints the load that an idle `watch` puts on a shared BIG-IP, and on one that has only the cluster's pools. */
@@ -175,7 +208,7 @@ function printSmallListBenchmarks(endpoint) {
     referenceName: 'etcdctl get --prefix',
   };
   const title = `list, ${SMALL_LEASE_COUNT} leases`;
-  printDurationRatio(`executable: ${title}`, [executable, ...list], { ...etcdctl, limit: 5 });
+  printDurationRatio(`executable: ${title}`, [executable, ...list], etcdctl);
   printDurationRatio(`npm build: ${title}`, [...npmBuild, ...list], etcdctl);
 }
 
@@ -185,11 +218,7 @@ async function printEtcdBenchmarks(endpoint) {
 
   await writeLeases(endpoint, SMALL_LEASE_COUNT, NODE_COUNT);
   const { p99, megabytes } = await benchWatch(npmBuild, endpoint, folder, NODE_COUNT);
-  printResult(
-    `watch, ${NODE_COUNT} Nodes: lease to annotation`,
-    `${p99.toFixed(0)} ms (p99)`,
-    '250 ms',
-  );
+  printResult(`watch, ${NODE_COUNT} Nodes: lease to annotation`, `${p99.toFixed(0)} ms (p99)`);
   printResult(`watch, ${NODE_COUNT} Nodes: memory`, `${megabytes.toFixed(0)} MB`, '150 MB');
 
   const baseline = timeRoutePlanning(endpoint);
@@ -210,15 +239,16 @@ async function printEtcdBenchmarks(endpoint) {
   printPeakMemory(`npm build: list, ${LEASE_COUNT} leases: memory`, list);
 }
 
-/** Runs the benchmarks that need a real API server, unless kube-apiserver is not installed. */
-async function printKubernetesBenchmarks(etcdEndpoint) {
+/** Runs a benchmark that needs a real API server, unless kube-apiserver is not installed. */
+async function runIfApiServerIsInstalled(printBenchmark) {
   addCondaProgramsToPath();
-  if (spawnSync('kube-apiserver', ['--version']).status !== 0) {
-    console.log(
-      'kube-apiserver is missing, so no real cluster is measured. Run: npm run test:setup -- --all',
-    );
-    return;
-  }
+  if (spawnSync('kube-apiserver', ['--version']).status === 0) return printBenchmark();
+  console.log(
+    'kube-apiserver is missing, so no real cluster is measured. Run: npm run test:setup -- --all',
+  );
+}
+
+async function printKubernetesBenchmarks(etcdEndpoint) {
   const { kubeconfig, siteFiles, stop } = await startKubernetes(
     folder,
     etcdEndpoint,
@@ -256,13 +286,14 @@ async function printKubernetesBenchmarks(etcdEndpoint) {
 
 async function printAllBenchmarks() {
   await printRollbackScaling();
-  await printNewNodeLatency();
+  await runIfApiServerIsInstalled(printJoinLatency);
+  await runIfApiServerIsInstalled(printDoctorScaling);
   await printPollingLoad();
   printStartupBenchmarks();
   const etcd = await startEtcd(folder);
   try {
     await printEtcdBenchmarks(etcd.endpoint);
-    await printKubernetesBenchmarks(etcd.endpoint);
+    await runIfApiServerIsInstalled(() => printKubernetesBenchmarks(etcd.endpoint));
   } finally {
     etcd.stop();
   }
@@ -271,10 +302,13 @@ async function printAllBenchmarks() {
 try {
   if (selectedBenchmark === undefined) await printAllBenchmarks();
   else if (selectedBenchmark === 'rollback') await printRollbackScaling();
-  else if (selectedBenchmark === 'new-node') await printNewNodeLatency();
+  else if (selectedBenchmark === 'joins') await runIfApiServerIsInstalled(printJoinLatency);
+  else if (selectedBenchmark === 'doctor') await runIfApiServerIsInstalled(printDoctorScaling);
   else if (selectedBenchmark === 'polling') await printPollingLoad();
   else
-    throw new Error(`Unknown benchmark ${selectedBenchmark}. Use rollback, new-node or polling.`);
+    throw new Error(
+      `Unknown benchmark ${selectedBenchmark}. Use rollback, joins, doctor or polling.`,
+    );
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

@@ -6,7 +6,7 @@ import { Etcd3 } from 'etcd3';
 import { importTypeScript } from '../bundle-typescript.mjs';
 import { findFreePort, nodeIp, WRITES_PER_TRANSACTION } from './etcd.mjs';
 
-const PODS_PER_SERVICE = 6;
+export const PODS_PER_SERVICE = 6;
 
 const BLOCK_AFFINITY_CRD = {
   apiVersion: 'apiextensions.k8s.io/v1',
@@ -33,14 +33,16 @@ const BLOCK_AFFINITY_CRD = {
 const blockAddress = (index) =>
   `10.${16 + (index >> 10)}.${(index >> 2) & 255}.${(index & 3) * 64}`;
 
+export const getPodSubnet = (index) => `${blockAddress(index)}/26`;
+
 /** Creates a Node of realistic size. The image list is most of the status that a kubelet reports. */
-function createNode(index) {
+export function createNode(index) {
   const images = Array.from({ length: 50 }, (_, i) => ({
     names: [`registry.example.com/team-${i}/service@sha256:${String(i).padStart(64, 'a')}`],
     sizeBytes: 123_456_789 + i,
   }));
   const name = `node-${index}`;
-  const podCIDR = `${blockAddress(index)}/26`;
+  const podCIDR = getPodSubnet(index);
   return {
     apiVersion: 'v1',
     kind: 'Node',
@@ -56,7 +58,7 @@ function createNode(index) {
 }
 
 function createBlockAffinity(index) {
-  const cidr = `${blockAddress(index)}/26`;
+  const cidr = getPodSubnet(index);
   return {
     apiVersion: 'crd.projectcalico.org/v1',
     kind: 'BlockAffinity',
@@ -66,7 +68,7 @@ function createBlockAffinity(index) {
 }
 
 /** Creates the endpoint of a pod. Pods are assigned to nodes round-robin. */
-function createPodEndpoint(podIndex, nodeCount) {
+export function createPodEndpoint(podIndex, nodeCount) {
   const nodeIndex = podIndex % nodeCount;
   const offsetInBlock = Math.floor(podIndex / nodeCount);
   const address = blockAddress(nodeIndex).replace(/\d+$/, (octet) => Number(octet) + offsetInBlock);
@@ -134,7 +136,7 @@ function writeSiteFile(folder, cluster, user, cni = 'calico') {
 /**
  * Starts an API server on a running etcd and fills it with nodes and pods.
  *
- * @returns the path of an admin kubeconfig, the paths of three site files, and a `stop` function
+ * @returns the cluster, the path of an admin kubeconfig, the paths of three site files, and a `stop` function
  */
 export async function startKubernetes(folder, etcdEndpoint, nodeCount, podCount) {
   const { LabCluster } = await importTypeScript('test/lab/kubernetes/cluster.ts');
@@ -152,6 +154,7 @@ export async function startKubernetes(folder, etcdEndpoint, nodeCount, podCount)
     { apiGroups: ['crd.projectcalico.org'], resources: ['blockaffinities'], verbs },
   ]);
   return {
+    cluster,
     kubeconfig: cluster.kubeconfig('admin'),
     siteFiles: {
       podCidr: writeSiteFile(folder, cluster, 'admin', 'pod-cidr'),

@@ -4,7 +4,7 @@
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
 import { importTypeScript } from '../bundle-typescript.mjs';
-import { addRoutes, createWaiter, startWatch } from './routed-site.mjs';
+import { addApplication, addRoute, createWaiter, getHostPart, startWatch } from './routed-site.mjs';
 
 export const CLUSTER_POOL_COUNT = 50;
 const NODE_COUNT = 50;
@@ -18,43 +18,11 @@ const isPoolRequest = (request) => request.path.endsWith('/ltm/pool');
 /** Each poll of the configuration reads the version once. */
 const isVersionRequest = (request) => request.path.endsWith('/sys/version');
 
-/** Returns a pool member with the fields that BIG-IPs send, because the simulator adds only those that flannel-bigip reads. */
-function createMember(poolName, address) {
-  return {
-    address,
-    port: 8080,
-    state: 'up',
-    generation: 1,
-    selfLink: `https://localhost/mgmt/tm/ltm/pool/~Common~${poolName}/members/~Common~${address}:8080?ver=17.5.1`,
-    connectionLimit: 0,
-    dynamicRatio: 1,
-    fqdn: { autopopulate: 'disabled' },
-    inheritProfile: 'enabled',
-    logging: 'disabled',
-    priorityGroup: 0,
-    rateLimit: 'disabled',
-    ratio: 1,
-  };
-}
-
-/** Adds a pool with its virtual server. The first pools have pods of the cluster as members. */
-function addApplication(device, index) {
-  const name = `application-${index}`;
-  const hostPart = `${Math.floor(index / 250)}.${(index % 250) + 1}`;
-  const members = Array.from({ length: MEMBERS_PER_POOL }, (_, member) => {
+/** The first pools have pods of the cluster as members. */
+function listMemberAddresses(index) {
+  return Array.from({ length: MEMBERS_PER_POOL }, (_, member) => {
     const podIp = `10.244.${(index + member) % NODE_COUNT}.${member + 2}`;
-    return createMember(name, index < CLUSTER_POOL_COUNT ? podIp : `10.${50 + member}.${hostPart}`);
-  });
-  device.put('ltm/pool', { name, monitor: '/Common/http', members });
-
-  const address = `198.18.${hostPart}`;
-  const trafficGroup = '/Common/traffic-group-1';
-  device.put('ltm/virtual-address', { name: address, address, trafficGroup });
-  device.put('ltm/virtual', {
-    name,
-    destination: `/Common/${address}:443`,
-    pool: `/Common/${name}`,
-    sourceAddressTranslation: { type: 'automap' },
+    return index < CLUSTER_POOL_COUNT ? podIp : `10.${50 + member}.${getHostPart(index)}`;
   });
 }
 
@@ -88,12 +56,19 @@ export async function benchPolling(commandLine, parentFolder, poolCount) {
   const nodeIndexes = Array.from({ length: NODE_COUNT }, (_, index) => index);
   const apiServer = await startApiServer(nodeIndexes.map((index) => leaseNode(index + 10, index)));
   const device = await startBigIp();
-  addRoutes(device, nodeIndexes);
-  for (let index = 0; index < poolCount; index++) addApplication(device, index);
+  for (const index of nodeIndexes)
+    addRoute(device, `10.244.${index}.0/24`, `10.1.10.${index + 10}`);
+  for (let index = 0; index < poolCount; index++)
+    addApplication(device, index, listMemberAddresses(index));
 
   const reads = recordPoolReads(device);
   const folder = mkdtempSync(path.join(parentFolder, 'polling-'));
-  const watchProcess = startWatch(commandLine, folder, device, apiServer);
+  const watchProcess = startWatch(commandLine, folder, device, {
+    publicIP: '10.1.10.245',
+    subnetManager: 'kubernetes',
+    kubernetes: { kubeconfig: apiServer.kubeconfig('admin') },
+    network: { Network: '10.244.0.0/16', Backend: { Type: 'vxlan' } },
+  });
   try {
     await createWaiter(watchProcess, TIMEOUT_MS)(() => reads.length >= 3);
 

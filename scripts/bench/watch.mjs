@@ -7,6 +7,7 @@ import { Etcd3 } from 'etcd3';
 import { importTypeScript } from '../bundle-typescript.mjs';
 import { root } from '../root.mjs';
 import { createLeaseEntry, nodeIp, nodeVtepMac } from './etcd.mjs';
+import { readMegabytes } from './routed-site.mjs';
 
 const MEASURED_CHANGES = 200;
 /** The first changes are not measured, because they wait for the initial pass over all Nodes. */
@@ -68,11 +69,6 @@ async function timeLeaseChange(nodeIndex, generation, apiServer, etcdClient) {
   return (await annotationTime) - startTime;
 }
 
-function readResidentMegabytes(pid) {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  return Number(/VmRSS:\s+(\d+)/.exec(status)[1]) / 1024;
-}
-
 /** Runs `watch` with `nodeCount` Nodes. Returns its 99th percentile latency in milliseconds and its memory use. */
 export async function benchWatch([command, ...programArgs], etcdEndpoint, folder, nodeCount) {
   const apiServer = await startFakeApiServer(nodeCount);
@@ -94,7 +90,7 @@ export async function benchWatch([command, ...programArgs], etcdEndpoint, folder
     }
     return {
       p99: latencies.toSorted((a, b) => a - b)[Math.floor(MEASURED_CHANGES * 0.99)],
-      megabytes: readResidentMegabytes(watchProcess.pid),
+      megabytes: readMegabytes(watchProcess.pid, 'VmRSS'),
     };
   } finally {
     watchProcess.kill('SIGKILL');

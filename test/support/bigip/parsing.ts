@@ -35,6 +35,13 @@ export function networkContainsAddress(
 ): boolean {
   const family = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
   if (family(ip) !== family(other.ip) || domain !== other.domain) return false;
+  // A `BlockList` is slow, and the simulator compares a new route with thousands of others.
+  if (family(ip) === 'ipv4') {
+    const size = 2 ** (32 - (prefix ?? 0));
+    const toBlock = (address: string) =>
+      Math.floor(address.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0) / size);
+    return toBlock(ip) === toBlock(other.ip);
+  }
   const network = new BlockList();
   network.addSubnet(ip, prefix ?? 0, family(ip));
   return network.check(other.ip, family(ip));

@@ -1,0 +1,114 @@
+// Measures the time from a new Node to its route, with `watch`, a real API server and the BIG-IP
+// simulator. Every request to the simulator is delayed, because on a real BIG-IP the number of
+// requests determines this time. To run only this benchmark, optionally with another built checkout:
+//   npm run build && node scripts/bench.mjs joins [CHECKOUT]
+import { mkdtempSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createNode } from './kubernetes.mjs';
+import { createWaiter, readCpuSeconds, readMegabytes, startWatch } from './routed-site.mjs';
+import { SELF_IP, startDevice, withCluster } from './served-cluster.mjs';
+
+const REQUEST_DELAY_MS = 50;
+const PAUSE_BETWEEN_JOINS_MS = 1_500;
+const MEASURED_JOINS = 11;
+export const SIMULTANEOUS_JOINS = 100;
+const TIMEOUT_MS = 300_000;
+
+/** Delays each request to the simulator. Returns a list that receives the time at which each route is created. */
+function delayRequests(device) {
+  const routeCreationTimes = [];
+  device.before(async ({ method, path: url }) => {
+    await sleep(REQUEST_DELAY_MS);
+    if (method === 'POST' && url.endsWith('/net/route')) routeCreationTimes.push(performance.now());
+  });
+  return routeCreationTimes;
+}
+
+/** Runs `watch` until it is in sync, and then passes the means to add Nodes to `measure`. Deletes the added Nodes at the end. */
+async function withWatch(setup, { hasDefaultRoute, flags }, measure) {
+  const { commandLine, nodeCount, kubernetes } = setup;
+  const device = await startDevice(setup, hasDefaultRoute);
+  const routeCreationTimes = delayRequests(device);
+  const site = {
+    publicIP: SELF_IP,
+    cni: 'pod-cidr',
+    network: ['10.0.0.0/8'],
+    kubernetes: { kubeconfig: kubernetes.kubeconfig },
+  };
+  const folder = mkdtempSync(path.join(setup.folder, 'watch-'));
+  const watchProcess = startWatch(commandLine, folder, device, site, flags);
+  const waitUntil = createWaiter(watchProcess, TIMEOUT_MS);
+
+  const addedNodes = [];
+  /** Creates Nodes at once, and returns the milliseconds until all of them have a route. */
+  const join = async (count) => {
+    const nodes = Array.from({ length: count }, (_, offset) =>
+      createNode(nodeCount + addedNodes.length + offset),
+    );
+    addedNodes.push(...nodes);
+    const startTime = performance.now();
+    await Promise.all(
+      nodes.map((node) => kubernetes.cluster.must('admin', 'POST', '/api/v1/nodes', node)),
+    );
+    await waitUntil(() => routeCreationTimes.length >= addedNodes.length);
+    return routeCreationTimes.at(-1) - startTime;
+  };
+  try {
+    await waitUntil((log) => /In sync/.test(log));
+    // The first join also reads the BIG-IP, whose first read began before the Nodes were listed.
+    await join(1);
+    await sleep(PAUSE_BETWEEN_JOINS_MS);
+    return await measure({ join, device, pid: watchProcess.pid, waitUntil });
+  } finally {
+    watchProcess.kill('SIGKILL');
+    await device.stop();
+    for (const { metadata } of addedNodes) await kubernetes.cluster.deleteNode(metadata.name);
+  }
+}
+
+/** Adds Nodes one at a time. The long interval keeps the periodic poll out of the counts. */
+function measureSingleJoins(setup, hasDefaultRoute) {
+  const options = { hasDefaultRoute, flags: ['--interval', '1h'] };
+  return withWatch(setup, options, async ({ join, device, pid }) => {
+    const firstRequest = device.requests.length;
+    const cpuSecondsBefore = readCpuSeconds(pid);
+    const durations = [];
+    while (durations.length < MEASURED_JOINS) {
+      durations.push(await join(1));
+      await sleep(PAUSE_BETWEEN_JOINS_MS);
+    }
+    return {
+      durations,
+      requests: (device.requests.length - firstRequest) / MEASURED_JOINS,
+      cpuSeconds: (readCpuSeconds(pid) - cpuSecondsBefore) / MEASURED_JOINS,
+    };
+  });
+}
+
+/** Adds many Nodes at once at the default interval. The peak memory includes the start and the next two polls. */
+function measureSimultaneousJoins(setup) {
+  return withWatch(setup, { hasDefaultRoute: true }, async ({ join, device, pid, waitUntil }) => {
+    const duration = await join(SIMULTANEOUS_JOINS);
+    const countPolls = () =>
+      device.requests.filter((request) => request.path.endsWith('/sys/version')).length;
+    const earlierPolls = countPolls();
+    await waitUntil(() => countPolls() >= earlierPolls + 2);
+    return {
+      duration,
+      writeDuration: SIMULTANEOUS_JOINS * REQUEST_DELAY_MS,
+      megabytes: readMegabytes(pid, 'VmHWM'),
+    };
+  });
+}
+
+export function benchJoins(commandLine, folder, size, { withSimultaneousJoins }) {
+  return withCluster(folder, size, async (cluster) => {
+    const setup = { ...cluster, commandLine };
+    return {
+      withoutDefaultRoute: await measureSingleJoins(setup, false),
+      withDefaultRoute: await measureSingleJoins(setup, true),
+      simultaneous: withSimultaneousJoins ? await measureSimultaneousJoins(setup) : null,
+    };
+  });
+}
