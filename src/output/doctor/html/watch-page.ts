@@ -16,11 +16,12 @@ import {
   type RestoredObjects,
 } from '../../../model/watch-status.ts';
 import { ownValue } from '../../../util/json-object.ts';
-import { formatSecondsAsDuration, truncatedList } from '../../../util/wording.ts';
 import { isProblem, listProblemChecks, type Problem } from './check-lists.ts';
-import { htmlElement, type Markup, plainElement } from './element.ts';
-import { renderPage, renderSection } from './layout.ts';
+import { htmlElement } from './element.ts';
+import { renderPage } from './layout.ts';
 import { renderNote } from './prose.ts';
+import { renderRecentChanges } from './recent-changes.ts';
+import { formatElapsed, formatTime } from './times.ts';
 
 export interface WatchPageInput {
   /** The check results for the most recently observed state, or null before the first read. */
@@ -55,11 +56,6 @@ export function renderWatchPage(input: WatchPageInput): string {
   const reloadLink = autoReload
     ? htmlElement('a', { href: '?paused' }, 'Pause automatic reload')
     : htmlElement('a', { href: '?' }, 'Resume automatic reload');
-  const restoredList = htmlElement(
-    'ul',
-    { class: 'news' },
-    restored.map((entry) => renderRecentChange(entry, now)),
-  );
 
   return renderPage({
     heading: diagnosis?.site.name ?? 'flannel-bigip watch',
@@ -69,7 +65,7 @@ export function renderWatchPage(input: WatchPageInput): string {
       ...problem,
       age: `Since ${formatTime(since, now)} (${formatElapsed(since, now)})`,
     })),
-    extraSection: restored.length > 0 ? renderSection('Recent changes', restoredList) : null,
+    extraSection: renderRecentChanges(restored, now),
     reloadSeconds: autoReload ? RELOAD_SECONDS : 0,
   });
 }
@@ -156,23 +152,4 @@ function isConditionShownByDiagnosis(
 /** Returns whether a problem that `watch` reports and a check of `doctor` concern the same lease or routes of a BIG-IP. */
 function concernsSameProblem({ about: key }: ActiveCondition, { id, subjects }: Check): boolean {
   return subjects.some((subject) => key === CONDITION_KEY_BY_CHECK[id]?.(subject));
-}
-
-function renderRecentChange(
-  { about: subject, objects, at: time }: RestoredObjects,
-  now: Date,
-): Markup {
-  const details = `${formatTime(time, now)}, ${formatElapsed(time, now)} ago: ${truncatedList(objects, 2)}`;
-  return plainElement('li', plainElement('p', `Reconciled ${subject}`), renderNote(details));
-}
-
-function formatElapsed(start: Date, now: Date): string {
-  return formatSecondsAsDuration(Math.round((now.getTime() - start.getTime()) / 1000));
-}
-
-/** Formats a time as `HH:MM UTC`, preceded by the date unless that is today. */
-function formatTime(time: Date, now: Date): string {
-  const [date, timeOfDay] = time.toISOString().split('T');
-  const isToday = now.toISOString().startsWith(`${date}T`);
-  return `${isToday ? '' : `${date} `}${timeOfDay?.slice(0, 5)} UTC`;
 }
