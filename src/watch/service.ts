@@ -9,6 +9,7 @@ import type { ConditionTracker } from './log.ts';
 import type { RestoreHistory } from './restore-history.ts';
 import type { WatchMetrics } from './status/metrics.ts';
 import type { UnsavedChanges } from './unsaved-changes.ts';
+import type { WritePause } from './write-pause.ts';
 
 /** A loaded site file, with the providers that `watch` uses to reconcile it. */
 export interface WatchedSite {
@@ -29,8 +30,7 @@ export interface WatchService {
   readonly metrics: WatchMetrics;
   /** True if changes are only logged and counted, and never written. */
   readonly dryRun: boolean | undefined;
-  /** Names a file whose existence pauses all writes. */
-  readonly pause: string | undefined;
+  readonly pause: WritePause;
   readonly backupDir: string | undefined;
   /** Sets how often the BIG-IPs are polled. */
   readonly intervalMs: number;

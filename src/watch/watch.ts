@@ -33,10 +33,12 @@ import { pauseAfterStatusPageChecks } from './status/check-pause.ts';
 import { serveStatusEndpoints } from './status/health.ts';
 import { createWatchMetrics } from './status/metrics.ts';
 import { UnsavedChanges } from './unsaved-changes.ts';
-import { checkPauseFile } from './writer.ts';
+import { WritePause } from './write-pause.ts';
 
 export interface WatchOptions
-  extends Pick<WatchService, 'dryRun' | 'pause' | 'backupDir' | 'intervalMs' | 'pruneAfterMs'> {
+  extends Pick<WatchService, 'dryRun' | 'backupDir' | 'intervalMs' | 'pruneAfterMs'> {
+  /** Names a file whose existence pauses all writes. */
+  readonly pause: string | undefined;
   /** Sets the `HOST:PORT` for the status page, the health endpoints and the metrics. */
   readonly listen: string | undefined;
   readonly page: WatchPage;
@@ -78,7 +80,7 @@ export async function watchSite(
     conditions,
     metrics: createWatchMetrics(),
     dryRun,
-    pause,
+    pause: new WritePause(pause, conditions),
     backupDir,
     intervalMs,
     pruneAfterMs,
@@ -140,6 +142,7 @@ function getReadiness(service: WatchService, hasStarted: boolean) {
   const conditions = listCurrentConditions(service);
   return {
     isReady: conditions.every(({ isHarmless }) => isHarmless),
+    isPaused: service.pause.isInEffect,
     // Each condition gets one line, even if its fix has several.
     notes: conditions.map(({ message }) => message.replace(/\n\s*/g, ' ')),
   };
@@ -152,7 +155,7 @@ function handlePageVisit(service: WatchService, page: WatchPage, autoReload: boo
 }
 
 function listCurrentConditions(service: WatchService): readonly ActiveCondition[] {
-  checkPauseFile(service);
+  service.pause.check();
   return service.conditions.all;
 }
 
@@ -202,7 +205,7 @@ async function runSession(
 
     // An error in any of these loops is a bug and stops `watch`. Only errors of the status page are tolerated.
     await Promise.all([
-      endSessionOnFileChange(session),
+      followFiles(session),
       followEtcd(session),
       poolMonitor.run(),
       ...pollers.map(({ pools }) => pools.run()),
@@ -294,13 +297,17 @@ function createRouteReconcilers(
   ];
 }
 
-/** Triggers a reload by ending the session when the site file changes, or when a credential file changes while a connection is failing. */
-async function endSessionOnFileChange(session: WatchSession): Promise<void> {
+/**
+ * Reports a change of the pause file. Triggers a reload by ending the session when the site file changes, or when a credential file changes
+ * while a connection is failing.
+ */
+async function followFiles(session: WatchSession): Promise<void> {
   const { watched, abortController } = session;
   const { signal } = abortController;
   while (!signal.aborted) {
     await session.clock.sleep(RETRY_INTERVAL_MS, signal);
     if (signal.aborted) return;
+    session.service.pause.check();
     if (session.shouldReloadCredentials || !(await watched.isSiteFileUnchanged())) {
       abortController.abort();
     }

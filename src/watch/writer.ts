@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import type { ProviderSet } from '../engine/providers.ts';
 import type { Recheck } from '../engine/recheck.ts';
 import { type WriteOutcome, writeChanges } from '../engine/write.ts';
@@ -65,7 +64,7 @@ export class WatchWriter {
   /** True during a dry run, while the pause file exists, and while the Nodes may belong to another site's cluster. */
   get areWritesDisabled(): boolean {
     const { service, clusterSelection } = this.session;
-    return checkPauseFile(service) || service.dryRun === true || clusterSelection.preventsWrites();
+    return service.pause.check() || service.dryRun === true || clusterSelection.preventsWrites();
   }
 
   /**
@@ -103,7 +102,9 @@ export class WatchWriter {
     if (changes.length === 0) return [];
 
     this.writesInProgress++;
-    const outcome = (await this.mayWrite(options)) ? await this.writeNow(changes, options) : null;
+    const outcome = (await this.mayWrite(options))
+      ? await service.pause.runUnlessPaused(() => this.writeNow(changes, options))
+      : null;
     this.writesInProgress--;
     if (outcome === null) return null;
 
@@ -213,17 +214,4 @@ export function describeTaskFailure(
   const message = `Failed to reconcile ${isPartial ? 'some of ' : ''}${objectsLabel}`;
   const reason = [objection, writeError?.message].filter(Boolean).join(' ');
   return [{ about: objectsLabel, message, reason, fix: fix ?? writeError?.fix }];
-}
-
-/** Returns whether the file named by `watch --pause` exists. While it does, the log and status page report that `watch` is paused. */
-export function checkPauseFile({ pause: file, conditions }: WatchService): boolean {
-  const isPaused = file !== undefined && existsSync(file);
-  const paused: Condition = {
-    about: 'pause',
-    message: `Writes are paused while ${file} exists`,
-    fix: `Delete ${file} to resume.`,
-    level: 'warn',
-  };
-  conditions.update('pause', isPaused ? [paused] : []);
-  return isPaused;
 }

@@ -7,6 +7,7 @@ import { renderMetrics, type WatchMetrics } from './metrics.ts';
 
 interface Readiness {
   readonly isReady: boolean;
+  readonly isPaused?: boolean;
   readonly notes: readonly string[];
 }
 
@@ -22,7 +23,7 @@ type HttpResponse = readonly [status: number, body: string, contentType?: string
  */
 export async function serveStatusEndpoints(
   address: string,
-  { registry, ready }: WatchMetrics,
+  { registry, ready, isPaused }: WatchMetrics,
   getReadiness: () => Readiness,
   renderPage: (autoReload: boolean) => string,
   signal: AbortSignal,
@@ -34,11 +35,13 @@ export async function serveStatusEndpoints(
     if (path === '/') return [200, renderPage(query !== 'paused'), 'text/html; charset=utf-8'];
     if (path === '/metrics') {
       // Readiness is evaluated for each request, so that the gauge cannot differ from `/readyz`.
-      ready.set(getReadiness().isReady ? 1 : 0);
+      const readiness = getReadiness();
+      ready.set(readiness.isReady ? 1 : 0);
+      isPaused.set(readiness.isPaused ? 1 : 0);
       return [200, await renderMetrics(registry), registry.contentType];
     }
     if (path === '/healthz') return [200, 'ok\n'];
-    if (path === '/readyz') return formatReadiness(getReadiness());
+    if (path === '/readyz') return formatReadiness(getReadiness(), query === 'paused=ok');
     return [404, 'not found\n'];
   };
   const server = http.createServer(async ({ url = '' }, response) => {
@@ -80,9 +83,17 @@ function describeListenError(address: string, cause: NodeJS.ErrnoException): Cli
   return new CliError(message, { fix, cause });
 }
 
-function formatReadiness({ isReady, notes }: Readiness): HttpResponse {
-  const lines = [...(isReady ? ['ok'] : []), ...notes.map(escapeUnprintable)];
-  return [isReady ? 200 : 503, `${lines.join('\n')}\n`];
+/**
+ * @param acceptsPause makes a paused `watch` count as ready, whatever its other problems are. Users pause it during an incident, and a GitOps
+ *   controller may revert a release whose pod is not ready, which would end the pause.
+ */
+function formatReadiness(
+  { isReady, isPaused, notes }: Readiness,
+  acceptsPause: boolean,
+): HttpResponse {
+  const isOk = isReady || (isPaused && acceptsPause);
+  const lines = [...(isOk ? ['ok'] : []), ...notes.map(escapeUnprintable)];
+  return [isOk ? 200 : 503, `${lines.join('\n')}\n`];
 }
 
 function formatInternalError(error: unknown): HttpResponse {

@@ -30,6 +30,12 @@ export function createWatchMetrics() {
     ready: new Gauge(
       metricOptions('ready', 'Whether watch is ready (1) or not (0), as reported by /readyz.'),
     ),
+    isPaused: new Gauge(
+      metricOptions(
+        'paused',
+        'Whether the --pause file exists and the last write has finished (1) or not (0).',
+      ),
+    ),
     annotatedNodes: new Counter(
       metricOptions('nodes_annotated_total', 'Number of writes to Kubernetes Nodes.'),
     ),
