@@ -20,6 +20,7 @@ import {
 } from '../../net/overlap.ts';
 import type { Site } from '../../site/site.ts';
 import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
+import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { hasMemberIn } from '../pools/pool-cache.ts';
@@ -91,7 +92,7 @@ export class SettledCluster {
     const hasMembers = this.listDevices(observed).some((device) =>
       hasMemberIn(device, overlapsSubnet),
     );
-    if (mayAffectOthers || hasMembers) return null;
+    if (mayAffectOthers || hasMembers || this.hasHiddenPools(observed)) return null;
 
     const affectedRoutes = new Set<StaticRoute>(
       this.#routes.filter(({ network }) => overlapsNode(network)).map(({ route }) => route),
@@ -133,6 +134,13 @@ export class SettledCluster {
     return remainingCount === this.#sources.size ? changedKeys : null;
   }
 
+  private hasHiddenPools(observed: ObservedState): boolean {
+    return this.site.bigips.some((bigip) => {
+      const device = getObservedDevice(observed, bigip.name);
+      return device !== null && explainHiddenPools(bigip, device, this.site, observed) !== null;
+    });
+  }
+
   private listDevices(observed: ObservedState): DeviceState[] {
     return this.bigipNames.flatMap((name) => getObservedDevice(observed, name) ?? []);
   }
@@ -145,8 +153,9 @@ export class SettledCluster {
     for (const name of this.bigipNames) {
       const result = bigips.get(name);
       if (result?.state !== 'read') continue;
-      const routes = result.value.device.routes.filter(isKept);
-      const device = { ...result.value.device, routes, members: [], emptyPools: [] };
+      // With `partitionAccess`, the dropped pools would seem to be hidden from the account.
+      const { partitionAccess: _, routes, ...otherFields } = result.value.device;
+      const device = { ...otherFields, routes: routes.filter(isKept), members: [], emptyPools: [] };
       bigips.set(name, { ...result, value: { ...result.value, device } });
     }
     return bigips;

@@ -98,6 +98,31 @@ it('plans a new node by itself although a departed node has left a stale route v
   expect(planner.plan(NAMES, buildState([...NODES, NEW_NODE], device, null)).isPartial).toBe(true);
 });
 
+describe('with a remote account that does not see the partition of CIS', () => {
+  const device = {
+    ...buildDevice([buildForeignRoute('default', '10.1.10.1')]),
+    managementAddress: '192.0.2.1',
+    partitionAccess: { partitions: ['Common'], isLimited: false },
+  };
+  const cis = { name: 'cis', version: null, tunnel: null, agent: null, makesRoutes: false };
+  const cisDeployments = [{ ...cis, partition: 'k8s', bigipHost: '192.0.2.1' }];
+  const planJoin = (members: DeviceState['members']) => {
+    const state = { ...buildState([...NODES, NEW_NODE], device, members), cisDeployments };
+    const planning = startPlanner(buildState(NODES, device, null)).plan(NAMES, state);
+    return { ...planning, ...decide(planning.plan, planning.plannedState) };
+  };
+
+  it('routes a new node from a partial plan if pools of the cluster are visible', () => {
+    const member = { pool: '/tenant/web', address: '10.244.22.7', monitored: 'up' } as const;
+    const { isPartial, changes } = planJoin([member]);
+    expect([isPartial, changes.length]).toEqual([true, 1]);
+  });
+
+  it('withholds the route if no such pool is visible', () => {
+    expect(planJoin([]).withheld.map(({ risk }) => risk.id)).toEqual(['pools-unknown']);
+  });
+});
+
 describe('plans the whole cluster', () => {
   const device = buildDevice();
   const withNode = (address: string, podCIDR: string) =>
