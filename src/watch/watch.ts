@@ -24,6 +24,7 @@ import { SliceReader } from './pools/slice-reader.ts';
 import { Postponement } from './postponement.ts';
 import { RestoreHistory } from './restore-history.ts';
 import { PruneReconciler } from './routes/prune-reconciler.ts';
+import { RetainedRisks } from './routes/retained-risks.ts';
 import { RouteReconciler } from './routes/route-reconciler.ts';
 import { RoutedUnit } from './routes/routed-unit.ts';
 import { limitWaitForFirstReads } from './routes/slow-units.ts';
@@ -286,10 +287,11 @@ function createRouteReconcilers(
   const units = pollers
     .filter(({ name }) => routedNames.includes(name))
     .map((poller) => new RoutedUnit(session, poller));
+  const risks = new RetainedRisks();
   const { pruneAfterMs } = session.service;
   return [
     ...units.map(
-      (unit) => new RouteReconciler(session, unit, units, clusterSupport, nodeFeed, slices),
+      (unit) => new RouteReconciler(session, unit, units, clusterSupport, nodeFeed, slices, risks),
     ),
     ...(pruneAfterMs === undefined
       ? []

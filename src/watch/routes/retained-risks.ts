@@ -1,32 +1,49 @@
 // The planner reports two risks only if a read shows them, so that unreadable pools or EndpointSlices do not leave nodes without a
 // route. A route that `watch` withholds for weeks would then be written during the first outage of the API server or of the BIG-IP's
 // REST service. So a risk that a read has shown ends only with a read that succeeds.
+//
+// All reconcilers share these risks, because the units of an HA group are planned separately while one of them is slow.
 
 import type { Plan } from '../../model/change.ts';
-import type { Risk, RiskId } from '../../model/risk.ts';
+import { LIVE_TRAFFIC_RISKS, type Risk, type RiskId } from '../../model/risk.ts';
 import type { ObservedState } from '../../model/state.ts';
+import { listObservedHaPeers } from '../../plan/bigip/ha-pair.ts';
 
 const RETAINED_RISKS: readonly RiskId[] = ['unknown-path-in-use', 'foreign-members-diverted'];
 
 export class RetainedRisks {
-  /** The risks that reads have shown, by BIG-IP and risk. */
+  /** The risks to live traffic that reads have shown, by BIG-IP and risk. */
   readonly #shownRisks = new Map<string, Risk>();
 
-  /** Records the risks of a plan, and returns the earlier risks that the plan omits only because a read has failed. */
-  update(plan: Plan, observed: ObservedState): Risk[] {
-    const plannedRisks = plan.risks.filter(({ id }) => RETAINED_RISKS.includes(id));
+  /**
+   * Records the risks of a plan for some BIG-IPs. Returns the earlier risks that the plan omits only because a read has failed, or because
+   * they belong to an HA peer that is planned separately.
+   */
+  update(bigipNames: readonly string[], plan: Plan, observed: ObservedState): Risk[] {
+    const plannedRisks = plan.risks.filter(({ id }) => LIVE_TRAFFIC_RISKS.includes(id));
     for (const risk of plannedRisks.filter(isShownByRead))
       this.#shownRisks.set(formatKey(risk), risk);
 
     const plannedKeys = new Set(plannedRisks.map(formatKey));
+    const peerNames = bigipNames.flatMap((name) => listObservedHaPeers(name, observed));
     const retainedRisks: Risk[] = [];
     for (const [key, risk] of this.#shownRisks) {
       if (plannedKeys.has(key)) continue;
-      if (isEvidenceUnreadable(risk, observed)) retainedRisks.push(risk);
-      else this.#shownRisks.delete(key);
+      if (!bigipNames.includes(risk.place)) {
+        if (peerNames.includes(risk.place)) retainedRisks.push(risk);
+      } else if (RETAINED_RISKS.includes(risk.id) && isEvidenceUnreadable(risk, observed)) {
+        retainedRisks.push(risk);
+      } else if (!isReplacedByUnknownPools(risk, plan)) {
+        this.#shownRisks.delete(key);
+      }
     }
     return retainedRisks;
   }
+}
+
+/** `pools-unknown` protects the BIG-IP itself until its pools are read again, but not its HA peer. */
+function isReplacedByUnknownPools({ place }: Risk, { risks }: Plan): boolean {
+  return risks.some((risk) => risk.id === 'pools-unknown' && risk.place === place);
 }
 
 function formatKey({ place, id }: Risk): string {

@@ -8,6 +8,7 @@ import { Postponement } from '../postponement.ts';
 import { describeWithheldChanges } from '../route-conditions.ts';
 import type { Reconciler, RoundResult, WatchSession } from '../session.ts';
 import { JoinedSubnets } from './joined-subnets.ts';
+import type { RetainedRisks } from './retained-risks.ts';
 import { areRoutesMaintainedByCis, listUnchangedRoutesInSubnets } from './route-decision.ts';
 import { RouteEvidence } from './route-evidence.ts';
 import { RoutePlanner } from './route-planner.ts';
@@ -16,6 +17,7 @@ import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
 import {
   listUnitsWithTimedOutWrite,
   logSlowUnit,
+  MAX_CATCH_UP_MS,
   PeerPatience,
   SlowUnitsError,
 } from './slow-units.ts';
@@ -33,6 +35,8 @@ export class RouteReconciler implements Reconciler {
   readonly #wholePlanPostponement: Postponement;
   /** The conditions of the last whole plan. */
   #conditions: readonly Condition[] = [];
+  /** The monotonic time at which the unit returns to its HA group at the latest. Null while it is in the group. */
+  #rejoinAt: number | null = null;
 
   /** @param allUnits every BIG-IP whose routes `watch` reconciles, in the order of the site file */
   constructor(
@@ -42,6 +46,7 @@ export class RouteReconciler implements Reconciler {
     readonly clusterSupport: ClusterSupportMonitor | null,
     readonly nodeFeed: NodeFeed | null,
     slices: SliceReader,
+    readonly retainedRisks: RetainedRisks,
   ) {
     this.#planner = new RoutePlanner(session.watched.site);
     this.#joinedSubnets = new JoinedSubnets(session);
@@ -52,6 +57,10 @@ export class RouteReconciler implements Reconciler {
   }
 
   async runRound(): Promise<RoundResult> {
+    if (this.unit.isCatchingUp)
+      this.#rejoinAt ??= this.session.clock.monotonicMs() + MAX_CATCH_UP_MS;
+    else this.#rejoinAt = null;
+
     const units = this.findHaGroup();
     if (units[0] !== this.unit) {
       this.standDown();
@@ -113,9 +122,7 @@ export class RouteReconciler implements Reconciler {
     await this.rereadRoutesOfNewSubnets(units, newSubnets, decision);
     if (!decision.isPartial) return this.report(units, decision);
 
-    // A write wakes the reconcilers, so the next round follows at once.
-    const isIdle = decision.changes.length === 0 && decision.withheld.length === 0;
-    if (didWrite || (isIdle && this.#wholePlanPostponement.mustWait()))
+    if ((didWrite || isIdle(decision)) && this.#wholePlanPostponement.mustWait())
       return { conditions: this.#conditions, isDone: true };
     this.#planner.requireWholePlan();
     return this.reconcile(units);
@@ -159,10 +166,7 @@ export class RouteReconciler implements Reconciler {
     const { plan, withheld, changes, observed } = decision;
     this.#wholePlanPostponement.recordRun();
     this.#planner.recordDecision(decision);
-    if (this.unit.isCatchingUp && changes.length === 0 && withheld.length === 0) {
-      this.unit.isCatchingUp = false;
-      session.updateObserved({});
-    }
+    this.rejoinGroupIfDue(decision);
     this.#evidence.schedulePolls(units, decision, observed);
     this.#conditions = [
       ...units.flatMap((unit) => unit.report(decision, observed)),
@@ -173,6 +177,15 @@ export class RouteReconciler implements Reconciler {
       // While writes are paused, repeat the round soon, because no event reports that the `--pause` file was deleted.
       isDone: changes.length === 0 || !session.writer.areWritesDisabled,
     };
+  }
+
+  private rejoinGroupIfDue(decision: RouteDecision): void {
+    if (this.#rejoinAt === null) return;
+    if (!isIdle(decision) && this.session.clock.monotonicMs() < this.#rejoinAt) return;
+
+    this.#rejoinAt = null;
+    this.unit.isCatchingUp = false;
+    this.session.updateObserved({});
   }
 
   /**
@@ -193,4 +206,8 @@ export class RouteReconciler implements Reconciler {
       isDone: true,
     };
   }
+}
+
+function isIdle({ changes, withheld }: RouteDecision): boolean {
+  return changes.length === 0 && withheld.length === 0;
 }

@@ -7,7 +7,7 @@ import { decideWrites, type WriteDecision } from '../../plan/gate/gate.ts';
 import type { ClusterSupportMonitor } from '../nodes/cluster-support.ts';
 import type { NodeFeed } from '../nodes/node-feed.ts';
 import type { WatchSession } from '../session.ts';
-import { RetainedRisks } from './retained-risks.ts';
+import type { RetainedRisks } from './retained-risks.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import {
   listSubnetsAwaitingPoolRead,
@@ -36,6 +36,7 @@ interface GroupContext {
   readonly unit: RoutedUnit;
   readonly clusterSupport: ClusterSupportMonitor | null;
   readonly nodeFeed: NodeFeed | null;
+  readonly retainedRisks: RetainedRisks;
   findHaGroup(): readonly RoutedUnit[];
   rereadConfigurations(units: readonly RoutedUnit[]): Promise<void>;
 }
@@ -43,7 +44,6 @@ interface GroupContext {
 /** Obtains the safety gate's decision on the routes of an HA group, reads whatever a write must rest on, and writes. */
 export class RouteWriter {
   readonly backoff: RetryBackoff;
-  readonly #retainedRisks = new RetainedRisks();
 
   constructor(
     readonly session: WatchSession,
@@ -59,7 +59,7 @@ export class RouteWriter {
     const planning = this.planner.plan(bigipNames, observed);
     const { plan: applyPlan, plannedState } = planning;
     const rivalRisks = units.flatMap((unit) => unit.assessRivalSite(applyPlan));
-    const retainedRisks = this.#retainedRisks.update(applyPlan, observed);
+    const retainedRisks = this.context.retainedRisks.update(bigipNames, applyPlan, observed);
     const plan = { ...applyPlan, risks: [...applyPlan.risks, ...rivalRisks, ...retainedRisks] };
 
     const needsFacts = plan.risks.length > 0 && plan.changes.length > 0;

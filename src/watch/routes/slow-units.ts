@@ -11,6 +11,9 @@ import type { RoutedUnit } from './routed-unit.ts';
 /** How long a unit waits for its peer. That leaves two seconds to read and write the unit itself within ten. */
 const PEER_PATIENCE_MS = 8_000;
 
+/** A unit returns to its group after this long, even with changes that fail or are withheld. If it is still slow, it leaves again. */
+export const MAX_CATCH_UP_MS = 300_000;
+
 /** Ends the round of an HA group, so that it can be repeated without the slow units. */
 export class SlowUnitsError extends Error {
   constructor(readonly units: readonly RoutedUnit[]) {

@@ -179,3 +179,18 @@ it('writes the active unit after one timeout if the standby unit has fallen sile
   expect(watch.listRecords('Not waiting for bigip-2')).toHaveLength(1);
   await watch.until('the route on the standby unit', () => findGateway(standby, 81));
 });
+
+it('reports a failing write although another node joins during every attempt', async () => {
+  const device = await startDevice();
+  const { watch, server } = await startSettledWatch([device]);
+  let joinCount = 0;
+  const addNode = () => server.store.create(leaseNode(161 + joinCount, 81 + joinCount++));
+  device.fail({ method: 'POST', path: '/net/route', answer: 'role', times: 100 });
+  device.before(({ method }) => {
+    if (method === 'POST' && joinCount < 20) addNode();
+  });
+
+  addNode();
+  await waitUntil('the report', () => watch.listRecords('Failed to reconcile')[0]);
+  expect(joinCount).toBeLessThan(20);
+});
