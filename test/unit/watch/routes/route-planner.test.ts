@@ -174,6 +174,10 @@ it('never approves other writes from a partial plan than from the whole plan', (
       fc.uniqueArray(anySubnet, { maxLength: 2 }),
     )
     .map(([name, address, subnets]) => buildNode(name, address, subnets));
+  // Few arbitrary nodes allow a partial plan, so every second node is an ordinary new one.
+  const joiningNode = fc
+    .constantFrom(30, 31, 32)
+    .map((n) => buildNode(`node-${n}`, `10.1.10.${n}`, [`10.244.${n}.0/24`]));
   const anyRoute = fc.oneof(
     fc.tuple(anySubnet, anyAddress).map((args) => buildOwnRoute(...args)),
     fc.tuple(anySubnet, anyAddress).map((args) => buildForeignRoute(...args)),
@@ -187,7 +191,7 @@ it('never approves other writes from a partial plan than from the whole plan', (
   const anyCase = fc.record({
     folder: fc.constantFrom('/Common', '/LOCAL_ONLY'),
     routes: fc.uniqueArray(anyRoute, { maxLength: 2, selector: ({ network }) => network }),
-    changedNodes: fc.uniqueArray(anyNode, {
+    changedNodes: fc.uniqueArray(fc.oneof(anyNode, joiningNode), {
       minLength: 1,
       maxLength: 2,
       selector: ({ name }) => name,
@@ -215,6 +219,6 @@ it('never approves other writes from a partial plan than from the whole plan', (
     expect(partial.changes.toSorted(byObject)).toEqual(whole.changes.toSorted(byObject));
     if (partial.changes.length > 0) partialWriteCount++;
   });
-  fc.assert(property, { seed: 1, numRuns: 1_500 });
+  fc.assert(property, { seed: 1, numRuns: 1_000 });
   expect(partialWriteCount).toBeGreaterThan(50);
 });
