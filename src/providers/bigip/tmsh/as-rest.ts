@@ -2,8 +2,9 @@ import { getObjectName, getPartition } from '../../../model/bigip/full-paths.ts'
 import { ownValue } from '../../../util/json-object.ts';
 import type { DeviceReader } from '../client.ts';
 import { DeviceError } from '../errors.ts';
+import { getCollectionItems } from '../objects.ts';
 import type { RestObject } from '../reply.ts';
-import { DEVICES_URL, fdbRecordsUrl, TM_URL } from '../urls.ts';
+import { DEVICE_GROUPS_URL, DEVICES_URL, fdbRecordsUrl, stripQuery, TM_URL } from '../urls.ts';
 import { listFailoverUnits } from './failover-units.ts';
 import { parseTmshFields, type TmshBlock, type TmshFields } from './object.ts';
 import { type ListedObject, resolveTmshPath, type TmshListing } from './parse.ts';
@@ -29,19 +30,21 @@ export function createListingClient(listing: TmshListing, siteRouteDomain: numbe
   const { objects, lines } = listing;
   return {
     async get(url) {
-      if (url === DEVICES_URL) return { items: listFailoverUnits(listing) };
-
       const object = objects.find((listed) => buildObjectUrl(listed) === decodeURIComponent(url));
-      if (object !== undefined) return toRestObject(object);
+      return object === undefined ? null : toRestObject(object);
+    },
+    async list(url) {
+      if (url === DEVICES_URL) return listFailoverUnits(listing);
+      // `listFailoverUnits` has already applied the device groups.
+      if (url === DEVICE_GROUPS_URL) return [];
 
       // tmsh prints FDB records inside their tunnel, but iControl REST serves them as a collection of their own.
       const fdbTunnel = objects.find(
         ({ kind, path }) => kind === 'net fdb tunnel' && fdbRecordsUrl(path) === url,
       );
-      return fdbTunnel === undefined ? null : { items: toRestObject(fdbTunnel)['records'] };
-    },
-    async list(url) {
-      const path = url.replace(/\?.*$/, '');
+      if (fdbTunnel) return getCollectionItems({ items: toRestObject(fdbTunnel)['records'] });
+
+      const path = stripQuery(url);
       return objects.filter(({ kind }) => buildCollectionUrl(kind) === path).map(toRestObject);
     },
     // Only LTM policies are read this way, and they are not taken from a listing.
