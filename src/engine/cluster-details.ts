@@ -30,6 +30,19 @@ export async function readClusterDetails(
   return { ...details, ...endpoints };
 }
 
+/**
+ * For commands that can do without Kubernetes, such as `remove`. A remote account does not count, because a partition that is
+ * merely missing would then block the removal.
+ */
+export async function readCisIfAccountIsLimited(
+  cluster: KubernetesProvider | NodeListProvider | undefined,
+  state: Pick<ObservedState, 'nodes' | 'bigips'>,
+): Promise<Pick<ObservedState, 'cisDeployments'>> {
+  if (cluster === undefined || state.nodes.state !== 'read') return {};
+  const isLimited = (name: string) => getObservedDevice(state, name)?.partitionAccess?.isLimited;
+  return [...state.bigips.keys()].some(isLimited) ? readCisIfPoolsMayBeHidden(cluster, state) : {};
+}
+
 /** The CIS Deployments name the partitions that an account must be able to see. Not every setup may list them. */
 async function readCisIfPoolsMayBeHidden(
   cluster: KubernetesProvider | NodeListProvider,

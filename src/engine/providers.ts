@@ -10,7 +10,7 @@ import type { HostProvider } from '../providers/host/provider.ts';
 import type { NodeListProvider } from '../providers/kubernetes/node-list.ts';
 import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
 import { ownValue } from '../util/json-object.ts';
-import { readClusterDetails } from './cluster-details.ts';
+import { readCisIfAccountIsLimited, readClusterDetails } from './cluster-details.ts';
 import { rejectUnsupportedCluster } from './cluster-support.ts';
 
 /**
@@ -128,7 +128,7 @@ export class ProviderSet {
     const state = { etcd: etcdResult, nodes: nodesResult, bigips: new Map(bigipResults) };
     const clusterDetails = cluster
       ? await this.waitWithProgress(cluster, readClusterDetails(cluster, state))
-      : {};
+      : await readCisIfAccountIsLimited(nodes.provider, state);
 
     const isOptionalEtcdRead = etcd.role === 'look' && etcdResult.state === 'read';
     const observed: ObservedState = {

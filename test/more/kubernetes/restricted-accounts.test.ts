@@ -225,6 +225,14 @@ describe('a partition of CIS that the account cannot see', () => {
     expect(findGateway(device, 23)).toBe('10.1.10.99');
   });
 
+  it('keeps remove from deleting routes', async () => {
+    const { device, site, restrictions } = await createWorkingSite();
+    restrictions.partitions = [];
+    const { stdout, stderr } = await site.run(['remove', 'bigip-1', '--confirm', 'site-b']);
+    expect(stdout + stderr).toContain('Without the pools of bigip-1');
+    expect(findGateway(device, 23)).toBe('10.1.10.151');
+  });
+
   it('fails doctor --bigip, even if CIS reads its URL from a Secret', async () => {
     const { device, server, restrictions } = await createWorkingSite();
     deployCis(server, '--bigip-partition=k8s');
