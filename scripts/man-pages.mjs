@@ -23,6 +23,10 @@ const STANDALONE_VARIABLES = [
   ],
   [['SHELL'], 'Shell for which completion suggestions are formatted'],
   [['NODE_NAME'], 'Node name for node annotate (default: the host name)'],
+  [
+    ['FLANNEL_BIGIP_MANAGED_BY'],
+    'Set by the Helm chart, so that messages about missing permissions name the chart',
+  ],
   [['XDG_STATE_HOME'], 'Base directory for backups and state files (default ~/.local/state)'],
   [['STATE_DIRECTORY'], 'Set by systemd. watch keeps its markers of unsaved changes there'],
   [['NO_COLOR'], 'Disables colours if set'],

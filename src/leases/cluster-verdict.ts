@@ -50,7 +50,7 @@ export function warnAboutCluster(
 function adviseHowToGetPodIps({ isNodeList, pods }: CniEvidence): string {
   if (isNodeList) return 'Add the EndpointSlices of all namespaces to the node list file.';
   return typeof pods === 'string'
-    ? 'Make sure that flannel-bigip has permission to list EndpointSlices.'
+    ? `Those IPs come from EndpointSlices, which were not read: ${pods}.`
     : 'Run the command again when more pods are running.';
 }
 

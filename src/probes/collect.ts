@@ -15,15 +15,15 @@ import {
 } from '../engine/providers.ts';
 import { effectiveVxlanPort } from '../flannel/compare-config.ts';
 import { treatPodIpsAsNodeSubnets } from '../leases/pod-addresses.ts';
-import { CliError, usageError } from '../model/errors.ts';
+import { usageError } from '../model/errors.ts';
 import type { ObservedState } from '../model/state.ts';
 import { addressToString } from '../net/address.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import { HostProvider } from '../providers/host/provider.ts';
 import type { TraceTarget } from '../providers/host/trace.ts';
+import { explainListError } from '../providers/kubernetes/provider.ts';
 import { isUnallocatedSubnet, resolveAllocatedSubnets } from '../site/allocated-subnet.ts';
 import { type BigIp, type Site, vxlanBigips } from '../site/site.ts';
-import { withoutFullStop } from '../util/wording.ts';
 import type { ProbeContext } from './context.ts';
 import { pingPodsFromBigips } from './ping-pods.ts';
 
@@ -135,8 +135,7 @@ async function readCisDeployments(
   try {
     return await providers.waitWithProgress(kubernetes, kubernetes.listCisDeployments());
   } catch (error) {
-    if (!(error instanceof CliError)) throw error;
-    return withoutFullStop(error.message);
+    return explainListError('deployments', error);
   }
 }
 

@@ -179,7 +179,7 @@ export function warnIfClusterCidrUnreadable(
   const subnet = formatSubnet(ipv4.subnet);
   const message = `Cannot verify that subnet ${subnet} of ${name} is inside the cluster CIDR, because this account cannot read --cluster-cidr. If the subnet is outside, kube-controller-manager cannot restart.`;
   const fix =
-    'Compare the subnet with --cluster-cidr first. Alternatively, remove the subnet key from the site file, so that Kubernetes allocates a free subnet.';
+    'Compare the subnet with --cluster-cidr first. Alternatively, remove the subnet key from the site file, so that Kubernetes allocates a free subnet. In kubeadm clusters, the Helm chart and deploy/kubernetes/tunnel.yaml grant the permission to read the setting.';
   return [liveWarning('outside-cluster-cidr', name, message, fix)];
 }
 

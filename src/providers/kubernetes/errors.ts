@@ -8,19 +8,35 @@ import {
 import { REPLY_LIMIT_FIX, ReplyLimitError } from '../../util/bounded-reply.ts';
 import { parseJsonObject } from '../../util/json-object.ts';
 import { withFullStop } from '../../util/wording.ts';
+import type { LoadedKubeconfig } from './kubeconfig.ts';
+import {
+  type AccountOrigin,
+  adviseHowToGrant,
+  identifyAccountOrigin,
+  type PodTraits,
+  suggestPermissionFix,
+} from './permission-advice.ts';
 import { HttpStatusError } from './transport.ts';
+
+interface KubeApiErrorOptions extends CliErrorOptions {
+  readonly retryAfterSeconds?: unknown;
+  readonly accountOrigin?: AccountOrigin;
+}
 
 export class KubeApiError extends CliError {
   /** How long the API server asks clients to wait before a retry. Null if it does not say. */
   readonly retryAfterMs: number | null;
+  /** What created the account. It is known only if the API server denied the request. */
+  readonly accountOrigin: AccountOrigin;
 
   constructor(
     message: string,
     /** The HTTP status, or null if the API server did not respond. */
     readonly status: number | null,
-    { retryAfterSeconds, ...options }: CliErrorOptions & { retryAfterSeconds?: unknown } = {},
+    { retryAfterSeconds, accountOrigin = 'unknown', ...options }: KubeApiErrorOptions = {},
   ) {
     super(message, options);
+    this.accountOrigin = accountOrigin;
     const seconds = Number(retryAfterSeconds);
     this.retryAfterMs = seconds > 0 ? seconds * 1000 : null;
   }
@@ -32,7 +48,7 @@ export class KubeApiError extends CliError {
  * @param operation describes the request, such as `create Node bigip-1`
  */
 export function explainKubeRequestError(
-  server: string,
+  { server, pod }: LoadedKubeconfig,
   operation: string,
   error: unknown,
 ): KubeApiError {
@@ -48,8 +64,9 @@ export function explainKubeRequestError(
     return new KubeApiError(message, null, { fix: REPLY_LIMIT_FIX, cause: error });
   }
   if (error instanceof HttpStatusError) {
-    const { reason, fix } = explainHttpStatus(error, operation);
+    const { reason, fix } = explainHttpStatus(error);
     const message = `Failed to ${operation}. The API server at ${host} ${reason}`;
+    if (error.code === 403) return explainDenial(message, operation, error, pod);
     const retryAfterSeconds = error.headers['retry-after'];
     return new KubeApiError(message, error.code, { fix, cause: error, retryAfterSeconds });
   }
@@ -68,14 +85,15 @@ export function explainKubeRequestError(
 }
 
 /** Explains that RBAC does not permit listing an optional resource. The result is a lower-case phrase for use inside a message. */
-export function describeMissingListPermission(resource: string): string {
-  return `no permission to list ${resource} (deploy/kubernetes/reader.yaml grants it)`;
+export function describeMissingListPermission(resource: string, denial: KubeApiError): string {
+  const advice = adviseHowToGrant({ verb: 'list', resource }, denial.accountOrigin);
+  return `no permission to list ${resource} (${advice})`;
 }
 
-function explainHttpStatus(
-  { code: status, body }: HttpStatusError,
-  operation: string,
-): { reason: string; fix: string } {
+function explainHttpStatus({ code: status, body }: HttpStatusError): {
+  reason: string;
+  fix?: string;
+} {
   // The body of an error reply is a `Status` object.
   const serverMessage = parseJsonObject(body)?.['message'];
   const detail =
@@ -90,7 +108,7 @@ function explainHttpStatus(
         fix: 'Check --kubeconfig and --context.',
       };
     case 403:
-      return { reason: `denied permission.${detail}`, fix: suggestRbacFix(operation) };
+      return { reason: `denied permission.${detail}` };
     case 404:
       return {
         reason: `did not find the resource.${detail}`,
@@ -108,16 +126,21 @@ function explainHttpStatus(
   }
 }
 
-function suggestRbacFix(operation: string): string {
-  if (/^(create|delete) /.test(operation)) {
-    return "Ask a cluster administrator to add the name of the BIG-IP's Node to deploy/kubernetes/tunnel.yaml and apply that manifest. In VXLAN mode, each BIG-IP needs its own Node.";
+function explainDenial(
+  message: string,
+  operation: string,
+  cause: HttpStatusError,
+  pod: PodTraits | undefined,
+): KubeApiError {
+  const [verb = '', object = ''] = operation.split(' ');
+  if (verb === 'find') {
+    const fix =
+      'Use credentials with permission to read /apis. By default, the ClusterRole system:discovery grants this to every user.';
+    return new KubeApiError(message, 403, { fix, cause });
   }
-  if (operation.startsWith('find ')) {
-    return 'Use credentials with permission to read /apis. By default, the ClusterRole system:discovery grants this to every user.';
-  }
-  const [, resource] = /^(?:list|watch) ([\w.]+)$/.exec(operation) ?? [];
-  if (resource) {
-    return `Ask a cluster administrator to apply deploy/kubernetes/reader.yaml, which defines a service account that can read ${resource}.`;
-  }
-  return "Use credentials with permission to get, list and watch Nodes, and to patch the Nodes that need annotations. A kubelet's credentials work only for its own Node, with `flannel-bigip node annotate`.";
+
+  const permission = { verb, resource: object === 'Node' ? 'nodes' : object.toLowerCase() };
+  const accountOrigin = identifyAccountOrigin(cause.body, pod);
+  const fix = suggestPermissionFix(permission, accountOrigin);
+  return new KubeApiError(message, 403, { fix, cause, accountOrigin });
 }

@@ -18,6 +18,7 @@ import {
   loadKubeconfigFiles,
   mergeKubeconfigFiles,
 } from './kubeconfig-files.ts';
+import { type PodTraits, readPodTraits } from './permission-advice.ts';
 
 export interface KubeAccess extends CredentialPluginRuntime, ContextSelection {
   /** Overrides the API server's URL. */
@@ -32,6 +33,8 @@ export interface LoadedKubeconfig {
   readonly context: string;
   /** The files that define the context, its cluster and its user, joined as in KUBECONFIG. */
   readonly file: string;
+  /** Set only if the pod's service account is used. */
+  readonly pod?: PodTraits;
   readonly proxy: string | null;
   readonly plugin: PluginCredentials | null;
   /** The Node's name if the credentials are a kubelet's client certificate, and null otherwise. */
@@ -97,6 +100,7 @@ function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
     server: cluster.server.replace(/\/$/, ''),
     context: kubeconfig === null ? '' : merged.getCurrentContext(),
     file,
+    ...(kubeconfig === null && { pod: readPodTraits(env) }),
     proxy: cluster.proxyUrl || findEnvironmentProxy(cluster.server, env),
     plugin,
     kubeletNodeName: findKubeletNodeName(user),

@@ -197,7 +197,7 @@ async function* watchOnce<T>(
   } catch (error) {
     if (signal.aborted) return;
     const operation = `watch ${toRbacResourceName(path)}`;
-    throw explainKubeRequestError(client.kubeconfig.server, operation, error);
+    throw explainKubeRequestError(client.kubeconfig, operation, error);
   } finally {
     cancelTimer();
     if (establishedAt !== null) backoff.recordWatch(clock.monotonicMs() - establishedAt, hasEvents);

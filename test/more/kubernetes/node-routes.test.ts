@@ -124,7 +124,10 @@ describe('a BIG-IP with static routes, with leases in Kubernetes', () => {
   });
 
   it.each([
-    [403, 'no permission to list endpointslices (deploy/kubernetes/reader.yaml grants it)'],
+    [
+      403,
+      'no permission to list endpointslices (ask a cluster administrator for the permission, or use deploy/kubernetes/reader.yaml, which defines a service account that can read endpointslices)',
+    ],
     [404, 'the cluster does not serve discovery.k8s.io/v1'],
   ])('is checked without pods if the API server responds with %i', async (status, reason) => {
     if (status === 403) api.lists.set(ENDPOINT_SLICES_PATH, []);
