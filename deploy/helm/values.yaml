@@ -20,8 +20,11 @@ imagePullSecrets: []
 pruneAfter: ""
 interval: ""
 dryRun: false
+paused: false
 extraArgs: []
 extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 serviceAccount:
   create: true
@@ -34,6 +37,7 @@ podMonitor:
 prometheusRule:
   enabled: false
   labels: {}
+  runbookUrl: ""
 
 resources:
   requests: { cpu: 10m, memory: 128Mi }
@@ -41,6 +45,7 @@ resources:
 
 podLabels: {}
 podAnnotations: {}
+podSecurityContext: {}
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []

@@ -103,7 +103,7 @@ function createStillInSiteFileWarning(): Finding {
   const message =
     'The site file still declares the changes that are being rolled back. The next `apply`, or a running `watch`, will make them again.';
   const fix =
-    'Before you roll back, stop `watch` or remove these changes from its site file. If `watch` runs as a systemd service, it reads /etc/flannel-bigip/site.yaml.';
+    'Before you roll back, stop `watch` or remove these changes from its site file. If `watch` runs as a systemd service, it reads /etc/flannel-bigip/site.yaml. If it runs from the Helm chart, set the value paused to true.';
   return liveWarning('still-declared', undefined, message, fix);
 }
 

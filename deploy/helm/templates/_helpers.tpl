@@ -54,12 +54,20 @@ app.kubernetes.io/component: watch
 {{- end -}}
 {{- end }}
 
+{{/* Returns an empty string unless extraArgs names a pause file, which then replaces the chart's. */}}
+{{- define "flannel-bigip.hasCustomPauseFile" -}}
+{{- range .Values.extraArgs }}{{ if regexMatch "^--pause(=|$)" . }}true{{ end }}{{ end -}}
+{{- end }}
+
 {{/* The pod settings that `watch` and the validation Job share. */}}
 {{- define "flannel-bigip.podSettings" -}}
-# The user and fsGroup are omitted, because OpenShift assigns its own. Elsewhere, the image's user applies.
+{{- $securityContext := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- range $key, $value := .Values.podSecurityContext -}}
+  {{- $_ := set $securityContext $key $value -}}
+{{- end -}}
+# By default, the user and fsGroup are omitted, because OpenShift assigns its own. Elsewhere, the image's user applies.
 securityContext:
-  runAsNonRoot: true
-  seccompProfile: { type: RuntimeDefault }
+  {{- toYaml $securityContext | nindent 2 }}
 enableServiceLinks: false
 {{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
 {{- with get $.Values $key }}

@@ -39,6 +39,9 @@ spec:
             - --bigip-password-file=/etc/flannel-bigip/login/password
             - --listen=:9756
             - --log-format=json
+            {{- if not (include "flannel-bigip.hasCustomPauseFile" .) }}
+            - --pause=/etc/flannel-bigip/site/paused-by-helm
+            {{- end }}
             {{- with .Values.pruneAfter }}
             - --prune-after={{ . }}
             {{- end }}
@@ -60,8 +63,10 @@ spec:
               valueFrom:
                 secretKeyRef: { name: {{ quote .Values.existingSecret }}, key: password }
             - { name: XDG_STATE_HOME, value: /var/lib/state }
+            # Makes messages about missing permissions name this chart.
+            - { name: FLANNEL_BIGIP_MANAGED_BY, value: helm }
             {{- range .Values.extraEnv }}
-            {{- if has .name (list "BIGIP_USERNAME" "BIGIP_PASSWORD" "XDG_STATE_HOME") }}
+            {{- if has .name (list "BIGIP_USERNAME" "BIGIP_PASSWORD" "XDG_STATE_HOME" "FLANNEL_BIGIP_MANAGED_BY") }}
               {{- fail (printf "The chart already sets the variable %s. Remove it from extraEnv." .name) }}
             {{- end }}
             - {{ toJson . }}
@@ -72,12 +77,15 @@ spec:
             httpGet: { path: /healthz, port: metrics }
             timeoutSeconds: 5
           readinessProbe:
-            httpGet: { path: /readyz, port: metrics }
+            httpGet: { path: "/readyz?paused=ok", port: metrics }
             timeoutSeconds: 5
           volumeMounts:
             - { name: site, mountPath: /etc/flannel-bigip/site, readOnly: true }
             - { name: login, mountPath: /etc/flannel-bigip/login, readOnly: true }
             - { name: state, mountPath: /var/lib/state }
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: site
           configMap: { name: {{ include "flannel-bigip.fullname" . }} }
@@ -88,4 +96,10 @@ spec:
         # Backups are stored here, and are deleted with the pod.
         - name: state
           emptyDir: {}
+        {{- range .Values.extraVolumes }}
+        {{- if has .name (list "site" "login" "state") }}
+          {{- fail (printf "The chart already has a volume named %s. Choose another name in extraVolumes." .name) }}
+        {{- end }}
+        {{- list . | toYaml | nindent 8 }}
+        {{- end }}
 {{- end }}

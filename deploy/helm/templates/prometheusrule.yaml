@@ -7,5 +7,15 @@ metadata:
   labels:
     {{- merge (dict) (.Values.prometheusRule.labels | default dict) (include "flannel-bigip.labels" . | fromYaml) | toYaml | nindent 4 }}
 spec:
-  {{- .Files.Get "files/alerts.yaml" | fromYaml | toYaml | nindent 2 }}
+  {{- $ruleFile := .Files.Get "files/alerts.yaml" | fromYaml }}
+  {{- with $runbookUrl := .Values.prometheusRule.runbookUrl }}
+    {{- range $ruleFile.groups }}
+      {{- range .rules }}
+        {{- if .alert }}
+          {{- $_ := set .annotations "runbook_url" (printf "%s#%s" $runbookUrl (lower .alert)) }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- toYaml $ruleFile | nindent 2 }}
 {{- end }}

@@ -2,8 +2,8 @@
 {{- /*
 Validates the site file with the new image before an install or upgrade starts a pod. Helm runs the hook before it creates or
 updates any object of the release or of a parent chart. The hook therefore has its own ConfigMap, and uses the namespace's
-default service account. It omits extraEnv and pod affinity, which can refer to such objects, and podAnnotations, which can
-inject a sidecar.
+default service account. It omits extraEnv, extraVolumes and pod affinity, which can refer to such objects, and podAnnotations,
+which can inject a sidecar.
 */ -}}
 {{- /* The Job would never finish with Istio's sidecar. */ -}}
 {{- $podLabels := dict "app.kubernetes.io/component" "validate" "sidecar.istio.io/inject" "false" -}}

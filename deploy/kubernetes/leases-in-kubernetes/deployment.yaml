@@ -35,6 +35,8 @@ spec:
             - --bigip-password-file=/etc/flannel-bigip/login/password
             - --listen=:9100
             - --log-format=json
+            # To pause all writes for a rollback, create this file with `kubectl exec`.
+            - --pause=/var/lib/state/paused
           env:
             - name: BIGIP_USERNAME
               valueFrom:
@@ -49,7 +51,7 @@ spec:
           livenessProbe:
             httpGet: { path: /healthz, port: metrics }
           readinessProbe:
-            httpGet: { path: /readyz, port: metrics }
+            httpGet: { path: "/readyz?paused=ok", port: metrics }
           resources:
             requests: { cpu: 10m, memory: 128Mi }
             limits: { memory: 256Mi }

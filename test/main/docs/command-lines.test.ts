@@ -32,6 +32,7 @@ const OTHER_PROGRAM_WORDS = [
   '--node-ip',
   '--node-label-selector',
   '--pool-member-type',
+  '--reuse-values',
   '--snapshot-count',
   '--static-routing-mode',
 ];

@@ -306,6 +306,65 @@ function defineClusterTests(): void {
     expect(await countDeniedRequests()).toBe(deniedBefore);
   });
 
+  it('pauses a release without replacing its pod, and the paused pod is ready and writes nothing', async () => {
+    const namespace = 'pause';
+    const device = await startDevice({ selfSigned: true });
+    await installCni('flannel');
+    const site = readFileSync(await initSite(device, pinCertificate(device)), 'utf8');
+    await createNamespace(namespace, device);
+    const kubeconfig = `--kubeconfig=${cluster.kubeconfig('admin')}`;
+    const args = [RELEASE, CHART, '--no-hooks', `--namespace=${namespace}`, kubeconfig];
+    expect(await runHelm(['install', ...args], { site })).toEndWith(0);
+
+    const upgrade = ['upgrade', ...args, '--reuse-values', '--set=paused=true'];
+    const helm = startCli(upgrade, { command: ['helm'], env: { HOME: cluster.folder } });
+    expect(await helm.result).toEndWith(0, { stdout: ['Writes are paused'] });
+
+    const deploymentPath = `/apis/apps/v1/namespaces/${namespace}/deployments/${RELEASE}`;
+    const { body } = await cluster.must('admin', 'GET', deploymentPath);
+    expect((body as V1Deployment).metadata?.generation).toBe(1);
+    const pod = await readWorkload(deploymentPath);
+    const stopWatch = await startWatch({
+      pod,
+      run: await prepareContainer(cluster, namespace, pod),
+    });
+    expect(await stopWatch()).toEndWith(0, { stderr: ['Set the Helm value paused to false'] });
+    expect(listRoutes(device)).toEqual([]);
+  });
+
+  it('names the chart if the service account is missing a permission', async () => {
+    const device = await startDevice({ selfSigned: true });
+    await installCni('flannel');
+    const siteFile = await initSite(device, pinCertificate(device));
+    const { run } = await deploy('denied', device, siteFile, { serviceAccount: { name: 'watch' } });
+    await kubectl(['delete', 'clusterrolebinding', `${RELEASE}:denied`]);
+
+    const denied = await waitUntil('the denial', async () => {
+      const result = await run(['list']).result;
+      return result.code !== 0 && result;
+    });
+
+    expect(denied).toEndWith(1, { stderr: ['Run `helm upgrade` with the Helm chart'] });
+  });
+
+  it('names the manifest if the service account of the kustomization is missing a permission', async () => {
+    const namespace = 'flannel-bigip';
+    const device = await startDevice();
+    const folder = 'deploy/kubernetes/leases-in-kubernetes';
+    await createNamespace(namespace, device);
+    const manifests = await kubectl(['kustomize', path.resolve(folder)]);
+    // The example's address must not be contacted.
+    const localManifests = manifests.replace('https://10.1.1.245', device.url);
+    const withoutBinding = localManifests
+      .split('---\n')
+      .filter((text) => !text.includes('kind: ClusterRoleBinding'));
+    await kubectl(['apply', '--filename=-'], withoutBinding.join('---\n'));
+    const pod = await readWorkload(`/apis/apps/v1/namespaces/${namespace}/deployments/watch`);
+    const run = await prepareContainer(cluster, namespace, pod);
+
+    expect(await run(['list']).result).toEndWith(1, { stderr: [`Apply ${folder}/rbac.yaml`] });
+  });
+
   it('installs or upgrades a release only if the site file is valid, and uninstalls it', async () => {
     const namespace = 'upgrade';
     const device = await startDevice();

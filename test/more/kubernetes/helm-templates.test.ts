@@ -53,6 +53,14 @@ function defineTemplateTests(): void {
     ['an unnamed existing account', { serviceAccount: { create: false } }, /serviceAccount.name/],
     ['a variable that the chart sets', { extraEnv: [{ name: 'BIGIP_PASSWORD' }] }, /already sets/],
     ['a variable that is not a string', { extraEnv: [{ name: 'A', value: 1 }] }, /extraEnv/],
+    ['a volume that the chart has', { extraVolumes: [{ name: 'state' }] }, /already has a volume/],
+    ['a mount without a path', { extraVolumeMounts: [{ name: 'a' }] }, /mountPath/],
+    ['two pause files', { paused: true, extraArgs: ['--pause=/a'] }, /Remove --pause/],
+    [
+      'a runbook URL with a fragment',
+      { prometheusRule: { runbookUrl: 'https://a/b#c' } },
+      /runbookUrl/,
+    ],
     [
       'a missing CA',
       { site: { ...CHART_SITE, bigips: [{ ...CHART_BIGIP, management: { ca: 'bigip-ca.pem' } }] } },
@@ -134,6 +142,25 @@ function defineTemplateTests(): void {
       podMetricsEndpoints: [{ port: template.spec.containers[0].ports[0].name }],
     });
     expect(find('Job').spec.template.metadata.labels).not.toMatchObject(selector.matchLabels);
+  });
+
+  it('links each alert to its section of the runbook', async () => {
+    const runbookUrl = 'https://docs.example.com/troubleshooting';
+    const find = await render({ prometheusRule: { enabled: true, runbookUrl } });
+
+    const expected = parse(readChartFile('files/alerts.yaml'));
+    for (const { rules } of expected.groups) {
+      for (const { alert, annotations } of rules) {
+        if (alert) annotations.runbook_url = `${runbookUrl}#${alert.toLowerCase()}`;
+      }
+    }
+    expect(find('PrometheusRule').spec).toEqual(expected);
+  });
+
+  it('leaves the pause file to extraArgs if they name one', async () => {
+    const find = await render({ extraArgs: ['--pause', '/var/lib/state/pause'] });
+    const args: string[] = find('Deployment').spec.template.spec.containers[0].args;
+    expect(args.filter((arg) => arg.startsWith('--pause'))).toEqual(['--pause']);
   });
 
   const FLANNEL_RULES = ['configmaps get', 'daemonsets list'];
@@ -232,6 +259,31 @@ function definePodValueTests(): void {
     expect(hookPod).not.toHaveProperty('serviceAccountName');
   });
 
+  it.each([
+    [{}],
+    [{ runAsUser: 1_000_680_000, fsGroup: 65_532 }],
+    [{ runAsNonRoot: false, seccompProfile: { type: 'Localhost', localhostProfile: 'a.json' } }],
+  ])('gives both pods the podSecurityContext %j on top of the defaults', async (fields) => {
+    const find = await render({ podSecurityContext: fields });
+
+    const expected = { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' }, ...fields };
+    expect(find('Deployment').spec.template.spec.securityContext).toEqual(expected);
+    expect(find('Job').spec.template.spec.securityContext).toEqual(expected);
+  });
+
+  it("adds the README's persistent volume to the pod of watch, but not to the hook", async () => {
+    const [, example = ''] =
+      /```yaml\n(extraVolumes:[^`]*)```/.exec(readChartFile('README.md')) ?? [];
+    const values = parse(example);
+
+    const find = await render(values);
+
+    const { volumes, containers } = find('Deployment').spec.template.spec;
+    expect(volumes.slice(3)).toEqual(values.extraVolumes);
+    expect(containers[0].volumeMounts.slice(3)).toEqual(values.extraVolumeMounts);
+    expect(find('Job').spec.template.spec.volumes).toHaveLength(1);
+  });
+
   it.each([true, false])(
     'binds the roles to a named service account (create: %s)',
     async (create) => {
@@ -257,10 +309,11 @@ function definePodValueTests(): void {
       const chart = temporaryFolder({ 'values.yaml': releasedDefaults });
       cpSync(CHART, chart, { recursive: true, force: false });
 
-      const result = await runHelm(['template', RELEASE, chart], { site: VXLAN_SITE });
+      const values = { site: VXLAN_SITE, ...MONITORING };
+      const result = await runHelm(['template', RELEASE, chart], values);
 
       expect(result).toEndWith(0);
-      expect(result.stdout).toBe(await renderText({ site: VXLAN_SITE }));
+      expect(result.stdout).toBe(await renderText(values));
     },
   );
 }
