@@ -38,7 +38,11 @@ export function listCisNodeSelectors(deployments: Observations['cisCalls']): rea
  * Finds the Nodes that no CIS Deployment selects and that run no pool member. Returns null if there are none, or if no label selector
  * matches exactly those Nodes.
  */
-function findNodesUnusedByCis({ site, observed, cisCalls }: SelectorInput): NodeExclusion | null {
+export function findNodesUnusedByCis({
+  site,
+  observed,
+  cisCalls,
+}: SelectorInput): NodeExclusion | null {
   const cisSelectors = listCisNodeSelectors(cisCalls);
   // `ignoreNodes` would not help if the leases are in etcd, because an ignored Node's lease still gets a route.
   if (cisSelectors.length === 0 || !storesSubnetsInKubernetes(site)) return null;

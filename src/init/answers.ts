@@ -81,6 +81,10 @@ export interface DiscoveredCluster {
   readonly network: FlannelDocument | null;
   /** The pods and OVN-Kubernetes external gateways (`waysOut`) that were read along with the Nodes. */
   readonly observed?: Pick<ObservedState, 'pods' | 'waysOut'>;
+  /** The CIS Deployments, and the objects that show which Nodes run pool members. They are needed only if CIS has a node selector. */
+  readonly cisUsage?:
+    | Pick<ObservedState, 'cisDeployments' | 'pods' | 'orphanedPods' | 'serviceSlices' | 'services'>
+    | undefined;
 }
 
 /** Everything that `init` knows without prompting: flags, an existing site file, and the live systems. */

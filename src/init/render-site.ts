@@ -18,6 +18,7 @@ const VALUE_COMMENTS: readonly (readonly [path: readonly (string | number)[], te
   [['subnetManager'], 'flanneld runs with --kube-subnet-mgr'],
   [['etcd', 'api'], 'flannel up to v0.17 uses v2, later releases use v3'],
   [['etcd', 'manageConfig'], "Only read flannel's network config, and never write it"],
+  [['kubernetes', 'ignoreNodes'], 'The BIG-IPs need not reach the pods on these Nodes'],
   [['cni'], "The cluster's CNI plugin"],
   [['network', 'SubnetMax'], 'The last subnet that flannel allocates to nodes'],
   [['bigips', 0, 'mode'], 'One route per node, no tunnel'],

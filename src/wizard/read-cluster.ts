@@ -28,6 +28,7 @@ import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
 import { toPlainValue } from '../syntax/ast.ts';
 import { parseJsonText } from '../syntax/json.ts';
 import { pluralize, withFullStop } from '../util/wording.ts';
+import { readCisUsage } from './cis-node-exclusion.ts';
 import type { WizardProviders } from './context.ts';
 import { buildClusterSelection, toSiteFilePath } from './site-file-paths.ts';
 
@@ -50,7 +51,7 @@ export class ClusterReader {
    * @param etcdSelectedBy what selects an etcd: a flag (`option`), this host's settings (`host`), or nothing
    * (null)
    * @param readEtcd reads the etcd that `init` would use by default, and returns null on failure
-   * @param isQuiet suppresses the notes and warnings that concern writing a site file
+   * @param isQuiet skips the reads, notes and warnings that concern only writing a site file
    */
   constructor(
     readonly flags: InitOptions,
@@ -204,7 +205,12 @@ export class ClusterReader {
       nodes: detected.nodes,
       network: parseConfigMapNetwork(configText),
       observed: evidence,
+      cisUsage: await this.readCisUsageIfNeeded(provider, detected),
     };
+  }
+
+  private async readCisUsageIfNeeded(provider: KubernetesProvider, { nodes }: DetectedCni) {
+    return this.isQuiet || this.isEtcdSelected ? undefined : readCisUsage(provider, nodes);
   }
 
   /** Returns whether a flag, the environment, the Nodes' annotations or the keys in etcd point to flannel with etcd. */
@@ -310,6 +316,7 @@ export class ClusterReader {
       network:
         detected.cni === 'flannel' ? parseConfigMapNetwork(evidence.flannelConfig ?? null) : null,
       observed: evidence,
+      cisUsage: evidence,
     };
   }
 

@@ -28,6 +28,7 @@ import {
 import { findUnlikelyPublicIPWarning, validateAnswer } from '../init/validate-answer.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
+import { excludeNodesUnusedByCis } from './cis-node-exclusion.ts';
 import type { WizardContext, WizardProviders } from './context.ts';
 import { ETCD_CONNECTION_QUESTIONS, type EtcdQuestions } from './etcd-questions.ts';
 import { Interview, type InterviewScript } from './interview.ts';
@@ -81,7 +82,7 @@ export function prepareInterview(
   return {
     interview: new Interview(script, presetAnswers, isInteractive, runtime, opened?.answers),
     buildSite: async (answers: Answers) =>
-      buildNewSite(answers, await script.gatherFacts(answers), flags),
+      script.buildSite(answers, await script.gatherFacts(answers)),
   };
 }
 
@@ -141,7 +142,13 @@ class InitScript implements InterviewScript {
     }
 
     if (answers.has('write')) return null;
-    return this.buildConfirmation(buildNewSite(answers, facts, this.flags));
+    return this.buildConfirmation(this.buildSite(answers, facts));
+  }
+
+  buildSite(answers: Answers, facts: InitFacts): NewSite {
+    const site = buildNewSite(answers, facts, this.flags);
+    // An existing site file keeps the Nodes that its author chose.
+    return this.opened ? site : excludeNodesUnusedByCis(site, facts.cluster);
   }
 
   async validate(question: Question, input: string, answers: Answers): Promise<string | null> {

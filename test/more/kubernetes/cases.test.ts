@@ -19,6 +19,8 @@ interface Case {
   /** Matches the addresses that reply to the BIG-IP's pings. */
   readonly replying: RegExp;
   readonly initFlags?: readonly string[];
+  /** Changes the site file that `init` has written. */
+  readonly editSiteFile?: (text: string) => string;
   /** The result of `doctor`, with and without a site file. */
   readonly exitCode: 0 | 2;
   readonly exitCodeWithoutSiteFile?: 0 | 2;
@@ -142,6 +144,8 @@ const CASES = {
       putPool(device, 'web_8080_shop', ['10.244.1.10', '10.244.2.10'], 'up');
     },
     replying: /^10\.49\.10\.2[12]$|^10\.244\.[12]\.(0|3|10)$/,
+    // The site file is older than CIS's node selector.
+    editSiteFile: (text) => text.replace(/^ {2}ignoreNodes: .*\n/m, ''),
     // A derived site already ignores the Nodes that CIS leaves out.
     exitCode: 2,
     exitCodeWithoutSiteFile: 0,
@@ -163,7 +167,7 @@ type CaseName = keyof typeof CASES;
 const WAYS = ['a site file', '--bigip'] as const;
 
 async function startCase(name: CaseName) {
-  const { selfIp, configure, replying, initFlags = [] }: Case = CASES[name];
+  const { selfIp, configure, replying, initFlags = [], editSiteFile }: Case = CASES[name];
   const network = { replying };
   const device = await startDevice({
     underlay: `${selfIp}/24`,
@@ -184,6 +188,9 @@ async function startCase(name: CaseName) {
       ...initFlags,
     ]);
     expect(result).toEndWith(0);
+    const file = 'flannel-bigip.yaml';
+    if (editSiteFile)
+      writeFileSync(path.join(setup.folder, file), editSiteFile(setup.readFile(file)));
     return result;
   };
   return { device, api, network, setup, init };

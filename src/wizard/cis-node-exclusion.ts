@@ -1,0 +1,56 @@
+// With `--node-label-selector`, CIS ignores some Nodes. `init` excludes the same Nodes as `doctor --bigip`, so that `diff` and `watch` do not
+// report them as unreachable.
+
+import { findNodesUnusedByCis, listCisNodeSelectors } from '../doctor/cis-node-selector.ts';
+import type { DiscoveredCluster } from '../init/answers.ts';
+import type { NewSite } from '../init/new-site.ts';
+import { validateDraft } from '../init/site-draft.ts';
+import { resolveSite } from '../leases/resolve-site.ts';
+import type { CisDeployment } from '../model/cis.ts';
+import { CliError, EXIT } from '../model/errors.ts';
+import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
+import { truncatedList } from '../util/wording.ts';
+
+/**
+ * Reads the CIS Deployments. If they have node selectors, it also reads the EndpointSlices and Services, which show whether a pool has
+ * pods on other Nodes. Returns nothing without permission to list Deployments.
+ */
+export async function readCisUsage(
+  provider: KubernetesProvider,
+  nodes: DiscoveredCluster['nodes'],
+): Promise<DiscoveredCluster['cisUsage']> {
+  const cisDeployments = await provider.listCisDeployments().catch((error): CisDeployment[] => {
+    if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
+    return [];
+  });
+  if (listCisNodeSelectors(cisDeployments).length === 0) return {};
+  return { cisDeployments, ...(await provider.readServiceSlices(nodes)) };
+}
+
+/** Sets `kubernetes.ignoreNodes` in a new site file, if CIS ignores some Nodes and no pool has a pod on them. */
+export function excludeNodesUnusedByCis(
+  newSite: NewSite,
+  cluster: DiscoveredCluster | null,
+): NewSite {
+  const { cisDeployments = [] } = cluster?.cisUsage ?? {};
+  const { draft, warnings } = newSite;
+  const site = cisDeployments.length > 0 ? validateDraft(draft).draft : null;
+  if (site === null) return newSite;
+
+  const observed = { ...newSite.observed, ...cluster?.cisUsage };
+  const exclusion = findNodesUnusedByCis({
+    site: resolveSite(site, observed),
+    observed,
+    cisCalls: cisDeployments,
+  });
+  if (exclusion === null) return newSite;
+
+  const { nodeNames, ignoreNodes } = exclusion;
+  const selectors = listCisNodeSelectors(cisDeployments).join(' and ');
+  const warning = `CIS ignores ${truncatedList(nodeNames)}, because it runs with --node-label-selector ${selectors}. The site file therefore sets kubernetes.ignoreNodes to "${ignoreNodes}". Remove that key if the BIG-IPs must reach the pods on these Nodes.`;
+  return {
+    ...newSite,
+    draft: { ...draft, kubernetes: { ...draft.kubernetes, ignoreNodes } },
+    warnings: [...warnings, warning],
+  };
+}
