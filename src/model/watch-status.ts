@@ -38,9 +38,13 @@ export interface ActiveCondition {
   };
 }
 
+/** Changes that `watch` has written to one provider at the same time, and for the same cause. */
 export interface RestoredObjects {
-  /** Describes what `watch` restored, such as `the lease of bigip-1`. */
-  readonly about: string;
+  /** The provider's name: `etcd`, `nodes` or the name of a BIG-IP. */
+  readonly place: string;
+  /** The log messages of the first few changes. */
+  readonly messages: readonly string[];
+  /** The objects of all the changes. */
   readonly objects: readonly string[];
   readonly at: Date;
 }

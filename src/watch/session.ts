@@ -12,6 +12,7 @@ import {
   type ReadResult,
 } from '../model/state.ts';
 import type { Clock } from '../util/clock.ts';
+import { ChangeExplainer } from './changes/change-explainer.ts';
 import { LeaseHistory } from './leases/lease-history.ts';
 import type { Condition } from './log.ts';
 import { ClusterSelection } from './nodes/cluster-selection.ts';
@@ -63,6 +64,7 @@ export class WatchSession {
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);
   readonly nodeHistory: NodeHistory;
+  readonly changeExplainer: ChangeExplainer;
   readonly withheldCounts: WithheldCounts;
   /** Must be updated before the observed state, so that no plan sees a change of the leases without its origin. */
   readonly leaseHistory = new LeaseHistory();
@@ -91,6 +93,7 @@ export class WatchSession {
       pods: null,
     };
     this.nodeHistory = new NodeHistory(service.runtime.clock);
+    this.changeExplainer = new ChangeExplainer(watched.site);
     this.withheldCounts = new WithheldCounts(service.metrics.withheldChanges);
 
     service.conditions.reset();
@@ -126,6 +129,7 @@ export class WatchSession {
       this.leaseVersionAt = this.clock.monotonicMs();
     }
     if (update.etcd) this.lastLeaseChangeAt = this.clock.monotonicMs();
+    this.changeExplainer.update(this.observed);
     for (const listener of this.#observedChangeListeners) listener();
     this.#wakeUp.abort();
     this.#wakeUp = createWakeUpController();

@@ -2,18 +2,14 @@ import type { ProviderSet } from '../engine/providers.ts';
 import type { Recheck } from '../engine/recheck.ts';
 import { type WriteOutcome, writeChanges } from '../engine/write.ts';
 import type { Advice } from '../model/advice.ts';
-import { type Change, identifyWrite, isDeviceChange } from '../model/change.ts';
 import type { CliError } from '../model/errors.ts';
 import type { ObservedState, WriteResult } from '../model/state.ts';
 import type { ApprovedChanges } from '../plan/gate/gate.ts';
-import { groupBy } from '../util/group-by.ts';
-import { capitalizeSentence } from '../util/wording.ts';
+import type { ChangeExplainer } from './changes/change-explainer.ts';
+import { ChangeLog } from './changes/change-log.ts';
 import type { Condition } from './log.ts';
 import type { ClusterSelection } from './nodes/cluster-selection.ts';
 import type { WatchedSite, WatchService } from './service.ts';
-import { countAppliedChange } from './status/metrics.ts';
-
-const MAX_RECENT_RESTORES = 6;
 
 /** The changes that `watch` may make in one round, and the reason why it cannot make the others. */
 export interface ReconcileTask {
@@ -49,6 +45,7 @@ interface WriterContext {
   readonly abortController: AbortController;
   readonly observed: ObservedState;
   readonly clusterSelection: ClusterSelection;
+  readonly changeExplainer: ChangeExplainer;
 }
 
 /** Performs the writes of a session's reconcilers, and records them in the log, in the metrics and on the status page. */
@@ -56,10 +53,11 @@ export class WatchWriter {
   writesInProgress = 0;
   /** Holds the monotonic time at which the last write ended. */
   lastWriteAt = Number.NEGATIVE_INFINITY;
-  /** Holds the changes that a dry run has already logged, so that each is logged once. The key names what is being reconciled. */
-  readonly #loggedDryRunChanges = new Map<string, ReadonlySet<string>>();
+  readonly #changeLog: ChangeLog;
 
-  constructor(readonly session: WriterContext) {}
+  constructor(readonly session: WriterContext) {
+    this.#changeLog = new ChangeLog(session);
+  }
 
   /** True during a dry run, while the pause file exists, and while the Nodes may belong to another site's cluster. */
   get areWritesDisabled(): boolean {
@@ -77,7 +75,7 @@ export class WatchWriter {
     task: ReconcileTask,
     options: WatchWriteOptions = {},
   ): Promise<TaskResult> {
-    const results = await this.write(objectsLabel, task.changes, () => objectsLabel, options);
+    const results = await this.write(objectsLabel, task.changes, options);
     return {
       written: results?.filter(({ status }) => status === 'done') ?? null,
       conditions: describeTaskFailure(objectsLabel, task, findWriteError(results ?? [])),
@@ -88,32 +86,27 @@ export class WatchWriter {
    * Writes changes with the same safeguards as `apply`.
    *
    * @param taskKey identifies the task across rounds
-   * @param describeObjects names the reconciled objects of a provider for the status page
    * @returns the result of each attempted write, or null if there are changes and writing is currently not allowed
    */
   async write(
     taskKey: string,
     changes: ApprovedChanges,
-    describeObjects: (providerName: string) => string,
     options: WatchWriteOptions,
   ): Promise<readonly WriteResult[] | null> {
-    const { service } = this.session;
-    if (service.dryRun) this.logDryRunChanges(taskKey, changes);
+    const { service, changeExplainer } = this.session;
+    if (service.dryRun) this.#changeLog.recordDryRun(taskKey, changes);
     if (changes.length === 0) return [];
 
     this.writesInProgress++;
-    const outcome = (await this.mayWrite(options))
-      ? await service.pause.runUnlessPaused(() => this.writeNow(changes, options))
-      : null;
+    const mayWrite = await this.mayWrite(options);
+    // A watch event may show a write before the write returns, so the changes are explained first.
+    const explanations = mayWrite ? changeExplainer.explain(changes) : [];
+    const outcome = mayWrite ? await this.writeNow(changes, options) : null;
     this.writesInProgress--;
     if (outcome === null) return null;
 
     this.lastWriteAt = service.runtime.clock.monotonicMs();
-    const succeeded = outcome.written.filter(({ status }) => status === 'done');
-    for (const [name, results] of groupBy(succeeded, ({ change }) => change.place)) {
-      const backupFile = outcome.backups.find(({ place }) => place === name)?.file;
-      this.recordWrites(describeObjects(name), results, backupFile);
-    }
+    this.#changeLog.recordWrites(outcome.written, explanations, outcome.backups);
     return outcome.written;
   }
 
@@ -143,52 +136,6 @@ export class WatchWriter {
     service.unsavedChanges.recordWriteResults(changes, outcome.written);
     return outcome;
   }
-
-  private recordWrites(
-    objectsLabel: string,
-    succeeded: readonly WriteResult[],
-    backupFile: string | undefined,
-  ): void {
-    const { service } = this.session;
-    for (const { change } of succeeded) {
-      const { place, action, object, before } = change;
-      const isSave = isDeviceChange(change, 'saved-config');
-      const fields = { place, before: formatLogValue(isSave ? null : before), backup: backupFile };
-      const message = isSave
-        ? 'Saved the running configuration'
-        : `${capitalizeSentence(action)}d ${object}`;
-      service.conditions.log('info', message, fields);
-      countAppliedChange(service.metrics, change);
-    }
-
-    const objects = succeeded
-      .filter(({ change }) => !isDeviceChange(change, 'saved-config'))
-      .map(({ change }) => change.object);
-    if (objects.length === 0) return;
-    const restore = { about: objectsLabel, objects, at: service.runtime.clock.now() };
-    service.recentRestores = [restore, ...service.recentRestores].slice(0, MAX_RECENT_RESTORES);
-  }
-
-  /** Logs and counts the changes that a dry run would make, except those that the previous round already logged. */
-  private logDryRunChanges(taskKey: string, changes: readonly Change[]): void {
-    const { conditions, metrics } = this.session.service;
-    const alreadyLogged = this.#loggedDryRunChanges.get(taskKey);
-    const changesByKey = new Map(changes.map((change) => [identifyWrite(change), change]));
-    for (const [key, change] of changesByKey) {
-      if (alreadyLogged?.has(key)) continue;
-      const { place, action, object, before, after } = change;
-      const fields = isDeviceChange(change, 'saved-config')
-        ? { place }
-        : { place, before: formatLogValue(before), after: formatLogValue(after) };
-      conditions.log('info', `Would ${action} ${object}`, fields);
-      metrics.dryRunChanges.inc({ place });
-    }
-    this.#loggedDryRunChanges.set(taskKey, new Set(changesByKey.keys()));
-  }
-}
-
-function formatLogValue(value: unknown): string | undefined {
-  return value === null ? undefined : JSON.stringify(value);
 }
 
 /**

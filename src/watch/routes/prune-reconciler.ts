@@ -174,8 +174,7 @@ export class PruneReconciler implements Reconciler {
     );
     const taskKey = formatStaleRoutesKey(names.join());
     const options = { observed, recheck, needsBackup: true };
-    const results =
-      (await session.writer.write(taskKey, changes, formatStaleRoutesKey, options)) ?? [];
+    const results = (await session.writer.write(taskKey, changes, options)) ?? [];
     if (results.length > 0)
       await Promise.all(units.map(({ poller }) => poller.updateAfterWrites(results)));
 

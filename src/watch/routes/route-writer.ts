@@ -178,7 +178,7 @@ export class RouteWriter {
     );
     const taskKey = CONDITION_KEYS.routes(this.context.unit.name);
     const options = { observed, recheck };
-    const results = await session.writer.write(taskKey, changes, CONDITION_KEYS.routes, options);
+    const results = await session.writer.write(taskKey, changes, options);
     if (results === null) return [];
     for (const unit of units) unit.recordWrites(decision, results);
     return results;

@@ -224,7 +224,7 @@ describe('a BIG-IP with static routes', () => {
     );
     put(site, [NODE_1, NODE_2, JOINED]);
     expect(watching.stderr()).not.toContain('no flannel keys');
-    const route = 'Would create /Common/flannel-site-a-10.244.77.0-24 place=bigip-1';
+    const route = 'place=bigip-1 action=create object=/Common/flannel-site-a-10.244.77.0-24';
     await watching.clock.advanceUntil('the route', () => watching.stderr().includes(route));
     // The gauge is set at the end of the round, which reads the BIG-IP again after logging the route.
     const metrics = await watching.clock.advanceUntil('the gauge to change', async () => {

@@ -93,9 +93,13 @@ describe('watch of a BIG-IP without CIS', () => {
     const changed = `${mac} 10.1.10.151, ${NODE_2.mac} 10.1.10.152`;
     expect(formatFdbRecords(device)).toBe(changed);
     const [first, second] = splitLogAtSync();
-    expect(first).toContain('Created /Common/fl-tunnel');
-    expect(second).toContain(`Created /Common/fl-tunnel ${mac} place=bigip-1`);
-    expect(second).toContain(`Deleted /Common/fl-tunnel ${NODE_1.mac}`);
+    expect(first).toContain('action=create object="/Common/fl-tunnel');
+    expect(second).toContain(
+      `place=bigip-1 action=create object="/Common/fl-tunnel ${mac}" cause=mac-changed`,
+    );
+    expect(second).toContain(
+      `action=delete object="/Common/fl-tunnel ${NODE_1.mac}" cause=mac-changed`,
+    );
     replaceStore(site, []);
     await running.clock.advanceUntil('the objection', () =>
       running.stderr().includes('No node has a subnet lease in etcd'),

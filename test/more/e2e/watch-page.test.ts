@@ -28,7 +28,7 @@ beforeAll(async () => {
     env: site.env,
   });
   await watch.clock.advanceUntil('the lease', () =>
-    watch.stderr().includes('Created /coreos.com/network/subnets'),
+    watch.stderr().includes('action=create object=/coreos.com/network/subnets'),
   );
   await watch.clock.advanceUntil('the page to show both events', async () => {
     page = await fetchPage();
@@ -52,7 +52,7 @@ describe('the page that watch serves', () => {
       /Problems .*network config in etcd does not match .* Since \d\d:\d\d UTC \(\d+s\) .* flannel-bigip apply/,
     );
     expect(text).toMatch(
-      /Recent changes Reconciled the lease of bigip-1 \d\d:\d\d UTC, \d+s ago: \/coreos.com\/network\/subnets\/10.244.100.0-24/,
+      /Recent changes Created the lease of bigip-1, which was already missing when watch connected to etcd\. \d\d:\d\d UTC, \d+s ago, in etcd: \/coreos.com\/network\/subnets\/10.244.100.0-24/,
     );
   });
 

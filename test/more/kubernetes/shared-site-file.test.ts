@@ -255,7 +255,7 @@ describe('watch with a KUBECONFIG whose only context has another name', () => {
 
     api.store.remove('bigip-1');
     const watch = watchThrough(api);
-    await waitUntil('the Node', () => watch.stderr().includes('Created bigip-1'));
+    await waitUntil('the Node', () => watch.stderr().includes('action=create object=bigip-1 '));
   });
 });
 

@@ -48,7 +48,10 @@ it('writes the standby unit first at the start, even if the active unit responds
   releaseReads();
 
   await watch.untilLogged('In sync with the site file');
-  expect(watch.listRecords('Created').map(({ place }) => place)).toEqual(['bigip-2', 'bigip-1']);
+  expect(watch.listRecords('"action":"create"').map(({ place }) => place)).toEqual([
+    'bigip-2',
+    'bigip-1',
+  ]);
 });
 
 it('writes the standby unit first after the site file has changed', async () => {
@@ -63,8 +66,11 @@ it('writes the standby unit first after the site file has changed', async () => 
   await watch.untilMetric('nodes_not_reached{bigip="bigip-1"} 1');
   releaseReads();
 
-  await watch.until('both routes', () => watch.listRecords('Created').length === 2);
-  expect(watch.listRecords('Created').map(({ place }) => place)).toEqual(['bigip-2', 'bigip-1']);
+  await watch.until('both routes', () => watch.listRecords('"action":"create"').length === 2);
+  expect(watch.listRecords('"action":"create"').map(({ place }) => place)).toEqual([
+    'bigip-2',
+    'bigip-1',
+  ]);
 });
 
 it('withholds a redirect on both units while a member is up on one of them', async () => {
@@ -80,7 +86,10 @@ it('withholds a redirect on both units while a member is up on one of them', asy
   expect(listGateways()).toEqual(['10.1.10.153', '10.1.10.153']);
 
   setMemberState(active, 77, 'down');
-  await watch.until('both updates', () => watch.listRecords('Updated').length === 2);
-  expect(watch.listRecords('Updated').map(({ place }) => place)).toEqual(['bigip-2', 'bigip-1']);
+  await watch.until('both updates', () => watch.listRecords('"action":"update"').length === 2);
+  expect(watch.listRecords('"action":"update"').map(({ place }) => place)).toEqual([
+    'bigip-2',
+    'bigip-1',
+  ]);
   expect(listGateways()).toEqual(['10.1.10.159', '10.1.10.159']);
 });

@@ -34,9 +34,12 @@ async function startSettledWatch(devices: readonly BigIpSimulator[]) {
   /** Adds a Node, and returns the requests to each BIG-IP until `watch` has created the routes and planned again. */
   const join = async (nodeNumber: number, subnet: number) => {
     const earlierCounts = devices.map(({ requests }) => requests.length);
-    const creationCount = watch.listRecords('Created').length + devices.length;
+    const creationCount = watch.listRecords('"action":"create"').length + devices.length;
     server.store.create(leaseNode(nodeNumber, subnet));
-    await waitUntil('the routes', () => watch.listRecords('Created').length === creationCount);
+    await waitUntil(
+      'the routes',
+      () => watch.listRecords('"action":"create"').length === creationCount,
+    );
     await watch.untilMetric('nodes_not_reached{bigip="bigip-1"} 0');
     return devices.map(({ requests }, index) =>
       requests.slice(earlierCounts[index]).map(({ method, path }) => `${method} ${path}`),

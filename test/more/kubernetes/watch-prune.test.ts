@@ -44,7 +44,7 @@ it('prunes an HA pair, standby first, once the pool members are down and without
   setMemberState(active, 77, 'down');
   await watch.untilMetric('stale_routes{bigip="bigip-1"} 0');
   expect([active, standby].map(hasStaleRoute)).toEqual([false, false]);
-  const deletions = watch.listRecords('"msg":"Deleted ');
+  const deletions = watch.listRecords('"action":"delete"');
   expect(deletions.map(({ place }) => place)).toEqual(['bigip-2', 'bigip-1']);
   for (const { backup = '' } of deletions)
     expect(readFileSync(backup, 'utf8')).toContain(STALE_NETWORK);
@@ -77,13 +77,16 @@ it('keeps the route of a Node that exists although the watch has not reported it
   server.store.remove('node-153');
   server.store.remove('node-154');
 
-  await watch.untilLogged('Deleted /Common/flannel-site-b-10.244.88.0-24');
+  await watch.untilLogged('"action":"delete","object":"/Common/flannel-site-b-10.244.88.0-24"');
   expect(hasStaleRoute(device)).toBe(true);
 });
 
 it.each([
   [[], 'has stale routes'],
-  [['--prune-after', '50ms', '--dry-run'], 'Would delete /Common/flannel-site-b-10.244.77.0-24'],
+  [
+    ['--prune-after', '50ms', '--dry-run'],
+    '"action":"delete","object":"/Common/flannel-site-b-10.244.77.0-24"',
+  ],
 ])('counts a stale route and keeps it with the flags %j', async (flags, message) => {
   const device = await startDevice();
   const { site, server } = await createRoutedSite([device]);
@@ -107,7 +110,7 @@ it('prunes the tunnel entries of a lease that was deleted from etcd', async () =
   const watch = await startWatch(site, '--only', 'bigip', '--prune-after', '50ms');
   await watch.clock.advanceUntil(
     'three deletions',
-    () => watch.listRecords('"msg":"Deleted ').length === 3,
+    () => watch.listRecords('"action":"delete"').length === 3,
   );
 
   const collections = ['net/route', 'net/arp', 'net/fdb/tunnel/~Common~fl-tunnel/records'];

@@ -94,7 +94,8 @@ it('becomes ready again after apply has moved the BIG-IP to its new subnet', asy
 });
 
 it('becomes ready again after apply has recreated a Node that was deleted repeatedly', async () => {
-  const countRestores = () => watch.stderr().split(' Created bigip-1').length - 1;
+  const countRestores = () =>
+    watch.stderr().split(' action=create object=bigip-1 cause=deleted').length - 1;
   for (const expectedRestores of [1, 2, 3]) {
     api.store.remove('bigip-1');
     await waitUntil('the Node to be restored', () => countRestores() === expectedRestores);

@@ -52,7 +52,7 @@ it.each([
 it('watch only warns if too few pod IPs confirm the verdict, and reads the evidence once', async () => {
   const { api, untilLogged } = await startWatch(UNSUPPORTED_CLUSTERS['Kube-OVN']);
   await untilLogged(/This cluster may be unsupported.*Kube-OVN/);
-  await untilLogged(/Created .*10\.244\.2\.0/);
+  await untilLogged(/action=create object=\S*10\.244\.2\.0/);
 
   // One list starts the Node watch, and the other belongs to the evidence.
   expect(api.requests.filter(({ verb }) => verb === 'list')).toHaveLength(2);

@@ -110,6 +110,10 @@ const findLogEntries = (running: Pick<CliProcess, 'stderr'>, text: string | RegE
   parseLog(running).filter(({ msg, reason }) =>
     typeof text === 'string' ? msg.includes(text) || reason?.includes(text) : text.test(msg),
   );
+const listWrites = (running: Pick<CliProcess, 'stderr'>, object?: string) =>
+  parseLog(running).filter(
+    (entry) => entry['action'] && entry['object'] === (object ?? entry['object']),
+  );
 const annotations = (name: string) => api.store.get(name).metadata.annotations;
 const isAnnotated = (n: number, mac?: string) =>
   JSON.stringify(annotations(`node-${n}`)) === JSON.stringify(buildExpectedAnnotations(n, mac));
@@ -142,6 +146,9 @@ describe.each(['v2', 'v3'] as const)('watch on etcd %s', (store) => {
       }),
     ]);
     expect(annotations('node-22')).toEqual(buildExpectedAnnotations(22));
+    expect((await waitUntil('the write', () => listWrites(running, 'node-21')[1])).msg).toBe(
+      `Updated the flannel annotations of node-21, because the node's VTEP MAC changed from ${nodeMac(21)}`,
+    );
   });
 
   it('fixes broken annotations, and annotates new Nodes', async () => {
@@ -153,6 +160,12 @@ describe.each(['v2', 'v3'] as const)('watch on etcd %s', (store) => {
       'both Nodes to be annotated',
       () => isAnnotated(23) && isDeepStrictEqual(annotations('node-22'), fixed),
     );
+    expect((await waitUntil('the write', () => listWrites(running, 'node-22')[1])).msg).toBe(
+      'Restored the flannel annotations of node-22, which were changed in Kubernetes',
+    );
+    // The lease and the Node arrive through different connections, and the later one counts.
+    const newNodeWrite = await waitUntil('the write', () => listWrites(running, 'node-23')[0]);
+    expect(newNodeWrite['cause']).toMatch(/^new-(node|subnet)$/);
   });
 
   it("restores the BIG-IP's lease when it is deleted or taken, and says who has it", async () => {
@@ -160,13 +173,18 @@ describe.each(['v2', 'v3'] as const)('watch on etcd %s', (store) => {
     await waitUntil('the lease to be restored', isRestored);
     await etcdClient.put(LEASE, nodeLease('10.1.10.22', nodeMac(22)), 3600);
     await waitUntil('the lease to be restored', isRestored);
-    await waitUntil('the log entry', () => findLogEntries(running, LEASE).length === 2);
+    await waitUntil('the log entry', () => listWrites(running, LEASE).length === 2);
 
     expect((await etcdClient.all())[LEASE]).toEqual({ value: LEASE_VALUE, expires: false });
-    expect(findLogEntries(running, LEASE)).toEqual([
-      expect.objectContaining({ msg: `Created ${LEASE}`, place: 'etcd' }),
+    expect(listWrites(running, LEASE)).toEqual([
       expect.objectContaining({
-        msg: `Updated ${LEASE}`,
+        msg: 'Restored the lease of bigip-1, which was deleted in etcd',
+        place: 'etcd',
+        action: 'create',
+      }),
+      expect.objectContaining({
+        msg: 'Restored the lease of bigip-1, which was changed in etcd',
+        action: 'update',
         before: expect.stringContaining('"PublicIP":"10.1.10.22"'),
       }),
     ]);
@@ -225,7 +243,10 @@ describe('watch', () => {
       await etcdClient.put(LEASE, nodeLease('10.1.10.22', nodeMac(22)), 3600);
       await waitUntil(
         'a restore or an objection',
-        () => findLogEntries(running, /d .*100.0-24$|^Failed to reconcile/).length === times,
+        () =>
+          listWrites(running, LEASE).length +
+            findLogEntries(running, /^Failed to reconcile/).length ===
+          times,
       );
     }
     expect(await get('/readyz')).toEqual([
@@ -302,22 +323,17 @@ describe('watch', () => {
       'the lease of the new subnet',
       async () => (await etcdClient.all())[`${ETCD_PREFIX}/subnets/10.244.101.0-24`],
     );
-    const lastWrite = `Created ${ETCD_PREFIX}/subnets/10.244.101.0-24`;
-    await waitUntil(
-      'the last write to be logged',
-      () => findLogEntries(running, lastWrite).length > 0,
-    );
+    const newLease = `${ETCD_PREFIX}/subnets/10.244.101.0-24`;
+    await waitUntil('the last write to be logged', () => listWrites(running, newLease).length > 0);
 
     // Replacing the old MAC follows the edited site file. A revert would replace the new MAC.
-    const replacesOldMac = ({ msg, before }: LogEntry) =>
-      msg === `Updated ${LEASE}` && String(before).includes('2e:db:2e');
-    const otherWrites = findLogEntries(running, /^(Created|Updated) /).filter(
-      (line) => !replacesOldMac(line),
-    );
+    const replacesOldMac = ({ action, object, before }: LogEntry) =>
+      action === 'update' && object === LEASE && String(before).includes('2e:db:2e');
+    const otherWrites = listWrites(running).filter((line) => !replacesOldMac(line));
     expect(applied).toEndWith(0);
     expect(removed).toEndWith(0);
     expect((await etcdClient.all())[LEASE]).toBeUndefined();
-    expect(otherWrites.map(({ msg }) => msg)).toEqual([lastWrite]);
+    expect(otherWrites).toMatchObject([{ action: 'create', object: newLease }]);
   });
 
   it('waits for etcd, and resynchronizes after etcd and the API server have compacted their history', async () => {
@@ -411,7 +427,7 @@ describe('watch', () => {
     expect(isAnnotated(21)).toBe(true);
     expect(isAnnotated(22)).toBe(true);
     expect((await etcdClient.all())[LEASE]).toEqual({ value: LEASE_VALUE, expires: false });
-    expect(findLogEntries(running, /^(Created|Updated) /)).toHaveLength(3);
+    expect(listWrites(running)).toHaveLength(3);
     expect(parseLog(running).at(-1)?.msg).toBe('Stopped');
   });
 
@@ -442,11 +458,13 @@ describe('watch', () => {
     expect(annotations('node-21')).toEqual(UNRELATED_ANNOTATIONS);
     rmSync(file);
     await running.clock.advanceUntil('both Nodes to be annotated', areBothAnnotated);
-    await waitUntil('the log entry', () => /Updated node-22/.test(running.stderr()));
+    await waitUntil('the log entry', () => /object=node-22/.test(running.stderr()));
     expect(running.stderr()).toMatch(
       /^\d{4}-\d\d-\d\dT[\d:.]+Z info {2}Connecting to etcd site=site-a$/m,
     );
-    expect(running.stderr()).toMatch(/Z info {2}Updated node-21 place=nodes\n/);
+    expect(running.stderr()).toMatch(
+      /Z info {2}Updated the flannel annotations of node-21, which were already missing when watch connected to Kubernetes place=nodes action=update object=node-21 node=node-21 cause=missing-at-startup\n/,
+    );
   });
 
   it('suspends reconciliation while the site file is invalid', async () => {

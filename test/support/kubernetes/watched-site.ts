@@ -68,6 +68,7 @@ export function useWatchedSites() {
       untilMetric: (line: string) =>
         until(line, async () => (await fetchMetrics()).includes(`flannel_bigip_${line}\n`)),
       fetchReadiness: () => fetch(`http://${address}/readyz`),
+      fetchPage: async () => (await fetch(`http://${address}/`)).text(),
     };
   }
 

@@ -122,3 +122,13 @@ it('shows the fix and a documentation link below each problem', () => {
     ),
   ]);
 });
+
+it('describes the first of many recent changes, and counts the others', () => {
+  const restored = [
+    { place: 'bigip-1', messages: ['Restored the route to a'], objects: ['a', 'b', 'c'], at: now },
+  ];
+  const page = renderWatchPage({ ...WITHOUT_EVENTS, diagnosis: null, restored });
+
+  expect(page).toContain('<p>Restored the route to a.</p><p>Made 2 similar changes.</p>');
+  expect(page).toContain('03:04 UTC, 0s ago, on bigip-1: a, b');
+});

@@ -1,9 +1,12 @@
 import type { RestoredObjects } from '../../../model/watch-status.ts';
-import { truncatedList } from '../../../util/wording.ts';
+import { ownValue } from '../../../util/json-object.ts';
+import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';
 import { renderSection } from './layout.ts';
 import { renderNote } from './prose.ts';
 import { formatElapsed, formatTime } from './times.ts';
+
+const LOCATIONS = { etcd: 'in etcd', nodes: 'in Kubernetes' };
 
 /** Renders the section of the status page that lists the latest writes of `watch`. Returns null if there are none. */
 export function renderRecentChanges(changes: readonly RestoredObjects[], now: Date): Markup | null {
@@ -12,10 +15,17 @@ export function renderRecentChanges(changes: readonly RestoredObjects[], now: Da
   return renderSection('Recent changes', htmlElement('ul', { class: 'news' }, items));
 }
 
-function renderRecentChange(
-  { about: subject, objects, at: time }: RestoredObjects,
-  now: Date,
-): Markup {
-  const details = `${formatTime(time, now)}, ${formatElapsed(time, now)} ago: ${truncatedList(objects, 2)}`;
-  return plainElement('li', plainElement('p', `Reconciled ${subject}`), renderNote(details));
+function renderRecentChange({ place, messages, objects, at }: RestoredObjects, now: Date): Markup {
+  const omittedCount = objects.length - messages.length;
+  const sentences = [
+    ...messages,
+    ...(omittedCount > 0 ? [`Made ${pluralize(omittedCount, 'similar change')}`] : []),
+  ];
+  const location = ownValue(LOCATIONS, place) ?? `on ${place}`;
+  const details = `${formatTime(at, now)}, ${formatElapsed(at, now)} ago, ${location}: ${truncatedList(objects, 2)}`;
+  return plainElement(
+    'li',
+    sentences.map((sentence) => plainElement('p', `${sentence}.`)),
+    renderNote(details),
+  );
 }
