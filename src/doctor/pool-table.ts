@@ -58,9 +58,16 @@ export const POOL_TABLE_HEADER = [
   'PROBLEM',
 ] as const;
 
+export interface PoolTableRow {
+  readonly state: PoolRow['state'];
+  readonly cells: readonly string[];
+}
+
 interface PoolTable {
   /** The pools with a problem, worst first. A pool that several BIG-IPs have appears once, with its worst problem. */
-  readonly rows: readonly { readonly state: PoolRow['state']; readonly cells: readonly string[] }[];
+  readonly rows: readonly PoolTableRow[];
+  /** The pools without a problem on any BIG-IP. Their last cell is empty. */
+  readonly healthyRows: readonly PoolTableRow[];
   /** Sentences about the healthy pools, or about the lack of any pool. */
   readonly notes: readonly string[];
 }
@@ -71,9 +78,9 @@ export function buildPoolTable(diagnosis: TableInput & Pick<Diagnosis, 'observed
   const groups = [
     ...groupBy(listPoolRows(diagnosis).toSorted(bySeverity), ({ pool }) => pool).values(),
   ];
-  const rows = groups.flatMap((group) => {
+  const allRows = groups.flatMap((group) => {
     const [worst] = group;
-    if (worst === undefined || worst.state === 'ok') return [];
+    if (worst === undefined) return [];
     const affected = group
       .filter(({ message }) => message === worst.message)
       .map(({ bigip }) => bigip);
@@ -87,14 +94,16 @@ export function buildPoolTable(diagnosis: TableInput & Pick<Diagnosis, 'observed
         worst.service ?? '-',
         virtualServers,
         `${worst.serving}/${worst.members}`,
-        `${worst.message}${place}`,
+        worst.message === null ? '' : `${worst.message}${place}`,
       ],
     };
   });
 
+  const rows = allRows.filter(({ state }) => state !== 'ok');
   const healthyGroups = groups.filter(([worst]) => worst?.state === 'ok');
   return {
     rows,
+    healthyRows: allRows.filter(({ state }) => state === 'ok'),
     notes: [
       ...describeHealthyPools(healthyGroups.flat(), healthyGroups.length, rows.length > 0),
       ...askAboutContext(diagnosis),

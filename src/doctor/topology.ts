@@ -10,7 +10,7 @@ import { getLeasesForReachability } from '../plan/nodes/node-reservations.ts';
 import type { BigIp } from '../site/site.ts';
 import { isMarkedDown } from '../traffic/member-state.ts';
 import type { PathCause, PathState } from '../traffic/path-state.ts';
-import { isInMaintenance } from '../traffic/paths.ts';
+import { isInMaintenance, type NodePaths } from '../traffic/paths.ts';
 import { hasOnlyNodeMembers, type Pool } from '../traffic/pools.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 import { groupBy } from '../util/group-by.ts';
@@ -20,6 +20,7 @@ import type { Diagnosis } from './diagnose.ts';
 /** The reason for a link's state: the cause in the traffic model, a failed check that the model cannot see, or the state of a node port. */
 export type LinkEvidence =
   | PathCause
+  | 'monitors-without-path'
   | 'no-return-path'
   | 'host-failure'
   | 'maintenance'
@@ -27,16 +28,28 @@ export type LinkEvidence =
   | 'node-port-down'
   | 'node-port-untested';
 
+/** `not-ready`: the node is NotReady and has no ready pool member, so it needs no path. */
+export type LinkState = PathState | 'not-ready';
+
 export interface Link {
-  readonly state: PathState;
+  readonly state: LinkState;
   readonly evidence: LinkEvidence;
 }
 
 const UNTRACED_LINK: Link = { state: 'unknown', evidence: 'untraced' };
+const MAINTENANCE_LINK: Link = { state: 'not-ready', evidence: 'maintenance' };
 
 export interface Topology {
   readonly nodes: readonly TopologyNode[];
-  readonly bigips: readonly { readonly bigip: BigIp; readonly state: PathState }[];
+  readonly bigips: readonly TopologyBigip[];
+}
+
+export interface TopologyBigip {
+  readonly bigip: BigIp;
+  /** `down` if the BIG-IP reaches no pod, and `degraded` if only some of its paths are missing. */
+  readonly state: LinkState | 'degraded';
+  /** The reason for the states `down` and `degraded`. Null in any other state. */
+  readonly problem: 'paths-missing' | 'pools-down' | 'nodes-unreachable' | null;
 }
 
 export interface TopologyNode {
@@ -47,11 +60,19 @@ export interface TopologyNode {
   /** The path from each BIG-IP, in the order of `Topology.bigips`. */
   readonly links: readonly Link[];
   /** `down` if any link is down, and otherwise the state of the link with the best evidence. */
-  readonly state: PathState;
+  readonly state: LinkState;
+  /** True if Kubernetes reports the Node as NotReady, whatever the state of its links. */
+  readonly isNotReady: boolean;
 }
 
 /** If one of these checks fails for a BIG-IP, pods cannot reply to it even though its routes are correct. */
 const RETURN_PATH_CHECKS: readonly CheckId[] = ['etcd-bigip-lease', 'bigip-way-back'];
+
+const MISSING_PATH_EVIDENCE: readonly LinkEvidence[] = [
+  'no-path',
+  'no-return-path',
+  'monitors-without-path',
+];
 
 type LinkFinder = (lease: Lease) => Link;
 
@@ -71,26 +92,36 @@ export function buildTopology(diagnosis: Diagnosis): Topology {
       : createPodLinkFinder(name, diagnosis);
   });
 
+  const notReadyNames = new Set(
+    getKnownNodes(observed.nodes)
+      .filter(({ isReady }) => isReady === false)
+      .map(({ name }) => name),
+  );
   const nodes = nodeLeases.map((lease) => {
     const links = linkFinders.map((findLink) => findLink(lease));
     const [address] = [...leasePublicIPs(lease), ...lease.addresses];
     const ip = address ? addressToString(address) : null;
     const name = nodeNames.get(lease.object) ?? ip ?? lease.name;
-    return { name, ip, lease, links, state: combineLinks(links) };
+    return {
+      name,
+      ip,
+      lease,
+      links,
+      state: combineLinks(links),
+      isNotReady: notReadyNames.has(name),
+    };
   });
   const bigips = site.bigips.map((bigip, index) => {
     const links = nodes.flatMap((node) => node.links[index] ?? []);
-    return {
-      bigip,
-      state: determineBigipState(links, trafficByBigip.get(bigip.name)?.clusterPools ?? []),
-    };
+    const pools = trafficByBigip.get(bigip.name)?.clusterPools ?? [];
+    return { bigip, ...assessBigip(links, pools) };
   });
   return { nodes, bigips };
 }
 
 /** Returns `down` if any link is down, and otherwise the state of the link with the best evidence. */
-export function combineLinks(links: readonly Link[]): PathState {
-  const precedence: readonly PathState[] = ['down', 'verified', 'routed'];
+export function combineLinks(links: readonly Link[]): LinkState {
+  const precedence: readonly LinkState[] = ['down', 'verified', 'routed', 'not-ready'];
   return precedence.find((state) => links.some((link) => link.state === state)) ?? 'unknown';
 }
 
@@ -98,19 +129,36 @@ export function hasVerifiedLink({ links }: TopologyNode): boolean {
   return links.some(({ state }) => state === 'verified');
 }
 
-/** Determines the state of a BIG-IP in the diagram. It is down only if all its nodes or all its pools are down, and no node is verified. */
-function determineBigipState(links: readonly Link[], pools: readonly Pool[]): PathState {
-  const otherLinks = links.filter(({ state }) => state !== 'down');
-  const bestState = combineLinks(otherLinks);
-  if (bestState === 'verified') return bestState;
+/** Lists the names of the BIG-IPs that cannot reach at least one of the nodes. */
+export function listBigipsWithDownLink(
+  nodes: readonly TopologyNode[],
+  bigips: readonly BigIp[],
+): string[] {
+  return bigips
+    .filter((_, index) => nodes.some(({ links }) => links[index]?.state === 'down'))
+    .map(({ name }) => name);
+}
 
-  const isEveryLinkDown = links.length > 0 && otherLinks.length === 0;
-  const isEveryPoolDown = pools.length > 0 && pools.every(({ state }) => state === 'down');
-  return isEveryLinkDown || isEveryPoolDown ? 'down' : bestState;
+/** A node that does not respond over a correct path is no fault of the BIG-IP, as long as other nodes respond. A missing path always is. */
+function assessBigip(links: readonly Link[], pools: readonly Pool[]): Omit<TopologyBigip, 'bigip'> {
+  const neededLinks = links.filter(({ state }) => state !== 'not-ready');
+  const bestState = combineLinks(neededLinks.filter(({ state }) => state !== 'down'));
+  const isEveryLinkDown =
+    neededLinks.length > 0 && neededLinks.every(({ state }) => state === 'down');
+  const isEveryPoolDown =
+    bestState !== 'verified' && pools.length > 0 && pools.every(({ state }) => state === 'down');
+
+  if (neededLinks.some(({ evidence }) => MISSING_PATH_EVIDENCE.includes(evidence))) {
+    const state = isEveryLinkDown || isEveryPoolDown ? 'down' : 'degraded';
+    return { state, problem: 'paths-missing' };
+  }
+  if (isEveryPoolDown) return { state: 'down', problem: 'pools-down' };
+  if (isEveryLinkDown) return { state: 'down', problem: 'nodes-unreachable' };
+  return { state: bestState, problem: null };
 }
 
 /** Shows the paths to the node addresses, for a BIG-IP whose pools hold nothing else. */
-function createNodePortLinkFinder({ clusterPools, addressPaths }: Traffic): LinkFinder {
+function createNodePortLinkFinder({ clusterPools, addressPaths, cluster }: Traffic): LinkFinder {
   const downPools = new Set(
     clusterPools.filter(({ state }) => state === 'down').map(({ path }) => path),
   );
@@ -120,6 +168,7 @@ function createNodePortLinkFinder({ clusterPools, addressPaths }: Traffic): Link
     const paths = pathsByNode.get(lease.name) ?? [];
     if (paths.some(({ state }) => state === 'verified'))
       return { state: 'verified', evidence: 'node-port-up' };
+    if (cluster.isNodeReady(lease.name) === false) return MAINTENANCE_LINK;
 
     const downMembers = paths.flatMap(({ evidence }) => evidence.members);
     if (downMembers.length === 0) return { state: 'unknown', evidence: 'node-port-untested' };
@@ -142,15 +191,20 @@ function createPodLinkFinder(
 
   return (lease) => {
     const status = traffic?.nodes.get(lease.name);
-    if (status && status.state !== 'verified' && isInMaintenance(status))
-      return { state: 'unknown', evidence: 'maintenance' };
-    const link = status ? { state: status.state, evidence: status.cause } : UNTRACED_LINK;
+    if (status && status.state !== 'verified' && isInMaintenance(status)) return MAINTENANCE_LINK;
+    const link = status ? convertToLink(status) : UNTRACED_LINK;
     const isSilent = link.evidence === 'no-reply' && status?.evidence.unansweredPing === 'silent';
     if (link.state === 'down' && !isSilent) return link;
 
     const isLocalNode = lease.object === localNode?.lease?.object;
     return addReport(link, bigipChecks, isLocalNode, isEveryMemberDown);
   };
+}
+
+/** A monitor needs some time to mark a member as down, so a member can still be up after its route was deleted. */
+function convertToLink({ state, cause, doubt }: NodePaths): Link {
+  const lacksPath = cause === 'monitors' && doubt === 'broken';
+  return { state, evidence: lacksPath ? 'monitors-without-path' : cause };
 }
 
 function addReport(

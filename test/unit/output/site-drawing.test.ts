@@ -16,13 +16,13 @@ import { diagnoseSite } from '../doctor/observations.ts';
 /** Returns the boxes as `state name`, nodes first, and the state of each line, node by node. */
 function drawDiagnosis(diagnosis: Diagnosis) {
   const { text } = drawSite(buildTopology(diagnosis), diagnosis);
-  const boxes = text.matchAll(/class="box (\w+)"[^>]*><p class="name"><span>([^<]*)/g);
-  const nodes = text.matchAll(/data-node="([^"]*)" data-state="(\w+)"/g);
+  const boxes = text.matchAll(/class="box ([\w-]+)"[^>]*><p class="name"><span>([^<]*)/g);
+  const nodes = text.matchAll(/data-node="([^"]*)" data-state="([\w-]+)"/g);
   return {
     text,
     boxes: [...boxes].map(([, state, name]) => `${state} ${name}`),
     nodes: Object.fromEntries([...nodes].map(([, name, state]) => [name, state])),
-    lines: [...text.matchAll(/class="link (\w+)"/g)].map(([, state]) => state).join(' '),
+    lines: [...text.matchAll(/class="link ([\w-]+)"/g)].map(([, state]) => state).join(' '),
   };
 }
 
@@ -46,8 +46,9 @@ describe.each(['vxlan', 'static-routes'] as const)('the site diagram in %s mode'
   });
 
   it('marks only the lines of a unit without routes as down', () => {
-    const { boxes, lines } = draw({ mode, nodeCount: 2, standby: 'without routes' });
+    const { boxes, lines, text } = draw({ mode, nodeCount: 2, standby: 'without routes' });
     expect(lines).toBe('verified down verified down');
+    expect(text).toContain('<b>✗ unreachable from bigip-2</b>');
     expect(boxes.slice(-2)).toEqual(['verified bigip-1 (active)', 'down bigip-2 (standby)']);
   });
 
@@ -68,7 +69,7 @@ describe.each(['vxlan', 'static-routes'] as const)('the site diagram in %s mode'
 
   it('collapses failed nodes beyond the first four', () => {
     const { boxes, text } = draw({ mode, nodeCount: 200, standby: 'without routes' });
-    expect(text).toMatch(/Down:<\/b> 10\.1\.10\.11, .*, 10\.1\.10\.210</);
+    expect(text).toMatch(/Unreachable:<\/b> 10\.1\.10\.11, .*, 10\.1\.10\.210</);
     expect(boxes.slice(3, -2)).toEqual(['down 10.1.10.14', 'down 196 more nodes']);
   });
 
@@ -96,18 +97,41 @@ describe('the evidence for the state of a node', () => {
     });
   });
 
-  it('draws a node without a route as down, but not its BIG-IP', () => {
+  it('draws a node without a route as down, and its BIG-IP as degraded', () => {
     const { boxes, text } = drawCluster({ routes: [routeTo(11)] });
-    expect(boxes).toEqual(['down node-12', 'routed node-11', 'routed bigip-1']);
+    expect(boxes).toEqual(['down node-12', 'routed node-11', 'degraded bigip-1']);
     expect(text).toContain('The path to pods is missing');
   });
 
-  it('draws a node whose members are down as down, and says so in words', () => {
+  it.each(['down', 'up'] as const)(
+    'does not draw a BIG-IP green while a route is missing and the member behind it is %s',
+    (state) => {
+      const members = [member('10.244.11.2'), member('10.244.12.2', state)];
+      const { boxes, text } = drawCluster({ routes: [routeTo(11)], members });
+      expect(boxes.at(-1)).toBe('degraded bigip-1');
+      expect(text).toContain('<b>! paths missing</b>');
+    },
+  );
+
+  it.each([
+    ['pods', '10.244.11.2'],
+    ['node ports', '10.1.10.11'],
+  ])('draws a drained node as NotReady, and its BIG-IP green, if pools hold %s', (_, address) => {
+    const diagnosis = diagnoseCluster({
+      nodes: [flannelNode(11), flannelNode(12, { isReady: false })],
+      device: { routes: [routeTo(11)], members: [member(address)] },
+    });
+    const { boxes, text } = drawDiagnosis(diagnosis);
+    expect(boxes).toEqual(['not-ready node-12', 'verified node-11', 'verified bigip-1']);
+    expect(text).toContain('Nodes: 1 NotReady, 1 verified');
+  });
+
+  it('draws a node whose members are down as unreachable from the BIG-IP, and says why', () => {
     const { nodes, text } = drawCluster({
       members: [member('10.244.11.2'), member('10.244.12.2', 'down')],
     });
     expect(nodes).toEqual({ 'node-11': 'verified', 'node-12': 'down' });
-    expect(text).toContain('<b>✗ down</b></p><p>Pool members are down</p>');
+    expect(text).toContain('<b>✗ unreachable from bigip-1</b></p><p>Pool members are down</p>');
   });
 
   it('draws nothing as verified if every member is down, even if pods reply to pings', () => {

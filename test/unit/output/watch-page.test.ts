@@ -53,8 +53,13 @@ const WITHOUT_EVENTS = { since: new Map(), conditions: [], restored: [], autoRel
 
 it.each([
   ['pass', '✓ Traffic is verified', 'up', 'up'],
-  ['fail', '✗ Some traffic is lost. 1 of 2 nodes is down: node-12', 'up', 'down'],
-  ['fail', '✗ Traffic is lost. 2 of 2 nodes are down', 'down', 'down'],
+  [
+    'fail',
+    '✗ Some traffic is lost. 1 of 2 nodes is unreachable from bigip-1: node-12',
+    'up',
+    'down',
+  ],
+  ['fail', '✗ Traffic is lost. 2 of 2 nodes are unreachable from bigip-1', 'down', 'down'],
   ['warn', '! Traffic is not verified', null, null],
 ] as const)(
   'shows the same page as doctor below the %s banner "%s"',
@@ -91,7 +96,14 @@ it('lists a problem of both units once, with the earlier start time', () => {
 it('does not announce a broken standby unit as an outage of all nodes', () => {
   const diagnosis = diagnoseHaSite({ mode: 'static-routes', standby: 'without routes' });
   expect(renderWatchPage({ ...WITHOUT_EVENTS, diagnosis })).toContain(
-    ' 3 of 3 nodes are down for bigip-2</strong>',
+    ' 3 of 3 nodes are unreachable from bigip-2</strong>',
+  );
+});
+
+it('names both units if neither reaches a node', () => {
+  const diagnosis = diagnoseHaSite({ mode: 'static-routes', lostNodes: [12] });
+  expect(renderWatchPage({ ...WITHOUT_EVENTS, diagnosis })).toContain(
+    ' 1 of 3 nodes is unreachable from bigip-1 and bigip-2: 10.1.10.12</strong>',
   );
 });
 

@@ -3,13 +3,14 @@
 import type { Check, CheckStatus } from '../../../doctor/check.ts';
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
 import { listPoolRows, type PoolRow } from '../../../doctor/pool-table.ts';
-import { hasVerifiedLink, type Topology } from '../../../doctor/topology.ts';
+import { type Topology, type TopologyNode } from '../../../doctor/topology.ts';
 import type { Verdict } from '../../../doctor/verdict.ts';
+import { groupBy } from '../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { formatInconclusiveAndSymptomCounts, listChecksNotRun } from '../displayed-status.ts';
 import type { Problem } from './check-lists.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';
-import { formatStateCounts } from './link-states.ts';
+import { formatStateCounts, formatUnreachableFrom } from './link-states.ts';
 import { findWorstStatus, STATUS_SYMBOLS } from './status.ts';
 
 interface Summary {
@@ -17,6 +18,9 @@ interface Summary {
   readonly headline: string;
   readonly details: string;
 }
+
+/** The headline names the unreachable nodes only if there are at most this many. */
+const MAX_HEADLINE_NAMES = 3;
 
 const TRAFFIC_HEADLINES: Readonly<Record<Verdict['traffic'], string>> = {
   verified: 'Traffic is verified',
@@ -39,8 +43,11 @@ export function buildBannerSummary(
   }
 
   const { traffic, message } = diagnosis.verdict;
-  const { nodes } = topology;
-  const isProven = traffic === 'verified' && nodes.every(({ state }) => state !== 'down');
+  const { nodes, bigips } = topology;
+  const isProven =
+    traffic === 'verified' &&
+    nodes.every(({ state }) => state !== 'down') &&
+    bigips.every(({ problem }) => problem === null);
 
   const nodeCounts = nodes.length > 0 ? `Nodes: ${formatStateCounts(nodes)}. ` : '';
   const checkCounts = [
@@ -59,12 +66,16 @@ function formatHeadline(diagnosis: Diagnosis, topology: Topology, failureCount: 
   const { traffic } = diagnosis.verdict;
   const isServed = ({ bigip, serving }: PoolRow) =>
     serving > 0 && diagnosis.trafficByBigip.get(bigip)?.isActive;
-  const isPartialLoss = traffic === 'lost' && listPoolRows(diagnosis).some(isServed);
+  const pools = listPoolRows(diagnosis);
+  const isPartialLoss = traffic === 'lost' && pools.some(isServed);
   const verdict = isPartialLoss ? 'Some traffic is lost' : TRAFFIC_HEADLINES[traffic];
-  const downNote = describeDownNodes(topology);
-  if (traffic !== 'verified') return downNote === null ? verdict : `${verdict}. ${downNote}`;
+  const unreachableNote = describeUnreachableNodes(topology);
+  if (traffic !== 'verified') {
+    const note = unreachableNote ?? describeNotReadyNodes(topology, pools);
+    return note === null ? verdict : `${verdict}. ${note}`;
+  }
 
-  if (downNote !== null) return `${verdict}, but ${downNote}`;
+  if (unreachableNote !== null) return `${verdict}, but ${unreachableNote}`;
   if (failureCount === 0) return verdict;
   return `${verdict}, but there ${failureCount === 1 ? 'is' : 'are'} ${pluralize(failureCount, 'failure')}`;
 }
@@ -82,24 +93,33 @@ function countWithStatus(results: readonly Pick<Check, 'status'>[], status: Chec
   return results.filter((result) => result.status === status).length;
 }
 
-/**
- * Says how many nodes are down. If only some BIG-IPs cannot reach a node, each BIG-IP gets its own count, so that a broken standby unit is not
- * mistaken for an outage.
- */
-function describeDownNodes({ nodes, bigips }: Topology): string | null {
-  const downNodes = nodes.filter(({ state }) => state === 'down');
-  if (downNodes.length === 0) return null;
+/** Says how many nodes each BIG-IP cannot reach, so that a broken standby unit is not mistaken for an outage. */
+function describeUnreachableNodes({ nodes, bigips }: Topology): string | null {
+  const unreachableNodes = nodes.filter(({ state }) => state === 'down');
+  if (unreachableNodes.length === 0) return null;
 
-  const describeShare = (count: number) =>
-    `${count} of ${pluralize(nodes.length, 'node')} ${count === 1 ? 'is' : 'are'} down`;
-  if (downNodes.some(hasVerifiedLink)) {
-    const shares = bigips.flatMap(({ bigip }, index) => {
-      const count = nodes.filter(({ links }) => links[index]?.state === 'down').length;
-      return count > 0 ? [`${describeShare(count)} for ${bigip.name}`] : [];
-    });
-    return shares.join(', and ');
-  }
+  const shares = bigips.flatMap(({ bigip }, index) => {
+    const lostNodes = unreachableNodes.filter(({ links }) => links[index]?.state === 'down');
+    return lostNodes.length > 0 ? { name: bigip.name, text: formatShare(lostNodes, nodes) } : [];
+  });
+  const clauses = [...groupBy(shares, ({ text }) => text)].map(
+    ([share, group]) => `${share} ${formatUnreachableFrom(group.map(({ name }) => name))}`,
+  );
+  const isShortList =
+    unreachableNodes.length < nodes.length && unreachableNodes.length <= MAX_HEADLINE_NAMES;
+  const names = unreachableNodes.map(({ name }) => name).join(', ');
+  return clauses.length === 1 && isShortList ? `${clauses[0]}: ${names}` : clauses.join(', and ');
+}
 
-  const names = truncatedList(downNodes.map(({ name }) => name));
-  return `${describeShare(downNodes.length)}${downNodes.length < nodes.length ? `: ${names}` : ''}`;
+/** A drained node beside an unrelated outage is no news, so NotReady nodes are mentioned only if pods were lost with them. */
+function describeNotReadyNodes({ nodes }: Topology, pools: readonly PoolRow[]): string | null {
+  const notReadyNodes = nodes.filter(({ isNotReady }) => isNotReady);
+  const werePodsLost = pools.some(({ problem }) => problem === 'pods-lost-with-nodes');
+  return werePodsLost && notReadyNodes.length > 0
+    ? `${formatShare(notReadyNodes, nodes)} NotReady`
+    : null;
+}
+
+function formatShare(share: readonly TopologyNode[], nodes: readonly TopologyNode[]): string {
+  return `${share.length} of ${pluralize(nodes.length, 'node')} ${share.length === 1 ? 'is' : 'are'}`;
 }

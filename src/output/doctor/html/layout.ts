@@ -1,6 +1,6 @@
 /**
- * The layout that the report of `doctor` and the status page of `watch` share: the banner, the pools, the problems beside the diagram, and then
- * the checks that found no problem.
+ * The layout that the report of `doctor` and the status page of `watch` share: the banner, the worst pools, the problems beside the diagram,
+ * the other pools, and then the checks that found no problem.
  */
 
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
@@ -10,7 +10,7 @@ import { buildBannerSummary, renderBanner } from './banner.ts';
 import { type Problem, renderOtherChecks, renderProblems } from './check-lists.ts';
 import { htmlElement, Markup, plainElement } from './element.ts';
 import { drawAddressMaps } from './map-drawing.ts';
-import { renderPoolTable, renderScope } from './pool-table.ts';
+import { renderPoolTables, renderScope } from './pool-table.ts';
 import { drawSite } from './site-drawing.ts';
 import { PAGE_CSS } from './style.ts';
 
@@ -44,7 +44,7 @@ export function renderPage(content: PageContent): string {
   const overview = leftColumn
     ? htmlElement('div', { class: 'columns' }, leftColumn, diagram)
     : [diagram, extraSection];
-  const poolTable = diagnosis && renderPoolTable(diagnosis);
+  const poolTables = diagnosis && renderPoolTables(diagnosis);
   const otherChecks = renderOtherChecks(sections, problems);
   const addressMaps = diagnosis ? drawAddressMaps(diagnosis).map(wrapInDrawingContainer) : [];
 
@@ -54,8 +54,9 @@ export function renderPage(content: PageContent): string {
     origin,
     diagnosis && renderScope(diagnosis),
     renderBanner(summary),
-    poolTable && renderSection('Pools', poolTable),
+    poolTables?.first ? renderSection('Pools', poolTables.first) : null,
     overview,
+    poolTables?.others ? renderSection('Other pools', poolTables.others) : null,
     otherChecks && renderSection(problemList ? 'Other checks' : 'Checks', otherChecks),
     addressMaps.length > 0 ? renderSection('Subnet allocation', ...addressMaps) : null,
   );

@@ -1,42 +1,82 @@
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
-import { buildPoolTable, POOL_TABLE_HEADER } from '../../../doctor/pool-table.ts';
+import {
+  buildPoolTable,
+  POOL_TABLE_HEADER,
+  type PoolTableRow,
+} from '../../../doctor/pool-table.ts';
 import { describeScope, formatScopeLines } from '../../../doctor/scope-summary.ts';
+import { pluralize } from '../../../util/wording.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';
 import { renderNote } from './prose.ts';
 import { STATUS_SYMBOLS } from './status.ts';
 
 const CLASS_BY_STATE = { lost: 'fail', 'at-risk': 'fail', warning: 'warn', ok: 'pass' } as const;
 
-/** Renders the pools with a problem, and a line for the healthy ones. Returns null if no BIG-IP's pools were read. */
-export function renderPoolTable(diagnosis: Diagnosis): Markup | null {
-  const { rows, notes } = buildPoolTable(diagnosis);
-  if (rows.length === 0 && notes.length === 0) return null;
+/** The first table is short, so that the problems and their fixes stay near the top of a phone's screen. */
+const MAX_FIRST_ROWS = 5;
+const MAX_OTHER_ROWS = 100;
 
-  const titles = POOL_TABLE_HEADER.map((title) => `${title[0]}${title.slice(1).toLowerCase()}`);
-  const header = plainElement(
-    'tr',
-    titles.map((title) => htmlElement('th', { scope: 'col' }, title)),
+const OTHER_POOLS_ID = 'other-pools';
+
+const TITLES = POOL_TABLE_HEADER.map((title) => `${title[0]}${title.slice(1).toLowerCase()}`);
+
+interface PoolTables {
+  /** The worst pools, and sentences that sum up the rest. Null if no BIG-IP's pools were read. */
+  readonly first: Markup | null;
+  /** The remaining pools, worst first. Null if there are none. */
+  readonly others: Markup | null;
+}
+
+/** Renders the pools in two parts. Healthy pools are in the first part only if no pool has a problem. */
+export function renderPoolTables(diagnosis: Diagnosis): PoolTables {
+  const { rows: problemRows, healthyRows, notes } = buildPoolTable(diagnosis);
+  const firstRows = (problemRows.length > 0 ? problemRows : healthyRows).slice(0, MAX_FIRST_ROWS);
+  if (firstRows.length === 0 && notes.length === 0) return { first: null, others: null };
+
+  const otherRows = [...problemRows, ...healthyRows].slice(firstRows.length);
+  const laterCount = problemRows.length - firstRows.length;
+  const laterNote = `${pluralize(laterCount, 'more pool')} ${laterCount === 1 ? 'has' : 'have'} a problem.`;
+  const sentences = laterCount > 0 ? [laterNote, ...notes] : notes;
+  const link = [' ', htmlElement('a', { href: `#${OTHER_POOLS_ID}` }, 'See the other pools')];
+  return {
+    first: plainElement(
+      'div',
+      firstRows.length > 0 ? renderTable(firstRows) : null,
+      plainElement('p', sentences.join(' '), otherRows.length > 0 ? link : null),
+    ),
+    others: renderOtherPools(otherRows),
+  };
+}
+
+function renderOtherPools(rows: readonly PoolTableRow[]): Markup | null {
+  if (rows.length === 0) return null;
+  const omittedNote = `Showing ${MAX_OTHER_ROWS} of ${rows.length} pools. \`flannel-bigip doctor -o json\` lists all pools.`;
+  return htmlElement(
+    'div',
+    { id: OTHER_POOLS_ID },
+    rows.length > MAX_OTHER_ROWS ? renderNote(omittedNote) : null,
+    renderTable(rows.slice(0, MAX_OTHER_ROWS)),
   );
-  const body = rows.map(({ state, cells }) => {
-    const status = CLASS_BY_STATE[state];
-    const cellElements = cells.map((cell, index) =>
-      index === cells.length - 1
-        ? htmlElement('td', { class: status }, `${STATUS_SYMBOLS[status]} ${cell}`)
-        : htmlElement('td', { class: 'mono', 'data-title': titles[index] ?? '' }, cell),
-    );
-    return plainElement('tr', cellElements);
-  });
-  const table = htmlElement(
+}
+
+function renderTable(rows: readonly PoolTableRow[]): Markup {
+  const header = TITLES.map((title) => htmlElement('th', { scope: 'col' }, title));
+  return htmlElement(
     'table',
     { class: 'pools' },
-    plainElement('thead', header),
-    plainElement('tbody', body),
+    plainElement('thead', plainElement('tr', header)),
+    plainElement('tbody', rows.map(renderRow)),
   );
-  return plainElement(
-    'div',
-    rows.length > 0 ? table : null,
-    notes.map((note) => plainElement('p', note)),
+}
+
+function renderRow({ state, cells }: PoolTableRow): Markup {
+  const status = CLASS_BY_STATE[state];
+  const cellElements = cells.map((cell, index) =>
+    index === cells.length - 1
+      ? htmlElement('td', { class: status }, `${STATUS_SYMBOLS[status]} ${cell || 'No problem'}`)
+      : htmlElement('td', { class: 'mono', 'data-title': TITLES[index] ?? '' }, cell),
   );
+  return plainElement('tr', cellElements);
 }
 
 /** Names the cluster and the BIG-IPs. */

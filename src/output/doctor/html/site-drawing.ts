@@ -3,7 +3,10 @@ import {
   combineLinks,
   hasVerifiedLink,
   type Link,
+  type LinkState,
+  listBigipsWithDownLink,
   type Topology,
+  type TopologyBigip,
   type TopologyNode,
 } from '../../../doctor/topology.ts';
 import { hasReservationKey } from '../../../leases/bigip-lease.ts';
@@ -11,14 +14,15 @@ import { getObservedLeases } from '../../../leases/leases.ts';
 import { getObservedDevice } from '../../../model/state.ts';
 import { addressToString, formatSubnet } from '../../../net/address.ts';
 import { findKnownTunnelMac } from '../../../plan/etcd/macs.ts';
-import { type BigIp, type Site, type TunnelBigIp, vxlanBigips } from '../../../site/site.ts';
-import type { PathState } from '../../../traffic/path-state.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../../../site/site.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';
 import {
   EVIDENCE_LABELS,
   formatStateCounts,
+  formatUnreachableFrom,
+  STATE_LABELS,
   STATE_LEGEND,
   STATE_SYMBOLS,
   STATES_WORST_FIRST,
@@ -28,10 +32,10 @@ import { renderNote } from './prose.ts';
 /** A site with more nodes than this is drawn with its nodes grouped by state. */
 const MAX_NODE_BOXES = 8;
 
-/** If the diagram groups the nodes by state, up to this many nodes that are down still get their own box. */
+/** If the diagram groups the nodes by state, up to this many unreachable nodes still get their own box. */
 const MAX_DOWN_BOXES = 4;
 
-/** The list below the diagram names at most this many nodes that are down. */
+/** The list below the diagram names at most this many unreachable nodes. */
 const MAX_DOWN_NAMES = 200;
 
 const SVG_ATTRIBUTES = {
@@ -44,9 +48,9 @@ const SVG_ATTRIBUTES = {
 /** A node, a group of nodes, or a BIG-IP in the diagram. */
 interface Box {
   readonly name: string;
-  readonly state: PathState;
-  /** The text of the box's status badge. The default is the value of `state`. */
-  readonly stateLabel?: string;
+  readonly state: TopologyBigip['state'];
+  /** The text of the box's status badge. */
+  readonly stateLabel: string;
   /** The reasons for the box's state, such as `A pool member is up`. */
   readonly evidence: readonly string[];
   readonly details: readonly string[];
@@ -56,14 +60,14 @@ interface Box {
 
 interface NodeBox extends Box {
   /** The state of the path from each BIG-IP to this box's nodes, in the order of the site file. */
-  readonly lines: readonly PathState[];
+  readonly lines: readonly LinkState[];
 }
 
 /** Draws the nodes on the left, worst first, and connects each of them to the BIG-IPs on the right. */
 export function drawSite(topology: Topology, diagnosis: Diagnosis): Markup {
   const nodeBoxes = buildNodeBoxes(topology.nodes, diagnosis);
-  const bigipBoxes = topology.bigips.map(({ bigip, state }, index) =>
-    buildBigipBox(bigip, state, listLinksOfBigip(topology.nodes, index), diagnosis),
+  const bigipBoxes = topology.bigips.map((bigip, index) =>
+    buildBigipBox(bigip, listLinksOfBigip(topology.nodes, index), diagnosis),
   );
 
   const lines = nodeBoxes.flatMap((node, nodeRow) =>
@@ -88,10 +92,11 @@ export function drawSite(topology: Topology, diagnosis: Diagnosis): Markup {
     htmlElement('svg', SVG_ATTRIBUTES, lines),
     plainElement('div', bigipBoxes.map(drawBox)),
   );
-  return plainElement('div', drawLegend(), diagram, renderDownNodeNames(topology.nodes, nodeBoxes));
+  const legend = drawLegend(nodeBoxes.flatMap((box) => box.lines));
+  return plainElement('div', legend, diagram, renderDownNodeNames(topology.nodes, nodeBoxes));
 }
 
-/** Names the nodes that are down, unless each of them has its own box. */
+/** Names the unreachable nodes, unless each of them has its own box. */
 function renderDownNodeNames(
   nodes: readonly TopologyNode[],
   boxes: readonly NodeBox[],
@@ -100,12 +105,12 @@ function renderDownNodeNames(
   if (!isGrouped) return null;
 
   const names = nodes.filter(({ state }) => state === 'down').map(({ name }) => name);
-  const label = htmlElement('b', { class: 'fail' }, `${STATE_SYMBOLS.down} Down:`);
+  const label = htmlElement('b', { class: 'fail' }, `${STATE_SYMBOLS.down} Unreachable:`);
   return plainElement('p', label, ` ${truncatedList(names, MAX_DOWN_NAMES)}`);
 }
 
-function drawLegend(): Markup {
-  const states: readonly PathState[] = ['verified', 'down', 'routed', 'unknown'];
+function drawLegend(drawnStates: readonly LinkState[]): Markup {
+  const states = STATES_WORST_FIRST.filter((state) => drawnStates.includes(state));
   const items = states.map((state) => {
     const line = htmlElement('line', { x1: 0, y1: 50, x2: 100, y2: 50, class: `sample ${state}` });
     const label = ` ${STATE_SYMBOLS[state]} ${STATE_LEGEND[state]}`;
@@ -123,7 +128,7 @@ function listLinksOfBigip(nodes: readonly TopologyNode[], bigipIndex: number): r
   return nodes.flatMap(({ links }) => links[bigipIndex] ?? []);
 }
 
-/** Gives each node its own box if they all fit. Otherwise only the first nodes that are down get one, and the rest are grouped by state. */
+/** Gives each node its own box if they all fit. Otherwise only the first unreachable nodes get one, and the rest are grouped by state. */
 function buildNodeBoxes(nodes: readonly TopologyNode[], diagnosis: Diagnosis): NodeBox[] {
   return STATES_WORST_FIRST.flatMap((state) => {
     // A node that no BIG-IP reaches is more urgent than one that only some of them reach.
@@ -144,7 +149,7 @@ function buildNodeBoxes(nodes: readonly TopologyNode[], diagnosis: Diagnosis): N
 
 function buildGroupBox(
   name: string,
-  state: PathState,
+  state: LinkState,
   nodes: readonly TopologyNode[],
   site: Site,
 ): NodeBox {
@@ -152,10 +157,17 @@ function buildGroupBox(
   return {
     name,
     state,
+    stateLabel: labelNodes(nodes, state, site),
     evidence: listReasonsForState(nodes, state, site),
     details: [truncatedList(names)],
     lines: site.bigips.map((_, index) => combineLinks(listLinksOfBigip(nodes, index))),
   };
+}
+
+function labelNodes(nodes: readonly TopologyNode[], state: LinkState, { bigips }: Site): string {
+  return state === 'down'
+    ? formatUnreachableFrom(listBigipsWithDownLink(nodes, bigips))
+    : STATE_LABELS[state];
 }
 
 /**
@@ -164,7 +176,7 @@ function buildGroupBox(
  */
 function listReasonsForState(
   nodes: readonly TopologyNode[],
-  state: PathState,
+  state: LinkState,
   { bigips }: Site,
 ): string[] {
   const links = bigips.flatMap(({ name }, index) =>
@@ -181,7 +193,7 @@ function listReasonsForState(
 }
 
 function buildNodeBox(node: TopologyNode, { site, localNode }: Diagnosis): NodeBox {
-  const { name, ip, lease, links, state } = node;
+  const { name, ip, lease, links, state, isNotReady } = node;
   const usesVxlan = vxlanBigips(site).length > 0;
   const vtepMAC = usesVxlan && typeof lease.value !== 'string' ? lease.value.vtepMAC : null;
   const subnets = truncatedList(lease.subnets.map(formatSubnet), 2);
@@ -196,9 +208,10 @@ function buildNodeBox(node: TopologyNode, { site, localNode }: Diagnosis): NodeB
     name: isLocalNode ? `${name} (this node)` : name,
     nodeName: name,
     state,
+    stateLabel: labelNodes([node], state, site),
     evidence: [
       ...listReasonsForState([node], state, site),
-      ...(lease.isUnready ? ['The Node is not Ready'] : []),
+      ...(isNotReady && state !== 'not-ready' ? ['The Node is NotReady'] : []),
     ],
     details,
     lines: links.map((link) => link.state),
@@ -206,11 +219,11 @@ function buildNodeBox(node: TopologyNode, { site, localNode }: Diagnosis): NodeB
 }
 
 function buildBigipBox(
-  bigip: BigIp,
-  state: PathState,
+  topologyBigip: TopologyBigip,
   links: readonly Link[],
   diagnosis: Diagnosis,
 ): Box {
+  const { bigip, state } = topologyBigip;
   const { observed } = diagnosis;
   const device = getObservedDevice(observed, bigip.name);
   const failoverState = device && device.peers.length > 0 ? device.failoverState : null;
@@ -224,11 +237,20 @@ function buildBigipBox(
   return {
     name: failoverState ? `${bigip.name} (${failoverState})` : bigip.name,
     state,
-    // The BIG-IP itself responds and only its paths to pods are down, so the label `down` would be misleading.
-    stateLabel: state === 'down' ? 'paths down' : state,
+    stateLabel: labelBigip(topologyBigip),
     evidence: hasReadFailed ? ['Could not be read'] : nodeCounts,
     details: addresses,
   };
+}
+
+/** The BIG-IP itself responds, so the label names what is wrong instead of calling the device down. */
+function labelBigip({ state, problem }: TopologyBigip): string {
+  if (problem === null) return state;
+  return {
+    'paths-missing': 'paths missing',
+    'pools-down': 'all pools down',
+    'nodes-unreachable': 'reaches no node',
+  }[problem];
 }
 
 function describeTunnel(bigip: TunnelBigIp, { observed, site }: Diagnosis): string[] {
@@ -244,7 +266,7 @@ function describeTunnel(bigip: TunnelBigIp, { observed, site }: Diagnosis): stri
   ];
 }
 
-function drawBox({ name, state, stateLabel = state, evidence, details, nodeName }: Box): Markup {
+function drawBox({ name, state, stateLabel, evidence, details, nodeName }: Box): Markup {
   const nodeAttributes = nodeName !== undefined && { 'data-node': nodeName, 'data-state': state };
   const badge = plainElement('b', `${STATE_SYMBOLS[state]} ${stateLabel}`);
   const box = htmlElement(
