@@ -48,7 +48,7 @@ describe('the pools on the status page', () => {
   });
 
   it('leave the page small in an outage of 5,000 nodes and 2,000 pools', () => {
-    const formatOctets = (n: number) => `${16 + (n >> 8)}.${n & 255}`;
+    const formatOctets = (n: number) => `${32 + (n >> 8)}.${n & 255}`;
     const nodes = Array.from({ length: 5000 }, (_, n) =>
       flannelNode(
         n,
@@ -63,7 +63,7 @@ describe('the pools on the status page', () => {
       members(pods, 'down', { pool: `/k8s/Shared/app${n}_8080_shop` }),
     );
     const site = buildClusterSite({
-      network: { Network: '10.0.0.0/8', Backend: { Type: 'host-gw' } },
+      network: { Network: '10.32.0.0/11', Backend: { Type: 'host-gw' } },
     });
 
     const page = renderPage({

@@ -16,7 +16,8 @@ import { findWorstStatus, STATUS_SYMBOLS } from './status.ts';
 interface Summary {
   readonly status: CheckStatus;
   readonly headline: string;
-  readonly details: string;
+  /** The paragraphs below the headline. */
+  readonly details: readonly string[];
 }
 
 /** The headline names the unreachable nodes only if there are at most this many. */
@@ -39,7 +40,7 @@ export function buildBannerSummary(
   const problemCounts = `${pluralize(failureCount, 'failure')}, ${pluralize(countWithStatus(problems, 'warn'), 'warning')}`;
   if (diagnosis === null || topology === null) {
     const status = findWorstStatus(problems) ?? 'skip';
-    return { status, headline: 'Waiting for the first read', details: `${problemCounts}.` };
+    return { status, headline: 'Waiting for the first read', details: [`${problemCounts}.`] };
   }
 
   const { traffic, message } = diagnosis.verdict;
@@ -58,7 +59,7 @@ export function buildBannerSummary(
   return {
     status: findWorstStatus(problems) ?? (isProven ? 'pass' : 'warn'),
     headline: formatHeadline(diagnosis, topology, failureCount),
-    details: `${message} ${nodeCounts}Results: ${problemCounts}, ${checkCounts}.`,
+    details: [message, `${nodeCounts}Results: ${problemCounts}, ${checkCounts}.`],
   };
 }
 
@@ -85,7 +86,7 @@ export function renderBanner({ status, headline, details }: Summary): Markup {
     'div',
     { class: `verdict ${status}`, role: 'status' },
     plainElement('strong', `${STATUS_SYMBOLS[status]} ${headline}`),
-    plainElement('p', details),
+    details.map((paragraph) => plainElement('p', paragraph)),
   );
 }
 

@@ -49,7 +49,7 @@ export const EVIDENCE_LABELS: Readonly<Record<LinkEvidence, string>> = {
   'no-return-path': 'The return path is missing',
   'host-failure': 'A check on this node failed',
   maintenance: 'Has no ready pool member',
-  untested: 'Not verified, because no pool member is up',
+  untested: 'No health monitor has verified the path',
   'node-port-down': 'Node ports are down, which is normal with externalTrafficPolicy: Local',
   'node-port-untested': 'No monitor result for a node port',
   untraced: 'The path was not checked',

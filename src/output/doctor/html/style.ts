@@ -25,6 +25,7 @@ p { margin: .3rem 0; } .quiet { color: var(--quiet); } a { color: inherit; }
 .pass { color: var(--pass); } .warn, .inconclusive { color: var(--warn); } .fail { color: var(--fail); } .skip { color: var(--skip); }
 .verdict { border: 1px solid; border-radius: .5rem; padding: .6rem 1rem; margin: .8rem 0 0; }
 .verdict strong { font-size: 1.6rem; line-height: 1.3; } .verdict p { margin: 0; color: var(--text); }
+.verdict p + p { margin-top: .3rem; font-size: .87rem; }
 .verdict.pass { background: var(--pass-ground); } .verdict.fail { background: var(--fail-ground); }
 .verdict.warn { background: var(--warn-ground); }
 @media (min-width: 1000px) { .columns { display: grid; grid-template-columns: minmax(0, 2fr) minmax(0, 3fr); gap: 2rem; } }
@@ -66,8 +67,9 @@ table { border-collapse: collapse; width: 100%; } th { text-align: left; padding
 td { border-top: 1px solid var(--line); padding: .3rem .8rem .3rem 0; vertical-align: top; } td.id { width: 12rem; }
 @media (max-width: 700px) {
   body { padding: 12px 10px 40px; } .drawing { padding: 8px; } .verdict strong { font-size: 1.3rem; }
-  .site { grid-template-columns: 6fr 1fr 5fr; } .box { font-size: 12px; padding: .4em .5em; } td.id { width: 7rem; }
-  .map { grid-template-columns: repeat(32, 1fr); }
+  .site { grid-template-columns: 6fr 1fr 5fr; } .box { font-size: 12px; padding: .4em .5em; }
+  td.id, td.id + td { display: block; width: auto; } td.id { padding-bottom: 0; } td.id + td { border: 0; padding-top: 0; }
+  .box b { font-size: 13px; } .map { grid-template-columns: repeat(32, 1fr); }
   .pools thead { display: none; } .pools tr { display: block; border-top: 1px solid var(--line); padding: .3rem 0; }
   .pools td { display: block; border: 0; padding: 0; } .pools td[data-title]::before { content: attr(data-title) ": "; color: var(--quiet); }
 }
