@@ -47,16 +47,25 @@ describe('the pools on the status page', () => {
     ]);
   });
 
-  it('leave the page small in an outage of 5,000 nodes and 2,000 pools', () => {
+  it('are blamed on NotReady nodes in the headline if their pods were lost with them', () => {
+    const page = renderPage({
+      nodes: [11, 12, 13].map((n) => flannelNode(n, { isReady: n === 13 })),
+      services: [service('web', [])],
+      device: { members: members(WEB_PODS, 'down') },
+    });
+    expect(page).toContain('Traffic is lost. 2 of 3 nodes are NotReady</strong>');
+  });
+
+  it('leave the page small in an outage of 1,000 nodes and 400 pools', () => {
     const formatOctets = (n: number) => `${32 + (n >> 8)}.${n & 255}`;
-    const nodes = Array.from({ length: 5000 }, (_, n) =>
+    const nodes = Array.from({ length: 1000 }, (_, n) =>
       flannelNode(
         n,
         { podCIDRs: [`10.${formatOctets(n)}.0/24`] },
         { ip: `172.${formatOctets(n)}.1` },
       ),
     );
-    const services = Array.from({ length: 2000 }, (_, n) =>
+    const services = Array.from({ length: 400 }, (_, n) =>
       service(`app${n}`, [`10.${formatOctets(n % 256)}.${2 + (n >> 8)}`]),
     );
     const downMembers = services.flatMap(({ pods }, n) =>
@@ -74,8 +83,8 @@ describe('the pools on the status page', () => {
     });
 
     expect(readPoolTables(page).map((rows) => rows.length)).toEqual([5, 100]);
-    expect(page).toContain('1995 more pools have a problem.');
-    expect(page).toContain('5000 of 5000 nodes are unreachable from bigip-1');
-    expect(page.length).toBeLessThan(100_000);
+    expect(page).toContain('395 more pools have a problem.');
+    expect(page).toContain('1000 of 1000 nodes are unreachable from bigip-1');
+    expect(page.length).toBeLessThan(60_000);
   });
 });

@@ -3,10 +3,10 @@
 import type { Check, CheckStatus } from '../../../doctor/check.ts';
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
 import { listPoolRows, type PoolRow } from '../../../doctor/pool-table.ts';
-import { type Topology, type TopologyNode } from '../../../doctor/topology.ts';
+import type { Topology, TopologyNode } from '../../../doctor/topology.ts';
 import type { Verdict } from '../../../doctor/verdict.ts';
 import { groupBy } from '../../../util/group-by.ts';
-import { pluralize, truncatedList } from '../../../util/wording.ts';
+import { pluralize } from '../../../util/wording.ts';
 import { formatInconclusiveAndSymptomCounts, listChecksNotRun } from '../displayed-status.ts';
 import type { Problem } from './check-lists.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';

@@ -16,8 +16,6 @@ const CLASS_BY_STATE = { lost: 'fail', 'at-risk': 'fail', warning: 'warn', ok: '
 const MAX_FIRST_ROWS = 5;
 const MAX_OTHER_ROWS = 100;
 
-const OTHER_POOLS_ID = 'other-pools';
-
 const TITLES = POOL_TABLE_HEADER.map((title) => `${title[0]}${title.slice(1).toLowerCase()}`);
 
 interface PoolTables {
@@ -37,12 +35,13 @@ export function renderPoolTables(diagnosis: Diagnosis): PoolTables {
   const laterCount = problemRows.length - firstRows.length;
   const laterNote = `${pluralize(laterCount, 'more pool')} ${laterCount === 1 ? 'has' : 'have'} a problem.`;
   const sentences = laterCount > 0 ? [laterNote, ...notes] : notes;
-  const link = [' ', htmlElement('a', { href: `#${OTHER_POOLS_ID}` }, 'See the other pools')];
+  // A link to an anchor could stop the automatic reload of the status page.
+  const pointer = otherRows.length > 0 ? ['See "Other pools" below.'] : [];
   return {
     first: plainElement(
       'div',
       firstRows.length > 0 ? renderTable(firstRows) : null,
-      plainElement('p', sentences.join(' '), otherRows.length > 0 ? link : null),
+      plainElement('p', [...sentences, ...pointer].join(' ')),
     ),
     others: renderOtherPools(otherRows),
   };
@@ -51,9 +50,8 @@ export function renderPoolTables(diagnosis: Diagnosis): PoolTables {
 function renderOtherPools(rows: readonly PoolTableRow[]): Markup | null {
   if (rows.length === 0) return null;
   const omittedNote = `Showing ${MAX_OTHER_ROWS} of ${rows.length} pools. \`flannel-bigip doctor -o json\` lists all pools.`;
-  return htmlElement(
+  return plainElement(
     'div',
-    { id: OTHER_POOLS_ID },
     rows.length > MAX_OTHER_ROWS ? renderNote(omittedNote) : null,
     renderTable(rows.slice(0, MAX_OTHER_ROWS)),
   );
