@@ -47,7 +47,12 @@ export function explainHiddenPools(
       ? certainPartitions
       : [];
   const hidden = [...new Set(suspects.filter(isHidden))];
-  if (hidden.length === 0) return null;
+  if (hidden.length === 0) {
+    const isPartitionUnknown = cisDeployments.length === 0 && possiblePartitions.length === 0;
+    return access.isLimited && lacksPools && isPartitionUnknown
+      ? 'The account has access only to some partitions, and sees no pool of this cluster in them.'
+      : null;
+  }
 
   const partitions = `${hidden.length === 1 ? 'partition' : 'partitions'} ${truncatedList(hidden)}, in which CIS creates pools`;
   return access.isLimited

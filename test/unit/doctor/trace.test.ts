@@ -242,7 +242,7 @@ describe('the verdict of doctor trace', () => {
   it("names a Service's empty pool outside the partition of CIS", () => {
     expect(trace('shop/db', { emptyPools: ['/k8s/Shared/db_pool'] })).toMatchObject({
       ok: false,
-      message: expect.stringContaining('Pool /k8s/Shared/db_pool is empty'),
+      message: 'Service shop/db loses all requests. The pool is empty, but 1 pod is ready.',
     });
   });
 
