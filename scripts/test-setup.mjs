@@ -17,7 +17,7 @@ const PROGRAMS = [
   ['xmllint', 'libxml2-utils', 'more/e2e/doctor', 'more/e2e/validate-reports'],
   ['chromium', 'chromium', 'more/e2e/doctor/doctor-browser', 'more/e2e/watch-page'],
   ['kubectl', 'kubernetes-client', 'more/kubernetes'],
-  ['promtool', 'prometheus', 'more/kubernetes/alerts'],
+  ['promtool', 'prometheus', 'more', 'simulation/applications'],
   ['systemd-analyze', 'systemd', 'more/kubernetes', 'more/linux', 'release'],
   ['ping', 'iputils-ping', 'more/lab', 'more/linux', 'more/released'],
   ['iptables', 'iptables', 'more/lab', 'more/linux'],

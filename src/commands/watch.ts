@@ -96,11 +96,13 @@ export const watchCommand = defineCommand({
     const intervalMs = parseInterval(flags.interval ?? DEFAULT_INTERVAL);
     const pruneAfterMs = parsePruneAfter(flags.pruneAfter);
 
-    const [{ watchSite }, { createWatchLogger }, { createWatchPage }] = await Promise.all([
-      import('../watch/watch.ts'),
-      import('../watch/log.ts'),
-      import('../watch/page.ts'),
-    ]);
+    const [{ watchSite }, { createWatchLogger }, { createDiagnoser }, { createWatchPage }] =
+      await Promise.all([
+        import('../watch/watch.ts'),
+        import('../watch/log.ts'),
+        import('../watch/diagnoser.ts'),
+        import('../watch/page.ts'),
+      ]);
 
     const formatCommand = await loadCommandFormatter();
     const logFormat = flags.logFormat === 'json' ? 'json' : 'text';
@@ -151,11 +153,12 @@ export const watchCommand = defineCommand({
       return { site, only, access, substituteContext, isSiteFileUnchanged, haveCredentialsChanged };
     };
 
-    const page = createWatchPage(formatCommand, runtime.clock);
+    const diagnoser = createDiagnoser(formatCommand, runtime.clock);
+    const page = createWatchPage(runtime.clock);
     await runtime.serve((signal) =>
       watchSite(
         openSite,
-        { ...flags, intervalMs, pruneAfterMs, page },
+        { ...flags, intervalMs, pruneAfterMs, diagnoser, page },
         log,
         serviceRuntime,
         signal,

@@ -3,6 +3,7 @@ import type { PingResult } from '../model/host.ts';
 import type { BigipPingResults, ObservedState } from '../model/state.ts';
 import type { KnownCis } from '../plan/nodes/cis.ts';
 import type { Site } from '../site/site.ts';
+import type { PoolMemory } from '../traffic/pool-memory.ts';
 
 /** The groups of checks, in report order. JUnit output uses them as suite names, so do not rename them. `sections.ts` has the report headings. */
 export const CHECK_SECTIONS = ['site', 'etcd', 'host', 'bigip', 'back', 'packets'] as const;
@@ -177,8 +178,8 @@ export interface Observations extends KnownCis {
   readonly observed: ObservedState;
   /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */
   readonly pings: ReadonlyMap<string, BigipPingResults>;
-  /** The pools that were this cluster's in earlier reads of `watch`, by BIG-IP name. */
-  readonly rememberedPools?: ReadonlyMap<string, ReadonlySet<string>>;
+  /** What earlier reads of `watch` have shown about the pools, by BIG-IP name. */
+  readonly poolMemories?: ReadonlyMap<string, PoolMemory>;
   /** The time of the observations, in ISO 8601 format. */
   readonly takenAt: string;
 }

@@ -9,6 +9,7 @@ import type { KnownCis } from '../plan/nodes/cis.ts';
 import { isUnallocatedSubnet } from '../site/allocated-subnet.ts';
 import type { BigIp, Site } from '../site/site.ts';
 import { ClusterView } from '../traffic/cluster-view.ts';
+import type { PoolMemory } from '../traffic/pool-memory.ts';
 import type { Member } from '../traffic/pools.ts';
 import { Traffic } from '../traffic/traffic.ts';
 import { breaksPathsTo, type Impact } from './findings.ts';
@@ -20,11 +21,11 @@ interface TrafficInput extends Pick<KnownCis, 'cisCalls'> {
   readonly site: Site;
   readonly observed: ObservedState;
   readonly pings?: ReadonlyMap<string, BigipPingResults>;
-  readonly rememberedPools?: ReadonlyMap<string, ReadonlySet<string>>;
+  readonly poolMemories?: ReadonlyMap<string, PoolMemory>;
 }
 
 export function modelSiteTraffic(
-  { site, observed, cisCalls, pings, rememberedPools }: TrafficInput,
+  { site, observed, cisCalls, pings, poolMemories }: TrafficInput,
   leases: readonly Lease[] | null,
   areRoutesIrrelevant = false,
 ): SiteTraffic {
@@ -36,7 +37,7 @@ export function modelSiteTraffic(
       if (device === null) return [];
       const options = {
         pings: pings?.get(bigip.name),
-        rememberedPools: rememberedPools?.get(bigip.name),
+        ...poolMemories?.get(bigip.name),
         areRoutesIrrelevant,
         hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
       };

@@ -11,6 +11,7 @@ import {
   type PoolBackend,
 } from './member-service.ts';
 import { isSelectable } from './member-state.ts';
+import type { PodNode } from './pool-memory.ts';
 import type { ServicePod } from './service-index.ts';
 import type { Traffic } from './traffic.ts';
 
@@ -43,6 +44,8 @@ export interface Application extends PoolBackend {
 }
 
 type Conclusion = Pick<Application, 'problem' | 'loss'>;
+
+const PODS_LOST: Conclusion = { problem: 'pods-lost-with-nodes', loss: 'all' };
 
 /** The problems of members, worst first. The others are normal, unless the pool serves no client or the BIG-IP selects the member. */
 const MEMBER_PROBLEMS: readonly MemberProblem[] = [
@@ -90,7 +93,7 @@ export function evaluateApplications(
     const members = pool.members.map((member) => evaluator.evaluate(member, backend));
     const servingCount = members.filter(({ isServing }) => isServing).length;
     const ownMembers = members.filter(({ member }) => member.kind !== 'foreign');
-    const { problem, loss } = conclude(backend, ownMembers, servingCount, traffic.cluster);
+    const { problem, loss } = conclude(backend, ownMembers, servingCount, traffic);
     const lesserProblem = incompletePools.has(pool.path) ? 'missing-pods' : null;
     return { ...backend, members, servingCount, problem: problem ?? lesserProblem, loss };
   });
@@ -100,7 +103,7 @@ function conclude(
   backend: PoolBackend,
   members: readonly MemberService[],
   servingCount: number,
-  cluster: ClusterView,
+  traffic: Traffic,
 ): Conclusion {
   if (backend.pool.isRetired) return { problem: 'retired', loss: null };
 
@@ -123,17 +126,23 @@ function conclude(
     members.some(({ problem }) => problem === 'disabled')
   )
     return { problem: 'disabled', loss: null };
-  if (servingCount === 0) return explainWhyNobodyIsServed(backend, members, cluster);
+  if (servingCount === 0) return explainWhyNobodyIsServed(backend, members, traffic);
   return { problem: isIdle ? 'served-elsewhere' : findWorstProblem(suspectMembers), loss: null };
 }
 
 function explainWhyNobodyIsServed(
-  { pods }: PoolBackend,
+  backend: PoolBackend,
   members: readonly MemberService[],
-  cluster: ClusterView,
+  traffic: Traffic,
 ): Conclusion {
-  if (pods === null && members.length === 0)
-    return { problem: 'empty-without-service', loss: null };
+  const { pods } = backend;
+  const werePodsLost = werePodsLostWithNodes(
+    listPodNodes(backend, members, traffic),
+    traffic.cluster,
+  );
+  if (pods === null && members.length === 0) {
+    return werePodsLost ? PODS_LOST : { problem: 'empty-without-service', loss: null };
+  }
   // A pod whose readiness is unknown counts as ready.
   if (pods === null || pods.some(({ isReady }) => isReady)) {
     const worstProblem = findWorstProblem(members);
@@ -142,24 +151,47 @@ function explainWhyNobodyIsServed(
     return { problem: isOutdated ? worstProblem : 'all-down', loss: 'all' };
   }
 
-  if (werePodsLostWithNodes(pods, members, cluster))
-    return { problem: 'pods-lost-with-nodes', loss: 'all' };
+  if (werePodsLost) return PODS_LOST;
   return { problem: pods.length > 0 ? 'pods-not-ready' : 'no-endpoints', loss: null };
 }
 
-/** Once Kubernetes has deleted the pods of a lost node, only the members that are left in the pool show where they ran. */
-function werePodsLostWithNodes(
-  pods: readonly ServicePod[],
-  members: readonly MemberService[],
-  cluster: ClusterView,
-): boolean {
-  const findNode = ({ ip, node }: ServicePod) =>
-    node ?? cluster.findNodeByPodAddress(ip) ?? cluster.findNodeByAddress(ip);
-  const podMembers = members.map(({ member }) => member).filter(({ kind }) => kind === 'pod');
-  const nodes = pods.length > 0 ? pods.map(findNode) : podMembers.map(({ node }) => node);
-  const isLost = (node: string | null | undefined) =>
-    node ? cluster.isNodeLost(node) : cluster.leases.length > 0;
+function werePodsLostWithNodes(nodes: readonly PodNode[], cluster: ClusterView): boolean {
+  const isLost = (node: PodNode) => (node ? cluster.isNodeLost(node) : cluster.leases.length > 0);
   return nodes.length > 0 && nodes.every(isLost);
+}
+
+/**
+ * Lists the nodes of a pool's pods. Once Kubernetes has deleted the pods of a lost node, only the members that are left in the pool show
+ * where they ran. Once CIS has removed those too, only an earlier read does.
+ */
+function listPodNodes(
+  { pool, pods }: PoolBackend,
+  members: readonly MemberService[],
+  { cluster, options }: Traffic,
+): readonly PodNode[] {
+  const findNode = ({ ip, node }: ServicePod) =>
+    node ?? cluster.findNodeByPodAddress(ip) ?? cluster.findNodeByAddress(ip) ?? null;
+  if (pods?.length) return pods.map(findNode);
+
+  const podMembers = members.map(({ member }) => member).filter(({ kind }) => kind === 'pod');
+  if (podMembers.length > 0) return podMembers.map(({ node }) => node);
+  return options.formerPodNodes?.get(pool.path) ?? [];
+}
+
+/** Lists where the pods of each pool run, or ran until they were lost. A Service that was scaled to zero while its nodes worked has no entry. */
+export function listFormerPodNodes(
+  applications: readonly Application[],
+  traffic: Traffic,
+): ReadonlyMap<string, readonly PodNode[]> {
+  const withPods = applications.filter(
+    ({ problem }) => problem !== 'no-endpoints' && problem !== 'empty-without-service',
+  );
+  return new Map(
+    withPods.map((application) => [
+      application.pool.path,
+      [...new Set(listPodNodes(application, application.members, traffic))],
+    ]),
+  );
 }
 
 function findWorstProblem(members: readonly MemberService[]): MemberProblem | null {

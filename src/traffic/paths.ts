@@ -13,6 +13,7 @@ import type { EvidenceScale, MonitorDoubt } from './evidence.ts';
 import { isMarkedDown, provesPath } from './member-state.ts';
 import { createMaintainerLookup, type PathMaintainer } from './path-maintainer.ts';
 import { decidePathStatus, type Passage, type PathStatus } from './path-state.ts';
+import type { PoolMemory } from './pool-memory.ts';
 import type { Member } from './pools.ts';
 import { isReached, NO_ROUTE, type Reachability } from './reachability.ts';
 
@@ -43,15 +44,13 @@ export interface NodePaths extends Destination {
   readonly doubt: MonitorDoubt | null;
 }
 
-export interface TrafficOptions {
+export interface TrafficOptions extends PoolMemory {
   /** The pings that the BIG-IP has sent. Only `doctor` sends any. */
   readonly pings?: BigipPingResults | undefined;
   /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */
   readonly hasWrongTunnelSettings?: boolean;
   /** True if the network routes pod addresses itself, as in a cloud VPC, so that the BIG-IP's routes say nothing about the paths. */
   readonly areRoutesIrrelevant?: boolean;
-  /** The pools that were ours in an earlier read. Only `watch` remembers them. */
-  readonly rememberedPools?: ReadonlySet<string> | undefined;
 }
 
 export interface PathInput {

@@ -8,6 +8,7 @@ import { groupBy } from '../util/group-by.ts';
 import { collectCisPartitions } from './cis-partitions.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { getMemberState, isMarkedDown, isSelectable, type MemberState } from './member-state.ts';
+import type { PoolMemory } from './pool-memory.ts';
 import { type MemberKind, type PoolOwnership, PoolOwnershipRules } from './pool-ownership.ts';
 import { type PoolFrontend, PoolUsage } from './pool-usage.ts';
 import type { PoolService } from './service-directory.ts';
@@ -57,16 +58,12 @@ const CONTROL_PLANE_PORTS = [6443, 9345, 22623];
 /** The states of members that get connections, best first. */
 const RESPONSIVE_STATES: readonly MemberState[] = ['up', 'checking', 'unmonitored', 'disabled'];
 
-/**
- * Evaluates all pools of a BIG-IP, sorted by path.
- *
- * @param rememberedPools the pools that were ours in an earlier read
- */
+/** Evaluates all pools of a BIG-IP, sorted by path. */
 export function evaluatePools(
   bigip: BigIp,
   device: DeviceState,
   cluster: ClusterView,
-  rememberedPools?: ReadonlySet<string>,
+  { rememberedPools, formerServices }: PoolMemory = {},
 ): Pool[] {
   const membersByPool = groupBy(device.members, ({ pool }) => pool);
   const paths = [...new Set([...membersByPool.keys(), ...(device.emptyPools ?? [])])];
@@ -90,7 +87,9 @@ export function evaluatePools(
         ({ kind }) => kind !== 'foreign' && kind !== 'misplaced',
       );
 
-      const service = cluster.getServiceDirectory().findServiceOfPool(path, members, isNodeAddress);
+      const service =
+        cluster.getServiceDirectory().findServiceOfPool(path, members, isNodeAddress) ??
+        (members.length === 0 ? recallService(formerServices?.get(path), cluster) : null);
       const isUnknownToCluster =
         cluster.getEndpoints() !== null &&
         service === null &&
@@ -185,4 +184,11 @@ function isPoolMissingReadyPods(
   const podIPs = new Set(podMembers.map(({ address }) => toCanonicalIP(address)));
   const readyIPs = endpoints?.findBestMatchingServicePort(podIPs)?.ready ?? [];
   return [...readyIPs].some((ip) => !podIPs.has(ip));
+}
+
+/** Returns the Service that the members of a pool showed before it became empty, provided that the Service still exists. */
+function recallService(name: string | undefined, cluster: ClusterView): PoolService | null {
+  if (name === undefined) return null;
+  const hasPods = Boolean(cluster.getEndpoints()?.listPods(name)?.length);
+  return hasPods || cluster.getServiceDirectory().get(name) ? { name, foundBy: 'members' } : null;
 }

@@ -170,7 +170,7 @@ export class Traffic {
   }
 
   readonly #getPools = once(() =>
-    evaluatePools(this.bigip, this.device, this.cluster, this.options.rememberedPools),
+    evaluatePools(this.bigip, this.device, this.cluster, this.options),
   );
 
   readonly #getClusterPools = once(() =>

@@ -65,3 +65,13 @@ export function findCniTunnel(
   if (interfaces.size !== 1) return null;
   return otherTunnels.find(({ path }) => interfaces.has(path))?.path ?? null;
 }
+
+/** Lists the nodes, except NotReady ones, that have a pod subnet to which nothing takes the BIG-IP's packets. */
+export function listNodesWithoutPath(traffic: Traffic): string[] {
+  const findUntestedCarrier = createUntestedCarrierLookup(traffic);
+  const missingPaths = traffic.paths.filter(
+    (path) =>
+      path.cause === 'no-path' && path.isNodeReady !== false && findUntestedCarrier(path) === null,
+  );
+  return [...new Set(missingPaths.map(({ node }) => node))];
+}

@@ -1,42 +1,33 @@
 import { POOL_CHECKS } from '../doctor/check.ts';
-import { type Diagnosis, diagnose } from '../doctor/diagnose.ts';
-import { arePoolsKnown } from '../doctor/impact.ts';
+import type { Diagnosis } from '../doctor/diagnose.ts';
 import { type ProblemStartTimes, updateProblemStartTimes } from '../doctor/problem-start-times.ts';
+import type { ActiveCondition, RestoredObjects } from '../model/watch-status.ts';
 import { isWatchedSiteInSync, renderWatchPage } from '../output/doctor/html/watch-page.ts';
 import type { Clock } from '../util/clock.ts';
-import { collectOwnedPools } from './pools/pool-status.ts';
-import type { WatchPage } from './watch.ts';
 
-/**
- * Creates the status page of `watch`, which shows the checks of `doctor` for the state that `watch` has read.
- *
- * @param formatCommand expands arguments to a flannel-bigip command line for suggested fixes
- */
-export function createWatchPage(formatCommand: (args: string) => string, clock: Clock): WatchPage {
+/** The HTML status page of `watch`. */
+export interface WatchPage {
+  /**
+   * Shows another diagnosis. Call it with each one, so that the page can show when a problem began.
+   *
+   * @returns whether every reconciled system was read and is in sync
+   */
+  update(diagnosis: Diagnosis | null, conditions: readonly ActiveCondition[]): boolean;
+  /** Returns the page as HTML. `restored` lists the latest writes, newest first. */
+  render(
+    conditions: readonly ActiveCondition[],
+    restored: readonly RestoredObjects[],
+    autoReload: boolean,
+  ): string;
+}
+
+export function createWatchPage(clock: Clock): WatchPage {
   let diagnosis: Diagnosis | null = null;
   let startTimes: ProblemStartTimes = new Map();
-  const rememberedPools = new Map<string, ReadonlySet<string>>();
   return {
-    update(site, observed, conditions) {
-      const observations = {
-        site,
-        observed,
-        findings: [],
-        pings: new Map(),
-        rememberedPools: new Map(rememberedPools),
-        cisCalls: [],
-        takenAt: clock.now().toISOString(),
-        cisVersion: site.kubernetes.cisVersion ?? null,
-      };
-
-      // The host checks are omitted, because `watch` does not read the host on which it runs.
-      const providerNames = ['etcd', 'nodes', ...site.bigips.map(({ name }) => name)];
-      diagnosis = diagnose(observations, formatCommand, {
-        isSelected: (name) => providerNames.includes(name),
-      });
-      for (const [name, traffic] of diagnosis.trafficByBigip) {
-        if (arePoolsKnown(name, observed)) rememberedPools.set(name, collectOwnedPools(traffic));
-      }
+    update(latestDiagnosis, conditions) {
+      diagnosis = latestDiagnosis;
+      if (diagnosis === null) return false;
 
       const { checks } = diagnosis;
       startTimes = updateProblemStartTimes(startTimes, checks, clock.now());

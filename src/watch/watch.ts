@@ -1,27 +1,24 @@
-import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
 import { getKubernetesProvider, getRequiredProvider, withProviders } from '../engine/providers.ts';
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { CliError } from '../model/errors.ts';
-import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import {
-  type ActiveCondition,
-  CONDITION_KEYS,
-  type RestoredObjects,
-} from '../model/watch-status.ts';
+import { getObservedDevice } from '../model/state.ts';
+import { type ActiveCondition, CONDITION_KEYS } from '../model/watch-status.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { LoginHistory } from '../providers/bigip/login-history.ts';
 import type { EtcdProvider } from '../providers/etcd/provider.ts';
-import { hasPodRoutes, type Site } from '../site/site.ts';
+import { hasPodRoutes } from '../site/site.ts';
 import { BigipPoller } from './bigip-poller.ts';
+import type { Diagnoser } from './diagnoser.ts';
+import { DiagnosisLoop } from './diagnosis-loop.ts';
 import { checkEmptyPrefix, checkUnreadableSubnetKeys } from './leases/etcd-conditions.ts';
 import { LeaseReconciler } from './leases/lease-reconciler.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
 import { ClusterSupportMonitor } from './nodes/cluster-support.ts';
 import { NodeFeed } from './nodes/node-feed.ts';
 import { NodeReconciler } from './nodes/node-reconciler.ts';
+import type { WatchPage } from './page.ts';
 import { PoolMonitor } from './pools/pool-monitor.ts';
 import { SliceReader } from './pools/slice-reader.ts';
-import { Postponement } from './postponement.ts';
 import { RestoreHistory } from './restore-history.ts';
 import { PruneReconciler } from './routes/prune-reconciler.ts';
 import { RetainedRisks } from './routes/retained-risks.ts';
@@ -30,7 +27,6 @@ import { RoutedUnit } from './routes/routed-unit.ts';
 import { limitWaitForFirstReads } from './routes/slow-units.ts';
 import type { WatchedSite, WatchService } from './service.ts';
 import { RETRY_INTERVAL_MS, type Reconciler, WatchSession } from './session.ts';
-import { pauseAfterStatusPageChecks } from './status/check-pause.ts';
 import { serveStatusEndpoints } from './status/health.ts';
 import { createWatchMetrics } from './status/metrics.ts';
 import { UnsavedChanges } from './unsaved-changes.ts';
@@ -42,23 +38,8 @@ export interface WatchOptions
   readonly pause: string | undefined;
   /** Sets the `HOST:PORT` for the status page, the health endpoints and the metrics. */
   readonly listen: string | undefined;
+  readonly diagnoser: Diagnoser;
   readonly page: WatchPage;
-}
-
-/** The HTML status page of `watch`. */
-export interface WatchPage {
-  /**
-   * Runs the checks of `doctor` again. Call it after each change of the observed state, so that the page can show when a problem began.
-   *
-   * @returns whether every reconciled system was read and is in sync
-   */
-  update(site: Site, observed: ObservedState, conditions: readonly ActiveCondition[]): boolean;
-  /** Returns the page as HTML. `restored` lists the latest writes, newest first. */
-  render(
-    conditions: readonly ActiveCondition[],
-    restored: readonly RestoredObjects[],
-    autoReload: boolean,
-  ): string;
 }
 
 /**
@@ -70,11 +51,12 @@ export interface WatchPage {
  */
 export async function watchSite(
   loadSite: () => Promise<WatchedSite>,
-  { listen, page, dryRun, pause, backupDir, intervalMs, pruneAfterMs }: WatchOptions,
+  options: WatchOptions,
   log: WatchLogger,
   runtime: Runtime,
   signal: AbortSignal,
 ): Promise<void> {
+  const { listen, page, dryRun, pause, backupDir, intervalMs, pruneAfterMs } = options;
   const conditions = new ConditionTracker(log, runtime.clock);
   const service: WatchService = {
     runtime,
@@ -118,7 +100,7 @@ export async function watchSite(
     sessionController = new AbortController();
     const isFirstSession = !hasStarted;
     try {
-      const sessionEnded = runSession(await loadSite(), service, page, sessionController);
+      const sessionEnded = runSession(await loadSite(), service, options, sessionController);
       hasStarted = true;
       await sessionEnded;
     } catch (error) {
@@ -164,7 +146,7 @@ function listCurrentConditions(service: WatchService): readonly ActiveCondition[
 async function runSession(
   watched: WatchedSite,
   service: WatchService,
-  page: WatchPage,
+  { diagnoser, page }: WatchOptions,
   abortController: AbortController,
 ): Promise<void> {
   const { only: isSelected, access } = watched;
@@ -199,12 +181,10 @@ async function runSession(
       ...createRouteReconcilers(session, pollers, clusterSupport, nodeFeed, slices),
     ];
 
-    const pagePostponement = new Postponement(session);
-
     reportFirstConnections(session, pollers);
     limitWaitForFirstReads(session);
 
-    // An error in any of these loops is a bug and stops `watch`. Only errors of the status page are tolerated.
+    // An error in any of these loops is a bug and stops `watch`. Only errors of the diagnosis are tolerated.
     await Promise.all([
       followFiles(session),
       followEtcd(session),
@@ -212,13 +192,7 @@ async function runSession(
       ...pollers.map(({ pools }) => pools.run()),
       nodeFeed?.run(),
       ...reconcilers.map((reconciler) => session.reconcile(reconciler)),
-      session
-        .repeat(() => updateStatusPage(session, page, poolMonitor, pagePostponement))
-        .catch((error: unknown) => {
-          service.conditions.update('page', [
-            { about: 'page', message: 'The status page is no longer updated', reason: `${error}` },
-          ]);
-        }),
+      new DiagnosisLoop(session, diagnoser, page, poolMonitor).run(),
     ]).finally(async () => {
       abortController.abort();
       await Promise.all(pollers.map((poller) => poller.shutDown()));
@@ -232,36 +206,6 @@ function reportFirstConnections(session: WatchSession, pollers: readonly BigipPo
   if (getRequiredProvider(access.etcd)) session.reportConnecting('etcd');
   if (getKubernetesProvider(access)) session.reportConnecting('kubernetes');
   for (const { name } of pollers) session.reportConnecting(name);
-}
-
-/**
- * Runs the checks for the status page, and logs when the site is in sync.
- *
- * @returns false if a write was in progress, so that the update must be repeated soon
- */
-async function updateStatusPage(
-  session: WatchSession,
-  page: WatchPage,
-  poolMonitor: PoolMonitor,
-  postponement: Postponement,
-): Promise<boolean> {
-  const { watched, service } = session;
-  // The same event also wakes the reconcilers. Yield once, so that they can report their problems first.
-  await nextEventLoopTurn();
-  await postponement.waitForTurn();
-  const startedAt = session.clock.monotonicMs();
-  const isInSync = page.update(
-    watched.site,
-    poolMonitor.addPoolReadingsForDisplay(session.getStateForDisplay()),
-    listCurrentConditions(service),
-  );
-
-  // A watch event often shows a write before the write is logged. "In sync" must be logged after that record.
-  const isIdle = session.writer.writesInProgress === 0;
-  if (isIdle) service.conditions.reportSyncStatus(isInSync && !poolMonitor.mayHaveOutage);
-
-  await pauseAfterStatusPageChecks(session, session.clock.monotonicMs() - startedAt);
-  return isIdle;
 }
 
 /** Creates a poller for every accessible BIG-IP. Even a BIG-IP without routes is polled, because its lease must match its tunnel. */

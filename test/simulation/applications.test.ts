@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { isHealthy } from '../../src/doctor/check.ts';
 import type { Diagnosis } from '../../src/doctor/diagnose.ts';
 import { listPoolRows } from '../../src/doctor/pool-table.ts';
+import { listFiringAlerts } from '../support/promtool.ts';
 import { ADDITIONS, withAdditions } from './applications/additions.ts';
 import {
   checkInvariance,
@@ -9,6 +10,7 @@ import {
   checkStatusPage,
   checkTrace,
 } from './applications/agreement-properties.ts';
+import { checkAlerts, scrapeDryRun } from './applications/alert-properties.ts';
 import { FAULTS } from './applications/faults.ts';
 import { buildWorld, generateRecipe, type Recipe } from './applications/generate.ts';
 import { observeWorld, probeWorld, runDoctor } from './applications/observe.ts';
@@ -28,6 +30,14 @@ const REQUIRED_FEATURES = [
   ...['no failure', 'only at risk', 'exit 0', 'exit 2', 'loss all', 'loss some'],
 ];
 
+const REQUIRED_ALERTS = [
+  ...['PoolDown', 'TrafficLost', 'NodesUnreachable', 'NodePodsDown'].flatMap((name) => [
+    `FlannelBigip${name} critical`,
+    `FlannelBigip${name} warning`,
+  ]),
+  'FlannelBigipTrafficAtRisk warning',
+];
+
 test(
   'doctor, trace, the status page and list tell what happens to the clients of generated sites',
   async () => {
@@ -42,6 +52,27 @@ test(
 
     if (process.env['APPLICATION_SEEDS']) console.log([...countByFeature].sort().join('\n'));
     expect(REQUIRED_FEATURES.filter((feature) => !countByFeature.has(feature))).toEqual([]);
+  },
+  SEED_COUNT * TIMEOUT_PER_SEED_MS,
+);
+
+test(
+  'the shipped alert rules page for the outages of generated sites, and for nothing else',
+  async () => {
+    const recipes = Array.from({ length: SEED_COUNT }, (_, index) => generateRecipe(index + 1));
+    const worlds = recipes.map((recipe) => withAdditions(buildWorld(recipe), recipe.additions));
+    const alertsBySite = listFiringAlerts(await Promise.all(worlds.map(scrapeDryRun)));
+
+    for (const [index, world] of worlds.entries()) {
+      const alerts = alertsBySite[index] ?? [];
+      const context = `Seed ${index + 1}: ${JSON.stringify(recipes[index])}, ${JSON.stringify(alerts)}`;
+      expect.soft(checkAlerts(world, alerts), context).toEqual([]);
+    }
+    const firedAlerts = alertsBySite
+      .flat()
+      .map((alert) => `${alert['alertname']} ${alert['severity']}`);
+    expect(REQUIRED_ALERTS.filter((alert) => !firedAlerts.includes(alert))).toEqual([]);
+    expect(alertsBySite).toContainEqual([]);
   },
   SEED_COUNT * TIMEOUT_PER_SEED_MS,
 );

@@ -15,7 +15,10 @@ export interface AlertScenario {
 }
 
 export function runPromtool(...args: string[]) {
-  const { status, stdout, stderr } = spawnSync('promtool', args, { encoding: 'utf8' });
+  const { status, stdout, stderr } = spawnSync('promtool', args, {
+    encoding: 'utf8',
+    maxBuffer: 2 ** 28,
+  });
   return { status, output: stdout + stderr };
 }
 
@@ -38,6 +41,36 @@ export function testAlerts(scenarios: readonly AlertScenario[], labels: readonly
   const text = stringify({ rule_files: [ALERT_RULE_FILE], tests });
   const folder = temporaryFolder({ 'tests.yaml': text });
   return runPromtool('test', 'rules', path.join(folder, 'tests.yaml'));
+}
+
+export type Alert = Readonly<Record<string, string | undefined>>;
+
+/**
+ * Returns the labels of the alerts that fire for each response of `/metrics`, once it has stayed the same for 20 minutes. `promtool` can
+ * only compare a result with an expectation, so it is told to expect nothing, and the result is taken from its report.
+ */
+export function listFiringAlerts(responses: readonly string[]): Alert[][] {
+  const inputSeries = responses.flatMap((response, index) =>
+    [...response.matchAll(/^(flannel_bigip_\w+)(?:\{(.*)\})? (\S+)$/gm)].map(
+      ([, name, labels = '', value]) => ({
+        series: `${name}{job="watch",instance="${index}",${labels}}`,
+        values: `${value}x20`,
+      }),
+    ),
+  );
+  const query = { expr: 'ALERTS{alertstate="firing"}', eval_time: '20m', exp_samples: [] };
+  const tests = [{ interval: '1m', input_series: inputSeries, promql_expr_test: [query] }];
+  const text = JSON.stringify({ rule_files: [ALERT_RULE_FILE], tests });
+  const folder = temporaryFolder({ 'tests.yaml': text });
+  const { status, output } = runPromtool('test', 'rules', path.join(folder, 'tests.yaml'));
+
+  const [, result] = output.split(/^\s*got: /m);
+  if (status !== 0 && result === undefined) throw new Error(`promtool failed: ${output}`);
+  const alerts = [...(result ?? '').matchAll(/\{(.*?)\} 1E\+00/g)].map(
+    ([, labels = '']): Alert =>
+      Object.fromEntries([...labels.matchAll(/(\w+)="(.*?)"/g)].map(([, ...pair]) => pair)),
+  );
+  return responses.map((_, index) => alerts.filter(({ instance }) => instance === `${index}`));
 }
 
 /** Converts a response of `/metrics` to series that retain the scraped values for an hour. */

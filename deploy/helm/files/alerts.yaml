@@ -12,7 +12,7 @@ groups:
           summary: flannel-bigip watch is not ready.
           description: >-
             flannel-bigip watch at {{ $labels.instance }} is not ready, so new nodes may get no route.
-            Read its /readyz endpoint or its log for the cause.
+            Read its /readyz endpoint for the cause, and run `flannel-bigip diff` to see what is pending.
 
       # A job is expected to export the metric if it did so in the last day, or if it is named after flannel-bigip and has a
       # target that is down. The instance is ignored, because it changes when a pod is replaced. The namespace is retained,
@@ -29,7 +29,8 @@ groups:
           summary: flannel-bigip watch is not running or is not scraped.
           description: >-
             Prometheus receives no metrics from flannel-bigip watch{{ with $labels.job }} in job {{ . }}{{ end }}.
-            Check that it is running and that Prometheus can reach its --listen address.
+            Run `kubectl get pods -A -l app.kubernetes.io/name=flannel-bigip` or `systemctl status flannel-bigip-watch`,
+            and check that Prometheus can reach its --listen address.
 
       - alert: FlannelBigipDisconnected
         expr: flannel_bigip_connected == 0
@@ -40,80 +41,175 @@ groups:
           summary: flannel-bigip watch cannot read from etcd, Kubernetes or a BIG-IP.
           description: >-
             flannel-bigip watch at {{ $labels.instance }} cannot read from {{ $labels.source }}.
-            Read its /readyz endpoint or its log for the cause.
+            Read its /readyz endpoint for the cause, or run `flannel-bigip doctor` with the same credentials.
 
-      - alert: FlannelBigipNodesUnreachable
-        expr: flannel_bigip_nodes_not_reached > 0
-        for: 5m
-        labels:
-          severity: critical
-        annotations:
-          summary: A BIG-IP has no route to the pods on some nodes.
-          description: >-
-            {{ $labels.bigip }} has no correct route or tunnel entry for the pods on {{ $value }} of the cluster's nodes.
-            Run `flannel-bigip doctor` to find the cause.
-
-      # watch exports the metrics of the next four rules only after two reads of the pools, and leaves out pods that are not ready.
-      - alert: FlannelBigipNodePodsDown
-        expr: flannel_bigip_node_down_members > 1
+      # The rules about traffic follow the verdict of `flannel-bigip doctor`. In their metrics, the state "lost" means that clients fail now,
+      # "at-risk" that they would fail after a failover or another event, and "warning" that the application itself is the cause.
+      # watch exports a problem of a pool only after two reads have shown it.
+      - alert: FlannelBigipPoolDown
+        expr: flannel_bigip_pool_unserved{state="lost"}
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: All monitored pods on a node are down.
+          summary: The pool {{ $labels.pool }} serves no client.
+          description: >-
+            {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }} serves no client on {{ $labels.bigip }}.
+            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor trace {{ $labels.pool }}` to find the cause.
+
+      - alert: FlannelBigipPoolDown
+        expr: flannel_bigip_pool_unserved{state="warning"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The pool {{ $labels.pool }} has no working member.
+          description: >-
+            {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }} serves no client on {{ $labels.bigip }}, but nothing shows a fault of the network.
+            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor trace {{ $labels.pool }}`.
+            If the Service is scaled to zero on purpose, add the pool to ignorePools in the site file.
+
+      - alert: FlannelBigipPoolDown
+        expr: flannel_bigip_pool_unserved{state="at-risk"}
+        for: 5m
+        labels:
+          severity: warning
+          role: standby
+        annotations:
+          summary: The pool {{ $labels.pool }} would serve no client after a failover.
+          description: >-
+            {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }} would serve no client on the standby unit {{ $labels.bigip }}.
+            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor` to find the cause.
+
+      - alert: FlannelBigipTrafficLost
+        expr: >-
+          flannel_bigip_pool_lost_members{state="lost"}
+          and on (job, instance, bigip) (sum by (job, instance, bigip) (flannel_bigip_pool_lost_members{state="lost"}) > 1)
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: The pool {{ $labels.pool }} loses traffic.
+          description: >-
+            {{ $labels.bigip }} loses the traffic to {{ $value }} of the members of
+            {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }}.
+            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor trace {{ $labels.pool }}` to find the cause.
+
+      - alert: FlannelBigipTrafficLost
+        expr: >-
+          flannel_bigip_pool_lost_members{state="lost"}
+          and on (job, instance, bigip) (sum by (job, instance, bigip) (flannel_bigip_pool_lost_members{state="lost"}) == 1)
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: One member of the pool {{ $labels.pool }} loses traffic.
+          description: >-
+            {{ $labels.bigip }} loses the traffic to one member of
+            {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }}, whose other members still serve.
+            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor trace {{ $labels.pool }}` to find the cause.
+
+      # While the pools are unreadable, only the checks can show a loss.
+      - alert: FlannelBigipTrafficLost
+        expr: flannel_bigip_check_failed{state="lost"}
+        for: 5m
+        labels:
+          severity: critical
+          pools: unknown
+        annotations:
+          summary: Traffic is lost, because the check {{ $labels.check }} fails.
+          description: >-
+            The check {{ $labels.check }} fails, so the traffic from {{ $labels.bigip }} to pods is lost.
+            The affected pools are unknown. Run `flannel-bigip doctor` to find the cause.
+
+      - alert: FlannelBigipNodePodsDown
+        expr: flannel_bigip_node_outage{state="lost"}
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: All monitored pods on {{ $labels.node }} are down.
           description: >-
             {{ $labels.bigip }} marks all {{ $value }} monitored pool members on {{ $labels.node }} as down.
             Run `flannel-bigip doctor` to find the cause.
 
-      # If a node has only one monitored member, the pod may be at fault instead of the node.
+      # The node has only one such member, whose pod may be at fault, or the BIG-IP is the standby unit.
       - alert: FlannelBigipNodePodsDown
-        expr: flannel_bigip_node_down_members == 1
+        expr: flannel_bigip_node_outage{state!="lost"}
         for: 30s
         labels:
           severity: warning
         annotations:
-          summary: The only monitored pod on a node is down.
+          summary: No monitored pod on {{ $labels.node }} is up.
           description: >-
-            {{ $labels.bigip }} marks the only monitored pool member on {{ $labels.node }} as down.
+            {{ $labels.bigip }} marks every monitored pool member on {{ $labels.node }} as down ({{ $value }} in all).
             Run `flannel-bigip doctor` to find the cause.
 
-      - alert: FlannelBigipPoolDown
-        expr: flannel_bigip_pool_down == 1 and ignoring (state) flannel_bigip_pool_members{state="down"} > 1
-        for: 30s
+      # At most ten nodes for each BIG-IP raise this alert. Its value is the number of all unreachable nodes.
+      - alert: FlannelBigipNodesUnreachable
+        expr: >-
+          flannel_bigip_node_unreachable{role="active"}
+          * on (job, instance, bigip) group_left () flannel_bigip_ready_nodes_unreachable
+        for: 5m
         labels:
           severity: critical
         annotations:
-          summary: A pool has no member that is up.
+          summary: The pods on {{ $labels.node }} are unreachable from {{ $labels.bigip }}.
           description: >-
-            {{ $labels.bigip }} marks every member of {{ $labels.pool }} as down, so its clients are not served.
-            Run `flannel-bigip doctor` to find the cause.
+            {{ $labels.bigip }} has no correct route or tunnel entry for the pods on {{ $labels.node }}.
+            That applies to {{ $value }} of the cluster's Ready nodes. Run `flannel-bigip doctor` to find the cause.
 
-      # A single member that is down is never critical, even if it is the only one in its pool.
-      - alert: FlannelBigipPoolDown
-        expr: flannel_bigip_pool_down == 1 and ignoring (state) flannel_bigip_pool_members{state="down"} == 1
-        for: 30s
+      - alert: FlannelBigipNodesUnreachable
+        expr: >-
+          flannel_bigip_node_unreachable{role="standby"}
+          * on (job, instance, bigip) group_left () flannel_bigip_ready_nodes_unreachable
+        for: 5m
         labels:
           severity: warning
         annotations:
-          summary: The only active member of a pool is down.
+          summary: The pods on {{ $labels.node }} are unreachable from {{ $labels.bigip }}.
           description: >-
-            {{ $labels.bigip }} marks the only active member of {{ $labels.pool }} as down, so its clients are not served.
-            Run `flannel-bigip doctor` to find the cause.
+            The standby unit {{ $labels.bigip }} has no correct route or tunnel entry for the pods on {{ $labels.node }}.
+            That applies to {{ $value }} of the cluster's Ready nodes. Run `flannel-bigip doctor` to find the cause.
+
+      - alert: FlannelBigipTrafficAtRisk
+        expr: flannel_bigip_pool_lost_members{state="at-risk"}
+        for: 15m
+        labels:
+          severity: warning
+          role: standby
+        annotations:
+          summary: The pool {{ $labels.pool }} would lose traffic after a failover.
+          description: >-
+            The standby unit {{ $labels.bigip }} would lose the traffic to {{ $value }} of the members of
+            {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }}.
+            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor` to find the cause.
+
+      - alert: FlannelBigipTrafficAtRisk
+        expr: flannel_bigip_check_failed{state="at-risk"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Traffic is at risk, because the check {{ $labels.check }} fails.
+          description: >-
+            The check {{ $labels.check }} fails{{ with $labels.bigip }} for {{ . }}{{ end }}. A failover, a reboot, a lease's expiry, a new node
+            or a new pod would lose traffic. Run `flannel-bigip doctor` to find the cause.
 
       - alert: FlannelBigipPoolMembersStale
-        expr: flannel_bigip_pool_stale_members > 0
+        expr: flannel_bigip_pool_stale_members > 0 unless flannel_bigip_pool_retired
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: A pool has members that are not pods of any Service.
+          summary: The pool {{ $labels.pool }} has members that are not pods of any Service.
           description: >-
             {{ $labels.pool }} on {{ $labels.bigip }} has members that are not pods of any Service.
-            Check that F5 Container Ingress Services (CIS) is running and updates the pool.
+            Run `flannel-bigip doctor trace {{ $labels.pool }}`, and check that F5 Container Ingress Services (CIS) is running.
 
       # flannel_bigip_nodes_down exists exactly while watch has a current read of the BIG-IP's pools.
       - alert: FlannelBigipPoolsUnknown
-        expr: flannel_bigip_pools_last_read_timestamp_seconds unless flannel_bigip_nodes_down
+        expr: (flannel_bigip_pools_last_read_timestamp_seconds unless flannel_bigip_nodes_down) or flannel_bigip_pools_hidden
         for: 15m
         labels:
           severity: warning
@@ -121,7 +217,7 @@ groups:
           summary: flannel-bigip watch cannot read the pools of a BIG-IP.
           description: >-
             flannel-bigip watch at {{ $labels.instance }} cannot read the pools of {{ $labels.bigip }}, so it would miss an outage.
-            Read its log for the cause.
+            Read its log for the cause, or run `flannel-bigip doctor` with the same credentials.
 
       - alert: FlannelBigipChangesWithheld
         expr: flannel_bigip_withheld_changes > 0
@@ -143,4 +239,4 @@ groups:
           summary: flannel-bigip watch cannot prune stale routes.
           description: >-
             flannel-bigip watch at {{ $labels.instance }} cannot prune the stale routes on {{ $labels.bigip }}.
-            Read its /readyz endpoint or its log for the cause.
+            Read its /readyz endpoint for the cause, then run `flannel-bigip apply` to review the deletions.

@@ -1,8 +1,12 @@
 import type { Lease } from '../../flannel/lease.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
+import { getKnownNodes } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
+import type { ClusterView } from '../../traffic/cluster-view.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { once } from '../../util/once.ts';
 import { createLeaseLookupByNode } from './match-nodes.ts';
 
 /**
@@ -27,4 +31,18 @@ export function findNodeNamesByLease(
     if (match && otherMatches.length === 0) namesByKey.set(key, match.nodeName);
   }
   return namesByKey;
+}
+
+/** Creates a function that returns the Node's name for the name of a lease, if it is known. Only leases in etcd are named after their subnets. */
+export function createNodeNamer({
+  site,
+  leases,
+  state,
+}: ClusterView): (leaseName: string) => string {
+  const getNodeNames = once(() => {
+    const namesByKey = findNodeNamesByLease(leases, getKnownNodes(state.nodes), site);
+    return new Map(leases.map(({ name, object }) => [name, namesByKey.get(object)]));
+  });
+  return (leaseName) =>
+    storesSubnetsInKubernetes(site) ? leaseName : (getNodeNames().get(leaseName) ?? leaseName);
 }

@@ -1,3 +1,4 @@
+import type { PoolRow } from '../../doctor/pool-table.ts';
 import { getMonitorState, type MonitorState } from '../../traffic/member-state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { WatchMetrics } from '../status/metrics.ts';
@@ -20,6 +21,8 @@ export function publishPoolMetrics(
   for (const [bigip, status] of statusByBigip) {
     publishMemberCounts(gauges, bigip, status);
     publishOutages(gauges, bigip, status);
+    publishFailures(gauges, bigip, status);
+    if (status.hasHiddenPools) gauges.areHidden.set({ bigip }, 1);
   }
 }
 
@@ -28,7 +31,8 @@ function publishMemberCounts(
   bigip: string,
   { pools, differences }: PoolStatus,
 ): void {
-  for (const { path: pool, clusterMembers } of pools) {
+  for (const { path: pool, clusterMembers, isRetired } of pools) {
+    if (isRetired) gauges.isRetired.set({ bigip, pool }, 1);
     const membersByState = groupBy(clusterMembers, getMonitorState);
     for (const state of MEMBER_STATES)
       gauges.members.set({ bigip, pool, state }, membersByState.get(state)?.length ?? 0);
@@ -45,12 +49,9 @@ function publishMemberCounts(
   }
 }
 
-/** Sets the gauges for nodes and pools that are down. They raise critical alerts, so an outage counts only after a second read confirms it. */
-function publishOutages(
-  gauges: WatchMetrics['pools'],
-  bigip: string,
-  { pools, outages }: PoolStatus,
-): void {
+/** Sets the gauges for nodes and pools that are down. An outage counts only after a second read confirms it. */
+function publishOutages(gauges: WatchMetrics['pools'], bigip: string, status: PoolStatus): void {
+  const { pools, outages, lostMemberCounts } = status;
   gauges.downNodes.set({ bigip }, 0);
   for (const { path: pool } of pools) gauges.isPoolDown.set({ bigip, pool }, 0);
 
@@ -60,6 +61,24 @@ function publishOutages(
     if (kind === 'node') {
       gauges.downNodes.inc({ bigip });
       gauges.downNodeMembers.set({ bigip, node: name }, confirmedCount);
+      // A single member does not condemn its node, because the pod itself may be broken.
+      const state = getState((lostMemberCounts.get(name) ?? 0) > 1, status);
+      gauges.nodeOutage.set({ bigip, node: name, state }, confirmedCount);
     }
   }
+}
+
+function publishFailures(gauges: WatchMetrics['pools'], bigip: string, status: PoolStatus): void {
+  for (const failure of status.confirmedFailures) {
+    const { pool, service, problem, servesNobody, losesTraffic, lostMembers } = failure;
+    const labels = { bigip, pool, service, problem, state: getState(losesTraffic, status) };
+    if (servesNobody) gauges.isUnserved.set(labels, 1);
+    else gauges.lostMembers.set(labels, lostMembers.size);
+  }
+}
+
+/** The states are those of `applications` in the JSON output of `doctor`. */
+function getState(losesTraffic: boolean, { isActive }: PoolStatus): PoolRow['state'] {
+  if (!losesTraffic) return 'warning';
+  return isActive ? 'lost' : 'at-risk';
 }

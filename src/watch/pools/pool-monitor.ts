@@ -1,4 +1,5 @@
 /** Publishes the results of the BIG-IPs' health monitors in the metrics and on the status page. */
+import type { Diagnosis } from '../../doctor/diagnose.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import type { WatchSession } from '../session.ts';
@@ -32,6 +33,17 @@ export class PoolMonitor {
     return this.#reporters.some(({ mayHaveOutage }) => mayHaveOutage);
   }
 
+  /** Counts the successful reads of all BIG-IPs. */
+  get readCount(): number {
+    return this.#reporters.reduce((sum, { readCount }) => sum + readCount, 0);
+  }
+
+  /** Updates the log and the metrics from a diagnosis of the latest readings. */
+  evaluate(diagnosis: Diagnosis): void {
+    for (const reporter of this.#reporters) reporter.evaluate(diagnosis);
+    this.expireAndPublishReadings();
+  }
+
   /** Has the pools read periodically, and publishes the results, until the session ends. */
   run(): Promise<void> {
     const round = async () => {
@@ -41,8 +53,8 @@ export class PoolMonitor {
     return this.session.repeat(round, () => this.getTimeUntilExpiryMs());
   }
 
-  /** Returns a copy of the observed state for the status page, with the pools and EndpointSlices that the metrics show. */
-  addPoolReadingsForDisplay(observed: ObservedState): ObservedState {
+  /** Returns a copy of the observed state for a diagnosis, with the pools and EndpointSlices of the periodic reads. */
+  addPoolReadings(observed: ObservedState): ObservedState {
     const readings = this.#reporters
       .flatMap(({ name, reading }) => (reading ? { name, ...reading } : []))
       .toSorted((a, b) => b.expiresAt - a.expiresAt);
@@ -74,11 +86,11 @@ export class PoolMonitor {
     }
 
     const isUnchanged = this.#reporters.every(
-      ({ name, reading }) => reading?.status === this.#publishedStatuses.get(name),
+      ({ name, status }) => status === (this.#publishedStatuses.get(name) ?? null),
     );
     if (isUnchanged) return true;
     this.#publishedStatuses = new Map(
-      this.#reporters.flatMap(({ name, reading }) => (reading ? [[name, reading.status]] : [])),
+      this.#reporters.flatMap(({ name, status }) => (status ? [[name, status]] : [])),
     );
     publishPoolMetrics(session.metrics.pools, this.#publishedStatuses);
     return true;

@@ -1,3 +1,4 @@
+import type { Diagnosis } from '../../doctor/diagnose.ts';
 import type { PoolListing } from '../../model/bigip/device-state.ts';
 import { AUDITOR_ADVICE } from '../../model/bigip/restricted-access.ts';
 import { CliError } from '../../model/errors.ts';
@@ -8,7 +9,7 @@ import type { WatchSession } from '../session.ts';
 import { logOutageChanges } from './outage-log.ts';
 import { addPools, mayOmitPartitions } from './pool-cache.ts';
 import { getPoolReadPeriodMs, type ReadTimes } from './pool-reader.ts';
-import { type PoolStatus, summarizePools } from './pool-status.ts';
+import { needsConfirmation, type PoolStatus, summarizePools } from './pool-status.ts';
 import { NOT_CONNECTED, type SliceReader, type SliceState } from './slice-reader.ts';
 
 /** A read of the pools stays valid for this many read intervals, so that one or two failed reads do not clear a firing alert. */
@@ -22,7 +23,8 @@ interface PoolReading {
   readonly listing: PoolListing;
   /** Null if the BIG-IP is known to have no pool. */
   readonly slices: SliceState | null;
-  readonly status: PoolStatus;
+  /** The calendar time at which the read ended. Null if the account cannot see all pools, so that the read does not count as successful. */
+  readonly succeededAt: Date | null;
   /** The monotonic time at which this reading is too old for the metrics and the status page. */
   readonly expiresAt: number;
 }
@@ -35,8 +37,10 @@ export class PoolReporter {
   readonly name: string;
   /** Null before the first successful read, and after the latest result has expired. */
   reading: PoolReading | null = null;
-  /** The status of the last successful read. It is retained after `reading` expires, so that the next read can log recoveries. */
-  #lastStatus: PoolStatus | null = null;
+  /** Counts the successful reads. */
+  readCount = 0;
+  /** The latest reading that a diagnosis has covered. It is retained after it expires, so that the next one can log recoveries. */
+  #evaluation: { readonly reading: PoolReading; readonly status: PoolStatus } | null = null;
   #lastOutcome: 'none' | 'read' | 'failed' = 'none';
   #needsConfirmation = false;
   /** The denied requests that have been logged, and were still denied at the last read. */
@@ -53,9 +57,33 @@ export class PoolReporter {
     session.metrics.lastPoolRead.set({ bigip: this.name }, 0);
   }
 
+  /** The status for the metrics. Null while there is no current reading. */
+  get status(): PoolStatus | null {
+    return this.reading && (this.#evaluation?.status ?? null);
+  }
+
   /** True if a node or pool is known to be down, or if the first read of the pools has not finished. */
   get mayHaveOutage(): boolean {
-    return this.#lastOutcome === 'none' || Boolean(this.#lastStatus?.outages.length);
+    return this.#lastOutcome === 'none' || Boolean(this.#evaluation?.status.outages.length);
+  }
+
+  /** Summarizes the latest reading and logs its outages, unless an earlier diagnosis has covered it. */
+  evaluate({ trafficByBigip, applications }: Diagnosis): void {
+    const { session, name, reading } = this;
+    const traffic = trafficByBigip.get(name);
+    if (reading === null || reading === this.#evaluation?.reading || traffic === undefined) return;
+
+    const previous = this.#evaluation?.status ?? null;
+    const status = summarizePools(traffic, applications.get(name) ?? [], previous);
+    this.#evaluation = { reading, status };
+    if (reading.slices && status.pools.length > 0) this.warnIfUnreadable(reading.slices);
+    const { conditions } = session.service;
+    logOutageChanges(conditions.log.bind(conditions), name, previous?.outages ?? [], status);
+    if (reading.succeededAt)
+      session.metrics.lastPoolRead.set({ bigip: name }, reading.succeededAt.getTime() / 1000);
+
+    this.#needsConfirmation = needsConfirmation(status);
+    if (this.#needsConfirmation) this.scheduleRead();
   }
 
   scheduleRead(): void {
@@ -84,10 +112,8 @@ export class PoolReporter {
 
   private async read(): Promise<void> {
     const { session, name } = this;
-    const { clock, service, watched } = session;
+    const { clock, service } = session;
     const startedAt = clock.monotonicMs();
-    // Capture the BIG-IP's configuration now. Evaluating the members needs it, and the BIG-IP can become unreachable during the read.
-    const bigips = new Map([...session.observed.bigips].filter(([other]) => other === name));
     this.#needsConfirmation = false;
     this.logNewDenials();
 
@@ -96,7 +122,6 @@ export class PoolReporter {
     if (result.state !== 'read') return;
 
     const listing = result.value;
-    const observed = addPools({ ...session.observed, bigips }, [[name, listing]]);
     const hasPools = listing.members.length > 0 || Boolean(listing.emptyPools?.length);
     const isConnected = session.getStateForDisplay().nodes.state === 'read';
     const needsCluster = hasPools || mayOmitPartitions(listing);
@@ -105,29 +130,27 @@ export class PoolReporter {
       : null;
     if (session.hasEnded) return;
 
-    const previousOutages = this.#lastStatus?.outages ?? [];
-    const withSlices = { ...observed, ...slices };
-    const status = summarizePools(name, watched.site, withSlices, this.#lastStatus);
-    if (slices && status.pools.length > 0) this.warnIfUnreadable(slices);
-    const log = service.conditions.log.bind(service.conditions);
-    const hiddenPoolsError = this.findHiddenPools({ ...session.observed, ...withSlices });
+    const observed = { ...addPools(session.observed, [[name, listing]]), ...slices };
+    const hiddenPoolsError = this.findHiddenPools(observed);
     if (hiddenPoolsError) this.recordFailure(hiddenPoolsError);
-    else if (this.#lastOutcome === 'failed')
-      log('info', `The pools of ${name} are readable again`, { source: name });
-    logOutageChanges(log, name, previousOutages, status);
+    else this.recordSuccess();
 
+    // The visible pools are monitored even if others are hidden.
     const now = clock.monotonicMs();
     const periodMs = getPoolReadPeriodMs(service.intervalMs, now - startedAt);
     const expiresAt = now + Math.max(PERIODS_UNTIL_OUTDATED * periodMs, MIN_RESULT_LIFETIME_MS);
-    this.reading = { listing, slices, status, expiresAt };
-    this.#lastStatus = status;
-    this.#needsConfirmation = status.outages.some(
-      ({ kind, confirmedCount }) => kind !== 'unready-pool' && confirmedCount === 0,
-    );
-    // The visible pools are still monitored, but the read does not count as successful.
-    if (hiddenPoolsError) return;
+    const succeededAt = hiddenPoolsError ? null : clock.now();
+    this.reading = { listing, slices, succeededAt, expiresAt };
+    this.readCount++;
+  }
+
+  private recordSuccess(): void {
+    const { name } = this;
+    if (this.#lastOutcome === 'failed') {
+      const message = `The pools of ${name} are readable again`;
+      this.session.service.conditions.log('info', message, { source: name });
+    }
     this.#lastOutcome = 'read';
-    session.metrics.lastPoolRead.set({ bigip: name }, clock.now().getTime() / 1000);
   }
 
   /** Returns an error if the account cannot see the partition of CIS. */

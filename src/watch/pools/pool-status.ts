@@ -1,16 +1,19 @@
-/** Evaluates one read of a BIG-IP's pools as `doctor` does, and summarizes the result for the log and the metrics. Nothing here does I/O. */
+/** Summarizes what a diagnosis says about one read of a BIG-IP's pools, for the log and the metrics. Nothing here does I/O. */
 
-import type { Lease } from '../../flannel/lease.ts';
-import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { resolveSite } from '../../leases/resolve-site.ts';
-import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { findNodeNamesByLease } from '../../plan/nodes/node-names.ts';
-import { viewCluster } from '../../plan/nodes/node-reservations.ts';
-import type { Site } from '../../site/site.ts';
+import { findUnreadPart } from '../../model/bigip/device-state.ts';
+import { createNodeNamer } from '../../plan/nodes/node-names.ts';
+import type { Application } from '../../traffic/applications.ts';
 import { formatMemberKey, isMarkedDown } from '../../traffic/member-state.ts';
 import type { PoolDifference } from '../../traffic/pool-differences.ts';
 import type { Member, Pool } from '../../traffic/pools.ts';
-import { listDownNodes, Traffic } from '../../traffic/traffic.ts';
+import { listDownNodes, type Traffic } from '../../traffic/traffic.ts';
+import { groupBy } from '../../util/group-by.ts';
+import {
+  confirmPoolFailures,
+  hasUnconfirmedLoss,
+  listPoolFailures,
+  type PoolFailure,
+} from './pool-failures.ts';
 
 /** A node or pool whose monitored members are all down. */
 export interface Outage {
@@ -28,37 +31,29 @@ export interface Outage {
 }
 
 export interface PoolStatus {
-  /** The pools with members in this cluster. */
+  readonly isActive: boolean;
+  /** True if the account cannot see the partition of CIS. The other fields then describe the visible pools. */
+  readonly hasHiddenPools: boolean;
+  /** The pools that serve this cluster, including those that have lost all their members. */
   readonly pools: readonly Pool[];
-  /** The paths of the pools that are ours, so that the next read still knows them if they have become empty. */
-  readonly ownedPools: ReadonlySet<string>;
   /** The names of the nodes on which a member is up. */
   readonly upNodes: ReadonlySet<string>;
   readonly outages: readonly Outage[];
+  readonly failures: readonly PoolFailure[];
+  readonly confirmedFailures: readonly PoolFailure[];
+  /** The number of members on each node that lose traffic in `confirmedFailures`, by the node's name. */
+  readonly lostMemberCounts: ReadonlyMap<string, number>;
   /** How each pool's members differ from the pods of its Service. Null if the EndpointSlices were not read. */
   readonly differences: readonly PoolDifference[] | null;
 }
 
-/**
- * @param observed includes the BIG-IP's pool members
- * @param previous the result of the previous read
- */
+/** @param previous the result of the previous read */
 export function summarizePools(
-  bigipName: string,
-  siteFromFile: Site,
-  observed: ObservedState,
+  traffic: Traffic,
+  applications: readonly Application[],
   previous: PoolStatus | null,
 ): PoolStatus {
-  const site = resolveSite(siteFromFile, observed);
-  const bigip = site.bigips.find(({ name }) => name === bigipName);
-  const device = getObservedDevice(observed, bigipName);
-  if (!bigip || !device) throw new Error(`${bigipName} was not read`);
-
-  const cluster = viewCluster(observed, site);
-  const traffic = new Traffic(bigip, device, cluster, { rememberedPools: previous?.ownedPools });
-  const nodeNames = mapLeaseNamesToNodeNames(site, observed, cluster.leases);
-  const nameNode = (leaseName: string) => nodeNames.get(leaseName) ?? leaseName;
-
+  const nameNode = createNodeNamer(traffic.cluster);
   const previousMembers = new Map(
     previous?.outages.map((outage) => [formatOutageKey(outage), new Set(outage.members)]),
   );
@@ -77,32 +72,47 @@ export function summarizePools(
       toOutage(state === 'down' ? 'pool' : 'unready-pool', path, clusterMembers),
     );
 
+  const failures = listPoolFailures(applications);
+  const confirmedFailures = confirmPoolFailures(failures, previous?.failures ?? []);
+  const nodesOfLostMembers = confirmedFailures.flatMap(({ lostMembers }) => [
+    ...lostMembers.values(),
+  ]);
+  const lostMembersByNode = groupBy(
+    nodesOfLostMembers.filter((node) => node !== null),
+    nameNode,
+  );
+
   const upNodes = [...traffic.nodes.values()].filter(({ evidence }) => evidence.monitor === 'up');
+  const { poolDifferences } = traffic;
   return {
-    pools: traffic.clusterPools,
-    ownedPools: collectOwnedPools(traffic),
+    isActive: traffic.isActive,
+    hasHiddenPools: findUnreadPart(traffic.device, 'pools') !== undefined,
+    pools: traffic.ownPools,
     upNodes: new Set(upNodes.map(({ node }) => nameNode(node))),
     outages: [...nodeOutages, ...poolOutages],
-    differences: traffic.poolDifferences,
+    failures,
+    confirmedFailures,
+    lostMemberCounts: new Map([...lostMembersByNode].map(([node, { length }]) => [node, length])),
+    differences: poolDifferences && [...poolDifferences, ...applications.flatMap(compareEmptyPool)],
   };
 }
 
-export function collectOwnedPools({ pools }: Traffic): ReadonlySet<string> {
-  return new Set(pools.filter(({ owner }) => owner === 'ours').map(({ path }) => path));
+/** Every ready pod of its Service is missing from an empty pool. */
+function compareEmptyPool({ pool, pods, problem }: Application): PoolDifference[] {
+  if (problem !== 'empty') return [];
+  const missing = (pods ?? []).filter(({ isReady }) => isReady).map(({ ip }) => ip);
+  const service = pool.service?.name ?? null;
+  return [{ pool: pool.path, service, stale: [], missing, wrongPort: null }];
+}
+
+/** Returns whether the next read should follow soon, to confirm an outage. */
+export function needsConfirmation({ outages, failures, confirmedFailures }: PoolStatus): boolean {
+  return (
+    outages.some(({ kind, confirmedCount }) => kind !== 'unready-pool' && confirmedCount === 0) ||
+    hasUnconfirmedLoss(failures, confirmedFailures)
+  );
 }
 
 export function formatOutageKey({ kind, name }: Pick<Outage, 'kind' | 'name'>): string {
   return `${kind} ${name}`;
-}
-
-/** Maps the names of leases in etcd, which are subnets, to Node names. Leases in Kubernetes already have Node names, so their map is empty. */
-function mapLeaseNamesToNodeNames(
-  site: Site,
-  { nodes }: ObservedState,
-  podLeases: readonly Lease[],
-): ReadonlyMap<string, string> {
-  if (storesSubnetsInKubernetes(site)) return new Map();
-
-  const namesByKey = findNodeNamesByLease(podLeases, getKnownNodes(nodes), site);
-  return new Map(podLeases.map(({ name, object }) => [name, namesByKey.get(object) ?? name]));
 }

@@ -3,6 +3,8 @@ import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { type Change, isDeviceChange } from '../../model/change.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
 
+const POOL_FAILURE_LABELS = ['bigip', 'pool', 'service', 'problem', 'state'] as const;
+
 export type WatchMetrics = ReturnType<typeof createWatchMetrics>;
 
 /**
@@ -164,6 +166,72 @@ export function createWatchMetrics() {
           'Number of pool members that are down on a node whose monitored members are all down. Pods that are not ready do not count.',
           'bigip',
           'node',
+        ),
+      ),
+      isRetired: new Gauge(
+        metricOptions(
+          'pool_retired',
+          'Is 1 for a pool that no Service and no virtual server uses.',
+          'bigip',
+          'pool',
+        ),
+      ),
+      areHidden: new Gauge(
+        metricOptions(
+          'pools_hidden',
+          "Is 1 while the account cannot see the partitions with this cluster's pools.",
+          'bigip',
+        ),
+      ),
+      nodeOutage: new Gauge(
+        metricOptions(
+          'node_outage',
+          'The same number as node_down_members, with a state that says whether the node loses traffic.',
+          'bigip',
+          'node',
+          'state',
+        ),
+      ),
+      isUnserved: new Gauge(
+        metricOptions(
+          'pool_unserved',
+          'Is 1 while two consecutive reads found that a pool in use serves no client.',
+          ...POOL_FAILURE_LABELS,
+        ),
+      ),
+      lostMembers: new Gauge(
+        metricOptions(
+          'pool_lost_members',
+          'Number of members that lost traffic in two consecutive reads, in a pool that still serves clients.',
+          ...POOL_FAILURE_LABELS,
+        ),
+      ),
+    },
+    /** These gauges describe the latest diagnosis. */
+    risks: {
+      isCheckFailed: new Gauge(
+        metricOptions(
+          'check_failed',
+          'Is 1 while a failed check of doctor puts traffic at risk, or shows a loss where the pools are unknown.',
+          'bigip',
+          'check',
+          'state',
+        ),
+      ),
+      unreachableNodeCount: new Gauge(
+        metricOptions(
+          'ready_nodes_unreachable',
+          'Number of Ready nodes to whose pods the BIG-IP needs a path, but has none.',
+          'bigip',
+        ),
+      ),
+      isNodeUnreachable: new Gauge(
+        metricOptions(
+          'node_unreachable',
+          'Is 1 for up to ten of the nodes that ready_nodes_unreachable counts.',
+          'bigip',
+          'node',
+          'role',
         ),
       ),
     },

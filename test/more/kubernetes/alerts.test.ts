@@ -1,21 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { BigIpSite } from '../../support/bigip/site.ts';
-import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
-import { useWatch } from '../../support/cli/watch.ts';
-import { startApiServer } from '../../support/kubernetes/api-server.ts';
-import { nodeObject } from '../../support/kubernetes/nodes.ts';
-import { sliceOf } from '../../support/kubernetes/slices.ts';
-import { freePorts } from '../../support/network/ports.ts';
+import { createWatchMetrics } from '../../../src/watch/status/metrics.ts';
 import {
   ALERT_RULE_FILE,
   type AlertScenario,
   runPromtool,
   testAlerts,
 } from '../../support/promtool.ts';
-import { siteFileHeader } from '../../support/sites.ts';
-import { waitUntil } from '../../support/wait.ts';
 
 interface AlertRule {
   readonly alert: string;
@@ -30,12 +22,17 @@ const TARGET_LABELS = ['job', 'instance'];
 
 const READY = 'flannel_bigip_ready{job="a",instance="a1"}';
 const CONNECTED = 'flannel_bigip_connected{job="a",instance="a1",source="bigip-1"}';
-const NOT_REACHED = 'flannel_bigip_nodes_not_reached{job="a",instance="a1",bigip="bigip-1"}';
 
 const bigipSeries = (metric: string, labels = '') =>
   `flannel_bigip_${metric}{job="a",instance="a1",bigip="bigip-1"${labels}}`;
-const POOL_DOWN = bigipSeries('pool_down', ',pool="/k8s/web"');
-const DOWN_MEMBERS = bigipSeries('pool_members', ',pool="/k8s/web",state="down"');
+const poolSeries = (metric: string, state: string, pool = '/k8s/web') =>
+  bigipSeries(metric, `,pool="${pool}",service="shop/web",problem="no-path",state="${state}"`);
+const nodeOutage = (state: string) => bigipSeries('node_outage', `,node="n",state="${state}"`);
+const failedCheck = (state: string) =>
+  bigipSeries('check_failed', `,check="bigip-routes",state="${state}"`);
+const unreachableNode = (role: string) =>
+  bigipSeries('node_unreachable', `,node="n",role="${role}"`);
+const UNREACHABLE_COUNT = bigipSeries('ready_nodes_unreachable');
 const jobAlert = (name: string) => `{alertname="${name}",job="a"}`;
 
 /** Creates a scenario in which a series has a value for some minutes, and an alert must fire from `firesAfter` minutes on. */
@@ -44,10 +41,11 @@ function createProblemScenario(
   series: string,
   value: number,
   firesAfter: number,
+  { end = '0x5', otherSeries = {} } = {},
 ): AlertScenario {
   return {
     name: `${series} is ${value}, and recovers`,
-    series: { [READY]: '1x90', [series]: `${value}x${firesAfter + 2} 0x5` },
+    series: { [READY]: '1x90', ...otherSeries, [series]: `${value}x${firesAfter + 2} ${end}` },
     firing: {
       [`${firesAfter - 1}m`]: [],
       [`${firesAfter}m`]: [jobAlert(alert)],
@@ -55,6 +53,13 @@ function createProblemScenario(
     },
   };
 }
+
+/** The series of a problem with traffic exists only while the problem does. */
+const createTrafficScenario = (alert: string, series: string, firesAfter: number) =>
+  createProblemScenario(`FlannelBigip${alert}`, series, 1, firesAfter, {
+    end: 'stale',
+    otherSeries: { [UNREACHABLE_COUNT]: '1x90' },
+  });
 
 /** Returns a series with the labels that the chart's PodMonitor produces for a release in a namespace. */
 const podSeries = (metric: string, namespace: string, pod = 'p1') =>
@@ -69,7 +74,7 @@ const HEALTHY_RELEASE = {
 const SCENARIOS: readonly AlertScenario[] = [
   {
     name: 'watch is healthy',
-    series: { [READY]: '1x30', [CONNECTED]: '1x30', [NOT_REACHED]: '0x30' },
+    series: { [READY]: '1x30', [CONNECTED]: '1x30' },
     firing: { '30m': [] },
   },
   {
@@ -130,34 +135,24 @@ const SCENARIOS: readonly AlertScenario[] = [
     series: { [READY]: '1x30', [CONNECTED]: '0x9 1x5' },
     firing: { '4m': [], '5m': ['{alertname="FlannelBigipDisconnected",job="a"}'], '10m': [] },
   },
-  {
-    name: 'a node is unreachable, and recovers',
-    series: { [READY]: '1x30', [NOT_REACHED]: '1x9 0x5' },
-    firing: { '4m': [], '5m': ['{alertname="FlannelBigipNodesUnreachable",job="a"}'], '10m': [] },
-  },
-  createProblemScenario(
-    'FlannelBigipNodePodsDown',
-    bigipSeries('node_down_members', ',node="n"'),
-    2,
-    1,
-  ),
-  createProblemScenario(
-    'FlannelBigipNodePodsDown',
-    bigipSeries('node_down_members', ',node="n"'),
-    1,
-    1,
-  ),
-  {
-    name: 'a pool is down, and recovers',
-    series: { [READY]: '1x30', [POOL_DOWN]: '1x3 0x5', [DOWN_MEMBERS]: '2x3 0x5' },
-    firing: { '0m': [], '1m': [jobAlert('FlannelBigipPoolDown')], '4m': [] },
-  },
+  createTrafficScenario('NodesUnreachable', unreachableNode('active'), 5),
+  createTrafficScenario('NodesUnreachable', unreachableNode('standby'), 5),
+  createTrafficScenario('NodePodsDown', nodeOutage('lost'), 1),
+  createTrafficScenario('NodePodsDown', nodeOutage('warning'), 1),
+  createTrafficScenario('PoolDown', poolSeries('pool_unserved', 'lost'), 1),
+  createTrafficScenario('PoolDown', poolSeries('pool_unserved', 'at-risk'), 5),
+  createTrafficScenario('PoolDown', poolSeries('pool_unserved', 'warning'), 5),
+  createTrafficScenario('TrafficLost', poolSeries('pool_lost_members', 'lost'), 1),
+  createTrafficScenario('TrafficLost', failedCheck('lost'), 5),
+  createTrafficScenario('TrafficAtRisk', poolSeries('pool_lost_members', 'at-risk'), 15),
+  createTrafficScenario('TrafficAtRisk', failedCheck('at-risk'), 15),
   createProblemScenario(
     'FlannelBigipPoolMembersStale',
     bigipSeries('pool_stale_members', ',pool="/k8s/web"'),
     1,
     10,
   ),
+  createTrafficScenario('PoolsUnknown', bigipSeries('pools_hidden'), 15),
   createProblemScenario('FlannelBigipChangesWithheld', bigipSeries('withheld_changes'), 3, 15),
   createProblemScenario('FlannelBigipPruningBlocked', bigipSeries('pruning_blocked'), 1, 60),
   {
@@ -171,65 +166,30 @@ const SCENARIOS: readonly AlertScenario[] = [
   },
 ];
 
-const startDevice = useBigipSimulators();
-const startWatch = useWatch();
-
-/** Runs `watch` on a site with one node and one BIG-IP, and returns its metrics once the node's pod counts as down. */
-async function scrapeWatch(): Promise<string> {
-  const podCIDR = '10.244.151.0/24';
-  const api = await startApiServer([{ ...nodeObject(151), spec: { podCIDR } }]);
-  onTestFinished(() => api.stop());
-  api.lists.set('/apis/discovery.k8s.io/v1/endpointslices', [
-    sliceOf('web', { '10.244.151.5': 'node-151' }),
-  ]);
-  const device = await startDevice();
-  device.put('ltm/pool', { name: 'web', members: [{ address: '10.244.151.5', state: 'down' }] });
-  const site = new BigIpSite([device], {
-    'flannel-bigip.yaml': `${siteFileHeader('site-b')}cni: pod-cidr
-kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }
-network: { Network: 10.244.0.0/16 }
-bigips:
-  - name: bigip-1
-    mode: static-routes
-    publicIP: 10.1.10.245
-    management: { url: "${device.url}", ca: "${device.ca}" }
-`,
-  });
-
-  const [port] = await freePorts(1);
-  const watch = startWatch(
-    ['watch', '--listen', `127.0.0.1:${port}`, '--interval=5s', '--prune-after=1h'],
-    {
-      cwd: site.folder,
-      env: site.env,
-    },
-  );
-  await waitUntil('the first read of the pools', () => watch.stderr().includes('are down'));
-  // On a busy machine, the first read takes seconds, and the next one is due 20 times as late.
-  watch.clock.advance(600_000);
-  return waitUntil('the second read and the route', async () => {
-    const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
-    const hasSeries = (name: string) => metrics.includes(`flannel_bigip_${name}{`);
-    return hasSeries('node_down_members') && hasSeries('nodes_not_reached') && metrics;
-  });
-}
-
-it('the alert rules use only metrics and labels that watch exports', async () => {
-  const samples = (await scrapeWatch()).split('\n');
+it('the alert rules use only metrics and labels that watch exports', () => {
+  const { registry } = createWatchMetrics();
+  const listLabels = (metric: string) =>
+    (registry.getSingleMetric(metric) as { labelNames?: string[] } | undefined)?.labelNames;
 
   for (const { alert, expr, annotations } of RULES) {
-    const metrics = expr.match(/flannel_bigip_\w+/g) ?? [];
-    const templates = Object.values(annotations).join(' ');
-    const labels = (templates.match(/(?<=\$labels\.)\w+/g) ?? []).filter(
-      (label) => !TARGET_LABELS.includes(label),
-    );
+    const [firstMetric = '', ...otherMetrics] = expr.match(/flannel_bigip_\w+/g) ?? [];
+    for (const metric of otherMetrics) expect(listLabels(metric), metric).toBeDefined();
 
-    expect(metrics, alert).not.toEqual([]);
-    for (const metric of metrics) {
-      const sample = samples.find((line) => line.split(/[{ ]/)[0] === metric);
-      expect(sample, metric).toBeDefined();
-      for (const label of labels) expect(sample).toMatch(new RegExp(`[{,]${label}="`));
-    }
+    // An alert has the labels of the first metric in its expression.
+    const templates = Object.values(annotations).join(' ');
+    const usedLabels = templates.match(/(?<=\$labels\.)\w+/g) ?? [];
+    expect(listLabels(firstMetric), alert).toBeDefined();
+    expect([...TARGET_LABELS, ...(listLabels(firstMetric) ?? [])], alert).toEqual(
+      expect.arrayContaining(usedLabels),
+    );
+  }
+});
+
+it('every alert names a command to run, and has an entry in the manual', () => {
+  const troubleshooting = readFileSync('docs/troubleshooting.md', 'utf8');
+  for (const { alert, annotations } of RULES) {
+    expect(annotations['description'], alert).toMatch(/[Rr]un `(flannel-bigip|kubectl) /);
+    expect(troubleshooting).toContain(`\n### ${alert}\n`);
   }
 });
 
@@ -244,12 +204,25 @@ it('promtool accepts the alert rules', () => {
 });
 
 it.each([
-  ['on a node', { [bigipSeries('node_down_members', ',node="n"')]: '1x30' }],
-  ['of a pool', { [POOL_DOWN]: '1x30', [DOWN_MEMBERS]: '1x30' }],
-])('only warns if the one monitored member %s is down', (_, outageSeries) => {
-  const series = { [READY]: '1x30', ...outageSeries };
-  const scenario = { name: 'one member', series, firing: { '30m': ['{severity="warning"}'] } };
-  const { status, output } = testAlerts([scenario], ['severity']);
+  ['warning', 'one member', { [poolSeries('pool_lost_members', 'lost')]: '1x30' }],
+  ['critical', 'two members', { [poolSeries('pool_lost_members', 'lost')]: '2x30' }],
+  [
+    'critical',
+    'one member of each of two pools',
+    {
+      [poolSeries('pool_lost_members', 'lost')]: '1x30',
+      [poolSeries('pool_lost_members', 'lost', '/k8s/api')]: '1x30',
+    },
+  ],
+])('raises a %s alert for the lost traffic of %s', (severity, _, lostMembers) => {
+  const series = { [READY]: '1x30', ...lostMembers };
+  const alerts = Object.keys(lostMembers).map(
+    (name) => `{severity="${severity}",${/pool="[^"]*"/.exec(name)?.[0]}}`,
+  );
+  const { status, output } = testAlerts(
+    [{ name: 'loss', series, firing: { '30m': alerts } }],
+    ['severity', 'pool'],
+  );
   expect(status, output).toBe(0);
 });
 

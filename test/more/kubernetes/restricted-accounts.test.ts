@@ -225,6 +225,18 @@ describe('a partition of CIS that the account cannot see', () => {
     expect(findGateway(device, 23)).toBe('10.1.10.99');
   });
 
+  it('fails doctor even if CIS is not visible, because the account is limited and sees no pool', async () => {
+    const { server, restrictions, diagnose } = await createWorkingSite();
+    restrictions.partitions = [];
+    server.deployments.length = 0;
+
+    const { code, access } = await diagnose();
+    expect([code, access?.message]).toEqual([
+      2,
+      expect.stringContaining('only to some partitions'),
+    ]);
+  });
+
   it('keeps remove from deleting routes', async () => {
     const { device, site, restrictions } = await createWorkingSite();
     restrictions.partitions = [];
@@ -265,6 +277,7 @@ describe('a partition of CIS that the account cannot see', () => {
     await watch.until('the route to a new node', () => findGateway(device, 90));
     expect(findGateway(device, 23)).toBe('10.1.10.99');
     expect(await watch.fetchMetrics()).toMatch(/last_read_timestamp_seconds\{.*\} 0\n/);
+    await watch.untilMetric('pools_hidden{bigip="bigip-1"} 1');
 
     restrictions.partitions = ['k8s'];
     await watch.until('the repair', () => findGateway(device, 23) === '10.1.10.151');

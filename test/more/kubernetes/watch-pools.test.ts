@@ -7,7 +7,11 @@ import { startCli } from '../../support/cli/process.ts';
 import type { ApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
-import { findGateway, useWatchedSites } from '../../support/kubernetes/watched-site.ts';
+import {
+  deleteRoute,
+  findGateway,
+  useWatchedSites,
+} from '../../support/kubernetes/watched-site.ts';
 import { holdScrapedSamples, testAlerts } from '../../support/promtool.ts';
 import { waitUntil } from '../../support/wait.ts';
 
@@ -113,7 +117,7 @@ it('logs an outage at the first read, alerts after the second, and is in sync on
   await watch.untilLogged(IN_SYNC);
 });
 
-it('fires no alert for one member that is down, or for pods that are not ready', async () => {
+it('fires no alert for one member that is down, and only a warning for pods that are not ready', async () => {
   const { device, site, server } = await createSiteWithPool();
   putPool(device, ['10.244.23.5']);
   const watch = await startWatchAndRead(site);
@@ -125,11 +129,13 @@ it('fires no alert for one member that is down, or for pods that are not ready',
   putPool(device, PODS);
   putService(server, PODS);
   await readPoolsAgain(watch);
-  expectAlerts(await readPoolsAgain(watch), []);
+  expectAlerts(await readPoolsAgain(watch), [
+    '{alertname="FlannelBigipPoolDown",severity="warning",pool="/Common/web"}',
+  ]);
   expect(watch.listRecords('are down')).toMatchObject([{ level: 'warn', pools: '/Common/web' }]);
 });
 
-it('counts stale and missing members, and exports series only while a pool has members in this cluster', async () => {
+it('counts stale and missing members, and exports series only for the pools of this cluster that exist', async () => {
   const { device, site } = await createSiteWithPool();
   putPool(device, [], [...PODS.slice(2), '10.244.77.9']);
   device.put('ltm/pool', { name: 'other', members: [{ address: '192.0.2.7', state: 'down' }] });
@@ -142,6 +148,18 @@ it('counts stale and missing members, and exports series only while a pool has m
 
   device.drop('ltm/pool/~Common~web');
   expect(await readPoolsAgain(watch)).not.toContain('pool="');
+});
+
+it('keeps alerting for a node without a route while the API server is unreachable', async () => {
+  const { device, site, server } = await createSiteWithPool();
+  deleteRoute(device, 77);
+  const watch = await startWatchAndRead(site, { flags: ['--dry-run'] });
+
+  await server.goOffline();
+  await watch.untilMetric('connected{source="kubernetes"} 0');
+  expect(await readPoolsAgain(watch)).toContain(
+    'node_unreachable{bigip="bigip-1",node="node-153",role="active"} 1\n',
+  );
 });
 
 it('says once that it may not list EndpointSlices, and still reports the monitors', async () => {
@@ -262,8 +280,9 @@ describe('with --dry-run and a read-only account', () => {
     server.store.create(leaseNode(154, 88));
     await watch.untilLogged('bigip-1 has no correct route to the pods on 1 node');
     expect((await watch.fetchReadiness()).status).toBe(200);
+    await watch.untilMetric('ready_nodes_unreachable{bigip="bigip-1"} 1');
     expectAlerts(await watch.fetchMetrics(), [
-      '{alertname="FlannelBigipNodesUnreachable",severity="critical"}',
+      '{alertname="FlannelBigipNodesUnreachable",severity="critical",node="node-154"}',
     ]);
 
     putCisRoute(device, 154, 88);

@@ -1,10 +1,11 @@
-/** Runs `watch`. It gets a status page that only records the conditions, because the real page's checks would take most of the time. */
+/** Runs `watch`. It makes no diagnosis, which would take most of the time, and its status page only records the conditions. */
 import { openSiteProviders, parseProviderFilter } from '../../../src/commands/connect/providers.ts';
 import { loadSite } from '../../../src/commands/connect/site-file.ts';
 import type { Runtime } from '../../../src/output/runtime.ts';
 import { createSiteFileCheck } from '../../../src/watch/file-changes.ts';
 import type { WatchLogger } from '../../../src/watch/log.ts';
-import { type WatchPage, watchSite } from '../../../src/watch/watch.ts';
+import type { WatchPage } from '../../../src/watch/page.ts';
+import { watchSite } from '../../../src/watch/watch.ts';
 import { Actor } from '../oracle/actor.ts';
 import { PRUNE_AFTER_MS } from '../oracle/convergence.ts';
 import { POLL_INTERVAL_MS } from '../oracle/healing.ts';
@@ -27,7 +28,7 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
     if (level !== 'info') world.log(`watch logs: ${message}. ${reason}`);
   };
   const page: WatchPage = {
-    update(_site, _observed, conditions) {
+    update(_diagnosis, conditions) {
       actor.conditions = conditions;
       if (conditions.every(({ isHarmless }) => isHarmless)) actor.firstReadAt ??= world.now;
       return false;
@@ -35,6 +36,7 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
     render: () => '',
   };
   const options = {
+    diagnoser: { diagnose: () => null, remember: () => undefined },
     page,
     listen: undefined,
     dryRun: false,

@@ -7,12 +7,13 @@ import { traceApplication } from '../../../src/doctor/trace/trace.ts';
 import { listLeases } from '../../../src/list/lease-list.ts';
 import { addRoutesToRows } from '../../../src/list/node-routes.ts';
 import type { Clock } from '../../../src/util/clock.ts';
+import { createDiagnoser } from '../../../src/watch/diagnoser.ts';
 import { createWatchPage } from '../../../src/watch/page.ts';
 import { formatCommand } from './observe.ts';
 import { listOutcomes } from './verdict-properties.ts';
 import { findNodeOfAddress, type Unit, usesTunnel, type World } from './world.ts';
 
-const CLOCK = { now: () => new Date(0) } as Clock;
+export const CLOCK = { now: () => new Date(0) } as Clock;
 
 export function checkTrace(world: World, diagnosis: Diagnosis): string[] {
   const activeUnit = world.units[0] as Unit;
@@ -41,8 +42,8 @@ export function checkTrace(world: World, diagnosis: Diagnosis): string[] {
 
 /** @param diagnosis the result of `doctor` without pings, which `watch` does not send */
 export function checkStatusPage({ site, observed }: Observations, diagnosis: Diagnosis): string[] {
-  const page = createWatchPage(formatCommand, CLOCK);
-  const isInSync = page.update(site, observed, []);
+  const page = createWatchPage(CLOCK);
+  const isInSync = page.update(createDiagnoser(formatCommand, CLOCK).diagnose(site, observed), []);
   const html = page.render([], [], false);
   const text = html.replaceAll(/<[^>]*>/g, '').replaceAll(/&#(39|x27);|&apos;/g, "'");
 

@@ -71,12 +71,12 @@ function checkPoolRow(world: World, outcome: Outcome, row: PoolRow | undefined):
   return null;
 }
 
-function reveals({ failures }: Outcome, ...levels: Failure['revealed'][]): boolean {
+export function reveals({ failures }: Outcome, ...levels: Failure['revealed'][]): boolean {
   return failures.some(({ revealed }) => levels.includes(revealed));
 }
 
 /** Traffic may count as lost if a request fails, unless the observations show the application's own state or a mere warning. */
-function mayBeLost(world: World, outcome: Outcome): boolean {
+export function mayBeLost(world: World, outcome: Outcome): boolean {
   const servesNobody = reveals(outcome, 'warning') && !outcome.servesClients;
   return (
     servesNobody || reveals(outcome, 'loss', 'symptom', 'nothing') || mayDoubtDetour(world, outcome)
@@ -92,7 +92,7 @@ function mayDoubtDetour({ units }: World, { application }: Outcome): boolean {
 }
 
 /** The paths to the pods matter only while a pool holds pod addresses. A detour through a dead node looks like one that works. */
-function listRevealedCutOffNodes(world: World, unit: Unit): number[] {
+export function listRevealedCutOffNodes(world: World, unit: Unit): number[] {
   const hasPodPool = world.applications.some(
     ({ exposure, members, pods }) =>
       exposure === 'pods' &&
@@ -103,7 +103,7 @@ function listRevealedCutOffNodes(world: World, unit: Unit): number[] {
 }
 
 /** Returns whether a new pod on some Ready node would be cut off, now or after another node's reboot. */
-function hasFaultyReadyNode({ nodes, units }: World): boolean {
+export function hasFaultyReadyNode({ nodes, units }: World): boolean {
   return nodes.some(
     ({ id, isReady, isRunning }) =>
       isReady && (!isRunning || units.some(({ pathFaults }) => pathFaults.has(id))),
@@ -123,7 +123,7 @@ function mayBlamePolicyOnNetwork(world: World): boolean {
 }
 
 /** Allowance: without the EndpointSlices, a member whose pod is gone or crashing looks like a node that is cut off, even if it is disabled. */
-function mayBlamePodOnNode({ applications, setup }: World): boolean {
+export function mayBlamePodOnNode({ applications, setup }: World): boolean {
   const hasDeadMember = ({ exposure, members, pods }: WorldApplication) =>
     exposure === 'pods' &&
     members.some(
@@ -134,7 +134,7 @@ function mayBlamePodOnNode({ applications, setup }: World): boolean {
   return !setup.canReadSlices && applications.some(hasDeadMember);
 }
 
-function describe({ application, failures }: Outcome): string {
+export function describe({ application, failures }: Outcome): string {
   const details = failures.map(
     ({ reason, member = '', revealed }) => `${reason} ${member} (${revealed})`,
   );

@@ -1,18 +1,22 @@
 import { expect, it } from 'vitest';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { systemClock } from '../../../src/system-clock.ts';
+import { createDiagnoser } from '../../../src/watch/diagnoser.ts';
 import { createWatchPage } from '../../../src/watch/page.ts';
 import { flannelNode, member, observeCluster, routeTo } from '../doctor/node-cluster.ts';
 
 function renderAfter(...devices: Partial<DeviceState>[]): string {
-  const page = createWatchPage(String, systemClock);
+  const diagnoser = createDiagnoser(String, systemClock);
+  const page = createWatchPage(systemClock);
   for (const device of devices) {
     const { site, observed } = observeCluster({
       nodes: [flannelNode(11)],
       device: { routes: [routeTo(11)], ...device },
       observed: { serviceSlices: [] },
     });
-    page.update(site, observed, []);
+    const diagnosis = diagnoser.diagnose(site, observed);
+    diagnoser.remember(diagnosis);
+    page.update(diagnosis, []);
   }
   return page.render([], [], false);
 }

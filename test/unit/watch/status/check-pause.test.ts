@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ConditionTracker } from '../../../../src/watch/log.ts';
 import type { WatchSession } from '../../../../src/watch/session.ts';
-import { pauseAfterStatusPageChecks } from '../../../../src/watch/status/check-pause.ts';
+import { pauseAfterDiagnosis } from '../../../../src/watch/status/check-pause.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 
 /** The checks take about this long with 5,000 nodes. */
@@ -11,10 +11,12 @@ function createSession() {
   const clock = new FakeClock();
   return {
     clock,
+    hasNewPools: false,
     abortController: new AbortController(),
     writer: { writesInProgress: 0, lastWriteAt: Number.NEGATIVE_INFINITY },
     service: {
       runtime: { clock },
+      intervalMs: 600_000,
       conditions: new ConditionTracker(() => undefined, clock),
       lastPageVisitAt: Number.NEGATIVE_INFINITY,
     },
@@ -27,11 +29,13 @@ async function measurePause(
   onSecond?: (second: number) => void,
 ): Promise<number> {
   let isPausing = true;
-  void pauseAfterStatusPageChecks(session as unknown as WatchSession, CHECK_DURATION_MS).then(
-    () => {
-      isPausing = false;
-    },
-  );
+  void pauseAfterDiagnosis(
+    session as unknown as WatchSession,
+    CHECK_DURATION_MS,
+    () => session.hasNewPools,
+  ).then(() => {
+    isPausing = false;
+  });
 
   let second = 0;
   while (isPausing) {
@@ -77,4 +81,16 @@ it('rarely repeats slow checks while a known problem persists', async () => {
   const session = createSession();
   session.service.conditions.update('etcd', [{ about: 'etcd', message: 'Failed to read' }]);
   expect(await measurePause(session)).toBe(150);
+});
+
+it('repeats slow checks after each read of the pools, and after the interval without one', async () => {
+  const session = createSession();
+  session.service.conditions.reportSyncStatus(true);
+  session.service.intervalMs = 60_000;
+  expect(await measurePause(session)).toBe(60);
+
+  const readPools = (second: number) => {
+    session.hasNewPools = second === 7;
+  };
+  expect(await measurePause(session, readPools)).toBe(7);
 });

@@ -1,0 +1,91 @@
+// After a change of the observed state, `watch` runs the checks of `doctor` again. One diagnosis feeds the status page, the log of outages
+// and the metrics, so that an alert cannot disagree with the page.
+
+import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
+import type { Diagnosis } from '../doctor/diagnose.ts';
+import type { ObservedState } from '../model/state.ts';
+import type { Diagnoser } from './diagnoser.ts';
+import type { WatchPage } from './page.ts';
+import type { PoolMonitor } from './pools/pool-monitor.ts';
+import { Postponement } from './postponement.ts';
+import type { WatchSession } from './session.ts';
+import { pauseAfterDiagnosis } from './status/check-pause.ts';
+import { RiskMetrics } from './status/risk-metrics.ts';
+
+export class DiagnosisLoop {
+  readonly #postponement: Postponement;
+  readonly #riskMetrics: RiskMetrics;
+
+  constructor(
+    readonly session: WatchSession,
+    readonly diagnoser: Diagnoser,
+    readonly page: WatchPage,
+    readonly poolMonitor: PoolMonitor,
+  ) {
+    this.#postponement = new Postponement(session);
+    this.#riskMetrics = new RiskMetrics(session.metrics.risks);
+  }
+
+  /** Runs until the session ends. An error in the checks is a bug, but it must not stop the reconcilers. */
+  async run(): Promise<void> {
+    await this.session
+      .repeat(() => this.runRound())
+      .catch((error: unknown) => {
+        const message = 'The status page and the metrics about traffic are no longer updated';
+        this.session.service.conditions.update('page', [
+          { about: 'page', message, reason: `${error}` },
+        ]);
+      });
+  }
+
+  /** @returns false if a write was in progress, so that the round must be repeated soon */
+  private async runRound(): Promise<boolean> {
+    const { session, poolMonitor } = this;
+    // The same event also wakes the reconcilers. Yield once, so that they can report their problems first.
+    await nextEventLoopTurn();
+    await this.#postponement.waitForTurn();
+
+    const startedAt = session.clock.monotonicMs();
+    const { readCount } = poolMonitor;
+    const isInSync = this.diagnoseAndPublish();
+
+    // A watch event often shows a write before the write is logged. "In sync" must be logged after that record.
+    const isIdle = session.writer.writesInProgress === 0;
+    if (isIdle) session.service.conditions.reportSyncStatus(isInSync && !poolMonitor.mayHaveOutage);
+
+    const durationMs = session.clock.monotonicMs() - startedAt;
+    await pauseAfterDiagnosis(session, durationMs, () => poolMonitor.readCount > readCount);
+    return isIdle;
+  }
+
+  /** @returns whether the status page has no problem to show */
+  private diagnoseAndPublish(): boolean {
+    const { session, diagnoser, page } = this;
+    const { site } = session.watched;
+    const currentState = this.poolMonitor.addPoolReadings(session.getStateForDisplay());
+    const diagnosis = diagnoser.diagnose(site, currentState);
+
+    // An alert must keep firing while etcd or the API server is unreachable too.
+    const stateWithLastLeases = restoreLastLeases(currentState, session.observed);
+    const diagnosisForAlerts = stateWithLastLeases
+      ? diagnoser.diagnose(site, stateWithLastLeases)
+      : diagnosis;
+    if (diagnosisForAlerts) this.publishMetrics(diagnosisForAlerts);
+
+    session.service.pause.check();
+    return page.update(diagnosis, session.service.conditions.all);
+  }
+
+  private publishMetrics(diagnosis: Diagnosis): void {
+    this.diagnoser.remember(diagnosis);
+    this.poolMonitor.evaluate(diagnosis);
+    this.#riskMetrics.publish(diagnosis);
+  }
+}
+
+/** Replaces the failed reads of etcd and of the Nodes with their last results. Returns null if there is nothing to replace. */
+function restoreLastLeases(current: ObservedState, last: ObservedState): ObservedState | null {
+  const etcd = last.etcd.state === 'read' ? last.etcd : current.etcd;
+  const nodes = last.nodes.state === 'read' ? last.nodes : current.nodes;
+  return etcd === current.etcd && nodes === current.nodes ? null : { ...current, etcd, nodes };
+}
