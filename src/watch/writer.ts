@@ -101,7 +101,9 @@ export class WatchWriter {
     const mayWrite = await this.mayWrite(options);
     // A watch event may show a write before the write returns, so the changes are explained first.
     const explanations = mayWrite ? changeExplainer.explain(changes) : [];
-    const outcome = mayWrite ? await this.writeNow(changes, options) : null;
+    const outcome = mayWrite
+      ? await service.pause.runUnlessPaused(() => this.writeNow(changes, options))
+      : null;
     this.writesInProgress--;
     if (outcome === null) return null;
 
