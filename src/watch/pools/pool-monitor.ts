@@ -65,7 +65,7 @@ export class PoolMonitor {
     return {
       ...addPools(observed, listings),
       serviceSlices: 'no BIG-IP has a pool',
-      ...readings.find(({ slices }) => slices)?.slices,
+      ...readings.map(({ slices, fallbackSlices }) => fallbackSlices ?? slices).find(Boolean),
       unread: hasUnreadPools ? CHECKS_NEEDING_POOLS : [],
     };
   }

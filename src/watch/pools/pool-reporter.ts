@@ -6,6 +6,7 @@ import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import type { WatchSession } from '../session.ts';
+import { LastSlices } from './last-slices.ts';
 import { logOutageChanges } from './outage-log.ts';
 import { addPools, mayOmitPartitions } from './pool-cache.ts';
 import { getPoolReadPeriodMs, type ReadTimes } from './pool-reader.ts';
@@ -23,6 +24,8 @@ interface PoolReading {
   readonly listing: PoolListing;
   /** Null if the BIG-IP is known to have no pool. */
   readonly slices: SliceState | null;
+  /** An earlier read that stands in for `slices` while the API server is failing. */
+  readonly fallbackSlices: SliceState | null;
   /** The calendar time at which the read ended. Null if the account cannot see all pools, so that the read does not count as successful. */
   readonly succeededAt: Date | null;
   /** The monotonic time at which this reading is too old for the metrics and the status page. */
@@ -43,6 +46,7 @@ export class PoolReporter {
   #evaluation: { readonly reading: PoolReading; readonly status: PoolStatus } | null = null;
   #lastOutcome: 'none' | 'read' | 'failed' = 'none';
   #needsConfirmation = false;
+  readonly #lastSlices = new LastSlices();
   /** The denied requests that have been logged, and were still denied at the last read. */
   #loggedDenials: readonly string[] = [];
 
@@ -130,7 +134,12 @@ export class PoolReporter {
       : null;
     if (session.hasEnded) return;
 
-    const observed = { ...addPools(session.observed, [[name, listing]]), ...slices };
+    if (slices) this.#lastSlices.remember(listing, slices);
+    const fallbackSlices = this.findFallbackSlices(listing, slices);
+    const observed = {
+      ...addPools(session.observed, [[name, listing]]),
+      ...(fallbackSlices ?? slices),
+    };
     const hiddenPoolsError = this.findHiddenPools(observed);
     if (hiddenPoolsError) this.recordFailure(hiddenPoolsError);
     else this.recordSuccess();
@@ -140,8 +149,14 @@ export class PoolReporter {
     const periodMs = getPoolReadPeriodMs(service.intervalMs, now - startedAt);
     const expiresAt = now + Math.max(PERIODS_UNTIL_OUTDATED * periodMs, MIN_RESULT_LIFETIME_MS);
     const succeededAt = hiddenPoolsError ? null : clock.now();
-    this.reading = { listing, slices, succeededAt, expiresAt };
+    this.reading = { listing, slices, fallbackSlices, succeededAt, expiresAt };
     this.readCount++;
+  }
+
+  private findFallbackSlices(listing: PoolListing, slices: SliceState | null): SliceState | null {
+    const mayRecover = slices === NOT_CONNECTED || this.sliceReader.latest.hasFailed;
+    if (typeof slices?.serviceSlices !== 'string' || !mayRecover) return null;
+    return this.#lastSlices.findIfStillValid(listing, this.#evaluation?.status.pools ?? []);
   }
 
   private recordSuccess(): void {

@@ -53,8 +53,16 @@ function deleteRoutes({ active, standby }: Scene, subnet: number): void {
   for (const unit of [active, standby]) deleteRoute(unit, subnet);
 }
 
-/** Starts with a healthy HA pair, lets `change` happen, and returns the alerts and the metrics after two more reads of the pools. */
-async function observe(change: (scene: Scene) => void, siteFileLines = '') {
+/**
+ * Starts with a healthy HA pair, lets `change` happen, and returns the alerts and the metrics after two more reads of the pools.
+ *
+ * @param changeWhileDisconnected happens next, once the API server has stopped, and is followed by another two reads
+ */
+async function observe(
+  change: (scene: Scene) => void,
+  siteFileLines = '',
+  changeWhileDisconnected?: (scene: Scene) => void,
+) {
   const active = await startDevice({ hostname: 'a', peer: 'b' });
   const standby = await startDevice({
     hostname: 'b',
@@ -88,10 +96,18 @@ async function observe(change: (scene: Scene) => void, siteFileLines = '') {
   await waitUntil('the Nodes', async () =>
     (await watch.fetchMetrics()).includes(`flannel_bigip_nodes ${nodeCount}\n`),
   );
-  for (let read = 0; read < 2; read++) {
-    const time = watch.clock.now().getTime();
-    watch.clock.advance(INTERVAL_MS);
-    await waitForReadsAfter(time + INTERVAL_MS / 2);
+  const readTwice = async () => {
+    for (let read = 0; read < 2; read++) {
+      const time = watch.clock.now().getTime();
+      watch.clock.advance(INTERVAL_MS);
+      await waitForReadsAfter(time + INTERVAL_MS / 2);
+    }
+  };
+  await readTwice();
+  if (changeWhileDisconnected) {
+    await server.goOffline();
+    changeWhileDisconnected(scene);
+    await readTwice();
   }
 
   const metrics = await watch.fetchMetrics();
@@ -220,4 +236,32 @@ it('only warns if the standby unit has no routes', async () => {
   expect(new Set(alerts.map(({ severity, bigip }) => `${severity} ${bigip}`))).toEqual(
     new Set(['warning bigip-2']),
   );
+});
+
+it.each<[string, (scene: Scene) => void, (scene: Scene) => void, string[]]>([
+  [
+    'does not start to page for pods that are not ready, or for a retired pool',
+    (scene) => {
+      putPods(scene, UNREADY_PODS);
+      putPool(scene, UNREADY_PODS, { state: 'down' });
+      putPool(scene, ['10.244.13.70', '10.244.13.71'], { name: 'old', state: 'down' });
+    },
+    (scene) => putPool(scene, ['192.0.2.7'], { name: 'other' }),
+    [],
+  ],
+  [
+    'keeps paging for an emptied pool',
+    (scene) => putPool(scene, []),
+    () => undefined,
+    [`critical PoolDown ${POOL} empty`],
+  ],
+  [
+    'does not mistake the members that CIS adds meanwhile for stale ones',
+    () => undefined,
+    (scene) => putPool(scene, ['10.244.11.70', '10.244.12.70'], { state: 'unchecked' }),
+    [],
+  ],
+])('while the API server is unreachable, %s', async (_, change, laterChange, pages) => {
+  const alerts = await summarize(change, '', laterChange);
+  expect(alerts.filter((alert) => alert.startsWith('critical'))).toEqual(pages);
 });
