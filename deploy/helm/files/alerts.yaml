@@ -84,7 +84,8 @@ groups:
       - alert: FlannelBigipTrafficLost
         expr: >-
           flannel_bigip_pool_lost_members{state="lost"}
-          and on (job, instance, bigip) (sum by (job, instance, bigip) (flannel_bigip_pool_lost_members{state="lost"}) > 1)
+          and ignoring (pool, service, problem)
+          (sum without (pool, service, problem) (flannel_bigip_pool_lost_members{state="lost"}) > 1)
         for: 30s
         labels:
           severity: critical
@@ -98,7 +99,8 @@ groups:
       - alert: FlannelBigipTrafficLost
         expr: >-
           flannel_bigip_pool_lost_members{state="lost"}
-          and on (job, instance, bigip) (sum by (job, instance, bigip) (flannel_bigip_pool_lost_members{state="lost"}) == 1)
+          and ignoring (pool, service, problem)
+          (sum without (pool, service, problem) (flannel_bigip_pool_lost_members{state="lost"}) == 1)
         for: 30s
         labels:
           severity: warning
@@ -149,7 +151,7 @@ groups:
       - alert: FlannelBigipNodesUnreachable
         expr: >-
           flannel_bigip_node_unreachable{role="active"}
-          * on (job, instance, bigip) group_left () flannel_bigip_ready_nodes_unreachable
+          * ignoring (node, role) group_left () flannel_bigip_ready_nodes_unreachable
         for: 5m
         labels:
           severity: critical
@@ -162,7 +164,7 @@ groups:
       - alert: FlannelBigipNodesUnreachable
         expr: >-
           flannel_bigip_node_unreachable{role="standby"}
-          * on (job, instance, bigip) group_left () flannel_bigip_ready_nodes_unreachable
+          * ignoring (node, role) group_left () flannel_bigip_ready_nodes_unreachable
         for: 5m
         labels:
           severity: warning

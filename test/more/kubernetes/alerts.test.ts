@@ -226,6 +226,28 @@ it.each([
   expect(status, output).toBe(0);
 });
 
+it('tells apart two clusters whose series differ only in an external label', () => {
+  const inBothClusters = (series: string) =>
+    ['east', 'west'].map((cluster) => [series.replace('{', `{cluster="${cluster}",`), '1x30']);
+  const series = Object.fromEntries(
+    [
+      READY,
+      UNREACHABLE_COUNT,
+      unreachableNode('active'),
+      poolSeries('pool_lost_members', 'lost'),
+    ].flatMap(inBothClusters),
+  );
+  const alerts = ['east', 'west'].flatMap((cluster) => [
+    `{alertname="FlannelBigipNodesUnreachable",cluster="${cluster}",severity="critical"}`,
+    `{alertname="FlannelBigipTrafficLost",cluster="${cluster}",severity="warning"}`,
+  ]);
+  const { status, output } = testAlerts(
+    [{ name: 'two clusters', series, firing: { '30m': alerts } }],
+    ['alertname', 'cluster', 'severity'],
+  );
+  expect(status, output).toBe(0);
+});
+
 it('each alert fires only while its problem persists', () => {
   const { status, output } = testAlerts(SCENARIOS, ['alertname', 'job', 'namespace']);
   expect(status, output).toBe(0);
