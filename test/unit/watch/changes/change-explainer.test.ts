@@ -9,9 +9,11 @@ import {
   buildClusterSite,
   flannelNode,
   observeCluster,
+  ROUTED_BIGIP,
   routeTo,
 } from '../../doctor/node-cluster.ts';
-import { kubeNode, macOf } from '../../doctor/observations.ts';
+import { kubeNode, macOf, read } from '../../doctor/observations.ts';
+import { buildSite, buildSnapshot, node } from '../../snapshots.ts';
 
 const NODE = flannelNode(11);
 const NEW_MAC = '02:00:00:00:00:99';
@@ -90,6 +92,49 @@ it('names the subnet of a stale route whose node it has never seen', () => {
   expect(describeAll(buildChange('route', ROUTE, routeValues, null))).toEqual([
     'Deleted the route to 10.244.11.0/24 via 10.1.10.11, because no node of the site has the pod subnet',
   ]);
+});
+
+it('explains the deletion of a route that overrides a part of a pod subnet', () => {
+  const half = { ...routeValues, network: '10.244.11.0/25', gateway: '10.1.10.99' };
+  const routes = [routeTo(11), { path: '/Common/half', ...half }];
+  const { describeAll } = startExplainer([NODE], { routes });
+
+  expect(describeAll(buildChange('route', '/Common/half', half, null))).toEqual([
+    "Deleted the route to 10.244.11.0/25 on node-11 via 10.1.10.99, because the route overrides a part of the node's pod subnet",
+  ]);
+});
+
+describe('with leases in etcd', () => {
+  /** Shows the explainer each version of the lease of 10.244.11.0/24, given by the last number of its address, and explains a change. */
+  function explain(addresses: readonly number[], nodes: readonly KubeNode[], change: Change) {
+    const explainer = new ChangeExplainer(buildSite({ bigips: [ROUTED_BIGIP] }));
+    const routes = change.action === 'create' ? [] : [routeTo(11)];
+    for (const address of addresses) {
+      const lease = node(11);
+      const value = lease.value.replace('10.1.10.11', `10.1.10.${address}`);
+      const etcd = read({ keys: buildSnapshot({ leases: [{ ...lease, value }] }), other: null });
+      explainer.update(observeCluster({ nodes, device: { routes }, observed: { etcd } }).observed);
+    }
+    return explainer.explain([change]).map((explanation) => describeChange(explanation, false));
+  }
+
+  it('names the Node that has the address of the lease', () => {
+    expect(explain([11], [kubeNode(11), kubeNode(12)], CREATE_ROUTE)).toEqual([
+      'Created the route to node-11 via 10.1.10.11, which was already missing when watch connected to the BIG-IP',
+    ]);
+  });
+
+  it('names the subnet if no Node has the address of the lease', () => {
+    expect(explain([11], [kubeNode(12)], CREATE_ROUTE)).toEqual([
+      expect.stringContaining('Created the route to 10.244.11.0/24 via 10.1.10.11,'),
+    ]);
+  });
+
+  it('names the new Node of a lease whose address has changed', () => {
+    expect(explain([11, 12], [kubeNode(11), kubeNode(12)], updateRoute(11, 12))).toEqual([
+      "Updated the route to node-12 via 10.1.10.12, because the address in the node's lease changed from 10.1.10.11",
+    ]);
+  });
 });
 
 describe('with a tunnel', () => {
