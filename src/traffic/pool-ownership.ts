@@ -36,6 +36,8 @@ type ReasonForOurs =
   | 'cis-partition'
   /** The pool is empty, and the AS3 labels of a Service name it. */
   | 'service-labels'
+  /** The pool is empty, lies in the partition of a CIS whose BIG-IP is unknown, and has the name that CIS gives to a Service's pool. */
+  | 'cis-pool-name'
   /** The pool was ours in an earlier read, and is now empty or holds only pod addresses that are down. */
   | 'remembered';
 
@@ -121,10 +123,22 @@ export class PoolOwnershipRules {
     // Another cluster may have a Service with the same labels, so they decide nothing about a pool that has members.
     if (members.length === 0 && cluster.getServiceDirectory().isLabelledPool(poolPath))
       return 'service-labels';
+    if (members.length === 0 && this.hasNameAndPartitionOfCis(poolPath)) return 'cis-pool-name';
 
     const isDeadPod = (member: PoolMember) =>
       isMarkedDown(member) && cluster.isInClusterCidr(member.address);
     return this.rememberedPools.has(poolPath) && members.every(isDeadPod) ? 'remembered' : null;
+  }
+
+  /** CIS often reads the URL of its BIG-IP from a Secret. Its partition alone then proves nothing, because many clusters use `k8s`. */
+  private hasNameAndPartitionOfCis(poolPath: string): boolean {
+    const { cisDeployments = [] } = this.cluster.state;
+    const withUnknownBigip = cisDeployments.filter(({ bigipHost }) => bigipHost === undefined);
+    const directory = this.cluster.getServiceDirectory();
+    return (
+      collectCisPartitions(withUnknownBigip).has(getPartition(poolPath)) &&
+      directory.findServiceOfPool(poolPath, [], () => false) !== null
+    );
   }
 
   /**

@@ -25,7 +25,7 @@ export function createDiagnoser(formatCommand: (args: string) => string, clock: 
         findings: [],
         pings: new Map(),
         poolMemories: new Map(poolMemories),
-        cisCalls: [],
+        cisCalls: observed.cisDeployments ?? [],
         takenAt: clock.now().toISOString(),
         cisVersion: site.kubernetes.cisVersion ?? null,
       };

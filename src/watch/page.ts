@@ -32,12 +32,17 @@ export function createWatchPage(clock: Clock): WatchPage {
       const { checks } = diagnosis;
       startTimes = updateProblemStartTimes(startTimes, checks, clock.now());
 
-      // Some warnings must not prevent "In sync": those about pools describe the applications, and those about Azure's route table and
+      // Some warnings must not prevent "In sync": those about pools and CIS are not about the site's objects, and those about Azure's route table and
       // denied requests are permanent.
       const syncChecks = checks.filter(
         ({ id, status, rule }) =>
           status !== 'warn' ||
-          !(POOL_CHECKS.includes(id) || rule === 'azure-route-table' || rule === 'read-denied'),
+          !(
+            POOL_CHECKS.includes(id) ||
+            id === 'nodes-cis' ||
+            rule === 'azure-route-table' ||
+            rule === 'read-denied'
+          ),
       );
       const syncDiagnosis = { ...diagnosis, checks: syncChecks };
       return isWatchedSiteInSync({ diagnosis: syncDiagnosis, since: startTimes, conditions });

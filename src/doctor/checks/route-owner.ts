@@ -1,5 +1,7 @@
 /** Reports who maintains a BIG-IP's routes to pods, if all pods are reachable. */
+
 import { formatRouteWithNextHop } from '../../plan/bigip/path-wording.ts';
+import { isInMaintenance, isPathMissing } from '../../traffic/paths.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { CheckContext } from '../check-context.ts';
 import { describeRouteTakeover } from '../paths/owner-fixes.ts';
@@ -14,7 +16,11 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
   if (missingPaths.length > 0) return;
 
   const subjects = [name];
-  const summary = `${name}: every pod subnet has a route. ${describePathOwner(owner, analysis.traffic)}`;
+  const hasIdleNodeWithoutRoute = analysis.traffic.paths.some(
+    (path) => isInMaintenance(path) && isPathMissing(path),
+  );
+  const subnets = hasIdleNodeWithoutRoute ? 'every other pod subnet' : 'every pod subnet';
+  const summary = `${name}: ${subnets} has a route. ${describePathOwner(owner, analysis.traffic)}`;
   const hasCisStoppedWriting =
     typeof cisCalls !== 'string' &&
     cisCalls.length > 0 &&

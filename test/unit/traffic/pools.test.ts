@@ -151,6 +151,24 @@ describe('the owner of a pool', () => {
       { services: [WEB] },
       'foreign not-in-cluster',
     ],
+    [
+      'nothing, under the name of a Service, if the target of CIS is unknown',
+      { emptyPools: ['/apps/web_80_shop'] },
+      { ...cis(), services: [WEB] },
+      'ours cis-pool-name',
+    ],
+    [
+      'nothing, under the name of a Service, if CIS targets another BIG-IP',
+      { emptyPools: ['/apps/web_80_shop'] },
+      { ...cis('10.9.9.9'), services: [WEB] },
+      'foreign not-in-cluster',
+    ],
+    [
+      'nothing, under another name, if the target of CIS is unknown',
+      { emptyPools: ['/apps/api_80_shop'] },
+      { ...cis(), services: [WEB] },
+      'foreign not-in-cluster',
+    ],
   ])('that holds %s', (_, device, cluster, expected) => {
     const { pools } = modelTraffic(device, cluster);
     expect(pools.map(({ owner, reason }) => `${owner} ${reason}`)).toEqual([expected]);

@@ -26,3 +26,24 @@ it('keeps showing a pool of this cluster that has become empty', () => {
   expect(renderAfter({ members: [member('10.244.11.5')] }, emptied)).toContain('/k8s/web');
   expect(renderAfter(emptied)).not.toContain('/k8s/web');
 });
+
+it('does not recommend apply for missing routes that CIS maintains', () => {
+  const cis = {
+    namespace: 'kube-system',
+    name: 'cis',
+    version: '2.20.0',
+    agent: 'as3',
+    tunnel: null,
+    makesRoutes: true,
+  };
+  const { site, observed } = observeCluster({
+    nodes: [flannelNode(11)],
+    device: { routes: [], members: [member('10.244.11.5', 'down')] },
+    observed: { cisDeployments: [cis] },
+  });
+  const { checks } = createDiagnoser(String, systemClock).diagnose(site, observed);
+
+  const failure = JSON.stringify(checks.find(({ id }) => id === 'bigip-routes'));
+  expect(failure).toContain('CIS maintains');
+  expect(failure).toContain('kubectl');
+});
