@@ -98,6 +98,8 @@ export interface InitFacts {
   readonly areNodeLeasesKnown?: boolean;
   /** The Kubernetes cluster that stores the pod subnets. Null if flannel stores its leases in etcd. */
   readonly cluster: DiscoveredCluster | null;
+  /** The names of the Nodes that the new site file will ignore, because CIS does. */
+  readonly nodesUnusedByCis?: ReadonlySet<string>;
   /**
    * The cluster whose Nodes `apply` will annotate for CIS, as selected by a flag or at the prompt.
    * Used only if flannel stores its leases in etcd.

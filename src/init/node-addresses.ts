@@ -3,6 +3,7 @@
 import type { Lease } from '../flannel/lease.ts';
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
 import { buildLeasesFromNodes } from '../leases/from-nodes.ts';
+import type { Site } from '../site/site.ts';
 import { listLeaseNodeAddresses } from '../traffic/connected-networks.ts';
 import type { DiscoveredCluster, InitFacts } from './answers.ts';
 import { validateDraft } from './site-draft.ts';
@@ -22,18 +23,24 @@ export function listAllLeases({ cluster, etcdState }: InitFacts): readonly Lease
 
 /**
  * Returns, for each running node, the IPv4 addresses from which the planner chooses the next hop:
- * the Node's InternalIPs and flannel's public IP. Nodes without an IPv4 address are omitted.
+ * the Node's InternalIPs and flannel's public IP. Nodes that have no IPv4 address, or that CIS does not use, are omitted.
  */
 export function listNodeIpv4Addresses(facts: InitFacts): readonly (readonly bigint[])[] {
   return listNodeLeases(facts)
+    .filter(({ name }) => !facts.nodesUnusedByCis?.has(name))
     .map((lease) => listLeaseNodeAddresses(lease, 4).map(({ value }) => value))
     .filter((addresses) => addresses.length > 0);
 }
 
-function buildClusterLeases({ cni, nodes }: DiscoveredCluster): readonly Lease[] {
+function buildClusterLeases(cluster: DiscoveredCluster): readonly Lease[] {
+  return buildLeasesFromNodes(cluster.nodes, buildPlaceholderSite(cluster));
+}
+
+/** Builds a site without BIG-IPs, for evaluating the Nodes before the questions have been answered. */
+export function buildPlaceholderSite({ cni }: DiscoveredCluster): Site {
   const network = cni === 'flannel' ? { Network: PLACEHOLDER_CIDR } : [PLACEHOLDER_CIDR];
   const draft = { name: 'site', etcd: {}, kubernetes: {}, cni, network, bigips: [] };
   const { draft: site } = validateDraft(draft);
   if (site === null) throw new Error(`Failed to build an empty site for ${cni}.`);
-  return buildLeasesFromNodes(nodes, site);
+  return site;
 }

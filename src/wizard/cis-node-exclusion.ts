@@ -2,9 +2,11 @@
 // report them as unreachable.
 
 import { findNodesUnusedByCis, listCisNodeSelectors } from '../doctor/cis-node-selector.ts';
-import type { DiscoveredCluster } from '../init/answers.ts';
+import type { DiscoveredCluster, InitFacts } from '../init/answers.ts';
 import type { NewSite } from '../init/new-site.ts';
+import { buildPlaceholderSite, listNodeLeases } from '../init/node-addresses.ts';
 import { validateDraft } from '../init/site-draft.ts';
+import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import type { CisDeployment } from '../model/cis.ts';
 import { CliError, EXIT } from '../model/errors.ts';
@@ -25,6 +27,27 @@ export async function readCisUsage(
   });
   if (listCisNodeSelectors(cisDeployments).length === 0) return {};
   return { cisDeployments, ...(await provider.readServiceSlices(nodes)) };
+}
+
+/**
+ * Returns the names of the Nodes that `excludeNodesUnusedByCis` will exclude, for the questions that come before the site is complete.
+ * Any pool member in a Node's pod subnet counts as a use of that Node.
+ */
+export function predictNodesUnusedByCis(facts: InitFacts): ReadonlySet<string> {
+  const { cluster, bigipsByUrl } = facts;
+  const cisCalls = cluster?.cisUsage?.cisDeployments ?? [];
+  if (cluster === null || listCisNodeSelectors(cisCalls).length === 0) return new Set();
+
+  const skipped = { state: 'skipped', why: 'Not needed' } as const;
+  const nodes = { state: 'read', at: 'Kubernetes', value: cluster.nodes } as const;
+  const observed = { nodes, etcd: skipped, host: skipped, bigips: new Map(), pods: null };
+  const site = buildPlaceholderSite(cluster);
+  const { nodeNames = [] } = findNodesUnusedByCis({ site, observed, cisCalls }) ?? {};
+
+  const findLease = createLeaseLookupByAddress(listNodeLeases(facts));
+  const members = [...bigipsByUrl.values()].flatMap(({ device }) => device?.members ?? []);
+  const nodesWithMembers = new Set(members.map(({ address }) => findLease(address)?.name));
+  return new Set(nodeNames.filter((name) => !nodesWithMembers.has(name)));
 }
 
 /** Sets `kubernetes.ignoreNodes` in a new site file, if CIS ignores some Nodes and no pool has a pod on them. */

@@ -309,6 +309,8 @@ export class ClusterReader {
     }
 
     this.announceCni(detected, evidence.pods, `in ${provider.at}`);
+    // `cisUsage` is merged into an observed state, in which `nodes` has another type.
+    const { nodes: _, ...cisUsage } = evidence;
     return {
       cni: detected.cni,
       kubernetes,
@@ -316,7 +318,7 @@ export class ClusterReader {
       network:
         detected.cni === 'flannel' ? parseConfigMapNetwork(evidence.flannelConfig ?? null) : null,
       observed: evidence,
-      cisUsage: evidence,
+      cisUsage,
     };
   }
 

@@ -28,7 +28,7 @@ import {
 import { findUnlikelyPublicIPWarning, validateAnswer } from '../init/validate-answer.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
-import { excludeNodesUnusedByCis } from './cis-node-exclusion.ts';
+import { excludeNodesUnusedByCis, predictNodesUnusedByCis } from './cis-node-exclusion.ts';
 import type { WizardContext, WizardProviders } from './context.ts';
 import { ETCD_CONNECTION_QUESTIONS, type EtcdQuestions } from './etcd-questions.ts';
 import { Interview, type InterviewScript } from './interview.ts';
@@ -192,7 +192,10 @@ class InitScript implements InterviewScript {
 
     const cluster = await this.#clusterReader.find();
     const facts = { name: deriveSiteName(this.sitePath), flagAnswers, bigipsByUrl, cluster };
-    if (cluster) return { ...facts, etcd: {}, etcdState: null };
+    if (cluster) {
+      const clusterFacts = { ...facts, etcd: {}, etcdState: null };
+      return { ...clusterFacts, nodesUnusedByCis: predictNodesUnusedByCis(clusterFacts) };
+    }
 
     const { etcd, etcdState } = await this.#etcd.discover(answers);
     await this.#clusterReader.warnIfEtcdHasNoNodes(etcdState);

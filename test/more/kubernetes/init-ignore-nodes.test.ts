@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
@@ -15,11 +17,15 @@ const startWatch = useWatch();
 const SELECTOR = '--node-label-selector=edge=yes';
 
 /** Serves two Nodes, of which only node-151 has the label `edge=yes`, a route of CIS and, by default, a pool member. */
-async function serveCisCluster(cisFlags: readonly string[], members = ['10.244.23.5']) {
+async function serveCisCluster(
+  cisFlags: readonly string[],
+  members = ['10.244.23.5'],
+  otherNode = leaseNode(152, 61),
+) {
   const edgeNode = leaseNode(151, 23);
   const labels = { ...edgeNode.metadata.labels, edge: 'yes' };
   const api = await serveFlannelCluster(
-    [{ ...edgeNode, metadata: { ...edgeNode.metadata, labels } }, leaseNode(152, 61)],
+    [{ ...edgeNode, metadata: { ...edgeNode.metadata, labels } }, otherNode],
     [sliceOf('web', { '10.244.23.5': 'node-151', '10.244.61.5': 'node-152' })],
   );
   const args = ['--pool-member-type=cluster', '--static-routing-mode=true', ...cisFlags];
@@ -36,6 +42,7 @@ async function serveCisCluster(cisFlags: readonly string[], members = ['10.244.2
 
   const setup = new ExistingSetup([bigip], ['--kubeconfig', api.kubeconfig('admin')]);
   return {
+    api,
     setup,
     init: () => setup.run(['init', '--yes', '--name', 'site-a', ...setup.flags]),
     readIgnoreNodes: () => parse(setup.readFile('flannel-bigip.yaml')).kubernetes.ignoreNodes,
@@ -99,4 +106,33 @@ it('an interactive init shows ignoreNodes and the reason before it writes the fi
   );
   expect(result).toEndWith(0);
   expect(readIgnoreNodes()).toBe('edge!=yes');
+});
+
+it.each([
+  ['does not count a Node that CIS leaves out', ['10.244.23.5'], false],
+  ['counts such a Node if a pool has a pod on it', ['10.244.23.5', '10.244.61.5'], true],
+])('the question about the mode %s', async (_, members, isCounted) => {
+  const remoteNode = JSON.stringify(leaseNode(152, 61)).replaceAll('10.1.10.152', '10.9.9.152');
+  const { init } = await serveCisCluster([SELECTOR], members, JSON.parse(remoteNode));
+
+  const { code, stderr } = await init();
+
+  expect(code).toBe(0);
+  expect(stderr.includes('Only 1 of 2 nodes'), stderr).toBe(isCounted);
+});
+
+it('init --node-list takes the node selector from a CIS Deployment in the list', async () => {
+  const { api, setup } = await serveCisCluster([SELECTOR]);
+  const items = [
+    ...api.store.all().map((node) => ({ ...node, kind: 'Node' })),
+    ...api.deployments.map((deployment) => ({ ...deployment, kind: 'Deployment' })),
+  ];
+  const offline = new ExistingSetup(setup.devices, ['--node-list', 'nodes.json']);
+  writeFileSync(path.join(offline.folder, 'nodes.json'), JSON.stringify({ kind: 'List', items }));
+
+  const args = ['init', '--yes', '--name', 'site-a', '--network', '10.244.0.0/16'];
+  const result = await offline.run([...args, ...offline.flags]);
+
+  expect(result).toEndWith(0, { stderr: ['CIS ignores node-152'] });
+  expect(parse(offline.readFile('flannel-bigip.yaml')).kubernetes.ignoreNodes).toBe('edge!=yes');
 });
