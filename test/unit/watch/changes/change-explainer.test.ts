@@ -112,7 +112,8 @@ describe('with leases in etcd', () => {
     for (const address of addresses) {
       const lease = node(11);
       const value = lease.value.replace('10.1.10.11', `10.1.10.${address}`);
-      const etcd = read({ keys: buildSnapshot({ leases: [{ ...lease, value }] }), other: null });
+      const keys = buildSnapshot({ leases: [{ ...lease, value }] });
+      const etcd = read({ keys, other: null, ttls: new Map(), otherTtls: new Map(), networks: [] });
       explainer.update(observeCluster({ nodes, device: { routes }, observed: { etcd } }).observed);
     }
     return explainer.explain([change]).map((explanation) => describeChange(explanation, false));
