@@ -11,9 +11,12 @@ function listCommands(page: string): string[] {
 }
 
 it('the Chinese quick start uses only commands of the English guides', () => {
-  const englishCommands = ['README.md', 'docs/static-routes.md', 'docs/flannel-vxlan.md'].flatMap(
-    listCommands,
-  );
+  const englishCommands = [
+    'README.md',
+    'docs/static-routes.md',
+    'docs/flannel-etcd.md',
+    'docs/check-a-setup.md',
+  ].flatMap(listCommands);
   const chineseCommands = listCommands('docs/zh/quick-start.md');
   expect(chineseCommands).toEqual(expect.arrayContaining(['validate --fix', 'apply', 'doctor']));
   expect(chineseCommands.filter((command) => !englishCommands.includes(command))).toEqual([]);

@@ -48,7 +48,7 @@ it('the allocation range and backup commands in docs/etcd.md run in order', asyn
   ]);
 });
 
-it('the commands in docs/flannel-vxlan.md create a tunnel', async () => {
+it('the commands in docs/flannel-etcd.md create a tunnel', async () => {
   const device = await startDevice();
   const api = await startApiServer([nodeObject(151), nodeObject(152)]);
   onTestFinished(() => api.stop());
@@ -60,7 +60,7 @@ it('the commands in docs/flannel-vxlan.md create a tunnel', async () => {
     BIGIP_PASSWORD: device.password,
   };
   const localCommands = (title: string) =>
-    listCommands('docs/flannel-vxlan.md', title).map((args) =>
+    listCommands('docs/flannel-etcd.md', title).map((args) =>
       args.map((word) =>
         word
           .replace('https://10.1.1.245', `${device.url},ca=${device.ca}`)
@@ -69,7 +69,7 @@ it('the commands in docs/flannel-vxlan.md create a tunnel', async () => {
     );
 
   // The guide runs doctor after starting Container Ingress Services, which this test does not have.
-  const setup = localCommands('Leases in etcd').filter(([name]) => name !== 'doctor');
+  const setup = localCommands('Quick start').filter(([name]) => name !== 'doctor');
   expect(await runCommands(setup, cwd, env)).toEqual([
     'init 0',
     'diff 2',

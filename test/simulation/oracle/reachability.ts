@@ -145,7 +145,7 @@ function findEvidence(loss: Loss): string | null {
 /**
  * Returns whether a view contradicts the BIG-IP as another cluster does, which has at most one node in common with the site.
  *
- * Allowance (docs/continuous-reconciliation.md): a few wrong leases among right ones look like nodes that have moved, so only a
+ * Allowance (docs/safety.md): a few wrong leases among right ones look like nodes that have moved, so only a
  * member that is up protects their routes. The same holds for the only lease in etcd.
  */
 function isPlainlyWrong({ world, write, subnet }: Loss, { since, records, source }: View): boolean {
