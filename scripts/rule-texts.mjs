@@ -1,9 +1,13 @@
 // Generates the rule ids and the help texts for reports from docs/rules.md, so that the code cannot
-// drift from the documentation. In that file, `##` starts a category and `###` starts a rule.
+// drift from the documentation. In that file, `##` starts a category and `###` starts a rule. A rule's text
+// begins with its severity, and may end with a paragraph that starts with `Fix: `.
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 
 const NETWORK_CATEGORIES = ['Keys', 'Network config', 'Allocation range', 'Backend'];
+
+/** Matches `**Error.** `, or a sentence such as `**Error** in VXLAN mode, otherwise **warning**. `. */
+const SEVERITY_SENTENCE = /^\*\*(Error|Warning)(?:\.\*\*|\*\*.*?\.)\s/s;
 
 /**
  * Renders a TypeScript module with the help text of each rule.
@@ -70,16 +74,15 @@ function parseCategory(markdown) {
 /** Returns `[[id, helpText]]`, or an empty list if the section does not describe a rule. */
 function parseRuleSection(section, docsUrl) {
   const id = /^`([a-z\d-]+)`$/m.exec(section)?.[1];
-  const level = /^\*\*(Error|Warning)\*\*/im.exec(section)?.[1]?.toLowerCase();
-  if (id === undefined || level === undefined) return [];
+  // The section of a category's last rule also contains the start of the next category.
+  const [ruleText] = section.split(/^## /m);
+  const body = ruleText.slice(ruleText.indexOf('\n')).trim();
+  const severity = SEVERITY_SENTENCE.exec(body);
+  if (id === undefined || severity === null) return [];
 
-  // The first two paragraphs are the heading and the severity.
-  const paragraphs = section
-    .split(/\n{2,}/)
-    .slice(2)
-    .map((paragraph) => paragraph.trim());
-  const fix = paragraphs.find((text) => text.startsWith('Fix: ')) ?? '';
-  const explanation = paragraphs.slice(0, paragraphs.indexOf(fix));
+  const level = severity[1].toLowerCase();
+  const [explanationText, fix = ''] = body.slice(severity[0].length).split(/\n{2,}(?=Fix: )/);
+  const explanation = explanationText.split(/\n{2,}/);
 
   const description = explanation.map(toPlainText).join('\n\n');
   const firstSentence = /^.*?[.:](?=\s|$)/s.exec(description)?.[0].replace(/:$/, '.');

@@ -30,7 +30,7 @@ const TOOL_DRIVER = {
       id,
       shortDescription: { text: summary },
       fullDescription: { text: description },
-      help: { text: `${description}\n\n${fix}`, markdown },
+      help: { text: fix === '' ? description : `${description}\n\n${fix}`, markdown },
       helpUri: ruleDocsUrl(id),
       defaultConfiguration: { level },
       properties: { tags: ['flannel', 'configuration'] },

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { FILE_RULES } from '../../../src/generated/rule-ids.ts';
-import type { Severity } from '../../../src/model/finding.ts';
+import { RULE_TEXTS } from '../../../src/generated/rule-texts.ts';
+import type { RuleId, Severity } from '../../../src/model/finding.ts';
 import { checkDocument } from '../../../src/validate/document.ts';
 import { runInProcess } from '../../support/cli/in-process.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
@@ -20,6 +21,7 @@ interface Example {
 interface ReportedFinding {
   readonly rule: string;
   readonly severity: Severity;
+  readonly fix?: unknown;
 }
 
 const RULE_SECTIONS = readPage('docs/rules.md').filter(({ level }) => level === 3);
@@ -31,11 +33,10 @@ const EXAMPLES = Object.entries(EXAMPLES_BY_RULE).flatMap(([rule, examples]) =>
   examples.map((example, index) => ({ ...example, rule, number: index + 1 })),
 );
 
-/** Lists the severities that the first line of a rule's section names. */
+/** Lists the severities that the first sentence of a rule's section names. */
 function listSeverities({ blocks: [first] }: Section): Severity[] {
-  const line = first?.kind === 'text' ? first.text : '';
-  if (!/^\*\*(Error|Warning)\*\*[^\n]*$/.test(line)) return [];
-  return [...line.matchAll(/\*\*(error|warning)\*\*/gi)].map(([, severity]) =>
+  const sentence = /^\*\*(?:Error|Warning).*?\.(?:\*\*)?\s/s.exec(first?.text ?? '')?.[0] ?? '';
+  return [...sentence.matchAll(/\*\*(error|warning)\.?\*\*/gi)].map(([, severity]) =>
     severity?.toLowerCase() === 'error' ? 'error' : 'warning',
   );
 }
@@ -76,11 +77,17 @@ async function runValidateCommand(command: string): Promise<readonly ReportedFin
   return [...report.files.flatMap(({ problems }) => problems), ...report.problems];
 }
 
-it.each(RULE_SECTIONS)('docs/rules.md gives the severity, cause and fix of $title', (section) => {
-  const paragraphs = section.blocks.map((block) => block.text);
-  expect(listSeverities(section)).not.toEqual([]);
-  expect(paragraphs[1]).not.toMatch(/^Fix: /);
-  expect(paragraphs.filter((text) => text.startsWith('Fix: '))).toHaveLength(1);
+async function listExampleFindings(rule: string): Promise<ReportedFinding[]> {
+  const violations = EXAMPLES.filter((example) => example.rule === rule && example.isReported);
+  const findings = (await Promise.all(violations.map(validateExample))).flat();
+  return findings.filter((finding) => finding.rule === rule);
+}
+
+it.each(RULE_SECTIONS)('docs/rules.md gives the severity and cause of $title', (section) => {
+  const { level, summary, description } = RULE_TEXTS[section.title.replaceAll('`', '') as RuleId];
+  expect(listSeverities(section)[0]).toBe(level);
+  expect(summary).toMatch(/^\S+ .+\.$/);
+  expect(description).not.toMatch(/Fix: |##|\*\*(?:error|warning)/i);
 });
 
 describe('the examples of the rules', () => {
@@ -108,11 +115,15 @@ describe('the examples of the rules', () => {
 
   it.each(FILE_RULES)('report %s with the documented severity', async (rule) => {
     const section = RULE_SECTIONS.find(({ title }) => title === `\`${rule}\``);
-    const violations = EXAMPLES.filter((example) => example.rule === rule && example.isReported);
-    const findings = (await Promise.all(violations.map(validateExample))).flat();
-    const severities = findings
-      .filter((finding) => finding.rule === rule)
-      .map(({ severity }) => severity);
+    const severities = (await listExampleFindings(rule)).map(({ severity }) => severity);
     expect(new Set(severities)).toEqual(new Set(section && listSeverities(section)));
   });
+
+  it.each(FILE_RULES.filter((rule) => RULE_TEXTS[rule].fix === ''))(
+    'report %s with a fix, because docs/rules.md gives none',
+    async (rule) => {
+      const findings = await listExampleFindings(rule);
+      expect(findings.filter(({ fix }) => fix === undefined)).toEqual([]);
+    },
+  );
 });

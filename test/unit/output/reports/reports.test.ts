@@ -324,6 +324,13 @@ describe('the SARIF report', () => {
     ]);
   });
 
+  it('uses the description as the help of a rule whose fix is only in its message', async () => {
+    const [{ tool }] = JSON.parse(await report('sarif', {})).runs;
+    const rule = tool.driver.rules.find((rule: { id: string }) => rule.id === 'key-case');
+    const text = "A key's capitalization differs from flannel's.";
+    expect(rule.help).toEqual({ text, markdown: text });
+  });
+
   it('describes every rule and links to its documentation', async () => {
     const { runs } = JSON.parse(await report('sarif', {}));
     const [{ tool }] = runs;
