@@ -83,22 +83,16 @@ function renderCommandOptions(command) {
 }
 
 function renderCommandSection(command) {
-  const { name, usage, describe, examples, arguments: positionals } = command;
+  const { name, usage, describe, arguments: positionals } = command;
+  const usageLines = usage === name ? [] : ['```', `flannel-bigip ${usage}`, '```', ''];
   return [
     `## ${name}`,
     '',
     `${describe}.`,
     '',
-    '```',
-    `flannel-bigip ${usage}`,
-    '```',
-    '',
+    ...usageLines,
     ...positionals.flatMap(({ flag, describe }) => [`\`${flag}\`: ${escapeCell(describe)}.`, '']),
     ...renderCommandOptions(command),
-    '```',
-    ...examples.map(([commandLine, explanation]) => `# ${explanation}\n${commandLine}`),
-    '```',
-    '',
   ];
 }
 
@@ -107,7 +101,7 @@ const markdown = [
   '',
   '# Commands',
   '',
-  'This page lists every command and option. `flannel-bigip COMMAND --help` shows the most common ones, and `--help --show-hidden` shows the rest. Connection options can also',
+  'This page lists every command and option. `flannel-bigip COMMAND --help` shows examples and the most common options, and `--help --show-hidden` shows the rest. Connection options can also',
   'be set in [the environment or the site file](reference.md#connection-settings). All commands use the same [exit codes](reference.md#exit-codes).',
   '',
   commands.map(renderCommandLink).join(', '),

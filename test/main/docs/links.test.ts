@@ -61,6 +61,26 @@ it('the links that the program prints lead to existing headings', () => {
     expect(anchorsOf(readPage(`docs/${page}`))).toContain(anchor);
 });
 
+/** Messages, manifests, examples and charts of released versions point to these places in the manual. */
+const RELEASED_LINKS = [
+  'continuous-reconciliation.md#alerts',
+  'continuous-reconciliation.md#monitor-without-writing',
+  'continuous-reconciliation.md#pruning',
+  'continuous-reconciliation.md#run-with-helm',
+  'continuous-reconciliation.md#what-watch-only-reports',
+  'compatibility.md#device-test-suite',
+  'installation.md#container-image',
+  'openshift.md#return-path',
+  'prerequisites.md#kubernetes-permissions-rbac',
+  'rules.md#syntax',
+  'troubleshooting.md#checks',
+];
+
+it.each(RELEASED_LINKS)('the manual keeps %s, to which a release links', (link) => {
+  const [page, anchor] = link.split('#');
+  expect(anchorsOf(readPage(`docs/${page}`))).toContain(anchor);
+});
+
 it('the project takes its own address only from package.json', () => {
   const files = [...PUBLISHED].filter((file) =>
     /^(?:src|scripts|docs|deploy|examples)\/.*\.\w+$|^\w+\.md$/.test(file),
