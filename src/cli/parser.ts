@@ -13,6 +13,11 @@ declare module 'yargs' {
   }
 }
 
+const HEADLINE = [
+  'Connects F5 BIG-IPs to Kubernetes pods, and finds out why pool members are down.',
+  "Adds a BIG-IP to flannel's network, or syncs static routes for flannel, Calico, Cilium or OpenShift.",
+].join('\n');
+
 /** The command that yargs matched, with its options and arguments not yet validated. */
 export interface MatchedCommand {
   readonly command: Command;
@@ -37,9 +42,7 @@ export async function createArgumentParser(
   const parser = yargs([...argv])
     // An empty script name keeps the program name out of the command list in the help text.
     .scriptName('')
-    .usage(
-      `Usage: ${PROGRAM} COMMAND [options]\n\nConnects F5 BIG-IPs to Kubernetes pods on flannel, Calico, Cilium, OpenShift and other CNI plugins.`,
-    )
+    .usage(`Usage: ${PROGRAM} COMMAND [options]\n\n${HEADLINE}`)
     .locale('en')
     .updateStrings(YARGS_MESSAGES)
     .usageConfiguration({ 'hide-types': true })

@@ -13,6 +13,15 @@ describe('help', () => {
     expect(await runBuiltCli([])).toEndWith(64, { stdout: '', stderr: help });
   });
 
+  it('names both jobs in its headline: connecting a BIG-IP to pods, and diagnosing pool members', async () => {
+    const { stdout } = await runBuiltCli(['--help']);
+    const [, headline] = stdout.split('\n\n');
+    expect(headline?.split('\n')).toEqual([
+      'Connects F5 BIG-IPs to Kubernetes pods, and finds out why pool members are down.',
+      "Adds a BIG-IP to flannel's network, or syncs static routes for flannel, Calico, Cilium or OpenShift.",
+    ]);
+  });
+
   it.each(Object.keys(COMMAND_LOADERS))(
     'for %s shows the usage, and examples that can be pasted',
     async (command) => {
