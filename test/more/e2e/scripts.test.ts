@@ -1,6 +1,6 @@
 import { cpSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { runCli, temporaryFolder } from '../../support/cli/process.ts';
 
 /** A script as npm runs it. */
@@ -17,28 +17,53 @@ function bareClone(): string {
 }
 
 describe('npm run demo', () => {
-  it('shows VXLAN mode, then static routes, and with --all a tunnel', async () => {
-    const result = await script('scripts/demo.mjs', ['--all']);
-    const commands = result.stdout.split('\n').filter((line) => line.startsWith('$ '));
-    expect(result).toEndWith(0);
-    expect(commands).toEqual([
-      '$ cat flannel.yaml',
-      '$ flannel-bigip validate -f flannel.yaml',
-      '$ flannel-bigip validate --fix -f flannel.yaml',
-      '$ flannel-bigip apply --yes -f flannel.yaml',
-      '$ flannel-bigip list -f flannel.yaml',
-      '$ cat routes.yaml',
-      '$ flannel-bigip apply --yes -f routes.yaml',
-      '$ flannel-bigip doctor --only bigip-1 -f routes.yaml',
-      '$ cat tunnel.yaml',
-      '$ flannel-bigip apply --yes -f tunnel.yaml',
-      '$ flannel-bigip diff -f tunnel.yaml',
-    ]);
-  }, 60_000);
+  describe('with --all', () => {
+    let output = '';
+    beforeAll(async () => {
+      const result = await script('scripts/demo.mjs', ['--all']);
+      expect(result).toEndWith(0);
+      output = result.stdout.replaceAll(/127\.0\.0\.1:\d+/g, 'HOST');
+    }, 60_000);
+
+    it('writes a lease, then repairs a broken route, and then creates a tunnel', () => {
+      expect(output.split('\n').filter((line) => line.startsWith('$ '))).toEqual([
+        '$ flannel-bigip validate --fix',
+        '$ flannel-bigip apply --yes',
+        '$ flannel-bigip list',
+        '$ flannel-bigip doctor --bigip https://HOST,ca=ca.pem --kubeconfig config',
+        '$ flannel-bigip init --bigip https://HOST,ca=ca.pem --name prod --kubeconfig config --yes',
+        '$ flannel-bigip apply --kubeconfig config --yes',
+        '$ flannel-bigip doctor --only bigip-pools',
+        '$ cat flannel-bigip.yaml',
+        '$ flannel-bigip apply --yes',
+        '$ flannel-bigip diff',
+      ]);
+    });
+
+    it('names the application that the broken route cuts off, and verifies traffic after the repair', () => {
+      expect(output.match(/^Traffic is [^.]*/gm)).toEqual([
+        'Traffic is lost: all requests to shop/checkout fail',
+        'Traffic is verified for 2 pools on 2 nodes',
+      ]);
+    });
+
+    it('repairs the route with the commands that doctor printed', () => {
+      const [, fix = ''] = /To fix it, run:\n((?: {4}.*\n)+)/.exec(output) ?? [];
+      const commands = fix.trim().split(/\n +/);
+      expect(commands).toHaveLength(2);
+      for (const command of commands) expect(output).toContain(`$ ${command} --yes\n`);
+    });
+
+    it('fits the default parts in three screens of 50 rows and 100 columns', () => {
+      const lines = output.slice(0, output.indexOf('# Part 3')).split('\n');
+      const rowCounts = lines.map((line) => Math.max(1, Math.ceil(line.length / 100)));
+      expect(rowCounts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(150);
+    });
+  });
 
   it('prints its help, and rejects an unknown flag', async () => {
     const help =
-      'npm run demo [-- --all]: a flannel lease in etcd, then static routes. --all also creates a VXLAN tunnel.\n';
+      'npm run demo [-- --all]: writes a flannel lease, then finds and repairs a broken route. --all also creates a VXLAN tunnel.\n';
     expect(await script('scripts/demo.mjs', ['--help'])).toEndWith(0, { stdout: help, stderr: '' });
     expect(await script('scripts/demo.mjs', ['--al'])).toEndWith(64, {
       stdout: '',
