@@ -1,6 +1,5 @@
-// Generates the terminal screenshots in docs/pictures. It runs flannel-bigip in a pseudo-terminal
-// with the files in examples/quick-start. With `--check` it writes nothing, and
-// fails if a picture is outdated.
+// Generates the terminal screenshots in docs/pictures. It runs the demo in a pseudo-terminal, and flannel-bigip
+// with the files in examples/quick-start. With `--check` it writes nothing, and fails if a picture is outdated.
 import { spawnSync } from 'node:child_process';
 import {
   cpSync,
@@ -13,6 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { root } from './root.mjs';
 import { COLUMNS, renderTerminalSvg } from './terminal-picture.mjs';
 
@@ -22,9 +22,13 @@ const program = path.join(root, 'bin/flannel-bigip.js');
 const DISPLAYED_FOLDER = '/home/operator';
 const TEMP_FOLDER_PREFIX = '/tmp/fb-';
 
-/** Runs a command in a pseudo-terminal. Returns a prompt line followed by the output, with its colours. */
-function runInTerminal(folder, command) {
-  const line = `stty cols ${COLUMNS}; exec "${process.execPath}" "${program}" ${command}`;
+/** The README shows only the paragraphs of the demo's `doctor` report that contain one of these texts. */
+const SHOWN_IN_README = ['$ flannel-bigip', 'VIRTUAL SERVER', 'Routes to pods', 'Traffic is lost'];
+const OMISSION_MARK = '\u001b[2m[...]\u001b[22m';
+
+/** Runs a Node.js script in a pseudo-terminal, and returns its output with the colours. */
+function runScriptInTerminal(folder, script, args = '') {
+  const line = `stty cols ${COLUMNS}; exec "${process.execPath}" "${script}" ${args}`;
   const { stdout, status, error } = spawnSync('script', ['-qefc', line, '/dev/null'], {
     cwd: folder,
     encoding: 'utf8',
@@ -38,8 +42,13 @@ function runInTerminal(folder, command) {
     },
   });
   // Status 2 (findings or changes) and 3 (invalid input) are results that a picture may show.
-  if (![0, 2, 3].includes(status)) throw error ?? new Error(`${command}: ${stdout}`);
-  const output = stdout.replaceAll('\r\n', '\n').replaceAll(folder, DISPLAYED_FOLDER);
+  if (![0, 2, 3].includes(status)) throw error ?? new Error(`${script} ${args}: ${stdout}`);
+  return stdout.replaceAll('\r\n', '\n');
+}
+
+/** Runs a flannel-bigip command. Returns a prompt line followed by the output. */
+function runInTerminal(folder, command) {
+  const output = runScriptInTerminal(folder, program, command).replaceAll(folder, DISPLAYED_FOLDER);
   return `\u001b[1m$ flannel-bigip ${command}\u001b[0m\n${output}`;
 }
 
@@ -47,6 +56,31 @@ function captureCommands(folder, ...commands) {
   const title = commands.map((command) => `flannel-bigip ${command}`).join(', ');
   const transcript = commands.map((command) => runInTerminal(folder, command)).join('\n');
   return renderTerminalSvg(transcript, title);
+}
+
+/** Runs the demo, and renders an excerpt of the report in which `doctor` finds the broken route. */
+function captureDemo(folder) {
+  const lines = runScriptInTerminal(folder, path.join(root, 'scripts/demo.mjs')).split('\n');
+  const first = lines.findIndex((line) => line.includes('$ flannel-bigip doctor --bigip'));
+  const last = lines.findIndex((line) => line.includes('Traffic is lost'));
+  if (first < 0 || last < first) throw new Error("The demo's doctor did not report lost traffic.");
+
+  // The simulators listen on random ports, which would change the picture in every run.
+  const report = lines
+    .slice(first, last + 1)
+    .join('\n')
+    .replace(/(--bigip https:\/\/127\.0\.0\.1):\d+/, '$1:8443')
+    .replace(/(\(https:\/\/127\.0\.0\.1):\d+/, '$1:6443');
+
+  const isShown = (paragraph) =>
+    SHOWN_IN_README.some((text) => stripVTControlCharacters(paragraph).includes(text));
+  const excerpt = report
+    .split('\n\n')
+    .map((paragraph) => (isShown(paragraph) ? paragraph : OMISSION_MARK))
+    .filter((paragraph, index, paragraphs) => paragraph !== paragraphs[index - 1])
+    .join('\n\n')
+    .replaceAll(`\n\n${OMISSION_MARK}\n\n`, `\n${OMISSION_MARK}\n`);
+  return renderTerminalSvg(excerpt, 'flannel-bigip doctor finds a broken route');
 }
 
 /** Returns the pictures as pairs of a file path and its SVG. */
@@ -61,7 +95,7 @@ function capturePictures() {
     runInTerminal(folder, 'apply --yes');
     const list = captureCommands(folder, 'list', 'list -o map');
 
-    const svgByName = { validate, diff, list };
+    const svgByName = { validate, diff, list, doctor: captureDemo(folder) };
     return Object.entries(svgByName).map(([name, svg]) => [`docs/pictures/${name}.svg`, svg]);
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -6,9 +6,13 @@ import { readPage, spansOf } from './markdown.ts';
 it.each([
   ['docs/commands.md is what the table of commands says', 'scripts/command-docs.mjs'],
   ['docs/pictures are what the program prints', 'scripts/pictures.mjs'],
-])('%s', (_, script) => {
-  expect(execFileSync('node', [script, '--check'], { encoding: 'utf8' })).toBe('');
-});
+])(
+  '%s',
+  (_, script) => {
+    expect(execFileSync('node', [script, '--check'], { encoding: 'utf8' })).toBe('');
+  },
+  60_000,
+);
 
 it('docs/commands.md has the options that help shows of a command without any of its own', async () => {
   const { stdout } = await runInProcess(['completion', '--help']);

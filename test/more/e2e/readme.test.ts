@@ -3,7 +3,7 @@ import { cpSync, readdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { callsIn } from '../../main/docs/command-lines.ts';
-import { readPage } from '../../main/docs/markdown.ts';
+import { linksOf, readPage } from '../../main/docs/markdown.ts';
 import { runWithPromptsInProcess } from '../../support/cli/built-cli.ts';
 import { EXECUTABLE, temporaryFolder } from '../../support/cli/process.ts';
 import type { PromptResponse } from '../../support/cli/prompts.ts';
@@ -63,6 +63,14 @@ it("the README's flannel example runs from the npm tarball, installed outside th
   // Only `list` prints the BIG-IP's MAC address after the changes are applied.
   await terminal.waitForText('00:0c:29:2e:db:2e', offset);
   expect(await terminal.ended).toMatchObject({ code: 0 });
+});
+
+it('the README links to every page of the manual', () => {
+  const linkedPages = linksOf(readPage('README.md')).map((target) => target.replace(/#.*/, ''));
+  const manualPages = readdirSync('docs')
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => `docs/${name}`);
+  expect(manualPages.filter((page) => !linkedPages.includes(page))).toEqual([]);
 });
 
 it("the README's commands have no comments, which interactive zsh passes as arguments", () => {
