@@ -1,4 +1,4 @@
-import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
+import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { parseAddress } from '../net/address.ts';
 import { resolveDeviceNames } from '../site/route-domain.ts';
@@ -18,7 +18,7 @@ export function listNodeFacingVlans(
   const routes = listOwnedRoutes(device, site).filter(
     ({ network }) => parseRouteDomain(network) === routeDomain,
   );
-  const gateways = new Set(routes.map(({ gateway }) => toPlainAddress(gateway ?? '')));
+  const gateways = new Set(routes.map(({ gateway }) => stripRouteDomainAndMask(gateway ?? '')));
   const gatewayVlans = [...gateways].flatMap((gateway) => {
     const address = parseAddress(gateway);
     const entry = address && table.lookup(address);

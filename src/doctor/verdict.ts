@@ -1,6 +1,6 @@
 /** Sums up what the traffic model shows about the clients of the BIG-IPs. */
 
-import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { findUnreadPart } from '../model/bigip/device-state.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import type { Application, PoolProblem } from '../traffic/applications.ts';
@@ -156,7 +156,7 @@ function hasDownMemberThatReplies({ clusterMembers, options }: Traffic): boolean
     (member) =>
       member.kind === 'pod' &&
       isMarkedDown(member) &&
-      options.pings?.answers[toPlainAddress(member.address)] === true,
+      options.pings?.answers[stripRouteDomainAndMask(member.address)] === true,
   );
 }
 

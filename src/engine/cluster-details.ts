@@ -1,5 +1,5 @@
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
-import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { CliError } from '../model/errors.ts';
 import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import type { ObservedState } from '../model/state.ts';
@@ -66,7 +66,7 @@ function listDownPodMembers(
   const addresses = [...bigips.keys()]
     .flatMap((name) => getObservedDevice({ bigips }, name)?.members ?? [])
     .filter(isMarkedDown)
-    .map(({ address }) => toPlainAddress(address));
+    .map(({ address }) => stripRouteDomainAndMask(address));
   if (addresses.length === 0) return new Set();
   const findNode = createLeaseLookupByAddress(
     nodes.map((node) => ({ subnets: parsePodSubnets(node) })),

@@ -12,7 +12,11 @@ import { type AllocationRange, getRangeBoundKeys } from '../flannel/network-conf
 import type { DecodedSnapshot } from '../flannel/snapshot.ts';
 import type { BigipDocument, EtcdDocument } from '../generated/documents.ts';
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
-import { isAddressInSubnet, parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
+import {
+  isAddressInSubnet,
+  parseRouteDomain,
+  stripRouteDomainAndMask,
+} from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { CniName, KubeNode } from '../model/kube-node.ts';
 import type { ObservedState } from '../model/state.ts';
@@ -242,7 +246,7 @@ function buildManagementSection(index: number, answers: Answers, facts: InitFact
 function detectRouteDomain(index: number, answers: Answers, facts: InitFacts): number | undefined {
   const publicIP = answers.get(`bigips.${index}.publicIP`);
   const selfIps = findDiscoveredBigip(index, answers, facts)?.selfIps;
-  const selfIp = selfIps?.find((address) => toPlainAddress(address) === publicIP);
+  const selfIp = selfIps?.find((address) => stripRouteDomainAndMask(address) === publicIP);
   return parseRouteDomain(selfIp ?? '') || undefined;
 }
 

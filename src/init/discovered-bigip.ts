@@ -1,4 +1,4 @@
-import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { isFloating, type Named, type SelfIp, type Tunnel } from '../model/bigip/objects.ts';
 import { deriveNamesFromTunnel } from '../plan/bigip/desired.ts';
@@ -50,7 +50,7 @@ function toDiscoveredTunnel(
   );
   return {
     names: routeDomain === undefined ? names : { ...names, routeDomain: Number(routeDomain) },
-    publicIP: toPlainAddress(tunnel.localAddress),
-    selfIPs: ipv4SelfIps.map(({ address }) => toPlainAddress(address)),
+    publicIP: stripRouteDomainAndMask(tunnel.localAddress),
+    selfIPs: ipv4SelfIps.map(({ address }) => stripRouteDomainAndMask(address)),
   };
 }

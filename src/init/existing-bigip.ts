@@ -6,7 +6,7 @@ import {
   isAddressInSubnet,
   parseBigipSubnet,
   parseRouteDomain,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../model/bigip/addresses.ts';
 import { getObjectName } from '../model/bigip/full-paths.ts';
 import { LOCAL_FOLDER, type Named, type Tunnel } from '../model/bigip/objects.ts';
@@ -59,7 +59,7 @@ function deriveTunnelModeValues(
     return address ? addressToString(address) : undefined;
   };
   const values = tunnel
-    ? { ...getTunnelObjectNames(tunnel), publicIP: toPlainAddress(tunnel.localAddress) }
+    ? { ...getTunnelObjectNames(tunnel), publicIP: stripRouteDomainAndMask(tunnel.localAddress) }
     : { publicIP: formatReservedIP(4) };
   // With leases in Kubernetes, use the name of the BIG-IP's placeholder Node, because that Node is looked up by the
   // BIG-IP's name.
@@ -89,8 +89,8 @@ function deriveStaticRoutesValues(
       parseOwnerTag(description) !== null && !path.startsWith(`${LOCAL_FOLDER}/`),
   );
   return {
-    ...(publicIP && { publicIP: toPlainAddress(publicIP) }),
-    publicIPv6: ipv6SelfIp && toPlainAddress(ipv6SelfIp),
+    ...(publicIP && { publicIP: stripRouteDomainAndMask(publicIP) }),
+    publicIPv6: ipv6SelfIp && stripRouteDomainAndMask(ipv6SelfIp),
     partition: ownedRoute?.path.split('/')[1],
   };
 }

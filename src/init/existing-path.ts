@@ -7,7 +7,7 @@ import {
   isAddressInSubnet,
   parseBigipSubnet,
   parseRouteDomain,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getObjectName } from '../model/bigip/full-paths.ts';
@@ -105,8 +105,8 @@ export function listPodRoutesViaNodes(
   const nodeAddresses = new Set(nodeLeases.flatMap(listLeaseNodeIps));
   return routes.filter(
     ({ network, gateway }) =>
-      nodeAddresses.has(toPlainAddress(gateway ?? '')) &&
-      findLease(toPlainAddress(network)) !== undefined,
+      nodeAddresses.has(stripRouteDomainAndMask(gateway ?? '')) &&
+      findLease(stripRouteDomainAndMask(network)) !== undefined,
   );
 }
 
@@ -145,7 +145,7 @@ function findClusterTunnel(
 }
 
 function findLeaseOfBigip(leases: readonly Lease[], bigipAddresses: readonly string[]) {
-  const plainAddresses = bigipAddresses.map(toPlainAddress);
+  const plainAddresses = bigipAddresses.map(stripRouteDomainAndMask);
   return leases.find(
     (lease) =>
       !isNodeLease(lease) &&
@@ -165,7 +165,8 @@ function findRouteDomainOfMembers({ members }: DeviceState, nodeLeases: readonly
     nodeLeases.flatMap((lease) => listLeaseNodeAddresses(lease, 4).map(addressToString)),
   );
   const clusterMembers = members.filter(
-    ({ address }) => findLease(address) !== undefined || nodeAddresses.has(toPlainAddress(address)),
+    ({ address }) =>
+      findLease(address) !== undefined || nodeAddresses.has(stripRouteDomainAndMask(address)),
   );
   // Only pool members that are up count, because a member that is down may be in the wrong route domain.
   const healthyMembers = clusterMembers.filter(provesPath);

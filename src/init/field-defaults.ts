@@ -1,5 +1,5 @@
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
-import { isAddressInSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
+import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import {
   addressToString,
   clearHostBits,
@@ -89,7 +89,7 @@ export function readFieldFromTunnel(
 
 function findSoleIpv6Address(selfIps: readonly string[]): string | undefined {
   const addresses = selfIps
-    .map((text) => toPlainAddress(text))
+    .map((text) => stripRouteDomainAndMask(text))
     .filter((text) => text.includes(':'));
   return addresses.length === 1 ? addresses[0] : undefined;
 }

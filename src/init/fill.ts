@@ -1,6 +1,6 @@
 // `init fill` copies the addresses and the MAC of a BIG-IP's existing tunnel into the site file.
 
-import { isAddressInSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
+import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import { addressToString, parseAddress, parseSubnet } from '../net/address.ts';
 import { parseMac } from '../net/mac.ts';
@@ -61,9 +61,9 @@ function readTunnelValues(
 ): Partial<Record<FillableKey, string | null>> {
   const { tunnel, mac } = device;
   const subnet = parseSubnet(subnetText);
-  const selfIPs = listTunnelSelfIps(device).map(({ address }) => toPlainAddress(address));
+  const selfIPs = listTunnelSelfIps(device).map(({ address }) => stripRouteDomainAndMask(address));
   return {
-    publicIP: tunnel && toPlainAddress(tunnel.localAddress),
+    publicIP: tunnel && stripRouteDomainAndMask(tunnel.localAddress),
     vtepMAC: mac,
     selfIP: selfIPs.find((address) => isAddressInSubnet(address, subnet)) ?? selfIPs[0] ?? null,
   };

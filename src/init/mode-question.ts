@@ -2,7 +2,11 @@
 // runs use the recommended mode.
 
 import { CNI_DRIVERS } from '../cni/registry.ts';
-import { isAddressInSubnet, parseBigipSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
+import {
+  isAddressInSubnet,
+  parseBigipSubnet,
+  stripRouteDomainAndMask,
+} from '../model/bigip/addresses.ts';
 import { formatAddress } from '../net/address.ts';
 import {
   type Answers,
@@ -144,7 +148,7 @@ function describeSecondaryInterface(
   );
   if (selfIp === undefined) return null;
 
-  return `This BIG-IP shares a network only with the nodes' second interface. To use that interface, choose ${toPlainAddress(selfIp)} as publicIP, and list the nodes' IPs on that interface under kubernetes.nodes in the site file. OVN-Kubernetes also needs ipForwarding set to Global.`;
+  return `This BIG-IP shares a network only with the nodes' second interface. To use that interface, choose ${stripRouteDomainAndMask(selfIp)} as publicIP, and list the nodes' IPs on that interface under kubernetes.nodes in the site file. OVN-Kubernetes also needs ipForwarding set to Global.`;
 }
 
 /** Counts the nodes that share a network with the BIG-IP. Returns null if self IPs or nodes are unknown. */

@@ -1,4 +1,4 @@
-import { parseBigipSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
+import { parseBigipSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { containsAddress } from '../net/address.ts';
 import type { InitFacts } from './answers.ts';
 import { listNodeIpv4Addresses } from './node-addresses.ts';
@@ -18,7 +18,7 @@ export function findSelfIpInNodeNetwork(selfIps: readonly string[], facts: InitF
     const nodes = addressesByNode.filter((addresses) =>
       addresses.some((address) => containsAddress(network, address)),
     );
-    return nodes.length > 0 ? [{ address: toPlainAddress(selfIp), nodes }] : [];
+    return nodes.length > 0 ? [{ address: stripRouteDomainAndMask(selfIp), nodes }] : [];
   });
 
   const [best] = candidates.toSorted((a, b) => b.nodes.length - a.nodes.length);
@@ -39,5 +39,5 @@ export function suggestPublicIP(
   const inNodeNetwork = findSelfIpInNodeNetwork(selfIps, facts)?.address;
   if (inNodeNetwork) return inNodeNetwork;
   if (usesStaticRoutes && listNodeIpv4Addresses(facts).length > 0) return undefined;
-  return selfIps.length === 1 ? toPlainAddress(selfIps[0] ?? '') : undefined;
+  return selfIps.length === 1 ? stripRouteDomainAndMask(selfIps[0] ?? '') : undefined;
 }

@@ -10,7 +10,7 @@ import { type ClusterFacts, describeNodesByName, doAllMachinesMatch } from './cl
 import {
   classifyPodPlacement,
   describePodsOnDifferentNodes,
-  findAdjacentPodsOnDifferentNodes,
+  findExampleOfClusterWidePodIps,
   hasEnoughPodSamples,
 } from './pod-placement.ts';
 import { describePodsInNodeNetwork } from './pods-in-node-network.ts';
@@ -38,7 +38,7 @@ export function describePodIpsFromSharedCloudSubnet(facts: ClusterFacts): string
   const areSubnetsKnown =
     !mayPodIpsComeFromUnreadSubnets(facts) &&
     (indicatedCni === undefined || candidates.has(indicatedCni));
-  const adjacentPods = findAdjacentPodsOnDifferentNodes(pods);
+  const adjacentPods = findExampleOfClusterWidePodIps(pods);
   if (adjacentPods && (areSubnetsKnown || isEks)) return describePodsOnDifferentNodes(adjacentPods);
   if (!areSubnetsKnown) return null;
 

@@ -6,7 +6,7 @@ import { isStateUnknown, type ObservedState } from '../model/state.ts';
 import { type Subnet, subnetContains } from '../net/address.ts';
 import { type BigIp, hasAddressFamily, type Site } from '../site/site.ts';
 import { buildLeasesFromNodes } from './from-nodes.ts';
-import { removeSharedSubnetsFromNonOwners } from './pod-placement.ts';
+import { dropStaleSubnetAssignments } from './pod-placement.ts';
 
 /** Returns the site's leases from etcd or from the Nodes, whichever stores them. Returns null if they were not read. */
 export function getObservedLeases(
@@ -15,10 +15,7 @@ export function getObservedLeases(
 ): readonly Lease[] | null {
   if (site !== null && storesSubnetsInKubernetes(site)) {
     if (nodes.state !== 'read') return null;
-    return removeSharedSubnetsFromNonOwners(
-      buildLeasesFromNodes(nodes.value, site),
-      getKnownPods(pods),
-    );
+    return dropStaleSubnetAssignments(buildLeasesFromNodes(nodes.value, site), getKnownPods(pods));
   }
   return etcd.state === 'read' ? etcd.value.keys.leases : null;
 }

@@ -1,7 +1,7 @@
 /** Compares pod IPs with the pod subnets of nodes, to verify that one route per subnet would reach each pod. */
 
 import type { Lease } from '../flannel/lease.ts';
-import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { Pod } from '../model/pod.ts';
 import {
   addressBitLength,
@@ -42,7 +42,7 @@ export function createLeaseLookupByAddress<L extends Pick<Lease, 'subnets'>>(
   const longestFirst = [...prefixLengths].sort((a, b) => b - a);
 
   return (address) => {
-    const parsed = parseAddress(toPlainAddress(address));
+    const parsed = parseAddress(stripRouteDomainAndMask(address));
     if (parsed === null) return undefined;
 
     const { family, value: base } = parsed;
@@ -112,7 +112,7 @@ const SMALLEST_BLOCK_HOST_BITS = 4n;
  *
  * @returns two such pods as an example, or null if most pods with adjacent IPs share a node
  */
-export function findAdjacentPodsOnDifferentNodes(pods: readonly Pod[]): readonly [Pod, Pod] | null {
+export function findExampleOfClusterWidePodIps(pods: readonly Pod[]): readonly [Pod, Pod] | null {
   const podsByBlock = groupBy(pods, ({ ip }) => {
     const address = parseAddress(ip);
     return `${address?.family} ${(address?.value ?? 0n) >> SMALLEST_BLOCK_HOST_BITS}`;
@@ -136,7 +136,7 @@ export const NODE_PORT_FIX =
 /**
  * Builds the message and fix for a cluster whose pod IPs are not allocated per node.
  *
- * @param adjacentPods the example from `findAdjacentPodsOnDifferentNodes`
+ * @param adjacentPods the example from `findExampleOfClusterWidePodIps`
  */
 export function explainPodIpsNotAllocatedPerNode(adjacentPods: readonly [Pod, Pod]) {
   return {
@@ -207,7 +207,7 @@ function isPodInSubnet(cidr: string, { subnets }: NodeSubnets, { ip }: Pod): boo
 }
 
 /** If a subnet is assigned to several nodes and only one of them runs pods in it, removes the subnet from the other nodes' leases. */
-export function removeSharedSubnetsFromNonOwners(
+export function dropStaleSubnetAssignments(
   leases: readonly Lease[],
   pods: readonly Pod[],
 ): readonly Lease[] {

@@ -1,4 +1,4 @@
-import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
+import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { addressToString } from '../net/address.ts';
@@ -39,7 +39,7 @@ export function resolveRouteDomain<B extends BigIp>(bigip: B, device: DeviceStat
   const publicIPs = listBigipPublicIPs(bigip).map(addressToString);
   const listPublicIpDomains = (addresses: readonly string[]) =>
     addresses
-      .filter((address) => publicIPs.includes(toPlainAddress(address)))
+      .filter((address) => publicIPs.includes(stripRouteDomainAndMask(address)))
       .map(parseRouteDomain);
 
   const tunnel = bigip.mode === 'vxlan' ? device.tunnel : null;

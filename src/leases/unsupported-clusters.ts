@@ -24,7 +24,7 @@ import {
 import type { CniEvidence } from './cni-evidence.ts';
 import {
   classifyPodPlacement,
-  findAdjacentPodsOnDifferentNodes,
+  findExampleOfClusterWidePodIps,
   hasEnoughPodSamples,
   NODE_PORT_FIX,
 } from './pod-placement.ts';
@@ -237,7 +237,7 @@ function doPodIpsFitNodeSubnets(nodes: readonly KubeNode[], pods: readonly Pod[]
   if (pods.length === 0) return false;
   const subnets = nodes.map((node) => ({ object: node.name, subnets: parsePodSubnets(node) }));
   const share = classifyPodPlacement(subnets, pods).reachable.length / pods.length;
-  return share >= 0.8 || (share >= 0.2 && findAdjacentPodsOnDifferentNodes(pods) === null);
+  return share >= 0.8 || (share >= 0.2 && findExampleOfClusterWidePodIps(pods) === null);
 }
 
 function findKubeOvnEvidence(facts: ClusterFacts): string | null {
@@ -245,7 +245,7 @@ function findKubeOvnEvidence(facts: ClusterFacts): string | null {
   // With flannel on etcd, the node subnets may be unknown here. Trust a site file that names flannel if the pod IPs are grouped by
   // node.
   const doPodsFitFlannel =
-    declaredCni === 'flannel' && findAdjacentPodsOnDifferentNodes(pods) === null;
+    declaredCni === 'flannel' && findExampleOfClusterWidePodIps(pods) === null;
   // Kube-OVN's annotations are not proof: it also writes them when another plugin provides the primary pod network.
   const isOtherCniConfirmed =
     (arePodsInNodeSubnets || doPodsFitFlannel) && hasEnoughPodSamples(pods, nodes);

@@ -1,6 +1,6 @@
 import type { Lease } from '../flannel/lease.ts';
 import { listServedSubnets } from '../leases/leases.ts';
-import { parseRouteDestination, toPlainAddress } from '../model/bigip/addresses.ts';
+import { parseRouteDestination, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
 import type { ObservedState } from '../model/state.ts';
@@ -124,6 +124,6 @@ function getPrefixLength({ network }: StaticRoute): number {
 }
 
 function describeNextHop(route: StaticRoute | undefined): string | null {
-  if (route?.gateway) return toPlainAddress(route.gateway);
+  if (route?.gateway) return stripRouteDomainAndMask(route.gateway);
   return route?.interface ?? route?.pool ?? null;
 }

@@ -3,7 +3,7 @@ import { hasBigipPublicIP } from '../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import { checkNodeConflictsWithBigips } from '../leases/rules.ts';
-import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
+import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import type { Finding } from '../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
@@ -71,13 +71,13 @@ function applyCurrentTunnelSettings(
   observed: ObservedState,
 ): TunnelBigIp | null {
   const localAddress = device.tunnel?.localAddress ?? '';
-  const publicIP = parseAddress(toPlainAddress(localAddress));
+  const publicIP = parseAddress(stripRouteDomainAndMask(localAddress));
   if (publicIP === null) return null;
   const names = { ...bigip.names, routeDomain: parseRouteDomain(localAddress) };
   const current = { ...bigip, names, ipv4: { ...bigip.ipv4, publicIP } };
 
   const [tunnelSelfIp] = listTunnelSelfIps(device);
-  const selfIP = parseAddress(toPlainAddress(tunnelSelfIp?.address ?? ''));
+  const selfIP = parseAddress(stripRouteDomainAndMask(tunnelSelfIp?.address ?? ''));
   const reservation = getObservedLeases(observed, site)?.find(
     (lease) => lease.holder === 'reservation' && hasBigipPublicIP(lease, [current]),
   );

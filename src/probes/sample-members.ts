@@ -1,7 +1,7 @@
 // Decides which pools' statistics `doctor` reads, and keeps the results that concern this cluster. Each pool takes its own requests,
 // so a BIG-IP with many pools is only sampled.
 
-import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
+import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { BigipPingResults, MemberKey } from '../model/state.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
 import { getRouteDomain } from '../site/route-domain.ts';
@@ -35,7 +35,7 @@ export async function sampleClusterMembers(
   const routeDomain = getRouteDomain(traffic.cluster.site, traffic.bigip.name);
   const activeIPs = statistics.activeMembers
     .filter(({ address }) => parseRouteDomain(address) === routeDomain)
-    .map(({ address }) => toPlainAddress(address));
+    .map(({ address }) => stripRouteDomainAndMask(address));
   const { clusterMembers } = traffic;
   const oneWayMembers = keepMembers(statistics.oneWayMembers, clusterMembers);
   const downReasons = keepMembers(statistics.downReasons, clusterMembers.filter(isMarkedDown));

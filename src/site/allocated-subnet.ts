@@ -2,7 +2,7 @@
 // object. The site file may omit the BIG-IP's subnet, and Kubernetes then allocates one to that Node.
 
 import { PUBLIC_IP } from '../flannel/annotations.ts';
-import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
@@ -109,6 +109,8 @@ function listIpv4AddressesOnTunnel(
 ): readonly Address[] {
   const device = getObservedDevice({ bigips }, name);
   const selfIps = device ? listTunnelSelfIps(device) : [];
-  const addresses = selfIps.flatMap(({ address }) => parseAddress(toPlainAddress(address)) ?? []);
+  const addresses = selfIps.flatMap(
+    ({ address }) => parseAddress(stripRouteDomainAndMask(address)) ?? [],
+  );
   return addresses.filter(({ family }) => family === 4);
 }

@@ -1,4 +1,4 @@
-import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import { isFloating, type Named, type SelfIp } from '../model/bigip/objects.ts';
 import { parseAddress, type Subnet, subnetRange } from '../net/address.ts';
@@ -13,7 +13,7 @@ export function findUsableTunnelSelfIp(
 ): Named<SelfIp> | undefined {
   const { first, last } = subnetRange(subnet);
   const usableSelfIps = listTunnelSelfIps(device).filter((selfIp) => {
-    const address = parseAddress(toPlainAddress(selfIp.address));
+    const address = parseAddress(stripRouteDomainAndMask(selfIp.address));
     return address?.family === subnet.family && address.value > first && address.value < last;
   });
   return usableSelfIps.find((selfIp) => !isFloating(selfIp)) ?? usableSelfIps[0];

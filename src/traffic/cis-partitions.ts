@@ -1,4 +1,4 @@
-import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { CisDeployment } from '../model/cis.ts';
 import type { BigIp } from '../site/site.ts';
@@ -27,7 +27,7 @@ export function doesCisTarget(
     management && new URL(management.url).hostname.replace(/^\[|\]$/g, ''),
     hostname,
     managementAddress,
-    ...selfIps.map(({ address }) => toPlainAddress(address)),
+    ...selfIps.map(({ address }) => stripRouteDomainAndMask(address)),
     ...peers.flatMap((peer) => [peer.hostname, peer.address]),
   ];
   return hosts.some((host) => host && isSameHost(host.toLowerCase(), bigipHost));

@@ -9,7 +9,7 @@ import {
   parseBigipSubnet,
   parseRouteDomain,
   stripMask,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { SelfIp } from '../model/bigip/objects.ts';
@@ -126,7 +126,7 @@ function groupConnectedNetworksByPreference(
     (cidr) => !publicIPs.some((address) => isAddressInSubnet(address, cidr)),
   );
   const hasPublicIP = ({ network }: ConnectedNetwork) =>
-    publicIPs.includes(toPlainAddress(network));
+    publicIPs.includes(stripRouteDomainAndMask(network));
   const mayContainNodes = ({ network, interface: interfacePath }: ConnectedNetwork) => {
     const { family, length } = parseBigipSubnet(network) ?? { family: 4, length: 0 };
     const isPodNetwork = podOnlyCidrs.some((cidr) => isAddressInSubnet(network, cidr));

@@ -3,7 +3,7 @@
 import type { Lease } from '../flannel/lease.ts';
 import { ipv4Subnet, isNodeLease } from '../flannel/lease.ts';
 import { isVxlan } from '../flannel/network-config.ts';
-import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { BigipPingResults } from '../model/state.ts';
 import { formatAddress } from '../net/address.ts';
 import type { Site } from '../site/site.ts';
@@ -58,7 +58,9 @@ export class EvidenceScale {
     this.#answers = pings?.answers ?? {};
     this.#membersWithClients = new Set(pings?.activeMembers);
     this.#workingPorts = new Set(podMembers.filter(provesPath).map(formatPoolPort));
-    this.#membersByIP = groupBy(pings ? podMembers : [], ({ address }) => toPlainAddress(address));
+    this.#membersByIP = groupBy(pings ? podMembers : [], ({ address }) =>
+      stripRouteDomainAndMask(address),
+    );
 
     const groups = this.listPingedPodAddresses()
       .filter((ip) => this.#answers[ip])
@@ -97,12 +99,13 @@ export class EvidenceScale {
       unansweredPing,
     });
     const hasClients = (member: Member) =>
-      mayCarryTraffic(member) && this.#membersWithClients.has(toPlainAddress(member.address));
+      mayCarryTraffic(member) &&
+      this.#membersWithClients.has(stripRouteDomainAndMask(member.address));
     if (members.some(hasClients)) return conclude('clients');
 
     const hasPodReplied = pingedIPs.some((ip) => this.#answers[ip] && !this.isFlannelDevice(ip));
     if (monitors.monitor === 'up') {
-      const memberIPs = monitors.members.map(({ address }) => toPlainAddress(address));
+      const memberIPs = monitors.members.map(({ address }) => stripRouteDomainAndMask(address));
       const silentIPs = memberIPs.filter((ip) => this.#answers[ip] === false);
       if (doubt === null || hasPodReplied || silentIPs.length === 0) return conclude('monitors');
       const isLost = doubt === 'broken' || silentIPs.some((ip) => this.shouldReply(ip));

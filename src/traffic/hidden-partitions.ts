@@ -1,7 +1,7 @@
 // An account that cannot see the partition of CIS gets a list of pools without this cluster's pools. That must not look like a BIG-IP
 // without applications. A partition can also be missing for good reasons: AS3 deletes an empty one, and a declaration may name others.
 
-import { isAddressInSubnet, toPlainAddress } from '../model/bigip/addresses.ts';
+import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getPartition } from '../model/bigip/full-paths.ts';
 import { getKnownNodes } from '../model/state.ts';
@@ -69,7 +69,7 @@ function hasClusterMember({ members }: DeviceState, site: Site, { nodes }: Clust
   );
   return members.some(
     ({ address }) =>
-      nodeIPs.has(toPlainAddress(address)) ||
+      nodeIPs.has(stripRouteDomainAndMask(address)) ||
       site.network.pods.some((cidr) => isAddressInSubnet(address, cidr)),
   );
 }

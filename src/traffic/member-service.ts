@@ -1,6 +1,6 @@
 // Decides whether one pool member serves clients, and what is wrong with it otherwise.
 
-import { parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
+import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type DeviceState, listRoutingProtocols } from '../model/bigip/device-state.ts';
 import type { AddressPath } from './address-paths.ts';
 import { formatMemberKey, isMarkedDown, isSelectable, provesPath } from './member-state.ts';
@@ -229,7 +229,7 @@ export class MemberEvaluator {
   }
 
   private findPingReply({ address }: Member): boolean | undefined {
-    return this.traffic.options.pings?.answers[toPlainAddress(address)];
+    return this.traffic.options.pings?.answers[stripRouteDomainAndMask(address)];
   }
 }
 

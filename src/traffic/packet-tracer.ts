@@ -8,7 +8,7 @@ import {
   isDefaultRoute,
   parseBigipSubnet,
   parseRouteDomain,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../model/bigip/addresses.ts';
 import { type DeviceState, isCisArpEntry, listCisArpEntries } from '../model/bigip/device-state.ts';
 import type { ArpEntry, Named, StaticRoute } from '../model/bigip/objects.ts';
@@ -77,7 +77,7 @@ export class PacketTracer {
       ...listCisArpEntries(device).map(({ ipAddress }) => ipAddress),
     ].filter((address) => parseRouteDomain(address) === routeDomain);
     this.#podsByLease = groupBy(
-      [...new Set(podAddresses.map(toPlainAddress))],
+      [...new Set(podAddresses.map(stripRouteDomainAndMask))],
       createLeaseLookupByAddress(leases),
     );
     this.#nodeAddresses = new NodeAddressIndex(leases, bigip, site, device);
@@ -206,7 +206,7 @@ export class PacketTracer {
     subnet: Subnet,
   ): Trace {
     const viaObjects = [route.path];
-    const nextHop = toPlainAddress(gateway);
+    const nextHop = stripRouteDomainAndMask(gateway);
     const address = parseAddress(nextHop);
     const { link, isLinkShadowed, isInTunnel, arpEntry } = this.#resolver.resolveRoute(route);
     if (address === null || link === null || isLinkShadowed) {

@@ -1,7 +1,7 @@
 // Builds one row for each pod subnet that a BIG-IP must reach, and sums the rows up for each node.
 
 import { createSubnetLookup } from '../leases/pod-placement.ts';
-import { isDefaultRoute, toPlainAddress } from '../model/bigip/addresses.ts';
+import { isDefaultRoute, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
 import type { BigipPingResults } from '../model/state.ts';
@@ -185,7 +185,7 @@ function coversWholeSubnet(
   if (reaches !== 'some') return true;
   const upAddresses = new Set(members.filter(provesPath).map(({ address }) => address));
   const responds = ({ address }: Member) =>
-    upAddresses.has(address) || scale.hasResponded(toPlainAddress(address));
+    upAddresses.has(address) || scale.hasResponded(stripRouteDomainAndMask(address));
   return missing?.target === 'arp-entry' && members.length > 0 && members.every(responds);
 }
 

@@ -1,7 +1,11 @@
 // Follows a packet through a BIG-IP's routes, self IPs, ARP entries and FDB records. The resolver reads only the configuration, so it
 // works both for a device as it is and for the state that a plan would leave.
 
-import { appendRouteDomain, parseRouteDomain, toPlainAddress } from '../model/bigip/addresses.ts';
+import {
+  appendRouteDomain,
+  parseRouteDomain,
+  stripRouteDomainAndMask,
+} from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { ArpEntry, Named, StaticRoute } from '../model/bigip/objects.ts';
 import { parseAddress } from '../net/address.ts';
@@ -59,7 +63,7 @@ export class Resolver {
       device.arp.map((entry) => [toArpKey(entry.ipAddress), entry]),
     );
     this.#endpointByMac = new Map(
-      device.fdb.map(({ mac, endpoint }) => [mac, toPlainAddress(endpoint)]),
+      device.fdb.map(({ mac, endpoint }) => [mac, stripRouteDomainAndMask(endpoint)]),
     );
     // A shared BIG-IP may have hundreds of route domains, so each table is built only from its own objects.
     this.#routesByRouteDomain = groupBy(device.routes, ({ network }) => parseRouteDomain(network));
@@ -85,7 +89,7 @@ export class Resolver {
    * @param address an address in BIG-IP notation, such as `10.244.1.5%2`
    */
   resolveAddress(address: string): ResolvedAddress | null {
-    const parsed = parseAddress(toPlainAddress(address));
+    const parsed = parseAddress(stripRouteDomainAndMask(address));
     const entry = parsed && this.getTable(parseRouteDomain(address)).lookup(parsed);
     if (!entry) return null;
 
@@ -122,7 +126,7 @@ export class Resolver {
   }
 
   private resolveGateway(gateway: string): Egress {
-    const address = parseAddress(toPlainAddress(gateway));
+    const address = parseAddress(stripRouteDomainAndMask(gateway));
     const table = this.getTable(parseRouteDomain(gateway));
     const link = address && table.findLink(address);
     if (!address || !link) return this.resolveNextHop(gateway, null);
@@ -137,7 +141,7 @@ export class Resolver {
     const arpEntry = this.findArpEntry(nextHop);
     const isInTunnel = link !== null && tunnel !== null && getInterfacePath(link) === tunnel.path;
     const firstHop = { ...NO_EGRESS, link, isInTunnel, arpEntry };
-    if (!isInTunnel) return { ...firstHop, target: toPlainAddress(nextHop) };
+    if (!isInTunnel) return { ...firstHop, target: stripRouteDomainAndMask(nextHop) };
 
     const endpoint = arpEntry && this.findEndpoint(arpEntry.macAddress);
     if (arpEntry === null || endpoint === null) return firstHop;
@@ -147,5 +151,5 @@ export class Resolver {
 
 /** Normalizes an address, because `10.0.0.1%0` and `10.0.0.1` are the same address. */
 function toArpKey(address: string): string {
-  return appendRouteDomain(toPlainAddress(address), parseRouteDomain(address));
+  return appendRouteDomain(stripRouteDomainAndMask(address), parseRouteDomain(address));
 }

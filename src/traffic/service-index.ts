@@ -1,6 +1,6 @@
 /** Finds the Service that a pool belongs to from the addresses of its members. Pool names differ between CIS modes and releases. */
 
-import { toPlainAddress } from '../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { ServiceSlice } from '../model/pod.ts';
 import { addressToString, parseAddress } from '../net/address.ts';
 import { groupBy } from '../util/group-by.ts';
@@ -32,7 +32,7 @@ interface Endpoint {
 
 /** Converts an address in BIG-IP notation to the canonical form that EndpointSlices use. */
 export function toCanonicalIP(bigipAddress: string): string {
-  const address = parseAddress(toPlainAddress(bigipAddress));
+  const address = parseAddress(stripRouteDomainAndMask(bigipAddress));
   return address === null ? bigipAddress : addressToString(address);
 }
 

@@ -3,7 +3,7 @@
 // leads to the pods. Only the monitors of the pool members behind it do.
 
 import type { Lease } from '../flannel/lease.ts';
-import { parseRouteDestination, toPlainAddress } from '../model/bigip/addresses.ts';
+import { parseRouteDestination, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../model/bigip/device-state.ts';
 import type { Named, PoolMember, StaticRoute } from '../model/bigip/objects.ts';
 import {
@@ -74,7 +74,7 @@ export function findSubnetsBehindWiderRoutes(
 /** Creates a function that lists the pool members in a subnet. It indexes them once for each prefix length, because there may be thousands. */
 function createMemberLookup(members: readonly PoolMember[]) {
   const entries = members.flatMap((member) => {
-    const address = parseAddress(toPlainAddress(member.address));
+    const address = parseAddress(stripRouteDomainAndMask(member.address));
     return address === null ? [] : { member, address };
   });
   const indexByLength = new Map<string, ReadonlyMap<string, readonly (typeof entries)[number][]>>();

@@ -2,7 +2,7 @@
 
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { type Advice, advise, citeCommand } from '../model/advice.ts';
-import { toPlainSubnet } from '../model/bigip/addresses.ts';
+import { stripRouteDomain } from '../model/bigip/addresses.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
 import { filterDeviceChanges, type Plan } from '../model/change.ts';
 import { isBlocking } from '../model/finding.ts';
@@ -137,7 +137,7 @@ export function describeTunnelBypass(
     fix: advise`Run ${citeCommand('apply', '--prune')} to point the routes at the tunnel.`,
     level: 'warn',
     isHarmless: reachesAllNodes,
-    withheld: { ...logFields, objects: routes.map(({ network }) => toPlainSubnet(network)) },
+    withheld: { ...logFields, objects: routes.map(({ network }) => stripRouteDomain(network)) },
     logFields,
   };
 }

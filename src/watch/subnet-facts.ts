@@ -4,7 +4,7 @@ import { resolveSite } from '../leases/resolve-site.ts';
 import {
   isAddressInSubnet,
   parseRouteDestination,
-  toPlainSubnet,
+  stripRouteDomain,
 } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
@@ -51,7 +51,7 @@ export class SubnetFacts {
     this.#lastSeenDevice = device;
 
     const routes = device === null ? [] : listOwnedRoutes(device, this.site);
-    for (const network of routes.map((route) => toPlainSubnet(route.network))) {
+    for (const network of routes.map((route) => stripRouteDomain(route.network))) {
       if (!this.#routedEarlier.has(network)) this.#routedEarlier.set(network, parseRange(network));
     }
     if (device !== null) this.#routedAtStart ??= new Set(routes.map(({ network }) => network));

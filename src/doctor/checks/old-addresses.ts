@@ -14,7 +14,7 @@ import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
 import { getKnownPods, type Pod } from '../../model/pod.ts';
 import { getKnownNodes, getObservedDevice } from '../../model/state.ts';
@@ -52,7 +52,7 @@ export function checkOldPodAddresses(context: CheckContextWithLeases): void {
   const strayPods = Array.isArray(observed.pods)
     ? findPodsOutsideNodeSubnet(context)
     : findMembersInFormerSubnets(context, clusterMembers);
-  const membersByIP = groupBy(clusterMembers, ({ address }) => toPlainAddress(address));
+  const membersByIP = groupBy(clusterMembers, ({ address }) => stripRouteDomainAndMask(address));
   const unroutedNodes = new Set(
     [...trafficByBigip.values()].flatMap(({ paths }) => listPathNodes(paths.filter(isPathMissing))),
   );
@@ -148,7 +148,7 @@ function findMembersInFormerSubnets(
   });
 
   const findRoute = createLeaseLookupByAddress(routesToNodes);
-  const ips = new Set(unplacedMembers.map(({ address }) => toPlainAddress(address)));
+  const ips = new Set(unplacedMembers.map(({ address }) => stripRouteDomainAndMask(address)));
   return [...ips].flatMap((ip) => {
     const route = findRoute(ip);
     return route ? [{ ip, node: route.node, lease: route.lease }] : [];

@@ -1,6 +1,6 @@
 /** Builds the advice for pool members that are down although no other check has found a cause. */
 
-import { toPlainAddress } from '../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DownReason } from '../../model/state.ts';
 import { hasWrongPort } from '../../traffic/member-service.ts';
 import { formatMemberKey, isMarkedDown, provesPath } from '../../traffic/member-state.ts';
@@ -129,7 +129,7 @@ function findDownReasons(members: readonly Member[], { options }: Traffic): read
 }
 
 function describeSilence(members: readonly Member[], traffic: Traffic): Silence {
-  const ips = members.map(({ address }) => toPlainAddress(address));
+  const ips = members.map(({ address }) => stripRouteDomainAndMask(address));
   const services = listPoolsOf(members, traffic).flatMap(({ service }) => service?.name ?? []);
   const replies = ips.flatMap((ip) => traffic.options.pings?.answers[ip] ?? []);
   return {

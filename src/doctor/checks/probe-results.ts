@@ -1,6 +1,6 @@
 /** Reports the results of a BIG-IP's pings, monitors and connection statistics. */
 
-import { toPlainAddress } from '../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { BigipPingResults, ObservedState } from '../../model/state.ts';
 import { describeAssumedPort } from '../../plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
@@ -47,7 +47,7 @@ export function checkInboundPacketFilter(
   const vlans = bigip ? listNodeFacingVlans(bigip, device, site) : [];
   const selfIPs = device.selfIps
     .filter(({ vlan }) => vlans.includes(vlan))
-    .map(({ address }) => toPlainAddress(address));
+    .map(({ address }) => stripRouteDomainAndMask(address));
   const cause = explainForwardDrop(drops, node, selfIPs);
   const supersededBy = [
     failureOf(['linux-packet-filter']),

@@ -4,7 +4,7 @@
  * check runs before the ping and pool checks, so that they can name it as their cause.
  */
 
-import { isAddressInSubnet, toPlainAddress } from '../../model/bigip/addresses.ts';
+import { isAddressInSubnet, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { getKnownPods } from '../../model/pod.ts';
 import { getObservedDevice } from '../../model/state.ts';
 import { assessReturnPath, type ReturnPathFailure } from '../../plan/nodes/ovn-return-path.ts';
@@ -115,7 +115,7 @@ function isConfirmedByPings(
 
   const podPings = Object.entries(pings.get(bigipName)?.answers ?? {})
     .filter(([address]) => site.network.pods.some((cidr) => isAddressInSubnet(address, cidr)))
-    .map(([address, hasReplied]) => ({ ip: toPlainAddress(address), hasReplied }));
+    .map(([address, hasReplied]) => ({ ip: stripRouteDomainAndMask(address), hasReplied }));
   const affectedIps = new Set(
     getKnownPods(observed.pods)
       .filter(({ service }) => missingFor.some((namespace) => service.startsWith(`${namespace}/`)))

@@ -10,7 +10,7 @@ import {
   appendRouteDomain,
   isAddressInSubnet,
   stripMask,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getPartition } from '../../model/bigip/full-paths.ts';
@@ -158,7 +158,7 @@ function isRoutedToStandby(
   bigip: TunnelBigIp,
   { failoverState }: DeviceState,
 ): boolean {
-  const isInOwnSubnet = areInBigipSubnet([toPlainAddress(address)], bigip);
+  const isInOwnSubnet = areInBigipSubnet([stripRouteDomainAndMask(address)], bigip);
   return failoverState === (isInOwnSubnet ? 'standby' : 'active');
 }
 
@@ -192,7 +192,7 @@ function describeSnatFailure(
   const consequence =
     vlan === egressVlan ? haConsequence : `Replies from pods do not return through ${egressVlan}.`;
   return {
-    message: `${bigipName} uses ${toPlainAddress(address)}, a floating self IP on ${vlan}, as the SNAT address for client traffic to pods. ${consequence} Health monitors do not detect this problem.`,
+    message: `${bigipName} uses ${stripRouteDomainAndMask(address)}, a floating self IP on ${vlan}, as the SNAT address for client traffic to pods. ${consequence} Health monitors do not detect this problem.`,
     found: `SNAT automap on ${truncatedList(virtuals.map(({ path }) => path))}`,
     subjects: [bigipName],
   };

@@ -1,4 +1,4 @@
-import { toPlainAddress } from '../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { parseAddress } from '../../net/address.ts';
 import { createSourceAddressLookup } from '../../plan/bigip/takeovers.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
@@ -17,7 +17,7 @@ export function describeSourceAddresses(traffic: Traffic, vlans: readonly string
   const sourceVlans = cniTunnel === null ? vlans : [cniTunnel];
   const directSources = traffic.device.selfIps
     .filter(({ vlan }) => sourceVlans.includes(vlan))
-    .map(({ address }) => toPlainAddress(address));
+    .map(({ address }) => stripRouteDomainAndMask(address));
   const otherSources = listWiderRouteSources(traffic).filter(
     (address) => !directSources.includes(address),
   );
@@ -59,7 +59,7 @@ function findClientSources({ device, clusterMembers }: Traffic): {
   const usedPools = snatPools.filter(
     ({ path }) => otherVirtuals === undefined || usedPaths.has(path),
   );
-  const addresses = usedPools.flatMap((pool) => pool.addresses.map(toPlainAddress));
+  const addresses = usedPools.flatMap((pool) => pool.addresses.map(stripRouteDomainAndMask));
   return {
     snatAddresses: [...new Set(addresses)].filter((address) => parseAddress(address) !== null),
     virtualsWithoutSnat: virtuals

@@ -1,5 +1,5 @@
 import { createSubnetLookup } from '../../leases/pod-placement.ts';
-import { toPlainAddress } from '../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { isReached } from '../../traffic/reachability.ts';
@@ -35,7 +35,7 @@ function listStaleArpEntries({ bigip, device, paths }: PathAnalysis) {
   const findPath = createSubnetLookup(paths, ({ subnet }) => subnet);
   const { arp } = scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain);
   return arp.flatMap(({ ipAddress, macAddress: mac }) => {
-    const address = toPlainAddress(ipAddress);
+    const address = stripRouteDomainAndMask(ipAddress);
     const path = findPath(address);
     if (path === undefined || typeof path.lease.value === 'string') return [];
     const { vtepMAC, vtepMACv6 } = path.lease.value;

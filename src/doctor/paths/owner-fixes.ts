@@ -4,7 +4,7 @@
  */
 
 import { CNI_DRIVERS } from '../../cni/registry.ts';
-import { appendRouteDomain, toPlainAddress } from '../../model/bigip/addresses.ts';
+import { appendRouteDomain, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../model/bigip/full-paths.ts';
 import { isCisRoute } from '../../model/bigip/objects.ts';
@@ -82,7 +82,7 @@ function explainWrongCisSubnets(
   const usedPaths = new Set(paths.flatMap(({ viaObjects }) => viaObjects));
   const wrongNetworks = device.routes
     .filter((route) => isCisRoute(route) && !usedPaths.has(route.path))
-    .filter(({ gateway }) => nodeAddresses.has(toPlainAddress(gateway ?? '')))
+    .filter(({ gateway }) => nodeAddresses.has(stripRouteDomainAndMask(gateway ?? '')))
     .map(({ network }) => network);
   if (wrongNetworks.length === 0) return [];
 

@@ -1,5 +1,5 @@
 import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
-import { parseBigipSubnet, toPlainAddress } from '../../model/bigip/addresses.ts';
+import { parseBigipSubnet, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getKnownPods, type Pod } from '../../model/pod.ts';
 import type { ObservedState } from '../../model/state.ts';
@@ -56,7 +56,7 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
 
   // A dual-stack site is tested over IPv4.
   const family = paths.some(({ subnet }) => subnet.family === 4) ? 4 : 6;
-  const arpIPs = new Set(device.arp.map(({ ipAddress }) => toPlainAddress(ipAddress)));
+  const arpIPs = new Set(device.arp.map(({ ipAddress }) => stripRouteDomainAndMask(ipAddress)));
   const isolatedIPs = new Set(listIsolatedPods(observed).map(({ ip }) => ip));
   const canPing = (ip: string) =>
     parseAddress(ip)?.family === family &&
@@ -67,7 +67,7 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
   const poolByIP = new Map(
     paths
       .flatMap(({ members }) => members)
-      .map(({ address, pool }) => [toPlainAddress(address), pool]),
+      .map(({ address, pool }) => [stripRouteDomainAndMask(address), pool]),
   );
 
   // Pods that Kubernetes lists are preferred. Pool members and ARP entries are the fallback.
@@ -110,7 +110,7 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
     const bridges = bridgeIP ? [{ node, ip: bridgeIP, service: node }] : [];
     const toPod = ({ address, pool }: Member) => ({
       node,
-      ip: toPlainAddress(address),
+      ip: stripRouteDomainAndMask(address),
       service: pool,
     });
     const [doubtedMember] = doubt === null ? [] : evidence.members;
@@ -123,7 +123,7 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
         .filter(
           (member) => member.endpoint === 'stale' && isUntested(member) && isSelectable(member),
         )
-        .map(({ address }) => toPlainAddress(address))
+        .map(({ address }) => stripRouteDomainAndMask(address))
         .find(canPing),
       arePodsConfirmed: confirmedPodsByNode.has(lease.object),
       members: members.filter(mayCarryTraffic).map(toPod),
@@ -140,7 +140,8 @@ function createGatewayLookup(
   const gatewayBySubnet = new Map<string, string>();
   for (const { network, gateway } of routes) {
     const subnet = parseBigipSubnet(network);
-    if (subnet && gateway) gatewayBySubnet.set(formatSubnet(subnet), toPlainAddress(gateway));
+    if (subnet && gateway)
+      gatewayBySubnet.set(formatSubnet(subnet), stripRouteDomainAndMask(gateway));
   }
   return (subnet) => (subnet ? gatewayBySubnet.get(formatSubnet(subnet)) : undefined);
 }

@@ -4,29 +4,29 @@ import { containsAddress, parseAddress, parseSubnet, type Subnet } from '../../n
 import { addressToRange, type FamilyRange } from '../../net/overlap.ts';
 
 /** Strips the route domain and the prefix length from an address: `10.0.0.1%2/24` becomes `10.0.0.1`. */
-export function toPlainAddress(address: string): string {
+export function stripRouteDomainAndMask(address: string): string {
   return address.replace(/[%/].*$/, '');
 }
 
 /** Strips the route domain from a network, so that it is the same on every BIG-IP: `10.0.0.0%2/24` becomes `10.0.0.0/24`. */
-export function toPlainSubnet(network: string): string {
+export function stripRouteDomain(network: string): string {
   return network.replace(/%\d+/, '');
 }
 
 /** Parses the network of a route or self IP, ignoring its route domain. Returns null for the default route. */
 export function parseBigipSubnet(network: string): Subnet | null {
-  return parseSubnet(toPlainSubnet(network));
+  return parseSubnet(stripRouteDomain(network));
 }
 
 /** Parses an address as a range of one address, ignoring its route domain. Returns null for a host name. */
 export function parseAddressAsRange(address: string): FamilyRange | null {
-  const parsed = parseAddress(toPlainAddress(address));
+  const parsed = parseAddress(stripRouteDomainAndMask(address));
   return parsed && addressToRange(parsed);
 }
 
 /** Parses the destination of a route. Unlike `parseBigipSubnet`, it also accepts the BIG-IP's names for the default route. */
 export function parseRouteDestination(network: string): Subnet | null {
-  const name = toPlainAddress(network);
+  const name = stripRouteDomainAndMask(network);
   if (name === 'default' || name === 'any') return parseSubnet('0.0.0.0/0');
   if (name === 'default-inet6' || name === 'any6') return parseSubnet('::/0');
   return parseBigipSubnet(network);
@@ -44,7 +44,7 @@ export function parseRouteDomain(address: string): number {
 
 /** Returns whether a subnet contains an address. The address's route domain and prefix length are ignored. */
 export function isAddressInSubnet(address: string, network: Subnet | null): boolean {
-  const parsed = parseAddress(toPlainAddress(address));
+  const parsed = parseAddress(stripRouteDomainAndMask(address));
   if (parsed === null || parsed.family !== network?.family) return false;
   return containsAddress(network, parsed.value);
 }

@@ -3,7 +3,7 @@
  * other than 0. MACs are lower case with colons.
  */
 
-import { toPlainAddress } from './addresses.ts';
+import { stripRouteDomainAndMask } from './addresses.ts';
 import { getObjectName } from './full-paths.ts';
 
 /** A VXLAN profile (`net tunnels vxlan`). */
@@ -166,7 +166,7 @@ export function mergeFdbRecords(
 
 /** Returns whether CIS created a route. CIS ends a route's name with the gateway or with the Calico block. */
 export function isCisRoute({ path, network, gateway }: Named<StaticRoute>): boolean {
-  const gatewaySuffix = toPlainAddress(gateway ?? '');
+  const gatewaySuffix = stripRouteDomainAndMask(gateway ?? '');
   const blockSuffix = network.replace(/%\d+/, '').replace(/[./:]/g, '-');
   const name = getObjectName(path);
   return (

@@ -1,4 +1,4 @@
-import { toPlainAddress } from '../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { Risk } from '../../model/risk.ts';
 import { formatSubnet } from '../../net/address.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
@@ -45,7 +45,7 @@ export function assessDivertedForeignMembers(
   if (diverted.length === 0) return [];
 
   const descriptions = diverted.map(
-    ({ member }) => `${toPlainAddress(member.address)} in ${member.pool}`,
+    ({ member }) => `${stripRouteDomainAndMask(member.address)} in ${member.pool}`,
   );
   const routes = [...new Set(diverted.map(({ route }) => route.path))];
   const message = `${name} would send the traffic for pool members that are not pods of this cluster to its nodes: ${truncatedList(descriptions)}. These members have no monitor, and are now reached through the route ${truncatedList(routes)}.`;

@@ -5,7 +5,7 @@ import { advise, citeCommand } from '../../model/advice.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { isFloating, type Named, type SelfIp } from '../../model/bigip/objects.ts';
@@ -138,7 +138,7 @@ function findUndeletableSelfIps(
     if (remainingSelfIps.some(coversAddress)) return [];
     return deletedSelfIps
       .filter(coversAddress)
-      .map(({ path }) => ({ path, dependent: toPlainAddress(address) }));
+      .map(({ path }) => ({ path, dependent: stripRouteDomainAndMask(address) }));
   };
   return [
     ...routes.flatMap(({ gateway }) => findRequiredBy(gateway ?? '', () => true)),

@@ -2,7 +2,11 @@
 // from a snapshot, so a plan that matches them can still take traffic away from the node that runs the pods.
 
 import type { Lease } from '../../flannel/lease.ts';
-import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
+import {
+  parseBigipSubnet,
+  stripRouteDomain,
+  stripRouteDomainAndMask,
+} from '../../model/bigip/addresses.ts';
 import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
 import { formatSubnet } from '../../net/address.ts';
@@ -38,8 +42,8 @@ export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
     // Either route may be a temporary /25 inside a /24. The risk is reported for the whole pod subnet.
     const route = chooseMoreSpecificRoute(oldTarget.route, newTarget.route);
     return {
-      subnet: toPlainSubnet(findEnclosingNetwork(route, podSubnets) ?? route.network),
-      text: `${toPlainAddress(member.address)} (from ${oldTarget.node} to ${newTarget.node})`,
+      subnet: stripRouteDomain(findEnclosingNetwork(route, podSubnets) ?? route.network),
+      text: `${stripRouteDomainAndMask(member.address)} (from ${oldTarget.node} to ${newTarget.node})`,
     };
   });
   if (redirected.length === 0) return [];
@@ -71,7 +75,7 @@ export function assessUpMembersLosingRoute(impact: PlanImpact): BigipRisk[] {
   const subnets = [
     ...findNetworksWithPoolMembers(abandoned, collectLeasedNetworks(nodes, routeDomain)),
   ]
-    .flatMap((network) => (network === null ? [] : toPlainSubnet(network)))
+    .flatMap((network) => (network === null ? [] : stripRouteDomain(network)))
     .filter((subnet) => !reportedSubnets.has(subnet));
   if (subnets.length === 0) return [];
 
@@ -96,7 +100,7 @@ export function assessReplacedVtepMacs({ bigip, before, moves }: PlanImpact): Bi
     before.members.filter(provesPath),
     new Set(networks),
   );
-  const subnets = networks.filter((network) => networksInUse.has(network)).map(toPlainSubnet);
+  const subnets = networks.filter((network) => networksInUse.has(network)).map(stripRouteDomain);
   if (subnets.length === 0) return [];
 
   const message = `${bigip.name} would send the traffic for ${truncatedList(subnets)} to a different MAC address, although pool members there are up, which shows that the current MAC address works.`;

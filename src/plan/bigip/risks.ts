@@ -1,4 +1,8 @@
-import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
+import {
+  parseBigipSubnet,
+  stripRouteDomain,
+  stripRouteDomainAndMask,
+} from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
 import type { Risk } from '../../model/risk.ts';
@@ -92,7 +96,7 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
     routeDomain,
   );
   const isLost = ({ path, network }: Named<StaticRoute>) => {
-    const baseAddress = parseAddress(toPlainAddress(network));
+    const baseAddress = parseAddress(stripRouteDomainAndMask(network));
     const fallback = baseAddress && tableAfter.lookup(baseAddress);
     // Another route or self IP may take over the deleted route's traffic. A self IP with a shorter prefix does not count, because
     // it reaches only the pods for which CIS has written ARP entries.
@@ -122,7 +126,7 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
     const lostRoutes = routes.filter(isLost);
     const risks: BigipRisk[] = [];
     const addRisk = (id: Risk['id'], concerned: readonly StaticRoute[], message: string) => {
-      const objects = concerned.map(({ network }) => toPlainSubnet(network));
+      const objects = concerned.map(({ network }) => stripRouteDomain(network));
       risks.push({ id, objects, message, appliesOnlyToDeletion: true });
     };
 

@@ -8,7 +8,7 @@ import { createLeaseLookupByAddress, createSubnetLookup } from '../../leases/pod
 import {
   isAddressInSubnet,
   parseBigipSubnet,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
@@ -159,7 +159,7 @@ export class SourceEvidence {
       podAddresses.filter((ip) => podNetworks.some((network) => isAddressInSubnet(ip, network))),
     );
     const isAnyMemberListed = this.scopedDevice.members.some(({ address }) =>
-      listedPods.has(toPlainAddress(address)),
+      listedPods.has(stripRouteDomainAndMask(address)),
     );
     return listedPods.size === 0 || isAnyMemberListed
       ? null

@@ -5,7 +5,7 @@ import {
   isAddressInSubnet,
   isDefaultRoute,
   parseBigipSubnet,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
@@ -94,7 +94,7 @@ function createTakeoverRisks(
   );
   return [...subnetsByRisk].map(([id, subnets]) => {
     const addresses = listDistinct(
-      subnets.flatMap(listActiveMembers).map(({ address }) => toPlainAddress(address)),
+      subnets.flatMap(listActiveMembers).map(({ address }) => stripRouteDomainAndMask(address)),
     );
     const message = `${name} would move live traffic off the route ${routePath}, for the pool members ${truncatedList(addresses)}. ${sourceChange}`;
     return { id, place: name, objects: subnets.map(({ subnet }) => formatSubnet(subnet)), message };
@@ -104,7 +104,7 @@ function createTakeoverRisks(
 /** Returns whether the route that covers a pod subnet already has that subnet's node as its gateway. A new route then changes nothing. */
 function isWiderRouteViaOwnNode({ lease, subnet, route }: CoveredSubnet): boolean {
   const nodeAddresses = listLeaseNodeAddresses(lease, subnet.family).map(addressToString);
-  return nodeAddresses.includes(toPlainAddress(route.gateway ?? ''));
+  return nodeAddresses.includes(stripRouteDomainAndMask(route.gateway ?? ''));
 }
 
 /**
@@ -127,13 +127,15 @@ export function createSourceAddressLookup(device: DeviceState, routeDomain: numb
   const { selfIps } = scopeToRouteDomain(device, routeDomain);
   return (entry: ForwardingEntry, family: Family): readonly string[] => {
     const gateway =
-      entry.kind === 'route' ? parseAddress(toPlainAddress(entry.object.gateway ?? '')) : null;
+      entry.kind === 'route'
+        ? parseAddress(stripRouteDomainAndMask(entry.object.gateway ?? ''))
+        : null;
     const link = gateway === null ? entry : table.lookup(gateway);
     const isOnLink = ({ address, vlan }: DeviceState['selfIps'][number]) =>
       link?.kind === 'self-ip'
         ? isAddressInSubnet(address, parseBigipSubnet(link.object.address))
         : vlan === link?.object.interface && parseBigipSubnet(address)?.family === family;
-    return selfIps.filter(isOnLink).map(({ address }) => toPlainAddress(address));
+    return selfIps.filter(isOnLink).map(({ address }) => stripRouteDomainAndMask(address));
   };
 }
 

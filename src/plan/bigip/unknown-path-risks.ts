@@ -1,7 +1,7 @@
 // A pool member that is up although no route matches it is reached through a path that the configuration does not show, usually BGP.
 // A BIG-IP reports a routing protocol only if the route domain names it, and `net routing bgp` leaves that setting empty.
 
-import { toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import { type DeviceState, listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
@@ -25,7 +25,7 @@ export function assessUnknownPaths(input: DevicePlanInput, moves: readonly Route
   const isProtocolUnlikely = protocols?.length === 0;
   // If the pools cannot be read, a routing protocol that nothing indicates is no reason to leave nodes without a route.
   if (isProtocolUnlikely && arePoolsPending) {
-    const objects = uncovered.map(toPlainSubnet);
+    const objects = uncovered.map(stripRouteDomain);
     const message = `The pools of ${place} were not read yet, so it is unknown whether it already reaches ${truncatedList(objects)}.`;
     return [
       {
@@ -42,7 +42,7 @@ export function assessUnknownPaths(input: DevicePlanInput, moves: readonly Route
     device.members.filter(provesPath),
     new Set(uncovered),
   );
-  const objects = uncovered.filter((network) => networksInUse.has(network)).map(toPlainSubnet);
+  const objects = uncovered.filter((network) => networksInUse.has(network)).map(stripRouteDomain);
   if (objects.length === 0) return [];
 
   const finding = `Pool members in ${truncatedList(objects)} are up without a static route`;

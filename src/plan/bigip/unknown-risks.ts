@@ -1,7 +1,7 @@
 // The risks of a plan are assessed with the leases and the pool members. If either could not be read, every change that could
 // divert traffic counts as a risk. A new route that overrides no other route does not.
 
-import { toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import { listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import type { Change } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';
@@ -81,7 +81,7 @@ function assessUnknownLeases(
 
 /** Lists the subnets whose route currently leads somewhere, and would lead elsewhere or be deleted. */
 function listSubnetsWithChangedRoute(moves: readonly RouteMove[]): string[] {
-  return moves.filter(({ from }) => from !== null).map(({ network }) => toPlainSubnet(network));
+  return moves.filter(({ from }) => from !== null).map(({ network }) => stripRouteDomain(network));
 }
 
 /** Lists the subnets whose new route could take traffic from a wider route or from a routing protocol. */
@@ -92,7 +92,7 @@ function listSubnetsWhoseNewRouteMayDivertTraffic(
   const { routeDomain } = resolveDeviceNames(bigip);
   const { covered, uncovered } = classifyNewRoutes(moves, device, routeDomain);
   const mayRunProtocol = listRoutingProtocols(device, routeDomain)?.length !== 0;
-  return [...covered, ...(mayRunProtocol ? uncovered : [])].map(toPlainSubnet);
+  return [...covered, ...(mayRunProtocol ? uncovered : [])].map(stripRouteDomain);
 }
 
 /** Returns whether a change deletes or alters an object that packets to pods may pass through. */

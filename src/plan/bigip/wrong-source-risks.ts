@@ -2,7 +2,11 @@
 // produce a plausible plan, which only its scale gives away. Each guard holds for as long as `SourceEvidence` supports it.
 
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { parseBigipSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
+import {
+  parseBigipSubnet,
+  stripRouteDomain,
+  stripRouteDomainAndMask,
+} from '../../model/bigip/addresses.ts';
 import type { FdbRecord, StaticRoute } from '../../model/bigip/objects.ts';
 import { addressToString, type Family, formatSubnet } from '../../net/address.ts';
 import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
@@ -41,7 +45,7 @@ export function assessWrongCluster(impact: PlanImpact): BigipRisk[] {
     if (trustedFamilies.length === 0) return { ...risk, suspicion };
     const objects = moves
       .filter((move) => !trustedFamilies.includes(getRouteFamily(move)))
-      .map(({ network }) => toPlainSubnet(network));
+      .map(({ network }) => stripRouteDomain(network));
     return objects.length > 0 ? { ...risk, objects, suspicion } : [];
   });
 }
@@ -123,7 +127,7 @@ export function assessDeletedFdbRecords(impact: PlanImpact): BigipRisk[] {
   const formerAddresses = evidence.listFormerNodeAddresses();
   const unexplainedRecords = lostRecords.filter(
     (record) =>
-      !formerAddresses.has(toPlainAddress(record.endpoint)) &&
+      !formerAddresses.has(stripRouteDomainAndMask(record.endpoint)) &&
       !listSubnets(record).some((subnet) => evidence.isExplainedByEvents(subnet)),
   );
   if (isMajority(unexplainedRecords)) {
@@ -193,9 +197,11 @@ function findRoutesBypassingTunnelToWrongNode({
     ),
   );
   const contradictsLease = ({ network, gateway }: StaticRoute) => {
-    const addresses = addressesBySubnet.get(toPlainSubnet(network));
+    const addresses = addressesBySubnet.get(stripRouteDomain(network));
     return (
-      gateway !== null && addresses !== undefined && !addresses.includes(toPlainAddress(gateway))
+      gateway !== null &&
+      addresses !== undefined &&
+      !addresses.includes(stripRouteDomainAndMask(gateway))
     );
   };
   return routes.filter(contradictsLease);

@@ -13,7 +13,7 @@ import {
   type ReservationDocument,
 } from '../../leases/bigip-lease.ts';
 import type { Advice } from '../../model/advice.ts';
-import { toPlainAddress } from '../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import {
   type Change,
   type EtcdChange,
@@ -272,7 +272,7 @@ function predictTunnelEndpoint(
   const localAddress = creation ? creation.after?.['localAddress'] : device?.tunnel?.localAddress;
   const mac = creation ? MAC_FROM_DEVICE : device?.mac;
   if (!localAddress || !mac) return null;
-  return { name, publicIP: toPlainAddress(String(localAddress)), mac };
+  return { name, publicIP: stripRouteDomainAndMask(String(localAddress)), mac };
 }
 
 /** If the plan creates the tunnel, returns the properties that delay a change until the tunnel exists and its MAC is known. */

@@ -1,7 +1,7 @@
 // Risks on a BIG-IP name pod subnets, and changes name objects. This file connects the two: a route leads to its subnet, an
 // ARP entry resolves the next hop of a route, and an FDB record resolves the MAC of an ARP entry.
 
-import { toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import { applyAttributes } from '../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { ResourceKind } from '../../model/bigip/kinds.ts';
@@ -46,7 +46,8 @@ function createSubnetLookup(changes: readonly DeviceChange[], device: DeviceStat
     const [, mac = ''] = object.split(' ');
     return listRoutesVia(arpEntriesByMac.get(mac));
   };
-  return (change: DeviceChange) => listRoutes(change).map(({ network }) => toPlainSubnet(network));
+  return (change: DeviceChange) =>
+    listRoutes(change).map(({ network }) => stripRouteDomain(network));
 }
 
 /** Lists the current BIG-IP objects of one kind, followed by the version that each creation or update would produce. */

@@ -1,7 +1,7 @@
 // Selects the kinds of change that `watch` may make: those that restore the BIG-IP's lease or Node, routes, ARP entries and FDB
 // records. All others are left to `apply`. The gate then withholds any selected change that has a risk.
 
-import { toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import type { Attributes } from '../../model/bigip/attributes.ts';
 import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
@@ -87,7 +87,7 @@ function selectRestoringChanges(
 function selectPruningChanges(changes: readonly Change[], subnets: ReadonlySet<string>): Change[] {
   const deletions = listRouteChanges(changes, 'delete');
   const candidates = deletions.filter(({ before }) =>
-    subnets.has(toPlainSubnet(getNetwork(before))),
+    subnets.has(stripRouteDomain(getNetwork(before))),
   );
 
   // A stale route that contains a new node's subnet may carry that node's traffic, so it stays until the node has its own route.

@@ -3,7 +3,7 @@ import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
@@ -194,7 +194,9 @@ export function checkDirectRoutingBypass(
   if (!network.config.vxlan.directRouting || device === null) return null;
 
   const publicIP = addressToString(ipv4.publicIP);
-  const underlaySelfIp = device.selfIps.find(({ address }) => toPlainAddress(address) === publicIP);
+  const underlaySelfIp = device.selfIps.find(
+    ({ address }) => stripRouteDomainAndMask(address) === publicIP,
+  );
   const underlay = parseBigipSubnet(underlaySelfIp?.address ?? '');
   const isOnLink = ({ internalIPs }: KubeNode) =>
     internalIPs.some((ip) => isAddressInSubnet(ip, underlay));

@@ -4,7 +4,11 @@ import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, isBigipLease } from '../../leases/bigip-lease.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
-import { isAddressInSubnet, toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
+import {
+  isAddressInSubnet,
+  stripRouteDomain,
+  stripRouteDomainAndMask,
+} from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { formatSubnet } from '../../net/address.ts';
@@ -33,7 +37,9 @@ export function doesAnyNodeMatchSite(declaredSite: Site, observed: ObservedState
 }
 
 function hasFdbRecordOfNode({ fdb }: DeviceState, leases: readonly Lease[]): boolean {
-  const records = new Set(fdb.map(({ mac, endpoint }) => `${mac} ${toPlainAddress(endpoint)}`));
+  const records = new Set(
+    fdb.map(({ mac, endpoint }) => `${mac} ${stripRouteDomainAndMask(endpoint)}`),
+  );
   return leases.some((lease) =>
     records.has(`${getLeaseVtepMac(lease)} ${formatLeasePublicIP(lease)}`),
   );
@@ -58,7 +64,11 @@ function hasRouteToNode(
   );
 
   return (ownedRoutes.length > 0 ? ownedRoutes : untaggedRoutes).some(({ network, gateway }) => {
-    const holder = holderBySubnet.get(toPlainSubnet(network));
-    return holder && gateway && isNextHopOfNode(toPlainAddress(gateway), holder, { bigip, site });
+    const holder = holderBySubnet.get(stripRouteDomain(network));
+    return (
+      holder &&
+      gateway &&
+      isNextHopOfNode(stripRouteDomainAndMask(gateway), holder, { bigip, site })
+    );
   });
 }

@@ -9,7 +9,7 @@ import {
 } from '../../flannel/annotations.ts';
 import type { StoredLease } from '../../flannel/snapshot.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { toPlainAddress, toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { stripRouteDomain, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { Change, DeviceChange, NodeChange } from '../../model/change.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
@@ -124,7 +124,7 @@ export class ChangeExplainer {
     const { action, before, after, place, object } = change;
     const destination =
       getText(after ?? before, 'network') ?? this.#devices.get(place)?.findDestination(object);
-    const subnet = toPlainSubnet(destination ?? '');
+    const subnet = stripRouteDomain(destination ?? '');
     const podSubnet = findPodSubnet(subnet, {
       has: (candidate) => this.#holders.listCurrent(candidate).length > 0,
     });
@@ -255,7 +255,7 @@ function chooseHolder(holders: readonly SubnetHolder[], ip: string | null) {
 /** Returns an IP address in a change's `before` or `after`, without its route domain. */
 function getAddress(values: unknown, name: string): string | null {
   const address = getText(values, name);
-  return address && toPlainAddress(address);
+  return address && stripRouteDomainAndMask(address);
 }
 
 function parseMacAnnotation(annotations: unknown): string | null {

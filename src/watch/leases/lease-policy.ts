@@ -11,7 +11,7 @@ import {
   matchesReservation,
 } from '../../leases/bigip-lease.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
-import { toPlainAddress } from '../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { Plan } from '../../model/change.ts';
 import { isBlocking, leavesPlanIncomplete } from '../../model/finding.ts';
 import { listRiskMessages } from '../../model/risk.ts';
@@ -101,7 +101,7 @@ function findTunnelMismatch(
     address ? addressToString(address) : null;
   const lastLease = observed.lastLeases?.get(name);
   const getLastIP = (family: 4 | 6) => format(findByFamily(family, lastLease?.publicIPs ?? []));
-  const currentIPv4 = tunnel ? toPlainAddress(tunnel.localAddress) : getLastIP(4);
+  const currentIPv4 = tunnel ? stripRouteDomainAndMask(tunnel.localAddress) : getLastIP(4);
   // If `watch` has access to the BIG-IP, it waits for a successful read instead of trusting the site file.
   const hasBigipAccess = (observed.bigips.get(name)?.state ?? 'skipped') !== 'skipped';
   if (currentIPv4 === null && hasBigipAccess) {

@@ -2,7 +2,7 @@
 
 import { filterNodeLeases, filterPodLeases } from '../../leases/bigip-lease.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
-import { toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
 import { filterDeviceChanges, type Plan } from '../../model/change.ts';
 import { isRiskCoveredBy, type Risk } from '../../model/risk.ts';
@@ -73,7 +73,7 @@ export function decidePruning(bigipNames: readonly string[], input: PruneInput):
 }
 
 function getRouteSubnet({ network }: StaticRoute): string {
-  return toPlainSubnet(network);
+  return stripRouteDomain(network);
 }
 
 function listRoutesDueForPruning(bigipName: string, { site, observed, dueSubnets }: PruneInput) {

@@ -2,7 +2,7 @@ import { getKubernetesProvider, getRequiredProvider } from '../../engine/provide
 import { createRecheck } from '../../engine/recheck.ts';
 import { BackupFolderError } from '../../files/backup.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
-import { toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import { getObservedDevice, type ObservedState, type WriteResult } from '../../model/state.ts';
 import { runExclusivelyOnAll } from '../bigip-poller.ts';
 import type { Condition } from '../log.ts';
@@ -105,7 +105,7 @@ export class PruneReconciler implements Reconciler {
   private listSubnetsOfDepartedNodes(observed: ObservedState, units = this.units): string[] {
     const { site } = this.session.watched;
     const routes = units.flatMap(({ name }) => listRoutesOfDepartedNodes(name, site, observed));
-    return routes.map(({ network }) => toPlainSubnet(network));
+    return routes.map(({ network }) => stripRouteDomain(network));
   }
 
   /** @param roundStartedAt timers that expire later are ignored, so that the state is always read after a timer has expired */

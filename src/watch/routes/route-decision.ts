@@ -2,7 +2,7 @@
 
 import { needsRecheck } from '../../engine/recheck.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
-import { isAddressInSubnet, toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { isAddressInSubnet, stripRouteDomain } from '../../model/bigip/addresses.ts';
 import {
   isCisRoute,
   type Named,
@@ -116,7 +116,7 @@ export function onlyAddsSameRoutesToEachBigip(
   const routesByBigip = bigipNames.map((name) =>
     filterDeviceChanges(requested, name)
       .filter(({ target }) => target === 'route')
-      .map(({ after }) => toPlainSubnet(String(after?.['network'])))
+      .map(({ after }) => stripRouteDomain(String(after?.['network'])))
       .toSorted()
       .join(),
   );
@@ -137,7 +137,7 @@ export function groupSiteMembersBySubnet(
   const { members } = scopeToSite(device, resolveSite(site, observed), bigipName);
   const candidates = new Set(subnets);
   const membersBySubnet = groupBy(members, (member) => {
-    const address = toPlainSubnet(member.address);
+    const address = stripRouteDomain(member.address);
     const [subnet] = findNetworksWithPoolMembers([{ ...member, address }], candidates);
     return subnet ?? '';
   });
@@ -157,7 +157,7 @@ export function listUnchangedRoutesInSubnets(
   const currentRoutes = getObservedDevice(currentState, bigipName)?.routes ?? [];
   return (getObservedDevice(plannedState, bigipName)?.routes ?? []).filter(
     (route) =>
-      overlapsSubnets(parseRange(toPlainSubnet(route.network))) &&
+      overlapsSubnets(parseRange(stripRouteDomain(route.network))) &&
       candidates.has(findPodSubnet(route.network, candidates)) &&
       currentRoutes.includes(route),
   );

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isNodeLease, type Lease } from '../../flannel/lease.ts';
 import { filterLeaseSources, forEachLeaseSource } from '../../leases/lease-sources.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
-import { parseAddressAsRange, toPlainSubnet } from '../../model/bigip/addresses.ts';
+import { parseAddressAsRange, stripRouteDomain } from '../../model/bigip/addresses.ts';
 import type { DeviceState, PoolListing } from '../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../model/bigip/full-paths.ts';
 import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
@@ -204,6 +204,6 @@ function toNodeRanges(lease: Lease): NodeRanges {
 }
 
 function toRouteRanges(route: Named<StaticRoute>): RouteRanges {
-  const network = parseRange(toPlainSubnet(route.network));
+  const network = parseRange(stripRouteDomain(route.network));
   return { route, network, gateway: parseAddressAsRange(route.gateway ?? '') };
 }

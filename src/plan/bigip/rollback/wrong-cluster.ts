@@ -1,7 +1,7 @@
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../../leases/pod-placement.ts';
-import { toPlainAddress } from '../../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import type { StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
@@ -62,7 +62,7 @@ function describeRoutesContradictingNodes(
   const findLease = createLeaseLookupByAddress(filterPodLeases(leases ?? [], site));
   const leadsToOtherNode = (route: StaticRoute) => {
     const target = parseAddress(resolver.resolveRoute(route).target ?? '');
-    const lease = findLease(toPlainAddress(route.network));
+    const lease = findLease(stripRouteDomainAndMask(route.network));
     if (target === null || lease === undefined) return false;
     return !listLeaseNodeAddresses(lease, target.family).some((address) =>
       sameAddress(address, target),

@@ -2,7 +2,7 @@
 // Only their gateways show the difference.
 
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
-import { toPlainSubnet } from '../../../model/bigip/addresses.ts';
+import { stripRouteDomain } from '../../../model/bigip/addresses.ts';
 import type { Change, Plan } from '../../../model/change.ts';
 import type { Finding } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
@@ -121,7 +121,7 @@ export function guardAgainstAdoptingForeignRoutes(
     adopted.map(({ network, gateway }) => `${network} via ${gateway}`),
   );
   const message = `${bigip.name} would take over routes that may belong to another cluster: ${examples}. None of their gateways is a node of this cluster.`;
-  const objects = adopted.map(({ network }) => toPlainSubnet(network));
+  const objects = adopted.map(({ network }) => stripRouteDomain(network));
   const risk = { id: 'foreign-routes-adopted', place: bigip.name, objects, message } as const;
   return { ...plan, findings, risks: [...plan.risks, risk] };
 }

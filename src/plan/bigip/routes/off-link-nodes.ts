@@ -7,7 +7,7 @@ import {
   isAddressInSubnet,
   parseBigipSubnet,
   parseRouteDomain,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../../model/bigip/addresses.ts';
 import { isFloating, type Named, type SelfIp } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
@@ -258,7 +258,7 @@ function suggestSelfIpCorrection(
     isAddressInSubnet(addressToString(nodeAddress), parseBigipSubnet(address)),
   );
   if (covering) {
-    return `If the nodes are on the same VLAN as the self IP ${covering.path} (${covering.address}), use that self IP. ${suggestEdit(toPlainAddress(covering.address))}`;
+    return `If the nodes are on the same VLAN as the self IP ${covering.path} (${covering.address}), use that self IP. ${suggestEdit(stripRouteDomainAndMask(covering.address))}`;
   }
   if (!isConfigured && isAddressInSubnet(publicIP, nodeNetwork)) {
     return `Create the self IP ${appendRouteDomain(publicIP, resolveDeviceNames(bigip).routeDomain)} on the VLAN of the nodes.`;
@@ -266,7 +266,9 @@ function suggestSelfIpCorrection(
 
   const tooNarrow = selfIps.find(({ address }) => isAddressInSubnet(address, nodeNetwork));
   if (tooNarrow === undefined) return null;
-  const followUp = isConfigured ? '' : ` ${suggestEdit(toPlainAddress(tooNarrow.address))}`;
+  const followUp = isConfigured
+    ? ''
+    : ` ${suggestEdit(stripRouteDomainAndMask(tooNarrow.address))}`;
   return `Change the netmask of the self IP ${tooNarrow.path} (${tooNarrow.address}) to that of the node network.${followUp}`;
 }
 
@@ -284,7 +286,7 @@ function lookUpPublicIPOfFamily(
   const key = address === publicIPs[0] ? 'publicIP' : 'publicIPv6';
   return {
     publicIP,
-    isConfigured: selfIps.some((selfIp) => toPlainAddress(selfIp.address) === publicIP),
+    isConfigured: selfIps.some((selfIp) => stripRouteDomainAndMask(selfIp.address) === publicIP),
     suggestEdit: (selfIp: string) => suggestSiteEdit({ [key]: selfIp }, entry.name),
   };
 }

@@ -10,7 +10,7 @@ import { advise, citeCommand } from '../../../model/advice.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import {
@@ -303,7 +303,7 @@ function checkPublicIPsExist(
   { name, publicIPs }: RoutedBigIp,
   { selfIps }: DeviceState,
 ): Finding[] {
-  const selfIpAddresses = selfIps.map(({ address }) => toPlainAddress(address));
+  const selfIpAddresses = selfIps.map(({ address }) => stripRouteDomainAndMask(address));
   // Without access to the BIG-IP, its self IPs are unknown.
   if (selfIpAddresses.length === 0) return [];
 
@@ -355,7 +355,7 @@ function checkSnatPools(
   return device.snatPools.flatMap(({ path, addresses }): Finding[] => {
     const podAddress = addresses.find((address) => isInClusterCidr(address, clusterCidrs));
     if (podAddress === undefined) return [];
-    const message = `${name} translates client traffic to the SNAT address ${toPlainAddress(podAddress)}, which is inside the cluster CIDR. Nodes send the replies into the pod network instead of to the BIG-IP.`;
+    const message = `${name} translates client traffic to the SNAT address ${stripRouteDomainAndMask(podAddress)}, which is inside the cluster CIDR. Nodes send the replies into the pod network instead of to the BIG-IP.`;
     const fix = `Change the addresses of the SNAT pool ${path} to addresses in the node network.`;
     // The lost replies were reproduced with a Linux host acting as the BIG-IP, not with a real BIG-IP.
     return [liveError('snat-from-pods', path, message, fix)];
@@ -368,7 +368,7 @@ function checkSnatPools(
  */
 export function createArpEntryForNodeIpError(entry: Named<ArpEntry>): Finding {
   const { path, ipAddress } = entry;
-  const message = `The ARP entry ${path} maps the node IP ${toPlainAddress(ipAddress)} to the node's VTEP MAC. This breaks the static route to the node's pods.`;
+  const message = `The ARP entry ${path} maps the node IP ${stripRouteDomainAndMask(ipAddress)} to the node's VTEP MAC. This breaks the static route to the node's pods.`;
   const fix = 'Restart CIS without --flannel-name. Then run these commands on the BIG-IP:';
   const steps = buildDeleteSteps('arp-entry', [entry]);
   // CIS 1.14 to 2.20 creates such ARP entries for `hostNetwork` pods (source: `vxlanMgr.go`). The broken route was reproduced

@@ -4,7 +4,7 @@
 import {
   parseBigipSubnet,
   parseRouteDomain,
-  toPlainSubnet,
+  stripRouteDomain,
 } from '../../../model/bigip/addresses.ts';
 import {
   applyAttributes,
@@ -240,7 +240,7 @@ export function findPodSubnet(
   destination: string,
   podSubnets: { has(subnet: string): boolean },
 ): string {
-  const network = toPlainSubnet(destination);
+  const network = stripRouteDomain(destination);
   if (podSubnets.has(network)) return network;
   return findEnclosingNetwork({ network }, podSubnets) ?? network;
 }

@@ -2,7 +2,7 @@ import { advise, citeCommand, mapCommands } from '../../../model/advice.ts';
 import {
   isAddressInSubnet,
   parseRouteDomain,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../../model/bigip/addresses.ts';
 import {
   type DeviceState,
@@ -159,7 +159,9 @@ function planTunnelLeftoverRemoval(
   // Another cluster may use a tunnel with the same local address and key, so all self IPs must also be in this site's cluster
   // CIDR.
   const isSiteTunnel =
-    bigip.publicIPs.map(addressToString).includes(toPlainAddress(tunnel?.localAddress ?? '')) &&
+    bigip.publicIPs
+      .map(addressToString)
+      .includes(stripRouteDomainAndMask(tunnel?.localAddress ?? '')) &&
     tunnel?.key === config.vxlan.vni &&
     listTunnelSelfIps(device).every(({ address }) => isAddressInSubnet(address, clusterCidr));
 

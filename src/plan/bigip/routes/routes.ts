@@ -12,7 +12,7 @@ import {
   parseBigipSubnet,
   parseRouteDomain,
   stripMask,
-  toPlainAddress,
+  stripRouteDomainAndMask,
 } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../../model/bigip/full-paths.ts';
@@ -189,7 +189,9 @@ function buildDesiredRoutes(
   const offLinkNodes: OffLinkNode[] = [];
   const findings: Finding[] = [];
   for (const [network, claims] of claimsByNetwork) {
-    const currentGateway = parseAddress(toPlainAddress(currentGateways.get(network) ?? ''));
+    const currentGateway = parseAddress(
+      stripRouteDomainAndMask(currentGateways.get(network) ?? ''),
+    );
     const results = claims.flatMap(
       ({ lease, subnet }) => finder.findGateway(lease, subnet, currentGateway) ?? [],
     );

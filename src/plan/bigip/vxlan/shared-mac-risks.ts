@@ -2,7 +2,7 @@
 // That subnet is usually abandoned, so its loss is a risk only while it has pool members that may be working.
 
 import { createLeaseLookupByAddress } from '../../../leases/pod-placement.ts';
-import { toPlainSubnet } from '../../../model/bigip/addresses.ts';
+import { stripRouteDomain } from '../../../model/bigip/addresses.ts';
 import { scopeToRouteDomain } from '../../../model/bigip/device-state.ts';
 import { formatSubnet } from '../../../net/address.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
@@ -38,7 +38,9 @@ export function omitSupersededSubnets(impact: PlanImpact): PlanImpact {
 /** Lists the lost subnets whose route leads to another lease with the same MAC after the plan. */
 function listSupersededSubnets({ lost, nodes, moves }: PlanImpact) {
   if (lost.length === 0) return [];
-  const newTargetBySubnet = new Map(moves.map(({ network, to }) => [toPlainSubnet(network), to]));
+  const newTargetBySubnet = new Map(
+    moves.map(({ network, to }) => [stripRouteDomain(network), to]),
+  );
   const leaseByVtep = new Map(
     nodes
       .flatMap((lease) => toValidVxlanLease(lease) ?? [])

@@ -7,7 +7,7 @@
 
 import type { Lease } from '../../../flannel/lease.ts';
 import type { StoredLease } from '../../../flannel/snapshot.ts';
-import { toPlainAddress } from '../../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { parseIpv4 } from '../../../net/address.ts';
 import type { Site } from '../../../site/site.ts';
@@ -90,7 +90,7 @@ function sortRecordHolderLast(group: readonly NodeVtep[], fdb: DeviceState['fdb'
 
 /** Converts a next hop into a number that grows with its address. A missing next hop ranks lowest. */
 export function rankNextHop(nextHop: string | undefined): number {
-  return Number(parseIpv4(toPlainAddress(nextHop ?? '')) ?? -1);
+  return Number(parseIpv4(stripRouteDomainAndMask(nextHop ?? '')) ?? -1);
 }
 
 /** Omits each VTEP whose MAC belongs to a newer lease with another address. The remaining VTEPs determine the FDB. */

@@ -1,6 +1,6 @@
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { advise, citeCommand } from '../../../model/advice.ts';
-import { toPlainAddress } from '../../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import type { Named, StaticRoute } from '../../../model/bigip/objects.ts';
 import type { DeviceChange, Plan } from '../../../model/change.ts';
@@ -138,7 +138,7 @@ function createTunnelMustBeRecreatedError(
   const currentAddress = device.tunnel?.localAddress ?? '';
   const differsOnlyInRouteDomain =
     currentAddress !== tunnel.localAddress &&
-    toPlainAddress(currentAddress) === toPlainAddress(tunnel.localAddress);
+    stripRouteDomainAndMask(currentAddress) === stripRouteDomainAndMask(tunnel.localAddress);
   const fix = differsOnlyInRouteDomain
     ? advise`If the existing tunnel is correct, keep its route domain. ${suggestRouteDomainEdit(bigip, currentAddress)} Otherwise, replace the tunnel. ${replaceAdvice}`
     : replaceAdvice;

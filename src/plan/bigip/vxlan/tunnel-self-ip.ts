@@ -1,7 +1,11 @@
 // Plans and checks the self IP on a BIG-IP's tunnel. The site file has no setting for its port lockdown (`allow-service`), so a
 // new self IP gets `none`, and an existing one keeps what its administrator chose.
 
-import { parseBigipSubnet, stripMask, toPlainAddress } from '../../../model/bigip/addresses.ts';
+import {
+  parseBigipSubnet,
+  stripMask,
+  stripRouteDomainAndMask,
+} from '../../../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
 import {
   type Named,
@@ -37,7 +41,8 @@ export function planSelfIp(
   if (current === undefined) {
     const { allowService } =
       deletedSelfIps.find(
-        ({ address }) => toPlainAddress(address) === toPlainAddress(desired.address),
+        ({ address }) =>
+          stripRouteDomainAndMask(address) === stripRouteDomainAndMask(desired.address),
       ) ?? desired;
     return [buildCreateStep('self-ip', { ...desired, allowService })];
   }
@@ -75,7 +80,7 @@ export function checkSelfIps(
   );
   return [
     ...(conflict
-      ? [createSelfIpConflictError(conflict, toPlainAddress(desired.address), tunnel)]
+      ? [createSelfIpConflictError(conflict, stripRouteDomainAndMask(desired.address), tunnel)]
       : []),
     ...undeclaredSelfIps.map((selfIp) =>
       selfIp === workingSelfIp && !isRecreated
@@ -107,7 +112,7 @@ function reportMissingSelfIpKey(
     return liveWarning('self-ip-undeclared', undefined, message, suggestSelfIpEdit(bigip));
   }
 
-  const address = toPlainAddress(workingSelfIp.address);
+  const address = stripRouteDomainAndMask(workingSelfIp.address);
   const fix = suggestSelfIpEdit(bigip, address);
   if (isTunnelRecreated) {
     const message = `${problem} Its self IP ${address} would be deleted with the tunnel, and not recreated.`;
@@ -122,8 +127,8 @@ function reportDifferentSelfIp(
   desired: SelfIp,
   workingSelfIp: Named<SelfIp>,
 ): Finding {
-  const address = toPlainAddress(workingSelfIp.address);
-  const message = `The tunnel already has the self IP ${workingSelfIp.path} (${workingSelfIp.address}), but the site file declares ${toPlainAddress(desired.address)}, which would be added as a second self IP.`;
+  const address = stripRouteDomainAndMask(workingSelfIp.address);
+  const message = `The tunnel already has the self IP ${workingSelfIp.path} (${workingSelfIp.address}), but the site file declares ${stripRouteDomainAndMask(desired.address)}, which would be added as a second self IP.`;
   const fix = `Unless you want to change the address, keep the existing self IP. ${suggestSelfIpEdit(bigip, address)}`;
   return liveWarning('self-ip-undeclared', workingSelfIp.path, message, fix);
 }

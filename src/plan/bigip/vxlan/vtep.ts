@@ -1,5 +1,9 @@
 import { advise, citeCommand } from '../../../model/advice.ts';
-import { parseRouteDomain, stripMask, toPlainAddress } from '../../../model/bigip/addresses.ts';
+import {
+  parseRouteDomain,
+  stripMask,
+  stripRouteDomainAndMask,
+} from '../../../model/bigip/addresses.ts';
 import {
   type DeviceState,
   listTunnelSelfIps,
@@ -218,9 +222,9 @@ function checkConflictingTunnel({ tunnel, names }: DesiredDevice, device: Device
 function checkLocalAddress({ bigip, tunnel }: DesiredDevice, device: DeviceState): Finding[] {
   if (device.selfIps.some(({ address }) => stripMask(address) === tunnel.localAddress)) return [];
 
-  const localAddress = toPlainAddress(tunnel.localAddress);
+  const localAddress = stripRouteDomainAndMask(tunnel.localAddress);
   const inOtherDomain = device.selfIps.find(
-    ({ address }) => toPlainAddress(address) === localAddress,
+    ({ address }) => stripRouteDomainAndMask(address) === localAddress,
   );
   const message = `The tunnel's local address ${tunnel.localAddress} is not a self IP of this BIG-IP, so VXLAN packets from nodes do not arrive.`;
   const fix = inOtherDomain

@@ -1,7 +1,7 @@
 import { SHELL_PROMPT_PATTERN } from '../../../util/pasted-text.ts';
 
 /** A command line in a pasted terminal session. */
-export interface TypedCommand {
+export interface TerminalCommandLine {
   /** The BIG-IP host name in the prompt, or null if the prompt has none. */
   readonly host: string | null;
   /** tmsh's current folder, to which object names are relative. Null if the line does not show it. */
@@ -44,7 +44,7 @@ export function isTerminalNoise(line: string): boolean {
 }
 
 /** Parses a line with a tmsh prompt, a shell prompt or a bare tmsh command. Returns null for other lines. */
-export function parseTypedCommand(line: string): TypedCommand | null {
+export function parseTerminalCommandLine(line: string): TerminalCommandLine | null {
   const tmshMatch = TMSH_PROMPT.exec(line);
   if (tmshMatch !== null) {
     const [, host = null, folder = null, module = '', text = ''] = tmshMatch;

@@ -5,7 +5,7 @@
  */
 
 import { escapeUnprintable } from '../../../util/printable.ts';
-import { isTerminalNoise, parseTypedCommand } from './command.ts';
+import { isTerminalNoise, parseTerminalCommandLine } from './command.ts';
 import { InvalidListingError } from './object.ts';
 
 export const COMPLETION_HEADING =
@@ -79,7 +79,7 @@ function parseCompletion(command: string, outputLines: readonly string[]): TabCo
 function hasOutputBeforeNextCommand(lines: readonly string[], start: number): boolean {
   const isNotOutput = (line: string) => FILLER.test(line) || isTerminalNoise(line.trim());
   const nextLine = lines[findFirstUnskippedLine(lines, start, isNotOutput)];
-  return nextLine !== undefined && parseTypedCommand(nextLine.trim()) === null;
+  return nextLine !== undefined && parseTerminalCommandLine(nextLine.trim()) === null;
 }
 
 /**
@@ -102,7 +102,7 @@ function assertListCommandWasCancelled(
   command: string,
   completion: TabCompletion,
 ): void {
-  const isList = (parseTypedCommand(line.trim())?.lists.length ?? 0) > 0;
+  const isList = (parseTerminalCommandLine(line.trim())?.lists.length ?? 0) > 0;
   const coversOfferedObjects =
     completion.offersObjects && `${completion.command} `.startsWith(`${command} `);
   if (!isList || coversOfferedObjects) return;

@@ -1,6 +1,6 @@
 import type { NetworkConfig } from '../../../flannel/network-config.ts';
 import { resolveRouteDomain } from '../../../leases/resolve-site.ts';
-import { toPlainAddress } from '../../../model/bigip/addresses.ts';
+import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { getObjectName } from '../../../model/bigip/full-paths.ts';
 import { CliError, EXIT } from '../../../model/errors.ts';
@@ -100,7 +100,8 @@ export async function readDeviceFromPastedOutput(
   const withSiteFileNames = await readListingWithKnownNames(listing, names);
   const { otherTunnels } = withSiteFileNames;
   const candidates = otherTunnels.filter(
-    ({ localAddress }) => otherTunnels.length === 1 || toPlainAddress(localAddress) === publicIP,
+    ({ localAddress }) =>
+      otherTunnels.length === 1 || stripRouteDomainAndMask(localAddress) === publicIP,
   );
   const soleOtherTunnel = candidates.length === 1 ? candidates[0] : undefined;
   const derivedNames =

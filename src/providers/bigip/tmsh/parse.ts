@@ -11,9 +11,9 @@ import { splitTerminalLines } from '../../../util/terminal-text.ts';
 import { checkListingSize } from '../listing-limits.ts';
 import {
   isTerminalNoise,
-  parseTypedCommand,
+  parseTerminalCommandLine,
+  type TerminalCommandLine,
   TMSH_MODULES_PATTERN,
-  type TypedCommand,
 } from './command.ts';
 import { COMPLETION_HEADING, removeTabCompletions } from './completion.ts';
 import {
@@ -40,7 +40,7 @@ export interface ListedObject {
 export interface TmshListing {
   readonly objects: readonly ListedObject[];
   /** The command lines that were pasted together with the output. */
-  readonly commands: readonly TypedCommand[];
+  readonly commands: readonly TerminalCommandLine[];
   readonly lines: readonly string[];
 }
 
@@ -81,7 +81,7 @@ const REQUIRED_FIELDS: Readonly<Record<string, readonly string[]>> = {
  * The only `tmsh show` command whose output may appear in a listing. It is needed because `tmsh
  * list` omits a tunnel's MAC.
  */
-const SHOW_TUNNEL_COMMAND: TypedCommand = {
+const SHOW_TUNNEL_COMMAND: TerminalCommandLine = {
   host: null,
   folder: null,
   lists: [],
@@ -122,7 +122,7 @@ function rejectOutputTruncatedByPager(lines: readonly string[]): void {
   const nonEmptyLines = lines.filter((line) => line !== '');
   const unfinishedPrompt = nonEmptyLines.find((line, index) => {
     const next = nonEmptyLines[index + 1];
-    const endsOutput = next === undefined || parseTypedCommand(next) !== null;
+    const endsOutput = next === undefined || parseTerminalCommandLine(next) !== null;
     return endsOutput && PAGER_PROMPT.test(line) && !/END|100%/.test(line);
   });
   if (unfinishedPrompt !== undefined) {
@@ -132,8 +132,11 @@ function rejectOutputTruncatedByPager(lines: readonly string[]): void {
 
 class ListingParser {
   /** The objects by kind and full path, each with the command that printed it. */
-  readonly #objects = new Map<string, ListedObject & { readonly command: TypedCommand | null }>();
-  readonly #commands: TypedCommand[] = [];
+  readonly #objects = new Map<
+    string,
+    ListedObject & { readonly command: TerminalCommandLine | null }
+  >();
+  readonly #commands: TerminalCommandLine[] = [];
   /**
    * The first unrecognized line since the last command. If an object follows, the line is ignored
    * as part of a login banner.
@@ -185,7 +188,7 @@ class ListingParser {
     if (ERROR_LINE.test(line))
       throw new InvalidListingError(`it contains the error "${excerptLine(line)}"`);
 
-    const command = isTunnelHeading ? SHOW_TUNNEL_COMMAND : parseTypedCommand(line);
+    const command = isTunnelHeading ? SHOW_TUNNEL_COMMAND : parseTerminalCommandLine(line);
     if (command !== null) this.#addCommand(command);
     else if (!isTerminalNoise(line)) this.#addUnrecognizedLine(line);
   }
@@ -234,7 +237,7 @@ class ListingParser {
     this.#unrecognizedLine ??= line;
   }
 
-  #addCommand(command: TypedCommand): void {
+  #addCommand(command: TerminalCommandLine): void {
     // Unrecognized text before the first prompt is accepted as a login banner.
     if (this.#unrecognizedLine !== null && this.#commands.length > 0) {
       throw unrecognizedLineError(this.#unrecognizedLine);
@@ -267,7 +270,7 @@ class ListingParser {
  * Returns whether two `list` commands are the same. Equal text is not enough, because it is relative to tmsh's current
  * folder and module.
  */
-function isSameListCommand(first: TypedCommand, second: TypedCommand): boolean {
+function isSameListCommand(first: TerminalCommandLine, second: TerminalCommandLine): boolean {
   return (
     first.lists.length > 0 &&
     first.text === second.text &&
@@ -302,7 +305,7 @@ function haveCompatibleFields(first: TmshFields, second: TmshFields): boolean {
 function inferCurrentFolder(
   name: string,
   { partition }: TmshFields,
-  command: TypedCommand | null,
+  command: TerminalCommandLine | null,
 ): string {
   if (command !== null && command.folder !== null) return command.folder;
   if (name.startsWith('/')) return '/Common';
