@@ -38,6 +38,11 @@ export function testAlerts(scenarios: readonly AlertScenario[], labels: readonly
       exp_samples: alerts.map((alert) => ({ labels: alert, value: 1 })),
     })),
   }));
+  return runRuleTests(tests);
+}
+
+/** Runs tests in the format of `promtool test rules` on the shipped rules. */
+export function runRuleTests(tests: readonly object[]) {
   const text = stringify({ rule_files: [ALERT_RULE_FILE], tests });
   const folder = temporaryFolder({ 'tests.yaml': text });
   return runPromtool('test', 'rules', path.join(folder, 'tests.yaml'));

@@ -45,9 +45,10 @@ groups:
 
       # The rules about traffic follow the verdict of `flannel-bigip doctor`. In their metrics, the state "lost" means that clients fail now,
       # "at-risk" that they would fail after a failover or another event, and "warning" that the application itself is the cause.
-      # watch exports a problem of a pool only after two reads have shown it.
+      # watch exports a problem of a pool only after two reads have shown it. The problem can change during an outage, so the rules drop
+      # that label, which would resolve the alert and raise another one, and look it up for the description.
       - alert: FlannelBigipPoolDown
-        expr: flannel_bigip_pool_unserved{state="lost"}
+        expr: max without (problem) (flannel_bigip_pool_unserved{state="lost"})
         for: 30s
         labels:
           severity: critical
@@ -55,10 +56,12 @@ groups:
           summary: The pool {{ $labels.pool }} serves no client.
           description: >-
             {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }} serves no client on {{ $labels.bigip }}.
-            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor trace {{ $labels.pool }}` to find the cause.
+            {{ range printf "flannel_bigip_pool_unserved{instance=%q,bigip=%q,pool=%q}" $labels.instance $labels.bigip $labels.pool | query -}}
+            The problem is {{ .Labels.problem }}. {{ end -}}
+            Run `flannel-bigip doctor trace {{ $labels.pool }}` to find the cause.
 
       - alert: FlannelBigipPoolDown
-        expr: flannel_bigip_pool_unserved{state="warning"}
+        expr: max without (problem) (flannel_bigip_pool_unserved{state="warning"})
         for: 5m
         labels:
           severity: warning
@@ -66,11 +69,13 @@ groups:
           summary: The pool {{ $labels.pool }} has no working member.
           description: >-
             {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }} serves no client on {{ $labels.bigip }}, but nothing shows a fault of the network.
-            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor trace {{ $labels.pool }}`.
+            {{ range printf "flannel_bigip_pool_unserved{instance=%q,bigip=%q,pool=%q}" $labels.instance $labels.bigip $labels.pool | query -}}
+            The problem is {{ .Labels.problem }}. {{ end -}}
+            Run `flannel-bigip doctor trace {{ $labels.pool }}`.
             If the Service is scaled to zero on purpose, add the pool to ignorePools in the site file.
 
       - alert: FlannelBigipPoolDown
-        expr: flannel_bigip_pool_unserved{state="at-risk"}
+        expr: max without (problem) (flannel_bigip_pool_unserved{state="at-risk"})
         for: 5m
         labels:
           severity: warning
@@ -79,12 +84,14 @@ groups:
           summary: The pool {{ $labels.pool }} would serve no client after a failover.
           description: >-
             {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }} would serve no client on the standby unit {{ $labels.bigip }}.
-            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor` to find the cause.
+            {{ range printf "flannel_bigip_pool_unserved{instance=%q,bigip=%q,pool=%q}" $labels.instance $labels.bigip $labels.pool | query -}}
+            The problem is {{ .Labels.problem }}. {{ end -}}
+            Run `flannel-bigip doctor` to find the cause.
 
       - alert: FlannelBigipTrafficLost
         expr: >-
-          flannel_bigip_pool_lost_members{state="lost"}
-          and ignoring (pool, service, problem)
+          sum without (problem) (flannel_bigip_pool_lost_members{state="lost"})
+          and ignoring (pool, service)
           (sum without (pool, service, problem) (flannel_bigip_pool_lost_members{state="lost"}) > 1)
         for: 30s
         labels:
@@ -94,12 +101,14 @@ groups:
           description: >-
             {{ $labels.bigip }} loses the traffic to {{ $value }} of the members of
             {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }}.
-            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor trace {{ $labels.pool }}` to find the cause.
+            {{ range printf "flannel_bigip_pool_lost_members{instance=%q,bigip=%q,pool=%q}" $labels.instance $labels.bigip $labels.pool | query -}}
+            The problem is {{ .Labels.problem }}. {{ end -}}
+            Run `flannel-bigip doctor trace {{ $labels.pool }}` to find the cause.
 
       - alert: FlannelBigipTrafficLost
         expr: >-
-          flannel_bigip_pool_lost_members{state="lost"}
-          and ignoring (pool, service, problem)
+          sum without (problem) (flannel_bigip_pool_lost_members{state="lost"})
+          and ignoring (pool, service)
           (sum without (pool, service, problem) (flannel_bigip_pool_lost_members{state="lost"}) == 1)
         for: 30s
         labels:
@@ -109,7 +118,9 @@ groups:
           description: >-
             {{ $labels.bigip }} loses the traffic to one member of
             {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }}, whose other members still serve.
-            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor trace {{ $labels.pool }}` to find the cause.
+            {{ range printf "flannel_bigip_pool_lost_members{instance=%q,bigip=%q,pool=%q}" $labels.instance $labels.bigip $labels.pool | query -}}
+            The problem is {{ .Labels.problem }}. {{ end -}}
+            Run `flannel-bigip doctor trace {{ $labels.pool }}` to find the cause.
 
       # While the pools are unreadable, only the checks can show a loss.
       - alert: FlannelBigipTrafficLost
@@ -175,7 +186,7 @@ groups:
             That applies to {{ $value }} of the cluster's Ready nodes. Run `flannel-bigip doctor` to find the cause.
 
       - alert: FlannelBigipTrafficAtRisk
-        expr: flannel_bigip_pool_lost_members{state="at-risk"}
+        expr: sum without (problem) (flannel_bigip_pool_lost_members{state="at-risk"})
         for: 15m
         labels:
           severity: warning
@@ -185,7 +196,9 @@ groups:
           description: >-
             The standby unit {{ $labels.bigip }} would lose the traffic to {{ $value }} of the members of
             {{ $labels.pool }}{{ with $labels.service }} (Service {{ . }}){{ end }}.
-            The problem is {{ $labels.problem }}. Run `flannel-bigip doctor` to find the cause.
+            {{ range printf "flannel_bigip_pool_lost_members{instance=%q,bigip=%q,pool=%q}" $labels.instance $labels.bigip $labels.pool | query -}}
+            The problem is {{ .Labels.problem }}. {{ end -}}
+            Run `flannel-bigip doctor` to find the cause.
 
       - alert: FlannelBigipTrafficAtRisk
         expr: flannel_bigip_check_failed{state="at-risk"}

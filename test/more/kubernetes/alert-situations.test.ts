@@ -115,16 +115,24 @@ async function observe(
   return { alerts, metrics };
 }
 
+/** The problems that the description of a pool's alert looks up. */
+function listProblems(metrics: string, bigip?: string, pool?: string): string[] {
+  return metrics
+    .split('\n')
+    .filter((line) => line.includes(`bigip="${bigip}"`) && line.includes(`pool="${pool}"`))
+    .flatMap((line) => /problem="(.*?)"/.exec(line)?.[1] ?? []);
+}
+
 /** The pages, and the warnings about the active unit. */
 async function summarize(...args: Parameters<typeof observe>): Promise<string[]> {
-  const { alerts } = await observe(...args);
+  const { alerts, metrics } = await observe(...args);
   return alerts
     .filter(({ severity, bigip }) => severity === 'critical' || bigip !== 'bigip-2')
-    .map(({ severity, alertname = '', pool, node, check, problem }) =>
-      [severity, alertname.replace('FlannelBigip', ''), pool ?? node ?? check, problem]
-        .filter(Boolean)
-        .join(' '),
-    )
+    .map(({ severity, alertname = '', bigip, pool, node, check }) => {
+      const name = alertname.replace('FlannelBigip', '');
+      const problems = name === 'PoolMembersStale' ? [] : listProblems(metrics, bigip, pool);
+      return [severity, name, pool ?? node ?? check, ...problems].filter(Boolean).join(' ');
+    })
     .toSorted();
 }
 
@@ -203,8 +211,9 @@ it('raises no alert for a Service that is scaled to zero if ignorePools names it
 it('pages and names the Service if the pool has been emptied although its pods are ready', async () => {
   const { alerts, metrics } = await observe((scene) => putPool(scene, []));
   expect(alerts.filter(({ severity }) => severity === 'critical')).toMatchObject([
-    { alertname: 'FlannelBigipPoolDown', bigip: 'bigip-1', service: 'shop/web', problem: 'empty' },
+    { alertname: 'FlannelBigipPoolDown', bigip: 'bigip-1', service: 'shop/web' },
   ]);
+  expect(listProblems(metrics, 'bigip-1', POOL)).toEqual(['empty']);
   expect(metrics).toContain(`pool_missing_members{bigip="bigip-1",pool="${POOL}"} 3\n`);
 });
 

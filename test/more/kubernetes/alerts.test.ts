@@ -6,6 +6,7 @@ import {
   ALERT_RULE_FILE,
   type AlertScenario,
   runPromtool,
+  runRuleTests,
   testAlerts,
 } from '../../support/promtool.ts';
 
@@ -250,5 +251,55 @@ it('tells apart two clusters whose series differ only in an external label', () 
 
 it('each alert fires only while its problem persists', () => {
   const { status, output } = testAlerts(SCENARIOS, ['alertname', 'job', 'namespace']);
+  expect(status, output).toBe(0);
+});
+
+it.each([
+  {
+    alertname: 'FlannelBigipPoolDown',
+    metric: 'pool_unserved',
+    summary: 'The pool /k8s/web serves no client.',
+    effect: '/k8s/web (Service shop/web) serves no client on bigip-1.',
+  },
+  {
+    alertname: 'FlannelBigipTrafficLost',
+    metric: 'pool_lost_members',
+    summary: 'The pool /k8s/web loses traffic.',
+    effect: 'bigip-1 loses the traffic to 2 of the members of /k8s/web (Service shop/web).',
+  },
+])('$alertname keeps firing when its problem changes, and names the current one', (rule) => {
+  const { alertname, metric, summary, effect } = rule;
+  const series = poolSeries(metric, 'lost');
+  const target = { job: 'a', instance: 'a1', bigip: 'bigip-1' };
+  const expectAlert = (time: string, problem: string) => ({
+    alertname,
+    eval_time: time,
+    exp_alerts: [
+      {
+        exp_labels: {
+          ...target,
+          pool: '/k8s/web',
+          service: 'shop/web',
+          state: 'lost',
+          severity: 'critical',
+        },
+        exp_annotations: {
+          summary,
+          description: `${effect} The problem is ${problem}. Run \`flannel-bigip doctor trace /k8s/web\` to find the cause.`,
+        },
+      },
+    ],
+  });
+
+  const { status, output } = runRuleTests([
+    {
+      interval: '1m',
+      input_series: [
+        { series, values: '2x2 stale' },
+        { series: series.replace('no-path', 'stale'), values: '_x3 2x2' },
+      ],
+      alert_rule_test: [expectAlert('2m', 'no-path'), expectAlert('3m', 'stale')],
+    },
+  ]);
   expect(status, output).toBe(0);
 });
