@@ -27,9 +27,9 @@ export function benchDoctor([command, ...programArgs], parentFolder, size) {
           return error;
         });
         durations.push(performance.now() - startTime);
-        const { applications } = JSON.parse(stdout);
-        if (applications !== undefined && applications.length !== size.poolCount)
-          throw new Error(`doctor reported ${applications.length} of ${size.poolCount} pools.`);
+        const { pools } = JSON.parse(stdout);
+        if (pools.length !== size.poolCount)
+          throw new Error(`doctor reported ${pools.length} of ${size.poolCount} pools.`);
       }
       return { durations, requests: device.requests.length / RUNS };
     } finally {

@@ -25,7 +25,7 @@ export function describePoolProblem(application: Application, traffic: Traffic):
   const readyCount = pods?.filter(({ isReady }) => isReady).length ?? 0;
 
   const descriptions: Record<PoolProblem, () => string> = {
-    'no-path': () => `No ${usesTunnel(traffic) ? 'path' : 'route'} to ${nodes()}`,
+    'no-path': () => `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${nodes()}`,
     'node-silent': () => `Nothing responds on ${nodes()}`,
     obstructed: () => `The path to ${nodes()} is broken`,
     'one-way': () => 'Replies do not return, and there is no SNAT',

@@ -39,7 +39,7 @@ it('the commands in docs/check-a-setup.md find a missing route, and change nothi
 
   for (const args of [doctor, trace]) {
     expect(await setup.run(args)).toEndWith(2, {
-      stdout: ['shop/web', 'No route to node-152'],
+      stdout: ['shop/web', 'No correct route to node-152'],
     });
   }
   expect(await setup.run([...init, '--yes'])).toEndWith(0);

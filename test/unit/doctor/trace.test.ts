@@ -201,7 +201,7 @@ describe('the verdict of doctor trace', () => {
     const members = membersOf(WEB, WEB_IPS, { monitored: null });
     expect(trace('shop/web', { routes, members })).toMatchObject({
       ok: false,
-      message: 'Service shop/web loses some requests. No route to node-2.',
+      message: 'Service shop/web loses some requests. No correct route to node-2.',
     });
   });
 
@@ -298,7 +298,7 @@ describe('doctor trace on an HA pair', () => {
     expect(tracePair({}, WITHOUT_ROUTE_TO_API)).toMatchObject({
       ok: true,
       notes: [
-        'After a failover to bigip-1, the application loses all requests. No route to node-3.',
+        'After a failover to bigip-1, the application loses all requests. No correct route to node-3.',
       ],
     });
   });
@@ -349,7 +349,7 @@ describe('the output of doctor trace', () => {
       shop/api on bigip-1
         ✓ Virtual server  /k8s/Shared/api_vs (10.2.1.6:443)
         ✓ SNAT            Automap
-        ✗ Pool            /k8s/Shared/api_pool, 0/1 serving. No route to node-3
+        ✗ Pool            /k8s/Shared/api_pool, 0/1 serving. No correct route to node-3
         ✗ Member          10.244.3.6:8080 (down). No path to the node
                           path down → node node-3 → pod ready
         ✓ Service         shop/api, 1/1 pods ready
@@ -363,7 +363,7 @@ describe('the output of doctor trace', () => {
         Impact of the fix: No traffic is interrupted.
         Then run doctor again to check for remaining problems.
 
-      Service shop/api loses all requests. No route to node-3."
+      Service shop/api loses all requests. No correct route to node-3."
     `);
   });
 

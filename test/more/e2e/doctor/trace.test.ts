@@ -44,7 +44,7 @@ describe('doctor trace', () => {
       ],
     });
     expect(await setup.doctor(['trace', '192.0.2.81'])).toEndWith(2, {
-      stdout: ['No route to node-152', 'Failed check: bigip-routes'],
+      stdout: ['No correct route to node-152', 'Failed check: bigip-routes'],
     });
     expect(await setup.doctor(['trace', 'shop/db'])).toEndWith(2, {
       stdout: ['Service shop/db has no pool'],
