@@ -73,7 +73,10 @@ describe('on a BIG-IP that rejects a token during its first second', () => {
     clock = running.clock;
     const countReads = () =>
       bigip.requests.filter(({ path }) => path.includes('declarative-onboarding')).length;
-    await running.clock.advanceUntil('the first read', () => countReads() > 0);
+    // If the clock skipped ahead during a read, the next read would not become due.
+    await running.clock.advanceUntil('the end of the first read', () =>
+      running.stderr().includes('In sync'),
+    );
 
     running.clock.advance(TOKEN_RENEWAL_MS);
     await running.clock.advanceUntil('the renewal', () => {
