@@ -63,6 +63,8 @@ export class DiagnosisLoop {
     const { session, diagnoser, page } = this;
     const { site } = session.watched;
     const currentState = this.poolMonitor.addPoolReadings(session.getStateForDisplay());
+    // No request can find the page empty, because this method does not yield.
+    page.releaseDiagnosis();
     const diagnosis = diagnoser.diagnose(site, currentState);
 
     // An alert must keep firing while etcd or the API server is unreachable too.

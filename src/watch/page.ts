@@ -13,6 +13,8 @@ export interface WatchPage {
    * @returns whether every reconciled system was read and is in sync
    */
   update(diagnosis: Diagnosis | null, conditions: readonly ActiveCondition[]): boolean;
+  /** Releases the diagnosis that is shown, so that it does not occupy memory while the next one is computed. Call `update` afterwards. */
+  releaseDiagnosis(): void;
   /** Returns the page as HTML. `restored` lists the latest writes, newest first. */
   render(
     conditions: readonly ActiveCondition[],
@@ -46,6 +48,9 @@ export function createWatchPage(clock: Clock): WatchPage {
       );
       const syncDiagnosis = { ...diagnosis, checks: syncChecks };
       return isWatchedSiteInSync({ diagnosis: syncDiagnosis, since: startTimes, conditions });
+    },
+    releaseDiagnosis() {
+      diagnosis = null;
     },
     render: (conditions, restored, autoReload) =>
       renderWatchPage({

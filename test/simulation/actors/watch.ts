@@ -33,6 +33,7 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
       if (conditions.every(({ isHarmless }) => isHarmless)) actor.firstReadAt ??= world.now;
       return false;
     },
+    releaseDiagnosis: () => undefined,
     render: () => '',
   };
   const options = {
