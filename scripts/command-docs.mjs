@@ -8,78 +8,49 @@ const { commands, globalOptions, commonOptions, optionGroups } = await loadComma
 
 const toAnchor = (title) => title.toLowerCase().replaceAll(' ', '-');
 const escapeCell = (text) => text.replaceAll('|', '\\|').replaceAll('<', '&lt;');
+const formatCode = (text) => `\`${text}\``;
+const formatFlags = (options) => options.map(({ flag }) => formatCode(`--${flag}`)).join(', ');
+const renderCommandLink = ({ name }) => `[${formatCode(name)}](#${toAnchor(name)})`;
 
-function renderOptionTable(options) {
-  const rows = options.map((option) => {
-    const signature = formatOptionSignature(option).replaceAll('|', '\\|');
-    return `| \`${signature}\` | ${escapeCell(option.describe)} |`;
-  });
-  return ['| Option | Description |', '|---|---|', ...rows];
+function renderOptionRow(option) {
+  const signature = formatOptionSignature(option).replaceAll('|', '\\|');
+  return `| \`${signature}\` | ${escapeCell(option.describe)} |`;
+}
+
+/** A single option does not need a table. */
+function renderOptions(options) {
+  if (options.length > 1) {
+    return ['| Option | Description |', '|---|---|', ...options.map(renderOptionRow), ''];
+  }
+  return options.flatMap((option) => [
+    `${formatCode(formatOptionSignature(option))}: ${escapeCell(option.describe)}.`,
+    '',
+  ]);
 }
 
 /** Compares descriptions too, because one flag can have different meanings in different commands. */
 const includesOption = (options, { flag, describe }) =>
   options.some((option) => option.flag === flag && option.describe === describe);
 
-/** Returns the option groups from which a command accepts at least two options. */
-function findSharedGroups(commandOptions) {
-  return optionGroups.flatMap(([title, groupOptions]) => {
-    const accepted = groupOptions.filter((option) => includesOption(commandOptions, option));
-    const commandFlags = commandOptions.map(({ flag }) => flag);
-    const omitted = groupOptions.filter(({ flag }) => !commandFlags.includes(flag));
-    return accepted.length > 1 ? [{ title, accepted, omitted }] : [];
-  });
-}
+const sharedOptions = [...commonOptions, ...optionGroups.flatMap(([, options]) => options)];
 
-function renderGroupLink({ title, omitted }) {
-  const omittedFlags = omitted.map(({ flag }) => `\`--${flag}\``).join(', ');
-  const exceptions = omitted.length === 0 ? '' : ` (except ${omittedFlags})`;
-  return `[${title}](#${toAnchor(title)})${exceptions}`;
-}
-
-const formatSignatures = (options) =>
-  options.map((option) => `\`${formatOptionSignature(option)}\``).join(', ');
-
-const renderCommandLink = ({ name }) => `[\`${name}\`](#${toAnchor(name)})`;
-
-/** Lists the options of a command that are neither common options nor part of a group that it links to. */
-function listSpecificOptions({ options }) {
-  const groupOptions = findSharedGroups(options).flatMap(({ accepted }) => accepted);
-  return options.filter((option) => !includesOption([...commonOptions, ...groupOptions], option));
-}
+const listSpecificOptions = ({ options }) =>
+  options.filter((option) => !includesOption(sharedOptions, option));
 
 /** Returns the first command that describes an option in the same words. Only that command has it in its table. */
 function findDescribingCommand(option) {
-  return commands.find((command) => includesOption(listSpecificOptions(command), option));
+  return commands.find((command) => includesOption(command.options, option));
 }
 
-/** Renders a table of the options that are new in a command, and links to those that are described elsewhere. */
+/** Renders the options that are new in a command, and links to the commands that describe the others. */
 function renderCommandOptions(command) {
-  const specificOptions = listSpecificOptions(command);
   const listDescribedBy = (owner) =>
-    specificOptions.filter((option) => findDescribingCommand(option) === owner);
-  const newOptions = listDescribedBy(command);
-  const acceptedCommonOptions = commonOptions.filter((option) =>
-    includesOption(command.options, option),
-  );
-  const references = [
-    ...commands
-      .filter((other) => other !== command && listDescribedBy(other).length > 0)
-      .map(
-        (other) => `${formatSignatures(listDescribedBy(other))} as in ${renderCommandLink(other)}`,
-      ),
-    ...(acceptedCommonOptions.length > 0
-      ? [`[common options](#common-options) ${formatSignatures(acceptedCommonOptions)}`]
-      : []),
-    ...findSharedGroups(command.options).map(renderGroupLink),
-  ];
-
-  if (newOptions.length === 0) {
-    return references.length > 0 ? [`Accepts: ${references.join('; ')}.`, ''] : [];
-  }
-  const referenceLines =
-    references.length > 0 ? [`Also accepts: ${references.join('; ')}.`, ''] : [];
-  return [...renderOptionTable(newOptions), '', ...referenceLines];
+    listSpecificOptions(command).filter((option) => findDescribingCommand(option) === owner);
+  const references = commands
+    .filter((other) => other !== command && listDescribedBy(other).length > 0)
+    .map((other) => `${formatFlags(listDescribedBy(other))} as in ${renderCommandLink(other)}`);
+  const referenceLines = references.length > 0 ? [`Accepts ${references.join('; ')}.`, ''] : [];
+  return [...renderOptions(listDescribedBy(command)), ...referenceLines];
 }
 
 function renderCommandSection(command) {
@@ -96,31 +67,23 @@ function renderCommandSection(command) {
   ];
 }
 
+const renderSharedSection = ([title, options]) => [`## ${title}`, '', ...renderOptions(options)];
+
 const markdown = [
   '<!-- Generated from src/commands by `npm run docs`. Do not edit. -->',
   '',
   '# Commands',
   '',
-  'This page lists every command and option. `flannel-bigip COMMAND --help` shows examples and the most common options, and `--help --show-hidden` shows the rest. Connection options can also',
-  'be set in [the environment or the site file](reference.md#connection-settings). All commands use the same [exit codes](reference.md#exit-codes).',
-  '',
   commands.map(renderCommandLink).join(', '),
   '',
+  'Options that many commands share are listed once, at the end: the [common options](#common-options), and those for connecting to',
+  '[Kubernetes](#kubernetes-options), [BIG-IPs](#big-ip-options) and [etcd](#etcd-options). `flannel-bigip COMMAND --help --show-hidden` shows',
+  'which of them a command accepts.',
+  '',
   ...commands.flatMap(renderCommandSection),
-  '## Common options',
-  '',
-  ...renderOptionTable(commonOptions),
-  '',
-  '## Global options',
-  '',
-  ...renderOptionTable(globalOptions),
-  '',
-  ...optionGroups.flatMap(([title, options]) => [
-    `## ${title}`,
-    '',
-    ...renderOptionTable(options),
-    '',
-  ]),
+  ...renderSharedSection(['Common options', commonOptions]),
+  ...renderSharedSection(['Global options', globalOptions]),
+  ...optionGroups.flatMap(renderSharedSection),
 ].join('\n');
 
 if (!process.argv.includes('--check')) {
