@@ -21,6 +21,12 @@ const SMALL_PAGE_SIZE = 100;
 /** After timeouts, the page size shrinks towards the 10 to 30 objects that F5's own tools request. */
 const MIN_PAGE_SIZE = 10;
 
+/** A page that takes longer than this keeps a reduced page size from growing. */
+const SLOW_PAGE_MS = 2_000;
+
+/** After this long without a slow page, each read doubles a reduced page size. Otherwise, one stall would slow `watch` until it restarts. */
+const PAGE_GROWTH_DELAY_MS = 900_000;
+
 /** After a timeout, an optional collection is not requested for this long, so that it does not delay every poll of `watch`. */
 const OPTIONAL_READ_PAUSE_MS = 300_000;
 
@@ -53,6 +59,8 @@ interface Page {
 export class CollectionReader {
   /** The page size of each collection that has had a timeout. */
   readonly #reducedPageSizes = new Map<string, number>();
+  /** The monotonic time at which a page of each collection was last slow or timed out. */
+  readonly #lastSlowPageAt = new Map<string, number>();
   /** The reads in progress, oldest first. */
   readonly #pendingReads = new Set<{ readonly path: string }>();
   /** The monotonic time until which each optional collection is not requested. */
@@ -77,6 +85,7 @@ export class CollectionReader {
    * @throws DeviceError if the list might be incomplete
    */
   async readAll(path: string, isOptional = false): Promise<RestObject[]> {
+    this.growPageSizeIfFast(path);
     const read = { path };
     this.#pendingReads.add(read);
     try {
@@ -150,10 +159,13 @@ export class CollectionReader {
       const limit = isRetry ? pageSize - 1 : pageSize;
       const query = `${path.includes('?') ? '&' : '?'}$top=${limit}&$skip=${offset}`;
       const canRequestSmallerPage = !isOptional && pageSize > MIN_PAGE_SIZE;
+      const startedAt = this.clock.monotonicMs();
       try {
         const objects = getCollectionItems(
           await this.requestPage(`${path}${query}`, { canRequestSmallerPage, isOptional }),
         );
+        const endedAt = this.clock.monotonicMs();
+        if (endedAt - startedAt > SLOW_PAGE_MS) this.#lastSlowPageAt.set(path, endedAt);
         return { objects, isLast: objects.length !== limit };
       } catch (error) {
         if (!(error instanceof PageTimeoutError)) throw error;
@@ -163,11 +175,18 @@ export class CollectionReader {
   }
 
   private getPageSize(path: string): number {
-    const initialSize = path.includes('expandSubcollections=true') ? SMALL_PAGE_SIZE : PAGE_SIZE;
-    return this.#reducedPageSizes.get(path) ?? initialSize;
+    return this.#reducedPageSizes.get(path) ?? getInitialPageSize(path);
+  }
+
+  private growPageSizeIfFast(path: string): void {
+    const reducedSize = this.#reducedPageSizes.get(path);
+    const fastForMs = this.clock.monotonicMs() - (this.#lastSlowPageAt.get(path) ?? 0);
+    if (reducedSize === undefined || fastForMs < PAGE_GROWTH_DELAY_MS) return;
+    this.#reducedPageSizes.set(path, Math.min(reducedSize * 2, getInitialPageSize(path)));
   }
 
   private reducePageSize(path: string, failedSize: number): void {
+    this.#lastSlowPageAt.set(path, this.clock.monotonicMs());
     const halvedSize = Math.max(Math.floor(failedSize / 2), MIN_PAGE_SIZE);
     // A concurrent read may already have chosen an even smaller page size.
     this.#reducedPageSizes.set(path, Math.min(this.getPageSize(path), halvedSize, SMALL_PAGE_SIZE));
@@ -180,6 +199,10 @@ export class CollectionReader {
       fix: 'Another client may be changing many objects. Run the command again when it has finished.',
     });
   }
+}
+
+function getInitialPageSize(path: string): number {
+  return path.includes('expandSubcollections=true') ? SMALL_PAGE_SIZE : PAGE_SIZE;
 }
 
 function startsWithAlreadyReadObject(

@@ -13,7 +13,7 @@ const createNames = (count: number, prefix = 'm') =>
 type Responder = (skip: number, top: number) => readonly string[] | 'hang' | number;
 
 /** Connects a client to a BIG-IP in memory. `pageSizes` records the `$top` of each request. */
-function connect(respond: Responder) {
+function connect(respond: Responder, replyDelayMs = 0) {
   const clock = new FakeClock();
   const pageSizes: number[] = [];
   async function sendHttpRequest(url: string, { signal }: HttpRequest) {
@@ -26,6 +26,7 @@ function connect(respond: Responder) {
         signal.addEventListener('abort', () => reject(signal.reason)),
       );
     }
+    if (replyDelayMs > 0) await clock.sleep(replyDelayMs);
     const items = Array.isArray(page) ? page.map((fullPath) => ({ fullPath })) : [];
     const statusCode = typeof page === 'number' ? page : 200;
     return { statusCode, headers: {}, body: [Buffer.from(JSON.stringify({ items }))] };
@@ -141,6 +142,24 @@ describe('the page size', () => {
       'The BIG-IP at 127.0.0.1 did not respond to GET /mgmt/tm/net/route in time.',
     );
     expect(pageSizes).toEqual([500, 100, 50, 25, 12, 10]);
+  });
+
+  it('grows back after a BIG-IP that had stalled is fast again', async () => {
+    let isStalled = true;
+    const { clock, listNames, pageSizes } = connect(() => (isStalled ? 'hang' : ['route']));
+    await expect(listNames(ROUTES_URL)).rejects.toMatchObject({ kind: 'timeout' });
+    isStalled = false;
+    pageSizes.length = 0;
+
+    await clock.advance(900_000);
+    for (let poll = 0; poll < 7; poll++) await listNames(ROUTES_URL);
+    expect(pageSizes).toEqual([20, 40, 80, 160, 320, 500, 500]);
+  });
+
+  it('does not grow back while the pages are slow', async () => {
+    const { listNames, pageSizes } = connect((_, top) => (top > 50 ? 'hang' : ['pool']), 20_000);
+    for (let poll = 0; poll < 4; poll++) await listNames(POOLS_URL);
+    expect(pageSizes).toEqual([100, 50, 50, 50, 50]);
   });
 
   it('stays the same while the BIG-IP is busy', async () => {
