@@ -306,6 +306,16 @@ it('a working setup passes with a limited account, or with a CIS partition that 
   await expectPass();
 });
 
+it('remove works with a remote account after AS3 has deleted the empty partition of CIS', async () => {
+  const device = await startDevice({ restrictions: { isRemote: true } });
+  const { site, server } = await createRoutedSite([device]);
+  deployCis(server, '--bigip-partition=k8s', `--bigip-url=${device.url}`);
+
+  // With --only, `remove` requires the Nodes, as it does in VXLAN mode.
+  expect(await site.run(['remove', 'bigip-1', '--only', 'bigip-1', '--yes'])).toEndWith(0);
+  expect(findGateway(device, 23)).toBeUndefined();
+});
+
 it("doctor reports an empty pool that only a Service's labels tie to the cluster", async () => {
   const { device, server, diagnose } = await createWorkingSite();
   server.deployments.length = 0;
