@@ -41,6 +41,7 @@ import {
   fdbRecordsUrl,
   objectUrl,
   POLICIES_URL,
+  stripQuery,
 } from './urls.ts';
 
 /** Every BIG-IP has these tunnels by default. Neither uses VXLAN. */
@@ -175,7 +176,7 @@ async function readPoolsIfPermitted(
 ): Promise<PoolListing> {
   const pools = await optional.attempt('pools', () => readPools(client));
   if (pools !== null && pools.policies === undefined) {
-    const reason = `The request GET ${POLICIES_URL.replace(/\?.*/, '')} failed or was denied.`;
+    const reason = `The request GET ${stripQuery(POLICIES_URL)} failed or was denied.`;
     optional.unreadParts.push({ part: 'policies', reason });
   }
   return pools ?? { members: [] };

@@ -1,19 +1,8 @@
-import type { DeviceClient } from './client.ts';
+import type { DeviceClient, DeviceReader } from './client.ts';
 
 /** The requests that a read of a whole BIG-IP makes. */
-export type StateReader = Pick<
-  DeviceClient,
-  | 'access'
-  | 'get'
-  | 'list'
-  | 'listIfAvailable'
-  | 'listPartitions'
-  | 'probeHttpStatus'
-  | 'write'
-  | 'version'
-  | 'defaultRouteDomain'
-  | 'sleep'
->;
+export type StateReader = DeviceReader &
+  Pick<DeviceClient, 'access' | 'listPartitions' | 'probeHttpStatus'>;
 
 /** Wraps a client so that each URL is requested only once. A repeated request gets the first reply or error. */
 export function recordReplies(client: DeviceClient): StateReader {
