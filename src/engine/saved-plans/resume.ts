@@ -246,6 +246,7 @@ function simulateDeviceChanges(
       { ...input, cluster },
       steps,
       findings.filter(({ place }) => place === bigip.name),
+      observed,
     );
   });
   return mergePlans(plans);

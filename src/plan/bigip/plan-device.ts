@@ -149,23 +149,30 @@ export function buildDevicePlanInput(
   });
 }
 
-/** Turns the steps of `remove` or `restore` into a plan, with the same simulation and risk checks as for `apply`. */
+/**
+ * Turns the steps of `remove`, `restore` or a saved plan into a plan, with the same simulation and risk checks as for `apply`.
+ *
+ * @param observed given only if the steps follow the leases, so that evidence about the leases can end the guards that count routes
+ */
 export function buildPlanFromSteps(
   input: DevicePlanInput,
   steps: readonly DeviceStep[],
   findings: readonly Finding[],
+  observed?: ObservedState,
 ): Plan {
   const { bigip, device, unsaved } = input;
   const changes = stepsToChanges(bigip.name, steps, unsaved);
   const deviceAfter = simulateChanges(device, changes);
   const traffic = new Traffic(bigip, device, input.cluster);
-  return buildPlanWithRisks(input, traffic, {
+  const evidence = observed && new SourceEvidence(input, observed, traffic.trace('anyone'));
+  const simulation = {
     changes,
     findings: labelFindingsWithBigip(bigip, findings),
     isWaitingForPeer: false,
     deviceAfter,
     reachabilityAfter: traffic.trace('anyone', deviceAfter),
-  });
+  };
+  return buildPlanWithRisks(input, traffic, simulation, evidence);
 }
 
 function labelFindingsWithBigip(bigip: BigIp, findings: readonly Finding[]): Finding[] {

@@ -24,7 +24,7 @@ export interface PlanImpact {
   /** The pod subnets that a wider route, such as a /16 to a router, serves before the plan. See `takeovers.ts` for their risks. */
   readonly coveredSubnets?: readonly CoveredSubnet[];
   readonly moves: readonly RouteMove[];
-  /** Absent for a rollback, which does not follow the leases, and for tmsh output. The guards that count routes then always hold. */
+  /** Absent for `remove` and a rollback, which do not follow the leases, and for tmsh output. The guards that count routes then always hold. */
   readonly evidence?: SourceEvidence | undefined;
 }
 

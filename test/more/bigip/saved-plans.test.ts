@@ -151,6 +151,20 @@ describe('a saved plan for static routes', () => {
     expect(await site.run(['diff'])).toEndWith(2);
   });
 
+  it('that repairs the routes of most nodes is applied although another node has joined', async () => {
+    const device = await startDevice();
+    const site = createCalicoSite([device]);
+    writeFile(site, 'nodes.json', calicoNodeList([151, 152, 153]));
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+    const renumberTwoNodes = (list: string) => list.replace(/10\.1\.10\.15([23])/g, '10.1.10.16$1');
+
+    writeFile(site, 'nodes.json', renumberTwoNodes(calicoNodeList([151, 152, 153])));
+    expect(await site.run(SAVE)).toEndWith(2);
+    writeFile(site, 'nodes.json', renumberTwoNodes(calicoNodeList([151, 152, 153, 154])));
+    expect(await site.run(APPLY)).toEndWith(0);
+    expect(listRoutes(device)).toContain('10.48.153.0/26 10.1.10.163');
+  });
+
   it.each([
     ['the subnet', '10.48.152.0/26'],
     ['a part of the subnet', '10.48.152.0/27'],
