@@ -53,11 +53,11 @@ export class PoolMonitor {
     return this.session.repeat(round, () => this.getTimeUntilExpiryMs());
   }
 
-  /** Returns a copy of the observed state for a diagnosis, with the pools and EndpointSlices of the periodic reads. */
+  /** Returns a copy of the observed state for a diagnosis, with the pools of the periodic reads, and the newest EndpointSlices. */
   addPoolReadings(observed: ObservedState): ObservedState {
     const readings = this.#reporters
       .flatMap(({ name, reading }) => (reading ? { name, ...reading } : []))
-      .toSorted((a, b) => b.expiresAt - a.expiresAt);
+      .toSorted((a, b) => b.endedAt - a.endedAt);
     const listings = new Map(readings.map(({ name, listing }) => [name, listing]));
     const hasUnreadPools = [...observed.bigips].some(
       ([name, { state }]) => state === 'read' && !listings.has(name),

@@ -28,6 +28,8 @@ interface PoolReading {
   readonly fallbackSlices: SliceState | null;
   /** The calendar time at which the read ended. Null if the account cannot see all pools, so that the read does not count as successful. */
   readonly succeededAt: Date | null;
+  /** The monotonic time at which the read ended. */
+  readonly endedAt: number;
   /** The monotonic time at which this reading is too old for the metrics and the status page. */
   readonly expiresAt: number;
 }
@@ -149,7 +151,7 @@ export class PoolReporter {
     const periodMs = getPoolReadPeriodMs(service.intervalMs, now - startedAt);
     const expiresAt = now + Math.max(PERIODS_UNTIL_OUTDATED * periodMs, MIN_RESULT_LIFETIME_MS);
     const succeededAt = hiddenPoolsError ? null : clock.now();
-    this.reading = { listing, slices, fallbackSlices, succeededAt, expiresAt };
+    this.reading = { listing, slices, fallbackSlices, succeededAt, endedAt: now, expiresAt };
     this.readCount++;
   }
 

@@ -250,6 +250,35 @@ it('polls at --interval, but spends at most 5% of the time on reading pools', as
   await readPoolsAgain(watch, 800_000);
 });
 
+it('compares a pool with the latest EndpointSlices, although another BIG-IP is slow and rarely read', async () => {
+  const [device, slowDevice] = await Promise.all([
+    startDevice(),
+    startDevice({ underlay: '10.1.10.246/24' }),
+  ]);
+  const { site, server } = await createRoutedSite([device, slowDevice]);
+  putPool(slowDevice, []);
+  putService(server);
+  // The first BIG-IP is unreachable while time is skipped for the slow read, so that its own read stays fast.
+  device.fail({ path: '/net/self', answer: 'role' });
+  const watch = await startWatch(site, '--interval=60s');
+  let slowReadCount = 1;
+  slowDevice.before(({ path }) => {
+    if (path.endsWith('/ltm/pool') && slowReadCount-- > 0) watch.clock.advance(20_000);
+  });
+  const findStaleCount = async (bigip: string) =>
+    new RegExp(`pool_stale_members\\{bigip="${bigip}".* (\\d+)`).exec(
+      await watch.fetchMetrics().catch(() => ''),
+    )?.[1];
+  await waitUntil('the slow read', () => findStaleCount('bigip-2'));
+
+  const newPod = '10.244.23.9';
+  putPool(device, [], [newPod]);
+  const slices = [sliceOf('web', { [newPod]: 'node-151' })];
+  server.lists.set('/apis/discovery.k8s.io/v1/endpointslices', slices);
+  watch.clock.advance(60_000);
+  expect(await waitUntil('the fast read', () => findStaleCount('bigip-1'))).toBe('0');
+});
+
 it.each(['4s', 'soon'])('rejects --interval %s', async (interval) => {
   const site = new BigIpSite([await startDevice()], {});
   const result = await site.run(['watch', '--interval', interval]);
