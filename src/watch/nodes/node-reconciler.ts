@@ -104,13 +104,15 @@ export class NodeReconciler implements Reconciler {
     this.#lastProcessedLeaseChangeAt = lastLeaseChangeAt;
     this.session.metrics.annotationFailures.inc(changes.length - written.length);
 
-    // Update the cache immediately, because the watch event for each write arrives later.
+    // Update the cache immediately, because the watch event for each write arrives later. That event then changes nothing, so the
+    // Nodes are also published here.
     for (const { change } of written) {
       const node = nodes.get(change.object);
       if (!node) continue;
       const annotations = { ...node.annotations, ...(change.after as KubeNode['annotations']) };
       nodes.set(change.object, { ...node, annotations });
     }
+    if (written.length > 0) session.updateObserved({ nodes: feed.toReadResult(nodes) });
     return { conditions, isDone: written.length === changes.length };
   }
 

@@ -391,6 +391,22 @@ describe('watch', () => {
     await proxy.stop();
   });
 
+  it('is in sync after annotating a Node, even if the event arrives after the reply to the write', async () => {
+    let heldEvents: (() => void)[] | null = null;
+    const watchStore = api.store.watch.bind(api.store);
+    api.store.watch = (revision, send) =>
+      watchStore(revision, (event) => heldEvents?.push(() => send(event)) ?? send(event));
+    const running = watch('v3');
+    const isInSync = () => parseLog(running).at(-1)?.msg === 'In sync with the site file';
+    await running.clock.advanceUntil('the first sync', isInSync);
+
+    heldEvents = [];
+    await etcdClient.put(nodeLeaseKey(21), nodeLease('10.1.10.21', '5a:7d:2e:91:0c:99'), 3600);
+    await waitUntil('the write', () => listWrites(running, 'node-21')[1]);
+    for (const send of heldEvents) send();
+    await running.clock.advanceUntil('the second sync', isInSync);
+  });
+
   it('waits for writes in progress before it exits', async () => {
     const held = { patches: 0, leases: 0 };
     const release = new AbortController();
