@@ -34,7 +34,7 @@ export function createListChangeFormatter(
   style: Style,
 ): (changes: readonly ListChange[]) => string {
   const isNarrow = style.width !== null && style.width < MIN_WIDTH_FOR_ALL_COLUMNS;
-  const leaseColumns = selectLeaseColumns({ isNarrow });
+  const leaseColumns = selectLeaseColumns({ isNarrow, isTerminal: style.width !== null });
   const header = ['EVENT', ...leaseColumns.header];
   const widths = header.map((title) => INITIAL_COLUMN_WIDTHS[title] ?? 0);
 

@@ -7,7 +7,10 @@ import { formatTable } from '../terminal/table.ts';
 import { wrapLine } from '../terminal/width.ts';
 import { formatNextHopCell, formatRouteStateCell } from './route-cells.ts';
 
-type Column = readonly [title: string, formatCell: (lease: RoutedLease) => string];
+type Column = readonly [
+  title: string,
+  formatCell: (lease: RoutedLease, isTerminal: boolean) => string,
+];
 
 const COLUMNS: readonly Column[] = [
   ['SUBNET', formatSubnets],
@@ -15,7 +18,7 @@ const COLUMNS: readonly Column[] = [
   ['BACKEND', (lease) => valueOrDash(lease.backendType)],
   ['VTEP MAC', (lease) => formatDualStack(lease, lease.vtepMAC, lease.vtepMACv6)],
   ['VNI', (lease) => valueOrDash(lease.vni)],
-  ['EXPIRES', (lease) => formatBoolean(lease.expires, 'never')],
+  ['EXPIRES', formatExpiry],
   ['KIND', (lease) => lease.kind],
   ['NAME', (lease) => valueOrDash(lease.name ?? lease.node)],
   ['IN RANGE', (lease) => formatBoolean(lease.inAllocationRange, 'no')],
@@ -55,6 +58,7 @@ export function selectLeaseColumns(options: {
   readonly ttl?: boolean;
   readonly isNarrow?: boolean;
   readonly hasRoutes?: boolean;
+  readonly isTerminal: boolean;
 }) {
   const columns = COLUMNS.filter(
     ([title]) => !(options.isNarrow && OPTIONAL_COLUMNS.includes(title)),
@@ -66,7 +70,8 @@ export function selectLeaseColumns(options: {
   const cellFormatters = columns.map(([, formatCell]) => formatCell);
   return {
     header: columns.map(([title]) => title),
-    row: (lease: RoutedLease) => cellFormatters.map((formatCell) => formatCell(lease)),
+    row: (lease: RoutedLease) =>
+      cellFormatters.map((formatCell) => formatCell(lease, options.isTerminal)),
   };
 }
 
@@ -89,6 +94,11 @@ function formatDualStack(
 
 function valueOrDash(value: string | number | null): string {
   return value === null ? '-' : String(value);
+}
+
+/** Outside a terminal, the cell remains `yes`, because scripts match that word and split the rows at spaces. */
+function formatExpiry({ expires }: ListedLease, isTerminal: boolean): string {
+  return expires && isTerminal ? 'after TTL' : formatBoolean(expires, 'never');
 }
 
 function formatBoolean(value: boolean | null, falseText: string): string {
@@ -117,6 +127,7 @@ export function formatLeaseList(
     ...options,
     isNarrow: hasNoFlannelData && !wide,
     hasRoutes: leases.some(({ routes }) => routes !== undefined),
+    isTerminal: style.width !== null,
   });
   // With `-o wide`, no column is omitted or truncated, however narrow the terminal is.
   const priorities = wide

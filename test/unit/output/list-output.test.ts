@@ -105,7 +105,7 @@ describe('the table of leases', () => {
         'PUBLIC IP  10.1.10.20',
         'BACKEND    vxlan',
         'VTEP MAC   0a:00:00:00:00:14',
-        'EXPIRES    yes',
+        'EXPIRES    after TTL',
         'KIND       node',
       ]);
       expect(shown([...single].slice(1), 80, true)).toEqual([
@@ -124,6 +124,11 @@ describe('the table of leases', () => {
         '',
         '1 lease: 1 BIG-IP',
       ]);
+    });
+
+    it('says when a lease expires, in place of the word that scripts get', () => {
+      const rows = rowsOf(shown(single, 200).join('\n')).slice(0, 3);
+      expect(rows.map((row) => row[5])).toEqual(['EXPIRES', 'after TTL', 'never']);
     });
 
     it('ends with the number of leases and of leases with problems', () => {
