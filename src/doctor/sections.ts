@@ -47,12 +47,24 @@ export function groupChecksForDisplay(
   bigips: readonly BigIp[],
 ): { title: string; checks: readonly Check[] }[] {
   // If `--only` selects nothing that applies, the report shows why instead of being empty.
-  const applicable = allChecks.filter(isCheckApplicable);
+  const applicable = omitContradictedPoolCounts(allChecks.filter(isCheckApplicable));
   const checks = mergeAcrossBigips(applicable.length > 0 ? applicable : allChecks, bigips);
   return DISPLAY_SECTIONS.map(({ title, ids }) => ({
     title,
     checks: checks.filter(({ id }) => ids.includes(id)),
   })).filter((section) => section.checks.length > 0);
+}
+
+/** `bigip-pools` counts the members that are up as a pass. Beside a failure of the same check and BIG-IP, that pass reads as a contradiction. */
+function omitContradictedPoolCounts(checks: readonly Check[]): readonly Check[] {
+  const failedBigips = new Set(
+    checks
+      .filter(({ id, status, outcome }) => id === 'bigip-pools' && (outcome ?? status) === 'fail')
+      .flatMap(({ subjects }) => subjects),
+  );
+  const isContradicted = ({ id, status, subjects }: Check) =>
+    id === 'bigip-pools' && status === 'pass' && subjects.some((name) => failedBigips.has(name));
+  return checks.filter((check) => !isContradicted(check));
 }
 
 /** In a site with several BIG-IPs, merges the results that differ only in the BIG-IP that they name. Passed checks stay separate. */

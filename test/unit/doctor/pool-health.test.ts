@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { CheckId } from '../../../src/doctor/check.ts';
 import { checkPoolHealth } from '../../../src/doctor/checks/pools.ts';
+import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
 import { BREAKS_ALL_PATHS, breaksPathsTo, type Impact } from '../../../src/doctor/findings.ts';
+import { listDisplaySections } from '../../../src/doctor/sections.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../src/model/pod.ts';
@@ -152,6 +154,28 @@ describe('a pool whose members are all down', () => {
     expect(checkPools([pool('web', 'down', [A1, B1])])).toMatchObject([
       result('fail', 'No pod on node-11, node-12 is up'),
     ]);
+  });
+});
+
+describe('the count of members that are up', () => {
+  const listShownMessages = (diagnosis: Diagnosis) =>
+    listDisplaySections(diagnosis).flatMap(({ checks }) => checks.map(({ message }) => message));
+  const COUNT = 'bigip-1 has 2 members in 2 pools: 1 up, 1 down';
+  const pools = [pool('web', 'up', [B1]), pool('cms', 'down', [A2])];
+
+  it.each([
+    ['fails', routes],
+    ['shows the symptom of a missing route', routes.slice(1)],
+  ])('is not shown as a pass if the same check %s, but stays in JSON', (_, deviceRoutes) => {
+    const bigip = read({ ...UNCONFIGURED_DEVICE, routes: deviceRoutes, members: pools.flat() });
+    const diagnosis = diagnosePools(pools, { bigip, pings: { answers: {} } });
+    expect(listShownMessages(diagnosis)).not.toContain(COUNT);
+    expect(diagnosis.checks).toContainEqual(expect.objectContaining({ message: COUNT }));
+  });
+
+  it('is shown beside a warning', () => {
+    const serviceSlices = [slice('web', [B1]), slice('cms', [], [A2])];
+    expect(listShownMessages(diagnosePools(pools, { serviceSlices }))).toContain(COUNT);
   });
 });
 
