@@ -4,14 +4,17 @@ import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { findUnreadPart } from '../model/bigip/device-state.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import type { Application, PoolProblem } from '../traffic/applications.ts';
+import { hasOnlyDisabledVirtualServers } from '../traffic/member-service.ts';
 import { isMarkedDown, provesPath } from '../traffic/member-state.ts';
 import { isInMaintenance } from '../traffic/paths.ts';
 import type { Pool } from '../traffic/pools.ts';
 import type { Traffic } from '../traffic/traffic.ts';
+import { groupBy } from '../util/group-by.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import { nameApplication } from './application-wording.ts';
 import { type Check, findFirstFailure } from './check.ts';
 import type { CheckContext } from './check-context.ts';
+import { isProviderNeededForChecks } from './check-selection.ts';
 import { arePoolsKnown } from './impact.ts';
 
 export interface Verdict {
@@ -98,11 +101,20 @@ function describeLosses(
   const isTotal = applications.every(
     ({ servingCount, pool }) => servingCount === 0 || pool.isRetired || pool.isControlPlane,
   );
+  // A Service may have several pools, or a pool on several active units.
+  const servedNames = new Set(applications.filter(servesClients).map(nameApplication));
+  const namesByExtent = groupBy([...new Set(losses.map(nameApplication))], (name) =>
+    servedNames.has(name) ? 'some' : 'all',
+  );
   const clauses = (['all', 'some'] as const).flatMap((extent) => {
-    const names = new Set(losses.filter(({ loss }) => loss === extent).map(nameApplication));
-    return names.size > 0 ? `${extent} requests to ${truncatedList([...names])} fail` : [];
+    const names = namesByExtent.get(extent);
+    return names ? `${extent} requests to ${truncatedList(names)} fail` : [];
   });
   return `: ${isTotal && losses.length > 1 ? 'no pool of this cluster serves its clients' : clauses.join(', and ')}`;
+}
+
+function servesClients({ pool, servingCount }: Application): boolean {
+  return servingCount > 0 && !hasOnlyDisabledVirtualServers(pool);
 }
 
 /** Says what is known about today's traffic if only some units were read. */
@@ -119,11 +131,10 @@ function describeActiveUnits(activeUnits: readonly Traffic[], input: VerdictInpu
 }
 
 /** Lists the BIG-IPs that were selected, but not read. */
-function listUnreadBigips({ site, trafficByBigip, checks }: VerdictInput): string[] {
-  const checkedNames = new Set(checks.flatMap(({ subjects }) => subjects));
+function listUnreadBigips({ site, trafficByBigip, isSelected }: VerdictInput): string[] {
   return site.bigips
     .map(({ name }) => name)
-    .filter((name) => checkedNames.has(name) && !trafficByBigip.has(name));
+    .filter((name) => isProviderNeededForChecks(name, isSelected) && !trafficByBigip.has(name));
 }
 
 /** Explains in a clause why some BIG-IP has no evidence of working traffic. Returns null if each of them has. */

@@ -3,6 +3,7 @@ import { diagnoseDerivedSite } from '../../../src/doctor/derived/diagnose-derive
 import { diagnose } from '../../../src/doctor/diagnose.ts';
 import { buildPoolTable } from '../../../src/doctor/pool-table.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { BIGIP, buildSite, buildSnapshot, RESERVATION, reservation } from '../snapshots.ts';
 import {
   CIS_ROUTES,
   diagnoseApplications,
@@ -13,7 +14,7 @@ import {
   WEB_POOL,
 } from './application-site.ts';
 import { buildClusterSite, ROUTED_BIGIP } from './node-cluster.ts';
-import { failed, read } from './observations.ts';
+import { diagnoseSite, failed, LEASES, NOT_READ, read } from './observations.ts';
 
 const UP_MEMBERS = members(WEB_PODS, 'up');
 const PAIR = buildClusterSite({
@@ -49,6 +50,32 @@ describe('the verdict', () => {
     const { verdict } = diagnose({ ...input, observed: { ...input.observed, bigips } }, String);
     expect(verdict.traffic).toBe('not-verified');
     expect(verdict.message).toContain('read bigip-2. On bigip-1, it is verified for 1 pool');
+  });
+
+  it('is verified if --only selects etcd and one unit, and leaves out the other', () => {
+    const overlay = {
+      subnet: '10.244.101.0/24',
+      selfIP: '10.244.101.3',
+      vtepMAC: '00:0c:29:2e:db:2f',
+    };
+    const peer = { ...BIGIP, ...overlay, name: 'bigip-2', publicIP: '10.1.10.246' };
+    const peerValue = RESERVATION.replace(BIGIP.publicIP, peer.publicIP).replace(
+      BIGIP.vtepMAC,
+      peer.vtepMAC,
+    );
+    const input = diagnoseSite({
+      site: buildSite({ bigips: [BIGIP, peer] }),
+      keys: buildSnapshot({ leases: [...LEASES, reservation('10.244.101.0-24', peerValue)] }),
+      host: NOT_READ,
+    });
+    const isSelected = (name: string) => name === 'etcd' || name === 'bigip-1';
+    expect(diagnose(input, String, { isSelected }).verdict.traffic).toBe('verified');
+  });
+
+  it('says that only some requests to a Service fail if another of its pools serves', () => {
+    const downMembers = members(WEB_PODS, 'down', { pool: `${WEB_POOL}_example_com` });
+    const { text } = diagnoseApplications({ device: { members: [...UP_MEMBERS, ...downMembers] } });
+    expect(text).toContain('Traffic is lost: some requests to shop/web fail.');
   });
 
   it('does not count a pool whose virtual server is disabled as verified', () => {
