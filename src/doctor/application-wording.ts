@@ -1,6 +1,7 @@
 /** Puts the problems of applications into words, for the table of pools, the checks and `doctor trace`. */
 
 import type { Application, PoolProblem } from '../traffic/applications.ts';
+import { isMarkedDown } from '../traffic/member-state.ts';
 import type { Member } from '../traffic/pools.ts';
 import { toCanonicalIP } from '../traffic/service-index.ts';
 import type { Traffic } from '../traffic/traffic.ts';
@@ -23,6 +24,7 @@ export function describePoolProblem(application: Application, traffic: Traffic):
   const nodes = () =>
     truncatedList([...new Set(affected.map((member) => nameNodeOfMember(member, traffic)))], 3);
   const readyCount = pods?.filter(({ isReady }) => isReady).length ?? 0;
+  const emptiness = members.length > 0 ? 'No member is in this cluster' : 'The pool is empty';
 
   const descriptions: Record<PoolProblem, () => string> = {
     'no-path': () => `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${nodes()}`,
@@ -43,9 +45,12 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     'served-elsewhere': () => 'Only members outside this cluster serve',
     'missing-pods': () => 'Ready pods of the Service are not members',
     empty: () =>
-      `The pool is empty, but ${pluralize(readyCount, 'pod')} ${readyCount === 1 ? 'is' : 'are'} ready`,
-    'empty-without-service': () => 'The pool is empty, and its Service is unknown',
-    'all-down': () => 'Every member is down',
+      `${emptiness}, but ${pluralize(readyCount, 'pod')} ${readyCount === 1 ? 'is' : 'are'} ready`,
+    'empty-without-service': () => `${emptiness}, and its Service is unknown`,
+    'all-down': () =>
+      members.some(({ member }) => isMarkedDown(member))
+        ? 'Every member is down'
+        : 'No member serves',
     'pods-lost-with-nodes': () => 'The pods were lost with their nodes',
     'pods-not-ready': () => 'No pod is ready',
     'no-endpoints': () => 'The Service has no endpoints',

@@ -69,17 +69,29 @@ export class ServiceDirectory {
     const labelled = pickOnlyName(this.#byLabelledPool.get(poolPath));
     if (labelled) return { name: labelled, foundBy: 'labels' };
 
-    const named = this.findByPoolName(getObjectName(poolPath));
+    const named = this.findByPoolName(getObjectName(poolPath), members);
     if (named) return { name: named, foundBy: 'name' };
 
     const matched = this.findByMembers(members, isNodeAddress);
     return matched ? { name: matched, foundBy: 'members' } : null;
   }
 
-  /** CIS replaces several characters by `_`, so two Services can yield the same name. Such a name identifies neither. */
-  private findByPoolName(poolName: string): string | undefined {
-    const form = listPoolNameForms(poolName).find((name) => this.#byCisPoolName.has(name));
-    return form === undefined ? undefined : pickOnlyName(this.#byCisPoolName.get(form));
+  /**
+   * CIS replaces several characters by `_`, so two Services can yield the same name. Such a name identifies neither. A name can also fit
+   * several Services in different forms, as `web_80_shop_api_example_com` fits `shop/web` and `shop-api/web`. The members then decide.
+   */
+  private findByPoolName(poolName: string, members: readonly PoolMember[]): string | undefined {
+    const candidates = listPoolNameForms(poolName)
+      .filter((form) => this.#byCisPoolName.has(form))
+      .map((form) => pickOnlyName(this.#byCisPoolName.get(form)));
+    const hasMember = (service: string | undefined) =>
+      service !== undefined && members.some((member) => this.isMemberOf(service, member));
+    return candidates.find(hasMember) ?? candidates[0];
+  }
+
+  private isMemberOf(service: string, { address, port = 0 }: PoolMember): boolean {
+    const podServices = this.#endpoints?.listServicesOfPod(toCanonicalIP(address)) ?? [];
+    return podServices.includes(service) || this.#byNodePort.get(port)?.has(service) === true;
   }
 
   private findByMembers(
@@ -87,8 +99,9 @@ export class ServiceDirectory {
     isNodeAddress: (ip: string) => boolean,
   ): string | undefined {
     const targets = members.map(({ address, port = 0 }) => ({ ip: toCanonicalIP(address), port }));
-    const podIPs = new Set(targets.map(({ ip }) => ip).filter((ip) => !isNodeAddress(ip)));
-    const podService = this.#endpoints?.findBestMatchingServicePort(podIPs)?.service;
+    const pods = targets.filter(({ ip }) => !isNodeAddress(ip));
+    const podIPs = new Set(pods.map(({ ip }) => ip));
+    const podService = this.#endpoints?.findBestMatchingServicePort(podIPs, pods[0]?.port)?.service;
     if (podService) return podService;
 
     const services = targets.map(({ ip, port }) =>

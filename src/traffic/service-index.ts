@@ -12,6 +12,7 @@ import { groupBy } from '../util/group-by.ts';
 interface ServicePort {
   readonly service: string;
   readonly ready: Set<string>;
+  readonly targetPorts: readonly number[];
 }
 
 export interface ServicePod {
@@ -54,7 +55,11 @@ export class ServiceIndex {
       const family = addresses[0]?.includes(':') ? 'ipv6' : 'ipv4';
       for (const port of ports.length > 0 ? ports : ['']) {
         const key = `${service} ${port} ${family}`;
-        const servicePort = servicePortsByKey.get(key) ?? { service, ready: new Set() };
+        const servicePort = servicePortsByKey.get(key) ?? {
+          service,
+          targetPorts,
+          ready: new Set(),
+        };
         servicePortsByKey.set(key, servicePort);
         for (const address of ready) servicePort.ready.add(address);
         this.addServicePort(servicePort, addresses);
@@ -140,9 +145,12 @@ export class ServiceIndex {
 
   /**
    * Finds the Service port whose pods include the most of a pool's addresses. Several Services can select the same pods, so a tie goes to
-   * the one with the fewest ready pods outside the pool.
+   * the one that targets the members' port, and then to the one with the fewest ready pods outside the pool.
    */
-  findBestMatchingServicePort(addresses: ReadonlySet<string>): ServicePort | undefined {
+  findBestMatchingServicePort(
+    addresses: ReadonlySet<string>,
+    memberPort = 0,
+  ): ServicePort | undefined {
     const scores = new Map<ServicePort, { shared: number; missing: number }>();
     for (const address of addresses) {
       for (const servicePort of this.#servicePortsByAddress.get(address) ?? []) {
@@ -152,7 +160,11 @@ export class ServiceIndex {
         scores.set(servicePort, score);
       }
     }
-    const [best] = [...scores].sort(([, a], [, b]) => b.shared - a.shared || a.missing - b.missing);
+    const rankPort = ({ targetPorts }: ServicePort) => (targetPorts.includes(memberPort) ? 0 : 1);
+    const [best] = [...scores].sort(
+      ([first, a], [second, b]) =>
+        b.shared - a.shared || rankPort(first) - rankPort(second) || a.missing - b.missing,
+    );
     return best?.[0];
   }
 }

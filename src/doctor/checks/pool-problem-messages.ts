@@ -45,6 +45,11 @@ export function describeProblem(
   const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
   const cisAdvice = suggestCisTroubleshooting(context.cisCalls);
   const downMembers = applications.flatMap(({ pool }) => pool.clusterMembers.filter(isMarkedDown));
+  const adviseOnIdleMembers = () =>
+    downMembers.length > 0 ? suggestFixForDownMembers(downMembers, traffic, context) : cisAdvice;
+  const noMember = applications.some(({ pool }) => pool.members.length > 0)
+    ? 'no member of this cluster'
+    : 'no member';
 
   switch (problem) {
     case 'no-path':
@@ -118,19 +123,16 @@ export function describeProblem(
     case 'served-elsewhere':
       return {
         message: `${name}: no member of ${pools} in this cluster is available. Only members outside the cluster serve clients.`,
-        advice:
-          downMembers.length > 0
-            ? suggestFixForDownMembers(downMembers, traffic, context)
-            : cisAdvice,
+        advice: adviseOnIdleMembers(),
       };
     case 'empty':
       return {
-        message: `${name} has no member in ${pools}, although ${servicesHave} ready pods.`,
+        message: `${name} has ${noMember} in ${pools}, although ${servicesHave} ready pods.`,
         advice: adviseOnEmptyPools(applications, traffic, context),
       };
     case 'empty-without-service':
       return {
-        message: `${name} has no member in ${pools}, and no Service is known to belong to ${applications.length === 1 ? 'it' : 'them'}.`,
+        message: `${name} has ${noMember} in ${pools}, and no Service is known to belong to ${applications.length === 1 ? 'it' : 'them'}.`,
         advice: `Check that the resource which declares the pool names an existing Service and one of its ports. ${AS3_LABELS_ADVICE}`,
       };
     case 'pods-lost-with-nodes':
@@ -153,7 +155,7 @@ export function describeProblem(
     default:
       return {
         message: `${name}: ${poolsServeNoClient}.`,
-        advice: suggestFixForDownMembers(downMembers, traffic, context),
+        advice: adviseOnIdleMembers(),
       };
   }
 }

@@ -21,6 +21,42 @@ describe('pools of pods', () => {
     expect(fix).toMatch(/names a port of the Service[\s\S]*logs deployment\/cis/);
   });
 
+  it('does not call a pool empty whose members are outside this cluster', () => {
+    const { text } = diagnoseApplications({ device: { members: members(['10.50.1.1'], 'down') } });
+    expect(text).toContain('No member is in this cluster, but 2 pods are ready');
+    expect(text).toContain(`has no member of this cluster in pool ${WEB_POOL}`);
+  });
+
+  it('suspects CIS if a pool without a monitor has only unready pods, while others are ready', () => {
+    const slice = { service: 'shop/web', ports: ['http'], ready: WEB_PODS, notReady: API_PODS };
+    const { text, fix } = diagnoseApplications({
+      device: { members: members(API_PODS, null) },
+      observed: { serviceSlices: [slice] },
+    });
+    expect(text).toContain('No member serves');
+    expect(fix).toContain('CIS has stopped updating the pool');
+  });
+
+  it('tells the Services that select the same pods apart by the port of the members', () => {
+    const metrics = service('metrics', WEB_PODS, { ports: [{ ...HTTP_PORT, targetPort: 9090 }] });
+    const { problem } = diagnoseApplications({
+      services: [service('web', WEB_PODS), metrics],
+      device: { members: members(WEB_PODS, 'up', { pool: '/Common/scrape', port: 9090 }) },
+    });
+    expect(problem).toBeUndefined();
+  });
+
+  it.each([
+    ['web_8080_shop_api_example_com', 'shop-api/web'],
+    ['ingress_shop_public_api_web_80', 'shop/api-web'],
+  ])('finds no fault in the pool %s of shop/web, although its name also fits %s', (pool, name) => {
+    const { traffic, problem } = diagnoseApplications({
+      services: [service('web', WEB_PODS), service('other', API_PODS, { name })],
+      device: { members: members(WEB_PODS, 'up', { pool: `/k8s/Shared/${pool}` }) },
+    });
+    expect([traffic, problem]).toEqual(['verified', undefined]);
+  });
+
   it('suspects CIS if the pods of all unmonitored members are gone', () => {
     const device = { members: members(['10.244.11.40', '10.244.12.41'], null) };
     const { traffic, problem, fix } = diagnoseApplications({ device });
