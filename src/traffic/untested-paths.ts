@@ -61,9 +61,11 @@ export function findCniTunnel(
   const findInterface = ({ viaObjects: [firstObject] }: SubnetPath) =>
     routes.find(({ path }) => path === firstObject)?.interface ??
     selfIps.find(({ path }) => path === firstObject)?.vlan;
-  const interfaces = new Set(paths.map(findInterface));
-  if (interfaces.size !== 1) return null;
-  return otherTunnels.find(({ path }) => interfaces.has(path))?.path ?? null;
+
+  // Each lookup scans all routes, so the first path that does not enter the tunnel ends the search.
+  const firstInterface = paths[0] && findInterface(paths[0]);
+  const tunnel = otherTunnels.find(({ path }) => path === firstInterface);
+  return tunnel && paths.every((path) => findInterface(path) === tunnel.path) ? tunnel.path : null;
 }
 
 /** Lists the nodes, except NotReady ones, that have a pod subnet to which nothing takes the BIG-IP's packets. */
