@@ -5,7 +5,7 @@ import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addres
 import type { BigipPingResults, MemberKey } from '../model/state.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
 import { getRouteDomain } from '../site/route-domain.ts';
-import { isMarkedDown, mayCarryTraffic } from '../traffic/member-state.ts';
+import { formatMemberKey, isMarkedDown, mayCarryTraffic } from '../traffic/member-state.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 
 const MAX_POOLS_FOR_TRAFFIC = 20;
@@ -74,7 +74,6 @@ function keepMembers<T extends MemberKey>(
   results: readonly T[],
   members: readonly MemberKey[],
 ): T[] {
-  const formatKey = ({ pool, address, port }: MemberKey) => `${pool} ${address} ${port}`;
-  const keys = new Set(members.map(formatKey));
-  return results.filter((result) => keys.has(formatKey(result)));
+  const keys = new Set(members.map(formatMemberKey));
+  return results.filter((result) => keys.has(formatMemberKey(result)));
 }

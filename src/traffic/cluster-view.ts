@@ -19,17 +19,6 @@ export type ClusterState = Pick<
   'nodes' | 'pods' | 'serviceSlices' | 'services' | 'cisDeployments' | 'hasPodReadFailed'
 >;
 
-/** An input that the model works without. Each one that is missing prevents some conclusions. */
-export type OptionalInput =
-  /** Without them, a pool that no path or node ties to the cluster has an unknown owner, and no pool is retired. */
-  | 'endpoint-slices'
-  /** Without them, only pod addresses tie a pool to a Service. */
-  | 'services'
-  /** Without them, the partition of CIS does not make a pool this cluster's. */
-  | 'cis-deployments'
-  /** Without them, no pool is retired, and only a virtual server's default pool is known. */
-  | 'policies';
-
 /**
  * What is known about a cluster, indexed by address. All BIG-IPs of a site share one view. Each index is built on first use, because most
  * plans need none. Addresses are in canonical form, without a route domain.
@@ -63,15 +52,6 @@ export class ClusterView {
   get areEndpointsPending(): boolean {
     const { pods, serviceSlices, hasPodReadFailed } = this.state;
     return hasPodReadFailed === true || (serviceSlices === undefined && pods === null);
-  }
-
-  listMissingInputs(): OptionalInput[] {
-    const { services, cisDeployments } = this.state;
-    return [
-      ...(this.getEndpoints() === null ? (['endpoint-slices'] as const) : []),
-      ...(typeof services === 'object' ? [] : (['services'] as const)),
-      ...(cisDeployments === undefined ? (['cis-deployments'] as const) : []),
-    ];
   }
 
   /** Returns the lease whose subnet contains an address. */

@@ -13,7 +13,7 @@ import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp } from '../site/site.ts';
 import { once } from '../util/once.ts';
 import { type AddressPath, evaluateAddressPaths } from './address-paths.ts';
-import type { ClusterView, OptionalInput } from './cluster-view.ts';
+import type { ClusterView } from './cluster-view.ts';
 import { EvidenceScale } from './evidence.ts';
 import { findIndirectPaths } from './indirect-paths.ts';
 import { isMarkedDown, provesPath } from './member-state.ts';
@@ -120,11 +120,6 @@ export class Traffic {
   /** Returns whether a monitor marks a pod on the node as up, even if the pod's address is outside the node's subnets. */
   hasPodUpOn(node: string): boolean {
     return this.#getNodesWithPodUp().has(node);
-  }
-
-  listMissingInputs(): OptionalInput[] {
-    const lacksPolicies = this.device.policies === undefined && this.pools.length > 0;
-    return [...this.cluster.listMissingInputs(), ...(lacksPolicies ? (['policies'] as const) : [])];
   }
 
   /**

@@ -294,11 +294,3 @@ describe('a pool without a Service', () => {
     ]);
   });
 });
-
-it('names the inputs that the model had to do without', () => {
-  const members = [memberOf(POD)];
-  expect(modelTraffic({ members }, { services: [], ...cis() }).listMissingInputs()).toEqual([]);
-  expect(
-    modelTraffic({ members, policies: undefined as never }, UNREADABLE).listMissingInputs(),
-  ).toEqual(['endpoint-slices', 'services', 'cis-deployments', 'policies']);
-});
