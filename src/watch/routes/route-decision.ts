@@ -2,7 +2,12 @@
 
 import { needsRecheck } from '../../engine/recheck.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
-import { isAddressInSubnet, stripRouteDomain } from '../../model/bigip/addresses.ts';
+import {
+  isAddressInSubnet,
+  parseRouteDestination,
+  stripRouteDomain,
+} from '../../model/bigip/addresses.ts';
+import { listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import {
   isCisRoute,
   type Named,
@@ -12,14 +17,19 @@ import {
 import { filterDeviceChanges, isDeviceChange, type Plan } from '../../model/change.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { createOverlapTest, parseRange } from '../../net/overlap.ts';
+import {
+  createOverlapTest,
+  type OverlapTest,
+  parseRange,
+  subnetToRange,
+} from '../../net/overlap.ts';
 import { planApply } from '../../plan/apply.ts';
 import { findNetworksWithPoolMembers, findPodSubnet } from '../../plan/bigip/routes/route-steps.ts';
 import { mapChangesToSubnets } from '../../plan/gate/change-subnets.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../plan/options.ts';
-import { scopeToSite } from '../../site/route-domain.ts';
-import { routedBigips, type Site } from '../../site/site.ts';
+import { resolveDeviceNames, scopeToSite } from '../../site/route-domain.ts';
+import { type BigIp, routedBigips, type Site } from '../../site/site.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 
@@ -67,6 +77,23 @@ export function listSubnetsAwaitingPoolRead(decision: WriteDecision): string[] {
     ({ risk }) => risk.awaitsPoolRead || endsOnlyWithSuccessfulRead(risk),
   );
   return [...new Set(awaitingRead.flatMap(({ objects }) => objects))];
+}
+
+/** Returns whether a routing protocol, or any route but the default route, may already take a BIG-IP's traffic to the subnets. */
+export function mayHavePathBesidesDefaultRoute(
+  bigip: BigIp,
+  observed: ObservedState,
+  overlapsSubnets: OverlapTest,
+): boolean {
+  const device = getObservedDevice(observed, bigip.name);
+  if (device === null) return true;
+  if (listRoutingProtocols(device, resolveDeviceNames(bigip).routeDomain)?.length !== 0)
+    return true;
+  return device.routes.some(({ network }) => {
+    const destination = parseRouteDestination(network);
+    if (destination === null || destination.length === 0) return false;
+    return overlapsSubnets(subnetToRange(destination));
+  });
 }
 
 /** Lists the suspicions of the risks that withhold changes, each with its risk and BIG-IP. */

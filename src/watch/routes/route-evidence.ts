@@ -19,6 +19,7 @@ import {
   listSubnetsWithheldOnlyBy,
   listSuspicions,
   listWithheldSubnets,
+  mayHavePathBesidesDefaultRoute,
   requiresSuccessfulRead,
 } from './route-decision.ts';
 import type { RoutedUnit } from './routed-unit.ts';
@@ -120,17 +121,25 @@ export class RouteEvidence {
       await this.slices.refreshDeployments();
   }
 
-  /** A subnet that has just appeared and had no pool members at the last poll has no traffic that its new route could divert. */
+  /**
+   * A subnet that has just appeared and had no pool members at the last poll has no traffic that its new route could divert. If the event
+   * of its Node was delayed, pods may have become members since. That matters if a path leads to them, which the default route rarely does.
+   */
   private areRecentPoolsEnough(
     units: readonly RoutedUnit[],
     decision: WriteDecision,
     subnets: readonly string[],
   ): boolean {
+    const { observed, watched } = this.session;
     const overlapsSubnets = createOverlapTest(subnets.map(parseRange));
+    const bigips = watched.site.bigips.filter(({ name }) =>
+      units.some((unit) => unit.name === name),
+    );
     return (
       onlyCreates(decision) &&
       subnets.every((subnet) => this.joinedSubnets.hasJustJoined(subnet)) &&
-      units.every(({ pools: { recent } }) => recent && !hasMemberIn(recent, overlapsSubnets))
+      units.every(({ pools: { recent } }) => recent && !hasMemberIn(recent, overlapsSubnets)) &&
+      !bigips.some((bigip) => mayHavePathBesidesDefaultRoute(bigip, observed, overlapsSubnets))
     );
   }
 

@@ -177,6 +177,18 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     { start: 'empty', widerRoute: 'bgp', members: 'monitored' },
     [1, watch],
   ),
+  'watch does not override the BGP route of a node whose join it sees late': history(
+    { nodeCount: 1, widerRoute: 'bgp', members: 'monitored', pooledPods: 'all' },
+    [1, pruningWatch],
+    [1, { type: 'store-serves-snapshot', changesAgo: 1, seconds: 30 }],
+    [1, nodeJoins],
+  ),
+  'watch does not override the working wider route of a node whose join it sees late': history(
+    { nodeCount: 1, widerRoute: 'working', members: 'monitored', pooledPods: 'all' },
+    [1, pruningWatch],
+    [1, { type: 'store-serves-snapshot', changesAgo: 1, seconds: 30 }],
+    [1, nodeJoins],
+  ),
   'watch does not prune the route of a node that returns during slow deletions': history(
     { nodeCount: 5 },
     [1, pruningWatch],
