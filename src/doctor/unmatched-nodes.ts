@@ -104,7 +104,7 @@ function guessNetworkPrefix(ip: string): string {
  * Reports that the IP addresses in flannel's leases do not match the addresses of the Kubernetes
  * Nodes.
  *
- * @param needsAnnotations true if a BIG-IP uses VXLAN, which requires matching each lease with its Node
+ * @param needsAnnotations true if CIS manages a tunnel, which requires matching each lease with its Node
  * @returns the Node names and lease keys that this report covers, so that other checks can omit them
  */
 export function reportAddressMismatch(

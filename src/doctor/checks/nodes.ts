@@ -10,7 +10,7 @@ import type { NodeChange, Plan } from '../../model/change.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
-import { getCisBehavior } from '../../plan/nodes/cis.ts';
+import { getCisBehavior, listCisDeploymentsUsingTunnel } from '../../plan/nodes/cis.ts';
 import { vxlanBigips } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
@@ -24,7 +24,10 @@ import {
   type UnmatchedNodes,
 } from '../unmatched-nodes.ts';
 
-/** Checks that each Kubernetes Node has a lease in etcd. If a BIG-IP uses VXLAN, it also checks the Node data that CIS reads. */
+/** The planner's messages for these rules describe the effect on CIS. */
+const RULES_ABOUT_CIS: readonly Finding['rule'][] = ['node-without-lease', 'lease-without-node'];
+
+/** Checks that each Kubernetes Node has a lease in etcd. If CIS manages a tunnel, it also checks the Node data that CIS reads. */
 export function checkNodesAgainstEtcd(
   nodes: readonly KubeNode[],
   unmatched: UnmatchedNodes,
@@ -40,7 +43,8 @@ export function checkNodesAgainstEtcd(
     return;
   }
 
-  const needsAnnotations = vxlanBigips(site).length > 0;
+  const hasTunnel = vxlanBigips(site).length > 0;
+  const needsAnnotations = doesCisReadAnnotations(context);
   const localIP = localNode?.publicIP ?? '';
   const localNodeName = nodes.find(({ internalIPs }) => internalIPs.includes(localIP))?.name;
 
@@ -51,10 +55,13 @@ export function checkNodesAgainstEtcd(
     trafficByBigip,
     report,
   );
-  const missingLeases = needsAnnotations
-    ? []
-    : unmatched.nodesWithoutLease.map((node) => createMissingLeaseError(node, context));
-  for (const finding of [...plan.findings, ...missingLeases]) {
+  const findings = needsAnnotations
+    ? plan.findings
+    : [
+        ...plan.findings.filter(({ rule }) => !RULES_ABOUT_CIS.includes(rule)),
+        ...unmatched.nodesWithoutLease.map((node) => createMissingLeaseError(node, context)),
+      ];
+  for (const finding of findings) {
     // `stale-arp-entry` warns about what would happen after `apply`, so it is not a current problem.
     if (finding.rule === 'stale-arp-entry' || alreadyReported.has(finding.object ?? '')) continue;
     const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
@@ -68,10 +75,28 @@ export function checkNodesAgainstEtcd(
   const managedCount = filterManagedNodes(nodes, site).length;
   const scope = managedCount < nodes.length ? 'Every Node that is not ignored' : 'Every Node';
   report.pass('nodes-lease', `${scope} has a flannel lease (${managedCount} in total)`);
-  if (!needsAnnotations) return;
+  if (needsAnnotations) {
+    checkAnnotations(plan, unmatched, cisVersion, report);
+    checkNodesIgnoredByCis(nodes, context);
+  } else if (hasTunnel) {
+    report.skipNotApplicable(
+      ['nodes-annotations', 'nodes-cis'],
+      'Not needed, because no BIG-IP uses CIS for its tunnel',
+    );
+  }
+}
 
-  checkAnnotations(plan, unmatched, cisVersion, report);
-  checkNodesIgnoredByCis(nodes, context);
+/** Returns whether the site file or a CIS Deployment says that CIS manages a tunnel. Nothing else reads the annotations of the Nodes. */
+function doesCisReadAnnotations({ site, cisCalls, trafficByBigip }: CheckContext): boolean {
+  const deployments = typeof cisCalls === 'string' ? [] : cisCalls;
+  return vxlanBigips(site).some(({ name, cis }) => {
+    if (cis) return true;
+    const tunnelPath = trafficByBigip.get(name)?.device.tunnel?.path;
+    // If the tunnel was not read, any --flannel-name may refer to it.
+    return tunnelPath === undefined
+      ? deployments.some(({ tunnel }) => tunnel !== null)
+      : listCisDeploymentsUsingTunnel(tunnelPath, deployments).length > 0;
+  });
 }
 
 /** Reports once, instead of for each Node, that no node has a lease. A check of etcd has usually failed for the same reason. */

@@ -689,6 +689,36 @@ describe('Node annotations, taints and readiness', () => {
     ]);
     expect(findFirstFailure(checks)?.subjects).toHaveLength(30);
   });
+
+  describe('with cis: false', () => {
+    const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
+    const unannotated = [11, 12].map((n) => kubeNode(n, { annotations: {} }));
+    const listNodeProblems = (parts: Parts) =>
+      diagnoseSite({ site, nodes: read(unannotated), ...parts }).checks.filter(
+        ({ id, status }) => id.startsWith('nodes-') && (status === 'fail' || status === 'warn'),
+      );
+
+    it('ignores missing annotations, taints and leases without a Node', () => {
+      const nodes = read([kubeNode(11, { annotations: {}, noExecute: ['ha'] })]);
+      expect(listNodeProblems({ nodes, cisVersion: '2.4.1' })).toEqual([]);
+    });
+
+    it('reports a Node without a lease, and does not mention CIS', () => {
+      const problems = listNodeProblems({ nodes: read([...unannotated, kubeNode(13)]) });
+      expect(problems).toMatchObject([{ id: 'nodes-lease', status: 'fail' }]);
+      expect(JSON.stringify(problems)).not.toMatch(/CIS|annotat/);
+    });
+
+    it.each<[what: string, tunnel: string | undefined, parts: Parts, failedIds: string[]]>([
+      ['uses the tunnel', device().tunnel?.path, {}, ['nodes-annotations']],
+      ['may use the unread tunnel', '/Common/other', { bigip: NOT_READ }, ['nodes-annotations']],
+      ['uses another tunnel', '/Common/other', {}, []],
+    ])('checks the annotations only as needed if a CIS Deployment %s', (_, tunnel, parts, ids) => {
+      const cis = { name: 'cis', version: '2.16.1', agent: 'as3', makesRoutes: false };
+      const cisCalls = [{ ...cis, tunnel: tunnel ?? null, poolMemberType: 'cluster' }];
+      expect(idsOf(listNodeProblems({ ...parts, cisCalls }), 'fail')).toEqual(ids);
+    });
+  });
 });
 
 describe("the BIG-IP's tunnel and FDB", () => {
