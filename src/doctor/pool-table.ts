@@ -3,8 +3,12 @@ import type { Application, PoolProblem } from '../traffic/applications.ts';
 import { groupBy } from '../util/group-by.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import { describePoolProblem } from './application-wording.ts';
+import {
+  type ClusterEvidence,
+  listBigipsWithoutPools,
+  mayBeWrongCluster,
+} from './cluster-identity.ts';
 import type { Diagnosis } from './diagnose.ts';
-import { listBigipsWithoutPools, mayBeWrongCluster } from './verdict.ts';
 
 /** One pool on one BIG-IP. The JSON output has these fields, so they must not be renamed. */
 export interface PoolRow {
@@ -72,7 +76,7 @@ interface PoolTable {
   readonly notes: readonly string[];
 }
 
-export function buildPoolTable(diagnosis: TableInput & Pick<Diagnosis, 'observed'>): PoolTable {
+export function buildPoolTable(diagnosis: TableInput & ClusterEvidence): PoolTable {
   const bySeverity = (a: Pick<PoolRow, 'state'>, b: Pick<PoolRow, 'state'>) =>
     STATES_WORST_FIRST.indexOf(a.state) - STATES_WORST_FIRST.indexOf(b.state);
   const groups = [
@@ -124,12 +128,13 @@ function describeHealthyPools(
   return [`${pools} ${count === 1 ? 'serves all its' : 'serve all their'} ${members}.`];
 }
 
-function askAboutContext(diagnosis: Pick<Diagnosis, 'observed' | 'trafficByBigip'>): string[] {
+function askAboutContext(diagnosis: ClusterEvidence): string[] {
   const names = listBigipsWithoutPools(diagnosis);
   if (names.length === 0) return [];
-  const statement = `No pool on ${truncatedList(names)} belongs to this cluster.`;
-  if (!mayBeWrongCluster(diagnosis)) return [statement];
+  const statement = `No pool on ${truncatedList(names)} belongs to this cluster`;
+  if (names.length < diagnosis.trafficByBigip.size) return [`${statement}.`];
+  if (!mayBeWrongCluster(diagnosis)) return [`${statement} yet.`];
 
   const source = diagnosis.observed.nodes.state === 'read' ? 'Kubernetes context' : 'etcd';
-  return [`${statement} Is this the right ${source}? Check that before you change anything.`];
+  return [`${statement}. Is this the right ${source}? Check that before you change anything.`];
 }

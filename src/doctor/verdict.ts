@@ -7,7 +7,6 @@ import type { Application, PoolProblem } from '../traffic/applications.ts';
 import { hasOnlyDisabledVirtualServers } from '../traffic/member-service.ts';
 import { isMarkedDown, provesPath } from '../traffic/member-state.ts';
 import { isInMaintenance } from '../traffic/paths.ts';
-import type { Pool } from '../traffic/pools.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 import { groupBy } from '../util/group-by.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
@@ -15,7 +14,7 @@ import { nameApplication } from './application-wording.ts';
 import { type Check, findFirstFailure } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import { isProviderNeededForChecks } from './check-selection.ts';
-import { arePoolsKnown } from './impact.ts';
+import { listBigipsWithoutPools } from './cluster-identity.ts';
 
 export interface Verdict {
   readonly traffic: 'verified' | 'lost' | 'not-verified';
@@ -213,25 +212,6 @@ function servesClientsFromCluster({ pool, servingCount, problem }: Application):
 function describeMissingPools(input: VerdictInput): string[] {
   const names = listBigipsWithoutPools(input);
   return names.length > 0 ? [`No pool on ${truncatedList(names)} belongs to this cluster.`] : [];
-}
-
-/** Returns whether no BIG-IP has a pool of this cluster. If one of them has, the cluster is the right one. */
-export function mayBeWrongCluster(
-  input: Pick<VerdictInput, 'trafficByBigip' | 'observed'>,
-): boolean {
-  const { length } = listBigipsWithoutPools(input);
-  return length > 0 && length === input.trafficByBigip.size;
-}
-
-/** Lists the BIG-IPs whose pools were read, and of which none belongs to this cluster. */
-export function listBigipsWithoutPools({
-  trafficByBigip,
-  observed,
-}: Pick<VerdictInput, 'trafficByBigip' | 'observed'>): string[] {
-  const isOurs = ({ owner, clusterMembers }: Pool) => owner === 'ours' || clusterMembers.length > 0;
-  return [...trafficByBigip]
-    .filter(([name, { pools }]) => arePoolsKnown(name, observed) && !pools.some(isOurs))
-    .map(([name]) => name);
 }
 
 function describeApplications(

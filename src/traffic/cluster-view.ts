@@ -114,6 +114,11 @@ export class ClusterView {
     return nodeName === node || ips.some((ip) => this.findNodeByAddress(ip) === node);
   }
 
+  /** Returns whether Kubernetes has a Node for a node, which is named by its Node or by its lease. */
+  hasNode(node: string): boolean {
+    return this.#getReadiness().has(node);
+  }
+
   /** Returns whether a Node is not Ready, or has been deleted. */
   isNodeLost(nodeName: string): boolean {
     return (

@@ -1,6 +1,6 @@
 import { type Check, findFirstFailure, isReadFailure } from '../check.ts';
+import { mayBeWrongCluster } from '../cluster-identity.ts';
 import type { Diagnosis } from '../diagnose.ts';
-import { mayBeWrongCluster } from '../verdict.ts';
 import type { Derivation } from './derivation.ts';
 
 interface NextCommands {

@@ -13,8 +13,22 @@ import {
   WEB_PODS,
   WEB_POOL,
 } from './application-site.ts';
-import { buildClusterSite, ROUTED_BIGIP } from './node-cluster.ts';
-import { diagnoseSite, failed, LEASES, NOT_READ, read } from './observations.ts';
+import {
+  buildClusterSite,
+  diagnoseCluster,
+  flannelNode,
+  ROUTED_BIGIP,
+  routeTo,
+} from './node-cluster.ts';
+import {
+  diagnoseSite,
+  failed,
+  kubeNode,
+  LEASES,
+  NOT_READ,
+  read,
+  device as tunnelDevice,
+} from './observations.ts';
 
 const UP_MEMBERS = members(WEB_PODS, 'up');
 const PAIR = buildClusterSite({
@@ -113,6 +127,62 @@ describe('the next step', () => {
   it('questions the cluster before any fix if no pool belongs to it', () => {
     const { text } = diagnoseApplications({ device: { routes: CIS_ROUTES.slice(1) } });
     expect(text).toContain('Next step: No pool belongs to this cluster, so check that it is');
+  });
+});
+
+describe('if no pool belongs to the cluster, the report', () => {
+  const NO_POOL_YET = ['No pool on bigip-1 belongs to this cluster yet.'];
+  const QUESTION = [expect.stringContaining('cluster. Is this the right Kubernetes context?')];
+  const nodes = [11, 12, 13].map((n) => flannelNode(n));
+  const routes = [11, 12, 13].map((n) => routeTo(n));
+  const otherNodes = [11, 12, 13].map((n) => flannelNode(n, {}, { ip: `10.9.9.${n}` }));
+
+  it.each([
+    [
+      'accepts the context if the routes lead to the nodes',
+      { nodes, device: { routes } },
+      NO_POOL_YET,
+    ],
+    [
+      'accepts the context if only a new node has no route',
+      { nodes, device: { routes: routes.slice(1) } },
+      NO_POOL_YET,
+    ],
+    [
+      'questions the context if few routes match',
+      { nodes, device: { routes: routes.slice(2) } },
+      QUESTION,
+    ],
+    [
+      'questions the context if the routes lead to other nodes',
+      { nodes: otherNodes, device: { routes } },
+      QUESTION,
+    ],
+    [
+      'questions the context without a site file',
+      { nodes, device: { routes }, isSiteDerived: true },
+      QUESTION,
+    ],
+  ])('%s', (_, parts, notes) => {
+    expect(buildPoolTable(diagnoseCluster(parts)).notes).toEqual(notes);
+  });
+
+  const otherNode = kubeNode(99, { annotations: {} });
+  it.each([
+    ['accepts the context if a new tunnel has its lease', {}, NO_POOL_YET],
+    [
+      'questions the context if the tunnel has no lease',
+      { keys: buildSnapshot({ leases: LEASES.slice(0, 2) }) },
+      QUESTION,
+    ],
+    [
+      'questions the context if the leases in etcd match no Node',
+      { nodes: read([otherNode]) },
+      QUESTION,
+    ],
+  ])('%s', (_, parts, notes) => {
+    const bigip = read(tunnelDevice({ members: [], fdb: [], arp: [] }));
+    expect(buildPoolTable(diagnoseSite({ bigip, ...parts })).notes).toEqual(notes);
   });
 });
 
