@@ -8,6 +8,7 @@ import type { BigIp } from '../site/site.ts';
 import type { Check, CheckId } from './check.ts';
 import { CHECK_ID_BY_RESOURCE_KIND } from './checks/drift.ts';
 import type { Diagnosis } from './diagnose.ts';
+import { describeWrongGateway } from './paths/wrong-gateway.ts';
 import type { PingDestination } from './ping.ts';
 
 /** These checks test end to end whether packets arrive. */
@@ -74,13 +75,12 @@ function explainLostPing(
     };
   }
 
-  const trace = trafficByBigip
-    .get(name)
-    ?.paths.find(
-      (path) => path.lease.name === lease.name && isAddressInSubnet(address, path.subnet),
-    );
+  const traffic = trafficByBigip.get(name);
+  const trace = traffic?.paths.find(
+    (path) => path.lease.name === lease.name && isAddressInSubnet(address, path.subnet),
+  );
   // If only some pods are unreachable, the trace does not show whether this pod is one of them.
-  if (trace?.reaches !== 'none' || trace.missing === null) return null;
+  if (!traffic || trace?.reaches !== 'none' || trace.missing === null) return null;
 
   const lacksTunnel = bigip.mode === 'vxlan' && device.tunnel === null;
   const id = lacksTunnel
@@ -95,6 +95,8 @@ function explainLostPing(
   if (rootCause) return rootCause;
 
   const { remediation, advice } = related ?? {};
-  const message = `${name} cannot reach ${address} on ${lease.name}, because it is missing ${describeMissingObject(trace)}.`;
+  const fault =
+    describeWrongGateway(trace, traffic) ?? `it is missing ${describeMissingObject(trace)}`;
+  const message = `${name} cannot reach ${address} on ${lease.name}, because ${fault}.`;
   return { ...failure, id, message, remediation, advice };
 }

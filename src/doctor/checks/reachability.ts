@@ -23,7 +23,7 @@ import {
   type UntestedCarrier,
 } from '../../traffic/untested-paths.ts';
 import { groupBy } from '../../util/group-by.ts';
-import { truncatedList } from '../../util/wording.ts';
+import { capitalizeSentence, truncatedList } from '../../util/wording.ts';
 import type { CheckId } from '../check.ts';
 import type { CheckContext, CheckContextWithLeases } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
@@ -40,6 +40,7 @@ import {
 import { describeRouteTakeover, suggestOwnerFix } from '../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../paths/path-analysis.ts';
 import { formatPathDestinations, isPathToRunningNode, listPathNodes } from '../paths/pod-paths.ts';
+import { describeWrongGateway } from '../paths/wrong-gateway.ts';
 import { formatExpectedAndFound, suggestApply } from '../remediation.ts';
 import { CHECK_ID_BY_RESOURCE_KIND, listDriftChanges } from './drift.ts';
 
@@ -134,7 +135,7 @@ function reportRoutesThroughOtherNode(
   if (detours.length === 0) return;
 
   context.report.problem('bigip-routes', {
-    message: `${bigip.name} reaches the pods on ${formatPathDestinations(detours)} only through another node, so a reboot of that node would cut them off. It is missing ${describeMissingObjects(detours)}.`,
+    message: `${bigip.name} reaches the pods on ${formatPathDestinations(detours)} only through another node, so a reboot of that node would cut them off. ${capitalizeSentence(describeFault(detours, analysis.traffic))}.`,
     subjects: [bigip.name],
     impact: BREAKS_LATER,
     ...suggestFixForUnreachablePods('bigip-routes', detours, true, analysis, context),
@@ -179,7 +180,7 @@ function describeUnreachablePods(
   const tunnel = findCniTunnel(lostPaths, analysis.traffic);
   const explanation = tunnel
     ? `. It sends their packets into the tunnel ${tunnel}, and gets no replies`
-    : `, because it is missing ${describeMissingObjects(lostPaths)}`;
+    : `, because ${describeFault(lostPaths, analysis.traffic)}`;
   return {
     message: `${bigipName} cannot reach ${scope} ${formatPathDestinations(lostPaths)}${explanation}.`,
     subjects: [bigipName],
@@ -192,6 +193,16 @@ function describeCarrier(carrier: UntestedCarrier): string {
   return carrier.kind === 'route'
     ? `the route to ${carrier.network}`
     : carrier.protocols.join(' or ');
+}
+
+/** Says in a clause what is wrong with the paths. A route that exists is not called missing. */
+function describeFault(paths: readonly SubnetPath[], traffic: Traffic): string {
+  const [first] = paths;
+  const wrongGateway = first && describeWrongGateway(first, traffic);
+  if (!wrongGateway) return `it is missing ${describeMissingObjects(paths)}`;
+  return paths.length === 1
+    ? wrongGateway
+    : `it has no correct routes to these subnets. For example, ${wrongGateway}`;
 }
 
 function describeMissingObjects(paths: readonly SubnetPath[]): string {
