@@ -80,7 +80,7 @@ export function createNoPingSentError(
     const [name, { failure }] = failedBigip;
     const nodeHint = site.cni === 'flannel' && !isIpv6Only ? ', or run this command on a node' : '';
     return new CliError(withFullStop(`${name} could not send a ping: ${failure}`), {
-      fix: `Try a different BIG-IP user${nodeHint}.`,
+      fix: `Try a BIG-IP account with the Resource Administrator or Administrator role${nodeHint}.`,
     });
   }
 

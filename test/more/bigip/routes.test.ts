@@ -449,7 +449,7 @@ describe('a BIG-IP with static routes', () => {
     bigip.fail({ path: 'util/ping', answer: 'role', times: 9 });
     expect(await createSite([bigip]).run(['doctor', 'ping', '10.244.23.5'])).toEndWith(1, {
       stderr:
-        'error: bigip-1 could not send a ping: the BIG-IP account does not have permission to run ping. Try a different BIG-IP user, or run this command on a node.\n',
+        'error: bigip-1 could not send a ping: the BIG-IP account does not have permission to run ping. Try a BIG-IP account with the Resource Administrator or Administrator role, or run this command on a node.\n',
     });
   });
 
