@@ -1,6 +1,7 @@
 /** Puts the problems of applications into words, for the table of pools, the checks and `doctor trace`. */
 
 import type { Application, PoolProblem } from '../traffic/applications.ts';
+import { hasOnlyDisabledVirtualServers } from '../traffic/member-service.ts';
 import { isMarkedDown } from '../traffic/member-state.ts';
 import type { Member } from '../traffic/pools.ts';
 import { toCanonicalIP } from '../traffic/service-index.ts';
@@ -11,6 +12,26 @@ import { pluralize, truncatedList } from '../util/wording.ts';
 /** Names an application by its Service, or by its pool if the Service is unknown. */
 export function nameApplication({ pool }: Pick<Application, 'pool'>): string {
   return pool.service?.name ?? pool.path;
+}
+
+/**
+ * Describes the loss of an application whose monitors have taken every affected member out of rotation, as the rest of a sentence about
+ * the application. The other members then get all its requests. Returns null if requests fail.
+ *
+ * @param losingPools the application's pools that have a loss
+ */
+export function describeLostMembers(losingPools: readonly Application[]): string | null {
+  const servesAllRequests = ({ pool, loss, members }: Application) =>
+    loss === 'some' &&
+    !hasOnlyDisabledVirtualServers(pool) &&
+    members.every(({ member, losesTraffic }) => !losesTraffic || isMarkedDown(member));
+  const [first, ...otherPools] = losingPools;
+  if (first === undefined || !losingPools.every(servesAllRequests)) return null;
+  // Several pools may hold the same pods, so their members cannot be added up.
+  if (otherPools.length > 0) return 'has lost some members';
+
+  const downCount = first.members.filter(({ member }) => isMarkedDown(member)).length;
+  return `has lost ${downCount} of ${first.members.length} members`;
 }
 
 /** Describes the problem of a pool in a short sentence without a full stop. Returns null if it has none. */

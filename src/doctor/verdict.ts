@@ -10,7 +10,7 @@ import { isInMaintenance } from '../traffic/paths.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 import { groupBy } from '../util/group-by.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
-import { nameApplication } from './application-wording.ts';
+import { describeLostMembers, nameApplication } from './application-wording.ts';
 import { type Check, findFirstFailure } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import { isProviderNeededForChecks } from './check-selection.ts';
@@ -102,12 +102,18 @@ function describeLosses(
   );
   // A Service may have several pools, or a pool on several active units.
   const servedNames = new Set(applications.filter(servesClients).map(nameApplication));
-  const namesByExtent = groupBy([...new Set(losses.map(nameApplication))], (name) =>
-    servedNames.has(name) ? 'some' : 'all',
-  );
-  const clauses = (['all', 'some'] as const).flatMap((extent) => {
+  const lossesByName = groupBy(losses, nameApplication);
+  const describeMembersOf = (name: string) => describeLostMembers(lossesByName.get(name) ?? []);
+  const namesByExtent = groupBy([...lossesByName.keys()], (name) => {
+    if (describeMembersOf(name) !== null) return 'members';
+    return servedNames.has(name) ? 'some' : 'all';
+  });
+  const clauses = (['all', 'some', 'members'] as const).flatMap((extent) => {
     const names = namesByExtent.get(extent);
-    return names ? `${extent} requests to ${truncatedList(names)} fail` : [];
+    if (names === undefined) return [];
+    if (extent !== 'members') return `${extent} requests to ${truncatedList(names)} fail`;
+    const [name = ''] = names;
+    return `${truncatedList(names)} ${names.length === 1 ? describeMembersOf(name) : 'have lost some members'}`;
   });
   return `: ${isTotal && losses.length > 1 ? 'no pool of this cluster serves its clients' : clauses.join(', and ')}`;
 }

@@ -9,7 +9,7 @@ import type { PoolFrontend } from '../../traffic/pool-usage.ts';
 import type { Pool } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { pluralize, truncatedList, withFullStop } from '../../util/wording.ts';
-import { describePoolProblem } from '../application-wording.ts';
+import { describeLostMembers, describePoolProblem } from '../application-wording.ts';
 import { type Check, isReadFailure } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import { arePoolsKnown } from '../impact.ts';
@@ -122,7 +122,10 @@ function findFault(pools: readonly TracedPool[]): string | null {
   if (faultyPool) {
     const { application, traffic } = faultyPool;
     const isPartlyServed = exposedPools.some((pool) => pool.application.servingCount > 0);
-    const loss = isPartlyServed ? 'loses some requests' : 'loses all requests';
+    const losingPools = pools.map((pool) => pool.application).filter(({ loss }) => loss !== null);
+    const loss = isPartlyServed
+      ? (describeLostMembers(losingPools) ?? 'loses some requests')
+      : 'loses all requests';
     const problem = describePoolProblem(application, traffic) ?? 'No member serves';
     return `${application.loss === null ? 'has no serving member in a pool' : loss}. ${problem}.`;
   }

@@ -205,6 +205,16 @@ describe('the verdict of doctor trace', () => {
     });
   });
 
+  it('fails, but claims no lost request, if the member that is cut off is marked down', () => {
+    const members = WEB_IPS.flatMap((ip) =>
+      membersOf(WEB, [ip], { monitored: ip.startsWith('10.244.2.') ? 'down' : 'up' }),
+    );
+    expect(trace('shop/web', { routes: [routeTo(1), routeTo(3)], members })).toMatchObject({
+      ok: false,
+      message: 'Service shop/web has lost 1 of 2 members. No correct route to node-2.',
+    });
+  });
+
   it('passes with a warning if one monitor is down on a proven path', () => {
     const members = [...DEVICE.members, ...membersOf(WEB, ['10.244.1.6'], { monitored: 'down' })];
     const podIPs = { web: [...WEB_IPS, '10.244.1.6'] };

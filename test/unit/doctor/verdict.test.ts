@@ -92,6 +92,21 @@ describe('the verdict', () => {
     expect(text).toContain('Traffic is lost: some requests to shop/web fail.');
   });
 
+  it('counts no members if several applications have lost some', () => {
+    const pods = { web: WEB_PODS, api: ['10.244.11.3', '10.244.12.3'] };
+    const { text } = diagnoseApplications({
+      services: Object.entries(pods).map(([name, ips]) => service(name, ips)),
+      device: {
+        routes: CIS_ROUTES.slice(1),
+        members: Object.entries(pods).flatMap(([name, ips]) => [
+          ...members(ips.slice(0, 1), 'down', { pool: `/k8s/Shared/${name}_8080_shop` }),
+          ...members(ips.slice(1), 'up', { pool: `/k8s/Shared/${name}_8080_shop` }),
+        ]),
+      },
+    });
+    expect(text).toContain('Traffic is lost: shop/api, shop/web have lost some members.');
+  });
+
   it('does not count a pool whose virtual server is disabled as verified', () => {
     const automap = [{ path: '/k8s/vs', pool: WEB_POOL, rules: [], trafficGroup: '' }];
     const { text } = diagnoseApplications({

@@ -121,8 +121,8 @@ const containing = (text: string) => expect.stringContaining(text);
 describe('traffic is lost', () => {
   test.each<[string, Changes, string, 'all' | 'some']>([
     [
-      'the path to a ready member is broken',
-      { members: [web(POD_11, 'up'), web(POD_12, 'down')], device: { routes: [siteRoute(11)] } },
+      'the path to a selected member is broken',
+      { members: [web(POD_11), web(POD_12)], device: { routes: [siteRoute(11)] } },
       'no-path',
       'some',
     ],
@@ -167,6 +167,17 @@ describe('traffic is lost', () => {
   ])('if %s', (_, changes, problem, loss) => {
     const message = containing(`${loss} requests to shop/web fail`);
     expect(judge(changes)).toMatchObject({ traffic: 'lost', ok: false, problem, loss, message });
+  });
+
+  test('if the path to a ready member is broken, although no request fails once it is down', () => {
+    const members = [web(POD_11, 'up'), web(POD_12, 'down')];
+    expect(judge({ members, device: { routes: [siteRoute(11)] } })).toMatchObject({
+      traffic: 'lost',
+      ok: false,
+      problem: 'no-path',
+      loss: 'some',
+      message: containing('Traffic is lost: shop/web has lost 1 of 2 members.'),
+    });
   });
 
   test('if the BIG-IP has no path to a selected member, even if no Service has its pod', () => {
