@@ -1,7 +1,7 @@
 /** Plans the routes, FDB records and ARP entries of an HA group for `watch`, and interprets the gate's decision. Nothing here does I/O. */
 
 import { needsRecheck } from '../../engine/recheck.ts';
-import { resolveSite } from '../../leases/resolve-site.ts';
+import { resolveRouteDomain, resolveSite } from '../../leases/resolve-site.ts';
 import {
   isAddressInSubnet,
   parseRouteDestination,
@@ -87,8 +87,8 @@ export function mayHavePathBesidesDefaultRoute(
 ): boolean {
   const device = getObservedDevice(observed, bigip.name);
   if (device === null) return true;
-  if (listRoutingProtocols(device, resolveDeviceNames(bigip).routeDomain)?.length !== 0)
-    return true;
+  const { routeDomain } = resolveDeviceNames(resolveRouteDomain(bigip, device));
+  if (listRoutingProtocols(device, routeDomain)?.length !== 0) return true;
   return device.routes.some(({ network }) => {
     const destination = parseRouteDestination(network);
     if (destination === null || destination.length === 0) return false;

@@ -178,7 +178,7 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [1, watch],
   ),
   'watch does not override the BGP route of a node whose join it sees late': history(
-    { nodeCount: 1, widerRoute: 'bgp', members: 'monitored', pooledPods: 'all' },
+    { nodeCount: 1, widerRoute: 'bgp', members: 'monitored', pooledPods: 'all', routeDomain: 2 },
     [1, pruningWatch],
     [1, { type: 'store-serves-snapshot', changesAgo: 1, seconds: 30 }],
     [1, nodeJoins],
