@@ -3,7 +3,7 @@
 #   kubectl apply -k .
 #   kubectl -n flannel-bigip create secret generic bigip-login --from-literal=username=flannel-bigip --from-file="$HOME/password"
 #   kubectl -n flannel-bigip rollout status deployment/watch
-# ~/password contains the BIG-IP password. Do not commit it to Git. The pod starts once the Secret exists.
+# ~/password contains the BIG-IP password. Create it with mode 600, and delete it afterwards. The pod starts once the Secret exists.
 # Other commands run in the pod without further arguments:
 #   kubectl -n flannel-bigip exec deployment/watch -- flannel-bigip doctor
 #   kubectl -n flannel-bigip exec -it deployment/watch -- flannel-bigip apply
