@@ -61,7 +61,10 @@ export function checkNodesAgainstEtcd(
         ...plan.findings.filter(({ rule }) => !RULES_ABOUT_CIS.includes(rule)),
         ...unmatched.nodesWithoutLease.map((node) => createMissingLeaseError(node, context)),
       ];
+  // Without a site file, a BIG-IP that was not read is assumed to use static routes, although it may have a tunnel.
+  const isModeAssumed = context.isSiteDerived === true && trafficByBigip.size < site.bigips.length;
   for (const finding of findings) {
+    if (finding.rule === 'other-mode-left' && isModeAssumed) continue;
     // `stale-arp-entry` warns about what would happen after `apply`, so it is not a current problem.
     if (finding.rule === 'stale-arp-entry' || alreadyReported.has(finding.object ?? '')) continue;
     const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);

@@ -317,3 +317,15 @@ describe('a ping that a BIG-IP has lost', () => {
     expect(explain('10.244.11.9')).toEqual([]);
   });
 });
+
+it('calls annotations left over only if the mode is known from the site file or the BIG-IP', () => {
+  const parts = { site: ETCD_SITE, nodes: [kubeNode(11)] };
+  const etcd = withEtcd([node(11)]);
+  const unread = { ...etcd, bigips: new Map() };
+  const listRules = (more: ClusterParts) =>
+    checkLeases({ ...parts, ...more }).flatMap(({ rule }) => rule ?? []);
+
+  expect(listRules({ observed: unread })).toEqual(['other-mode-left']);
+  expect(listRules({ observed: etcd, isSiteDerived: true })).toEqual(['other-mode-left']);
+  expect(listRules({ observed: unread, isSiteDerived: true })).toEqual([]);
+});
