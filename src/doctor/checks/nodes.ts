@@ -61,12 +61,8 @@ export function checkNodesAgainstEtcd(
         ...plan.findings.filter(({ rule }) => !RULES_ABOUT_CIS.includes(rule)),
         ...unmatched.nodesWithoutLease.map((node) => createMissingLeaseError(node, context)),
       ];
-  // Without a site file, a BIG-IP that was not read is assumed to use static routes, although it may have a tunnel.
-  const isModeAssumed = context.isSiteDerived === true && trafficByBigip.size < site.bigips.length;
   for (const finding of findings) {
-    if (finding.rule === 'other-mode-left' && isModeAssumed) continue;
-    // `stale-arp-entry` warns about what would happen after `apply`, so it is not a current problem.
-    if (finding.rule === 'stale-arp-entry' || alreadyReported.has(finding.object ?? '')) continue;
+    if (!isCurrentProblem(finding, context) || alreadyReported.has(finding.object ?? '')) continue;
     const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
     reportNodeFinding(finding, impact, finding.object === localNodeName, api, report);
   }
@@ -87,6 +83,16 @@ export function checkNodesAgainstEtcd(
       'Not needed, because no BIG-IP uses CIS for its tunnel',
     );
   }
+}
+
+function isCurrentProblem({ rule }: Finding, context: CheckContext): boolean {
+  // This rule warns about what would happen after `apply`.
+  if (rule === 'stale-arp-entry') return false;
+
+  // Without a site file, a BIG-IP that was not read is assumed to use static routes, although it may have a tunnel.
+  const { site, isSiteDerived, trafficByBigip } = context;
+  const isModeAssumed = isSiteDerived === true && trafficByBigip.size < site.bigips.length;
+  return !(rule === 'other-mode-left' && isModeAssumed);
 }
 
 /** Returns whether the site file or a CIS Deployment says that CIS manages a tunnel. Nothing else reads the annotations of the Nodes. */

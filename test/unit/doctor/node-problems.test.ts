@@ -322,8 +322,10 @@ it('calls annotations left over only if the mode is known from the site file or 
   const parts = { site: ETCD_SITE, nodes: [kubeNode(11)] };
   const etcd = withEtcd([node(11)]);
   const unread = { ...etcd, bigips: new Map() };
-  const listRules = (more: ClusterParts) =>
-    checkLeases({ ...parts, ...more }).flatMap(({ rule }) => rule ?? []);
+  const listRules = (more: Partial<ClusterParts>) =>
+    diagnoseCluster({ ...parts, ...more })
+      .checks.filter(({ id }) => id === 'nodes-lease')
+      .flatMap(({ rule }) => rule ?? []);
 
   expect(listRules({ observed: unread })).toEqual(['other-mode-left']);
   expect(listRules({ observed: etcd, isSiteDerived: true })).toEqual(['other-mode-left']);
