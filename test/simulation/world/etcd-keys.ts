@@ -30,6 +30,7 @@ export class EtcdKeys {
   revision = 100 * RESTORED_REVISIONS;
   clusterId = '1';
   isDown = false;
+  #otherClusterCount = 0;
 
   constructor(isDualStack = false) {
     this.write(ETCD_CONFIG_KEY, renderNetworkConfig(isDualStack));
@@ -56,7 +57,8 @@ export class EtcdKeys {
     this.isDown = records === null;
     if (records === null) return;
 
-    this.clusterId = source === 'other-cluster' ? '2' : '1';
+    if (source === 'other-cluster' && breaksWatches) this.#otherClusterCount++;
+    this.clusterId = String(source === 'other-cluster' ? 1 + this.#otherClusterCount : 1);
     if (source === 'snapshot' && breaksWatches && !wasDown) {
       this.revision -= RESTORED_REVISIONS;
       for (const { key, value, expires } of [...this.keys.values()])

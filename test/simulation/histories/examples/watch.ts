@@ -22,6 +22,12 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [1, { type: 'node-is-replaced', node: 0 }],
     [45, { type: 'store-serves-snapshot', changesAgo: 2 }],
   ),
+  'watch does not take a switch between two other clusters for events': history(
+    { leases: 'etcd', nodeCount: 4, members: 'unmonitored' },
+    [1, watch],
+    [0, { type: 'store-serves-other-cluster', sharedNode: 0, seconds: 90 }],
+    [20, { type: 'store-serves-other-cluster', sharedNode: 3, seconds: 8 }],
+  ),
   'watch does not follow another cluster that matches one stale route': history(
     { members: 'unmonitored' },
     [1, nodeLeaves(0)],
