@@ -143,7 +143,15 @@ function isWithheldOnStandby(world: World, standby: Unit, write: EntryWrite): bo
     const lagsBehind = (subnet: string) =>
       views.some(({ records }) => !followsLease(standby.entries, records ?? [], subnet)) &&
       listPodAddresses(subnet).some(differsFromActive);
-    return !pods.some((pod) => hasSteadyState(pod, 'up')) && world.cluster.subnets.some(lagsBehind);
+    // The guards count only the site's own routes, so a route that someone has taken over on the standby unit also changes its verdict.
+    const isManualOnStandby = (route: Entry) => {
+      const counterpart = findEntry(standby.entries, 'route', route.match);
+      return counterpart !== undefined && !isOwned(counterpart);
+    };
+    const isDifferent =
+      world.cluster.subnets.some(lagsBehind) ||
+      listSiteRoutes(unit.entries).some(isManualOnStandby);
+    return isDifferent && !pods.some((pod) => hasSteadyState(pod, 'up'));
   }
 
   const mayBeInUse = (pod: string) => {
