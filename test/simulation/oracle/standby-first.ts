@@ -161,8 +161,10 @@ function isWithheldOnStandby(world: World, standby: Unit, write: EntryWrite): bo
       hop?.address === DEFAULT_GATEWAY && world.options.widerRoute === 'default';
     return hop !== null && !followsDefaultRoute && !isUnused;
   };
+  // While the store is unreachable, `watch` creates missing routes from the leases that it last read.
+  const lastReadableView = world.leaseSource.views.filter(({ records }) => records).slice(-1);
   const doubtsLeases = (subnet: string) =>
-    views.some(
+    [...views, ...lastReadableView].some(
       ({ records }) =>
         records && compareRoutes(standby.entries, records, subnet).contradicted.length > 0,
     );
