@@ -1,4 +1,4 @@
-// Lists the pools that serve nobody or lose some traffic. A single read can mistake a rollout for either, because CIS and the monitors
+// Lists the pools that serve no client or lose some traffic. A single read can mistake a rollout for either, because CIS and the monitors
 // follow the pods with a delay. A failure is therefore confirmed only as far as the previous read has shown it too.
 
 import type { Application, PoolProblem } from '../../traffic/applications.ts';
@@ -10,7 +10,7 @@ export interface PoolFailure {
   readonly service: string;
   readonly problem: PoolProblem;
   readonly servesNobody: boolean;
-  /** False if the application itself or its administrator is the reason why the pool serves nobody. */
+  /** False if the application itself or its administrator is the reason why the pool serves no client. */
   readonly losesTraffic: boolean;
   /** Maps the pool, address and port of each member that loses traffic to its node, by the name of the lease. */
   readonly lostMembers: ReadonlyMap<string, string | null>;
