@@ -53,10 +53,16 @@ export function listCisBigips(site: Site): TunnelBigIp[] {
 
 /** Reports the annotation changes that would cut off pool members that are up. A BIG-IP that was not read adds no risk. */
 export function assessVtepChanges(site: Site, observed: ObservedState): Risk[] {
-  const changes = listVtepChanges(site, observed);
-  return listCisBigips(site).flatMap((bigip) => {
+  const unitsWithMembers = listCisBigips(site).flatMap((bigip) => {
     const device = getObservedDevice(observed, bigip.name);
-    const nodeNames = device ? [...findLiveMemberPerNode(changes, bigip, device).keys()] : [];
+    return device !== null && device.members.length > 0 ? { bigip, device } : [];
+  });
+  // Comparing thousands of Nodes with their leases would delay each annotation of `watch`, which plans without the pools.
+  if (unitsWithMembers.length === 0) return [];
+
+  const changes = listVtepChanges(site, observed);
+  return unitsWithMembers.flatMap(({ bigip, device }) => {
+    const nodeNames = [...findLiveMemberPerNode(changes, bigip, device).keys()];
     return nodeNames.length > 0 ? [createVtepInUseRisk(bigip.name, nodeNames)] : [];
   });
 }

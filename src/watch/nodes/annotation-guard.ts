@@ -50,7 +50,8 @@ export class AnnotationGuard {
    */
   assess(observed: ObservedState, listCount: number, hasDrift: boolean): Risk[] {
     const { site } = this.session.watched;
-    const changes = hasDrift ? listVtepChanges(site, observed) : [];
+    const needsComparison = hasDrift && this.#listedChanges.maySelect(listCount);
+    const changes = needsComparison ? listVtepChanges(site, observed) : [];
     const { listed, hasNewChange } = this.#listedChanges.select(
       changes,
       listCount,

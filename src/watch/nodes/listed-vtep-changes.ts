@@ -10,6 +10,11 @@ export class ListedVtepChanges {
   #listCount = 0;
   #keys: ReadonlySet<string> = new Set();
 
+  /** Returns false if `select` would return nothing for any differences, because nothing was listed since they were last resolved. */
+  maySelect(listCount: number): boolean {
+    return listCount !== this.#listCount || this.#keys.size > 0;
+  }
+
   /**
    * @param changes all current differences
    * @param listCount how often the leases and the Nodes have been listed so far
