@@ -54,16 +54,18 @@ export class PacketTracer {
   readonly #resolver: Resolver;
   readonly #routeDomain: number;
   readonly #table: ForwardingTable;
-  /** The pod IPs of each node, from the ARP entries of CIS and from the pool members that are not marked down. */
+  /** The pod IPs of each node, from the ARP entries of CIS and from the pool members that are ready or not marked down. */
   readonly #podsByLease: ReadonlyMap<Lease | undefined, readonly string[]>;
   readonly #nodeAddresses: NodeAddressIndex;
   #allNodeAddresses: ReadonlySet<string> | null = null;
 
+  /** @param readyDownPods the addresses of the members that are marked down although their pods are ready */
   constructor(
     readonly leases: readonly Lease[],
     readonly device: DeviceState,
     readonly bigip: BigIp,
     readonly site: Site,
+    readonly readyDownPods: ReadonlySet<string> = new Set(),
   ) {
     const { routeDomain } = resolveDeviceNames(bigip);
     this.#resolver = new Resolver(device);
@@ -73,6 +75,7 @@ export class PacketTracer {
     const activeMembers = device.members.filter(mayCarryTraffic);
     // Another cluster may use the same pod addresses in another route domain.
     const podAddresses = [
+      ...readyDownPods,
       ...activeMembers.map(({ address }) => address),
       ...listCisArpEntries(device).map(({ ipAddress }) => ipAddress),
     ].filter((address) => parseRouteDomain(address) === routeDomain);
@@ -178,6 +181,20 @@ export class PacketTracer {
       viaObjects: [...tunnelTrace.viaObjects, ...correctEntries],
       podsWithArpEntry: correctEntries.length,
     };
+    const cutOffPods = podsInSubnet.filter(
+      (address) =>
+        this.readyDownPods.has(appendRouteDomain(address, this.#routeDomain)) &&
+        this.findArpEntry(address) === null,
+    );
+    if (cutOffPods.length > 0) {
+      const missing = {
+        target: 'arp-entry',
+        reason: 'lost-pod-entries',
+        pods: cutOffPods,
+      } as const;
+      return { ...trace, reaches: 'some', missing };
+    }
+
     const unreachablePod = podsInSubnet.find(
       (address) => this.findArpEntry(address)?.macAddress !== mac,
     );

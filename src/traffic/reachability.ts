@@ -67,6 +67,12 @@ export type MissingObject =
       readonly nodeMac: string;
       readonly entryMac: string | null;
     }
+  /** These pods are ready, but have been without an entry for so long that monitors have marked them as down. */
+  | {
+      readonly target: 'arp-entry';
+      readonly reason: 'lost-pod-entries';
+      readonly pods: readonly string[];
+    }
   | { readonly target: 'fdb-record'; readonly reason: 'no-record'; readonly mac: string }
   | {
       readonly target: 'fdb-record';

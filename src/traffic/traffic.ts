@@ -74,6 +74,11 @@ export class Traffic {
     return this.#getPoolDifferences();
   }
 
+  /** The addresses of the members that are marked down although their pods are ready. In a tunnel, each still needs its ARP entry. */
+  get readyDownPods(): ReadonlySet<string> {
+    return this.#getReadyDownPods();
+  }
+
   /** False for the standby unit of an HA pair, and for a unit that is offline. */
   get isActive(): boolean {
     return ['active', null].includes(this.device.failoverState);
@@ -141,10 +146,16 @@ export class Traffic {
 
   private traceWith(
     device: DeviceState,
-    { members, indirectPaths }: Omit<TraceEvidence, 'getObservedTraces'>,
+    { members, readyDownPods, indirectPaths }: Omit<TraceEvidence, 'getObservedTraces'>,
   ): Reachability[] {
     const { leases, site } = this.cluster;
-    const tracer = new PacketTracer(leases, { ...device, members }, this.bigip, site);
+    const tracer = new PacketTracer(
+      leases,
+      { ...device, members },
+      this.bigip,
+      site,
+      readyDownPods,
+    );
     return leases.flatMap((lease) =>
       lease.subnets.map((subnet) =>
         tracer.traceSubnet(lease, subnet, indirectPaths.get(formatSubnet(clearHostBits(subnet)))),
@@ -152,7 +163,10 @@ export class Traffic {
     );
   }
 
-  private collectEvidence(members: readonly PoolMember[]): TraceEvidence {
+  private collectEvidence(
+    members: readonly PoolMember[],
+    readyDownPods: ReadonlySet<string> = new Set(),
+  ): TraceEvidence {
     const { bigip, device, cluster } = this;
     const indirectPaths = findIndirectPaths(
       cluster.leases,
@@ -160,8 +174,8 @@ export class Traffic {
       bigip,
       cluster.site,
     );
-    const getObservedTraces = once(() => this.traceWith(device, { members, indirectPaths }));
-    return { members, indirectPaths, getObservedTraces };
+    const evidence = { members, readyDownPods, indirectPaths };
+    return { ...evidence, getObservedTraces: once(() => this.traceWith(device, evidence)) };
   }
 
   readonly #getPools = once(() =>
@@ -194,6 +208,13 @@ export class Traffic {
     ),
   );
 
+  readonly #getReadyDownPods = once(() => {
+    const readyPods = this.#getWitnesses().filter(
+      ({ kind, endpoint }) => kind === 'pod' && endpoint === 'ready',
+    );
+    return new Set(readyPods.filter(isMarkedDown).map(({ address }) => address));
+  });
+
   readonly #getNodesWithPodUp = once(() => {
     const upPods = this.#getWitnesses().filter(
       (member) => member.kind === 'pod' && provesPath(member),
@@ -215,7 +236,10 @@ export class Traffic {
     // Tracing is slow with thousands of routes, so one set of traces serves both purposes if it can.
     const witnesses = this.#getWitnesses();
     const areAllWitnesses = countInPodSubnets(witnesses) === countInPodSubnets(this.device.members);
-    return areAllWitnesses ? this.#getAnyEvidence() : this.collectEvidence(witnesses);
+    const mayLackArpEntries = this.device.tunnel !== null && this.readyDownPods.size > 0;
+    return areAllWitnesses && !mayLackArpEntries
+      ? this.#getAnyEvidence()
+      : this.collectEvidence(witnesses, this.readyDownPods);
   });
 
   readonly #getPathInput = once((): PathInput => {
@@ -243,6 +267,7 @@ export class Traffic {
       { ...this.device, members: this.#getWitnesses() },
       this.bigip,
       site,
+      this.readyDownPods,
     );
   });
 
@@ -254,6 +279,7 @@ export class Traffic {
 /** The members whose monitors a trace relies on, with the indirect paths that they prove. */
 interface TraceEvidence {
   readonly members: readonly PoolMember[];
+  readonly readyDownPods: ReadonlySet<string>;
   readonly indirectPaths: ReadonlyMap<string, IndirectPath>;
   readonly getObservedTraces: () => readonly Reachability[];
 }

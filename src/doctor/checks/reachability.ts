@@ -8,7 +8,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
 import type { DeviceChange } from '../../model/change.ts';
 import { findByFamily, sameSubnet } from '../../net/address.ts';
-import { describeMissingObject } from '../../plan/bigip/path-wording.ts';
+import { describeLostPodEntries, describeMissingObject } from '../../plan/bigip/path-wording.ts';
 import { recommendCisRestart, recommendCisStart } from '../../plan/nodes/cis.ts';
 import type { BigIp } from '../../site/site.ts';
 import { canRunWatch, selectsCluster } from '../../site/site.ts';
@@ -212,6 +212,11 @@ function describeMissingObjects(paths: readonly SubnetPath[]): string {
     ({ missing, viaObjects }) => missing?.target === 'route' && viaObjects.length === 0,
   );
   if (haveNoRoute) return 'routes to these subnets';
+
+  const cutOffPods = paths.map(({ missing }) =>
+    missing?.reason === 'lost-pod-entries' ? missing.pods : [],
+  );
+  if (cutOffPods.every((pods) => pods.length > 0)) return describeLostPodEntries(cutOffPods.flat());
 
   const target = paths[0]?.missing?.target ?? 'route';
   return `${MISSING_OBJECT_NAMES[target] ?? 'several objects'}, for example ${example}`;

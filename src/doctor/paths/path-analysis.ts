@@ -62,7 +62,7 @@ export function analyzePaths(traffic: Traffic, plan: Plan, context: CheckContext
 /** Today's monitor results say nothing about the state after a plan, so only the new configuration counts. */
 function selectPathsRestoredByPlan(
   missingPaths: readonly SubnetPath[],
-  { bigip, device, cluster, clusterMembers }: Traffic,
+  { bigip, device, cluster, clusterMembers, readyDownPods }: Traffic,
   { changes }: Plan,
 ): ReadonlySet<SubnetPath> {
   if (missingPaths.length === 0 || changes.length === 0) return new Set();
@@ -70,7 +70,7 @@ function selectPathsRestoredByPlan(
     { ...device, members: clusterMembers },
     changes as readonly DeviceChange[],
   );
-  const tracer = new PacketTracer(cluster.leases, deviceAfter, bigip, cluster.site);
+  const tracer = new PacketTracer(cluster.leases, deviceAfter, bigip, cluster.site, readyDownPods);
   return new Set(
     missingPaths.filter(({ lease, subnet }) => isReached(tracer.traceSubnet(lease, subnet))),
   );

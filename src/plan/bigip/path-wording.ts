@@ -28,6 +28,8 @@ export function describeMissingObject({ lease, subnet, missing }: Reachability):
       return `an ARP entry with ${missing.nodeMac}, the current VTEP MAC of ${lease.name} (the entry has ${missing.entryMac})`;
     case 'no-pod-entry':
       return `an ARP entry that maps ${missing.pod} to ${missing.nodeMac}`;
+    case 'lost-pod-entries':
+      return describeLostPodEntries(missing.pods);
     case 'outdated-pod-entry':
       return `an ARP entry that maps ${missing.pod} to ${missing.nodeMac} (the entry has ${missing.entryMac})`;
     case 'no-record':
@@ -35,6 +37,11 @@ export function describeMissingObject({ lease, subnet, missing }: Reachability):
     case 'wrong-endpoint':
       return `an FDB record that maps ${missing.mac} to ${lease.name} (the current endpoint is ${missing.endpoint})`;
   }
+}
+
+export function describeLostPodEntries(podIPs: readonly string[]): string {
+  const entries = podIPs.length === 1 ? 'entry of the ready pod' : 'entries of the ready pods';
+  return `the ARP ${entries} ${truncatedList(podIPs)}`;
 }
 
 /** Names a route with its destination and next hop, such as `/Common/pods (10.0.0.0/16 via 10.1.10.1)`. */
