@@ -8,7 +8,6 @@ import { installCondaPrograms } from './conda-programs.mjs';
 const PROGRAMS = [
   ['etcd', 'etcd-server', 'main', 'more', 'release'],
   ['etcdctl', 'etcd-client', 'main', 'more', 'release'],
-  ['openssl', 'openssl', 'main', 'more', 'release'],
   ['ip', 'iproute2', 'main', 'more', 'release'],
   ['git', 'git', 'main/docs/links', 'more/package', 'release'],
   ['script', 'bsdutils', 'more', 'release'],

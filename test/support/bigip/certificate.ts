@@ -1,9 +1,14 @@
-import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { getTestCertificates, type KeyPair } from '../network/certificates.ts';
+import {
+  getTestCertificates,
+  type KeyPair,
+  LOOPBACK_HOSTS,
+  WRONG_HOSTS,
+} from '../network/certificates.ts';
+import { issueCertificate } from '../network/issue-certificate.ts';
 import type { SimulatorSettings } from './types.ts';
 
 /** The simulator's server certificate, and the values that a client needs to verify it. */
@@ -34,22 +39,9 @@ export function createServerIdentity({
 
 function createSelfSigned(certificate: SimulatorSettings['certificate']): KeyPair {
   const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-tls-'));
-  const file = (name: string) => path.join(folder, name);
-  const pair = { cert: file('unit.pem'), key: file('unit-key.pem') };
-  const request = file('unit.csr');
-  const loopbackNames = 'subjectAltName=IP:127.0.0.1,DNS:localhost';
-  const wrongNames = 'subjectAltName=IP:127.0.0.9,DNS:elsewhere';
-  writeFileSync(file('unit.ext'), certificate === 'misnamed' ? wrongNames : loopbackNames);
-  const newKeyArgs = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
-  const subject = ['-subj', '/CN=localhost.localdomain'];
-  openssl('req', '-new', ...newKeyArgs, ...subject, '-keyout', pair.key, '-out', request);
-  // A negative validity period produces an expired certificate.
-  const days = certificate === 'expired' ? '-1' : '2';
-  const signArgs = ['-signkey', pair.key, '-days', days, '-extfile', file('unit.ext')];
-  openssl('x509', '-req', '-in', request, ...signArgs, '-out', pair.cert);
-  return pair;
-}
-
-function openssl(...args: string[]): void {
-  execFileSync('openssl', args, { stdio: ['ignore', 'ignore', 'pipe'] });
+  return issueCertificate(folder, 'unit', {
+    subject: '/CN=localhost.localdomain',
+    hosts: certificate === 'misnamed' ? WRONG_HOSTS : LOOPBACK_HOSTS,
+    isExpired: certificate === 'expired',
+  });
 }

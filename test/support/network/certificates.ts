@@ -1,12 +1,18 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { createPrivateKey } from 'node:crypto';
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import {
+  type CertificateOptions,
+  issueCertificate,
+  type KeyPair,
+  locateKeyPair,
+} from './issue-certificate.ts';
 
-export interface KeyPair {
-  readonly cert: string;
-  readonly key: string;
-}
+export type { KeyPair };
+
+export const LOOPBACK_HOSTS = ['127.0.0.1', 'localhost'];
+export const WRONG_HOSTS = ['127.0.0.9', 'elsewhere'];
 
 /** Paths of the PEM files that are generated for the tests. */
 export interface Certificates {
@@ -25,7 +31,7 @@ export interface Certificates {
 
 let cachedCertificates: Certificates | null = null;
 
-/** Returns a test CA and its certificates. They are generated with openssl once per process. */
+/** Returns a test CA and its certificates. They are generated once per process. */
 export function getTestCertificates(): Certificates {
   cachedCertificates ??= issueAllCertificates();
   return cachedCertificates;
@@ -33,117 +39,46 @@ export function getTestCertificates(): Certificates {
 
 function issueAllCertificates(): Certificates {
   const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-tls-'));
-  const ca = createCa(folder, 'ca');
-  const untrustedCa = createCa(folder, 'other');
-  const loopbackNames = 'subjectAltName=IP:127.0.0.1,DNS:localhost';
+  const issue = (name: string, options: CertificateOptions) =>
+    issueCertificate(folder, name, options);
+  const ca = issue('ca', { isCa: true });
+  const untrustedCa = issue('other', { isCa: true });
   return {
     ca: ca.cert,
-    server: issueCertificate(folder, 'server', ca, loopbackNames),
-    client: issueCertificate(folder, 'client', ca, 'extendedKeyUsage=clientAuth'),
-    expiredClient: issueCertificate(
-      folder,
-      'expired-client',
-      ca,
-      'extendedKeyUsage=clientAuth',
-      true,
-    ),
+    server: issue('server', { issuer: ca, hosts: LOOPBACK_HOSTS }),
+    client: issue('client', { issuer: ca, isClient: true }),
+    expiredClient: issue('expired-client', { issuer: ca, isClient: true, isExpired: true }),
     otherCa: untrustedCa.cert,
-    untrustedClient: issueCertificate(
-      folder,
-      'strange-client',
-      untrustedCa,
-      'extendedKeyUsage=clientAuth',
-    ),
-    misnamedServer: issueCertificate(
-      folder,
-      'misnamed',
-      ca,
-      'subjectAltName=IP:127.0.0.9,DNS:elsewhere',
-    ),
-    expiredServer: issueCertificate(folder, 'expired-server', ca, loopbackNames, true),
+    untrustedClient: issue('strange-client', { issuer: untrustedCa, isClient: true }),
+    misnamedServer: issue('misnamed', { issuer: ca, hosts: WRONG_HOSTS }),
+    expiredServer: issue('expired-server', { issuer: ca, hosts: LOOPBACK_HOSTS, isExpired: true }),
   };
 }
 
 /**
  * Issues a client certificate that is signed by the test CA.
  *
- * @param subject in openssl's format, e.g. `/O=system:nodes/CN=system:node:a`
+ * @param subject for example `/O=system:nodes/CN=system:node:a`
  */
 export function issueClientCertificate({ ca }: Certificates, subject: string): KeyPair {
   const folder = path.dirname(ca);
-  const pair = { cert: ca, key: path.join(folder, 'ca-key.pem') };
   const name = `client-${subject.replace(/\W+/g, '-')}`;
-  return issueCertificate(folder, name, pair, 'extendedKeyUsage=clientAuth', false, subject);
-}
-
-function openssl(...args: string[]): void {
-  execFileSync('openssl', args, { stdio: ['ignore', 'ignore', 'pipe'] });
-}
-
-const NEW_KEY_ARGS = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
-
-function createCa(folder: string, name: string): KeyPair {
-  const pair = {
-    cert: path.join(folder, `${name}.pem`),
-    key: path.join(folder, `${name}-key.pem`),
-  };
-  openssl(
-    'req',
-    '-x509',
-    ...NEW_KEY_ARGS,
-    '-days',
-    '2',
-    '-subj',
-    `/CN=${name}`,
-    '-keyout',
-    pair.key,
-    '-out',
-    pair.cert,
-  );
-  return pair;
-}
-
-function issueCertificate(
-  folder: string,
-  name: string,
-  ca: KeyPair,
-  extensions: string,
-  isExpired = false,
-  subject = `/CN=${name}`,
-): KeyPair {
-  const pair = {
-    cert: path.join(folder, `${name}.pem`),
-    key: path.join(folder, `${name}-key.pem`),
-  };
+  const pair = locateKeyPair(folder, name);
   if (existsSync(pair.cert)) return pair;
-  const request = path.join(folder, `${name}.csr`);
-  const extensionFile = path.join(folder, `${name}.ext`);
-  writeFileSync(extensionFile, extensions);
-  openssl('req', '-new', ...NEW_KEY_ARGS, '-subj', subject, '-keyout', pair.key, '-out', request);
-  openssl(
-    'x509',
-    '-req',
-    '-in',
-    request,
-    '-CA',
-    ca.cert,
-    '-CAkey',
-    ca.key,
-    '-CAcreateserial',
-    // A negative validity period produces an expired certificate.
-    '-days',
-    isExpired ? '-1' : '2',
-    '-extfile',
-    extensionFile,
-    '-out',
-    pair.cert,
-  );
-  return pair;
+
+  const issuer = locateKeyPair(folder, 'ca');
+  return issueCertificate(folder, name, { issuer, subject, isClient: true });
 }
 
 /** Writes a passphrase-protected copy of a private key and returns its path. */
 export function encryptKey(key: string): string {
-  const encrypted = key.replace(/\.pem$/, '-encrypted.pem');
-  openssl('pkcs8', '-topk8', '-in', key, '-passout', 'pass:secret', '-out', encrypted);
-  return encrypted;
+  const encryptedFile = key.replace(/\.pem$/, '-encrypted.pem');
+  const encryptedKey = createPrivateKey(readFileSync(key)).export({
+    type: 'pkcs8',
+    format: 'pem',
+    cipher: 'aes-256-cbc',
+    passphrase: 'secret',
+  });
+  writeFileSync(encryptedFile, encryptedKey, { mode: 0o600 });
+  return encryptedFile;
 }
