@@ -1,28 +1,31 @@
 // Bundles src/ and its dependencies into dist/. The bundle is split into chunks, so that a command
 // loads only the code that it needs.
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import protobuf from 'protobufjs';
 import './generate.mjs';
 import { root } from './root.mjs';
 import { renderThirdPartyLicences } from './third-party.mjs';
 
-/**
- * An esbuild plugin that inlines rpc.proto. etcd3 normally reads that file from its package folder
- * at startup, but the bundle has no such folder.
- */
-const inlineEtcdProto = {
-  name: 'etcd-proto',
-  setup({ onLoad }) {
-    onLoad({ filter: /etcd3\/lib\/connection-pool\.js$/ }, ({ path: file }) => {
-      const proto = path.join(file, '../../proto/rpc.proto');
-      const content = new protobuf.Root().loadSync(proto, { keepCase: true }).toJSON();
-      const [before, after] = readFileSync(file, 'utf8').split(/loadSync\)\(`[^`]+rpc\.proto`/);
-      return { contents: `${before}fromJSON)(${JSON.stringify(content)}${after}` };
+const ETCD3_FOLDER = path.dirname(fileURLToPath(import.meta.resolve('etcd3/package.json')));
+
+/** An esbuild plugin that gives etcd3 a .proto loader which reads no files. */
+const resolveEtcdProtoLoader = {
+  name: 'etcd-proto-loader',
+  setup({ onResolve }) {
+    onResolve({ filter: /^@grpc\/proto-loader$/ }, ({ importer }) => {
+      if (!importer.startsWith(`${ETCD3_FOLDER}${path.sep}`)) return undefined;
+      return { path: path.join(root, 'scripts/etcd-proto-loader.mjs') };
     });
   },
 };
+
+function readEtcdProtoAsJson() {
+  const file = path.join(ETCD3_FOLDER, 'proto/rpc.proto');
+  return JSON.stringify(new protobuf.Root().loadSync(file, { keepCase: true }).toJSON());
+}
 
 /**
  * Replaces the bundle in dist/ without breaking it for anyone who is using it. The new chunks are
@@ -63,8 +66,14 @@ const { metafile, outputFiles } = await build({
   banner: {
     js: "import { createRequire as makeRequire } from 'node:module';\nconst require = makeRequire(import.meta.url);",
   },
-  define: { __dirname: 'import.meta.dirname', __filename: 'import.meta.filename' },
-  plugins: [inlineEtcdProto],
+  define: {
+    __dirname: 'import.meta.dirname',
+    __filename: 'import.meta.filename',
+    'import.meta.etcdProtoJson': JSON.stringify(readEtcdProtoAsJson()),
+  },
+  // Dependencies of the Kubernetes client import Node.js's deprecated punycode module (DEP0040). The npm package is its replacement.
+  alias: { punycode: 'punycode/punycode.js' },
+  plugins: [resolveEtcdProtoLoader],
   metafile: true,
   write: false,
 });
