@@ -1,4 +1,4 @@
-# Runs the steps of .ci/run in parallel jobs, and tests the release. After a change, check this file with `actionlint`.
+# Runs the steps of .ci/run in parallel jobs, and tests the demo and the release. After a change, check this file with `actionlint`.
 name: tests
 on: [push, pull_request]
 
@@ -26,12 +26,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
+        node: [20, latest]
         shard: [1, 2, 3]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ env.NODE_VERSION }}
+          node-version: ${{ matrix.node }}
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
@@ -41,7 +42,22 @@ jobs:
       - run: sudo env "PATH=$PATH" npm run build
       - run: sudo env "PATH=$PATH" CI=true npx vitest run --exclude='test/release/**' --maxWorkers=4 --shard="$SHARD"
         env:
-          SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
+          SHARD: ${{ matrix.shard }}/3
+
+  demo:
+    runs-on: macos-latest
+    timeout-minutes: 10
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, latest]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm ci
+      - run: npm run demo -- --all
 
   release:
     runs-on: ubuntu-24.04
