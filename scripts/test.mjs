@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { root } from './root.mjs';
+import { findMissingPrograms, isMainTest } from './test-programs.mjs';
 
 const VITEST = 'node_modules/vitest/vitest.mjs';
 
@@ -30,7 +31,18 @@ async function runCheck(name) {
   return status === 0;
 }
 
-const runMainTests = () => runScript(VITEST, 'run', 'test/unit', 'test/main');
+/** Outside CI, test/main is skipped if it needs a missing program, because a user without root may be unable to install one. */
+async function runMainTests() {
+  const missingNames = findMissingPrograms(isMainTest).map(({ name }) => name);
+  if (missingNames.length === 0 || process.env.CI === 'true') {
+    return runScript(VITEST, 'run', 'test/unit', 'test/main');
+  }
+
+  const haveUnitTestsPassed = await runScript(VITEST, 'run', 'test/unit');
+  console.log(`Skipped all of test/main, because PATH has no ${missingNames.join(', ')}.`);
+  console.log('To install the missing programs, run: npm run test:setup');
+  return haveUnitTestsPassed;
+}
 
 // There are more workers than cores, because many tests in test/more wait for servers.
 const runAllTests = () => runScript(VITEST, 'run', '--exclude=test/release/**', '--maxWorkers=4');

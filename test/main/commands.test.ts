@@ -13,7 +13,7 @@ import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
-import { startHost } from '../support/network/host.ts';
+import { requireNamespaces, startHost } from '../support/network/host.ts';
 import {
   CONFIG_VALUE,
   DEFAULT_SITE_YAML,
@@ -122,22 +122,29 @@ describe('on an etcd with both stores', () => {
   });
 });
 
-it("node pin-mac creates flannel's VXLAN device, and node repair adds its routes", async () => {
-  const host = await startHost({
-    'flannel-bigip.yaml': DEFAULT_SITE_YAML,
-    'store.json': bigipStoreJson(),
-  });
-  expect(
-    await host.run(
-      ...`node pin-mac --interface eth0 --mac ${DEFAULT_TEST_NODES[0].mac} --state-dir .`.split(
-        ' ',
+it(
+  "node pin-mac creates flannel's VXLAN device, and node repair adds its routes",
+  requireNamespaces(),
+  async () => {
+    const host = await startHost({
+      'flannel-bigip.yaml': DEFAULT_SITE_YAML,
+      'store.json': bigipStoreJson(),
+    });
+    expect(
+      await host.run(
+        ...`node pin-mac --interface eth0 --mac ${DEFAULT_TEST_NODES[0].mac} --state-dir .`.split(
+          ' ',
+        ),
       ),
-    ),
-  ).toEndWith(0);
-  // flanneld takes the device over.
-  host.ip('link', 'set', 'flannel.1', 'up');
-  expect(await host.run('node', 'repair', '--yes', '--endpoints', 'file:store.json')).toEndWith(0, {
-    stderr: '',
-  });
-  expect(host.ip('route')).toContain('10.244.61.0/24 via 10.244.61.0 dev flannel.1 onlink');
-});
+    ).toEndWith(0);
+    // flanneld takes the device over.
+    host.ip('link', 'set', 'flannel.1', 'up');
+    expect(await host.run('node', 'repair', '--yes', '--endpoints', 'file:store.json')).toEndWith(
+      0,
+      {
+        stderr: '',
+      },
+    );
+    expect(host.ip('route')).toContain('10.244.61.0/24 via 10.244.61.0 dev flannel.1 onlink');
+  },
+);

@@ -81,7 +81,7 @@ it.each([
   ['bash', '--norc'],
   ['zsh', '--no-rcs'],
 ])(
-  "the README's flannel example can be pasted twice into %s, and leaves the shell unchanged",
+  "the README's flannel example can be pasted twice into %s, and leaves the shell and the state folder unchanged",
   async (shell, noStartupFilesFlag) => {
     const clone = temporaryFolder();
     cpSync('examples/quick-start', path.join(clone, 'examples/quick-start'), { recursive: true });
@@ -116,6 +116,7 @@ it.each([
     terminal.sendKeys('echo "$ETCDCTL_ENDPOINTS in $PWD."\r');
     await terminal.waitForText(`file:production.json in ${clone}.`, offset);
     expect(readdirSync(clone)).toEqual(['examples']);
+    expect(readdirSync(home)).not.toContain('state');
   },
   60_000,
 );

@@ -1,4 +1,4 @@
-import { cpSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { runCli, temporaryFolder } from '../../support/cli/process.ts';
@@ -6,6 +6,21 @@ import { runCli, temporaryFolder } from '../../support/cli/process.ts';
 /** A script as npm runs it. */
 const script = (name: string, args: readonly string[] = [], root = process.cwd()) =>
   runCli(args, { cwd: process.cwd(), command: [process.execPath, path.join(root, name)] });
+
+/** Runs a script on a machine that has only Node.js, and an npm that does nothing. */
+function runWithOnlyNode(
+  file: string,
+  args: readonly string[] = [],
+  env: Record<string, string> = {},
+) {
+  const programFolder = temporaryFolder();
+  writeFileSync(path.join(programFolder, 'npm'), '#!/bin/sh\n', { mode: 0o755 });
+  return runCli(args, {
+    cwd: process.cwd(),
+    command: [process.execPath, file],
+    env: { PATH: programFolder, ...env },
+  });
+}
 
 /** The files of a clone in which nothing was installed. */
 function bareClone(): string {
@@ -17,10 +32,10 @@ function bareClone(): string {
 }
 
 describe('npm run demo', () => {
-  describe('with --all', () => {
+  describe('with --all, and no program but Node.js', () => {
     let output = '';
     beforeAll(async () => {
-      const result = await script('scripts/demo.mjs', ['--all']);
+      const result = await runWithOnlyNode('scripts/demo.mjs', ['--all']);
       expect(result).toEndWith(0);
       output = result.stdout.replaceAll(/127\.0\.0\.1:\d+/g, 'HOST');
     }, 60_000);
@@ -78,6 +93,40 @@ describe('a clone in which nothing was installed', () => {
     ['bin/flannel-bigip.js', 'error: flannel-bigip has not been built yet. Run `npm ci` first.\n'],
   ])('gets a one-line error from %s', async (name, stderr) => {
     expect(await script(name, [], bareClone())).toEndWith(1, { stdout: '', stderr });
+  });
+});
+
+it('npm run test:setup lists the missing programs on a system without apt-get', async () => {
+  const result = await runWithOnlyNode('scripts/test-setup.mjs');
+
+  expect(result).toEndWith(1);
+  expect(result.stderr).toMatch(
+    /^Missing for the tests: etcd, etcdctl, .*\nThis system has no apt-get/,
+  );
+});
+
+describe('npm test without etcd', () => {
+  /** Runs the script in a clone whose build does nothing, and whose Vitest prints its arguments. */
+  function runTestScript(env: Record<string, string>) {
+    const root = bareClone();
+    const vitestFolder = path.join(root, 'node_modules/vitest');
+    mkdirSync(vitestFolder, { recursive: true });
+    writeFileSync(path.join(vitestFolder, 'vitest.mjs'), 'console.log(...process.argv.slice(2));');
+    writeFileSync(path.join(root, 'scripts/build.mjs'), '');
+    return runWithOnlyNode(path.join(root, 'scripts/test.mjs'), [], env);
+  }
+
+  it('runs the unit tests, and says what it skipped', async () => {
+    const result = await runTestScript({ CI: '' });
+
+    expect(result).toEndWith(0);
+    expect(result.stdout).toMatch(
+      /^run test\/unit\nSkipped all of test\/main, because PATH has no etcd,/,
+    );
+  });
+
+  it('skips nothing in CI', async () => {
+    expect((await runTestScript({ CI: 'true' })).stdout).toBe('run test/unit test/main\n');
   });
 });
 

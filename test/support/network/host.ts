@@ -1,6 +1,6 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { onTestFinished } from 'vitest';
+import { onTestFinished, type TestOptions } from 'vitest';
 import {
   CLI_COMMAND,
   type CliProcess,
@@ -28,6 +28,23 @@ export interface NamespaceHost {
   run(...args: string[]): Promise<CliResult>;
 }
 
+/** A user namespace lets an unprivileged user act as root. */
+const NAMESPACE_FLAGS = ['--map-root-user', '--net', '--mount'];
+/** sysfs shows the interfaces of the network namespace in which it was mounted. */
+const MOUNT_SYSFS = 'mount -t sysfs sysfs /sys';
+
+/**
+ * Returns the options for a test that calls `startHost`. Some distributions and most containers
+ * forbid user namespaces. There, the test is skipped, unless CI=true.
+ */
+export function requireNamespaces(): TestOptions {
+  if (process.env['CI'] === 'true') return {};
+
+  const { status } = spawnSync('unshare', [...NAMESPACE_FLAGS, 'sh', '-c', MOUNT_SYSFS]);
+  if (status === 0) return {};
+  return { skip: true, meta: { skipReason: 'this user cannot create network namespaces' } };
+}
+
 /**
  * Starts a host that is destroyed when the test finishes.
  *
@@ -38,8 +55,7 @@ export async function startHost(
 ): Promise<NamespaceHost> {
   const folder = temporaryFolder(files);
   const setupScript = [
-    // sysfs shows the interfaces of the network namespace in which it was mounted.
-    'mount -t sysfs sysfs /sys',
+    MOUNT_SYSFS,
     'ip link set lo up',
     'ip link add eth0 up type veth peer peer0',
     'ip link set peer0 up',
@@ -47,9 +63,7 @@ export async function startHost(
     'echo ready',
     'exec sleep infinity',
   ].join(' && ');
-  // A user namespace lets an unprivileged user act as root.
-  const namespaceFlags = ['--map-root-user', '--net', '--mount'];
-  const namespaceHolder = spawn('unshare', [...namespaceFlags, 'sh', '-c', setupScript], {
+  const namespaceHolder = spawn('unshare', [...NAMESPACE_FLAGS, 'sh', '-c', setupScript], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   onTestFinished(() => void namespaceHolder.kill('SIGKILL'));

@@ -5,8 +5,8 @@ import { supportsV2Store } from '../etcd/server.ts';
 
 declare module 'vitest' {
   interface TaskMeta {
-    /** The programs whose absence is the reason for skipping a test. */
-    missingPrograms?: string[];
+    /** Why the test cannot run on this machine. The summary prints it after "skipped because". */
+    skipReason?: string;
   }
 }
 
@@ -16,7 +16,9 @@ const isOnPath = (program: string) =>
     .some((folder) => existsSync(path.join(folder, program)));
 
 const skipIfAnyMissing = (missingPrograms: string[]): TestOptions =>
-  missingPrograms.length === 0 ? {} : { skip: true, meta: { missingPrograms } };
+  missingPrograms.length === 0
+    ? {}
+    : { skip: true, meta: { skipReason: `PATH has no ${missingPrograms.join(', ')}` } };
 
 /**
  * Returns the options for a test or suite that needs programs which `npm run test:setup` does not
@@ -39,8 +41,7 @@ export function skipWithoutV2Store(): TestOptions {
 export function requirePrograms(...programs: readonly string[]): TestOptions {
   const options = skipWithout(...programs);
   if (options.skip && process.env['CI'] === 'true') {
-    const names = options.meta?.missingPrograms?.join(', ');
-    throw new Error(`Missing for the tests: ${names}. Run: npm run test:setup -- --all`);
+    throw new Error(`${options.meta?.skipReason}. Run: npm run test:setup -- --all`);
   }
   return options;
 }
