@@ -5,10 +5,12 @@ import {
   subnetRange,
   subnetSize,
 } from '../net/address.ts';
+import { toAddressSet } from '../net/cidr.ts';
 import type { Lease } from './lease.ts';
 import {
   type AllocationRange,
   countAllocatableSubnets,
+  getAllocatableAddresses,
   type NetworkConfig,
   rangeAddresses,
 } from './network-config.ts';
@@ -33,7 +35,13 @@ export function isAllocatableSubnet(subnet: Subnet | null, range: AllocationRang
   );
 }
 
-/** Returns whether a subnet shares any address with the range from which flannel allocates node subnets. */
+/** Returns whether flannel's allocation range includes any address of a BIG-IP's subnet. */
+export function isBigipSubnetInRange(subnet: Subnet, range: AllocationRange): boolean {
+  if (subnet.family !== range.family) return false;
+  return getAllocatableAddresses(range)?.isOverlapping(toAddressSet(subnet)) ?? false;
+}
+
+/** Returns whether a lease's subnet shares any address with the allocation range. It avoids ip-num, because it runs for every node. */
 export function overlapsAllocationRange(subnet: Subnet, range: AllocationRange): boolean {
   if (subnet.family !== range.family || range.subnetMin > range.subnetMax) return false;
   return rangesOverlap(subnetRange(subnet), rangeAddresses(range));

@@ -7,15 +7,19 @@
  */
 
 import {
-  addressBitLength,
-  containsAddress,
   type Family,
   formatAddress,
   formatSubnet,
   type Subnet,
-  subnetRange,
   subnetSize,
 } from '../net/address.ts';
+import {
+  type AddressSet,
+  getLastSubnetBase,
+  spanSubnets,
+  toAddressSet,
+  toCidrRange,
+} from '../net/cidr.ts';
 import {
   formatPointerSegment,
   type ObjectEntry,
@@ -216,8 +220,13 @@ class ConfigEvaluator {
     const effectiveNetwork = network ?? { family, base: 0n, length: 0 };
     const subnetLen = this.resolveSubnetLen(family, effectiveNetwork, networkEntry);
     if (subnetLen === null) return null;
-    const { min, max } = this.resolveRangeBounds(family, effectiveNetwork, subnetLen);
-    return { family, network: effectiveNetwork, subnetLen, subnetMin: min, subnetMax: max };
+
+    const defaults = getDefaultAllocationRange(effectiveNetwork, subnetLen);
+    return {
+      ...defaults,
+      subnetMin: this.readRangeBound('min', defaults) ?? defaults.subnetMin,
+      subnetMax: this.readRangeBound('max', defaults) ?? defaults.subnetMax,
+    };
   }
 
   private resolveSubnetLen(
@@ -252,30 +261,13 @@ class ConfigEvaluator {
     return Number(configuredLength);
   }
 
-  private resolveRangeBounds(
-    family: Family,
-    network: Subnet,
-    subnetLen: number,
-  ): { min: bigint; max: bigint } {
-    const size = subnetSize(family, subnetLen);
-    const addressSpaceSize = 1n << BigInt(addressBitLength(family));
-    const { first, last } = subnetRange(network);
-    return {
-      // flannel adds unsigned integers, so the default `SubnetMin` wraps around for a /0 network.
-      min: this.readRangeBound(family, 'min', network, size) ?? (first + size) % addressSpaceSize,
-      max: this.readRangeBound(family, 'max', network, size) ?? last + 1n - size,
-    };
-  }
-
   /**
    * Validates `SubnetMin` or `SubnetMax` and returns its address. Returns null if the key is missing or the address
    * is all zeros.
    */
   private readRangeBound(
-    family: Family,
     bound: 'min' | 'max',
-    network: Subnet,
-    size: bigint,
+    { family, network, subnetLen }: AllocationRange,
   ): bigint | null {
     const name = FAMILY_RULES[family][bound];
     const field = this.decoded[name];
@@ -284,11 +276,13 @@ class ConfigEvaluator {
 
     const entry = field.at(-1)?.entry;
     const text = `${name} ${formatAddress(family, value)}`;
-    if (!containsAddress(network, value)) {
+    const nodeSubnet = toAddressSet({ family, base: value, length: subnetLen });
+    const boundary = nodeSubnet.getFirst().getValue();
+    if (!toAddressSet(network).contains(nodeSubnet)) {
       const networkKey = FAMILY_RULES[family].network;
       this.reject(`${text} is outside ${networkKey} ${formatSubnet(network)}.`, entry);
-    } else if (value % size !== 0n) {
-      const lowerBoundary = formatAddress(family, value - (value % size));
+    } else if (value !== boundary) {
+      const lowerBoundary = formatAddress(family, boundary);
       this.reject(
         `${text} is not on a subnet boundary. The nearest lower boundary is ${lowerBoundary}.`,
         entry,
@@ -307,14 +301,30 @@ export function isVxlan(config: NetworkConfig): boolean {
   return config.backendType.toLowerCase() === 'vxlan';
 }
 
-/** Counts the subnets in flannel's allocation range. Returns 0 if `SubnetMax` is below `SubnetMin`. */
-export function countAllocatableSubnets(range: AllocationRange): bigint {
-  if (range.subnetMax < range.subnetMin) return 0n;
-  const size = subnetSize(range.family, range.subnetLen);
-  return (range.subnetMax - range.subnetMin) / size + 1n;
+/** Returns the range that flannel uses without `SubnetMin` and `SubnetMax`: all subnets of the network except the first. */
+export function getDefaultAllocationRange(network: Subnet, subnetLen: number): AllocationRange {
+  const { family } = network;
+  const base = toCidrRange(network).getFirst().getValue();
+  const firstSubnet = toCidrRange({ family, base, length: subnetLen });
+  const subnetMin = firstSubnet.getLast().nextIPNumber().getValue();
+  const subnetMax = getLastSubnetBase(network, subnetLen);
+  return { family, network, subnetLen, subnetMin, subnetMax };
 }
 
-/** Returns the first and last IP address that flannel's allocation range covers. */
+/** Returns the addresses that flannel can allocate to nodes, or null if `SubnetMax` is below `SubnetMin`. */
+export function getAllocatableAddresses(range: AllocationRange): AddressSet | null {
+  const { family, subnetLen: length, subnetMin, subnetMax } = range;
+  if (subnetMax < subnetMin) return null;
+  return spanSubnets({ family, base: subnetMin, length }, { family, base: subnetMax, length });
+}
+
+/** Counts the subnets in flannel's allocation range. Returns 0 if `SubnetMax` is below `SubnetMin`. */
+export function countAllocatableSubnets(range: AllocationRange): bigint {
+  const addressCount = getAllocatableAddresses(range)?.getSize() ?? 0n;
+  return addressCount / subnetSize(range.family, range.subnetLen);
+}
+
+/** Returns the first and last IP address of flannel's allocation range as plain numbers, for loops over leases. */
 export function rangeAddresses(range: AllocationRange): { first: bigint; last: bigint } {
   return {
     first: range.subnetMin,

@@ -5,7 +5,7 @@
 // says what to add: a `new` BIG-IP, `none`, the BIG-IP of an existing etcd lease (given as its subnet),
 // or the HA peer of an earlier BIG-IP (given as the peer's management URL).
 
-import { overlapsAllocationRange } from '../flannel/allocation.ts';
+import { isBigipSubnetInRange } from '../flannel/allocation.ts';
 import { DEFAULT_VNI } from '../flannel/backends.ts';
 import { parseLenientSubnet } from '../flannel/lenient-cidr.ts';
 import { type AllocationRange, getRangeBoundKeys } from '../flannel/network-config.ts';
@@ -421,7 +421,7 @@ function setAllocationRange(draft: SiteDraft, family: 4 | 6, facts: InitFacts): 
   // With leases in Kubernetes, flannel allocates no subnets, and ignores `SubnetMin` and `SubnetMax`.
   const isAllocatedByFlannel = draft.kubernetes === undefined;
   const needsNarrowing =
-    isAllocatedByFlannel && bigipSubnets.some((subnet) => overlapsAllocationRange(subnet, range));
+    isAllocatedByFlannel && bigipSubnets.some((subnet) => isBigipSubnetInRange(subnet, range));
   const leases = facts.etcdState?.leases ?? [];
   const narrowed = needsNarrowing ? narrowAllocationRange(range, bigipSubnets, leases) : null;
 

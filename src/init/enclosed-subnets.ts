@@ -1,7 +1,7 @@
 // In a manual setup, flannel may have allocated node subnets on both sides of a BIG-IP's subnet. No allocation range can then exclude
 // that subnet without taking a subnet from a running node. `init` keeps the range, and has the site file ignore the rule against it.
 
-import { overlapsAllocationRange } from '../flannel/allocation.ts';
+import { isBigipSubnetInRange } from '../flannel/allocation.ts';
 import { getRangeBoundKeys } from '../flannel/network-config.ts';
 import { formatSubnet, type Subnet, sameSubnet } from '../net/address.ts';
 import { type InitFacts, listDraftBigipSubnets, listLeasedSubnets } from './answers.ts';
@@ -24,7 +24,7 @@ export function keepRangeAroundEnclosedSubnets(
   const enclosedSubnets: Subnet[] = [];
   for (const range of [config.ipv4, config.ipv6].filter((candidate) => candidate !== null)) {
     const subnets = listDraftBigipSubnets(draft, range.family).filter((subnet) =>
-      overlapsAllocationRange(subnet, range),
+      isBigipSubnetInRange(subnet, range),
     );
     const leasedSubnets = listLeasedSubnets(etcdState.leases, range.family);
     const isLiveRange = getRangeBoundKeys(range.family).every(

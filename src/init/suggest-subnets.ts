@@ -2,7 +2,7 @@
 // allocation range. A BIG-IP's subnet must be outside that range, or flannel may allocate it to a node.
 
 import { isAllocatableSubnet } from '../flannel/allocation.ts';
-import type { AllocationRange } from '../flannel/network-config.ts';
+import { type AllocationRange, getDefaultAllocationRange } from '../flannel/network-config.ts';
 import {
   type Address,
   type AddressRange,
@@ -29,10 +29,11 @@ export function proposeBigipSubnet(
 ): Subnet | null {
   const { family, subnetLen } = range;
   const size = subnetSize(family, subnetLen);
-  const network = subnetRange(range.network);
-  // Skip the first subnet, because its address is also the address of the cluster CIDR.
-  const lowest = network.first + size;
-  const highest = network.last + 1n - size;
+  // The default range skips the first subnet, whose address is also the address of the cluster CIDR.
+  const { subnetMin: lowest, subnetMax: highest } = getDefaultAllocationRange(
+    range.network,
+    subnetLen,
+  );
 
   const nodeRanges = nodeSubnets.map(subnetRange);
   const aboveNodes = nodeRanges.reduce(

@@ -2,9 +2,13 @@
 
 import { countFreeSubnets } from '../flannel/allocation.ts';
 import type { Lease } from '../flannel/lease.ts';
-import type { AllocationRange, NetworkConfig } from '../flannel/network-config.ts';
+import {
+  type AllocationRange,
+  getDefaultAllocationRange,
+  type NetworkConfig,
+} from '../flannel/network-config.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
-import { formatSubnet, subnetRange, subnetSize } from '../net/address.ts';
+import { formatSubnet } from '../net/address.ts';
 import { pluralize } from '../util/wording.ts';
 
 /** Warns if less than a tenth of an allocation range is free for new nodes. */
@@ -41,10 +45,7 @@ export function describeFullRange(range: AllocationRange): string {
 /** Advises a wider allocation range, or a larger network if the network has no free subnet outside the range. */
 export function suggestMoreSubnets(range: AllocationRange, leases: readonly Lease[]): string {
   const { family, network, subnetLen } = range;
-  const size = subnetSize(family, subnetLen);
-  const { first, last } = subnetRange(network);
-  // By default, flannel skips the first subnet of the network.
-  const widestRange = { ...range, subnetMin: first + size, subnetMax: last + 1n - size };
+  const widestRange = getDefaultAllocationRange(network, subnetLen);
   const canWiden =
     countUnleasedSubnets(widestRange, leases).free > countUnleasedSubnets(range, leases).free;
   if (canWiden) return 'Widen the allocation range before you add nodes.';

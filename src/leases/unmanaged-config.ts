@@ -1,7 +1,7 @@
 // With `etcd.manageConfig: false`, flannel-bigip only reads flannel's network config in etcd. If that config differs from the site
 // file only in fields that do not affect the BIG-IPs, it is used instead of the site file's. Other differences are reported.
 
-import { overlapsAllocationRange } from '../flannel/allocation.ts';
+import { isBigipSubnetInRange } from '../flannel/allocation.ts';
 import {
   addFlannelDefaults,
   diffConfigDocuments,
@@ -41,8 +41,8 @@ export function findBigipInAllocationRange(
 ): TunnelBigIp | undefined {
   return vxlanBigips(site).find(
     ({ ipv4, ipv6 }) =>
-      (config.ipv4 && overlapsAllocationRange(ipv4.subnet, config.ipv4)) ||
-      (config.ipv6 && ipv6 && overlapsAllocationRange(ipv6.subnet, config.ipv6)),
+      (config.ipv4 && isBigipSubnetInRange(ipv4.subnet, config.ipv4)) ||
+      (config.ipv6 && ipv6 && isBigipSubnetInRange(ipv6.subnet, config.ipv6)),
   );
 }
 

@@ -2,7 +2,8 @@ import type { Lease } from '../flannel/lease.ts';
 import type { AllocationRange } from '../flannel/network-config.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import type { ObservedState } from '../model/state.ts';
-import { type Subnet, subnetContains, subnetRange, subnetSize } from '../net/address.ts';
+import { type Subnet, subnetContains } from '../net/address.ts';
+import { getLastSubnetBase, toCidrRange } from '../net/cidr.ts';
 import type { Site } from '../site/site.ts';
 
 /** The input for one chart of used and free subnets: a pod network with its allocation range, and its leases. */
@@ -57,7 +58,7 @@ function buildKubernetesChartInput(
   const configuredRange = family === 4 ? config.ipv4 : config.ipv6;
   const subnetLen = Math.max(sample?.length ?? configuredRange?.subnetLen ?? 0, network.length);
 
-  const { first, last } = subnetRange(network);
-  const subnetMax = last + 1n - subnetSize(family, subnetLen);
-  return { range: { family, network, subnetLen, subnetMin: first, subnetMax }, leases };
+  const subnetMin = toCidrRange(network).getFirst().getValue();
+  const subnetMax = getLastSubnetBase(network, subnetLen);
+  return { range: { family, network, subnetLen, subnetMin, subnetMax }, leases };
 }

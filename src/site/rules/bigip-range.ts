@@ -1,18 +1,13 @@
+import { isBigipSubnetInRange } from '../../flannel/allocation.ts';
 import type { ConfigField } from '../../flannel/config-fields.ts';
 import {
   type AllocationRange,
+  getAllocatableAddresses,
   getRangeBoundKeys,
-  rangeAddresses,
 } from '../../flannel/network-config.ts';
 import { type FileFinding, fileError } from '../../model/finding.ts';
-import {
-  formatAddress,
-  formatSubnet,
-  rangesOverlap,
-  type Subnet,
-  subnetRange,
-  subnetSize,
-} from '../../net/address.ts';
+import { formatAddress, formatSubnet, type Subnet } from '../../net/address.ts';
+import { subtractAddresses, toAddressSet, toCidrRange } from '../../net/cidr.ts';
 import type { NamedSubnet } from './bigip-subnet.ts';
 
 /** The JSON pointers of flannel's network config and of its fields, at which findings are reported. */
@@ -32,11 +27,7 @@ export function checkRangeExcludesBigips(
   range: AllocationRange,
   location: ConfigLocation,
 ): FileFinding[] {
-  if (range.subnetMin > range.subnetMax) return [];
-  const allocatable = rangeAddresses(range);
-  const conflicts = reservations.filter(({ subnet }) =>
-    rangesOverlap(allocatable, subnetRange(subnet)),
-  );
+  const conflicts = reservations.filter(({ subnet }) => isBigipSubnetInRange(subnet, range));
   if (conflicts.length === 0) return [];
 
   const [minField, maxField] = getRangeBoundKeys(range.family);
@@ -88,23 +79,19 @@ export function chooseRangeExcluding(
 
 /** Returns the parts of the allocation range that overlap none of the subnets, in ascending order. */
 export function findRangeGaps(subnets: readonly Subnet[], range: AllocationRange): RangeEnds[] {
-  const nodeSubnetSize = subnetSize(range.family, range.subnetLen);
-  const allocatable = rangeAddresses(range);
-  const occupiedRanges = subnets
-    .map(subnetRange)
-    .filter((addresses) => rangesOverlap(addresses, allocatable))
-    .sort((a, b) => (a.first < b.first ? -1 : 1));
-  const endSentinel = { first: allocatable.last + 1n, last: allocatable.last + 1n };
+  const { family, subnetLen } = range;
+  const allocatable = getAllocatableAddresses(range);
+  if (allocatable === null) return [];
 
-  // A gap must consist of whole node subnets, so align its ends to the size of a node subnet.
-  const roundDown = (address: bigint) => address - (address % nodeSubnetSize);
-  const gaps: RangeEnds[] = [];
-  let gapStart = range.subnetMin;
-  for (const { first, last } of [...occupiedRanges, endSentinel]) {
-    const subnetBefore = roundDown(first) - nodeSubnetSize;
-    if (subnetBefore >= gapStart) gaps.push({ subnetMin: gapStart, subnetMax: subnetBefore });
-    const subnetAfter = roundDown(last) + nodeSubnetSize;
-    if (subnetAfter > gapStart) gapStart = subnetAfter;
+  let gaps = [allocatable];
+  for (const subnet of subnets.filter((candidate) => candidate.family === family)) {
+    // A gap must consist of whole node subnets, so a smaller subnet occupies the node subnet around it.
+    const occupied = toAddressSet({ ...subnet, length: Math.min(subnet.length, subnetLen) });
+    gaps = gaps.flatMap((gap) => subtractAddresses(gap, occupied));
   }
-  return gaps;
+
+  return gaps.map((gap) => {
+    const lastSubnet = toCidrRange({ family, base: gap.getLast().getValue(), length: subnetLen });
+    return { subnetMin: gap.getFirst().getValue(), subnetMax: lastSubnet.getFirst().getValue() };
+  });
 }

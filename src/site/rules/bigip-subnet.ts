@@ -1,6 +1,7 @@
 import type { AllocationRange } from '../../flannel/network-config.ts';
 import { type FileFinding, fileError, fileWarning } from '../../model/finding.ts';
-import { formatSubnet, type Subnet, subnetContains, subnetsOverlap } from '../../net/address.ts';
+import { formatSubnet, type Subnet, subnetsOverlap } from '../../net/address.ts';
+import { toAddressSet } from '../../net/cidr.ts';
 
 /** A BIG-IP's subnet, with the BIG-IP's name and the JSON pointer at which to report findings. */
 export interface NamedSubnet {
@@ -17,7 +18,8 @@ export function checkBigipSubnet(
 ): FileFinding[] {
   const cidr = formatSubnet(subnet);
   const network = formatSubnet(range.network);
-  if (!subnetContains(range.network, subnet)) {
+  const addresses = toAddressSet(subnet);
+  if (subnet.family !== range.family || !addresses.inside(toAddressSet(range.network))) {
     const message = `The BIG-IP subnet ${cidr} is outside the pod network ${network}.`;
     // flannel's NAT rules masquerade traffic from pods to addresses outside `Network`, which would include the BIG-IP.
     return [fileError('bigip-outside-network', path, message)];
@@ -25,7 +27,7 @@ export function checkBigipSubnet(
 
   const findings: FileFinding[] = [];
   const firstSubnet = { ...range.network, length: range.subnetLen };
-  if (subnetsOverlap(firstSubnet, subnet)) {
+  if (addresses.isOverlapping(toAddressSet(firstSubnet))) {
     const message = `The BIG-IP subnet ${cidr} is the first subnet of the pod network ${network}. Nodes would use the network address as a next hop.`;
     // flannel avoids this subnet too: its default `SubnetMin` is the second subnet of the pod network.
     findings.push(

@@ -1,0 +1,50 @@
+// Converts parsed addresses to the types of ip-num, which does the arithmetic on allocation ranges and the BIG-IPs' subnets.
+// ip-num builds a string for every address, which is too slow for loops over nodes or pods. Such loops use address.ts and overlap.ts.
+
+import {
+  type AbstractIPNum,
+  IPv4,
+  IPv4CidrRange,
+  IPv4Prefix,
+  IPv6,
+  IPv6CidrRange,
+  IPv6Prefix,
+  RangedSet,
+} from 'ip-num';
+import type { Subnet } from './address.ts';
+
+/** Consecutive addresses, which need not form a subnet. ip-num compares them by value, so callers must not mix address families. */
+export type AddressSet = RangedSet<AbstractIPNum>;
+
+/** Converts a subnet to ip-num's type, whose first and last address ignore any host bits. */
+export function toCidrRange({ family, base, length }: Subnet): IPv4CidrRange | IPv6CidrRange {
+  return family === 4
+    ? new IPv4CidrRange(new IPv4(base), new IPv4Prefix(BigInt(length)))
+    : new IPv6CidrRange(new IPv6(base), new IPv6Prefix(BigInt(length)));
+}
+
+export function toAddressSet(subnet: Subnet): AddressSet {
+  return toCidrRange(subnet).toRangeSet();
+}
+
+/** Returns all addresses from the start of one subnet to the end of another, which must not be lower. */
+export function spanSubnets(lowest: Subnet, highest: Subnet): AddressSet {
+  return new RangedSet(toCidrRange(lowest).getFirst(), toCidrRange(highest).getLast());
+}
+
+/**
+ * Returns the parts of `addresses` below and above `removed`. Both must consist of whole node subnets, because ip-num does not
+ * detect an overlap in which one set ends at the very address where the other begins.
+ */
+export function subtractAddresses(addresses: AddressSet, removed: AddressSet): AddressSet[] {
+  if (!addresses.isOverlapping(removed)) return [addresses];
+  // ip-num subtracts only a set that lies completely inside the other.
+  return addresses.union(removed).difference(removed);
+}
+
+/** Divides a network into subnets with the given prefix length, and returns the base address of the last one. */
+export function getLastSubnetBase(network: Subnet, length: number): bigint {
+  const base = toCidrRange(network).getLast().getValue();
+  const lastSubnet = toCidrRange({ family: network.family, base, length });
+  return lastSubnet.getFirst().getValue();
+}
