@@ -5,13 +5,11 @@
 // says what to add: a `new` BIG-IP, `none`, the BIG-IP of an existing etcd lease (given as its subnet),
 // or the HA peer of an earlier BIG-IP (given as the peer's management URL).
 
-import { isBigipSubnetInRange } from '../flannel/allocation.ts';
 import { DEFAULT_VNI } from '../flannel/backends.ts';
 import { parseLenientSubnet } from '../flannel/lenient-cidr.ts';
-import { type AllocationRange, getRangeBoundKeys } from '../flannel/network-config.ts';
+import { getRangeBoundKeys } from '../flannel/network-config.ts';
 import type { DecodedSnapshot } from '../flannel/snapshot.ts';
 import type { BigipDocument, EtcdDocument } from '../generated/documents.ts';
-import { filterNodeLeases } from '../leases/bigip-lease.ts';
 import {
   isAddressInSubnet,
   parseRouteDomain,
@@ -21,7 +19,6 @@ import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { CniName, KubeNode } from '../model/kube-node.ts';
 import type { ObservedState } from '../model/state.ts';
 import {
-  findByFamily,
   formatAddress,
   formatSubnet,
   formatUrlHost,
@@ -34,6 +31,7 @@ import { collectNodeVnis } from '../plan/nodes/cluster-checks.ts';
 import { parseFingerprint, parseManagementUrl } from '../site/read-management.ts';
 import { buildFlannelNetworkSettings } from '../site/read-network.ts';
 import { DEFAULT_DEVICE_NAMES, type DeviceNames, selectsCluster } from '../site/site.ts';
+import { assessAllocationRange } from './assess-range.ts';
 import { importNetworkConfig, importReservations } from './import-live.ts';
 import {
   type FlannelDocument,
@@ -42,7 +40,6 @@ import {
   parseDraftNetworkConfig,
   type SiteDraft,
 } from './site-draft.ts';
-import { proposeAllocationRange } from './suggest-subnets.ts';
 
 /** The values entered for the questions of `init`, by question id, in the order of the questions. */
 export type Answers = ReadonlyMap<string, string>;
@@ -420,10 +417,10 @@ function setAllocationRange(draft: SiteDraft, family: 4 | 6, facts: InitFacts): 
   const bigipSubnets = listDraftBigipSubnets(draft, family);
   // With leases in Kubernetes, flannel allocates no subnets, and ignores `SubnetMin` and `SubnetMax`.
   const isAllocatedByFlannel = draft.kubernetes === undefined;
-  const needsNarrowing =
-    isAllocatedByFlannel && bigipSubnets.some((subnet) => isBigipSubnetInRange(subnet, range));
   const leases = facts.etcdState?.leases ?? [];
-  const narrowed = needsNarrowing ? narrowAllocationRange(range, bigipSubnets, leases) : null;
+  const narrowed = isAllocatedByFlannel
+    ? assessAllocationRange(range, bigipSubnets, leases).narrowedRange
+    : null;
 
   const flagNames =
     family === 4 ? ['subnet-min', 'subnet-max'] : ['ipv6-subnet-min', 'ipv6-subnet-max'];
@@ -440,35 +437,9 @@ function setAllocationRange(draft: SiteDraft, family: 4 | 6, facts: InitFacts): 
   return { ...draft, network: setKeysAfter(network, Object.fromEntries(bounds), anchorKey) };
 }
 
-/** Proposes a range without the BIG-IPs' subnets. If possible, it also includes other reservations, because they may belong to nodes. */
-function narrowAllocationRange(
-  range: AllocationRange,
-  bigipSubnets: readonly Subnet[],
-  leases: DecodedSnapshot['leases'],
-) {
-  const nodeSubnets = listLeasedSubnets(filterNodeLeases(leases, []), range.family);
-  const otherSubnets = listLeasedSubnets(leases, range.family).filter(
-    (subnet) => !bigipSubnets.some((bigipSubnet) => sameSubnet(subnet, bigipSubnet)),
-  );
-  return (
-    proposeAllocationRange(range, bigipSubnets, [...nodeSubnets, ...otherSubnets]) ??
-    proposeAllocationRange(range, bigipSubnets, nodeSubnets)
-  );
-}
-
 /** Lists the subnets that a draft reserves for its BIG-IPs in one address family. */
 export function listDraftBigipSubnets({ bigips }: SiteDraft, family: 4 | 6): readonly Subnet[] {
   return bigips
     .map(({ subnet, ipv6Subnet }) => parseSubnet((family === 4 ? subnet : ipv6Subnet) ?? ''))
-    .filter((subnet) => subnet !== null);
-}
-
-/** Lists the subnets that flannel leases hold in one address family. */
-export function listLeasedSubnets(
-  leases: DecodedSnapshot['leases'],
-  family: 4 | 6,
-): readonly Subnet[] {
-  return leases
-    .map(({ subnets }) => findByFamily(family, subnets))
     .filter((subnet) => subnet !== null);
 }

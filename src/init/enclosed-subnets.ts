@@ -1,10 +1,10 @@
 // In a manual setup, flannel may have allocated node subnets on both sides of a BIG-IP's subnet. No allocation range can then exclude
 // that subnet without taking a subnet from a running node. `init` keeps the range, and has the site file ignore the rule against it.
 
-import { isBigipSubnetInRange } from '../flannel/allocation.ts';
 import { getRangeBoundKeys } from '../flannel/network-config.ts';
-import { formatSubnet, type Subnet, sameSubnet } from '../net/address.ts';
-import { type InitFacts, listDraftBigipSubnets, listLeasedSubnets } from './answers.ts';
+import { formatSubnet, type Subnet } from '../net/address.ts';
+import { type InitFacts, listDraftBigipSubnets } from './answers.ts';
+import { assessAllocationRange } from './assess-range.ts';
 import { importNetworkConfig } from './import-live.ts';
 import { type FlannelDocument, parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
 
@@ -23,17 +23,15 @@ export function keepRangeAroundEnclosedSubnets(
 
   const enclosedSubnets: Subnet[] = [];
   for (const range of [config.ipv4, config.ipv6].filter((candidate) => candidate !== null)) {
-    const subnets = listDraftBigipSubnets(draft, range.family).filter((subnet) =>
-      isBigipSubnetInRange(subnet, range),
-    );
-    const leasedSubnets = listLeasedSubnets(etcdState.leases, range.family);
+    const bigipSubnets = listDraftBigipSubnets(draft, range.family);
+    const assessment = assessAllocationRange(range, bigipSubnets, etcdState.leases);
+    if (assessment.includedSubnets.length === 0) continue;
+
     const isLiveRange = getRangeBoundKeys(range.family).every(
       (key) => (draft.network as FlannelDocument)[key] === liveNetwork[key],
     );
-    const isTakenOver = (subnet: Subnet) =>
-      isLiveRange && leasedSubnets.some((leased) => sameSubnet(leased, subnet));
-    if (!subnets.every(isTakenOver)) return unchanged;
-    enclosedSubnets.push(...subnets);
+    if (!isLiveRange || !assessment.isProtectedByLeases) return unchanged;
+    enclosedSubnets.push(...assessment.includedSubnets);
   }
   if (enclosedSubnets.length === 0) return unchanged;
 

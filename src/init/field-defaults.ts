@@ -14,8 +14,8 @@ import {
   type DiscoveredTunnel,
   type InitFacts,
   listDraftBigipSubnets,
-  listLeasedSubnets,
 } from './answers.ts';
+import { listLeasedSubnets } from './assess-range.ts';
 import { findMatchingReservation, generateBigipName } from './import-live.ts';
 import { type PartialBigip, parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
 import { suggestPublicIP } from './suggest-self-ip.ts';

@@ -5,6 +5,7 @@ import type { Site } from '../../site/site.ts';
 import { parseJsonText } from '../../syntax/json.ts';
 import { parseJsonObject } from '../../util/json-object.ts';
 import type { CheckContext } from '../check-context.ts';
+import { adaptRangeFindingToLeases } from '../derived/range-finding.ts';
 import { BREAKS_CHECKS } from '../findings.ts';
 import { createNonDisruptiveFix, suggestApply } from '../remediation.ts';
 
@@ -12,10 +13,11 @@ import { createNonDisruptiveFix, suggestApply } from '../remediation.ts';
  * Reports errors and warnings in the site file. If `validate --fix` can correct one, the result
  * includes the commands and their impact on traffic.
  */
-export function checkSiteFile(
-  findings: readonly FileFinding[],
-  { site, observed, isSiteDerived, report }: CheckContext,
-): void {
+export function checkSiteFile(fileFindings: readonly FileFinding[], context: CheckContext): void {
+  const { site, observed, isSiteDerived, report } = context;
+  const findings = isSiteDerived
+    ? fileFindings.map((finding) => adaptRangeFindingToLeases(finding, context))
+    : fileFindings;
   const isFixable = findings.some(({ correction }) => correction !== undefined);
   const plan = isFixable ? planApply(applyCorrections(site, findings), observed, () => true) : null;
   const hasRisks = plan !== null && plan.risks.length > 0;

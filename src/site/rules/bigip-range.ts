@@ -6,7 +6,7 @@ import {
   getRangeBoundKeys,
 } from '../../flannel/network-config.ts';
 import { type FileFinding, fileError } from '../../model/finding.ts';
-import { formatAddress, formatSubnet, type Subnet } from '../../net/address.ts';
+import { type Family, formatAddress, formatSubnet, type Subnet } from '../../net/address.ts';
 import { subtractAddresses, toAddressSet, toCidrRange } from '../../net/cidr.ts';
 import type { NamedSubnet } from './bigip-subnet.ts';
 
@@ -45,17 +45,28 @@ export function checkRangeExcludesBigips(
       // All flannel versions can allocate any subnet in the range that has no lease.
       return fileError('range-includes-bigip', path, message, fix);
     }
-    const min = format(suggestedRange.subnetMin);
-    const max = format(suggestedRange.subnetMax);
-    const fix = `Set ${minField}: ${min} and ${maxField}: ${max}.`;
-    const finding = fileError('range-includes-bigip', path, message, fix);
-    return { ...finding, correction: { fields: { [minField]: min, [maxField]: max } } };
+    const finding = fileError('range-includes-bigip', path, message);
+    return { ...finding, ...suggestRangeBounds(range.family, suggestedRange) };
   });
   if (suggestedRange !== null) return findings;
 
   const message =
     "The BIG-IPs' subnets cover flannel's whole allocation range, so no subnet is left for nodes.";
   return [...findings, fileError('range-empty', path, message)];
+}
+
+/** Returns the fix of a finding that sets new bounds for the allocation range, as text and as an edit. */
+export function suggestRangeBounds(
+  family: Family,
+  { subnetMin, subnetMax }: RangeEnds,
+): Pick<FileFinding, 'fix' | 'correction'> {
+  const [minField, maxField] = getRangeBoundKeys(family);
+  const min = formatAddress(family, subnetMin);
+  const max = formatAddress(family, subnetMax);
+  return {
+    fix: `Set ${minField}: ${min} and ${maxField}: ${max}.`,
+    correction: { fields: { [minField]: min, [maxField]: max } },
+  };
 }
 
 /**
