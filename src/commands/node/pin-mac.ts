@@ -31,7 +31,11 @@ const PIN_OPTIONS = {
     describe:
       "MAC address to use (default: the saved address, then that of flannel's VXLAN device, then that in the node's lease)",
   },
-  vni: { type: 'string', describe: "VNI of flannel's VXLAN device (default 1)" },
+  vni: {
+    type: 'string',
+    describe:
+      "VNI of flannel's VXLAN device (default: the VNI in etcd, then the saved VNI, then that of the only flannel device, then 1)",
+  },
   interface: {
     type: 'string',
     describe: 'Underlay interface, used if the VXLAN device does not exist yet',

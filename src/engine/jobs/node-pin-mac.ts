@@ -15,6 +15,7 @@ import {
 import {
   createVxlanDevice,
   readInterfaceAddresses,
+  readSoleFlannelVni,
   readVxlanDevice,
   setLinkMac,
 } from '../../providers/host/vxlan.ts';
@@ -75,7 +76,8 @@ async function planVxlanDevice(
   clock: Clock,
 ): Promise<PinResult | null> {
   const { storedState, deadline } = request;
-  const vni = request.vni ?? storedState[family]?.vni ?? storedState.ipv4?.vni ?? 1;
+  const storedVni = storedState[family]?.vni ?? storedState.ipv4?.vni;
+  const vni = request.vni ?? storedVni ?? (await readSoleFlannelVni()) ?? 1;
   const name = formatFlannelDeviceName(family, vni);
 
   for (;;) {

@@ -121,7 +121,7 @@ function decidePinStepForMissingDevice(facts: PinFacts): PinStep {
       why: underlay
         ? `Cannot create ${name}, because no earlier run has saved its MAC.`
         : `Cannot create ${name}, because no earlier run has saved its underlay interface.`,
-      fix: 'Start flanneld once so that it creates the device, then run this command again. Alternatively, pass --mac and --interface.',
+      fix: `Start flanneld once so that it creates the device, then run this command again. Alternatively, pass --mac and --interface. If flannel's VNI is not ${vni}, select the correct one with --vni.`,
     };
   }
 

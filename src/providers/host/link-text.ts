@@ -23,6 +23,11 @@ export function parseVxlanLink(text: string): (VxlanDevice & { readonly mtu: num
   };
 }
 
+/** Extracts the VNIs from the names of flannel's IPv4 devices, such as `flannel.1`, in the output of `ip link show`. */
+export function parseFlannelVnis(text: string): number[] {
+  return [...text.matchAll(/^\d+: flannel\.(\d+)[:@]/gm)].map(([, vni]) => Number(vni));
+}
+
 /** Extracts the MTU from the output of `ip link show`. Returns 0 if there is none. */
 export function parseLinkMtu(text: string): number {
   return Number(/ mtu (\d+)/.exec(text)?.[1] ?? 0);

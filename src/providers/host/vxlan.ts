@@ -1,7 +1,7 @@
 import { CliError } from '../../model/errors.ts';
 import type { FamilyName, VxlanDevice } from '../../plan/host/pinned-device.ts';
 import { runIp, runIprouteCommand } from './ip.ts';
-import { parseLinkAddresses, parseLinkMtu, parseVxlanLink } from './link-text.ts';
+import { parseFlannelVnis, parseLinkAddresses, parseLinkMtu, parseVxlanLink } from './link-text.ts';
 
 /** By default, a VXLAN device's MTU is this much lower than that of its underlay interface. */
 const VXLAN_OVERHEAD_BYTES = { ipv4: 50, ipv6: 70 };
@@ -29,6 +29,12 @@ export async function readVxlanDevice(name: string): Promise<VxlanDevice | null>
     ? VXLAN_OVERHEAD_BYTES.ipv6
     : VXLAN_OVERHEAD_BYTES.ipv4;
   return { ...device, mtu: device.mtu === underlayMtu - overhead ? null : device.mtu };
+}
+
+/** Returns the VNI of this host's flannel device. Returns null if the host has no such device, or several. */
+export async function readSoleFlannelVni(): Promise<number | null> {
+  const [vni = null, ...otherVnis] = parseFlannelVnis((await runIp('link', 'show')) ?? '');
+  return otherVnis.length === 0 ? vni : null;
 }
 
 /**

@@ -44,6 +44,29 @@ const DEVICE = {
   mtu: null,
 };
 
+describe('node pin-mac with a VNI other than 1', () => {
+  const addDevice = (vni: number, mac: string) => {
+    const vxlan = `type vxlan id ${vni} local 10.1.10.151 dev eth0 dstport 8472 nolearning`;
+    host.ip(...`link add flannel.${vni} address ${mac} ${vxlan}`.split(' '));
+  };
+
+  it('pins the only flannel device, and recreates it even if another one appears', async () => {
+    addDevice(4096, MAC);
+    expect(await pin()).toEndWith(0, { stdout: ['flannel.4096: Pinned'] });
+    host.ip('link', 'del', 'flannel.4096');
+    addDevice(7, OTHER_MAC);
+    expect(await pin()).toEndWith(0);
+    expect(link('flannel.4096').address).toBe(MAC);
+  });
+
+  it('asks for --vni if there are several flannel devices', async () => {
+    addDevice(4096, MAC);
+    addDevice(7, OTHER_MAC);
+    expect(await pin()).toEndWith(1, { stderr: ['--vni'] });
+    expect(await pin('--vni', '7')).toEndWith(0, { stdout: ['flannel.7: Pinned'] });
+  });
+});
+
 describe('node pin-mac', () => {
   it("saves flanneld's device, recreates it identically, and is idempotent", async () => {
     host.addFlannelInterface(MAC);
