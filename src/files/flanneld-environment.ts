@@ -1,7 +1,12 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { type FlanneldSettings, readFlanneldEnvironment } from '../flannel/flanneld-environment.ts';
+import {
+  DEFAULT_ETCD_PREFIX,
+  type FlanneldSettings,
+  readFlanneldEnvironment,
+} from '../flannel/flanneld-environment.ts';
 import { isSystemdUnit, readEnvironmentVariables } from '../flannel/flanneld-start.ts';
+import { findUnitConfigWrites, type UnitConfigWrite } from '../flannel/unit-config-writes.ts';
 import { CliError } from '../model/errors.ts';
 import {
   findServiceUnit,
@@ -20,6 +25,8 @@ export const DEFAULT_FLANNELD_UNIT = 'flanneld.service';
 export interface FlanneldFile {
   readonly file: string;
   readonly settings: FlanneldSettings;
+  /** The commands of a systemd unit that overwrite the network config whenever flanneld starts. */
+  readonly configWrites?: readonly UnitConfigWrite[];
 }
 
 /**
@@ -36,8 +43,11 @@ export function findFlanneldFile(
   defaultFiles: readonly string[] = DEFAULT_ENVIRONMENT_FILES,
 ): FlanneldFile | null {
   if (explicitFile !== undefined) {
-    const { text, environmentText } = readServiceUnit(explicitFile, cwd);
-    return { file: explicitFile, settings: readFlanneldEnvironment(text, environmentText) };
+    const { sources, text, environmentText } = readServiceUnit(explicitFile, cwd);
+    const settings = readFlanneldEnvironment(text, environmentText);
+    const prefix = settings.prefix ?? DEFAULT_ETCD_PREFIX;
+    const configWrites = findUnitConfigWrites(sources, environmentText, prefix);
+    return { file: explicitFile, settings, configWrites };
   }
 
   for (const file of defaultFiles) {

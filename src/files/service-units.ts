@@ -3,6 +3,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { findUnitWorkingDirectory, listUnitEnvironmentFiles } from '../flannel/flanneld-start.ts';
+import type { UnitSource } from '../flannel/unit-config-writes.ts';
 import { CliError, fileAccessError } from '../model/errors.ts';
 import { readFileText } from './text-file.ts';
 
@@ -17,7 +18,9 @@ export const SYSTEMD_UNIT_FOLDERS: readonly string[] = [
 
 export interface ServiceUnit {
   readonly file: string;
-  /** The content of the unit file, followed by that of its drop-ins. */
+  /** The unit file, followed by its drop-ins. */
+  readonly sources: readonly UnitSource[];
+  /** The combined content of `sources`. */
   readonly text: string;
   /** The unit's environment files, without those that do not exist. */
   readonly environmentFiles: readonly string[];
@@ -55,16 +58,16 @@ export function readServiceUnit(
   const { dir: folder, base: name } = path.parse(path.resolve(cwd, file));
   const dropInFolders = searchFolders.includes(folder) ? searchFolders : [folder];
   const dropIns = name.endsWith('.service') ? listDropInFiles(name, dropInFolders) : [];
-  const concatenate = (files: readonly string[]) =>
-    files.map((part) => readFileText(part, cwd)).join('\n');
+  const sources = [file, ...dropIns].map((part) => ({ file: part, text: readFileText(part, cwd) }));
 
-  const text = concatenate([file, ...dropIns]);
+  const text = sources.map((source) => source.text).join('\n');
   const environmentFiles = listUnitEnvironmentFiles(text).filter(existsSync);
   return {
     file,
+    sources,
     text,
     environmentFiles,
-    environmentText: concatenate(environmentFiles),
+    environmentText: environmentFiles.map((part) => readFileText(part, cwd)).join('\n'),
     workingDirectory: findUnitWorkingDirectory(text),
   };
 }

@@ -67,17 +67,39 @@ function readShellLines(text: string): ProcessInvocation {
   return { variables, words: words.map((word) => expandVariables(word, knownVariables)) };
 }
 
+interface UnitAssignment {
+  readonly name: string;
+  readonly value: string;
+  /** The line on which the assignment starts, counted from 1. */
+  readonly line: number;
+}
+
+/** Lists the `NAME=VALUE` lines of a systemd unit in order. A trailing backslash continues a line. */
+export function listUnitAssignments(text: string): UnitAssignment[] {
+  const logicalLines: { parts: string[]; line: number }[] = [];
+  let isContinued = false;
+  for (const [index, lineText] of text.split(/\r?\n/).entries()) {
+    // systemd skips comment lines even in the middle of a continued line.
+    if (/^[ \t]*[#;]/.test(lineText)) continue;
+    if (!isContinued) logicalLines.push({ parts: [], line: index + 1 });
+    const part = lineText.trimEnd();
+    isContinued = part.endsWith('\\');
+    logicalLines.at(-1)?.parts.push(isContinued ? part.slice(0, -1) : part);
+  }
+
+  return logicalLines.flatMap(({ parts, line }) => {
+    const [, name, value = ''] = /^[ \t]*(\w+)[ \t]*=(.*)/.exec(parts.join(' ')) ?? [];
+    return name === undefined ? [] : [{ name, value: value.trim(), line }];
+  });
+}
+
 /**
  * Parses a systemd unit. Returns the values of each setting in order. As in systemd, an empty assignment clears the
  * earlier values.
  */
 function parseUnitSettings(text: string): ReadonlyMap<string, readonly string[]> {
   const settings = new Map<string, string[]>();
-  // systemd skips comment lines even in the middle of a continued line.
-  const joinedText = text.replace(/^[ \t]*[#;].*\n?/gm, '').replace(/\\[ \t]*\n/g, ' ');
-  for (const [, name = '', value = ''] of joinedText.matchAll(
-    /^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t]*$/gm,
-  )) {
+  for (const { name, value } of listUnitAssignments(text)) {
     settings.set(name, value === '' ? [] : [...(settings.get(name) ?? []), value]);
   }
   return settings;

@@ -41,6 +41,13 @@ interface ConnectionAttempt {
   readonly error: CliError | null;
 }
 
+/** Returns a warning if flanneld's unit overwrites the network config, otherwise null. */
+function describeConfigWrites({ configWrites = [] }: FlanneldFile): string | null {
+  if (configWrites.length === 0) return null;
+  const locations = configWrites.map(({ file, line }) => `${file}:${line}`).join(', ');
+  return `ExecStartPre at ${locations} writes flannel's network config to etcd. Restarting flanneld can therefore undo the allocation range that protects the BIG-IPs' subnets. Before you restart flanneld, remove that command from the unit on every node, and run:\n  systemctl daemon-reload`;
+}
+
 /** Prompts for the etcd connection settings, and tests them by reading flannel's keys. */
 export class EtcdQuestions {
   /**
@@ -103,7 +110,14 @@ export class EtcdQuestions {
     const { flanneld, flags, providers } = this;
     if (flanneld !== null) {
       const message = `Use the etcd connection from ${flanneld.file} (${flanneld.settings.endpoints})?`;
-      yield { id: 'flanneld', message, initial: 'yes', choices: YES_NO };
+      const warning = describeConfigWrites(flanneld);
+      yield {
+        id: 'flanneld',
+        message,
+        initial: 'yes',
+        choices: YES_NO,
+        ...(warning && { warning }),
+      };
     }
     if (answers.get('flanneld') !== 'yes') {
       const initial = providers.defaultEtcdEndpoint;

@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { expandHome, resolveUserPath } from '../../files/home-folder.ts';
 import { readPasswordFile } from '../../files/password-file.ts';
+import { DEFAULT_ETCD_PREFIX } from '../../flannel/flanneld-environment.ts';
 import type { EtcdApi } from '../../flannel/snapshot.ts';
 import type { CliError } from '../../model/errors.ts';
 import { usageError } from '../../model/errors.ts';
@@ -15,7 +16,6 @@ import { parseDuration } from './duration.ts';
 import { SharedCredentials } from './shared-credentials.ts';
 
 export const DEFAULT_ETCD_ENDPOINT = 'http://127.0.0.1:2379';
-const DEFAULT_PREFIX = '/coreos.com/network';
 
 /** The values of the etcd flags. Each is optional, because some commands accept only a subset. */
 export type EtcdFlags = Partial<ParsedFlags<typeof ETCD_OPTIONS & typeof GLOBAL_OPTIONS>> & {
@@ -120,7 +120,7 @@ export async function resolveEtcdConnection(
   const connection = {
     endpoints: endpointUrls,
     ...(endpoints === undefined ? { defaultEndpointHint: formatEndpointHint(site) } : {}),
-    prefix: normalizePrefix(resolveSetting('prefix', etcd.prefix)?.value ?? DEFAULT_PREFIX),
+    prefix: normalizePrefix(resolveSetting('prefix', etcd.prefix)?.value ?? DEFAULT_ETCD_PREFIX),
     timeout: parseDuration(flags.timeout ?? '10s', 'timeout'),
     settle: parseDuration(flags.settle ?? '500ms', 'settle'),
     tls,
