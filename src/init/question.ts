@@ -19,6 +19,10 @@ export interface Question {
    * values of later prompts.
    */
   readonly enablesDiscovery?: boolean;
+  /** True if the user can only accept or decline `initial`, which is the fingerprint of an untrusted certificate. */
+  readonly confirmsCertificate?: boolean;
+  /** Lines that say why the value is required and where to find it. They are shown above the prompt, or in the error if the value is missing. */
+  readonly guidance?: readonly string[] | undefined;
   /** The options of a selection prompt. Without them, the prompt accepts free text. */
   readonly choices?: readonly { readonly value: string; readonly name: string }[];
   /** An explanation that is shown above the prompt. */

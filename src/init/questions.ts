@@ -28,7 +28,7 @@ import { buildModeQuestion } from './mode-question.ts';
 import type { Question } from './question.ts';
 import { parseDraftNetworkConfig } from './site-draft.ts';
 import { suggestOtherSiteName } from './suggest-name.ts';
-import { describeUntrustedCertificate } from './untrusted-certificate.ts';
+import { describeUntrustedCertificate, TRUST_AND_STORE_QUESTION } from './untrusted-certificate.ts';
 
 const SITE_NAME_PROMPT = 'Site name:';
 
@@ -79,6 +79,22 @@ const FIELD_PROMPTS = {
   ipv6Subnet: 'IPv6 pod subnet to reserve',
   selfIPv6: 'overlay IPv6 self IP',
 } as const satisfies Readonly<Record<BigipField, string>>;
+
+const DUAL_STACK_REASON =
+  'The network config enables IPv6, so a BIG-IP in VXLAN mode needs a dual-stack lease. An IPv4-only lease would crash flanneld on new nodes.';
+
+const VXLAN_FIELD_GUIDANCE: Partial<Record<BigipField, readonly string[]>> = {
+  publicIPv6: [
+    DUAL_STACK_REASON,
+    "publicIPv6 is the BIG-IP's non-floating IPv6 self IP in the nodes' network. To find it, run on the BIG-IP:",
+    '  tmsh list net self',
+  ],
+  vtepMACv6: [
+    DUAL_STACK_REASON,
+    'vtepMACv6 is the MAC address of a second VXLAN tunnel, whose local address is publicIPv6. flannel-bigip does not create that tunnel. Create it manually, and then run on the BIG-IP:',
+    '  tmsh show net tunnels tunnel NAME all-properties',
+  ],
+};
 
 const STATIC_ROUTES_FIELD_PROMPTS: Partial<Record<BigipField, string>> = {
   publicIP: "self IP in the nodes' network",
@@ -284,10 +300,15 @@ function* generateFieldQuestion(
     id,
     message: `${bigip.name ?? `BIG-IP ${index + 1}`}: ${routedPrompt ?? FIELD_PROMPTS[field]}:`,
     initial,
+    guidance: findFieldGuidance(field, isRouted),
     ...(isNetworkFull && { warning: NO_FREE_SUBNET_WARNING }),
     isOptional: /^selfIP/.test(field) || isOptionalIpv6,
     ...(isOptionalIpv6 && { enterHint: 'none' }),
   };
+}
+
+function findFieldGuidance(field: BigipField, isRouted: boolean): Question['guidance'] {
+  return isRouted ? undefined : VXLAN_FIELD_GUIDANCE[field];
 }
 
 /** Asks the user to confirm the fingerprint of a BIG-IP certificate that no trusted CA has signed. */
@@ -304,7 +325,8 @@ function* generateFingerprintQuestion(
   const url = getAnsweredManagementUrl(index, answers);
   yield {
     id,
-    message: 'SHA-256 fingerprint of the certificate (press Enter if it matches):',
+    message: TRUST_AND_STORE_QUESTION,
+    confirmsCertificate: true,
     initial: fingerprint,
     isGuess: true,
     enablesDiscovery: true,

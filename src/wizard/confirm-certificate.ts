@@ -1,4 +1,7 @@
-import { describeUntrustedCertificate } from '../init/untrusted-certificate.ts';
+import {
+  describeUntrustedCertificate,
+  TRUST_AND_STORE_QUESTION,
+} from '../init/untrusted-certificate.ts';
 import { canPrompt, type Runtime } from '../output/runtime.ts';
 import { askConfirmation } from '../output/terminal/ask.ts';
 import { writeWrapped } from '../output/terminal/write-wrapped.ts';
@@ -6,7 +9,7 @@ import { writeWrapped } from '../output/terminal/write-wrapped.ts';
 /** The question, and the way to accept a certificate without a terminal, by how long the acceptance lasts. */
 const PROMPTS = {
   'site-file': {
-    question: 'Trust this certificate, and add its fingerprint to the site file?',
+    question: TRUST_AND_STORE_QUESTION,
     fix: 'Set management.fingerprint in the site file.',
   },
   'this-run': {

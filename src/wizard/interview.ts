@@ -4,7 +4,7 @@ import type { Question } from '../init/question.ts';
 import { validateChoice } from '../init/validate-answer.ts';
 import { CliError, EXIT } from '../model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
-import { askChoice, askText } from '../output/terminal/ask.ts';
+import { askChoice, askConfirmation, askText } from '../output/terminal/ask.ts';
 import { escapeUnprintable } from '../output/terminal/style.ts';
 import { writeWrapped } from '../output/terminal/write-wrapped.ts';
 
@@ -41,6 +41,8 @@ export class Interview {
   readonly #previousInput = new Map<string, string>();
   /** The ids of the questions that the user was prompted for, in order. */
   #promptedIds: string[] = [];
+  /** The ids of the questions at which the user accepted a certificate. */
+  readonly #confirmedIds = new Set<string>();
   /** The required questions for which there was neither a flag, a prompt nor a reliable default. */
   readonly #unanswered: Question[] = [];
   /** The question id and input of the last warning. Entering the same input again confirms it. */
@@ -62,7 +64,8 @@ export class Interview {
 
   /** The values that the user has entered at prompts, as opposed to those from flags or defaults. */
   get promptedAnswers(): Answers {
-    return new Map([...this.#answers].filter(([id]) => this.#promptedIds.includes(id)));
+    const ids = [...this.#promptedIds, ...this.#confirmedIds];
+    return new Map([...this.#answers].filter(([id]) => ids.includes(id)));
   }
 
   /**
@@ -139,6 +142,7 @@ export class Interview {
   private async obtainAnswer(question: Question): Promise<string | BackRequest> {
     if (this.isInteractive && question.isSettled && question.note) this.print(question.note);
     if (!this.isInteractive || question.isSettled) return this.useDefaultOrRecordMissing(question);
+    if (question.confirmsCertificate) return this.confirmFingerprint(question);
 
     const answer = await this.prompt(question);
     const isBackRequest = question.choices ? answer.startsWith(GO_BACK) : answer === GO_BACK;
@@ -150,6 +154,25 @@ export class Interview {
     else this.#previousInput.set(question.id, answer);
     this.#promptedIds.push(question.id);
     return answer;
+  }
+
+  /**
+   * Returns the fingerprint of a certificate that the user has accepted. Going back skips this prompt, because a yes/no
+   * prompt cannot go back any further.
+   *
+   * @throws CliError (exit status 64) if the user declines
+   */
+  private async confirmFingerprint({ id, message, initial = '' }: Question): Promise<string> {
+    const fix =
+      'Verify the fingerprint and run init again, or pass the CA with --bigip URL,ca=FILE.';
+    if (await askConfirmation(this.runtime, message, fix)) {
+      this.#confirmedIds.add(id);
+      return initial;
+    }
+    throw new CliError("The BIG-IP's certificate was not accepted. Nothing was written.", {
+      exit: EXIT.usage,
+      fix,
+    });
   }
 
   private async useDefaultOrRecordMissing(question: Question): Promise<string> {
@@ -165,6 +188,7 @@ export class Interview {
 
   private async prompt(question: Question): Promise<string> {
     if (question.note !== undefined) this.print(question.note);
+    if (question.guidance !== undefined) this.print(question.guidance.join('\n'));
     if (question.preview !== undefined) this.runtime.stderr.write(question.preview);
 
     const previous = this.#previousInput.get(question.id);
@@ -212,11 +236,12 @@ export class Interview {
     const flags = required.map((question) => this.script.formatFlag(question)).join(', ');
     const isBigipMissing = required.some((question) => this.script.hasDedicatedBigipFlag(question));
     const alternative = isBigipMissing ? ' For a site without a BIG-IP, pass --without-bigip.' : '';
+    const guidance = new Set(required.flatMap((question) => question.guidance ?? []));
     return new CliError(
       `Missing required values in non-interactive mode: ${flags}. Nothing was written.`,
       {
         exit: EXIT.usage,
-        fix: `Pass the missing values as flags.${alternative}`,
+        fix: [`Pass the missing values as flags.${alternative}`, ...guidance].join('\n'),
       },
     );
   }

@@ -20,7 +20,7 @@ describe('init asks for confirmation', () => {
       await runWithPromptsInProcess([...INIT, ...NETWORK, '--bigip', silent], site.folder, [
         [`warning: No BIG-IP responds at ${silent}`, ''],
         [`BIG-IP 1: management address`, `${CLEAR}${bigip.url}${ENTER}`],
-        ['SHA-256 fingerprint', INTERRUPT],
+        ['Trust this certificate', INTERRUPT],
       ]),
     ).toEndWith(130);
   });

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -27,6 +27,44 @@ describe('init', () => {
     ).toEndWith(0);
     const { stdout } = await runInSite(site, ['diff']);
     expect(stdout).toMatch(/\+ \d static routes in \/Common\n {6}10.244.23.0\/24 /);
+  });
+
+  it.each([
+    ['Enter', ENTER],
+    ['n', `n${ENTER}`],
+  ])('neither trusts an unknown certificate nor logs in after %s', async (_, input) => {
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
+    const result = await runWithPromptsInProcess(
+      ['init', '--endpoints', 'file:store.json', '--bigip', bigip.url, '-f', 'new.yaml'],
+      site.folder,
+      [
+        ['Site name:', ENTER],
+        ['Cluster CIDR (pod network):', ENTER],
+        ['fingerprint to the site file? (y/N)', input],
+      ],
+      { env: site.env },
+    );
+    expect(result).toEndWith(64);
+    expect(bigip.requests).toEqual([]);
+    expect(existsSync(path.join(site.folder, 'new.yaml'))).toBe(false);
+  });
+
+  it('includes an accepted fingerprint in the command that resumes after Ctrl-C', async () => {
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
+    const { screen } = await runWithPromptsInProcess(
+      ['init', '--endpoints', 'file:store.json', '--bigip', bigip.url, '-f', 'new.yaml'],
+      site.folder,
+      [
+        ['Site name:', ENTER],
+        ['Cluster CIDR (pod network):', ENTER],
+        ['Trust this certificate', `y${ENTER}`],
+        ['BIG-IP 1: mode:', INTERRUPT],
+      ],
+      { env: site.env },
+    );
+    expect(screen).toContain(`fingerprint=${bigip.fingerprint}`);
   });
 
   it('reuses the site name that owns the existing routes to the nodes', async () => {
@@ -75,7 +113,7 @@ describe('init', () => {
           ["bigip-1: self IP in the nodes' network: (10.1.10.245)", ENTER],
           [`The BIG-IP at ${first.url} can fail over to its HA peer ${b}`, ''],
           ['Add another BIG-IP?', ENTER],
-          ['SHA-256 fingerprint', ENTER],
+          ['Trust this certificate', `y${ENTER}`],
           ['BIG-IP 2: name: (lb2)', ENTER],
           ["lb2: self IP in the nodes' network: (10.1.10.246)", ENTER],
           ['Write new.yaml?', ENTER],
@@ -113,7 +151,7 @@ describe('init', () => {
           ['flannel-bigip.yaml already defines the site site-a, with bigip-1.', ENTER],
           [`The BIG-IP at ${first.url} can fail over to its HA peer ${b}`, ''],
           [`❯ The HA peer ${b} at https://127.0.0.2:${port}`, ENTER],
-          ['SHA-256 fingerprint', ENTER],
+          ['Trust this certificate', `y${ENTER}`],
           ['HA peer uses a VXLAN tunnel.', ''],
           ['❯ VXLAN tunnel', UP],
           ['❯ Static routes', ENTER],
@@ -168,7 +206,7 @@ describe('init', () => {
       [
         ['Site name:', ENTER],
         ['Cluster CIDR (pod network):', ENTER],
-        ['SHA-256 fingerprint', ENTER],
+        ['Trust this certificate', `y${ENTER}`],
         [question, `wrong${ENTER}`],
         [next, ENTER],
         [question, ENTER],
