@@ -16,7 +16,8 @@ import type { ResolvedUnitSettings } from './service-settings.ts';
 
 const ENDPOINTS_FIX =
   "Pass etcd's client URLs with --endpoints, or the file that has flanneld's options with --flanneld-env.";
-const TLS_FIX = "Pass etcd's certificates with --cacert, --cert and --key.";
+const TLS_FIX =
+  'Check the TLS files for etcd. To select other files, use --cacert, --cert and --key.';
 const CREDENTIALS_FIX = 'Pass the etcd credentials with --user and --password-file.';
 const KEYS_FIX =
   'If flanneld is running, check that --prefix and --etcd-api select the keys that it uses.';

@@ -46,8 +46,14 @@ export interface TlsFiles {
   readonly key?: string | undefined;
 }
 
-/** The PEM content of the CA certificate, client certificate and client key. */
-export type TlsMaterial = { readonly [file in keyof TlsFiles]?: string };
+/** The TLS options of a connection, with the PEM content of the CA certificate, client certificate and client key. */
+export interface TlsMaterial {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  /** Trusts every certificate in `ca`, as flanneld and etcdctl do. By default, a chain must end at a self-signed certificate. */
+  readonly allowPartialTrustChain?: boolean;
+}
 
 /**
  * Reads and validates the TLS files of an etcd connection. Returns null if no endpoint uses TLS.
@@ -66,7 +72,7 @@ export function readTlsFiles(connection: EtcdConnection): TlsMaterial | null {
   }
 
   const material = {
-    ...(ca === undefined ? {} : { ca: readPem(ca, 'CA') }),
+    ...(ca === undefined ? {} : { ca: readPem(ca, 'CA'), allowPartialTrustChain: true }),
     ...(cert === undefined ? {} : { cert: readPem(cert, 'client certificate') }),
     ...(key === undefined ? {} : { key: readPem(key, 'client key') }),
   };

@@ -1,6 +1,6 @@
 import { extractHostAndPort } from '../../net/errors.ts';
 import type { Clock } from '../../util/clock.ts';
-import type { EtcdConnection, HttpProxy, TlsMaterial } from './connection.ts';
+import type { EtcdConnection, HttpProxy, TlsFiles, TlsMaterial } from './connection.ts';
 import { etcdTimeoutError, StoreError } from './errors.ts';
 import { diagnoseClosedConnection } from './probe.ts';
 
@@ -39,9 +39,10 @@ export class EndpointPool {
   async run<T>(operation: Operation<T>): Promise<T> {
     try {
       return await this.runWithRetries(operation);
-    } catch (error) {
-      if (!(error instanceof StoreError)) throw error;
-      const { proxy, defaultEndpointHint } = this.connection;
+    } catch (cause) {
+      if (!(cause instanceof StoreError)) throw cause;
+      const { proxy, defaultEndpointHint, tls } = this.connection;
+      const error = nameRejectedTlsFile(cause, tls);
       if (proxy) throw addProxyToMessage(proxy, error);
       const isDefaultUnreachable =
         defaultEndpointHint !== undefined && error.failure === 'unreachable';
@@ -152,6 +153,23 @@ async function withTimeout<T>(
   } finally {
     cancelTimer();
   }
+}
+
+/** Replaces the advice to pass a TLS file if the connection already uses one. */
+function nameRejectedTlsFile(error: StoreError, { ca, cert }: TlsFiles): StoreError {
+  const withFix = (fix: string) =>
+    new StoreError(error.failure, error.message, { cause: error.cause, fix });
+  if (error.failure === 'tls-untrusted' && ca !== undefined) {
+    return withFix(
+      `The CA file ${ca} does not verify etcd's certificate. Use the file that flanneld has in --etcd-cafile.`,
+    );
+  }
+  if (error.failure === 'tls-client-certificate' && cert !== undefined) {
+    return withFix(
+      `etcd rejected ${cert}. Use a valid client certificate from a CA in etcd's --trusted-ca-file.`,
+    );
+  }
+  return error;
 }
 
 function addDefaultEndpointHint(error: StoreError, defaultEndpointHint: string): StoreError {

@@ -50,10 +50,13 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', unchecked);
     const { cert, key } = files.client;
     const given = ca();
+    const fix = given
+      ? `The CA file ${given} does not verify etcd's certificate. Use the file that flanneld has in --etcd-cafile.`
+      : "Pass etcd's CA certificate with --cacert. Without that flag, only the system's CAs are trusted.";
     expect(
       await open(`https://${getHost(good)}`, { cert, key, ...(given ? { ca: given } : {}) }),
     ).toBe(
-      `tls-untrusted: Cannot connect to etcd at ${getHost(good)}: its certificate is not signed by a trusted CA. Pass etcd's CA certificate with --cacert. Without that flag, only the system's CAs are trusted.`,
+      `tls-untrusted: Cannot connect to etcd at ${getHost(good)}: its certificate is not signed by a trusted CA. ${fix}`,
     );
   });
 
@@ -74,11 +77,19 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
   });
 
   it.each([
-    { what: 'no client certificate', client: () => ({}) },
-    { what: 'a client certificate of another CA', client: () => files.untrustedClient },
-  ])('with $what is refused', async ({ client }) => {
+    {
+      what: 'no client certificate',
+      client: () => ({}),
+      fix: 'Pass a client certificate with --cert and --key.',
+    },
+    {
+      what: 'a client certificate of another CA',
+      client: () => files.untrustedClient,
+      fix: `etcd rejected ${files.untrustedClient.cert}. Use a valid client certificate from a CA in etcd's --trusted-ca-file.`,
+    },
+  ])('with $what is refused', async ({ client, fix }) => {
     expect(await open(`https://${getHost(good)}`, { ca: files.ca, ...client() })).toBe(
-      `tls-client-certificate: Cannot connect to etcd at ${getHost(good)}: the server requires a client certificate from a CA that it trusts. Pass a client certificate with --cert and --key.`,
+      `tls-client-certificate: Cannot connect to etcd at ${getHost(good)}: the server requires a client certificate from a CA that it trusts. ${fix}`,
     );
   });
 
