@@ -62,7 +62,7 @@ export interface CheckNetworkOptions {
 
 /** The outcome of flannel's own checks in one flannel version. */
 interface VersionResult {
-  readonly version: string;
+  readonly version: FlannelVersion;
   readonly result: ConfigEvaluation;
 }
 
@@ -72,10 +72,10 @@ export function checkNetworkConfig(root: SourceNode, options: CheckNetworkOption
   const decoded = decodeConfig(root);
   const versions = release ? [getVersionWithSameValidation(release)] : VERSIONS_BY_ETCD_API[api];
   const results = versions.map((version) => ({
-    version: release ? formatFlannelRelease(release) : version,
+    version,
     result: evaluateNetworkConfig(root, version, decoded),
   }));
-  const rejections = reportRejections(results, base);
+  const rejections = reportRejections(results, options);
   if (decoded === null) return { config: null, findings: rejections };
 
   // Use the logic of flannel v0.20 even for etcd v2. The logic of v0.12 would drop the IPv6 settings, which v0.15 to v0.17 do read
@@ -128,19 +128,18 @@ function checkAcceptedConfig(
   ];
 }
 
-/** Reports each of flannel's error messages once, with the versions that produce it. */
-function reportRejections(results: readonly VersionResult[], base: string): FileFinding[] {
-  const byMessage = new Map<string, { versions: Set<string>; path: string; span: Span }>();
-  for (const { version, result } of results) {
-    for (const { message, path, span } of result.rejections) {
-      const rejection = byMessage.get(message);
-      if (rejection) rejection.versions.add(version);
-      else byMessage.set(message, { versions: new Set([version]), path, span });
-    }
+/** Reports each of flannel's error messages once, even if several versions produce it. */
+function reportRejections(
+  results: readonly VersionResult[],
+  { base, release }: CheckNetworkOptions,
+): FileFinding[] {
+  const byMessage = new Map<string, { path: string; span: Span }>();
+  for (const { message, path, span } of results.flatMap(({ result }) => result.rejections)) {
+    if (!byMessage.has(message)) byMessage.set(message, { path, span });
   }
 
-  return [...byMessage].map(([message, { versions, path, span }]) => {
-    const lead = `flannel ${[...versions].join(' and ')} ${versions.size > 1 ? 'reject' : 'rejects'}`;
+  const lead = describeRejectingVersions(results, release);
+  return [...byMessage].map(([message, { path, span }]) => {
     // These errors come from a port of flannel's `ParseConfig` and `CheckNetworkConfig`. The port was compared with flannel
     // v0.12.0 and v0.20.0 on 400 configs.
     return {
@@ -148,6 +147,20 @@ function reportRejections(results: readonly VersionResult[], base: string): File
       span,
     };
   });
+}
+
+/** Names flannel versions only if the user chose one or if they disagree, because a version suggests that others accept the config. */
+function describeRejectingVersions(
+  results: readonly VersionResult[],
+  release: FlannelRelease | undefined,
+): string {
+  if (release) return `flannel ${formatFlannelRelease(release)} rejects`;
+
+  const accepting = results.find(({ result }) => result.rejections.length === 0);
+  if (accepting === undefined) return 'flannel rejects';
+  return accepting.version === 'v0.12.0'
+    ? 'flannel v0.20 and later reject'
+    : 'flannel v0.12 rejects';
 }
 
 /**

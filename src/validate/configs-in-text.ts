@@ -22,6 +22,15 @@ const CONFIG_INTRODUCTION =
  */
 const MAX_INTRODUCTION_LENGTH = 400;
 
+/** Matches consecutive blanks and comments, in the styles of JavaScript and the shell, from the start of a text. */
+const LEADING_COMMENTS = /\s+|(?:\/\/|#).*|\/\*[\s\S]*?\*\//gy;
+
+/** Returns whether only comments precede a network config. Such a text is the config itself, not a script that contains one. */
+export function startsWithNetworkConfig(text: string): boolean {
+  const [firstObject] = text.replace(LEADING_COMMENTS, '').matchAll(OBJECT_START);
+  return firstObject?.index === 0 && NETWORK_CONFIG_KEY.test(firstObject.groups?.['key'] ?? '');
+}
+
 /** Finds possible network configs in a shell script, a systemd unit or any other plain text. */
 export function findNetworkConfigsInText(text: string): ConfigInText[] {
   const mayHaveIntroduction = /\/config\b|net-conf\.json=/.test(text);

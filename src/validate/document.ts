@@ -15,6 +15,7 @@ import {
   toSyntaxFindings,
 } from './lint.ts';
 import { isManifest } from './manifest.ts';
+import { listOmittedChecks, type OmittedCheck } from './omitted-checks.ts';
 import { NON_NETWORK_CONFIG_KEY, type ParsedSource, parseJsonOrYaml } from './parse-text.ts';
 import { createWholeTextExcerpt } from './source-map.ts';
 
@@ -30,6 +31,7 @@ export interface CheckedDocument extends LintResult {
   readonly isRecognised: boolean;
   /** True if the file configures a flannel that stores its leases in Kubernetes. */
   readonly inKubernetes: boolean;
+  readonly omittedChecks?: readonly OmittedCheck[];
   readonly lines: LineIndex;
 }
 
@@ -116,6 +118,7 @@ function checkConfigs(configs: readonly EmbeddedConfig[], options: LintOptions):
     isRecognised: true,
     inKubernetes: configs.every(({ inKubernetes }) => inKubernetes),
     isTemplate,
+    omittedChecks: listOmittedChecks(configs, results, options),
     findings: isTemplate && findings.length === 0 ? [TEMPLATE_ERROR] : findings,
     ignored: results.flatMap(({ ignored }) => ignored),
   };

@@ -13,7 +13,7 @@ import {
 } from '../syntax/ast.ts';
 import { parseJsonText } from '../syntax/json.ts';
 import { requireSingleDocument } from '../syntax/yaml.ts';
-import { findNetworkConfigsInText } from './configs-in-text.ts';
+import { findNetworkConfigsInText, startsWithNetworkConfig } from './configs-in-text.ts';
 import {
   looksLikeNetworkConfig,
   looksLikeSite,
@@ -110,7 +110,13 @@ function findConfigsInDocuments(
 
   // A JSON or YAML file with a syntax error is not searched as plain text. The error must be fixed first.
   const isStructuredFile = depth === 0 && /\.(ya?ml|json|conf)$/i.test(name);
-  return isStructuredFile ? [] : findConfigsInPlainText(scope);
+  if (isStructuredFile) return [];
+
+  // flanneld parses the whole text, so a comment before or after the config is an error, whatever the file's name.
+  if (depth === 0 && startsWithNetworkConfig(scope.source.text)) {
+    return [{ ...createConfigFromJsonText(scope.source, scope), isWholeDocument: true }];
+  }
+  return findConfigsInPlainText(scope);
 }
 
 function findConfigsInPlainText(scope: Scope): EmbeddedConfig[] {

@@ -242,7 +242,8 @@ describe('the executable in a pipe', () => {
     // biome-ignore lint/suspicious/noTemplateCurlyInString: bash's variable
     const script = '"$1" validate *.json -o junit | head -n 1; exit "${PIPESTATUS[0]}"';
     expect(await shell(script, manyFiles())).toEndWith(3, {
-      stderr: '2000 files checked, 2000 invalid: 2000 errors, 0 warnings\n',
+      stderr:
+        '2000 files checked, 2000 invalid: 2000 errors, 0 warnings. No BIG-IP subnet was checked (use --bigip-subnet).\n',
     });
   });
 });

@@ -7,6 +7,7 @@ import { escapeUnprintable, escapeUnprintableLines } from '../../util/printable.
 import { docsPageUrl } from '../../util/project.ts';
 import { withFullStop } from '../../util/wording.ts';
 import type { DocumentKind, LocatedFinding } from '../../validate/document.ts';
+import type { OmittedCheck } from '../../validate/omitted-checks.ts';
 
 export interface ValidatedFile {
   /** The file name as the user typed it, or as it was found in a folder. */
@@ -16,6 +17,7 @@ export interface ValidatedFile {
   readonly kind: DocumentKind | null;
   /** True if the file configures a flannel that stores its leases in Kubernetes. */
   readonly inKubernetes?: boolean;
+  readonly omittedChecks?: readonly OmittedCheck[];
   readonly findings: readonly LocatedFinding[];
   readonly ignored: readonly IgnoredFinding[];
   /** Null if the file could not be read. */

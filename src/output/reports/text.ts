@@ -3,6 +3,7 @@ import { pluralize } from '../../util/wording.ts';
 import { formatFileFinding } from '../findings/file-findings.ts';
 import type { Style } from '../terminal/style.ts';
 import { wrapLine } from '../terminal/width.ts';
+import { describeOmittedChecks } from './omitted-checks.ts';
 import { summarizeValidation, type ValidationResult } from './report.ts';
 
 /** Formats the text output of `validate`: each finding with its source line, followed by a summary. */
@@ -18,8 +19,14 @@ export function formatTextReport(validation: ValidationResult, style: Style): st
   ].join('\n');
 }
 
-/** Formats the last line of `validate`, which counts the files and findings. */
+/** Formats the last line of `validate`, which counts the files and findings, and says what was not checked. */
 export function formatValidationSummary(validation: ValidationResult, style: Style): string {
+  const counts = formatCounts(validation, style);
+  const omissions = describeOmittedChecks(validation.files);
+  return omissions.length === 0 ? counts : `${counts}. ${omissions.join(' ')}`;
+}
+
+function formatCounts(validation: ValidationResult, style: Style): string {
   const counts = summarizeValidation(validation);
   const { files, warnings, ignored, skipped } = counts;
   const { fixed, fixable } = validation;

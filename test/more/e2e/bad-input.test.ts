@@ -53,7 +53,7 @@ const HUGE: Readonly<Record<string, readonly [text: string, finding: string]>> =
   'blank-lines.yaml': ['\n'.repeat(200_000), '1:1: error: The document is empty. [syntax]'],
   'digits.json': [
     `{"Network":"10.244.0.0/16","SubnetLen":${'1'.repeat(100_000)}}`,
-    `1:40: error: flannel v0.12.0 and v0.20.0 reject this config. SubnetLen must be a 64-bit integer, not ${'1'.repeat(37)}...`,
+    `1:40: error: flannel rejects this config. SubnetLen must be a 64-bit integer, not ${'1'.repeat(37)}...`,
   ],
   'nul.yaml': [
     '\0'.repeat(100_000),

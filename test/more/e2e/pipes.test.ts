@@ -59,7 +59,8 @@ describe('output to a pipe or file', () => {
     const validate = '"$@" validate "*.json" -o junit';
     expect(bash(`${validate} | head -n 1; echo "exit \${PIPESTATUS[0]}"`, manyFiles())).toEqual({
       stdout: '<?xml version="1.0" encoding="UTF-8"?>\nexit 3\n',
-      stderr: '2000 files checked, 2000 invalid: 2000 errors, 0 warnings\n',
+      stderr:
+        '2000 files checked, 2000 invalid: 2000 errors, 0 warnings. No BIG-IP subnet was checked (use --bigip-subnet).\n',
     });
   });
 });
@@ -71,7 +72,7 @@ timeout 1 "$@" validate silent.json; echo "exit $?"
 "$@" validate <(sleep 0.2; echo '${CONFIG}')`;
 
     expect(bash(script, temporaryFolder()).stdout).toBe(
-      'exit 124\n1 file checked, all valid, 0 warnings\n',
+      'exit 124\n1 file checked, all valid, 0 warnings. No BIG-IP subnet was checked (use --bigip-subnet).\n',
     );
   });
 

@@ -108,7 +108,7 @@ describe('the message of a finding', () => {
 
   it('for a rejected config names the failed check and each flannel version', () => {
     expect(listMessages(STANDALONE_CONFIG, [['10.244.10.0', '10.244.10.1']])).toEqual([
-      'flannel-rejects: flannel v0.12.0 and v0.20.0 reject this config. SubnetMin 10.244.10.1 is not on a subnet boundary. The nearest lower boundary is 10.244.10.0.',
+      'flannel-rejects: flannel rejects this config. SubnetMin 10.244.10.1 is not on a subnet boundary. The nearest lower boundary is 10.244.10.0.',
     ]);
   });
 
@@ -116,7 +116,7 @@ describe('the message of a finding', () => {
     expect(
       listMessages(STANDALONE_CONFIG, [['"Backend"', '"EnableIPv6": true, "Backend"']]),
     ).toEqual([
-      'flannel-rejects: flannel v0.20.0 rejects this config. IPv6Network is required when EnableIPv6 is true.',
+      'flannel-rejects: flannel v0.20 and later reject this config. IPv6Network is required when EnableIPv6 is true.',
     ]);
   });
 
