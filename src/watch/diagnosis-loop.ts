@@ -3,6 +3,7 @@
 
 import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
 import type { Diagnosis } from '../doctor/diagnose.ts';
+import { listSkippedTargets } from '../doctor/skipped-targets.ts';
 import type { ObservedState } from '../model/state.ts';
 import type { Diagnoser } from './diagnoser.ts';
 import type { WatchPage } from './page.ts';
@@ -51,7 +52,12 @@ export class DiagnosisLoop {
 
     // A watch event often shows a write before the write is logged. "In sync" must be logged after that record.
     const isIdle = session.writer.writesInProgress === 0;
-    if (isIdle) session.service.conditions.reportSyncStatus(isInSync && !poolMonitor.mayHaveOutage);
+    if (isIdle) {
+      session.service.conditions.reportSyncStatus(
+        isInSync && !poolMonitor.mayHaveOutage,
+        listSkippedTargets(session.watched.site, session.observed),
+      );
+    }
 
     const durationMs = session.clock.monotonicMs() - startedAt;
     await pauseAfterDiagnosis(session, durationMs, () => poolMonitor.readCount > readCount);

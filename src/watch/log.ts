@@ -1,8 +1,10 @@
 import type { Writable } from 'node:stream';
+import type { SkippedTarget } from '../doctor/skipped-targets.ts';
 import type { Advice } from '../model/advice.ts';
 import type { ActiveCondition } from '../model/watch-status.ts';
 import type { Clock } from '../util/clock.ts';
 import { escapeUnprintable, escapeUnprintableLines } from '../util/printable.ts';
+import { withFullStop } from '../util/wording.ts';
 
 type Level = 'info' | 'warn' | 'error';
 type Fields = Readonly<Record<string, Advice | number | boolean | undefined>>;
@@ -85,7 +87,7 @@ export class ConditionTracker {
     readonly clock: Clock,
   ) {}
 
-  /** Logs a problem or a change. Afterwards, "In sync with the site file" is logged again as soon as it is true. */
+  /** Logs a problem or a change. Afterwards, "In sync" is logged again as soon as it is true. */
   log(...line: Parameters<WatchLogger>): void {
     this.#hasLoggedInSync = false;
     this.write(...line);
@@ -96,9 +98,21 @@ export class ConditionTracker {
   }
 
   /** Logs that the site is in sync, unless the last log line already says so. */
-  reportSyncStatus(isInSync: boolean): void {
-    if (isInSync && !this.#hasLoggedInSync) this.write('info', 'In sync with the site file');
+  reportSyncStatus(isInSync: boolean, skippedTargets: readonly SkippedTarget[] = []): void {
+    if (isInSync && !this.#hasLoggedInSync) this.logInSync(skippedTargets);
     this.#hasLoggedInSync = isInSync;
+  }
+
+  private logInSync(skippedTargets: readonly SkippedTarget[]): void {
+    if (skippedTargets.length === 0) {
+      this.write('info', 'In sync with the site file');
+      return;
+    }
+    const names = skippedTargets.map(({ name }) => name).join(', ');
+    const reasons = skippedTargets.map(({ name, reason }) => `${name}: ${withFullStop(reason)}`);
+    this.write('info', `In sync as far as checked. Not checked: ${names}`, {
+      reason: reasons.join(' '),
+    });
   }
 
   /** Replaces the ongoing problems of one reconciler or task, and logs those that are new or have a new message. */

@@ -1,8 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import {
+  EXCLUDED_PROVIDER,
   getRequiredProvider,
   getUnusableKubeconfig,
   type ProviderSet,
+  type ProviderSlot,
 } from '../engine/providers.ts';
 import { CliError } from '../model/errors.ts';
 import {
@@ -82,14 +84,11 @@ export class WatchSession {
     readonly abortController: AbortController,
   ) {
     const { etcd, nodes, bigips } = watched.access;
-    const chooseInitialResult = (provider: unknown) => (provider ? PENDING_RESULT : SKIPPED_RESULT);
     this.observed = {
-      etcd: chooseInitialResult(getRequiredProvider(etcd)),
-      nodes: chooseInitialResult(getRequiredProvider(nodes)),
+      etcd: chooseInitialResult(etcd),
+      nodes: chooseInitialResult(nodes),
       host: SKIPPED_RESULT,
-      bigips: new Map(
-        [...bigips].map(([name, { provider }]) => [name, chooseInitialResult(provider)]),
-      ),
+      bigips: new Map([...bigips].map(([name, slot]) => [name, chooseInitialResult(slot)])),
       pods: null,
     };
     this.nodeHistory = new NodeHistory(service.runtime.clock);
@@ -239,7 +238,7 @@ export class WatchSession {
     const prepare = <T>(source: string, result: ReadResult<T>): ReadResult<T> => {
       const error = this.#connectionErrors.get(source);
       if (error && result.state !== 'failed') return { state: 'failed', at: source, why: error };
-      return result.state === 'pending' ? SKIPPED_RESULT : result;
+      return result.state === 'pending' ? { state: 'skipped', why: result.why } : result;
     };
     return {
       ...observed,
@@ -260,6 +259,13 @@ export class WatchSession {
       nodes: prepare('kubernetes', observed.nodes),
     };
   }
+}
+
+function chooseInitialResult(slot: ProviderSlot<unknown>): ReadResult<never> {
+  if (getRequiredProvider(slot)) return PENDING_RESULT;
+  // Other commands make an optional read of some providers that `--only` excludes, but `watch` does not.
+  const { skipped } = 'skipped' in slot ? slot : EXCLUDED_PROVIDER;
+  return { state: 'skipped', why: skipped };
 }
 
 /** Reads a provider, and returns a failure as a result instead of throwing it. */

@@ -80,7 +80,7 @@ it('watch logs each stale route once, and lists all of them in /readyz', async (
     env: site.env,
   });
   await watch.clock.advanceUntil('the first round', () =>
-    watch.stderr().includes('In sync with the site file'),
+    watch.stderr().includes('In sync as far as checked. Not checked: bigip-2'),
   );
 
   const listWarnings = () => watch.stderr().match(/bigip-1 has stale routes .*/g) ?? [];

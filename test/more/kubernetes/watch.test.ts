@@ -397,7 +397,8 @@ describe('watch', () => {
     api.store.watch = (revision, send) =>
       watchStore(revision, (event) => heldEvents?.push(() => send(event)) ?? send(event));
     const running = watch('v3');
-    const isInSync = () => parseLog(running).at(-1)?.msg === 'In sync with the site file';
+    const isInSync = () =>
+      parseLog(running).at(-1)?.msg === 'In sync as far as checked. Not checked: bigip-1';
     await running.clock.advanceUntil('the first sync', isInSync);
 
     heldEvents = [];

@@ -21,6 +21,8 @@ interface PageContent {
   /** The results of the checks, or null if `watch` has not read the site's state yet. */
   readonly diagnosis: Diagnosis | null;
   readonly problems: readonly Problem[];
+  /** Additional paragraphs at the end of the banner. */
+  readonly bannerNotes?: readonly string[];
   /** "Next step" for `doctor`, or "Recent changes" for `watch`. It follows the problems, or the diagram if there are no problems. */
   readonly extraSection: Markup | null;
   /** The interval at which the browser reloads the page. Zero or undefined disables reloading. */
@@ -29,7 +31,15 @@ interface PageContent {
 
 /** Renders a self-contained HTML document, without scripts or external resources. It is also well-formed XML. */
 export function renderPage(content: PageContent): string {
-  const { heading, origin, diagnosis, problems, extraSection, reloadSeconds } = content;
+  const {
+    heading,
+    origin,
+    diagnosis,
+    problems,
+    bannerNotes = [],
+    extraSection,
+    reloadSeconds,
+  } = content;
   const topology = diagnosis && buildTopology(diagnosis);
   const sections = diagnosis ? listDisplaySections(diagnosis) : [];
   const checks = sections.flatMap((section) => section.checks);
@@ -53,7 +63,7 @@ export function renderPage(content: PageContent): string {
     plainElement('h1', heading),
     origin,
     diagnosis && renderScope(diagnosis),
-    renderBanner(summary),
+    renderBanner({ ...summary, details: [...summary.details, ...bannerNotes] }),
     poolTables?.first ? renderSection('Pools', poolTables.first) : null,
     overview,
     poolTables?.others ? renderSection('Other pools', poolTables.others) : null,

@@ -10,12 +10,14 @@ import {
   type ProblemStartTimes,
 } from '../../../doctor/problem-start-times.ts';
 import { groupChecksForDisplay } from '../../../doctor/sections.ts';
+import { listSkippedTargets } from '../../../doctor/skipped-targets.ts';
 import {
   type ActiveCondition,
   CONDITION_KEYS,
   type RestoredObjects,
 } from '../../../model/watch-status.ts';
 import { ownValue } from '../../../util/json-object.ts';
+import { withFullStop } from '../../../util/wording.ts';
 import { isProblem, listProblemChecks, type Problem } from './check-lists.ts';
 import { htmlElement } from './element.ts';
 import { renderPage } from './layout.ts';
@@ -56,6 +58,7 @@ export function renderWatchPage(input: WatchPageInput): string {
   const reloadLink = autoReload
     ? htmlElement('a', { href: '?paused' }, 'Pause automatic reload')
     : htmlElement('a', { href: '?' }, 'Resume automatic reload');
+  const skippedTargets = diagnosis ? listSkippedTargets(diagnosis.site, diagnosis.observed) : [];
 
   return renderPage({
     heading: diagnosis?.site.name ?? 'flannel-bigip watch',
@@ -65,6 +68,9 @@ export function renderWatchPage(input: WatchPageInput): string {
       ...problem,
       age: `Since ${formatTime(since, now)} (${formatElapsed(since, now)})`,
     })),
+    bannerNotes: skippedTargets.map(
+      ({ name, reason }) => `${name} not checked: ${withFullStop(reason)}`,
+    ),
     extraSection: renderRecentChanges(restored, now),
     reloadSeconds: autoReload ? RELOAD_SECONDS : 0,
   });

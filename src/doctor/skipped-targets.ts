@@ -1,0 +1,35 @@
+import { storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { getObservedDevice, type ObservedState, type ReadResult } from '../model/state.ts';
+import { type Site, vxlanBigips } from '../site/site.ts';
+
+/** A system or value that the site depends on, but that was not read. */
+export interface SkippedTarget {
+  readonly name: string;
+  readonly reason: string;
+}
+
+/** Lists what was not compared with the site file. A system that the site does not need is left out. */
+export function listSkippedTargets(site: Site, observed: ObservedState): SkippedTarget[] {
+  const resultsByName: [string, ReadResult<unknown>][] = [...observed.bigips];
+  if (storesSubnetsInKubernetes(site)) {
+    resultsByName.push(['Nodes', observed.nodes]);
+  } else {
+    resultsByName.push(['etcd', observed.etcd]);
+    const needsAnnotations = vxlanBigips(site).some(({ cis }) => cis);
+    if (needsAnnotations) resultsByName.push(['Node annotations', observed.nodes]);
+  }
+
+  const skippedSystems = resultsByName.flatMap(([name, result]) =>
+    result.state === 'skipped' ? { name, reason: result.why } : [],
+  );
+  return [...skippedSystems, ...listUnreadTunnelMacs(site, observed)];
+}
+
+function listUnreadTunnelMacs(site: Site, observed: ObservedState): SkippedTarget[] {
+  return vxlanBigips(site).flatMap(({ name, ipv4 }) => {
+    const device = getObservedDevice(observed, name);
+    const isUnread = ipv4.vtepMAC === null && device?.tunnel && !device.mac;
+    const reason = 'Reading it requires the Administrator role';
+    return isUnread ? { name: `${name}'s tunnel MAC`, reason } : [];
+  });
+}
