@@ -8,6 +8,7 @@ export default defineConfig({
     setupFiles: ['test/support/vitest/to-end-with.ts'],
     reporters: [
       'default',
+      './test/support/vitest/slow-test-reporter.ts',
       './test/support/vitest/summary-reporter.ts',
       './test/support/vitest/duration-recorder.ts',
     ],

@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect } from 'vitest';
 import { isHealthy } from '../../src/doctor/check.ts';
 import type { Diagnosis } from '../../src/doctor/diagnose.ts';
 import { listPoolRows } from '../../src/doctor/pool-table.ts';
+import { testInBatches } from '../support/batches.ts';
 import { listFiringAlerts } from '../support/promtool.ts';
 import { ADDITIONS, withAdditions } from './applications/additions.ts';
 import {
@@ -18,7 +19,6 @@ import { checkPoolRows, checkVerdict, listOutcomes } from './applications/verdic
 import type { Unit, World } from './applications/world.ts';
 
 const SEED_COUNT = Number(process.env['APPLICATION_SEEDS'] ?? 60);
-const TIMEOUT_PER_SEED_MS = 1_000;
 
 /** A run must meet each of these, so that no property holds only because its condition never does. */
 const REQUIRED_FEATURES = [
@@ -38,44 +38,54 @@ const REQUIRED_ALERTS = [
   'FlannelBigipTrafficAtRisk warning',
 ];
 
-test(
+testInBatches(
   'doctor, trace, the status page and list tell what happens to the clients of generated sites',
-  async () => {
-    const countByFeature = new Map<string, number>();
-    for (let seed = 1; seed <= SEED_COUNT; seed++) {
+  { caseCount: SEED_COUNT, batchSize: 15, checkCoverage: checkRequiredFeatures },
+  async (seeds) => {
+    const metFeatures: string[] = [];
+    for (const seed of seeds) {
       const recipe = generateRecipe(seed);
       const { violations, features } = await examineSite(recipe);
       expect.soft(violations, `Seed ${seed}: ${JSON.stringify(recipe)}`).toEqual([]);
-      for (const feature of new Set(features))
-        countByFeature.set(feature, (countByFeature.get(feature) ?? 0) + 1);
+      metFeatures.push(...new Set(features));
     }
-
-    if (process.env['APPLICATION_SEEDS']) console.log([...countByFeature].sort().join('\n'));
-    expect(REQUIRED_FEATURES.filter((feature) => !countByFeature.has(feature))).toEqual([]);
+    return metFeatures;
   },
-  SEED_COUNT * TIMEOUT_PER_SEED_MS,
 );
 
-test(
+function checkRequiredFeatures(features: readonly string[]): void {
+  const countByFeature = new Map<string, number>();
+  for (const feature of features)
+    countByFeature.set(feature, (countByFeature.get(feature) ?? 0) + 1);
+
+  if (process.env['APPLICATION_SEEDS']) console.log([...countByFeature].sort().join('\n'));
+  expect(REQUIRED_FEATURES.filter((feature) => !countByFeature.has(feature))).toEqual([]);
+}
+
+testInBatches(
   'the shipped alert rules page for the outages of generated sites, and for nothing else',
-  async () => {
-    const recipes = Array.from({ length: SEED_COUNT }, (_, index) => generateRecipe(index + 1));
+  { caseCount: SEED_COUNT, batchSize: 20, checkCoverage: checkRequiredAlerts },
+  async (seeds) => {
+    const recipes = seeds.map((seed) => generateRecipe(seed));
     const worlds = recipes.map((recipe) => withAdditions(buildWorld(recipe), recipe.additions));
     const alertsBySite = listFiringAlerts(await Promise.all(worlds.map(scrapeDryRun)));
 
     for (const [index, world] of worlds.entries()) {
       const alerts = alertsBySite[index] ?? [];
-      const context = `Seed ${index + 1}: ${JSON.stringify(recipes[index])}, ${JSON.stringify(alerts)}`;
+      const context = `Seed ${seeds[index]}: ${JSON.stringify(recipes[index])}, ${JSON.stringify(alerts)}`;
       expect.soft(checkAlerts(world, alerts), context).toEqual([]);
     }
-    const firedAlerts = alertsBySite
-      .flat()
-      .map((alert) => `${alert['alertname']} ${alert['severity']}`);
-    expect(REQUIRED_ALERTS.filter((alert) => !firedAlerts.includes(alert))).toEqual([]);
-    expect(alertsBySite).toContainEqual([]);
+    return alertsBySite;
   },
-  SEED_COUNT * TIMEOUT_PER_SEED_MS,
 );
+
+function checkRequiredAlerts(alertsBySite: Readonly<ReturnType<typeof listFiringAlerts>>): void {
+  const firedAlerts = alertsBySite
+    .flat()
+    .map((alert) => `${alert['alertname']} ${alert['severity']}`);
+  expect(REQUIRED_ALERTS.filter((alert) => !firedAlerts.includes(alert))).toEqual([]);
+  expect(alertsBySite).toContainEqual([]);
+}
 
 async function examineSite(recipe: Recipe) {
   const world = buildWorld(recipe);

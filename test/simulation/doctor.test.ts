@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { importSimulation } from '../../scripts/import-simulation.mjs';
+import { testInBatches } from '../support/batches.ts';
 import type { SetupDiagnosis } from './doctor/diagnose-setup.ts';
 import type { Setup } from './doctor/setups.ts';
 
 const { diagnoseSetup, generateSetup } = await importSimulation();
 
 const SEED_COUNT = Number(process.env['DOCTOR_SEEDS'] ?? 50);
-const TIMEOUT_PER_SEED_MS = 5_000;
 
 /**
  * `untestable` is the one kind of working setup in which `doctor` may fail: a router forwards the packets, and neither a monitor
@@ -20,11 +20,17 @@ function classify({ site, mayPing }: Setup, { lostPods, dependsOnRouter }: Setup
   return dependsOnRouter && !hasProbes ? 'untestable' : 'reachable';
 }
 
-test(
+interface Sample {
+  readonly truth: Truth;
+  readonly setup: Setup;
+}
+
+testInBatches(
   'doctor fails if a unit loses a pod, and not if every unit reaches every pod',
-  async () => {
-    const samples: { readonly truth: Truth; readonly setup: Setup }[] = [];
-    for (let seed = 1; seed <= SEED_COUNT; seed++) {
+  { caseCount: SEED_COUNT, batchSize: 5, checkCoverage },
+  async (seeds) => {
+    const samples: Sample[] = [];
+    for (const seed of seeds) {
       const setup: Setup = generateSetup(seed);
       const diagnosis: SetupDiagnosis = await diagnoseSetup(setup);
       const truth = classify(setup, diagnosis);
@@ -38,30 +44,32 @@ test(
         if (truth !== 'lost') expect.soft(output.includes('Traffic is lost'), report).toBe(false);
       }
     }
-
-    for (const truth of ['lost', 'reachable']) {
-      const setups = samples.filter((sample) => sample.truth === truth).map(({ setup }) => setup);
-      expect(setups.filter(({ site }) => site.members !== 'none').length, truth).toBeGreaterThan(
-        SEED_COUNT / 4,
-      );
-      const features = setups.flatMap(({ site, hasCisRoutes, mayPing }) => [
-        site.mode,
-        site.units,
-        site.members,
-        hasCisRoutes ? 'cis' : site.start,
-        site.widerRoute,
-        mayPing ? 'pings' : 'no pings',
-      ]);
-      expect(features, truth).toEqual(
-        expect.arrayContaining([
-          ...['static-routes', 'vxlan', 'standalone', 'pair', 'monitored', 'unmonitored'],
-          ...['applied', 'manual', 'cis', 'default', 'working', 'bgp', 'pings', 'no pings'],
-        ]),
-      );
-    }
+    return samples;
   },
-  SEED_COUNT * TIMEOUT_PER_SEED_MS,
 );
+
+function checkCoverage(samples: readonly Sample[]): void {
+  for (const truth of ['lost', 'reachable']) {
+    const setups = samples.filter((sample) => sample.truth === truth).map(({ setup }) => setup);
+    expect(setups.filter(({ site }) => site.members !== 'none').length, truth).toBeGreaterThan(
+      SEED_COUNT / 4,
+    );
+    const features = setups.flatMap(({ site, hasCisRoutes, mayPing }) => [
+      site.mode,
+      site.units,
+      site.members,
+      hasCisRoutes ? 'cis' : site.start,
+      site.widerRoute,
+      mayPing ? 'pings' : 'no pings',
+    ]);
+    expect(features, truth).toEqual(
+      expect.arrayContaining([
+        ...['static-routes', 'vxlan', 'standalone', 'pair', 'monitored', 'unmonitored'],
+        ...['applied', 'manual', 'cis', 'default', 'working', 'bgp', 'pings', 'no pings'],
+      ]),
+    );
+  }
+}
 
 const APPLIED_SITE: Setup['site'] = {
   leases: 'etcd',

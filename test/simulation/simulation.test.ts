@@ -5,8 +5,12 @@ import { importSimulation } from '../../scripts/import-simulation.mjs';
 const { EXAMPLES, explainFailure, formatOutcome, generateHistory, runHistory } =
   await importSimulation();
 
-const SEEDS_PER_TEST = 50;
-const FIRST_SEEDS = [1, 51, 101, 151];
+const SEED_COUNT = 200;
+const SEEDS_PER_TEST = 10;
+const FIRST_SEEDS = Array.from(
+  { length: SEED_COUNT / SEEDS_PER_TEST },
+  (_, index) => 1 + index * SEEDS_PER_TEST,
+);
 
 /** Shrinking a failure runs many more histories. */
 const TIMEOUT_MS = 300_000;

@@ -47,7 +47,8 @@ const words = fc
 describe('text that shells and systemd read', () => {
   fuzz('survives shell quoting unchanged', words, 100, (word) => {
     const script = `printf %s ${quoteShellWord(word)}`;
-    expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' })).toBe(word);
+    // Node.js passes a socket as standard input, which can make bash run the user's ~/.bashrc for every word.
+    expect(execFileSync('bash', ['--norc', '-c', script], { encoding: 'utf8' })).toBe(word);
   });
 
   fuzz(

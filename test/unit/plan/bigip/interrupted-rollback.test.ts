@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Plan } from '../../../../src/model/change.ts';
+import { testPropertyInBatches } from '../../../support/batches.ts';
 import {
   manualRoute,
   NODE_NUMBERS,
@@ -103,8 +104,11 @@ function finishApply(lab: RouteLab, { adopt }: Operation, writeLimits: readonly 
   expectDesiredRoutes(lab);
 }
 
-it('reaches the desired or the original routes after any interruption, without an outage', () => {
-  const property = fc.property(SCENARIOS, (scenario) => {
+testPropertyInBatches(
+  'reaches the desired or the original routes after any interruption, without an outage',
+  SCENARIOS,
+  { seed: 20_260_101, caseCount: 200, batchSize: 50 },
+  (scenario) => {
     const operation: Operation = OPERATIONS[scenario.operation];
     const lab = new RouteLab(scenario.topology, NODE_NUMBERS.map(operation.originalRoute));
     let reachableAtStart = lab.reachable();
@@ -121,10 +125,8 @@ it('reaches the desired or the original routes after any interruption, without a
     finish(lab, operation, scenario.lastWriteLimits);
 
     expectNoOutage(lab, reachableAtStart);
-  });
-
-  fc.assert(property, { seed: 20_260_101, numRuns: 200 });
-}, 120_000);
+  },
+);
 
 describe('a rollback', () => {
   it('removes the temporary routes of an adoption that stopped before it replaced a route', () => {

@@ -17,6 +17,7 @@ import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import { ClusterView } from '../../../../src/traffic/cluster-view.ts';
 import { isReached } from '../../../../src/traffic/reachability.ts';
 import { Traffic } from '../../../../src/traffic/traffic.ts';
+import { testPropertyInBatches } from '../../../support/batches.ts';
 import { diagnoseSite, read } from '../../doctor/observations.ts';
 import { applyDeviceChange, findDestination } from './refusals.ts';
 import {
@@ -334,17 +335,16 @@ function runEvents(store: World['store'], names: readonly string[]): World {
   }, newWorld(store));
 }
 
-it.each(['etcd', 'kubernetes'] as const)(
-  'apply converges from any state without making a node unreachable (leases in %s)',
-  (store) => {
-    fc.assert(
-      fc.property(fc.array(NAMES, { minLength: 3, maxLength: 12 }), (walk) => {
-        runEvents(store, walk);
-      }),
-      { seed: 1, numRuns: 150, examples: EXAMPLES.map((walk) => [walk]) },
-    );
-  },
-);
+for (const store of ['etcd', 'kubernetes'] as const) {
+  testPropertyInBatches(
+    `apply converges from any state without making a node unreachable (leases in ${store})`,
+    fc.array(NAMES, { minLength: 3, maxLength: 12 }),
+    { seed: 1, caseCount: 150, batchSize: 10, examples: EXAMPLES },
+    (walk) => {
+      runEvents(store, walk);
+    },
+  );
+}
 
 /** Leads to a route whose adoption requires --prune, because an ARP entry of CIS hides its gateway. */
 const PRUNE_AND_ADOPT_EXAMPLE = [
@@ -352,22 +352,21 @@ const PRUNE_AND_ADOPT_EXAMPLE = [
   ...['the mode is routes', 'an administrator makes routes'],
 ];
 
-it.each(['etcd', 'kubernetes'] as const)(
-  'following a fix resolves its finding without making a node unreachable (leases in %s)',
-  (store) => {
-    const followedKinds = new Set<FixKind>();
-
-    fc.assert(
-      fc.property(fc.array(fc.constantFrom(...Object.keys(EVENTS)), { maxLength: 8 }), (walk) => {
-        for (const kind of verifyFixes(runEvents(store, walk))) followedKinds.add(kind);
-      }),
-      // The example counts as a run.
-      { seed: 1, numRuns: 101, examples: [[PRUNE_AND_ADOPT_EXAMPLE]] },
-    );
-
-    expect(followedKinds).toEqual(new Set(FIX_KINDS));
-  },
-);
+for (const store of ['etcd', 'kubernetes'] as const) {
+  testPropertyInBatches(
+    `following a fix resolves its finding without making a node unreachable (leases in ${store})`,
+    fc.array(fc.constantFrom(...Object.keys(EVENTS)), { maxLength: 8 }),
+    {
+      seed: 1,
+      caseCount: 101,
+      batchSize: 26,
+      examples: [PRUNE_AND_ADOPT_EXAMPLE],
+      checkCoverage: (followedKinds) =>
+        expect(new Set(followedKinds.flat())).toEqual(new Set(FIX_KINDS)),
+    },
+    (walk) => verifyFixes(runEvents(store, walk)),
+  );
+}
 
 const MODE_CHANGES = (['etcd', 'kubernetes'] as const).flatMap((store) =>
   Object.keys(MODES).flatMap((from) => Object.keys(MODES).map((to) => ({ store, from, to }))),

@@ -6,6 +6,7 @@ import { getKnownNodes, type ObservedState } from '../../../../src/model/state.t
 import { decideWrites } from '../../../../src/plan/gate/gate.ts';
 import { planBigips } from '../../../../src/watch/routes/route-decision.ts';
 import { RoutePlanner } from '../../../../src/watch/routes/route-planner.ts';
+import { testPropertyInBatches } from '../../../support/batches.ts';
 import { kubeNode, NOT_READ, read } from '../../doctor/observations.ts';
 import { UNCONFIGURED_DEVICE } from '../../plan/bigip/states.ts';
 import { buildSite } from '../../snapshots.ts';
@@ -156,7 +157,7 @@ describe('plans the whole cluster', () => {
   });
 });
 
-it('never approves other writes from a partial plan than from the whole plan', () => {
+describe('with random nodes, routes and pool members', () => {
   const anyAddress = fc.constantFrom(
     ...[21, 24, 30, 31, 32, 33, 245].map((host) => `10.1.10.${host}`),
     '10.9.9.9',
@@ -199,26 +200,34 @@ it('never approves other writes from a partial plan than from the whole plan', (
     members: fc.option(fc.array(anyMember, { maxLength: 3 })),
   });
 
-  let partialWriteCount = 0;
-  const property = fc.property(anyCase, ({ folder, routes, changedNodes, members }) => {
-    const hasOwnRoute = (network: string) => NODES.some(({ podCIDR }) => podCIDR === network);
-    const device = buildDevice(
-      routes.filter(({ network }) => !hasOwnRoute(network)),
-      folder,
-    );
-    const planner = startPlanner(buildState(NODES, device, null));
-    const nodes = new Map([...NODES, ...changedNodes].map((node) => [node.name, node]));
-    const state = buildState([...nodes.values()], device, members);
+  testPropertyInBatches(
+    'never approves other writes from a partial plan than from the whole plan',
+    anyCase,
+    {
+      seed: 1,
+      caseCount: 1_000,
+      batchSize: 200,
+      checkCoverage: (hadPartialWrites) =>
+        expect(hadPartialWrites.filter(Boolean).length).toBeGreaterThan(50),
+    },
+    ({ folder, routes, changedNodes, members }) => {
+      const hasOwnRoute = (network: string) => NODES.some(({ podCIDR }) => podCIDR === network);
+      const device = buildDevice(
+        routes.filter(({ network }) => !hasOwnRoute(network)),
+        folder,
+      );
+      const planner = startPlanner(buildState(NODES, device, null));
+      const nodes = new Map([...NODES, ...changedNodes].map((node) => [node.name, node]));
+      const state = buildState([...nodes.values()], device, members);
 
-    const { plan, plannedState, isPartial } = planner.plan(NAMES, state);
-    if (!isPartial) return;
-    const partial = decide(plan, plannedState);
-    const whole = decide(planBigips(NAMES, SITE, state), state);
-    const byObject = (a: { object: string }, b: { object: string }) =>
-      a.object.localeCompare(b.object);
-    expect(partial.changes.toSorted(byObject)).toEqual(whole.changes.toSorted(byObject));
-    if (partial.changes.length > 0) partialWriteCount++;
-  });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
-  expect(partialWriteCount).toBeGreaterThan(50);
+      const { plan, plannedState, isPartial } = planner.plan(NAMES, state);
+      if (!isPartial) return false;
+      const partial = decide(plan, plannedState);
+      const whole = decide(planBigips(NAMES, SITE, state), state);
+      const byObject = (a: { object: string }, b: { object: string }) =>
+        a.object.localeCompare(b.object);
+      expect(partial.changes.toSorted(byObject)).toEqual(whole.changes.toSorted(byObject));
+      return partial.changes.length > 0;
+    },
+  );
 });
