@@ -2,6 +2,7 @@ import path from 'node:path';
 import { writePrivateJson } from '../../files/private-file.ts';
 import type { PlanDocument } from '../../generated/documents.ts';
 import type { Plan } from '../../model/change.ts';
+import { CliError } from '../../model/errors.ts';
 import { isBlocking } from '../../model/finding.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Runtime } from '../../output/runtime.ts';
@@ -20,8 +21,25 @@ export async function savePlan(
   file: string,
   runtime: Runtime,
 ): Promise<void> {
+  requireKnownTunnelMacs(plan, origin.observed);
   const document = buildPlanDocument(plan, origin, runtime.clock.now());
   await writePrivateJson(path.resolve(runtime.cwd, file), document);
+}
+
+/** @throws CliError (exit 1) if a lease needs the MAC of a BIG-IP that was not read, because `apply --plan` would reject the plan */
+function requireKnownTunnelMacs({ findings }: Plan, { bigips }: ObservedState): void {
+  const bigipNames = findings
+    .filter(({ rule, severity }) => rule === 'tunnel-missing' && severity === 'error')
+    .flatMap(({ place }) => place ?? [])
+    .filter((name) => bigips.get(name)?.state === 'skipped');
+  if (bigipNames.length === 0) return;
+
+  throw new CliError(
+    `Cannot save the plan because it needs the MAC address of the tunnel on ${bigipNames.join(', ')}, which was not read.`,
+    {
+      fix: 'Save the plan with --only etcd,bigip, or set vtepMAC in the site file to the MAC address of the tunnel.',
+    },
+  );
 }
 
 /**
