@@ -1,4 +1,5 @@
 import type { Plan } from '../model/change.ts';
+import type { Coverage } from '../model/coverage.ts';
 import type { ExitCode } from '../model/errors.ts';
 import type { ObservedState, WriteResult } from '../model/state.ts';
 
@@ -20,6 +21,8 @@ export interface Job {
   readonly commandName?: string;
   /** The sentence that follows "No changes." if the plan is empty. By default, it says that the live state matches the site file. */
   readonly noChangesMessage?: string;
+  /** Set if the job can omit some of its targets. If it does, the summary names them instead of printing `noChangesMessage`. */
+  readonly coverage?: Coverage;
   /**
    * Explains what a plan leaves undone, as in an incomplete rollback, or returns null. The text is shown after the plan or the
    * writes, and the run is then not reported as `in-sync`.

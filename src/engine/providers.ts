@@ -58,6 +58,13 @@ export const openForWriting = <P>(provider: P) => ({ provider, role: 'write' }) 
 /** Marks a provider as one that the command needs for its plan, but does not change. */
 export const openForReading = <P>(provider: P) => ({ provider, role: 'read' }) as const;
 
+export function findProviderSlot(
+  { etcd, bigips, nodes, host }: ProviderAccess,
+  name: string,
+): ProviderSlot<Provider> | undefined {
+  return ownValue({ etcd, nodes, host }, name) ?? bigips.get(name);
+}
+
 /** Returns a provider if the command depends on it. Returns null if it is skipped, or read only for optional checks. */
 export function getRequiredProvider<P>(slot: ProviderSlot<P>): P | null {
   return slot.role === undefined || slot.role === 'look' ? null : slot.provider;
@@ -196,9 +203,7 @@ export class ProviderSet {
 
   /** Returns the named provider, which the command must have opened for writing. */
   getWritable(name: string): Provider {
-    const { etcd, bigips, nodes, host } = this.access;
-    const slot: ProviderSlot<Provider> | undefined =
-      ownValue({ etcd, nodes, host }, name) ?? bigips.get(name);
+    const slot = findProviderSlot(this.access, name);
     if (slot?.role === 'write') return slot.provider;
     throw new Error(`${name} is not written`);
   }

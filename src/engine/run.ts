@@ -387,6 +387,7 @@ function buildPlanTextOptions(job: Job, { etcd }: ObservedState, plan: Plan): Pl
     site,
     confirmation: site ?? prefix,
     commandName: job.commandName,
+    coverage: job.coverage,
     ...(inSyncMessage === undefined ? {} : { inSyncMessage }),
   };
 }

@@ -116,6 +116,10 @@ export interface ReachabilityCount {
   readonly afterwards: number;
   /** The number of reachable nodes that have a healthy pool member in each of their subnets. Absent if it is 0. */
   readonly verified?: number;
+  /** The number of nodes to which the BIG-IP has a path through its tunnel, before and after the plan. Absent if both are 0. */
+  readonly viaTunnel?: { readonly now: number; readonly afterwards: number };
+  /** True if `now` or `afterwards` omits the nodes behind the tunnel, because no lease tells them where to send replies. */
+  readonly lacksLease?: true;
   /** The BIG-IP's failover state, such as `active` or `standby`. Null if unknown. */
   readonly failoverState?: string | null;
   /** True if the BIG-IP will reach the remaining nodes as soon as CIS writes their FDB records. */

@@ -41,7 +41,7 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
     });
     expect(await command('diff')).toEndWith(0, { stderr: '' });
     expect(await command('apply', '--yes')).toEndWith(0, {
-      stdout: ['No changes. The live state matches the site file.'],
+      stdout: ['No changes.', 'Compared only etcd. Skipped bigip-1'],
       stderr: '',
     });
     expect(await client.all()).toEqual({

@@ -24,6 +24,11 @@ export async function prepareNodesOnlyJob(
   const etcd = openForReading(new EtcdProvider(await resolveEtcdAccess(flags, null, runtime)));
   return {
     access: { ...NO_PROVIDERS, etcd, nodes, getLeaseSource: () => 'etcd' },
-    job: { siteName: null, summaryVerb: 'Applied', plan: planAnnotationsWithoutSite },
+    job: {
+      siteName: null,
+      summaryVerb: 'Applied',
+      noChangesMessage: 'The annotations of the Nodes that have a lease in etcd are up to date.',
+      plan: planAnnotationsWithoutSite,
+    },
   };
 }

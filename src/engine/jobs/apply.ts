@@ -11,7 +11,9 @@ import { restrictPlanToPerNodeObjects } from '../../plan/bigip/vxlan/entries-onl
 import { findBigipsWithStaleLeaseMac } from '../../plan/bigip/vxlan/stale-macs.ts';
 import { includesTunnelCreation } from '../../plan/bigip/vxlan/tunnel-bigip.ts';
 import type { ApplyOptions, ProviderFilter } from '../../plan/options.ts';
+import { discountNodesWithoutReturnPath } from '../../plan/tunnel-return-path.ts';
 import type { Site } from '../../site/site.ts';
+import { assessCoverage, listSiteTargets } from '../coverage.ts';
 import type { Job } from '../job.ts';
 import { type ProviderAccess, withProviders } from '../providers.ts';
 import { executeJob } from '../run.ts';
@@ -42,11 +44,13 @@ export async function applySite(
   const job = {
     siteName: site.name,
     summaryVerb: 'Applied',
+    coverage: assessCoverage(listSiteTargets(site, access), access),
     loadCommandFormatter,
     plan(observed) {
       bigipsWithStaleMac = findBigipsWithStaleLeaseMac(observed, site);
-      const plan = planApply(site, observed, only, planOptions);
-      return qualifyAdvice(entries ? restrictPlanToPerNodeObjects(plan, force) : plan);
+      const fullPlan = planApply(site, observed, only, planOptions);
+      const plan = entries ? restrictPlanToPerNodeObjects(fullPlan, force) : fullPlan;
+      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
     },
     onChangeWritten: ({ change }) => {
       changedBigips.add(change.about);

@@ -15,6 +15,7 @@ import { planApply } from '../../plan/apply.ts';
 import { adaptAdviceToTmsh } from '../../plan/bigip/tmsh-advice.ts';
 import { previewWriteOrder } from '../../plan/gate/gate.ts';
 import type { ApplyOptions, ProviderFilter } from '../../plan/options.ts';
+import { discountNodesWithoutReturnPath } from '../../plan/tunnel-return-path.ts';
 import {
   type ListedBigip,
   readDeviceFromListing,
@@ -121,7 +122,7 @@ export async function showTmshDiff(
       output,
       site,
       observed,
-      { ...plan, findings },
+      discountNodesWithoutReturnPath({ ...plan, findings }, site, observed),
       providers.access,
       runtime,
     );

@@ -3,7 +3,9 @@ import { type DiffFlags, printApplySuggestion } from '../../output/next-steps/di
 import { shouldShowNextStep } from '../../output/next-steps/next-step.ts';
 import { planApply } from '../../plan/apply.ts';
 import type { ApplyOptions, ProviderFilter } from '../../plan/options.ts';
+import { discountNodesWithoutReturnPath } from '../../plan/tunnel-return-path.ts';
 import type { Site } from '../../site/site.ts';
+import { assessCoverage, listSiteTargets } from '../coverage.ts';
 import type { Job } from '../job.ts';
 import { type ProviderAccess, withProviders } from '../providers.ts';
 import { showPlan } from '../run.ts';
@@ -26,7 +28,11 @@ export function diffSite(
   const job = {
     siteName: site.name,
     summaryVerb: 'Applied',
-    plan: (observed) => qualifyAdvice(planApply(site, observed, only, planOptions)),
+    coverage: assessCoverage(listSiteTargets(site, access), access, flags.only !== undefined),
+    plan(observed) {
+      const plan = planApply(site, observed, only, planOptions);
+      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
+    },
   } as const satisfies Job;
 
   return withProviders(access, runtime, async (providers) => {

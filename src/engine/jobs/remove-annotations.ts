@@ -5,6 +5,7 @@ import { planAnnotationsRemovalByNodeName } from '../../plan/nodes/remove-annota
 import { checkForKubeSubnetManager } from '../../plan/nodes/subnet-manager.ts';
 import type { EtcdProviderOptions } from '../../providers/etcd/provider.ts';
 import type { Site } from '../../site/site.ts';
+import { truncatedList } from '../../util/wording.ts';
 import type { Job } from '../job.ts';
 import { NO_PROVIDERS, type ProviderAccess, withProviders } from '../providers.ts';
 import { executeJob, type RunOptions } from '../run.ts';
@@ -32,7 +33,10 @@ export async function removeAnnotations(
     siteName: site?.name ?? null,
     summaryVerb: 'Removed',
     commandName: 'remove',
-    noChangesMessage: 'No Node has flannel annotations.',
+    noChangesMessage:
+      names.length === 0
+        ? 'No Node has flannel annotations.'
+        : `There are no flannel annotations on ${truncatedList(names)}.`,
     plan: (observed) =>
       planAnnotationsRemovalByNodeName(names, observed, site, subnetManagerFinding),
   };

@@ -1,4 +1,5 @@
 import { listBackups, resolveBackupFolder } from '../../files/backup.ts';
+import { getLeaseProviderName } from '../../leases/leases.ts';
 import type { Change } from '../../model/change.ts';
 import { CliError, EXIT, type ExitCode } from '../../model/errors.ts';
 import type { ObservedState } from '../../model/state.ts';
@@ -10,7 +11,9 @@ import {
 import type { Runtime } from '../../output/runtime.ts';
 import type { ProviderFilter } from '../../plan/options.ts';
 import { findUnknownRemovalTargets, planRemoval } from '../../plan/remove.ts';
+import { discountNodesWithoutReturnPath } from '../../plan/tunnel-return-path.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import { assessCoverage } from '../coverage.ts';
 import type { Job } from '../job.ts';
 import { type ProviderAccess, withProviders } from '../providers.ts';
 import { executeJob, type RunOptions } from '../run.ts';
@@ -42,6 +45,7 @@ export async function removeBigipsAndLeases(
     summaryVerb: 'Removed',
     commandName: 'remove',
     noChangesMessage: explainNothingToRemove(namedBigips, only, site),
+    coverage: assessCoverage(listRemovalProviders(namedBigips, site), access),
     loadCommandFormatter,
     onChangeWritten: ({ change }) => removals.push(change),
     plan: (observed) => {
@@ -51,7 +55,8 @@ export async function removeBigipsAndLeases(
       }
       // The job plans again after the removal, when the targets are expected to be missing.
       allowsMissingTargets = true;
-      return qualifyAdvice(planRemoval(targets, observed, site, only, force));
+      const plan = planRemoval(targets, observed, site, only, force);
+      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
     },
     async finish() {
       if (!options.dryRun && options.output === 'table') {
@@ -63,6 +68,12 @@ export async function removeBigipsAndLeases(
   } as const satisfies Job;
 
   return withProviders(access, runtime, (providers) => executeJob(job, providers, options));
+}
+
+/** Lists the providers that hold objects of the BIG-IPs. Only a BIG-IP in VXLAN mode has a lease. */
+function listRemovalProviders(bigips: readonly BigIp[], site: Site | null): string[] {
+  const hasLease = bigips.some(({ mode }) => mode === 'vxlan');
+  return [...(hasLease ? [getLeaseProviderName(site)] : []), ...bigips.map(({ name }) => name)];
 }
 
 /** Explains how to delete the objects of a BIG-IP that is no longer in the site file. */

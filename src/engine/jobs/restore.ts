@@ -5,9 +5,12 @@ import {
   planEtcdBackupRestore,
   planSiteRollback,
   type RestoreRequest,
+  selectRollbackProviders,
 } from '../../plan/restore.ts';
+import { discountNodesWithoutReturnPath } from '../../plan/tunnel-return-path.ts';
 import type { EtcdProviderOptions } from '../../providers/etcd/provider.ts';
 import type { Site } from '../../site/site.ts';
+import { assessCoverage } from '../coverage.ts';
 import { findBigipsRestoredFromThisHost } from '../interrupted-runs.ts';
 import type { Job } from '../job.ts';
 import { type ProviderAccess, withProviders } from '../providers.ts';
@@ -27,7 +30,7 @@ export function restoreEtcd(
     commandName: 'restore',
     loadCommandFormatter,
     noChangesMessage: request.includeNodes
-      ? 'The live state matches the backup.'
+      ? 'The network config and the leases match the backup.'
       : 'The network config and the reservations match the backup.',
     plan: (observed) => qualifyAdvice(planEtcdBackupRestore(request, observed)),
   };
@@ -48,12 +51,15 @@ export function rollBackSite(
     commandName: 'restore',
     loadCommandFormatter,
     noChangesMessage: 'The live state matches the backup.',
+    coverage: assessCoverage([...selectRollbackProviders(request, site).providers], access),
     describeShortfall: ({ findings }) =>
       findings.some(isIncompleteRollbackFinding)
         ? 'The rollback is incomplete. The warnings above list what remains.'
         : null,
-    plan: (observed) =>
-      qualifyAdvice(planSiteRollback({ ...request, trackedBigips }, site, observed)),
+    plan(observed) {
+      const plan = planSiteRollback({ ...request, trackedBigips }, site, observed);
+      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
+    },
   };
   return withProviders(access, runtime, (providers) => executeJob(job, providers, options));
 }

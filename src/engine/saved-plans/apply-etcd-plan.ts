@@ -10,6 +10,7 @@ import { withEtcd } from '../with-etcd.ts';
 import { resumeWithEtcdAlone } from './etcd-only-site-plan.ts';
 import { planRemainingChanges } from './etcd-plan.ts';
 import { requireUnchangedSiteFile } from './resume.ts';
+import { NOTHING_LEFT_TO_APPLY } from './summary.ts';
 
 /**
  * Applies the remaining changes of a saved plan that changes only etcd, and reads nothing else.
@@ -28,6 +29,7 @@ export function applyEtcdPlan(
     siteName: saved.site,
     summaryVerb: 'Applied',
     isReviewed: true,
+    noChangesMessage: NOTHING_LEFT_TO_APPLY,
     loadCommandFormatter,
     plan(observed) {
       const { snapshot } = unwrapReadResult(observed.etcd).keys;

@@ -23,6 +23,7 @@ import { buildDevicePlanInput, buildPlanFromSteps } from '../../plan/bigip/plan-
 import { buildDeviceStep } from '../../plan/bigip/step.ts';
 import { computeEffectiveSite } from '../../plan/effective-site.ts';
 import { viewCluster } from '../../plan/nodes/node-reservations.ts';
+import { discountNodesWithoutReturnPath } from '../../plan/tunnel-return-path.ts';
 import type { Site } from '../../site/site.ts';
 import { fingerprintInputs, fingerprintSite, recordTargetIdentities } from './dependencies.ts';
 import {
@@ -93,7 +94,10 @@ export function resumeSitePlan(
 
   const currentInputs = fingerprintInputs(site, observed, savedChanges);
   const modifiedInputs = listModifiedValues(saved.inputs, currentInputs);
-  const simulate = () => simulateDeviceChanges(remaining, currentPlan, saved, site, observed);
+  const simulate = () => {
+    const simulation = simulateDeviceChanges(remaining, currentPlan, saved, site, observed);
+    return discountNodesWithoutReturnPath({ ...simulation, changes: remaining }, site, observed);
+  };
   if (modifiedInputs.length > 0) {
     const hasOnlyNewInputs = modifiedInputs.every((id) => !(id in saved.inputs));
     const plan =

@@ -7,6 +7,7 @@ import type { Job } from '../job.ts';
 import { measureSavedPlanProgress } from './progress.ts';
 import { requireUnchangedSiteFile, resumeSitePlan } from './resume.ts';
 import { getSavedChanges } from './site-plan.ts';
+import { NOTHING_LEFT_TO_APPLY } from './summary.ts';
 
 /**
  * Returns a function that restricts the job of `apply` to the remaining changes of a saved plan.
@@ -18,10 +19,10 @@ export function createJobRestrictionToSavedPlan(
   site: Site,
 ): (applyJob: Job) => Job {
   requireUnchangedSiteFile(saved, site);
-  return (applyJob) => ({
+  return ({ coverage: _, ...applyJob }) => ({
     ...applyJob,
     isReviewed: true,
-    noChangesMessage: 'The saved plan has nothing left to apply.',
+    noChangesMessage: NOTHING_LEFT_TO_APPLY,
     plan(observed) {
       requireSuccessfulReads(observed);
       return resumeSitePlan(saved, applyJob.plan(observed), site, observed);

@@ -2,6 +2,9 @@ import type { PlanSummary } from '../../generated/documents.ts';
 import { type Change, isInSync, type Plan } from '../../model/change.ts';
 import { listRiskMessages } from '../../model/risk.ts';
 
+/** An applied plan says nothing about the rest of the site, which may have drifted since the plan was saved. */
+export const NOTHING_LEFT_TO_APPLY = 'The saved plan has nothing left to apply.';
+
 /** Computes the totals that a saved plan provides for scripts. */
 export function summarizePlan(plan: Plan): PlanSummary {
   const count = (action: Change['action']) =>

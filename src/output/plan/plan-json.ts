@@ -1,6 +1,6 @@
 import { maskConfigSecrets } from '../../flannel/compare-config.ts';
 import type { BackupFileRef } from '../../model/backup.ts';
-import type { Change, Plan } from '../../model/change.ts';
+import type { Change, Plan, ReachabilityCount } from '../../model/change.ts';
 import { formatErrorWithFix } from '../../model/errors.ts';
 import { listRiskMessages } from '../../model/risk.ts';
 import { listActiveReadResults, type ObservedState, type WriteResult } from '../../model/state.ts';
@@ -53,10 +53,21 @@ export function runReportToJson(
       ...buildLegacyFindingFields(object),
     })),
     dangers: listRiskMessages(plan.risks),
-    reach: (plan.reach ?? []).map(({ awaitsCis: _, unexplained: __, ...count }) => count),
+    reach: (plan.reach ?? []).map(reachabilityToJson),
     backups: backups.map(({ file }) => file),
     ...buildLegacyReportFields({ outcome, observed, plan, writeResults, backups }),
   };
+}
+
+/** Omits the properties that only the planner and the text output use. */
+function reachabilityToJson({
+  awaitsCis: _awaitsCis,
+  unexplained: _unexplained,
+  viaTunnel: _viaTunnel,
+  lacksLease: _lacksLease,
+  ...count
+}: ReachabilityCount) {
+  return count;
 }
 
 function changeToJson(change: Change, result: WriteResult | undefined) {

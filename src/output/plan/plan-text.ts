@@ -5,9 +5,14 @@ import {
   type Plan,
   type ReachabilityCount,
 } from '../../model/change.ts';
-import type { Finding, RuleId } from '../../model/finding.ts';
+import { type Coverage, isCoveragePartial } from '../../model/coverage.ts';
+import type { Finding } from '../../model/finding.ts';
 import { listRiskMessages } from '../../model/risk.ts';
-import { listActiveReadResults, type ObservedState } from '../../model/state.ts';
+import {
+  listActiveReadResults,
+  listFailedProviders,
+  type ObservedState,
+} from '../../model/state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
 import { capitalizeSentence, truncatedList, withFullStop } from '../../util/wording.ts';
@@ -16,6 +21,7 @@ import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapLine } from '../terminal/width.ts';
 import { formatProviderChanges } from './change-groups.ts';
 import { formatChangeLines } from './change-lines.ts';
+import { formatCoverageNote } from './coverage-note.ts';
 import { computeNetChanges, type NetChange } from './net-changes.ts';
 import { replacePlaceholdersForDisplay } from './pending-values.ts';
 import { listDistinctReadErrors } from './read-errors.ts';
@@ -27,12 +33,6 @@ const MAX_FINDINGS_PER_RULE = 10;
 const TEMPORARY_ROUTES_NOTE =
   'Temporary more-specific routes carry the traffic while a route is replaced, and are deleted afterwards.';
 
-/** These rules report routes that were not checked or had to be left unchanged. A plan with such a finding must not claim to be in sync. */
-const PENDING_WORK_RULES: ReadonlySet<RuleId> = new Set([
-  'device-without-management',
-  'routes-stay',
-]);
-
 export interface PlanTextOptions {
   /** The site's name, or null if there is no site file. */
   readonly site: string | null;
@@ -40,6 +40,8 @@ export interface PlanTextOptions {
   readonly confirmation: string;
   /** The sentence that follows "No changes." if the live state is in sync. */
   readonly inSyncMessage?: string;
+  /** The targets that were and were not compared. Absent if the command always compares all of its targets. */
+  readonly coverage?: Coverage | undefined;
   /** If true, the printed plan includes the error of each system that could not be read. Otherwise that error appears only when the command exits. */
   readonly showsReadErrors?: boolean;
   /** The command that carries out the plan. The default is `apply`. */
@@ -92,6 +94,9 @@ export function formatPlan(
     ...reachability.map((count) =>
       wrapLine(formatReachability(count, hasReturnPath, options), style, 2),
     ),
+    ...listCoverageNotes(plan, observed, options).map((note) =>
+      wrapLine(escapeUnprintable(note), style, 2),
+    ),
   ];
 
   return [
@@ -103,6 +108,18 @@ export function formatPlan(
     ...(sectionLines.length + notes.length > 0 && summary.length > 0 ? [''] : []),
     ...summary,
   ].join('\n');
+}
+
+/** Names the omitted targets if the plan could be mistaken for complete: it is empty, or was limited without the user asking. */
+function listCoverageNotes(
+  plan: Plan,
+  observed: ObservedState,
+  { coverage }: PlanTextOptions,
+): string[] {
+  if (coverage === undefined || !isCoveragePartial(coverage)) return [];
+  // After a failed read, the command ends with that error instead.
+  if (listFailedProviders(observed).length > 0) return [];
+  return isInSync(plan) || coverage.isLimitedByDefault ? [formatCoverageNote(coverage)] : [];
 }
 
 /** Formats the first line of a plan and of its confirmation prompt: the site's name and the address of etcd or the Kubernetes API server. */
@@ -152,22 +169,11 @@ function buildChangeSections(
 }
 
 function formatReachability(
-  {
-    bigip,
-    nodes,
-    now: before,
-    afterwards: after,
-    verified,
-    failoverState,
-    awaitsCis,
-    unexplained,
-    widerRoutes,
-    routingProtocols,
-    uncountedNodes,
-  }: ReachabilityCount,
+  count: ReachabilityCount,
   hasReturnPath: boolean,
   { commandName = 'apply' }: PlanTextOptions,
 ): string {
+  const { bigip, nodes, now: before, afterwards: after, verified, failoverState } = count;
   const current = `${before}/${nodes} ${nodes === 1 ? 'node' : 'nodes'}`;
   const projection = after === before ? '' : ` now, ${after}/${nodes} after ${commandName}`;
   // Clients only notice a loss of reachability on the active device, so show the failover state.
@@ -177,6 +183,18 @@ function formatReachability(
   const summary = hasReturnPath
     ? `${current} ${evidence}${projection}.`
     : `routes to ${current}${projection}. The return path is not configured (see the warning above).`;
+  return escapeUnprintable(
+    `${bigip}${state}: ${summary}${explainReachability(count, commandName)}`,
+  );
+}
+
+/** Returns the sentences that follow a count of reachable nodes, each with a leading space. */
+function explainReachability(count: ReachabilityCount, commandName: string): string {
+  const { awaitsCis, lacksLease, unexplained, widerRoutes, routingProtocols, uncountedNodes } =
+    count;
+  const leaseNote = lacksLease
+    ? " Nodes cannot reply without a lease that matches the BIG-IP's tunnel."
+    : '';
   const causeNote = awaitsCis
     ? ' CIS has not created the FDB records for the nodes yet.'
     : describeUnexplainedNodes(commandName === 'remove' ? undefined : unexplained);
@@ -189,8 +207,7 @@ function formatReachability(
   const uncountedNote = uncountedNodes
     ? ` Not counted: ${truncatedList(uncountedNodes)} (these nodes are ignored, or have no pod subnet to route to).`
     : '';
-  const notes = `${causeNote}${widerRouteNote}${protocolNote}${uncountedNote}`;
-  return escapeUnprintable(`${bigip}${state}: ${summary}${notes}`);
+  return `${leaseNote}${causeNote}${widerRouteNote}${protocolNote}${uncountedNote}`;
 }
 
 function describeUnexplainedNodes(unexplained: ReachabilityCount['unexplained']): string {
@@ -269,28 +286,18 @@ export function formatRiskSentence(risk: string): string {
 function summarizePlan(
   plan: Plan,
   observed: ObservedState,
-  { inSyncMessage }: PlanTextOptions,
+  { inSyncMessage, coverage }: PlanTextOptions,
 ): string {
   const { changes, findings } = plan;
   const leaseNote = describeUnchangedNodeLeases(plan);
   if (changes.length > 0) return `Plan: ${formatChangeCounts(changes)}.${leaseNote}`;
 
-  const readStates = listActiveReadResults(observed).map(([, { state }]) => state);
-  const hasErrors = findings.some(({ severity }) => severity === 'error');
-  if (hasErrors || readStates.includes('failed')) return leaseNote.trim();
+  if (!isInSync(plan) || listFailedProviders(observed).length > 0) return leaseNote.trim();
 
-  const unmanagedFindings = findings.filter(({ rule }) => rule === 'device-without-management');
-  if (unmanagedFindings.length > 0) {
-    const names = truncatedList(unmanagedFindings.flatMap(({ place }) => place ?? []));
-    return `No changes. The routes on ${names} were not checked.${leaseNote}`;
-  }
-
-  const isFullyVerified =
-    readStates.every((state) => state === 'read') &&
-    findings.every(({ rule }) => !PENDING_WORK_RULES.has(rule));
-  return isInSync(plan) && isFullyVerified
-    ? `No changes. ${inSyncMessage ?? 'The live state matches the site file.'}${leaseNote}`
-    : `No changes can be applied. See the warnings above.${leaseNote}`;
+  const leavesWrongRoutes = findings.some(({ rule }) => rule === 'routes-stay');
+  if (leavesWrongRoutes) return `No changes can be applied. See the warnings above.${leaseNote}`;
+  if (coverage && isCoveragePartial(coverage)) return `No changes.${leaseNote}`;
+  return `No changes. ${inSyncMessage ?? 'The live state matches the site file.'}${leaseNote}`;
 }
 
 function describeUnchangedNodeLeases({ nodeCount, risks }: Plan): string {

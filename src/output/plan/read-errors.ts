@@ -26,6 +26,14 @@ export function formatProviderNames(names: readonly string[]): string {
   return names.map((name) => ownValue(PROVIDER_NOUNS, name) ?? name).join(', ');
 }
 
+/** Formats provider names as a list that ends with "and", such as `etcd, bigip-1 and the Kubernetes Nodes`. */
+export function formatProviderList(names: readonly string[]): string {
+  const lastName = formatProviderNames(names.slice(-1));
+  return names.length === 1
+    ? lastName
+    : `${formatProviderNames(names.slice(0, -1))} and ${lastName}`;
+}
+
 /** Lists the errors of the providers that could not be read, without repetitions. */
 export function listDistinctReadErrors(observed: ObservedState): DistinctReadError[] {
   return mergeReadFailures(
@@ -69,9 +77,5 @@ export function describeReadError({
   // The Nodes of an unsupported cluster were read successfully, so "Failed to read" would be wrong.
   if (error instanceof UnsupportedClusterError) return message;
 
-  const names = [providerName, ...alsoAffected];
-  const lastName = formatProviderNames(names.slice(-1));
-  const subject =
-    names.length === 1 ? lastName : `${formatProviderNames(names.slice(0, -1))} and ${lastName}`;
-  return `Failed to read ${subject}. ${message}`;
+  return `Failed to read ${formatProviderList([providerName, ...alsoAffected])}. ${message}`;
 }

@@ -31,12 +31,17 @@ export function countReachableNodes(
   const tracesNow = selectServedFamilies(bigip, allTraces);
   const tracesAfter = selectServedFamilies(bigip, after.traces);
   const unexplained = findUnexplainedUnreachableNodes(tracesNow, tracesAfter, findings);
+  const viaTunnel = {
+    now: countNodesBehindTunnel(tracesNow, misrouted),
+    afterwards: countNodesBehindTunnel(tracesAfter, misrouted),
+  };
   return {
     bigip: bigip.name,
     nodes: cluster.leases.filter((lease) => isNodeLease(lease) && hasPods(lease)).length,
     now: countNodesWhoseTracesAllMatch(isReached, tracesNow, misrouted),
     afterwards: countNodesWhoseTracesAllMatch(isReached, tracesAfter, misrouted),
     ...(verified > 0 ? { verified } : {}),
+    ...(viaTunnel.now + viaTunnel.afterwards > 0 ? { viaTunnel } : {}),
     failoverState: traffic.device.failoverState,
     ...(isAwaitingCis(bigip, after.device, after.traces) ? { awaitsCis: true } : {}),
     ...(unexplained ? { unexplained } : {}),
@@ -60,6 +65,17 @@ function countNodesWhoseTracesAllMatch<T extends Reachability>(
   );
   const failedTraces = nodeTraces.filter((trace) => !isMet(trace));
   return countNodes(nodeTraces) - countNodes(failedTraces);
+}
+
+/** Counts the reached nodes that need the tunnel for at least one subnet. */
+function countNodesBehindTunnel(
+  traces: readonly Reachability[],
+  misrouted: ReadonlySet<string>,
+): number {
+  if (!traces.some(({ usesTunnel }) => usesTunnel)) return 0;
+  const isReachedWithoutTunnel = (trace: Reachability) => isReached(trace) && !trace.usesTunnel;
+  const reachedCount = countNodesWhoseTracesAllMatch(isReached, traces, misrouted);
+  return reachedCount - countNodesWhoseTracesAllMatch(isReachedWithoutTunnel, traces, misrouted);
 }
 
 function countNodes(traces: readonly Reachability[]): number {

@@ -39,7 +39,7 @@ describe('apply on an unconfigured BIG-IP', () => {
     bigip.reboot();
     expect(readVxlanObjects(bigip)).toEqual(EXPECTED_VXLAN_OBJECTS);
     expect(await applyBigipsOnly(site)).toEndWith(0, {
-      stdout: ['No changes. The live state matches the site file.'],
+      stdout: ['No changes.\n', 'Compared only bigip-1.'],
     });
     expect(await diffBigipsOnly(site)).toEndWith(0);
     expect(listWriteRequests(bigip)).toEqual(CREATE_REQUESTS);

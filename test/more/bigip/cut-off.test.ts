@@ -33,9 +33,7 @@ describe('an interrupted apply', () => {
     });
     bigip.reboot();
     expect(readVxlanObjects(bigip)).toEqual(EXPECTED_VXLAN_OBJECTS);
-    expect((await applyBigipsOnly(site)).stdout).toContain(
-      'No changes. The live state matches the site file.',
-    );
+    expect((await applyBigipsOnly(site)).stdout).toContain('No changes.\n');
     // Saving the configuration removes the marker for unsaved changes.
     const state = path.join(site.env['XDG_STATE_HOME'] ?? '', 'flannel-bigip/unsaved');
     expect({ readdirSync: readdirSync(state), saves: bigip.saves }).toEqual({

@@ -133,14 +133,6 @@ describe('the text of a plan', () => {
     );
   });
 
-  it('does not claim to be in sync if a BIG-IP was not checked', () => {
-    const unseen = liveWarning('device-without-management', undefined, 'not checked');
-    const findings = [{ ...unseen, place: 'bigip-1' }];
-    expect(lines({ ...EMPTY_PLAN, findings }).at(-1)).toBe(
-      'No changes. The routes on bigip-1 were not checked.',
-    );
-  });
-
   it('prints no summary if an error explains why there are no changes', () => {
     const finding: Finding = { rule: 'key-unreadable', severity: 'error', message: 'no key' };
     const plan = {

@@ -1,0 +1,14 @@
+/** Says which of a command's targets were compared. A target is a provider's name: `etcd`, `nodes` or the name of a BIG-IP. */
+export interface Coverage {
+  readonly compared: readonly string[];
+  /** The targets that `--only`, or its default value, does not select. */
+  readonly excluded: readonly string[];
+  /** The targets to which the command has no access. `reason` is a clause that can follow "because". */
+  readonly skipped: readonly { readonly target: string; readonly reason: string }[];
+  /** True if the user did not pass `--only`, and its default value has excluded a target. */
+  readonly isLimitedByDefault: boolean;
+}
+
+export function isCoveragePartial({ excluded, skipped }: Coverage): boolean {
+  return excluded.length + skipped.length > 0;
+}
