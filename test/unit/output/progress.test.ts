@@ -8,7 +8,8 @@ import {
 
 /** A standard error that keeps what is written, as lines that are drawn over one another. */
 function createScreen({ isTTY = true, columns = 100, env = {} } = {}) {
-  const stream = Object.assign(new PassThrough(), { isTTY, columns });
+  // Without an encoding, Node.js 26 returns only the first chunk from read().
+  const stream = Object.assign(new PassThrough({ encoding: 'utf8' }), { isTTY, columns });
   const drawn = () => String(stream.read() ?? '').split('\r\u001b[K');
   return { screen: { stderr: stream, env }, drawn };
 }
