@@ -3,11 +3,11 @@
 import { getObjectName } from '../../model/bigip/full-paths.ts';
 import { CliError, EXIT, usageError } from '../../model/errors.ts';
 import type { ObservedState } from '../../model/state.ts';
+import { filterByDestination, parseDestination } from '../../traffic/destination.ts';
 import type { Pool } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { findClosestWord } from '../../util/suggest.ts';
 import { truncatedList } from '../../util/wording.ts';
-import { filterByDestination, parseDestination } from './destination.ts';
 
 export interface TraceSubject {
   readonly kind: 'service' | 'pool' | 'virtual-server';

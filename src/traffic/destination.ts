@@ -1,7 +1,7 @@
 // Compares an address that the user typed with the destinations of virtual servers.
 
-import { parseRouteDomain } from '../../model/bigip/addresses.ts';
-import { addressToString, parseAddress } from '../../net/address.ts';
+import { parseRouteDomain } from '../model/bigip/addresses.ts';
+import { addressToString, parseAddress } from '../net/address.ts';
 
 export interface Destination {
   readonly ip: string;
