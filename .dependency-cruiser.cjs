@@ -11,6 +11,7 @@ const LAYERS = [
   ['validate'],
   ['plan'],
   ['traffic'],
+  ['cis'],
   ['leases'],
   ['site'],
   ['cni'],

@@ -1,7 +1,7 @@
+import type { KnownCis } from '../cis/releases.ts';
 import type { FileFinding, RuleId } from '../model/finding.ts';
 import type { PingResult } from '../model/host.ts';
 import type { BigipPingResults, ObservedState } from '../model/state.ts';
-import type { KnownCis } from '../plan/nodes/cis.ts';
 import type { Site } from '../site/site.ts';
 import type { PoolMemory } from '../traffic/pool-memory.ts';
 

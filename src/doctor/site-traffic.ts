@@ -1,11 +1,11 @@
 /** Builds the traffic model of each BIG-IP for `doctor`, and answers the questions that concern all BIG-IPs of a site. */
 
+import type { KnownCis } from '../cis/releases.ts';
 import type { Lease } from '../flannel/lease.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { type BigipPingResults, getObservedDevice, type ObservedState } from '../model/state.ts';
 import { buildDesiredDevice } from '../plan/bigip/desired.ts';
 import { planVtep } from '../plan/bigip/vxlan/vtep.ts';
-import type { KnownCis } from '../plan/nodes/cis.ts';
 import { isUnallocatedSubnet } from '../site/allocated-subnet.ts';
 import type { BigIp, Site } from '../site/site.ts';
 import { ClusterView } from '../traffic/cluster-view.ts';

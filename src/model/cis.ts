@@ -1,7 +1,7 @@
 /** The names of the Container Ingress Services (CIS) images that F5 and Red Hat publish. */
 export const CIS_IMAGES = ['k8s-bigip-ctlr', 'cntr-ingress-svcs'] as const;
 
-/** A CIS Deployment, with the command-line arguments that affect routing to pods. */
+/** A CIS Deployment, with the command-line arguments that flannel-bigip uses. */
 export interface CisDeployment {
   /** The Deployment's namespace. Absent in support bundles of release 0.2, which searched only kube-system. */
   readonly namespace?: string;
@@ -22,11 +22,43 @@ export interface CisDeployment {
   readonly partition?: string;
   /** The lower-case host name or IP address in `--bigip-url`. Absent if it is unknown, as when CIS reads it from a Secret. */
   readonly bigipHost?: string;
+  /** Absent if the Deployment has no status, and in support bundles up to 0.7. */
+  readonly replicas?: {
+    readonly desired: number;
+    readonly available: number;
+    /** When the Deployment became unavailable, in ISO 8601 format. */
+    readonly unavailableSince?: string;
+  };
+  /** The label selector of the Deployment's pods. */
+  readonly podSelector?: string;
+  /** Present with `--multi-cluster-mode`. */
+  readonly multiCluster?: { readonly localClusterName: string | null };
+  /** Absent in support bundles up to 0.7. */
+  readonly settings?: CisSettings;
 }
 
-/** Returns whether CIS puts only node addresses into pools. The type `auto` does not count, because it uses pod IPs for ClusterIP Services. */
-export function usesNodesAsMembers({ poolMemberType }: CisDeployment): boolean {
-  return (
-    poolMemberType === null || poolMemberType === 'nodeport' || poolMemberType === 'nodeportlocal'
-  );
+/**
+ * The arguments that decide which resources CIS watches, and their default addresses. A flag that is not set has the default value of
+ * CIS, which may be empty. A setting is absent if it is unknown, as when it depends on a variable from a ConfigMap.
+ */
+export interface CisSettings {
+  /** The mode `legacy` means neither `--custom-resource-mode` nor `--controller-mode`. */
+  readonly mode?: 'legacy' | 'customresource' | 'openshift' | 'kubernetes' | undefined;
+  readonly namespaces?: readonly string[] | undefined;
+  readonly namespaceLabel?: string | undefined;
+  readonly customResourceLabel?: string | undefined;
+  readonly routeLabel?: string | undefined;
+  readonly ingressClass?: string | undefined;
+  readonly loadBalancerClass?: string | undefined;
+  readonly defaultIngressAddress?: string | undefined;
+  readonly routeAddress?: string | undefined;
+  readonly defaultRouteDomain?: number | undefined;
+  readonly managesIngresses?: boolean | undefined;
+  readonly managesRoutes?: boolean | undefined;
+  readonly managesConfigMaps?: boolean | undefined;
+  readonly requiresIngressClass?: boolean | undefined;
+  readonly requiresLoadBalancerClass?: boolean | undefined;
+  readonly resolvesIngressNames?: boolean | undefined;
+  readonly usesIpam?: boolean | undefined;
+  readonly isHubMode?: boolean | undefined;
 }

@@ -1,3 +1,5 @@
+import type { CisResource, Labels } from './cis-resource.ts';
+
 /** The fields of a Kubernetes Service that tie it to a BIG-IP's pools. Support bundles store them under these names. */
 export interface KubeService {
   /** The Service, as `NAMESPACE/NAME`. */
@@ -9,6 +11,10 @@ export interface KubeService {
   readonly isTrafficPolicyLocal?: true;
   /** The full path of the pool that the labels `cis.f5.com/as3-tenant`, `-app` and `-pool` name. Absent without those labels. */
   readonly labelledPool?: string;
+  /** The labels by which an IngressLink can select the Service. Absent if there are none. */
+  readonly labels?: Labels;
+  /** Present if the Service has the type LoadBalancer, and an annotation that asks CIS for an address. */
+  readonly cisResource?: CisResource;
 }
 
 export interface KubeServicePort {

@@ -1,13 +1,13 @@
 // An account that cannot see the partition of CIS gets a list of pools without this cluster's pools. That must not look like a BIG-IP
 // without applications. A partition can also be missing for good reasons: AS3 deletes an empty one, and a declaration may name others.
 
+import { doesCisTarget, listPartitionNames } from '../cis/partitions.ts';
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getPartition } from '../model/bigip/full-paths.ts';
 import { getKnownNodes } from '../model/state.ts';
 import type { BigIp, Site } from '../site/site.ts';
 import { truncatedList } from '../util/wording.ts';
-import { doesCisTarget, listPartitionNames } from './cis-partitions.ts';
 import type { ClusterState } from './cluster-view.ts';
 
 /** Explains in a sentence why the pools that CIS creates may be missing from a BIG-IP's listing. Returns null if nothing suggests that. */

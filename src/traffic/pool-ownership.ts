@@ -1,6 +1,7 @@
 // Decides whose pool a pool is. A BIG-IP also serves virtual machines and other clusters, whose addresses may lie inside this cluster's
 // pod range, so an address alone does not make a member ours.
 
+import { collectCisPartitions, doesCisTarget } from '../cis/partitions.ts';
 import type { Lease } from '../flannel/lease.ts';
 import { isAddressInSubnet, parseBigipSubnet, parseRouteDomain } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
@@ -10,7 +11,6 @@ import { clearHostBits } from '../net/address.ts';
 import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp } from '../site/site.ts';
 import { once } from '../util/once.ts';
-import { collectCisPartitions, doesCisTarget } from './cis-partitions.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { isDefaultEntry } from './forwarding-table.ts';
 import { isMarkedDown, provesPath } from './member-state.ts';

@@ -1,11 +1,11 @@
 // Evaluates each pool of a BIG-IP by its members' monitors, and by what Kubernetes says about the same addresses.
 
+import { collectCisPartitions } from '../cis/partitions.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getPartition } from '../model/bigip/full-paths.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
-import { collectCisPartitions } from './cis-partitions.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { getMemberState, isMarkedDown, isSelectable, type MemberState } from './member-state.ts';
 import type { PoolMemory } from './pool-memory.ts';

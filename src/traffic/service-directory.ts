@@ -1,7 +1,7 @@
+import { listCisPoolNames, listPoolNameForms } from '../cis/pool-names.ts';
 import { getObjectName } from '../model/bigip/full-paths.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import type { KubeService, KubeServicePort } from '../model/service.ts';
-import { listCisPoolNames, listPoolNameForms } from './cis-pool-names.ts';
 import { type ServiceIndex, toCanonicalIP } from './service-index.ts';
 
 /** The Service behind a pool, as `NAMESPACE/NAME`, and what ties the two together. */

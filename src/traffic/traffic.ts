@@ -1,12 +1,12 @@
 // The model of one BIG-IP's traffic to a cluster: its pools, and its paths to pod subnets and nodes. The safety gate, `doctor`, `watch`
 // and `list` all read it, so they cannot disagree about one observed state. It has no wording, and computes each part on first use.
 
+import { usesNodesAsMembers } from '../cis/deployment.ts';
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import { createSubnetLookup } from '../leases/pod-placement.ts';
 import { parseRouteDomain } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
-import { usesNodesAsMembers } from '../model/cis.ts';
 import type { BigipPingResults } from '../model/state.ts';
 import { clearHostBits, formatSubnet, parseSubnet } from '../net/address.ts';
 import { resolveDeviceNames } from '../site/route-domain.ts';

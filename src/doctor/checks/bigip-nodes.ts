@@ -1,7 +1,7 @@
+import { getCisBehavior } from '../../cis/releases.ts';
 import { FLANNEL_ANNOTATION_PREFIX } from '../../flannel/annotations.ts';
 import type { FieldChange } from '../../flannel/compare-config.ts';
 import type { Change, Plan } from '../../model/change.ts';
-import { getCisBehavior } from '../../plan/nodes/cis.ts';
 import { vxlanBigips } from '../../site/site.ts';
 import type { CheckContext } from '../check-context.ts';
 import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS } from '../findings.ts';

@@ -1,6 +1,6 @@
+import { usesNodesAsMembers } from '../../cis/deployment.ts';
+import { getCisBehavior, listCisDeploymentsUsingTunnel } from '../../cis/releases.ts';
 import type { CisDeployment } from '../../model/cis.ts';
-import { usesNodesAsMembers } from '../../model/cis.ts';
-import { getCisBehavior, listCisDeploymentsUsingTunnel } from '../../plan/nodes/cis.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
 import { findCniTunnel } from '../../traffic/untested-paths.ts';
 import type { CheckContext } from '../check-context.ts';

@@ -1,3 +1,4 @@
+import { getCisBehavior, listCisDeploymentsUsingTunnel } from '../../cis/releases.ts';
 import {
   BACKEND_DATA,
   PUBLIC_IP,
@@ -10,7 +11,6 @@ import type { NodeChange, Plan } from '../../model/change.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
-import { getCisBehavior, listCisDeploymentsUsingTunnel } from '../../plan/nodes/cis.ts';
 import { vxlanBigips } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';

@@ -1,8 +1,8 @@
 /** Reports pools whose members differ from the pods of their Service. Differences are normal during a rollout, so this check never fails. */
 
+import type { KnownCis } from '../../cis/releases.ts';
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import type { CisDeployment } from '../../model/cis.ts';
-import type { KnownCis } from '../../plan/nodes/cis.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { evaluateApplications } from '../../traffic/applications.ts';
 import type { PoolDifference } from '../../traffic/pool-differences.ts';

@@ -1,7 +1,7 @@
 /** Words the message and the advice for pools that have the same problem. */
 
+import { usesNodesAsMembers } from '../../cis/deployment.ts';
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
-import { usesNodesAsMembers } from '../../model/cis.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { suggestIgnorePoolsEdit } from '../../site/snippets.ts';
 import type { Application, PoolProblem } from '../../traffic/applications.ts';

@@ -1,5 +1,6 @@
 /** Reports the nodes that a BIG-IP does not reach. The suggested fix depends on who maintains the routes. */
 
+import { recommendCisRestart, recommendCisStart } from '../../cis/releases.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
@@ -9,7 +10,6 @@ import { getObjectName } from '../../model/bigip/full-paths.ts';
 import type { DeviceChange } from '../../model/change.ts';
 import { findByFamily, sameSubnet } from '../../net/address.ts';
 import { describeLostPodEntries, describeMissingObject } from '../../plan/bigip/path-wording.ts';
-import { recommendCisRestart, recommendCisStart } from '../../plan/nodes/cis.ts';
 import type { BigIp } from '../../site/site.ts';
 import { canRunWatch, selectsCluster } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';

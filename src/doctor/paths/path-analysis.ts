@@ -1,10 +1,10 @@
 /** Compares a BIG-IP's planned changes with its paths to pods, so that `doctor` can tell drift that loses packets from harmless drift. */
 
+import { listCisDeploymentsUsingTunnel } from '../../cis/releases.ts';
 import type { DeviceChange, Plan } from '../../model/change.ts';
 import { type Finding, isBlocking } from '../../model/finding.ts';
 import { formatSubnet } from '../../net/address.ts';
 import { simulateChanges } from '../../plan/bigip/simulate.ts';
-import { listCisDeploymentsUsingTunnel } from '../../plan/nodes/cis.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { PacketTracer } from '../../traffic/packet-tracer.ts';
 import type { PathMaintainer } from '../../traffic/path-maintainer.ts';

@@ -2,6 +2,8 @@
  * Plans flannel's annotations on Kubernetes Nodes. CIS reads each node's VTEP address and MAC from them, but flanneld does
  * not write them when it stores its leases in etcd.
  */
+
+import { RESTART_CIS_HINT } from '../../cis/releases.ts';
 import {
   BACKEND_DATA,
   diffFlannelAnnotations,
@@ -21,7 +23,6 @@ import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
 import { truncatedList } from '../../util/wording.ts';
-import { RESTART_CIS_HINT } from './cis.ts';
 import { matchNodesToLeases } from './match-nodes.ts';
 import { checkForKubeSubnetManager, planNoChanges } from './subnet-manager.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { listCisPoolNames, listPoolNameForms } from '../../../src/cis/pool-names.ts';
 import type { KubeService } from '../../../src/model/service.ts';
-import { listCisPoolNames, listPoolNameForms } from '../../../src/traffic/cis-pool-names.ts';
 
 const SERVICES = [
   'shop/web',

@@ -1,8 +1,8 @@
 import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { CisDeployment } from '../model/cis.ts';
+import { parseAddress, sameAddress } from '../net/address.ts';
 import type { BigIp } from '../site/site.ts';
-import { toCanonicalIP } from './service-index.ts';
 
 /** Collects the BIG-IP partitions in which these CIS Deployments create pools. */
 export function collectCisPartitions(deployments: readonly CisDeployment[]): ReadonlySet<string> {
@@ -37,9 +37,9 @@ export function doesCisTarget(
 function isSameHost(first: string, second: string): boolean {
   const isShortNameOf = (short: string, qualified: string) =>
     !short.includes('.') && qualified.startsWith(`${short}.`);
-  return (
-    toCanonicalIP(first) === toCanonicalIP(second) ||
-    isShortNameOf(first, second) ||
-    isShortNameOf(second, first)
+  const [firstAddress, secondAddress] = [first, second].map((host) =>
+    parseAddress(stripRouteDomainAndMask(host)),
   );
+  if (firstAddress && secondAddress) return sameAddress(firstAddress, secondAddress);
+  return first === second || isShortNameOf(first, second) || isShortNameOf(second, first);
 }

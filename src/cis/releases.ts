@@ -3,7 +3,7 @@
  * docs/flannel-vxlan.md.
  */
 
-import { CIS_IMAGES, type CisDeployment } from '../../model/cis.ts';
+import { CIS_IMAGES, type CisDeployment } from '../model/cis.ts';
 
 type Version = readonly [major: number, minor: number, patch: number];
 
