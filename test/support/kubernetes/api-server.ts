@@ -3,9 +3,10 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import https from 'node:https';
 import type net from 'node:net';
-import type { V1Deployment } from '@kubernetes/client-node';
+import type { KubernetesObject, V1Deployment } from '@kubernetes/client-node';
 import { getTestCertificates } from '../network/certificates.ts';
 import { reservePort } from '../network/ports.ts';
+import { formatLog, hasLabels, listDeploymentPods } from './deployment-pods.ts';
 import { handleDiscovery } from './discovery.ts';
 import { createCertificateCredentials, writeKubeconfig } from './kubeconfig.ts';
 import { type NodeObject, NodeStore } from './node-store.ts';
@@ -48,6 +49,9 @@ interface InjectedFailure {
 /** Matches the path that lists Deployments, in all namespaces or in one. */
 const DEPLOYMENTS_PATH = /^\/apis\/apps\/v1\/(?:namespaces\/([^/]+)\/)?deployments$/;
 
+/** Matches the path that lists the pods of a namespace, and the path of a pod's log. */
+const PODS_PATH = /^\/api\/v1\/namespaces\/([^/]+)\/pods(?:\/([^/]+)\/log)?$/;
+
 /**
  * A fake Kubernetes API server. It implements Nodes, and serves a few other resources read-only.
  */
@@ -63,6 +67,10 @@ export interface ApiServer {
   readonly lists: Map<string, readonly object[]>;
   /** The HTTP status with which every request for one of these paths fails, such as 403 for a missing permission. */
   readonly listFailures: Map<string, number>;
+  /** The log lines of Deployments, by `NAMESPACE/NAME`. Each of these Deployments has one pod, which administrators can read. */
+  readonly logs: Map<string, readonly string[]>;
+  /** The path and query of all requests so far, for any resource. */
+  readonly requestedUrls: readonly string[];
   readonly url: string;
   readonly store: NodeStore;
   readonly requests: readonly ApiRequest[];
@@ -73,6 +81,8 @@ export interface ApiServer {
    * client certificate. The other test users get a bearer token.
    */
   kubeconfig(user: string): string;
+  /** Serves objects of any kind, each under the path that its `apiVersion` and `kind` imply. */
+  addObjects(objects: readonly object[]): void;
   fail(failure: InjectedFailure): void;
   /** Sets a hook that is called before each Node request is executed. */
   before(hook: Hook | null): void;
@@ -97,6 +107,8 @@ class FakeApiServer implements ApiServer {
   readonly configMaps = new Map<string, Readonly<Record<string, string>>>();
   readonly lists = new Map<string, readonly object[]>();
   readonly listFailures = new Map<string, number>();
+  readonly logs = new Map<string, readonly string[]>();
+  readonly requestedUrls: string[] = [];
   readonly requests: ApiRequest[] = [];
   readonly methods = new Set<string>();
   readonly #certificates = getTestCertificates();
@@ -126,6 +138,15 @@ class FakeApiServer implements ApiServer {
     const token = `token-${user}-${randomUUID()}`;
     this.#tokens.set(token, { name: user, groups: ['system:authenticated'] });
     return token;
+  }
+
+  addObjects(objects: readonly KubernetesObject[]): void {
+    for (const object of objects) {
+      const path = buildListPath(object);
+      if (object.kind === 'Node') this.store.create(object as NodeObject);
+      else if (object.kind === 'Deployment') this.deployments.push(object);
+      else this.lists.set(path, [...(this.lists.get(path) ?? []), object]);
+    }
   }
 
   fail(failure: InjectedFailure): void {
@@ -175,6 +196,7 @@ class FakeApiServer implements ApiServer {
 
   async #handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     this.methods.add(request.method ?? '');
+    this.requestedUrls.push(request.url ?? '');
     try {
       const user = resolveImpersonation(authenticate(request, this.#tokens), request);
       const url = new URL(request.url ?? '', this.url);
@@ -193,6 +215,8 @@ class FakeApiServer implements ApiServer {
         // These collections send no events, so their watches stay open and idle.
         if (url.searchParams.has('watch')) response.flushHeaders();
         else send(response, 200, list);
+      } else if (PODS_PATH.test(url.pathname)) {
+        this.#handlePodRequest(response, url, user);
       } else if (!handleDiscovery(response, url.pathname, [...this.lists.keys()])) {
         await this.#handleNodeRequest(request, response, url, user);
       }
@@ -200,6 +224,32 @@ class FakeApiServer implements ApiServer {
       if (!(error instanceof ApiStatusError)) throw error;
       send(response, error.code, error.status);
     }
+  }
+
+  #handlePodRequest(
+    response: ServerResponse,
+    { pathname, searchParams: query }: URL,
+    user: User,
+  ): void {
+    if (!user.groups.includes('system:masters')) {
+      throw new ApiStatusError(403, `pods is forbidden: User "${user.name}" cannot read it`);
+    }
+    const [, namespace, podName] = PODS_PATH.exec(pathname) ?? [];
+    const pods = listDeploymentPods(this.deployments, this.logs).filter(
+      ({ pod }) => pod.metadata?.namespace === namespace,
+    );
+    if (podName === undefined) {
+      const items = pods
+        .map(({ pod }) => pod)
+        .filter((pod) => hasLabels(pod, query.get('labelSelector')));
+      send(response, 200, { kind: 'PodList', items });
+      return;
+    }
+
+    const lines = pods.find(({ pod }) => pod.metadata?.name === podName)?.logLines;
+    if (lines === undefined) throw new ApiStatusError(404, `pods "${podName}" not found`);
+    response.writeHead(200, { 'content-type': 'text/plain' });
+    response.end(formatLog(lines, query));
   }
 
   #listDeployments(user: User, namespace: string | undefined): object {
@@ -302,6 +352,14 @@ class FakeApiServer implements ApiServer {
     const metadata = { resourceVersion: String(revision), ...(next && { continue: next }) };
     return { kind: 'NodeList', apiVersion: 'v1', metadata, items };
   }
+}
+
+function buildListPath({ apiVersion = 'v1', kind = '' }: KubernetesObject): string {
+  const plural = `${kind.toLowerCase()}s`
+    .replace(/sss$/, 'sses')
+    .replace(/tss$/, 'ts')
+    .replace(/ys$/, 'ies');
+  return `/${apiVersion === 'v1' ? 'api' : 'apis'}/${apiVersion}/${plural}`;
 }
 
 /** Applies a JSON merge patch (RFC 7386). */
