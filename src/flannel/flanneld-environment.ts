@@ -1,8 +1,7 @@
 import { findLastFlagValue, readFlanneldInvocation } from './flanneld-start.ts';
+import { splitShellWords } from './shell-words.ts';
 
 export const DEFAULT_ETCD_PREFIX = '/coreos.com/network';
-
-import { splitShellWords } from './shell-words.ts';
 
 /** flanneld's settings for etcd, as written in its environment file (e.g. `/etc/sysconfig/flanneld`). */
 export interface FlanneldSettings {

@@ -1,5 +1,5 @@
 // flannel may allocate a BIG-IP's subnet to a node if the allocation range includes that subnet. `init` and `doctor --bigip` both
-// decide from this assessment: narrow the range if no node loses its subnet, and otherwise keep it if the BIG-IPs have their leases.
+// decide from this assessment: narrow the range if no node loses its subnet, and otherwise keep it if the BIG-IPs already use their subnets.
 
 import { isBigipSubnetInRange } from '../flannel/allocation.ts';
 import type { Lease } from '../flannel/lease.ts';
@@ -14,8 +14,8 @@ interface RangeAssessment {
   readonly includedSubnets: readonly Subnet[];
   /** A range with the subnets of all nodes and of no BIG-IP. Null if none is needed, or if none exists. */
   readonly narrowedRange: RangeEnds | null;
-  /** True if every included subnet has a lease, which keeps flannel from allocating that subnet. */
-  readonly isProtectedByLeases: boolean;
+  /** The included subnets without a lease, which flannel can allocate to the next node. */
+  readonly unleasedSubnets: readonly Subnet[];
 }
 
 /** Assesses an allocation range, given the BIG-IPs' subnets and the leases in etcd. */
@@ -26,14 +26,14 @@ export function assessAllocationRange(
 ): RangeAssessment {
   const includedSubnets = bigipSubnets.filter((subnet) => isBigipSubnetInRange(subnet, range));
   if (includedSubnets.length === 0)
-    return { includedSubnets, narrowedRange: null, isProtectedByLeases: true };
+    return { includedSubnets, narrowedRange: null, unleasedSubnets: [] };
 
   const leasedSubnets = listLeasedSubnets(leases, range.family);
   const isLeased = (subnet: Subnet) => leasedSubnets.some((leased) => sameSubnet(leased, subnet));
   return {
     includedSubnets,
     narrowedRange: narrowAllocationRange(range, bigipSubnets, leases),
-    isProtectedByLeases: includedSubnets.every(isLeased),
+    unleasedSubnets: includedSubnets.filter((subnet) => !isLeased(subnet)),
   };
 }
 

@@ -1,4 +1,5 @@
 import { isEquivalentConfig } from '../flannel/compare-config.ts';
+import type { Lease } from '../flannel/lease.ts';
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
 import type { ObservedBigip, ObservedState, ReadResult } from '../model/state.ts';
 import { assessConfigRisks } from '../plan/etcd/risks.ts';
@@ -18,6 +19,8 @@ export interface NewSite {
   readonly notes: SiteNotes;
   /** The Nodes and BIG-IPs that `init` has read, in the form that the planners expect. */
   readonly observed: ObservedState;
+  /** flannel's leases. Empty if etcd was not read. */
+  readonly etcdLeases: readonly Lease[];
   /** Warnings about assumptions that `init` made, and about flags that it could not use. */
   readonly warnings: readonly string[];
 }
@@ -40,7 +43,8 @@ export function buildNewSite(answers: Answers, facts: InitFacts, flags: InitOpti
     ...nameWarnings,
   ];
   const notes = buildImportNotes(draft, facts.etcdState);
-  return { draft, notes, observed: buildObservedState(draft, facts), warnings };
+  const etcdLeases = facts.etcdState?.leases ?? [];
+  return { draft, notes, observed: buildObservedState(draft, facts), etcdLeases, warnings };
 }
 
 /**

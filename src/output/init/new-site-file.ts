@@ -1,4 +1,6 @@
 import type { NewSite } from '../../init/new-site.ts';
+import { correctRangeAdvice } from '../../init/range-advice.ts';
+import { validateDraft } from '../../init/site-draft.ts';
 import { renderFindingFix } from '../../model/finding.ts';
 import { checkPublicIpsNearNodes } from '../../plan/bigip/routes/off-link-nodes.ts';
 import { checkAzureRouteTable } from '../../plan/nodes/azure-route-table.ts';
@@ -24,14 +26,17 @@ export const DEFAULT_SITE_FILE_NAME = 'flannel-bigip.yaml';
  */
 export function reviewNewSiteFile(
   text: string,
-  { observed, warnings }: Pick<NewSite, 'observed' | 'warnings'>,
+  { draft, observed, etcdLeases, warnings }: NewSite,
   displayName: string,
   { stderr, env }: Runtime,
   fileName = displayName,
 ) {
   const { findings, lines, site } = checkDocument(text, fileName);
   const style = detectStyle(stderr, env);
-  const messages = findings.map((finding) => formatFileFinding(displayName, finding, lines, style));
+  const draftSite = site ?? validateDraft(draft).draft;
+  const messages = findings
+    .map((finding) => (draftSite ? correctRangeAdvice(finding, draftSite, etcdLeases) : finding))
+    .map((finding) => formatFileFinding(displayName, finding, lines, style));
 
   if (site) {
     const connectivityFindings = [

@@ -109,3 +109,25 @@ describe("doctor --bigip, if the default allocation range includes the BIG-IP's 
     },
   );
 });
+
+describe('init, if nodes have subnets on both sides of a BIG-IP without a lease', () => {
+  it('keeps the range if the tunnel already uses the subnet, so that apply restores the lease', async () => {
+    const { setup, readConfig } = await createSetup(40, 103, { hasBigipLease: false });
+    expect(await setup.run(['init', '--yes', ...setup.flags])).toEndWith(0, {
+      stderr: ['The lease of 10.244.100.0/24 is missing'],
+    });
+    expect(await setup.run(['apply', '--yes', ...setup.clusterFlags])).toEndWith(0);
+
+    expect(await readConfig()).toEqual(CONFIG);
+    expect(await setup.diagnose()).toMatchObject({ code: 0, failures: [] });
+  });
+
+  it('advises another subnet for a new BIG-IP, instead of a range that excludes a node', async () => {
+    const { setup } = await createSetup(40, 103, { hasBigipLease: false });
+    const bigip = `name=bigip-1,subnet=10.244.100.0/24,publicIP=10.1.10.245,vtepMAC=${BIGIP_MAC}`;
+    const result = await setup.run(['init', '--yes', '--bigip', bigip, ...setup.clusterFlags]);
+
+    expect(result).toEndWith(3, { stderr: ['a subnet above or below the subnets of all nodes'] });
+    expect(result.stderr).not.toContain('Set SubnetMin');
+  });
+});
