@@ -1,6 +1,14 @@
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
+import type { OptionalPart } from '../model/bigip/restricted-access.ts';
 import { getObservedDevice, type ObservedState, type ReadResult } from '../model/state.ts';
 import { type Site, vxlanBigips } from '../site/site.ts';
+
+/** The optional parts of a BIG-IP without which its routes or its tunnel cannot be fully compared. */
+const COMPARED_PART_NAMES: Partial<Record<OptionalPart, string>> = {
+  'sync-settings': 'ConfigSync settings',
+  'tunnel-sync': 'ConfigSync setting for tunnels',
+  'tunnel-objects': 'ARP entries or VXLAN profile',
+};
 
 /** A system or value that the site depends on, but that was not read. */
 export interface SkippedTarget {
@@ -22,7 +30,11 @@ export function listSkippedTargets(site: Site, observed: ObservedState): Skipped
   const skippedSystems = resultsByName.flatMap(([name, result]) =>
     result.state === 'skipped' ? { name, reason: result.why } : [],
   );
-  return [...skippedSystems, ...listUnreadTunnelMacs(site, observed)];
+  return [
+    ...skippedSystems,
+    ...listUnreadTunnelMacs(site, observed),
+    ...listDeniedParts(site, observed),
+  ];
 }
 
 function listUnreadTunnelMacs(site: Site, observed: ObservedState): SkippedTarget[] {
@@ -31,5 +43,15 @@ function listUnreadTunnelMacs(site: Site, observed: ObservedState): SkippedTarge
     const isUnread = ipv4.vtepMAC === null && device?.tunnel && !device.mac;
     const reason = 'Reading it requires the Administrator role';
     return isUnread ? { name: `${name}'s tunnel MAC`, reason } : [];
+  });
+}
+
+function listDeniedParts(site: Site, observed: ObservedState): SkippedTarget[] {
+  return site.bigips.flatMap(({ name }) => {
+    const unreadParts = getObservedDevice(observed, name)?.unreadParts ?? [];
+    return Object.entries(COMPARED_PART_NAMES).flatMap(([comparedPart, partName]) => {
+      const denial = unreadParts.find(({ part }) => part === comparedPart);
+      return denial ? { name: `${name}'s ${partName}`, reason: denial.reason } : [];
+    });
   });
 }

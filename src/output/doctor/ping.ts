@@ -5,6 +5,9 @@ import { wrapLine } from '../terminal/width.ts';
 import { checkToJson } from './json.ts';
 import { formatChecks } from './text.ts';
 
+const NOT_TESTED_LINE =
+  '  Not tested. Neither this host nor a BIG-IP could send a ping to this address.';
+
 /** The results of all pings to one destination. */
 export interface PingedAddress {
   /** The name of the destination if it is a BIG-IP, and otherwise its address. */
@@ -33,6 +36,7 @@ export function formatPingReport(
   const sections = destinations.map(({ name, address, pings }) => {
     const title = name === address ? name : `${name} ${address}`;
     const lines = pings.map((ping) => formatPingLine(ping, style));
+    if (pings.length === 0) lines.push(wrapLine(NOT_TESTED_LINE, style, 4));
     return [style.colour.bold(escapeUnprintable(title)), ...lines].join('\n');
   });
 

@@ -61,3 +61,20 @@ it('names a tunnel MAC that the account cannot read', async () => {
   const { msg } = await watch.untilLogged('In sync');
   expect(msg).toContain("bigip-1's tunnel MAC");
 });
+
+it('names the ConfigSync settings if the account cannot read them', async () => {
+  const restrictions = { deniedPaths: [] as string[] };
+  const device = await startDevice({ restrictions });
+  const { site } = await createRoutedSite([device]);
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
+  // The device groups are read only if the BIG-IP trusts another device.
+  device.put('cm/device', { name: 'dns-1', hostname: 'dns-1', selfDevice: 'false' });
+  device.put('cm/device-group', { name: 'dns', type: 'sync-only' });
+  restrictions.deniedPaths = ['/cm/device-group'];
+  const watch = await startWatch(site);
+
+  expect(await watch.untilLogged('In sync')).toMatchObject({
+    msg: "In sync as far as checked. Not checked: bigip-1's ConfigSync settings",
+    reason: expect.stringContaining('/cm/device-group'),
+  });
+});
