@@ -22,6 +22,7 @@ const DEPENDENT_CHECKS: Readonly<Record<OptionalPart, readonly CheckId[]>> = {
   'snat-pools': ['bigip-self-ip'],
   pools: ['bigip-pools', 'bigip-pool-members', 'bigip-self-ip', 'bigip-way-back'],
   policies: [],
+  'data-groups': [],
 };
 
 /** Marks the pools of each BIG-IP as unread if its account cannot see the partition of CIS. */
@@ -72,10 +73,10 @@ function reportDeniedStatistics(pings: Observations['pings']): CheckFinding[] {
   });
 }
 
-/** Unread pools are a failure, because they may hide an outage. Without the LTM policies, only some virtual servers are missing. */
+/** Unread pools are a failure, because they may hide an outage. Without the LTM policies or data groups, only some virtual servers are missing. */
 function reportUnreadPart(name: string, unread: UnreadPart): CheckFinding {
   const details = { message: describeUnreadPart(name, unread), subjects: [name] };
-  if (unread.part === 'policies')
+  if (unread.part === 'policies' || unread.part === 'data-groups')
     return { ...details, id: 'bigip-pools', kind: 'skip', isAside: true };
   return {
     ...details,

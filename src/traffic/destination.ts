@@ -13,7 +13,7 @@ export interface Destination {
 /** An address alone, with a port as in a URL, and with a port as the BIG-IP writes it for IPv6: `fd00::5%2.443`. */
 const NOTATIONS = [/^([^[\]]+)$/, /^\[(.+)\](?::(\w+))?$/, /^([^:]+):(\w+)$/, /^(.*:.*)\.(\w+)$/];
 
-const WILDCARD_PORTS: readonly (string | undefined)[] = ['0', 'any'];
+export const WILDCARD_PORTS: readonly (string | undefined)[] = ['0', 'any'];
 
 /** Returns null if the text is not an IP address, with or without a route domain and a port. */
 export function parseDestination(text: string): Destination | null {

@@ -1,9 +1,10 @@
+import { listPoolDataGroupPaths } from '../model/bigip/cis-rules.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getPartition } from '../model/bigip/full-paths.ts';
 import type { VirtualServer } from '../model/bigip/objects.ts';
 
 /** A virtual server that sends its clients to a pool. */
-export interface PoolFrontend extends Pick<VirtualServer, 'destination'> {
+export interface PoolFrontend extends Pick<VirtualServer, 'destination' | 'protocol' | 'rules'> {
   readonly path: string;
   readonly isEnabled: boolean;
   readonly snat: 'automap' | 'pool' | 'none';
@@ -18,8 +19,11 @@ export class PoolUsage {
   readonly #partitionsWithRules = new Set<string>();
   readonly #canRuleOutUse: boolean;
 
-  constructor({ automap, otherVirtuals = [], policies, routes }: DeviceState) {
+  constructor({ automap, otherVirtuals = [], policies, dataGroups, routes }: DeviceState) {
     const poolsByPolicy = new Map(policies?.map(({ path, pools }) => [path, pools]));
+    const poolsByDataGroup = new Map(
+      dataGroups?.map(({ path, records }) => [path, records.flatMap(({ pools }) => pools)]),
+    );
     const virtualServers = [
       ...automap.map((server) => ({ server, snat: 'automap' as const })),
       ...otherVirtuals.map((server) => ({
@@ -28,19 +32,24 @@ export class PoolUsage {
       })),
     ];
     for (const { server, snat } of virtualServers) {
-      const { path, destination, isDisabled, pool, rules = [] } = server;
+      const { path, destination, protocol, isDisabled, pool, rules = [] } = server;
       if (rules.length > 0) this.#partitionsWithRules.add(getPartition(path));
 
       const frontend = {
         path,
         ...(destination ? { destination } : {}),
+        ...(protocol ? { protocol } : {}),
+        rules,
         isEnabled: !isDisabled,
         snat,
       };
       const policyPools = (server.policies ?? []).flatMap(
         (policy) => poolsByPolicy.get(policy) ?? [],
       );
-      for (const poolPath of new Set([pool ?? [], policyPools].flat()))
+      const dataGroupPools = listPoolDataGroupPaths(server)
+        .flatMap((dataGroup) => poolsByDataGroup.get(dataGroup) ?? [])
+        .map((selected) => selected.path);
+      for (const poolPath of new Set([pool ?? [], policyPools, dataGroupPools].flat()))
         this.addFrontend(poolPath, frontend);
     }
 

@@ -7,6 +7,7 @@ import type {
   Folder,
   Named,
   Policy,
+  PoolDataGroup,
   PoolMember,
   RouteDomain,
   SelfIp,
@@ -47,6 +48,8 @@ export interface PoolListing {
   readonly emptyPools?: readonly string[];
   /** The LTM policies that select a pool. Absent if the policies were not read, as in support bundles up to 0.6. */
   readonly policies?: readonly Named<Policy>[];
+  /** The data groups with which CIS's iRules select pools. Absent if no virtual server has such an iRule, or if they were not read. */
+  readonly dataGroups?: readonly Named<PoolDataGroup>[];
   /** Absent if the account has access to all partitions, and in support bundles up to 0.6. */
   readonly partitionAccess?: PartitionAccess;
 }
@@ -119,6 +122,16 @@ export function findUnreadPart(
   part: OptionalPart,
 ): UnreadPart | undefined {
   return unreadParts?.find((unread) => unread.part === part);
+}
+
+/** Lists the virtual servers with and without SNAT automap. */
+export function listAllVirtualServers({
+  automap,
+  otherVirtuals = [],
+}: Pick<DeviceState, 'automap' | 'otherVirtuals'>): Named<
+  VirtualServer | VirtualServerWithoutAutomap
+>[] {
+  return [...automap, ...otherVirtuals];
 }
 
 /** Lists the self IPs that are on the site's VXLAN tunnel. */

@@ -105,6 +105,41 @@ export interface PoolMember {
 export interface Policy {
   /** The full paths of the pools to which the policy's rules forward requests. */
   readonly pools: readonly string[];
+  /** The matching strategy, such as `first-match`. Absent in support bundles up to 0.7. */
+  readonly strategy?: string;
+  /** The rules that forward to a pool, in their order. Absent in support bundles up to 0.7. */
+  readonly rules?: readonly PolicyRule[];
+}
+
+export interface PolicyRule {
+  readonly pool: string;
+  /** The conditions on the host and path. A request must meet all of them. */
+  readonly conditions: readonly PolicyCondition[];
+  /** Present if the rule also depends on something else, such as the client's address. */
+  readonly hasOtherConditions?: true;
+}
+
+export interface PolicyCondition {
+  readonly subject: 'host' | 'path' | 'path-segment';
+  /** The position of a path segment, starting at 1. */
+  readonly index?: number;
+  readonly operator: 'equals' | 'startsWith' | 'endsWith' | 'contains';
+  /** One of the values must match. A host may include a port. */
+  readonly values: readonly string[];
+  readonly isNegated?: true;
+  readonly isCaseSensitive?: true;
+}
+
+/** A data group (`ltm data-group internal`) in which an iRule of CIS looks up pools. */
+export interface PoolDataGroup {
+  /** A key is a host with an optional path, or `/` for all connections. */
+  readonly records: readonly { readonly key: string; readonly pools: readonly SelectedPool[] }[];
+}
+
+export interface SelectedPool {
+  readonly path: string;
+  /** The pool's share of the requests in an A/B or ratio split, from 0 to 1. */
+  readonly share?: number;
 }
 
 /** A virtual server (`ltm virtual`). */
@@ -117,6 +152,8 @@ export interface VirtualServer {
   readonly pool: string | null;
   /** The address and port in BIG-IP notation, such as `10.2.1.5:443`. Absent in support bundles up to 0.6. */
   readonly destination?: string;
+  /** The IP protocol, such as `tcp`, `udp` or `any`. Absent in support bundles up to 0.7. */
+  readonly protocol?: string;
   /**
    * The full paths of the virtual server's LTM policies. They are read only together with the pools, and only if some policy selects a
    * pool. Absent if the virtual server has none, or if they were not read.

@@ -16,7 +16,8 @@ export type OptionalPart =
   | 'virtual-servers'
   | 'snat-pools'
   | 'pools'
-  | 'policies';
+  | 'policies'
+  | 'data-groups';
 
 export interface UnreadPart {
   readonly part: OptionalPart;
@@ -48,6 +49,7 @@ const PART_LABELS: Readonly<Record<OptionalPart, string>> = {
   'snat-pools': 'the SNAT pools',
   pools: 'the pools',
   policies: 'the LTM policies',
+  'data-groups': 'the data groups',
 };
 
 export function describeUnreadPart(bigipName: string, { part, reason }: UnreadPart): string {

@@ -130,8 +130,11 @@ export class DeviceClient {
   }
 
   /** Reads an object or a collection. Returns null if it does not exist. */
-  async get(path: string): Promise<RestObject | null> {
-    return this.sendAuthenticated('GET', path);
+  async get(
+    path: string,
+    options: Pick<PageOptions, 'isOptional'> = {},
+  ): Promise<RestObject | null> {
+    return this.sendAuthenticated('GET', path, options);
   }
 
   /**

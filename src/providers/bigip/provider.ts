@@ -14,6 +14,7 @@ import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
 import {
   mergeFdbRecords,
   type Named,
+  type PoolDataGroup,
   type PoolMember,
   type StaticRoute,
 } from '../../model/bigip/objects.ts';
@@ -202,6 +203,12 @@ export class BigipProvider implements Provider<ObservedBigip> {
     const { readPools } = await import('./read-pools.ts');
     const client = await this.connect();
     return this.#partitionAccess.addTo(await readPools(client, obtainPolicies), client);
+  }
+
+  /** Returns null if the data groups cannot be read. */
+  async readPoolDataGroups(paths: readonly string[]): Promise<Named<PoolDataGroup>[] | null> {
+    const { readPoolDataGroups } = await import('./read-data-groups.ts');
+    return readPoolDataGroups(await this.connect(), paths);
   }
 
   /** @throws DeviceError */

@@ -1,5 +1,11 @@
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
-import type { DeviceState, PoolListing, RouteDomains } from '../../model/bigip/device-state.ts';
+import { listPoolDataGroupPaths } from '../../model/bigip/cis-rules.ts';
+import {
+  type DeviceState,
+  listAllVirtualServers,
+  type PoolListing,
+  type RouteDomains,
+} from '../../model/bigip/device-state.ts';
 import { getObjectName, getPartition } from '../../model/bigip/full-paths.ts';
 import {
   type FdbRecord,
@@ -29,6 +35,7 @@ import {
 } from './objects.ts';
 import { OptionalReads } from './optional-reads.ts';
 import { readCollection } from './read-collection.ts';
+import { readPoolDataGroups } from './read-data-groups.ts';
 import { checkMacIsReadable, readTunnelMac } from './read-mac.ts';
 import { readPools } from './read-pools.ts';
 import { readVirtualServers } from './read-virtual-servers.ts';
@@ -36,6 +43,7 @@ import type { RestObject } from './reply.ts';
 import { indexRoutingProtocolsByRouteDomain, readRouteDomains } from './route-domains.ts';
 import {
   collectionUrl,
+  DATA_GROUP_NAMES_URL,
   DEVICE_GROUPS_URL,
   DEVICES_URL,
   fdbRecordsUrl,
@@ -50,7 +58,7 @@ const BUILT_IN_TUNNELS = ['/Common/http-tunnel', '/Common/socks-tunnel'];
 export interface ReadDeviceOptions {
   /** If true, the read fails unless the tunnel's MAC is readable, which requires the Administrator role. */
   readonly needsMac: boolean;
-  /** Set to false to skip the pools, which may have thousands of members, and the LTM policies. */
+  /** Set to false to skip the pools, which may have thousands of members, the LTM policies and the data groups. */
   readonly withPools?: boolean;
   /** Set to false to skip the tunnel's MAC, whose read runs a shell command. */
   readonly withMac?: boolean;
@@ -126,11 +134,14 @@ export async function readDevice(
 
   const pools = withPools ? await readPoolsIfPermitted(client, optional) : { members: [] };
   const withPolicies = (pools.policies ?? []).length > 0;
+  const virtualServers = await readVirtualServers(client, { addresses, optional, withPolicies });
+  const dataGroupPaths = listAllVirtualServers(virtualServers).flatMap(listPoolDataGroupPaths);
   const { unreadParts } = optional;
   return {
     ...device,
     ...pools,
-    ...(await readVirtualServers(client, { addresses, optional, withPolicies })),
+    ...virtualServers,
+    ...(withPools && (await readDataGroupsIfPermitted(client, optional, dataGroupPaths))),
     mac: tunnel && withMac ? await readMacIfPermitted(client, tunnel.path, needsMac) : null,
     ...(tunnel === null && needsMac ? await checkMacIsReadable(client, tunnelPath) : {}),
     ...(unreadParts.length > 0 ? { unreadParts } : {}),
@@ -180,6 +191,20 @@ async function readPoolsIfPermitted(
     optional.unreadParts.push({ part: 'policies', reason });
   }
   return pools ?? { members: [] };
+}
+
+async function readDataGroupsIfPermitted(
+  client: DeviceReader,
+  optional: OptionalReads,
+  paths: readonly string[],
+): Promise<Pick<PoolListing, 'dataGroups'>> {
+  if (paths.length === 0) return {};
+  const dataGroups = await readPoolDataGroups(client, paths);
+  if (dataGroups !== null) return { dataGroups };
+
+  const reason = `The request GET ${stripQuery(DATA_GROUP_NAMES_URL)} failed or was denied.`;
+  optional.unreadParts.push({ part: 'data-groups', reason });
+  return {};
 }
 
 /** Reads the default route domain of each path's partition. Partitions that use 0 are omitted. */

@@ -3,12 +3,10 @@ import { getPartition } from '../../model/bigip/full-paths.ts';
 import type { Named, Policy, PoolMember } from '../../model/bigip/objects.ts';
 import type { DeviceReader } from './client.ts';
 import { getStringField, getSubcollectionItems, parseRestAddress } from './objects.ts';
+import { parsePolicy } from './parse-policy.ts';
 import { readCollection } from './read-collection.ts';
 import type { RestObject } from './reply.ts';
 import { POLICIES_URL, POOLS_URL, poolMembersUrl } from './urls.ts';
-
-/** The fields of an LTM policy's `forward` action that name a pool for the request. */
-const POOL_FIELDS_OF_ACTION = ['pool', 'fallbackPool'];
 
 /** `address-down` is the monitor status of a member whose LTM node is down. It is unconfirmed whether `state` can have that value too. */
 const MONITOR_RESULT_BY_STATE = new Map<string, PoolMember['monitored']>([
@@ -57,14 +55,6 @@ async function readPoolPolicies(client: DeviceReader): Promise<Named<Policy>[] |
     .filter((policy) => getStringField(policy, 'status') !== 'draft')
     .map(parsePolicy)
     .filter(({ pools }) => pools.length > 0);
-}
-
-function parsePolicy(policy: RestObject): Named<Policy> {
-  const pools = getSubcollectionItems(policy, 'rules')
-    .flatMap((rule) => getSubcollectionItems(rule, 'actions'))
-    .flatMap((action) => POOL_FIELDS_OF_ACTION.map((field) => getStringField(action, field)))
-    .filter((pool) => pool !== '');
-  return { path: getStringField(policy, 'fullPath'), pools: [...new Set(pools)] };
 }
 
 /** Reads the members of some pools, with one request for each. A pool that no longer exists has no members. */

@@ -1,6 +1,8 @@
+import { appendRouteDomain } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
-import { getObjectName } from '../../model/bigip/full-paths.ts';
+import { getObjectName, getPartition } from '../../model/bigip/full-paths.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP, SNAT_RULE } from '../../model/bigip/objects.ts';
+import { parseAddress } from '../../net/address.ts';
 import type { DeviceReader } from './client.ts';
 import type { LtmAddresses, VirtualAddress } from './ltm-addresses.ts';
 import { getStringField, getStringListField, getSubcollectionItems } from './objects.ts';
@@ -33,7 +35,11 @@ export async function readVirtualServers(
     virtualAddresses && new Map(virtualAddresses.map((address) => [address.path, address]));
   const needsPolicies = withPolicies && servers.length > 0;
   const policiesByServer = needsPolicies ? await readAttachedPolicies(client) : new Map();
-  const parse = (server: RestObject) => parseVirtualServer(server, addressByPath, policiesByServer);
+  const routeDomains = await optional.attempt('addresses', () =>
+    readImpliedRouteDomains(client, servers, addressByPath),
+  );
+  const parse = (server: RestObject) =>
+    parseVirtualServer(server, addressByPath, policiesByServer, routeDomains);
 
   const automap = servers.filter(usesAutomap).map(parse);
   const otherVirtuals = servers
@@ -64,19 +70,42 @@ async function readAttachedPolicies(client: DeviceReader): Promise<Map<string, s
   );
 }
 
+/** For each virtual address that is known only by a name without `%N`, reads the default route domain of its partition. */
+async function readImpliedRouteDomains(
+  client: DeviceReader,
+  servers: readonly RestObject[],
+  addressByPath: VirtualAddressIndex,
+): Promise<Map<string, number>> {
+  const routeDomains = new Map<string, number>();
+  for (const { addressPath } of servers.map(splitDestination)) {
+    if (addressByPath?.has(addressPath) || !parseAddress(getObjectName(addressPath))) continue;
+    routeDomains.set(addressPath, await client.defaultRouteDomain(getPartition(addressPath)));
+  }
+  return routeDomains;
+}
+
+/** A destination is the path of a virtual address followed by a port: `/Common/10.1.20.5:443` or `/Common/fd00::5.443`. */
+function splitDestination(server: RestObject): { addressPath: string; port: string | undefined } {
+  const [, addressPath = '', port] =
+    /^(.+)[:.](\w+)$/.exec(getStringField(server, 'destination')) ?? [];
+  return { addressPath, port };
+}
+
 function parseVirtualServer(
   body: RestObject,
   addressByPath: VirtualAddressIndex,
   policiesByServer: ReadonlyMap<string, readonly string[]>,
+  impliedRouteDomains: ReadonlyMap<string, number> | null,
 ) {
   const path = getStringField(body, 'fullPath');
+  const protocol = getStringField(body, 'ipProtocol');
   const policies = policiesByServer.get(path) ?? [];
 
-  // A destination is the path of a virtual address followed by a port: `/Common/10.1.20.5:443` or `/Common/fd00::5.443`.
-  const [, addressPath = '', port] =
-    /^(.+)[:.](\w+)$/.exec(getStringField(body, 'destination')) ?? [];
+  const { addressPath, port } = splitDestination(body);
   const virtualAddress = addressByPath?.get(addressPath);
-  const address = virtualAddress?.address || getObjectName(addressPath);
+  const address =
+    virtualAddress?.address ||
+    appendRouteDomain(getObjectName(addressPath), impliedRouteDomains?.get(addressPath) ?? 0);
   // Without the virtual addresses, the traffic group is unknown, and must not match that of a self IP.
   const defaultTrafficGroup = addressByPath === null ? '' : DEFAULT_FLOATING_TRAFFIC_GROUP;
   const portSeparator = address.includes(':') ? '.' : ':';
@@ -87,6 +116,7 @@ function parseVirtualServer(
     rules: getStringListField(body, 'rules'),
     pool: getStringField(body, 'pool') || null,
     ...(port === undefined ? {} : { destination: `${address}${portSeparator}${port}` }),
+    ...(protocol === '' ? {} : { protocol }),
     ...(policies.length > 0 ? { policies } : {}),
     ...(body['disabled'] === true ? { isDisabled: true as const } : {}),
   };

@@ -6,10 +6,12 @@ export type StateReader = DeviceReader &
 
 /** Wraps a client so that each URL is requested only once. A repeated request gets the first reply or error. */
 export function recordReplies(client: DeviceClient): StateReader {
-  const record = <Reply>(request: (url: string) => Promise<Reply>) => {
+  const record = <Reply, Options extends unknown[]>(
+    request: (url: string, ...options: Options) => Promise<Reply>,
+  ) => {
     const replies = new Map<string, Promise<Reply>>();
-    return (url: string) => {
-      const reply = replies.get(url) ?? request(url);
+    return (url: string, ...options: Options) => {
+      const reply = replies.get(url) ?? request(url, ...options);
       replies.set(url, reply);
       return reply;
     };
@@ -17,7 +19,7 @@ export function recordReplies(client: DeviceClient): StateReader {
 
   return {
     access: client.access,
-    get: record((url) => client.get(url)),
+    get: record(client.get.bind(client)),
     list: record((url) => client.list(url)),
     listIfAvailable: record((url) => client.listIfAvailable(url)),
     probeHttpStatus: record((url) => client.probeHttpStatus(url)),

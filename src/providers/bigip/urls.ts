@@ -15,9 +15,11 @@ export const PARTITIONS_URL = `${TM_URL}/auth/partition?$select=name,fullPath,de
 export const ROUTE_DOMAINS_URL = `${TM_URL}/net/route-domain?$select=name,fullPath,id,vlans,routingProtocol`;
 export const POOLS_URL = `${TM_URL}/ltm/pool?expandSubcollections=true`;
 export const POLICIES_URL = `${TM_URL}/ltm/policy?expandSubcollections=true`;
-export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,disabled,pool,rules,ipForward,l2Forward,sourceAddressTranslation`;
+export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,ipProtocol,disabled,pool,rules,ipForward,l2Forward,sourceAddressTranslation`;
 /** Lists the LTM policies of each virtual server. `$select` keeps the other subcollection, the profiles, out of the reply. */
 export const ATTACHED_POLICIES_URL = `${TM_URL}/ltm/virtual?expandSubcollections=true&$select=fullPath,policiesReference/items/fullPath`;
+const DATA_GROUPS_URL = `${TM_URL}/ltm/data-group/internal`;
+export const DATA_GROUP_NAMES_URL = `${DATA_GROUPS_URL}?$select=fullPath`;
 export const SNAT_POOLS_URL = `${TM_URL}/ltm/snatpool`;
 /** Virtual addresses and SNAT translation addresses are read because, like self IPs, they are in use by the BIG-IP. */
 export const VIRTUAL_ADDRESSES_URL = `${TM_URL}/ltm/virtual-address?$select=fullPath,address,partition,trafficGroup`;
@@ -52,6 +54,15 @@ export function userUrl(user: string): string {
 /** Returns the URL of a tunnel's statistics, the closest REST equivalent of `tmsh show`. */
 export function tunnelStatsUrl(tunnel: string): string {
   return `${objectUrl('tunnel', tunnel)}/stats?options=all-properties`;
+}
+
+export function dataGroupUrl(path: string): string {
+  return `${DATA_GROUPS_URL}/${encodeFullPath(path)}`;
+}
+
+/** Returns the URL that lists the data groups of a partition and its folders, with their records. */
+export function partitionDataGroupsUrl(partition: string): string {
+  return `${DATA_GROUPS_URL}?$filter=partition+eq+${encodeURIComponent(partition)}`;
 }
 
 export function poolMembersUrl(pool: string): string {

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { PoolListing } from '../../model/bigip/device-state.ts';
-import type { Named, Policy, PoolMember } from '../../model/bigip/objects.ts';
+import { listPoolDataGroupPaths } from '../../model/bigip/cis-rules.ts';
+import { listAllVirtualServers, type PoolListing } from '../../model/bigip/device-state.ts';
+import type { Named, Policy, PoolDataGroup, PoolMember } from '../../model/bigip/objects.ts';
 import { CliError } from '../../model/errors.ts';
-import type { ReadResult } from '../../model/state.ts';
+import { getObservedDevice, type ReadResult } from '../../model/state.ts';
 import type { BigipProvider } from '../../providers/bigip/provider.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { attemptRead, RESYNC_INTERVAL_MS, type WatchSession } from '../session.ts';
@@ -43,6 +44,7 @@ interface ScheduleEntry {
 export class PoolReader {
   readonly #cache = new PoolCache();
   readonly #policies: OptionalRead<readonly Named<Policy>[]>;
+  readonly #dataGroups: OptionalRead<readonly Named<PoolDataGroup>[]>;
   readonly #schedule = new Map<Purpose, ScheduleEntry>();
   #lastFullRead: ReadTimes = { startedAt: 0, endedAt: 0 };
   #wakeUp = new AbortController();
@@ -54,6 +56,7 @@ export class PoolReader {
     readonly provider: BigipProvider,
   ) {
     this.#policies = new OptionalRead(session);
+    this.#dataGroups = new OptionalRead(session);
     session.onObservedChange(() => {
       // Any pool may change while the BIG-IP is unreachable.
       if (!session.isConnected(provider.name))
@@ -80,10 +83,7 @@ export class PoolReader {
     const { clock } = this.session;
     const startedAt = clock.monotonicMs();
     const result = await this.read(
-      () =>
-        this.provider.readAllPools((read) =>
-          this.#policies.refresh(read).then(() => this.#policies.latest),
-        ),
+      () => this.readListing(),
       (readId, listing) => this.#cache.recordAll(readId, listing),
       timeLimitMs,
     );
@@ -136,6 +136,23 @@ export class PoolReader {
   /** Runs the polls until the session ends. It does not wait for a poll in progress, which would delay the next session's writes. */
   run(): Promise<void> {
     return new Promise((resolve, reject) => this.startPollsWhenDue(reject).then(resolve, reject));
+  }
+
+  private async readListing(): Promise<PoolListing> {
+    const { provider, session } = this;
+    const device = getObservedDevice(session.observed, provider.name);
+    const paths = device ? listAllVirtualServers(device).flatMap(listPoolDataGroupPaths) : [];
+    const needsDataGroups = paths.length > 0;
+
+    const listing = await provider.readAllPools(async (readPolicies) => {
+      await Promise.all([
+        this.#policies.refresh(readPolicies),
+        needsDataGroups && this.#dataGroups.refresh(() => provider.readPoolDataGroups(paths)),
+      ]);
+      return this.#policies.latest;
+    });
+    const dataGroups = this.#dataGroups.latest;
+    return needsDataGroups && dataGroups ? { ...listing, dataGroups } : listing;
   }
 
   private async startPollsWhenDue(onError: (error: unknown) => void): Promise<void> {

@@ -189,6 +189,7 @@ function hasOnlyGainedRoutes(settled: DeviceState, current: DeviceState): boolea
     members: null,
     emptyPools: null,
     policies: null,
+    dataGroups: null,
     partitionAccess: null,
   };
   return (

@@ -23,6 +23,7 @@ interface TestMember {
 interface TestVirtualServer {
   /** The address and port in BIG-IP notation. */
   readonly destination?: string;
+  readonly ipProtocol?: string;
   readonly pool?: string;
   readonly policies?: readonly string[];
   readonly rules?: readonly string[];
@@ -41,12 +42,41 @@ export function putPool(device: Device, path: string, members: readonly TestMemb
 
 /** Adds an LTM policy with one forwarding rule for each pool. A policy in a folder named `Drafts` is a draft. */
 export function putPolicy(device: Device, path: string, pools: readonly string[]): void {
+  putPolicyRules(
+    device,
+    path,
+    pools.map((pool) => buildForwardingRule(pool)),
+  );
+}
+
+/** The conditions have the fields of iControl REST. */
+export function buildForwardingRule(pool: string, ...conditions: JsonFields[]): JsonFields {
+  return { conditions, actions: [{ forward: true, select: true, request: true, pool }] };
+}
+
+export function putPolicyRules(
+  device: Device,
+  path: string,
+  rules: readonly JsonFields[],
+  strategy = 'first-match',
+): void {
   device.put('ltm/policy', {
     ...splitFullPath(path),
     status: path.includes('/Drafts/') ? 'draft' : 'published',
-    rules: pools.map((pool) => ({
-      actions: [{ forward: true, select: true, request: true, pool }],
-    })),
+    strategy: `/Common/${strategy}`,
+    rules,
+  });
+}
+
+export function putDataGroup(
+  device: Device,
+  path: string,
+  records: Readonly<Record<string, string>>,
+): void {
+  device.put('ltm/data-group/internal', {
+    ...splitFullPath(path),
+    type: 'string',
+    records: Object.entries(records).map(([name, data]) => ({ name, data })),
   });
 }
 

@@ -61,6 +61,7 @@ const KINDS: Readonly<Record<string, CollectionSchema>> = {
   'auth/user': { type: 'user', fields: ['password', 'partitionAccess', 'shell'], isGlobal: true },
   'cm/device': { type: 'device', fields: [] },
   'cm/device-group': { type: 'device group', fields: [] },
+  'ltm/data-group/internal': { type: 'value list', fields: ['type', 'records'] },
   'ltm/node': { type: 'Node', fields: ['address', 'monitor'] },
   'ltm/policy': { type: 'Policy', fields: ['legacy', 'strategy', 'controls', 'requires', 'rules'] },
   'ltm/pool': { type: 'Pool', fields: ['members'] },

@@ -44,22 +44,43 @@ function selectField(value: unknown, [field, ...rest]: readonly string[]): unkno
   return { [field]: selectField((value as JsonFields)[field], rest) };
 }
 
-/** A test gives each rule of an LTM policy a list of `actions`. A BIG-IP names the actions by their position. */
+interface StoredRule {
+  readonly name?: string;
+  readonly ordinal?: number;
+  readonly actions: readonly JsonFields[];
+  readonly conditions?: readonly JsonFields[];
+}
+
+/** A BIG-IP names actions and conditions by their position. Rules are listed by name here, so only `ordinal` gives their order. */
 function describePolicyRules({ rules = [] }: JsonFields): JsonFields[] {
-  return (rules as readonly { readonly actions: readonly JsonFields[] }[]).map(
-    ({ actions }, ordinal) => ({
+  return (rules as readonly StoredRule[])
+    .map(({ name, ordinal, actions, conditions = [] }, position) => ({
       kind: 'tm:ltm:policy:rules:rulesstate',
-      name: `rule-${ordinal}`,
-      ordinal,
-      actionsReference: toSubcollection(
-        actions.map((action, index) => ({
-          kind: 'tm:ltm:policy:rules:actions:actionsstate',
-          name: String(index),
-          ...action,
-        })),
-      ),
-    }),
-  );
+      name: name ?? `rule-${position}`,
+      ordinal: ordinal ?? position,
+      actionsReference: toSubcollection(actions.map(describeAction)),
+      conditionsReference: toSubcollection(conditions.map(describeCondition)),
+    }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function describeAction(action: JsonFields, position: number): JsonFields {
+  return { kind: 'tm:ltm:policy:rules:actions:actionsstate', name: String(position), ...action };
+}
+
+/** A BIG-IP adds its default keywords to every condition, even where they have no meaning. */
+function describeCondition(condition: JsonFields, position: number): JsonFields {
+  return {
+    kind: 'tm:ltm:policy:rules:conditions:conditionsstate',
+    name: String(position),
+    ...(condition['caseSensitive'] ? {} : { caseInsensitive: true }),
+    external: true,
+    index: 0,
+    present: true,
+    remote: true,
+    request: true,
+    ...condition,
+  };
 }
 
 /** A test gives a virtual server the full paths of its `policies`. */

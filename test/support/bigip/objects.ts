@@ -31,6 +31,14 @@ function applyPatch(object: ConfigObject | null, body: JsonFields): JsonFields {
   return { ...Object.fromEntries(retained), ...body };
 }
 
+function filterByPartition(
+  objects: readonly JsonFields[],
+  query: URLSearchParams,
+): readonly JsonFields[] {
+  const [, wanted] = /^partition eq (.+)$/.exec(query.get('$filter') ?? '') ?? [];
+  return wanted === undefined ? objects : objects.filter(({ partition }) => partition === wanted);
+}
+
 function selectPage<T>(items: readonly T[], query: URLSearchParams): T[] {
   const skip = Number(query.get('$skip') ?? 0);
   return items.slice(skip, skip + Number(query.get('$top') ?? Number.POSITIVE_INFINITY));
@@ -94,7 +102,7 @@ export class ObjectHandler {
   #list(collection: string, query: URLSearchParams): SimulatorResponse {
     const account = new RestrictedAccount(this.settings);
     const objects = account.selectVisible(collection, this.configuration.all(collection));
-    const items = selectPage(objects, query);
+    const items = selectPage(filterByPartition(objects, query), query);
     if (items.length > MAX_ITEMS_PER_RESPONSE) return BACKEND_TIMEOUT;
     const described = items.map((item) => describeListedObject(collection, item, query));
     const delay = this.settings.listTime(collection, items.length);

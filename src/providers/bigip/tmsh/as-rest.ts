@@ -47,7 +47,7 @@ export function createListingClient(listing: TmshListing, siteRouteDomain: numbe
       const path = stripQuery(url);
       return objects.filter(({ kind }) => buildCollectionUrl(kind) === path).map(toRestObject);
     },
-    // Only LTM policies are read this way, and they are not taken from a listing.
+    // Only LTM policies and data groups are read this way, and they are not taken from a listing.
     listIfAvailable: async () => null,
     // `readDevice` calls `write` only to POST the shell command that shows the tunnel's MAC, so reply with the pasted
     // text.
