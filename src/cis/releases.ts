@@ -23,6 +23,12 @@ interface CisBehavior {
   readonly waitsForTunnel: boolean;
   /** Restarting CIS does not interrupt traffic (since 2.7.1). */
   readonly restartsWithoutOutage: boolean;
+  /** CIS reads `ingressClassName` and IngressClasses (since 2.5.0). */
+  readonly readsIngressClasses: boolean;
+  /** An Ingress without a class always needs a default IngressClass (since 2.13.1). Earlier releases accept it through the v1beta1 API. */
+  readonly needsIngressClass: boolean;
+  /** CIS ignores a Service with another `loadBalancerClass` (since 2.18.0). */
+  readonly readsLoadBalancerClass: boolean;
 }
 
 /** Returns the version-dependent behaviour of a CIS release, or null if the version is unknown or not a release number. */
@@ -40,10 +46,13 @@ export function getCisBehavior(version: string | null): CisBehavior | null {
     ignoresUnreadyNodes: !isBefore(2, 15, 0),
     waitsForTunnel: !isBefore(2, 13, 1),
     restartsWithoutOutage: !isBefore(2, 7, 1),
+    readsIngressClasses: !isBefore(2, 5, 0),
+    needsIngressClass: !isBefore(2, 13, 1),
+    readsLoadBalancerClass: !isBefore(2, 18, 0),
   };
 }
 
-const FIND_CIS_COMMAND = `kubectl get deployments -A -o wide | grep -E '${CIS_IMAGES.join('|')}'`;
+export const FIND_CIS_COMMAND = `kubectl get deployments -A -o wide | grep -E '${CIS_IMAGES.join('|')}'`;
 
 /** Explains how to restart CIS when the name of its Deployment is unknown. It follows a sentence such as "Restart CIS.". */
 export const RESTART_CIS_HINT = `Find the namespace and name of its Deployment with the first command, and use them in the second:\n  ${FIND_CIS_COMMAND}\n  kubectl -n NAMESPACE rollout restart deployment/NAME`;

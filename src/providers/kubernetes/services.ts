@@ -1,4 +1,5 @@
 import type { V1Service, V1ServicePort } from '@kubernetes/client-node';
+import { readCisResource } from '../../cis/registry.ts';
 import type { KubeService, KubeServicePort } from '../../model/service.ts';
 
 export const SERVICES_PATH = '/api/v1/services';
@@ -13,12 +14,18 @@ export function parseKubeService({ metadata, spec, status }: V1Service): KubeSer
   const ingressIPs = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip || []);
   const loadBalancerIPs = [...new Set([...ingressIPs, ...(spec?.externalIPs ?? [])])];
   const poolPathParts = AS3_POOL_LABELS.map((label) => metadata?.labels?.[label]);
+  const otherLabels = Object.entries(metadata?.labels ?? {}).filter(
+    ([key]) => !AS3_POOL_LABELS.includes(key),
+  );
+  const cisResource = readCisResource('Service', { metadata, spec, status });
   return {
     name: `${metadata?.namespace ?? 'default'}/${metadata?.name}`,
     ports: (spec?.ports ?? []).map(parseServicePort),
     ...(loadBalancerIPs.length > 0 ? { loadBalancerIPs } : {}),
     ...(spec?.externalTrafficPolicy === 'Local' ? { isTrafficPolicyLocal: true } : {}),
     ...(poolPathParts.every(Boolean) ? { labelledPool: `/${poolPathParts.join('/')}` } : {}),
+    ...(otherLabels.length > 0 ? { labels: Object.fromEntries(otherLabels) } : {}),
+    ...(cisResource ? { cisResource } : {}),
   };
 }
 

@@ -1,10 +1,5 @@
-import type {
-  V1ConfigMap,
-  V1Container,
-  V1DaemonSet,
-  V1Deployment,
-  V1PodList,
-} from '@kubernetes/client-node';
+import type { V1ConfigMap, V1DaemonSet, V1Deployment, V1PodList } from '@kubernetes/client-node';
+import { readCisArguments } from '../../cis/arguments.ts';
 import { CIS_IMAGES, type CisDeployment } from '../../model/cis.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 
@@ -56,71 +51,45 @@ export const CIS_DEPLOYMENT_PATHS = [
   '/apis/apps/v1/namespaces/kube-system/deployments',
 ] as const;
 
-/** Describes each CIS container of a Deployment. Only the flags that flannel-bigip needs are kept, because others may hold secrets. */
-export function extractCisDeployments({ metadata, spec }: V1Deployment): CisDeployment[] {
+/** Describes each CIS container of a Deployment. */
+export function extractCisDeployments(deployment: V1Deployment): CisDeployment[] {
+  const { metadata, spec } = deployment;
   const containers = spec?.template.spec?.containers ?? [];
   return containers
     .filter(({ image }) => CIS_IMAGES.some((name) => image?.includes(name)))
-    .map((container) => ({ container, image: container.image, args: listCommandWords(container) }))
-    .map(({ container, image, args }) => ({
+    .map((container) => ({
       namespace: metadata?.namespace ?? 'default',
       name: metadata?.name ?? '',
-      version: /:v?(\d+\.\d+\.\d+)/.exec(image ?? '')?.[1] ?? null,
-      tunnel: findFlagValue(args, 'flannel-name'),
-      agent: findFlagValue(args, 'agent'),
-      makesRoutes: findFlagValue(args, 'static-routing-mode') === 'true',
-      poolMemberType: findFlagValue(args, 'pool-member-type'),
-      ...readNodeSelector(container),
-      ...readBigipTarget(container, args),
+      version: /:v?(\d+\.\d+\.\d+)/.exec(container.image ?? '')?.[1] ?? null,
+      ...readCisArguments(container),
+      ...readReplicas(deployment),
+      ...readPodSelector(deployment),
     }));
 }
 
-/** Reads the BIG-IP and the partition that CIS manages. A value that depends on an unknown variable is omitted. */
-function readBigipTarget(
-  { env = [] }: V1Container,
-  args: readonly string[],
-): Pick<CisDeployment, 'partition' | 'bigipHost'> {
-  const variables = new Map(env.map(({ name, value }) => [name, value]));
-  const findExpandedValue = (flag: string) => {
-    const value = findFlagValue(args, flag);
-    if (value === null || value === 'true') return '';
-    return value.replace(/\$\((\w+)\)/g, (reference, name) => variables.get(name) ?? reference);
-  };
+function readReplicas({ spec, status }: V1Deployment): Pick<CisDeployment, 'replicas'> {
+  if (!status) return {};
 
-  const partition = findExpandedValue('bigip-partition');
-  const bigipHost = extractHost(findExpandedValue('bigip-url'));
+  const outage = status.conditions?.find(
+    (condition) => condition.type === 'Available' && condition.status === 'False',
+  );
+  const outageStart = new Date(outage?.lastTransitionTime ?? Number.NaN);
   return {
-    ...(/^[\w.-]+$/.test(partition) ? { partition } : {}),
-    ...(bigipHost === null ? {} : { bigipHost }),
+    replicas: {
+      desired: spec?.replicas ?? 1,
+      // Kubernetes omits a count of zero.
+      available: status.availableReplicas ?? 0,
+      ...(Number.isNaN(outageStart.getTime())
+        ? {}
+        : { unavailableSince: outageStart.toISOString() }),
+    },
   };
 }
 
-/** Extracts the host name or IP address from a URL whose scheme is optional. Returns null if the URL has no valid host. */
-function extractHost(url: string): string | null {
-  // The credentials are cut off at the last `@`, because a password may contain characters that would end the host.
-  const address = url.slice(url.lastIndexOf('@') + 1).replace(/^\w+:\/\//, '');
-  const [, ipv6, nameOrIpv4] =
-    /^(?:\[([\da-f:.]+)\]|([\w.-]+))(?::[^:/]+)?(?:\/|$)/i.exec(address) ?? [];
-  return (ipv6 ?? nameOrIpv4)?.toLowerCase() ?? null;
-}
-
-/** Reads `--node-label-selector`. The command line is not split into words for this flag, because a selector can contain spaces. */
-function readNodeSelector({
-  command = [],
-  args = [],
-}: V1Container): Pick<CisDeployment, 'nodeSelector'> {
-  // The first pattern matches the flag as an argument of its own. The second matches it inside a shell script.
-  const items = [...command, ...args].join('\n');
-  const match =
-    /^--node-label-selector[=\n](?!.* (?:--|\\))(.+)$/m.exec(items) ??
-    /--node-label-selector[= ]("[^"]*"|'[^']*'|[^\s"']+)/.exec(items);
-  const nodeSelector = match?.[1]?.replace(/["']/g, '').trim();
-  return nodeSelector ? { nodeSelector } : {};
-}
-
-/** Splits a container's command line into unquoted words. Flags can be in `command`, in `args`, or in a shell script in either. */
-function listCommandWords({ command = [], args = [] }: V1Container): string[] {
-  return [...command, ...args].flatMap((text) => text.replace(/["']/g, '').split(/\s+/));
+function readPodSelector({ spec }: V1Deployment): Pick<CisDeployment, 'podSelector'> {
+  const labels = Object.entries(spec?.selector?.matchLabels ?? {});
+  const podSelector = labels.map(([key, value]) => `${key}=${value}`).join(',');
+  return podSelector ? { podSelector } : {};
 }
 
 export const DAEMON_SETS_PATH = '/apis/apps/v1/daemonsets';
