@@ -9,7 +9,8 @@ import { groupBy } from '../util/group-by.ts';
 import { withFullStop } from '../util/wording.ts';
 import { concernsBigip, type Failure, findCause } from './causes.ts';
 import type { Check } from './check.ts';
-import { CHECKS, type CheckStatus, type Effect, type Observations } from './check.ts';
+import { CHECKS, type CheckStatus, type Effect } from './check.ts';
+import type { CheckContext } from './check-context.ts';
 import { filterSelectedChecks } from './check-selection.ts';
 import { BREAKS_NOTHING, type CheckFinding, type Problem } from './findings.ts';
 import {
@@ -31,7 +32,9 @@ export interface Assessment {
   readonly verdict: Verdict;
 }
 
-interface AssessmentInput extends ImpactContext, Pick<Observations, 'isSiteDerived'> {
+interface AssessmentInput
+  extends ImpactContext,
+    Pick<CheckContext, 'isSiteDerived' | 'publications'> {
   /** Selects checks and providers, as `--only` does. */
   readonly isSelected: ProviderFilter;
   readonly renderFix: FixRenderer;

@@ -1,4 +1,5 @@
 import type { KnownCis } from '../cis/releases.ts';
+import type { CisLogs, CisResources } from '../model/cis-resource.ts';
 import type { FileFinding, RuleId } from '../model/finding.ts';
 import type { PingResult } from '../model/host.ts';
 import type { BigipPingResults, ObservedState } from '../model/state.ts';
@@ -45,6 +46,8 @@ export const CHECKS = [
   { id: 'bigip-arp', part: 'back', serves: 'tunnel' },
   { id: 'bigip-routes', part: 'back', serves: 'pods' },
   { id: 'bigip-way-back', part: 'back', serves: 'pods' },
+  { id: 'cis-running', part: 'back' },
+  { id: 'cis-publications', part: 'back' },
   { id: 'bigip-pools', part: 'back' },
   { id: 'bigip-pool-members', part: 'back' },
   { id: 'packets', part: 'packets', serves: 'tunnel' },
@@ -176,6 +179,10 @@ export interface Observations extends KnownCis {
   /** Lists the errors and warnings from validating the site file. */
   readonly findings: readonly FileFinding[];
   readonly observed: ObservedState;
+  /** The resources that CIS may publish. They are not part of `observed`, because no plan may depend on them. Absent if they were not read. */
+  readonly cisResources?: CisResources | undefined;
+  /** The last errors in the logs of CIS. Support bundles never store them. */
+  readonly cisLogs?: CisLogs | undefined;
   /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */
   readonly pings: ReadonlyMap<string, BigipPingResults>;
   /** What earlier reads of `watch` have shown about the pools, by BIG-IP name. */
@@ -186,3 +193,5 @@ export interface Observations extends KnownCis {
 
 /** The checks of the pools themselves, as opposed to the paths to their members. */
 export const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];
+
+export const CIS_CHECKS: readonly CheckId[] = ['cis-running', 'cis-publications'];

@@ -1,6 +1,7 @@
 // If no pool belongs to the cluster, either the user has selected the wrong cluster, or the BIG-IP has no application yet. This file tells
 // the two cases apart.
 
+import { doesCisTarget } from '../cis/partitions.ts';
 import { isBigipLease } from '../leases/bigip-lease.ts';
 import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { listLeaseNodeIps } from '../traffic/connected-networks.ts';
@@ -13,11 +14,16 @@ import { arePoolsKnown } from './impact.ts';
 
 export type ClusterEvidence = Pick<CheckContext, 'trafficByBigip' | 'observed' | 'isSiteDerived'>;
 
-/** Returns whether nothing ties the BIG-IPs to this cluster: neither a pool, nor the routes or tunnel that a site file asks for. */
+/** Returns whether nothing ties the BIG-IPs to this cluster: neither a pool, nor the arguments of CIS, nor the routes or tunnel that a site file asks for. */
 export function mayBeWrongCluster(input: ClusterEvidence): boolean {
   const { length } = listBigipsWithoutPools(input);
   if (length === 0 || length < input.trafficByBigip.size) return false;
+  if ([...input.trafficByBigip.values()].some(isNamedByCis)) return false;
   return input.isSiteDerived === true || ![...input.trafficByBigip.values()].some(matchesCluster);
+}
+
+function isNamedByCis({ cluster, bigip, device }: Traffic): boolean {
+  return cluster.state.cisDeployments?.some((cis) => doesCisTarget(cis, bigip, device)) ?? false;
 }
 
 /** Lists the BIG-IPs whose pools were read, and of which none belongs to this cluster. */

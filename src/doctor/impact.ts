@@ -42,7 +42,9 @@ export function explainWhyPathIsUnused(
     const traffic = trafficByBigip.get(name);
     if (traffic === undefined) return null;
     if (!traffic.needsPodPaths && arePoolsKnown(name, observed))
-      return 'the pools hold only node addresses';
+      return traffic.ownPools.length > 0
+        ? 'the pools hold only node addresses'
+        : 'CIS puts only node addresses into pools';
     return check.serves === 'tunnel' && bypassesTunnel(traffic)
       ? 'the pods are reached without the tunnel'
       : null;

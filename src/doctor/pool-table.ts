@@ -1,4 +1,6 @@
 /** Arranges the applications of all BIG-IPs as the table of pools that the reports start with. */
+
+import { formatResource } from '../cis/publication.ts';
 import type { Application, PoolProblem } from '../traffic/applications.ts';
 import { groupBy } from '../util/group-by.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
@@ -9,6 +11,8 @@ import {
   mayBeWrongCluster,
 } from './cluster-identity.ts';
 import type { Diagnosis } from './diagnose.ts';
+import { isUnpublished } from './publications/results.ts';
+import { formatPublishedAddress } from './publications/wording.ts';
 
 /** One pool on one BIG-IP. The JSON output has these fields, so they must not be renamed. */
 export interface PoolRow {
@@ -26,7 +30,7 @@ export interface PoolRow {
   readonly message: string | null;
 }
 
-type TableInput = Pick<Diagnosis, 'applications' | 'trafficByBigip'>;
+type TableInput = Pick<Diagnosis, 'applications' | 'trafficByBigip' | 'publications'>;
 
 const STATES_WORST_FIRST: readonly PoolRow['state'][] = ['lost', 'at-risk', 'warning', 'ok'];
 
@@ -68,7 +72,7 @@ export interface PoolTableRow {
 }
 
 interface PoolTable {
-  /** The pools with a problem, worst first. A pool that several BIG-IPs have appears once, with its worst problem. */
+  /** The pools with a problem, worst first, and then the unpublished resources. A pool that several BIG-IPs have appears once, with its worst problem. */
   readonly rows: readonly PoolTableRow[];
   /** The pools without a problem on any BIG-IP. Their last cell is empty. */
   readonly healthyRows: readonly PoolTableRow[];
@@ -88,8 +92,7 @@ export function buildPoolTable(diagnosis: TableInput & ClusterEvidence): PoolTab
     const affected = group
       .filter(({ message }) => message === worst.message)
       .map(({ bigip }) => bigip);
-    const place =
-      affected.length < diagnosis.trafficByBigip.size ? ` (on ${affected.join(', ')})` : '';
+    const place = nameUnitsUnlessAll(affected, diagnosis);
     const virtualServers = truncatedList(worst.virtualServers, 2) || '-';
     return {
       state: worst.state,
@@ -106,13 +109,43 @@ export function buildPoolTable(diagnosis: TableInput & ClusterEvidence): PoolTab
   const rows = allRows.filter(({ state }) => state !== 'ok');
   const healthyGroups = groups.filter(([worst]) => worst?.state === 'ok');
   return {
-    rows,
+    rows: [...rows, ...listUnpublishedRows(diagnosis)],
     healthyRows: allRows.filter(({ state }) => state === 'ok'),
     notes: [
       ...describeHealthyPools(healthyGroups.flat(), healthyGroups.length, rows.length > 0),
       ...askAboutContext(diagnosis),
     ],
   };
+}
+
+function listUnpublishedRows(diagnosis: TableInput): PoolTableRow[] {
+  const groups = groupBy(
+    diagnosis.publications.filter(isUnpublished),
+    ({ publication: { resource, service } }) => `${formatResource(resource)} ${service}`,
+  );
+  return [...groups.values()].flatMap((results) => {
+    const publication = results[0]?.publication;
+    if (publication === undefined) return [];
+    const addresses = new Set(
+      results.flatMap((result) => formatPublishedAddress(result.publication) ?? []),
+    );
+    const units = new Set(results.flatMap(({ bigip }) => bigip ?? []));
+    const problem = `${formatResource(publication.resource)} is not published${nameUnitsUnlessAll([...units], diagnosis)}`;
+    return {
+      state: 'warning',
+      cells: [
+        publication.poolPath ?? '-',
+        publication.service ?? '-',
+        truncatedList([...addresses], 2) || '-',
+        '-',
+        problem,
+      ],
+    };
+  });
+}
+
+function nameUnitsUnlessAll(names: readonly string[], { trafficByBigip }: TableInput): string {
+  return names.length < trafficByBigip.size ? ` (on ${names.join(', ')})` : '';
 }
 
 function describeHealthyPools(

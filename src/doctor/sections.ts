@@ -5,6 +5,7 @@ import { groupBy } from '../util/group-by.ts';
 import {
   type Check,
   type CheckId,
+  CIS_CHECKS,
   findFirstFailure,
   isCheckApplicable,
   listSectionCheckIds,
@@ -20,10 +21,11 @@ const DISPLAY_SECTIONS: readonly { title: string; ids: readonly CheckId[] }[] = 
   {
     title: 'Routes to pods',
     ids: listSectionCheckIds('back').filter(
-      (id) => id !== 'bigip-way-back' && !POOL_CHECKS.includes(id),
+      (id) => id !== 'bigip-way-back' && !CIS_CHECKS.includes(id) && !POOL_CHECKS.includes(id),
     ),
   },
   { title: 'Return path', ids: ['bigip-way-back'] },
+  { title: 'CIS', ids: CIS_CHECKS },
   { title: 'Connectivity', ids: [...POOL_CHECKS, ...listSectionCheckIds('packets')] },
 ];
 

@@ -1,6 +1,5 @@
 /** Builds the traffic model of each BIG-IP for `doctor`, and answers the questions that concern all BIG-IPs of a site. */
 
-import type { KnownCis } from '../cis/releases.ts';
 import type { Lease } from '../flannel/lease.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { type BigipPingResults, getObservedDevice, type ObservedState } from '../model/state.ts';
@@ -12,12 +11,14 @@ import { ClusterView } from '../traffic/cluster-view.ts';
 import type { PoolMemory } from '../traffic/pool-memory.ts';
 import type { Member } from '../traffic/pools.ts';
 import { Traffic } from '../traffic/traffic.ts';
+import type { Observations } from './check.ts';
 import { breaksPathsTo, type Impact } from './findings.ts';
+import { listDeclaredPublications } from './publications/results.ts';
 
 /** The traffic model of each BIG-IP that was read, by BIG-IP name. */
 export type SiteTraffic = ReadonlyMap<string, Traffic>;
 
-interface TrafficInput extends Pick<KnownCis, 'cisCalls'> {
+interface TrafficInput extends Pick<Observations, 'cisCalls' | 'cisResources'> {
   readonly site: Site;
   readonly observed: ObservedState;
   readonly pings?: ReadonlyMap<string, BigipPingResults>;
@@ -25,12 +26,13 @@ interface TrafficInput extends Pick<KnownCis, 'cisCalls'> {
 }
 
 export function modelSiteTraffic(
-  { site, observed, cisCalls, pings, poolMemories }: TrafficInput,
+  { site, observed, cisCalls, cisResources, pings, poolMemories }: TrafficInput,
   leases: readonly Lease[] | null,
   areRoutesIrrelevant = false,
 ): SiteTraffic {
   const deployments = typeof cisCalls === 'string' ? {} : { cisDeployments: cisCalls };
   const cluster = new ClusterView(site, leases ?? [], { ...deployments, ...observed });
+  const publications = listDeclaredPublications({ observed, cisCalls, cisResources });
   return new Map(
     site.bigips.flatMap((bigip) => {
       const device = getObservedDevice(observed, bigip.name);
@@ -38,6 +40,7 @@ export function modelSiteTraffic(
       const options = {
         pings: pings?.get(bigip.name),
         ...poolMemories?.get(bigip.name),
+        publications,
         areRoutesIrrelevant,
         hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
       };

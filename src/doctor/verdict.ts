@@ -15,16 +15,20 @@ import { type Check, findFirstFailure } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import { isProviderNeededForChecks } from './check-selection.ts';
 import { listBigipsWithoutPools } from './cluster-identity.ts';
+import { isUnpublished, listResourceNames } from './publications/results.ts';
 
 export interface Verdict {
   readonly traffic: 'verified' | 'lost' | 'not-verified';
   /** True if a failover, a reboot, an expiry, a new node or a new pod would lose traffic. */
   readonly atRisk: boolean;
+  /** The number of resources that ask CIS for something that is missing on an active unit. */
+  readonly unpublished: number;
   /** The verdict for the user, in complete sentences. */
   readonly message: string;
 }
 
-interface VerdictInput extends Pick<CheckContext, 'site' | 'observed' | 'trafficByBigip'> {
+interface VerdictInput
+  extends Pick<CheckContext, 'site' | 'observed' | 'trafficByBigip' | 'publications'> {
   readonly checks: readonly Check[];
   readonly applications: ReadonlyMap<string, readonly Application[]>;
   readonly isSelected: ProviderFilter;
@@ -59,6 +63,10 @@ export function reachVerdict(input: VerdictInput): Verdict {
   const activeUnits = [...trafficByBigip.values()].filter(({ isActive }) => isActive);
   const liveApplications = activeUnits.flatMap(({ bigip }) => applications.get(bigip.name) ?? []);
   const firstFailure = findFirstFailure(checks);
+  const testedUnits = activeUnits.length > 0 ? activeUnits : [...trafficByBigip.values()];
+  const unpublished = listUnpublishedResources(testedUnits, input);
+  const unpublishedNote =
+    unpublished.length > 0 ? [`Not published: ${truncatedList(unpublished)}.`] : [];
 
   const losses = liveApplications.filter(({ loss }) => loss !== null);
   // Without the pools, only the checks can show a loss.
@@ -69,11 +77,15 @@ export function reachVerdict(input: VerdictInput): Verdict {
     return {
       traffic: 'lost',
       atRisk,
-      message: `Traffic is lost${describeLosses(losses, liveApplications)}. ${nextStep}`,
+      unpublished: unpublished.length,
+      message: [
+        `Traffic is lost${describeLosses(losses, liveApplications)}.`,
+        ...unpublishedNote,
+        nextStep,
+      ].join(' '),
     };
   }
 
-  const testedUnits = activeUnits.length > 0 ? activeUnits : [...trafficByBigip.values()];
   const doubt = explainMissingEvidence(testedUnits, input);
   const sentences = [
     doubt === null
@@ -81,6 +93,7 @@ export function reachVerdict(input: VerdictInput): Verdict {
       : `Traffic is not verified: ${doubt}.`,
     ...describeActiveUnits(activeUnits, input),
     ...describeMissingPools(input),
+    ...unpublishedNote,
     ...describeApplications('Not serving', APPLICATION_STATES, liveApplications),
     ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
     ...(firstFailure ? describeRisk(firstFailure, doubt === null, input) : []),
@@ -88,8 +101,19 @@ export function reachVerdict(input: VerdictInput): Verdict {
   return {
     traffic: doubt === null ? 'verified' : 'not-verified',
     atRisk,
+    unpublished: unpublished.length,
     message: sentences.join(' '),
   };
+}
+
+function listUnpublishedResources(
+  units: readonly Traffic[],
+  { publications }: VerdictInput,
+): string[] {
+  const results = publications.filter(isUnpublished);
+  return listResourceNames(
+    results.filter((result) => units.some(({ bigip }) => bigip.name === result.bigip)),
+  );
 }
 
 function describeLosses(

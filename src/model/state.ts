@@ -115,6 +115,8 @@ export interface ObservedState {
    * `doctor` and the pool monitor of `watch` request them.
    */
   readonly serviceSlices?: readonly ServiceSlice[] | string;
+  /** True if `serviceSlices` come from a saved export, so that pods may have started or stopped since. */
+  readonly areSlicesFromExport?: true;
   /** All Services. They are read whenever `serviceSlices` are. A string explains why they could not be read. */
   readonly services?: readonly KubeService[] | string;
   /** The cluster's CIS Deployments. Absent if they were not requested or could not be read. */

@@ -88,7 +88,7 @@ export function evaluateApplications(
   return pools.map((pool) => {
     const backend = {
       pool,
-      pods: (pool.service && endpoints?.listPods(pool.service.name)) ?? null,
+      pods: (pool.service && endpoints?.listPods(...pool.services)) ?? null,
     };
     const members = pool.members.map((member) => evaluator.evaluate(member, backend));
     const servingCount = members.filter(({ isServing }) => isServing).length;

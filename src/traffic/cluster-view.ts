@@ -16,7 +16,13 @@ import { ServiceIndex, toCanonicalIP } from './service-index.ts';
 
 export type ClusterState = Pick<
   ObservedState,
-  'nodes' | 'pods' | 'serviceSlices' | 'services' | 'cisDeployments' | 'hasPodReadFailed'
+  | 'nodes'
+  | 'pods'
+  | 'serviceSlices'
+  | 'areSlicesFromExport'
+  | 'services'
+  | 'cisDeployments'
+  | 'hasPodReadFailed'
 >;
 
 /**
@@ -42,6 +48,11 @@ export class ClusterView {
     const areSlicesRead = nodes.state === 'read' && typeof serviceSlices === 'object';
     return areSlicesRead ? new ServiceIndex(serviceSlices) : null;
   });
+
+  /** True if the EndpointSlices list today's pods, so that the absence of an address proves something. An export does not. */
+  get areEndpointsCurrent(): boolean {
+    return this.getEndpoints() !== null && !this.state.areSlicesFromExport;
+  }
 
   readonly getServiceDirectory = once(() => {
     const { services } = this.state;

@@ -59,6 +59,7 @@ export class MemberEvaluator {
   readonly #silentNodes: ReadonlySet<string>;
   readonly #poolsWithMemberUp: ReadonlySet<string>;
   readonly #oneWayMembers: ReadonlySet<string>;
+  readonly #poolsOnClosedPort: ReadonlySet<string>;
   readonly #resolver: Resolver;
 
   constructor(
@@ -70,6 +71,9 @@ export class MemberEvaluator {
     this.#oneWayMembers = new Set(traffic.options.pings?.oneWayMembers?.map(formatMemberKey));
     this.#poolsWithMemberUp = new Set(
       traffic.clusterMembers.filter(provesPath).map(({ pool }) => pool),
+    );
+    this.#poolsOnClosedPort = new Set(
+      traffic.clusterPools.filter((pool) => usesClosedPort(pool, traffic)).map(({ path }) => path),
     );
     this.#resolver = new Resolver(traffic.device);
 
@@ -106,6 +110,16 @@ export class MemberEvaluator {
     const breakage = this.findBreakage(member, backend.pool);
     if (breakage !== null)
       return { member, problem: breakage, isServing: false, losesTraffic: true };
+
+    return this.evaluateReachableMember(member, backend);
+  }
+
+  private evaluateReachableMember(member: Member, backend: PoolBackend): MemberService {
+    const isSelected = isSelectable(member);
+    if (isSelected && this.#poolsOnClosedPort.has(backend.pool.path)) {
+      const losesTraffic = !hasOnlyDisabledVirtualServers(backend.pool);
+      return { member, problem: 'wrong-port', isServing: false, losesTraffic };
+    }
 
     const portProblem = hasWrongPort(member, backend.pool, this.traffic) ? 'wrong-port' : null;
     return {
@@ -161,16 +175,19 @@ export class MemberEvaluator {
     return pods.some((pod) => pod.isReady && mayServeNode(pod)) ? null : 'closed-node-port';
   }
 
-  private belongsToOtherService({ kind, address }: Member, { service }: Pool): boolean {
+  private belongsToOtherService({ kind, address }: Member, pool: Pool): boolean {
+    const { service } = pool;
+    if (!this.traffic.cluster.areEndpointsCurrent) return false;
     if (kind !== 'pod' || service === null || service.foundBy === 'members') return false;
     const services =
       this.traffic.cluster.getEndpoints()?.listServicesOfPod(toCanonicalIP(address)) ?? [];
-    return services.length > 0 && !services.includes(service.name);
+    return services.length > 0 && !services.some((name) => pool.services.includes(name));
   }
 
   /** A stale member of a pool without a Service may be a pod that no Service selects. A pod that is not ready may still respond. */
   private isCertainlyDead(member: Member, absence: MemberProblem, backend: PoolBackend): boolean {
     const { pool, pods } = backend;
+    if (this.traffic.cluster.state.areSlicesFromExport) return false;
     // If the Service has no ready pod at all, the pool is not at fault.
     if (absence === 'closed-node-port')
       return !member.isChecking && (pods?.some(({ isReady }) => isReady) ?? false);
@@ -233,14 +250,33 @@ export class MemberEvaluator {
   }
 }
 
+/**
+ * Returns whether all members of a pool are pods of its Service, on a port that no EndpointSlice lists. A pod can listen on such a port, so
+ * one member that responds, or a Service that only the members suggest, leaves the question open.
+ */
+function usesClosedPort(
+  { service, services, members }: Pool,
+  { cluster, options }: Traffic,
+): boolean {
+  if (service === null || service.foundBy === 'members') return false;
+  const endpoints = cluster.getEndpoints();
+  return members.every((member) => {
+    if (member.kind !== 'pod' || member.endpoint === 'ready') return false;
+    const ip = toCanonicalIP(member.address);
+    const isPodOfService = endpoints?.listServicesOfPod(ip).some((name) => services.includes(name));
+    const responds = provesPath(member) || options.pings?.activeMembers?.includes(ip);
+    return isPodOfService && endpoints?.isWrongPort(ip, member.port) && !responds;
+  });
+}
+
 /** Returns whether a member's port is not the one that its pool needs to reach the Service. */
 export function hasWrongPort(
   { kind, endpoint, port }: Member,
-  { path, service }: Pool,
+  { path, service, services }: Pool,
   { cluster }: Traffic,
 ): boolean {
   if (endpoint === 'wrong-port') return true;
-  if (port === undefined || service === null) return false;
+  if (port === undefined || service === null || services.length > 1) return false;
 
   const ports = cluster.getServiceDirectory().listPortsNamedByPool(path, service);
   const isNodePort = kind === 'node' && endpoint === 'unknown';

@@ -1,5 +1,6 @@
 // Builds one row for each pod subnet that a BIG-IP must reach, and sums the rows up for each node.
 
+import type { Publication } from '../cis/publication.ts';
 import { createSubnetLookup } from '../leases/pod-placement.ts';
 import { isDefaultRoute, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
@@ -45,6 +46,8 @@ export interface NodePaths extends Destination {
 }
 
 export interface TrafficOptions extends PoolMemory {
+  /** What the cluster asks CIS to publish. Only `doctor` reads that, so it never ends a risk of the gate. */
+  readonly publications?: readonly Publication[];
   /** The pings that the BIG-IP has sent. Only `doctor` sends any. */
   readonly pings?: BigipPingResults | undefined;
   /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */

@@ -25,13 +25,13 @@ interface WrongPort {
   readonly targetPorts: readonly number[];
 }
 
-/** Lists how the pod members of each pool differ from the pods of its Service. Returns null unless all EndpointSlices were read. */
+/** Lists how the pod members of each pool differ from the pods of its Service. Returns null unless the EndpointSlices are current. */
 export function listPoolDifferences(
   clusterPools: readonly Pool[],
   cluster: ClusterView,
 ): PoolDifference[] | null {
   const endpoints = cluster.getEndpoints();
-  if (endpoints === null) return null;
+  if (endpoints === null || !cluster.areEndpointsCurrent) return null;
   return clusterPools.flatMap(({ path, clusterMembers }) => {
     const podMembers = clusterMembers.filter(({ kind }) => kind === 'pod');
     return comparePool(path, podMembers, endpoints, cluster);

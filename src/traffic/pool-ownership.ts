@@ -1,7 +1,9 @@
 // Decides whose pool a pool is. A BIG-IP also serves virtual machines and other clusters, whose addresses may lie inside this cluster's
 // pod range, so an address alone does not make a member ours.
 
+import type { PoolScope } from '../cis/multi-cluster.ts';
 import { collectCisPartitions, doesCisTarget } from '../cis/partitions.ts';
+import type { Publication } from '../cis/publication.ts';
 import type { Lease } from '../flannel/lease.ts';
 import { isAddressInSubnet, parseBigipSubnet, parseRouteDomain } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
@@ -22,7 +24,10 @@ import { hasSiteOwnerTag, listOwnedRoutes } from './site-objects.ts';
 
 export type PoolOwnership =
   | { readonly owner: 'ours'; readonly reason: ReasonForOurs }
-  | { readonly owner: 'foreign'; readonly reason: 'other-route-domain' | 'not-in-cluster' }
+  | {
+      readonly owner: 'foreign';
+      readonly reason: 'other-route-domain' | 'other-cluster' | 'not-in-cluster';
+    }
   | { readonly owner: 'unknown'; readonly reason: 'endpoints-not-read' };
 
 type ReasonForOurs =
@@ -34,7 +39,9 @@ type ReasonForOurs =
   | 'path-to-node'
   | 'endpoints'
   | 'cis-partition'
-  /** The pool is empty, and the AS3 labels of a Service name it. */
+  /** The pool is empty or all down, and the address of a resource that CIS watches leads to it. */
+  | 'publication'
+  /** The pool is empty or holds only pod addresses that are down, and the AS3 labels of a Service name it. */
   | 'service-labels'
   /** The pool is empty, lies in the partition of a CIS whose BIG-IP is unknown, and has the name that CIS gives to a Service's pool. */
   | 'cis-pool-name'
@@ -47,18 +54,25 @@ type ReasonForOurs =
  */
 export type MemberKind = 'pod' | 'node' | 'load-balancer' | 'misplaced' | 'foreign';
 
+/** What is known about the pools apart from their members, by pool path. */
+interface PoolClaims {
+  /** The pools that were ours in an earlier read. */
+  readonly rememberedPools: ReadonlySet<string> | undefined;
+  readonly publicationsByPool: ReadonlyMap<string, readonly Publication[]>;
+  readonly multiClusterScopes: ReadonlyMap<string, PoolScope>;
+}
+
 export class PoolOwnershipRules {
   readonly #routeDomain: number;
   readonly #resolver: Resolver;
   readonly #siteRoutes: ReadonlySet<StaticRoute>;
   readonly #tracesByLease = new Map<Lease, readonly Reachability[]>();
 
-  /** @param rememberedPools the pools that were ours in an earlier read */
   constructor(
     readonly bigip: BigIp,
     readonly device: DeviceState,
     readonly cluster: ClusterView,
-    readonly rememberedPools: ReadonlySet<string> = new Set(),
+    readonly claims: PoolClaims,
   ) {
     this.#routeDomain = resolveDeviceNames(bigip).routeDomain;
     this.#resolver = new Resolver(device);
@@ -66,6 +80,9 @@ export class PoolOwnershipRules {
   }
 
   decideOwner(poolPath: string, members: readonly PoolMember[]): PoolOwnership {
+    if (this.claims.multiClusterScopes.get(poolPath) === 'other-cluster')
+      return { owner: 'foreign', reason: 'other-cluster' };
+
     const localMembers = members.filter((member) => this.isInSiteRouteDomain(member));
     const isInOtherDomain = members.length > 0 && localMembers.length === 0;
     if (isInOtherDomain && members.some((member) => this.hasPathInOwnRouteDomain(member)))
@@ -75,9 +92,12 @@ export class PoolOwnershipRules {
       ? this.findReasonInOtherDomain(poolPath, members)
       : this.findReasonForOurs(poolPath, localMembers);
     if (reason !== null) return { owner: 'ours', reason };
-    return this.cluster.getEndpoints() === null
-      ? { owner: 'unknown', reason: 'endpoints-not-read' }
-      : { owner: 'foreign', reason: 'not-in-cluster' };
+    if (!this.cluster.areEndpointsCurrent)
+      return { owner: 'unknown', reason: 'endpoints-not-read' };
+    return {
+      owner: 'foreign',
+      reason: this.isSharedByClusters(poolPath) ? 'other-cluster' : 'not-in-cluster',
+    };
   }
 
   classifyMember(member: PoolMember, { owner, reason }: PoolOwnership): MemberKind {
@@ -96,7 +116,14 @@ export class PoolOwnershipRules {
     if (cluster.isEndpoint(ip)) return 'pod';
     if (cluster.getServiceDirectory().isLoadBalancerIP(ip)) return 'load-balancer';
     if (this.isRespondingElsewhere(member)) return 'foreign';
-    return cluster.findLease(ip) || this.isFormerPodAddress(member) ? 'pod' : 'foreign';
+    if (cluster.findLease(ip)) return 'pod';
+    return this.isFormerPodAddress(member) && !this.isSharedByClusters(member.pool)
+      ? 'pod'
+      : 'foreign';
+  }
+
+  private isSharedByClusters(poolPath: string): boolean {
+    return this.claims.multiClusterScopes.get(poolPath) === 'shared';
   }
 
   private findReasonInOtherDomain(
@@ -119,15 +146,31 @@ export class PoolOwnershipRules {
     if (members.some((member) => this.isBehindSiteRoute(member))) return 'behind-site-route';
     if (members.some((member) => this.hasPathToItsNode(member))) return 'path-to-node';
     if (this.areMostlyEndpoints(members)) return 'endpoints';
+
+    const holdsOnlyOtherClusters =
+      this.isSharedByClusters(poolPath) &&
+      ips.length > 0 &&
+      !ips.some((ip) => cluster.findLease(ip));
+    if (holdsOnlyOtherClusters) return null;
     if (this.#getCisPartitions().has(getPartition(poolPath))) return 'cis-partition';
-    // Another cluster may have a Service with the same labels, so they decide nothing about a pool that has members.
-    if (members.length === 0 && cluster.getServiceDirectory().isLabelledPool(poolPath))
+    // A standby cluster can have the same manifests, so they decide nothing about a pool that may serve clients.
+    return members.every(isMarkedDown) ? this.findClaimToDeadPool(poolPath, members) : null;
+  }
+
+  private findClaimToDeadPool(
+    poolPath: string,
+    members: readonly PoolMember[],
+  ): ReasonForOurs | null {
+    const { cluster, claims } = this;
+    const publications = claims.publicationsByPool.get(poolPath) ?? [];
+    if (publications.some(({ address, watchers }) => address !== null && watchers.length > 0))
+      return 'publication';
+
+    if (!members.every(({ address }) => cluster.isInClusterCidr(address))) return null;
+    if (cluster.getServiceDirectory().listLabelledServices(poolPath).length > 0)
       return 'service-labels';
     if (members.length === 0 && this.hasNameAndPartitionOfCis(poolPath)) return 'cis-pool-name';
-
-    const isDeadPod = (member: PoolMember) =>
-      isMarkedDown(member) && cluster.isInClusterCidr(member.address);
-    return this.rememberedPools.has(poolPath) && members.every(isDeadPod) ? 'remembered' : null;
+    return claims.rememberedPools?.has(poolPath) ? 'remembered' : null;
   }
 
   /** CIS often reads the URL of its BIG-IP from a Secret. Its partition alone then proves nothing, because many clusters use `k8s`. */
@@ -197,7 +240,7 @@ export class PoolOwnershipRules {
 
   /** Returns whether a member that is no pod of ours is up through a path that does not lead to our nodes. Another host then has its address. */
   private isRespondingElsewhere(member: PoolMember): boolean {
-    if (!provesPath(member) || this.cluster.getEndpoints() === null) return false;
+    if (!provesPath(member) || !this.cluster.areEndpointsCurrent) return false;
     const target = this.#resolver.resolveAddress(member.address)?.target ?? '';
     const leadsToCluster =
       this.cluster.findNodeByAddress(target) !== undefined ||

@@ -1,6 +1,8 @@
 // Evaluates each pool of a BIG-IP by its members' monitors, and by what Kubernetes says about the same addresses.
 
+import { classifyMultiClusterPools } from '../cis/multi-cluster.ts';
 import { collectCisPartitions } from '../cis/partitions.ts';
+import type { Publication } from '../cis/publication.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getPartition } from '../model/bigip/full-paths.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
@@ -10,6 +12,7 @@ import type { ClusterView } from './cluster-view.ts';
 import { getMemberState, isMarkedDown, isSelectable, type MemberState } from './member-state.ts';
 import type { PoolMemory } from './pool-memory.ts';
 import { type MemberKind, type PoolOwnership, PoolOwnershipRules } from './pool-ownership.ts';
+import { findPoolServices } from './pool-services.ts';
 import { type PoolFrontend, PoolUsage } from './pool-usage.ts';
 import type { PoolService } from './service-directory.ts';
 import { type ServiceIndex, toCanonicalIP } from './service-index.ts';
@@ -44,6 +47,8 @@ export type Pool = PoolOwnership & {
   readonly virtualServers: readonly PoolFrontend[];
   /** Null if the pool is foreign, or if its Service is unknown. */
   readonly service: PoolService | null;
+  /** All Services whose pods belong in the pool, including `service`. */
+  readonly services: readonly string[];
   /** True if neither the cluster nor the BIG-IP uses the pool any more. */
   readonly isRetired: boolean;
   /** True if the pool balances the API server or another service of the control plane, which says nothing about applications. */
@@ -64,16 +69,22 @@ export function evaluatePools(
   device: DeviceState,
   cluster: ClusterView,
   { rememberedPools, formerServices }: PoolMemory = {},
+  publicationsByPool: ReadonlyMap<string, readonly Publication[]> = new Map(),
 ): Pool[] {
   const membersByPool = groupBy(device.members, ({ pool }) => pool);
   const paths = [...new Set([...membersByPool.keys(), ...(device.emptyPools ?? [])])];
   if (paths.length === 0) return [];
 
-  const rules = new PoolOwnershipRules(bigip, device, cluster, rememberedPools);
+  const { cisDeployments = [] } = cluster.state;
+  const multiClusterScopes = classifyMultiClusterPools(paths, cisDeployments);
+  const rules = new PoolOwnershipRules(bigip, device, cluster, {
+    rememberedPools,
+    publicationsByPool,
+    multiClusterScopes,
+  });
   const usage = new PoolUsage(device);
-  const cisPartitions = collectCisPartitions(cluster.state.cisDeployments ?? []);
+  const cisPartitions = collectCisPartitions(cisDeployments);
   const ignoredPools = new Set(cluster.site.ignorePools);
-  const isNodeAddress = (ip: string) => cluster.findNodeByAddress(ip) !== undefined;
 
   return paths
     .toSorted((a, b) => a.localeCompare(b))
@@ -87,13 +98,12 @@ export function evaluatePools(
         ({ kind }) => kind !== 'foreign' && kind !== 'misplaced',
       );
 
-      const service =
-        cluster.getServiceDirectory().findServiceOfPool(path, members, isNodeAddress) ??
-        (members.length === 0 ? recallService(formerServices?.get(path), cluster) : null);
+      const { service, services } = findPoolServices(path, members, cluster, {
+        publications: publicationsByPool.get(path) ?? [],
+        formerService: formerServices?.get(path),
+      });
       const isUnknownToCluster =
-        cluster.getEndpoints() !== null &&
-        service === null &&
-        !cisPartitions.has(getPartition(path));
+        cluster.areEndpointsCurrent && service === null && !cisPartitions.has(getPartition(path));
       return {
         ...ownership,
         path,
@@ -102,6 +112,7 @@ export function evaluatePools(
         clusterMembers,
         virtualServers: usage.listFrontends(path),
         service: ownership.owner === 'foreign' ? null : service,
+        services: ownership.owner === 'foreign' ? [] : services,
         isRetired: isUnknownToCluster && usage.isUnreferenced(path),
         isControlPlane: clusterMembers.length > 0 && clusterMembers.every(isControlPlaneMember),
         isIgnored: ignoredPools.has(path),
@@ -124,7 +135,7 @@ function evaluateMember(member: PoolMember, kind: MemberKind, cluster: ClusterVi
   const evaluated = { ...member, kind, state: getMemberState(member) };
   if (kind === 'pod') {
     const node = cluster.findNodeByPodAddress(ip) ?? null;
-    return { ...evaluated, node, endpoint: findPodState(ip, member.port, endpoints) };
+    return { ...evaluated, node, endpoint: findPodState(ip, member.port, cluster) };
   }
   if (kind === 'node') {
     const node = cluster.findNodeByAddress(ip) ?? null;
@@ -133,14 +144,11 @@ function evaluateMember(member: PoolMember, kind: MemberKind, cluster: ClusterVi
   return { ...evaluated, node: null, endpoint: 'unknown' };
 }
 
-function findPodState(
-  ip: string,
-  port: number | undefined,
-  endpoints: ServiceIndex | null,
-): EndpointState {
+function findPodState(ip: string, port: number | undefined, cluster: ClusterView): EndpointState {
+  const endpoints = cluster.getEndpoints();
   if (endpoints === null) return 'unknown';
   const isReady = endpoints.isPodReady(ip);
-  if (isReady === null) return 'stale';
+  if (isReady === null) return cluster.areEndpointsCurrent ? 'stale' : 'unknown';
   if (!isReady) return 'not-ready';
   return endpoints.isWrongPort(ip, port) ? 'wrong-port' : 'ready';
 }
@@ -184,11 +192,4 @@ function isPoolMissingReadyPods(
   const podIPs = new Set(podMembers.map(({ address }) => toCanonicalIP(address)));
   const readyIPs = endpoints?.findBestMatchingServicePort(podIPs)?.ready ?? [];
   return [...readyIPs].some((ip) => !podIPs.has(ip));
-}
-
-/** Returns the Service that the members of a pool showed before it became empty, provided that the Service still exists. */
-function recallService(name: string | undefined, cluster: ClusterView): PoolService | null {
-  if (name === undefined) return null;
-  const hasPods = Boolean(cluster.getEndpoints()?.listPods(name)?.length);
-  return hasPods || cluster.getServiceDirectory().get(name) ? { name, foundBy: 'members' } : null;
 }

@@ -7,7 +7,7 @@ import { type ServiceIndex, toCanonicalIP } from './service-index.ts';
 /** The Service behind a pool, as `NAMESPACE/NAME`, and what ties the two together. */
 export interface PoolService {
   readonly name: string;
-  readonly foundBy: 'labels' | 'name' | 'members';
+  readonly foundBy: 'publication' | 'labels' | 'name' | 'members';
 }
 
 /** Finds the Service behind a pool. Labels and names also work for a pool that is empty, or holds only old addresses. */
@@ -51,13 +51,32 @@ export class ServiceDirectory {
     );
   }
 
-  /** Returns whether the AS3 labels of a Service name a pool. */
-  isLabelledPool(poolPath: string): boolean {
-    return this.#byLabelledPool.has(poolPath);
+  /** Lists the Services whose AS3 labels name a pool. */
+  listLabelledServices(poolPath: string): readonly string[] {
+    return [...(this.#byLabelledPool.get(poolPath) ?? [])];
   }
 
   isLoadBalancerIP(ip: string): boolean {
     return this.#byLoadBalancerIP.has(ip);
+  }
+
+  /** Lists every Service to which a pool's labels, name or members point. Several Services can share pods, and a name can fit several. */
+  listPossibleServices(
+    poolPath: string,
+    members: readonly PoolMember[],
+    isNodeAddress: (ip: string) => boolean,
+  ): ReadonlySet<string> {
+    const named = listPoolNameForms(getObjectName(poolPath)).flatMap((form) => [
+      ...(this.#byCisPoolName.get(form) ?? []),
+    ]);
+    const servicesOfMembers = members.flatMap(({ address, port = 0 }) => {
+      const ip = toCanonicalIP(address);
+      if (!isNodeAddress(ip)) return this.#endpoints?.listServicesOfPod(ip) ?? [];
+      return [
+        ...(this.#byNodePort.get(port) ?? this.#endpoints?.listServicesByTarget(ip, port) ?? []),
+      ];
+    });
+    return new Set([...this.listLabelledServices(poolPath), ...named, ...servicesOfMembers]);
   }
 
   /** @param isNodeAddress tells node ports and host ports apart from pod addresses */
@@ -107,7 +126,7 @@ export class ServiceDirectory {
     const services = targets.map(({ ip, port }) =>
       isNodeAddress(ip)
         ? (pickOnlyName(this.#byNodePort.get(port)) ??
-          this.#endpoints?.findServiceByTarget(ip, port))
+          this.#endpoints?.listServicesByTarget(ip, port)[0])
         : this.findByLoadBalancer(ip, port),
     );
     return services.find((service) => service !== undefined);

@@ -82,9 +82,9 @@ export class ServiceIndex {
     }
   }
 
-  /** Lists the pods of a Service. A dual-stack pod counts once. */
-  listPods(service: string): readonly ServicePod[] {
-    const slices = this.#slicesByService.get(service) ?? [];
+  /** Lists the pods of one or more Services. A dual-stack pod counts once. */
+  listPods(...services: readonly string[]): readonly ServicePod[] {
+    const slices = services.flatMap((service) => this.#slicesByService.get(service) ?? []);
     const pods = slices.flatMap(({ ready, notReady, nodeByIP }) => [
       ...notReady.map((ip) => ({ ip, isReady: false, node: nodeByIP?.[ip] })),
       ...ready.map((ip) => ({ ip, isReady: true, node: nodeByIP?.[ip] })),
@@ -124,10 +124,12 @@ export class ServiceIndex {
     return endpoint?.nodeByIP?.[address];
   }
 
-  /** Returns a Service that sends traffic to an address and port, such as those of a host-network pod. */
-  findServiceByTarget(address: string, port: number): string | undefined {
+  /** Lists the Services that send traffic to an address and port, such as those of a host-network pod. */
+  listServicesByTarget(address: string, port: number): string[] {
     const endpoints = this.#endpointsByAddress.get(address) ?? [];
-    return endpoints.find(({ targetPorts }) => targetPorts.includes(port))?.service;
+    return endpoints
+      .filter(({ targetPorts }) => targetPorts.includes(port))
+      .map(({ service }) => service);
   }
 
   /** Lists the ports on which Services send traffic to a pod. The list is empty if they are unknown. */

@@ -30,11 +30,18 @@ import {
 import { listPoolDifferences, type PoolDifference } from './pool-differences.ts';
 import { evaluatePools, hasOnlyNodeMembers, type Member, type Pool } from './pools.ts';
 import {
+  indexPublicationsByPool,
+  type PublicationMatch,
+  PublicationMatcher,
+  rejectForeignPools,
+} from './publication-match.ts';
+import {
   type IndirectPath,
   isReached,
   type Reachability,
   selectServedFamilies,
 } from './reachability.ts';
+import { PoolSelector } from './selection.ts';
 import { toCanonicalIP } from './service-index.ts';
 
 export class Traffic {
@@ -45,6 +52,15 @@ export class Traffic {
     readonly cluster: ClusterView,
     readonly options: TrafficOptions = {},
   ) {}
+
+  /** How far each of the cluster's publications gets on this BIG-IP. */
+  get publications(): readonly PublicationMatch[] {
+    return this.#getPublications();
+  }
+
+  get selector(): PoolSelector {
+    return this.#getSelector();
+  }
 
   /** All pools, including empty and foreign ones, sorted by path. */
   get pools(): readonly Pool[] {
@@ -84,12 +100,12 @@ export class Traffic {
     return ['active', null].includes(this.device.failoverState);
   }
 
-  /** False if the pools hold only node addresses, as with NodePort. A BIG-IP without pools needs the paths for its first one. */
+  /** False if the pools hold only node addresses, as with NodePort. Without members, the mode of CIS tells what the first ones will be. */
   get needsPodPaths(): boolean {
     if (this.clusterMembers.length > 0) return !hasOnlyNodeMembers(this.clusterMembers);
     const { cisDeployments = [] } = this.cluster.state;
     const isNodePortMode = cisDeployments.length > 0 && cisDeployments.every(usesNodesAsMembers);
-    return !(isNodePortMode && this.ownPools.some(({ members }) => members.length === 0));
+    return !isNodePortMode;
   }
 
   /** The paths to the pod subnets in the BIG-IP's address families. */
@@ -178,8 +194,32 @@ export class Traffic {
     return { ...evidence, getObservedTraces: once(() => this.traceWith(device, evidence)) };
   }
 
+  readonly #getSelector = once(() => new PoolSelector(this.device));
+
+  /** The matches help to decide whose a pool is, so they are made without knowing the owners. */
+  readonly #getMatches = once(() => {
+    const { publications = [] } = this.options;
+    if (publications.length === 0) return [];
+    const matcher = new PublicationMatcher(this.device, this.cluster, this.selector);
+    return publications.map((publication) => matcher.match(publication));
+  });
+
+  readonly #getPublications = once(() => {
+    const foreignPools = this.pools.filter(
+      ({ owner, members }) => owner === 'foreign' && members.length > 0,
+    );
+    const foreignPaths = new Set(foreignPools.map(({ path }) => path));
+    return this.#getMatches().map((match) => rejectForeignPools(match, foreignPaths));
+  });
+
   readonly #getPools = once(() =>
-    evaluatePools(this.bigip, this.device, this.cluster, this.options),
+    evaluatePools(
+      this.bigip,
+      this.device,
+      this.cluster,
+      this.options,
+      indexPublicationsByPool(this.#getMatches()),
+    ),
   );
 
   readonly #getClusterPools = once(() =>

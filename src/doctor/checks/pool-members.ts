@@ -1,5 +1,6 @@
 /** Reports pools whose members differ from the pods of their Service. Differences are normal during a rollout, so this check never fails. */
 
+import { formatDeploymentName, isUnavailable } from '../../cis/deployment.ts';
 import type { KnownCis } from '../../cis/releases.ts';
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import type { CisDeployment } from '../../model/cis.ts';
@@ -12,6 +13,7 @@ import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import { failureOf } from '../findings.ts';
+import { isUnpublished } from '../publications/results.ts';
 import { formatCisLogsCommand } from '../remediation.ts';
 
 const CHECK_ID = 'bigip-pool-members';
@@ -47,7 +49,7 @@ const NO_POOLS_FROM_CIS: Outcome = {
 };
 
 export function checkPoolMembers(context: CheckContext): void {
-  const { trafficByBigip, cisCalls, report } = context;
+  const { trafficByBigip, report } = context;
   const outcomes: { readonly name: string; readonly outcome: Outcome }[] = [];
   for (const [name, traffic] of trafficByBigip) {
     const retiredPools = new Set(
@@ -59,7 +61,7 @@ export function checkPoolMembers(context: CheckContext): void {
       reportUnreadEndpointSlices([...trafficByBigip.keys()], context);
       return;
     }
-    for (const outcome of describePoolComparison(traffic, differences, cisCalls))
+    for (const outcome of describePoolComparison(traffic, differences, context))
       outcomes.push({ name, outcome });
   }
 
@@ -79,9 +81,12 @@ function reportUnreadEndpointSlices(
   bigipNames: readonly string[],
   { observed, report }: CheckContext,
 ): void {
-  const { nodes, serviceSlices } = observed;
-  const hasReason = nodes.state === 'read' && typeof serviceSlices === 'string';
-  const message = `EndpointSlices were not read from the API server${hasReason ? `: ${serviceSlices}` : ''}`;
+  const { nodes, serviceSlices, areSlicesFromExport } = observed;
+  const reason = areSlicesFromExport
+    ? 'the Nodes were read from a file, which may be out of date'
+    : serviceSlices;
+  const hasReason = nodes.state === 'read' && typeof reason === 'string';
+  const message = `EndpointSlices were not read from the API server${hasReason ? `: ${reason}` : ''}`;
   report.skip(CHECK_ID, {
     message,
     subjects: [...bigipNames],
@@ -92,8 +97,9 @@ function reportUnreadEndpointSlices(
 function describePoolComparison(
   traffic: Traffic,
   differences: readonly PoolDifference[],
-  cisDeployments: KnownCis['cisCalls'],
+  context: CheckContext,
 ): Outcome[] {
+  const { cisCalls: cisDeployments } = context;
   const siteDomain = resolveDeviceNames(traffic.bigip).routeDomain;
   const wrongDomainMembers = traffic.pools
     .flatMap(({ members, isIgnored }) => (isIgnored ? [] : members))
@@ -118,7 +124,7 @@ function describePoolComparison(
     });
   }
   warnings.push(...compareLocalNodePorts(traffic, cisDeployments));
-  return warnings.length > 0 ? warnings : [summarizeMatchingPools(traffic, cisDeployments)];
+  return warnings.length > 0 ? warnings : [summarizeMatchingPools(traffic, context)];
 }
 
 /** With Antrea's NodePortLocal, each pod has its own port on its node, so a pool has one member for each pod. */
@@ -154,7 +160,10 @@ export function suggestMovingMembersToRouteDomain(siteDomain: number): string {
   return `Create the members in route domain ${siteDomain}. If CIS manages them, check its \`--default-route-domain\` argument and the default route domain of its partition.`;
 }
 
-function summarizeMatchingPools(traffic: Traffic, cisDeployments: KnownCis['cisCalls']): Outcome {
+function summarizeMatchingPools(
+  traffic: Traffic,
+  { cisCalls, publications }: CheckContext,
+): Outcome {
   const { pools, clusterPools, ownPools } = traffic;
   // `bigip-pools` reports these pools.
   const mismatchedPools = new Set(
@@ -180,10 +189,11 @@ function summarizeMatchingPools(traffic: Traffic, cisDeployments: KnownCis['cisC
   if (summaries.length > 0) return { status: 'pass', message: summaries.join(', and ') };
   if (clusterPools.length > 0)
     return { status: 'skip', message: 'see bigip-pools for the members of its pools' };
-  if (ownPools.length > 0)
+  // `cis-publications` says why the pools of declared resources are missing.
+  if (ownPools.length > 0 || publications.some(isUnpublished))
     return { status: 'skip', message: 'no pool of this cluster has members to compare' };
   if (!pools.some(({ isIgnored }) => isIgnored))
-    return listCisDeployments(cisDeployments).length > 0 ? NO_POOLS_FROM_CIS : NO_POOLS;
+    return listCisDeployments(cisCalls).length > 0 ? NO_POOLS_FROM_CIS : NO_POOLS;
   return { status: 'skip', message: 'no pools of this cluster, apart from those in ignorePools' };
 }
 
@@ -257,6 +267,9 @@ export function suggestCisTroubleshooting(
   if (typeof cisDeployments === 'string' || cisDeployments.length === 0) {
     return `${cause} Check that CIS is running, and look for errors in its log.`;
   }
+  if (cisDeployments.every(isUnavailable))
+    return `CIS is not running, so nothing updates the pool. Start the Deployment ${truncatedList(cisDeployments.map(formatDeploymentName))}.`;
+
   const commands = cisDeployments.map(formatCisLogsCommand);
   return [`${cause} Look for errors in its log:`, ...commands].join('\n');
 }

@@ -12,6 +12,7 @@ import { truncatedList } from '../../util/wording.ts';
 import { nameApplication } from '../application-wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
+import { describeCause } from '../publications/cause-wording.ts';
 import { adviseOnWrongPorts, suggestFixForDownMembers } from './pool-advice.ts';
 import {
   AS3_LABELS_ADVICE,
@@ -128,12 +129,16 @@ export function describeProblem(
     case 'empty':
       return {
         message: `${name} has ${noMember} in ${pools}, although ${servicesHave} ready pods.`,
-        advice: adviseOnEmptyPools(applications, traffic, context),
+        advice:
+          adviseFromPublication(affected) ?? adviseOnEmptyPools(applications, traffic, context),
       };
     case 'empty-without-service':
       return {
         message: `${name} has ${noMember} in ${pools}, and no Service is known to belong to ${applications.length === 1 ? 'it' : 'them'}.`,
-        advice: `Check that the resource which declares the pool names an existing Service and one of its ports. ${AS3_LABELS_ADVICE}`,
+        // With a known cause, the warning of `cis-publications` has the advice.
+        advice: adviseFromPublication(affected)
+          ? undefined
+          : `Check that the resource which declares the pool names an existing Service and one of its ports. ${AS3_LABELS_ADVICE}`,
       };
     case 'pods-lost-with-nodes':
       return {
@@ -176,6 +181,25 @@ function describeMisplacedPools(
     message: `${bigip.name} cannot reach members of ${pools}. The members are in route domain ${domains}, which has no route to the pods. The routes to this cluster are in route domain ${siteDomain}.`,
     advice: suggestMovingMembersToRouteDomain(siteDomain),
   };
+}
+
+/** Returns the cause and the fix that the resource behind an empty pool shows, if any. */
+function adviseFromPublication({
+  applications,
+  traffic,
+  context,
+}: AffectedPools): string | undefined {
+  const paths = new Set(listPoolPaths(applications));
+  const result = context.publications.find(
+    ({ bigip, isEmpty, match, cause }) =>
+      bigip === traffic.bigip.name &&
+      isEmpty &&
+      cause?.id !== 'unknown' &&
+      match?.pools.some((pool) => paths.has(pool)),
+  );
+  if (!result?.cause) return undefined;
+  const { message, advice } = describeCause(result.cause, result.publication);
+  return `${message} ${advice}`;
 }
 
 /** In NodePort mode, CIS leaves the pool of a Service without node ports empty. */

@@ -9,7 +9,14 @@ import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckId } from '../check.ts';
 import type { CheckContext } from '../check-context.ts';
-import { BREAKS_APPLICATIONS, BREAKS_NOTHING, packetLossOn } from '../findings.ts';
+import { isUpdatedByRunningCis } from '../cis-availability.ts';
+import {
+  BREAKS_APPLICATIONS,
+  BREAKS_NOTHING,
+  type Cause,
+  failureOf,
+  packetLossOn,
+} from '../findings.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
 import { describeProblem, formatPoolsOf, listPoolPaths } from './pool-problem-messages.ts';
 
@@ -23,6 +30,9 @@ const MEMBERSHIP_PROBLEMS: readonly PoolProblem[] = [
   'wrong-port',
   'misplaced',
 ];
+
+/** A pool gets these problems if CIS stops updating it. */
+const OUTDATED_POOL_PROBLEMS: readonly (PoolProblem | null)[] = ['stale', 'other-service', 'empty'];
 
 /** Returns whether a pool loses all its traffic, and its monitors show that. */
 export function isEveryMemberDown({ loss, pool }: Application): boolean {
@@ -112,7 +122,10 @@ function reportDownPools(
     advice: suggestFixForDownMembers(members, traffic, context),
     pools: listPoolPaths(applications),
     impact: BREAKS_APPLICATIONS,
-    causedBy: kind === 'unplaced' ? [] : [packetLossOn(bigipName, nodes, causeIds)],
+    causedBy: [
+      ...suspectStoppedCis(applications, traffic),
+      ...(kind === 'unplaced' ? [] : [packetLossOn(bigipName, nodes, causeIds)]),
+    ],
   });
 }
 
@@ -144,8 +157,17 @@ function reportProblem(
     pools: listPoolPaths(applications),
     impact: loss === null ? BREAKS_NOTHING : BREAKS_APPLICATIONS,
     supersededBy: problem === 'no-path' ? pathFailure : [],
-    causedBy: problem === 'monitor-down' || problem === 'served-elsewhere' ? pathFailure : [],
+    causedBy:
+      problem === 'monitor-down' || problem === 'served-elsewhere'
+        ? pathFailure
+        : suspectStoppedCis(applications, traffic),
   });
+}
+
+function suspectStoppedCis(applications: readonly Application[], traffic: Traffic): Cause[] {
+  const isOutdated = ({ problem, pool }: Application) =>
+    OUTDATED_POOL_PROBLEMS.includes(problem) && !isUpdatedByRunningCis(pool.path, traffic);
+  return applications.every(isOutdated) ? [failureOf(['cis-running'], traffic.bigip.name)] : [];
 }
 
 function listNodes(members: readonly Member[]): string[] {

@@ -9,6 +9,7 @@ import {
   runBigipToPodChecks,
 } from '../diagnose.ts';
 import { Report } from '../findings.ts';
+import { evaluatePublications } from '../publications/results.ts';
 import { markHiddenPools } from '../restricted-access.ts';
 import { modelSiteTraffic } from '../site-traffic.ts';
 import type { Derivation } from './derivation.ts';
@@ -26,6 +27,7 @@ export function diagnosePoolsOnly(
   const { site, observed } = observations;
   const leases = getLeasesForReachability(observed, site);
   const trafficByBigip = modelSiteTraffic(observations, leases, true);
+  const publications = evaluatePublications(observations, [...trafficByBigip.values()]);
 
   const findings = Report.collect(formatCommand, (report) => {
     if (report.ensureReadOrReport('nodes-reachable', observed.nodes, [])) {
@@ -42,8 +44,12 @@ export function diagnosePoolsOnly(
     }
     report.skip('bigip-routes', { message, subjects: [...observed.bigips.keys()] });
 
-    const context = { ...observations, report, leases, trafficByBigip };
+    const context = { ...observations, report, leases, trafficByBigip, publications };
     runBigipToPodChecks(null, leases && { ...context, leases }, context);
   });
-  return concludeDiagnosis({ ...observations, localNode: null, trafficByBigip }, findings, options);
+  return concludeDiagnosis(
+    { ...observations, localNode: null, trafficByBigip, publications },
+    findings,
+    options,
+  );
 }

@@ -47,6 +47,9 @@ export function chooseNextStep(
       .join(' ');
   }
 
+  if (verdict.unpublished > 0)
+    return `The selected checks do not show why resources are not published. Run all checks:\n  ${commands.doctor}`;
+
   const lacksEvidence =
     hasResult('bigip-reachable', 'pass') &&
     hasResult('bigip-to-pods', 'skip') &&

@@ -1,6 +1,7 @@
 import { type Check, isHealthy } from '../../doctor/check.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
 import { listPoolRows } from '../../doctor/pool-table.ts';
+import { toPublicationRow } from '../../doctor/publications/rows.ts';
 import { describeScope } from '../../doctor/scope-summary.ts';
 
 /** Builds the output of `doctor -o json`. */
@@ -12,6 +13,9 @@ export function doctorReportToJson(diagnosis: Diagnosis): Record<string, unknown
     verdict,
     nextStep,
     pools: listPoolRows(diagnosis),
+    publications: diagnosis.publications
+      .filter(({ isRelevant }) => isRelevant)
+      .map(toPublicationRow),
     checks: checks.map(checkToJson),
   };
 }

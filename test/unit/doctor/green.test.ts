@@ -49,6 +49,8 @@ const NEEDS: Readonly<Record<CheckId, readonly ('etcd' | 'host' | 'nodes' | 'big
   'bigip-arp': ['etcd', 'bigip'],
   'bigip-routes': ['etcd', 'bigip'],
   'bigip-way-back': ['nodes', 'bigip'],
+  'cis-running': ['nodes'],
+  'cis-publications': ['nodes'],
   'bigip-pools': ['bigip'],
   'bigip-pool-members': ['nodes', 'bigip'],
   packets: ['host'],

@@ -1,0 +1,40 @@
+import { isUnavailable } from '../cis/deployment.ts';
+import { collectCisPartitions, doesCisTarget } from '../cis/partitions.ts';
+import { getPartition } from '../model/bigip/full-paths.ts';
+import type { CisDeployment } from '../model/cis.ts';
+import type { Traffic } from '../traffic/traffic.ts';
+
+/** Lists the CIS Deployments of a unit, or of an unknown BIG-IP, whose partition no available instance updates. */
+export function listStoppedCis(traffic: Traffic): CisDeployment[] {
+  return filterStoppedCis(listPossibleCis(traffic));
+}
+
+/** An instance without an available replica does no harm while another one manages its partition, as in an HA pair. */
+export function filterStoppedCis(deployments: readonly CisDeployment[]): CisDeployment[] {
+  const running = deployments.filter((cis) => !isUnavailable(cis));
+  return deployments.filter(
+    (cis) => isUnavailable(cis) && !running.some(({ partition }) => partition === cis.partition),
+  );
+}
+
+/** Returns whether a CIS that may be running manages a pool's partition. A resource can name any other partition for any instance. */
+export function isUpdatedByRunningCis(poolPath: string, traffic: Traffic): boolean {
+  const running = listPossibleCis(traffic).filter((cis) => !isUnavailable(cis));
+  return collectCisPartitions(running).has(getPartition(poolPath));
+}
+
+/**
+ * Lists the instances that may manage a unit. `--bigip-url` can be a DNS alias or a translated address. So if no instance names the unit,
+ * one whose partition holds a pool of this cluster counts too.
+ */
+export function listPossibleCis({ cluster, bigip, device, ownPools }: Traffic): CisDeployment[] {
+  const { cisDeployments = [] } = cluster.state;
+  const namesUnit = (cis: CisDeployment) => doesCisTarget(cis, bigip, device);
+  const claimedPartitions = collectCisPartitions(cisDeployments.filter(namesUnit));
+  const usedPartitions = new Set(ownPools.map(({ path }) => getPartition(path)));
+  const mayUseAlias = ({ partition = '' }: CisDeployment) =>
+    usedPartitions.has(partition) && !claimedPartitions.has(partition);
+  return cisDeployments.filter(
+    (cis) => cis.bigipHost === undefined || namesUnit(cis) || mayUseAlias(cis),
+  );
+}

@@ -1,0 +1,45 @@
+// Finds the Services behind a pool. What the cluster declares comes first, then the pool's name, and then its members.
+
+import type { Publication } from '../cis/publication.ts';
+import type { PoolMember } from '../model/bigip/objects.ts';
+import type { ClusterView } from './cluster-view.ts';
+import type { PoolService } from './service-directory.ts';
+
+interface ServiceHints {
+  /** The publications that the pool serves. */
+  readonly publications: readonly Publication[];
+  /** The Service that the pool had in an earlier read. */
+  readonly formerService: string | undefined;
+}
+
+/** @returns the Service that reports name, and all Services of the pool. A Service that does not exist is left out. */
+export function findPoolServices(
+  poolPath: string,
+  members: readonly PoolMember[],
+  cluster: ClusterView,
+  { publications, formerService }: ServiceHints,
+): { readonly service: PoolService | null; readonly services: readonly string[] } {
+  const directory = cluster.getServiceDirectory();
+  const exists = (name: string) =>
+    directory.get(name) !== undefined || Boolean(cluster.getEndpoints()?.listPods(name).length);
+  const isNodeAddress = (ip: string) => cluster.findNodeByAddress(ip) !== undefined;
+
+  const published = publications.flatMap(({ service }) => service ?? []).filter(exists);
+  const declared = [...new Set([...published, ...directory.listLabelledServices(poolPath)])];
+  const inferred = directory.findServiceOfPool(poolPath, members, isNodeAddress);
+  // A name also tells which port of the Service the pool is for.
+  if (inferred && inferred.foundBy !== 'members' && declared.includes(inferred.name))
+    return { service: inferred, services: declared };
+
+  const name = declared.find((candidate) => candidate === inferred?.name) ?? declared[0];
+  if (name !== undefined)
+    return {
+      service: { name, foundBy: published.includes(name) ? 'publication' : 'labels' },
+      services: declared,
+    };
+  if (inferred) return { service: inferred, services: [inferred.name] };
+
+  return members.length === 0 && formerService !== undefined && exists(formerService)
+    ? { service: { name: formerService, foundBy: 'members' }, services: [formerService] }
+    : { service: null, services: [] };
+}
