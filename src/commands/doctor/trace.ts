@@ -18,7 +18,8 @@ export const doctorTraceCommand = defineCommand({
     target: {
       type: 'string',
       demandOption: true,
-      describe: 'A Service as NAMESPACE/NAME, a pool, or a virtual server by name or address',
+      describe:
+        'A URL, a host, a resource as KIND/NAMESPACE/NAME, a Service as NAMESPACE/NAME, a pool, or a virtual server by name or address',
     },
   },
   options: {
@@ -33,6 +34,10 @@ export const doctorTraceCommand = defineCommand({
     ...CONNECTION_OPTIONS,
   },
   examples: [
+    [
+      'flannel-bigip doctor trace https://shop.example.com/cart',
+      'Find out why a URL does not work',
+    ],
     ['flannel-bigip doctor trace shop/web', 'Check that clients reach the Service web in shop'],
     [
       'flannel-bigip doctor trace 10.2.1.5:443 --bigip https://10.1.1.245',
@@ -43,7 +48,10 @@ export const doctorTraceCommand = defineCommand({
     const { stdout, env } = context.runtime;
     const target = flags.target.trim();
     if (target === '')
-      throw usageError('The target is empty.', 'Pass a Service, a pool or a virtual server.');
+      throw usageError(
+        'The target is empty.',
+        'Pass a URL, a host, a resource, a Service, a pool or a virtual server.',
+      );
 
     const diagnosis = await runDiagnosis(flags, context);
     const trace = traceApplication(diagnosis, target);

@@ -18,7 +18,10 @@ export function findCauses(
 
   const isAboutOtherBigip = ({ subjects }: Check) =>
     !subjects.includes(bigipName) && site.bigips.some(({ name }) => subjects.includes(name));
-  const results = checks.filter((check) => !isAboutOtherBigip(check));
+  // A trace reports the problems of resources itself, and only those of its target.
+  const results = checks.filter(
+    (check) => check.id !== 'cis-publications' && !isAboutOtherBigip(check),
+  );
   const poolResults = results.filter(({ pools }) => pools?.includes(application.pool.path));
   const pathFailures = findPathFailures(application, results);
 

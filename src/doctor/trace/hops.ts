@@ -9,13 +9,18 @@ import type { Member } from '../../traffic/pools.ts';
 import { toCanonicalIP } from '../../traffic/service-index.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { describePoolProblem, nameNodeOfMember } from '../application-wording.ts';
-import type { TracedPool } from './trace.ts';
+import type { TracedPool } from './traced-pools.ts';
 
 export interface PoolHops {
   readonly bigip: string;
   readonly pool: string;
   readonly virtualServers: readonly VirtualServerHop[];
+  /** The virtual servers that may select the pool, if none is known to. */
+  readonly possibleVirtualServers: readonly string[];
+  /** The iRules of all these virtual servers. Their code is not checked. */
+  readonly iRules: readonly string[];
   readonly service: string | null;
+  readonly services: readonly string[];
   /** The pods of the Service. Null if they are unknown. */
   readonly pods: { readonly ready: number; readonly total: number } | null;
   readonly serving: number;
@@ -47,7 +52,12 @@ export interface MemberHop {
   readonly pod: { readonly name: string | null; readonly ready: boolean } | null;
 }
 
-export function describeHops({ application, traffic, virtualServers }: TracedPool): PoolHops {
+export function describeHops({
+  application,
+  traffic,
+  virtualServers,
+  possibleServers,
+}: TracedPool): PoolHops {
   const { pool, pods, servingCount, loss, problem, members } = application;
   return {
     bigip: traffic.bigip.name,
@@ -58,7 +68,12 @@ export function describeHops({ application, traffic, virtualServers }: TracedPoo
       enabled: isEnabled,
       snat,
     })),
+    possibleVirtualServers: possibleServers.map(({ path }) => path),
+    iRules: [
+      ...new Set([...virtualServers, ...possibleServers].flatMap(({ rules }) => rules ?? [])),
+    ],
     service: pool.service?.name ?? null,
+    services: pool.services,
     pods: pods && { ready: pods.filter(({ isReady }) => isReady).length, total: pods.length },
     serving: servingCount,
     loss,

@@ -1,4 +1,5 @@
 import type { Diagnosis } from '../../doctor/diagnose.ts';
+import { toPublicationRow } from '../../doctor/publications/rows.ts';
 import { describeScope } from '../../doctor/scope-summary.ts';
 import { describeHops } from '../../doctor/trace/hops.ts';
 import type { Trace } from '../../doctor/trace/trace.ts';
@@ -6,13 +7,16 @@ import { checkToJson } from './json.ts';
 
 /** Builds the output of `doctor trace -o json`. */
 export function traceToJson(trace: Trace, diagnosis: Diagnosis): Record<string, unknown> {
-  const { subject, ok, message, notes, pools, causes } = trace;
+  const { subject, ok, message, notes, requests, pools, causes, curlCommands } = trace;
+  const results = new Set(requests.flatMap(({ result }) => result ?? []));
   return {
     ...describeScope(diagnosis),
     target: subject,
     ok,
     message,
     notes,
+    curl: curlCommands,
+    publications: [...results].map((result) => toPublicationRow(result)),
     pools: pools.map(describeHops),
     checks: causes.map(checkToJson),
   };

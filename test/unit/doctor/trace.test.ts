@@ -345,6 +345,7 @@ describe('the output of doctor trace', () => {
                           path verified via /Common/flannel-site-a-10.244.2.0-24 → node node-2 → pod ready
         ✓ Service         shop/web, 2/2 pods ready
 
+      No client request was sent.
       Service shop/web has 2 serving members and no broken hop."
     `);
   });
@@ -373,6 +374,7 @@ describe('the output of doctor trace', () => {
         Impact of the fix: No traffic is interrupted.
         Then run doctor again to check for remaining problems.
 
+      No client request was sent.
       Service shop/api loses all requests. No correct route to node-3."
     `);
   });
