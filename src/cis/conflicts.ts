@@ -90,12 +90,14 @@ function formatListener({ address, routeDomain, port, protocol }: Publication): 
   return `${address}%${routeDomain} ${port}/${protocol}`;
 }
 
-/** CIS merges Ingresses, Routes, and the VirtualServers of one host or host group into one virtual server. */
+/** CIS merges Ingresses, Routes, and the VirtualServers of a host group, or of one host in one namespace, into one virtual server. */
 function getAddressSharingGroup({ resource, partition }: Publication): string {
-  const { kind, hostGroup, rules } = resource;
+  const { kind, name, hostGroup, rules } = resource;
   if (kind === 'Ingress' || kind === 'Route') return `${partition} ${kind}`;
   if (kind !== 'VirtualServer') return formatResource(resource);
-  return hostGroup ? `${partition} group ${hostGroup}` : `${partition} host ${rules[0]?.host}`;
+  return hostGroup
+    ? `${partition} group ${hostGroup}`
+    : `${partition} host ${rules[0]?.host} in ${extractNamespace(name)}`;
 }
 
 function getRequestSubject(publication: Publication): string | null {

@@ -1,7 +1,13 @@
 /** Decides whether a CIS instance watches a resource. An input that is unknown never excludes a resource. */
 
 import type { CisDeployment, CisSettings } from '../model/cis.ts';
-import type { CisResource, CisResources, Labels, ResourceKind } from '../model/cis-resource.ts';
+import type {
+  CisResource,
+  CisResources,
+  IngressClass,
+  Labels,
+  ResourceKind,
+} from '../model/cis-resource.ts';
 import { listSelectorKeys, parseLabelSelector } from '../site/label-selector.ts';
 import { ownValue } from '../util/json-object.ts';
 import { CIS_INGRESS_CONTROLLER } from './ingress-class.ts';
@@ -142,10 +148,15 @@ function checkIngressClass(
   if (ingressClasses === undefined) return 'unknown';
 
   const ingressClass = ingressClasses.find(({ name }) => name === className);
-  if (ingress.className === undefined) {
-    if (ingressClass?.isDefault) return 'watched';
-    return behavior?.needsIngressClass || settings?.requiresIngressClass ? wrongClass : 'unknown';
-  }
+  if (ingress.className !== undefined) return checkClassController(className, ingressClass);
+  if (ingressClass?.isDefault) return 'watched';
+  return behavior?.needsIngressClass || settings?.requiresIngressClass ? wrongClass : 'unknown';
+}
+
+function checkClassController(
+  className: string,
+  ingressClass: IngressClass | undefined,
+): WatchResult {
   if (ingressClass === undefined) return { by: 'missing-class', className };
   return ingressClass.controller === CIS_INGRESS_CONTROLLER
     ? 'watched'
