@@ -1,10 +1,15 @@
-/** Assumptions about node monitors and LTM policies, on which `doctor` bases its verdict on applications. */
+/** Assumptions about node monitors, LTM policies and data groups, on which `doctor` bases its verdict on applications. */
+import { isDeepStrictEqual } from 'node:util';
 import { getStringField, getSubcollectionItems } from '../../src/providers/bigip/objects.ts';
+import { parsePolicy } from '../../src/providers/bigip/parse-policy.ts';
+import { readPoolDataGroups } from '../../src/providers/bigip/read-data-groups.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
 import {
   ATTACHED_POLICIES_URL,
+  DATA_GROUP_NAMES_URL,
   memberStatsUrl,
   POLICIES_URL,
+  partitionDataGroupsUrl,
   poolMembersUrl,
 } from '../../src/providers/bigip/urls.ts';
 import {
@@ -25,8 +30,24 @@ const POLL_SECONDS = 2;
 const WEB_PATH = pathInPartition('web');
 const FALLBACK_PATH = pathInPartition('fallback');
 
+const DATA_GROUPS = 'ltm/data-group/internal';
+/** Like the data groups of CIS, this one is in a subfolder of its partition. */
+const DATA_GROUP = 'sub/ab_deployment_dg';
+const DATA_GROUP_OBJECTS = [nameObject('sys/folder', 'sub'), nameObject(DATA_GROUPS, DATA_GROUP)];
+const RECORD_KEY = '*.example.com/cart';
+
+async function createDataGroup({ partition }: TestContext): Promise<void> {
+  await partition.create('sys/folder', 'sub');
+  const records = [{ name: RECORD_KEY, data: 'blue,0.800;green,1.000' }];
+  await partition.create(DATA_GROUPS, DATA_GROUP, { type: 'string', records });
+}
+
 /** Creates a published LTM policy with one rule that forwards to the pool `web`. */
-async function createPolicy(partition: TestPartition, actionFields: RestObject = {}) {
+async function createPolicy(
+  partition: TestPartition,
+  actionFields: RestObject = {},
+  conditions: readonly RestObject[] = [],
+) {
   const action = { name: '0', forward: true, select: true, request: true, pool: WEB_PATH };
   await partition.create('ltm/policy', 'web', {
     // Without `legacy`, a BIG-IP creates policies only as drafts.
@@ -34,7 +55,7 @@ async function createPolicy(partition: TestPartition, actionFields: RestObject =
     strategy: '/Common/first-match',
     controls: ['forwarding'],
     requires: ['http'],
-    rules: [{ name: 'all', ordinal: 0, actions: [{ ...action, ...actionFields }] }],
+    rules: [{ name: 'all', ordinal: 0, conditions, actions: [{ ...action, ...actionFields }] }],
   });
 }
 
@@ -150,6 +171,68 @@ export const LTM_ASSUMPTIONS: readonly Assumption[] = [
       return confirmedIf(
         action['fallbackPool'] === FALLBACK_PATH,
         `The action is ${JSON.stringify(action)}.`,
+      );
+    },
+  },
+  {
+    id: 'policy-conditions',
+    statement:
+      'The list of LTM policies includes their strategy and their conditions on hosts and path segments',
+    creates: [nameObject('ltm/pool', 'web'), nameObject('ltm/policy', 'web')],
+    async prepare({ partition }) {
+      await partition.create('ltm/pool', 'web');
+      await createPolicy(partition, {}, [
+        { name: '0', httpHeader: true, tmName: 'host', equals: true, values: ['a.example.com:80'] },
+        { name: '1', httpHost: true, host: true, endsWith: true, values: ['.example.com'] },
+        { name: '2', httpUri: true, pathSegment: true, index: 1, equals: true, values: ['cart'] },
+      ]);
+    },
+    async test({ client }) {
+      const policies = (await client.list(POLICIES_URL)).map(parsePolicy);
+      const policy = policies.find(({ path }) => path === WEB_PATH);
+      const hasConditions = isDeepStrictEqual(policy?.rules?.[0]?.conditions, [
+        { subject: 'host', operator: 'equals', values: ['a.example.com:80'] },
+        { subject: 'host', operator: 'endsWith', values: ['.example.com'] },
+        { subject: 'path-segment', index: 1, operator: 'equals', values: ['cart'] },
+      ]);
+      return confirmedIf(
+        hasConditions && policy?.strategy === 'first-match',
+        `The policy was read as ${JSON.stringify(policy)}.`,
+      );
+    },
+  },
+  {
+    id: 'data-group-records',
+    statement: "A data group's records keep their wildcard hosts and weighted pools",
+    creates: DATA_GROUP_OBJECTS,
+    prepare: createDataGroup,
+    async test({ client }) {
+      const [dataGroup] = (await readPoolDataGroups(client, [pathInPartition(DATA_GROUP)])) ?? [];
+      const pools = [
+        { path: pathInPartition('sub/blue'), share: 0.8 },
+        { path: pathInPartition('sub/green'), share: 0.2 },
+      ];
+      return confirmedIf(
+        isDeepStrictEqual(dataGroup?.records, [{ key: RECORD_KEY, pools }]),
+        `The data group was read as ${JSON.stringify(dataGroup)}.`,
+      );
+    },
+  },
+  {
+    id: 'data-group-lists',
+    statement:
+      '`$select` omits the records of data groups, and `$filter` lists one partition with its subfolders',
+    creates: DATA_GROUP_OBJECTS,
+    prepare: createDataGroup,
+    async test({ client }) {
+      const names = await client.list(DATA_GROUP_NAMES_URL);
+      if (names.some(({ records }) => records)) return refuted('The list of names has records.');
+
+      const dataGroups = await client.list(partitionDataGroupsUrl(PARTITION));
+      const paths = dataGroups.filter(({ records }) => records).map(({ fullPath }) => fullPath);
+      return confirmedIf(
+        isDeepStrictEqual(paths, [pathInPartition(DATA_GROUP)]),
+        `The filtered list has the records of ${JSON.stringify(paths)}.`,
       );
     },
   },

@@ -27,6 +27,7 @@ const SEARCHED_COLLECTIONS = [
   'ltm/virtual-address',
   'ltm/policy',
   'ltm/rule',
+  'ltm/data-group/internal',
   'ltm/pool',
   'ltm/node',
   'ltm/snatpool',

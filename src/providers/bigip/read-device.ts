@@ -133,7 +133,7 @@ export async function readDevice(
   };
 
   const pools = withPools ? await readPoolsIfPermitted(client, optional) : { members: [] };
-  const withPolicies = (pools.policies ?? []).length > 0;
+  const withPolicies = Boolean(pools.policies?.length);
   const virtualServers = await readVirtualServers(client, { addresses, optional, withPolicies });
   const dataGroupPaths = listAllVirtualServers(virtualServers).flatMap(listPoolDataGroupPaths);
   const { unreadParts } = optional;

@@ -35,6 +35,9 @@ it.each([
   'paging-with-select',
   'policies-of-virtual-server',
   'policy-fallback-pool',
+  'policy-conditions',
+  'data-group-records',
+  'data-group-lists',
   'guest-role',
   'mac-as-auditor',
   'mac-as-guest',
@@ -118,6 +121,16 @@ it('policy-fallback-pool is refuted if the action has no such field', async () =
     'refuted',
     expect.stringContaining(`"pool":"${WEB}"`),
   ]);
+});
+
+it.each([
+  ['policy-conditions', 'ltm/policy?'],
+  ['data-group-records', 'internal?$select'],
+  ['data-group-lists', 'internal?$filter'],
+])('%s is refuted if the reply to %s omits the object', async (id, url) => {
+  const device = await startLabDevice();
+  beforeRead(device, url, () => device.fail({ answer: '200-ignored' }));
+  expect(await runTest(device, id)).toEqual([2, 'refuted', expect.any(String)]);
 });
 
 describe('a read-only role', () => {

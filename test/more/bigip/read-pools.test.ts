@@ -60,9 +60,10 @@ describe('the list of pools', () => {
     const actions = [{ forward: true, pool: CART, fallbackPool: WEB }];
     bigip.put('ltm/policy', { name: 'fallback', rules: [{ actions }] });
 
+    const toRules = (...pools: string[]) => pools.map((pool) => ({ pool, conditions: [] }));
     expect((await readPools(client)).policies).toEqual([
-      { path: '/Common/fallback', pools: [CART, WEB] },
-      { path: POLICY, pools: [WEB, CART] },
+      { path: '/Common/fallback', pools: [CART, WEB], strategy: '', rules: toRules(CART) },
+      { path: POLICY, pools: [WEB, CART], strategy: 'first-match', rules: toRules(WEB, CART, WEB) },
     ]);
   });
 
