@@ -8,31 +8,41 @@ import { collectCisPartitions } from './partitions.ts';
 /** Whose pods a pool holds. `shared`: they may run in any of the clusters. */
 export type PoolScope = 'local' | 'other-cluster' | 'shared';
 
-/** Tells the scope of each pool in the partition of a multi-cluster CIS. Other pools have no entry. */
+/** CIS 2.16 puts this name into its own cluster's pools, because it has no `--local-cluster-name`. */
+const DEFAULT_LOCAL_NAME = 'local_cluster';
+
+/**
+ * Tells the scope of each pool in the partition of a multi-cluster CIS. Other pools have no entry.
+ *
+ * @param declaredClusters the clusters that resources name for their Services
+ */
 export function classifyMultiClusterPools(
   poolPaths: readonly string[],
   deployments: readonly CisDeployment[],
+  declaredClusters: readonly string[],
 ): ReadonlyMap<string, PoolScope> {
   const scopes = new Map<string, PoolScope>();
   for (const cis of deployments.filter(({ multiCluster }) => multiCluster)) {
     const partitions = collectCisPartitions([cis]);
     const paths = poolPaths.filter((path) => partitions.has(getPartition(path)));
-    const localName = cis.multiCluster?.localClusterName?.replace(/[-.]/g, '_');
+    const localName = cis.multiCluster?.localClusterName ?? DEFAULT_LOCAL_NAME;
     const localPrefixes = new Map(
-      paths.map((path) => [path, localName && cutBeforeWords(path, localName)]),
+      paths.map((path) => [path, cutBeforeClusterName(path, localName)]),
     );
     const prefixes = new Set(localPrefixes.values());
 
     for (const path of paths) {
       const hasLocalSibling = listWordPrefixes(path).some((prefix) => prefixes.has(prefix));
-      const otherScope = hasLocalSibling ? 'other-cluster' : 'shared';
+      const namesCluster = declaredClusters.some((name) => cutBeforeClusterName(path, name));
+      const otherScope = hasLocalSibling || namesCluster ? 'other-cluster' : 'shared';
       scopes.set(path, localPrefixes.get(path) ? 'local' : otherScope);
     }
   }
   return scopes;
 }
 
-function cutBeforeWords(path: string, words: string): string | undefined {
+function cutBeforeClusterName(path: string, clusterName: string): string | undefined {
+  const words = clusterName.replace(/[-.]/g, '_');
   return listWordPrefixes(path).findLast((prefix) => `${path}_`.startsWith(`${prefix}_${words}_`));
 }
 

@@ -14,15 +14,17 @@ import { arePoolsKnown } from './impact.ts';
 
 export type ClusterEvidence = Pick<CheckContext, 'trafficByBigip' | 'observed' | 'isSiteDerived'>;
 
-/** Returns whether nothing ties the BIG-IPs to this cluster: neither a pool, nor the arguments of CIS, nor the routes or tunnel that a site file asks for. */
+/** Returns whether nothing ties the BIG-IPs to this cluster: neither a pool, nor a resource for CIS, nor the routes or tunnel that a site file asks for. */
 export function mayBeWrongCluster(input: ClusterEvidence): boolean {
   const { length } = listBigipsWithoutPools(input);
   if (length === 0 || length < input.trafficByBigip.size) return false;
-  if ([...input.trafficByBigip.values()].some(isNamedByCis)) return false;
+  if ([...input.trafficByBigip.values()].some(awaitsPublications)) return false;
   return input.isSiteDerived === true || ![...input.trafficByBigip.values()].some(matchesCluster);
 }
 
-function isNamedByCis({ cluster, bigip, device }: Traffic): boolean {
+/** Returns whether the cluster has resources for CIS, and a CIS that names the BIG-IP. Their causes then explain the lack of pools. */
+function awaitsPublications({ cluster, bigip, device, publications }: Traffic): boolean {
+  if (publications.length === 0) return false;
   return cluster.state.cisDeployments?.some((cis) => doesCisTarget(cis, bigip, device)) ?? false;
 }
 

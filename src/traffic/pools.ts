@@ -76,7 +76,13 @@ export function evaluatePools(
   if (paths.length === 0) return [];
 
   const { cisDeployments = [] } = cluster.state;
-  const multiClusterScopes = classifyMultiClusterPools(paths, cisDeployments);
+  const publications = [...publicationsByPool.values()].flat();
+  const declaredClusters = new Set(
+    publications.flatMap((publication) => publication.cluster ?? []),
+  );
+  const multiClusterScopes = classifyMultiClusterPools(paths, cisDeployments, [
+    ...declaredClusters,
+  ]);
   const rules = new PoolOwnershipRules(bigip, device, cluster, {
     rememberedPools,
     publicationsByPool,

@@ -27,12 +27,13 @@ describe('advice', () => {
     expect(text).not.toMatch(/vms|\/other\//);
   });
 
-  it('does not concern CIS while the BIG-IP is unread', () => {
+  it('does not concern the arguments of CIS while the BIG-IP is unread', () => {
     const { text } = diagnoseApplications({
       cis: { tunnel: 'overlay', agent: 'cccl' },
       observed: { bigips: new Map([['bigip-1', failed('Connection refused.')]]) },
     });
-    expect(text).not.toContain('CIS');
+    const otherSections = text.replace(/^CIS\n(?: {2}- .*\n)+/m, '');
+    expect(otherSections).not.toContain('CIS');
   });
 
   it.each([

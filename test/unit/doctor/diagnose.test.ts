@@ -28,6 +28,7 @@ import {
   listProblemIds,
   macOf,
   NOT_READ,
+  PARTS_WITH_CIS,
   type Parts,
   read,
   trace,
@@ -41,7 +42,7 @@ const ETCD_ALONE: Parts = { host: NOT_READ, nodes: NOT_READ, bigip: NOT_READ };
 
 describe('a healthy site', () => {
   it('passes every applicable check, in report order', () => {
-    const { checks } = diagnoseSite({ serviceSlices: healthySlices() });
+    const { checks } = diagnoseSite({ ...PARTS_WITH_CIS, serviceSlices: healthySlices() });
     expect(checks.map(({ id, status }) => ({ id, status }))).toEqual(
       CHECKS.map(({ id }) => {
         const isRoutesCheck = id === 'bigip-routes' || id === 'bigip-way-back';

@@ -120,6 +120,7 @@ describe('routes that work', () => {
     expect(diagnosis.verdict).toEqual({
       traffic: 'verified',
       atRisk: false,
+      unpublished: 0,
       message: 'Traffic is verified for 1 pool on 2 nodes.',
     });
   });
@@ -384,6 +385,7 @@ describe('the verdict', () => {
     expect(diagnoseWithRange('10.244.200.0').verdict).toEqual({
       traffic: 'verified',
       atRisk: true,
+      unpublished: 0,
       message:
         'Traffic is verified for 1 pool on 2 nodes. Traffic may be lost later, because etcd-config failed.',
     });
@@ -413,6 +415,7 @@ describe('the verdict', () => {
     expect(diagnoseSite({ bigip: NOT_READ }).verdict).toEqual({
       traffic: 'not-verified',
       atRisk: false,
+      unpublished: 0,
       message: 'Traffic is not verified: doctor did not read bigip-1.',
     });
   });

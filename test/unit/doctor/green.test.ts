@@ -13,6 +13,7 @@ import {
   LEASES,
   macOf,
   NOT_READ,
+  PARTS_WITH_CIS,
   type Parts,
   read,
 } from './observations.ts';
@@ -116,7 +117,7 @@ const passed = (parts: Parts) => idsOf(diagnoseSite(parts).checks, 'pass');
 
 describe('a check does not pass if its input was not read', () => {
   it('every check passes in at least one healthy site', () => {
-    const green = new Set(Object.values(PARTS_BY_MODE).flatMap(passed));
+    const green = new Set([...Object.values(PARTS_BY_MODE), PARTS_WITH_CIS].flatMap(passed));
     expect(CHECKS.filter(({ id }) => !green.has(id))).toEqual([]);
   });
 

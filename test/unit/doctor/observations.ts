@@ -164,6 +164,7 @@ export interface Parts {
   readonly bigip?: ReadResult<DeviceState>;
   readonly cisVersion?: string | null;
   readonly cisCalls?: Observations['cisCalls'];
+  readonly cisResources?: Observations['cisResources'];
   readonly site?: Site;
   readonly findings?: Observations['findings'];
   readonly pods?: ObservedState['pods'];
@@ -173,6 +174,42 @@ export interface Parts {
   /** Addresses of nodes and their pods that do not answer the BIG-IP's pings. */
   readonly silent?: readonly string[];
 }
+
+/** A running CIS, and a resource that it has published. */
+export const PARTS_WITH_CIS = {
+  cisCalls: [
+    {
+      name: 'cis',
+      version: '2.16.1',
+      tunnel: IN_SYNC_DEVICE.tunnel?.path ?? null,
+      agent: 'as3',
+      makesRoutes: false,
+      replicas: { desired: 1, available: 1 },
+    },
+  ],
+  cisResources: {
+    unread: [],
+    resources: [
+      {
+        kind: 'Service',
+        name: 'shop/web',
+        hasF5Sign: true,
+        poolPath: '/k8s/web',
+        rules: [
+          {
+            port: null,
+            protocol: null,
+            scheme: null,
+            host: null,
+            path: null,
+            service: 'shop/web',
+            servicePort: null,
+          },
+        ],
+      },
+    ],
+  },
+} satisfies Parts;
 
 const TAGS = `"><script>alert(1)</script><img src="https://example.com/x">\u001b[31m&amp;`;
 
@@ -198,6 +235,7 @@ export function diagnoseSite(parts: Parts = {}) {
     takenAt: '2026-01-02T03:04:05.000Z',
     cisVersion,
     cisCalls: parts.cisCalls ?? [],
+    cisResources: parts.cisResources,
     observed: {
       etcd:
         parts.etcd ?? read({ keys, other, ttls: new Map(), otherTtls: new Map(), networks: [] }),

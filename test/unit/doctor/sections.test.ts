@@ -27,6 +27,7 @@ it('lists every check under exactly one heading, in report order', () => {
     'BIG-IP',
     'Routes to pods',
     'Return path',
+    'CIS',
     'Connectivity',
   ]);
   expect(sections.flatMap((section) => section.checks)).toEqual(checks);

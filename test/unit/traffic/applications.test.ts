@@ -127,6 +127,12 @@ describe('traffic is lost', () => {
       'some',
     ],
     [
+      'members without a monitor have a port that the Service does not use',
+      { members: [web(POD_11, null, { port: 80 })] },
+      'wrong-port',
+      'all',
+    ],
+    [
       'the BIG-IP selects a member whose pod is gone',
       { members: [web(POD_11), web(POD_12)], serviceSlices: [ONLY_POD_11] },
       'stale',
@@ -231,8 +237,8 @@ describe('the verdict names the application, but nothing fails', () => {
       'has members without a known pod',
     ],
     [
-      'members without a monitor have a port that the Service does not use',
-      { members: [web(POD_11, null, { port: 80 })] },
+      'members respond on a port that the Service does not use',
+      { members: [web(POD_11, 'up', { port: 80 })] },
       'wrong-port',
       'has members with the wrong port',
     ],
