@@ -1,4 +1,4 @@
-import { POOL_CHECKS } from '../doctor/check.ts';
+import { CIS_CHECKS, POOL_CHECKS } from '../doctor/check.ts';
 import type { Diagnosis } from '../doctor/diagnose.ts';
 import { type ProblemStartTimes, updateProblemStartTimes } from '../doctor/problem-start-times.ts';
 import type { ActiveCondition, RestoredObjects } from '../model/watch-status.ts';
@@ -41,6 +41,7 @@ export function createWatchPage(clock: Clock): WatchPage {
           status !== 'warn' ||
           !(
             POOL_CHECKS.includes(id) ||
+            CIS_CHECKS.includes(id) ||
             id === 'nodes-cis' ||
             rule === 'azure-route-table' ||
             rule === 'read-denied'

@@ -222,6 +222,17 @@ groups:
             {{ $labels.pool }} on {{ $labels.bigip }} has members that are not pods of any Service.
             Run `flannel-bigip doctor trace {{ $labels.pool }}`, and check that F5 Container Ingress Services (CIS) is running.
 
+      - alert: FlannelBigipCisUnavailable
+        expr: flannel_bigip_cis_unavailable == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: F5 Container Ingress Services (CIS) is not running.
+          description: >-
+            The Deployment {{ $labels.deployment }} has no available replica, so its pools no longer follow the cluster.
+            Run `flannel-bigip doctor`, which prints the next step.
+
       # flannel_bigip_nodes_down exists exactly while watch has a current read of the BIG-IP's pools.
       - alert: FlannelBigipPoolsUnknown
         expr: (flannel_bigip_pools_last_read_timestamp_seconds unless flannel_bigip_nodes_down) or flannel_bigip_pools_hidden

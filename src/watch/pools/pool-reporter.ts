@@ -123,16 +123,20 @@ export class PoolReporter {
     this.#needsConfirmation = false;
     this.logNewDenials();
 
-    const result = await this.poller.pools.readAll();
+    const isClusterReadable = () => session.getStateForDisplay().nodes.state === 'read';
+    // CIS is also checked if the pools are unreadable, or if it has never created one.
+    const [result] = await Promise.all([
+      this.poller.pools.readAll(),
+      isClusterReadable() && this.sliceReader.pollDeployments(),
+    ]);
     if (result.state === 'failed' && !session.hasEnded) this.recordFailure(result.why);
     if (result.state !== 'read') return;
 
     const listing = result.value;
     const hasPools = listing.members.length > 0 || Boolean(listing.emptyPools?.length);
-    const isConnected = session.getStateForDisplay().nodes.state === 'read';
     const needsCluster = hasPools || mayOmitPartitions(listing);
     const slices = needsCluster
-      ? await (isConnected ? this.sliceReader.poll() : NOT_CONNECTED)
+      ? await (isClusterReadable() ? this.sliceReader.poll() : NOT_CONNECTED)
       : null;
     if (session.hasEnded) return;
 

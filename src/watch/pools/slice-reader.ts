@@ -7,6 +7,8 @@ import { OptionalRead } from './optional-read.ts';
 /** BIG-IPs whose pools are polled within this time of each other, such as an HA pair, share one read of the EndpointSlices. */
 const SHARED_READ_WINDOW_MS = 2_000;
 const DEPLOYMENT_READ_INTERVAL_MS = 600_000;
+/** Once a CIS has been found, polls read the Deployments this often, to notice when it stops. */
+const CIS_POLL_INTERVAL_MS = 120_000;
 
 export type SliceState = Pick<ObservedState, 'serviceSlices' | 'services' | 'cisDeployments'>;
 
@@ -21,7 +23,7 @@ export class SliceReader {
   readonly #services: OptionalRead<Pick<SliceState, 'services'>>;
   readonly #deployments: OptionalRead<ReadResult<readonly CisDeployment[]>>;
   #deploymentsWait = Promise.resolve();
-  #deploymentsExpireAt = Number.NEGATIVE_INFINITY;
+  #deploymentsReadAt = Number.NEGATIVE_INFINITY;
 
   constructor(readonly session: WatchSession) {
     this.#services = new OptionalRead(session);
@@ -36,16 +38,22 @@ export class SliceReader {
     return this.#sharedRead.state;
   }
 
+  /** Keeps the availability of CIS current. */
+  async pollDeployments(): Promise<void> {
+    const hasCis = Boolean(this.session.observed.cisDeployments?.length);
+    await this.refreshDeployments(hasCis ? CIS_POLL_INTERVAL_MS : DEPLOYMENT_READ_INTERVAL_MS);
+  }
+
   /**
    * Adds the CIS Deployments to the session's observed state, unless they were read recently. A failure is ignored, because not every
    * setup grants the permission.
    */
-  refreshDeployments(): Promise<void> {
+  refreshDeployments(maxAgeMs = DEPLOYMENT_READ_INTERVAL_MS): Promise<void> {
     const { session } = this;
     const kubernetes = getKubernetesProvider(session.watched.access);
     const now = session.clock.monotonicMs();
-    if (kubernetes !== null && now >= this.#deploymentsExpireAt) {
-      this.#deploymentsExpireAt = now + DEPLOYMENT_READ_INTERVAL_MS;
+    if (kubernetes !== null && now >= this.#deploymentsReadAt + maxAgeMs) {
+      this.#deploymentsReadAt = now;
       const read = () => kubernetes.listCisDeployments();
       this.#deploymentsWait = this.#deployments.refresh(async () => {
         const result = await attemptRead({ at: kubernetes.at, read });

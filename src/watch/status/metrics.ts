@@ -218,6 +218,13 @@ export function createWatchMetrics() {
           'state',
         ),
       ),
+      isCisUnavailable: new Gauge(
+        metricOptions(
+          'cis_unavailable',
+          'Is 1 while a CIS Deployment has no available replica, and no other one manages its partition.',
+          'deployment',
+        ),
+      ),
       unreachableNodeCount: new Gauge(
         metricOptions(
           'ready_nodes_unreachable',

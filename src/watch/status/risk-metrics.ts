@@ -1,6 +1,8 @@
-// Exports the parts of a diagnosis that do not depend on a read of the pools: the failed checks, and the nodes that a BIG-IP must reach
-// but has no path to.
+// Exports the parts of a diagnosis that do not depend on a read of the pools: the failed checks, a stopped CIS, and the nodes that a
+// BIG-IP must reach but has no path to.
 
+import { formatDeploymentName } from '../../cis/deployment.ts';
+import { listStoppedCis } from '../../doctor/cis-availability.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
 import { arePoolsKnown } from '../../doctor/impact.ts';
 import { createNodeNamer } from '../../plan/nodes/node-names.ts';
@@ -21,6 +23,7 @@ export class RiskMetrics {
   publish(diagnosis: Diagnosis): void {
     this.reset();
     this.publishFailedChecks(diagnosis);
+    this.publishStoppedCis(diagnosis);
     this.publishUnreachableNodes(diagnosis);
   }
 
@@ -36,7 +39,10 @@ export class RiskMetrics {
     const allBigips = site.bigips.map(({ name }) => name);
     const mayLoseUnknownPools = (name: string) =>
       !arePoolsKnown(name, observed) && trafficByBigip.get(name)?.isActive !== false;
-    const failures = checks.filter(({ status, effect }) => status === 'fail' && effect);
+    // A stopped CIS has its own metric and alert.
+    const failures = checks.filter(
+      ({ id, status, effect }) => status === 'fail' && effect && id !== 'cis-running',
+    );
     for (const { id: check, effect, subjects } of failures) {
       const namedBigips = allBigips.filter((name) => subjects.includes(name));
       const orElse = (fallback: string[]) => (namedBigips.length > 0 ? namedBigips : fallback);
@@ -45,6 +51,11 @@ export class RiskMetrics {
       const state = effect === 'lost' ? 'lost' : 'at-risk';
       for (const bigip of bigips) this.gauges.isCheckFailed.set({ bigip, check, state }, 1);
     }
+  }
+
+  private publishStoppedCis({ trafficByBigip }: Diagnosis): void {
+    for (const cis of [...trafficByBigip.values()].flatMap(listStoppedCis))
+      this.gauges.isCisUnavailable.set({ deployment: formatDeploymentName(cis) }, 1);
   }
 
   private publishUnreachableNodes({ trafficByBigip, observed }: Diagnosis): void {

@@ -136,6 +136,11 @@ const SCENARIOS: readonly AlertScenario[] = [
     series: { [READY]: '1x30', [CONNECTED]: '0x9 1x5' },
     firing: { '4m': [], '5m': ['{alertname="FlannelBigipDisconnected",job="a"}'], '10m': [] },
   },
+  createTrafficScenario(
+    'CisUnavailable',
+    'flannel_bigip_cis_unavailable{job="a",instance="a1",deployment="kube-system/cis"}',
+    5,
+  ),
   createTrafficScenario('NodesUnreachable', unreachableNode('active'), 5),
   createTrafficScenario('NodesUnreachable', unreachableNode('standby'), 5),
   createTrafficScenario('NodePodsDown', nodeOutage('lost'), 1),

@@ -25,6 +25,7 @@ const COLLECTIONS = [
   'ltm/snatpool',
   'ltm/rule',
   'ltm/policy',
+  'ltm/data-group/internal',
   'ltm/virtual',
   'ltm/virtual-address',
 ];
