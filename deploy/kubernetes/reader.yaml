@@ -1,6 +1,6 @@
 # A read-only service account for the network team. It can read only Nodes, pod subnets, EndpointSlices, Services,
-# Deployments, namespaces and external gateway policies. Use reader.conf.tmpl to generate its kubeconfig
-# (docs/prerequisites.md, "Kubernetes permissions").
+# Deployments, namespaces, external gateway policies, Ingresses and F5's custom resources. Use reader.conf.tmpl to
+# generate its kubeconfig (docs/prerequisites.md, "Kubernetes permissions").
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -34,6 +34,7 @@ rules:
   - apiGroups: [k8s.ovn.org]
     resources: [adminpolicybasedexternalroutes]
     verbs: [list]
+  # Namespaces are also needed if Container Ingress Services selects them by label.
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [list]
@@ -41,6 +42,14 @@ rules:
   # of all Deployments. If you remove it, doctor cannot check the settings of CIS.
   - apiGroups: [apps]
     resources: [deployments]
+    verbs: [list]
+  # doctor compares these resources with the BIG-IP. OpenShift Routes and the log of CIS are left out, because they can
+  # contain private keys.
+  - apiGroups: [cis.f5.com]
+    resources: [virtualservers, transportservers, ingresslinks]
+    verbs: [list]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses, ingressclasses]
     verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -2,6 +2,7 @@ import { MANAGED_ANNOTATIONS } from '../flannel/annotations.ts';
 import { decodeSnapshot, type Snapshot } from '../flannel/snapshot.ts';
 import { AKS_LABEL } from '../leases/clouds.ts';
 import { isVirtualKubeletNode } from '../leases/from-nodes.ts';
+import type { CisResources } from '../model/cis-resource.ts';
 import { CliError } from '../model/errors.ts';
 import type { Finding } from '../model/finding.ts';
 import type { HostState } from '../model/host.ts';
@@ -17,6 +18,7 @@ import type {
 } from '../model/state.ts';
 import { listSelectorKeys } from '../site/label-selector.ts';
 import { redactSecrets } from '../util/redact.ts';
+import { encodeLabelledObjects } from './bundle-labels.ts';
 import type { CheckId, Observations } from './check.ts';
 import { HOSTNAME_LABEL, listCisNodeSelectors } from './cis-node-selector.ts';
 import type { Derivation } from './derived/derivation.ts';
@@ -56,6 +58,10 @@ export interface SupportBundleRecord {
   readonly serviceSlices?: readonly ServiceSlice[] | string;
   /** Holds the Services, or the reason why they were not read. Bundles from flannel-bigip 0.6 and earlier omit this field. */
   readonly services?: readonly KubeService[] | string;
+  /** Present if the EndpointSlices come from `--node-list`. */
+  readonly areSlicesFromExport?: true;
+  /** Holds the resources that CIS may publish, if they were read. Bundles from flannel-bigip 0.7 and earlier omit this field. */
+  readonly cisResources?: CisResources;
   /** Holds the OVN-Kubernetes external gateways, or the reason why they were not read. */
   readonly waysOut?: ExternalGateways | string;
   /** Holds the network config from flannel's ConfigMap, if it was read. Bundles from flannel-bigip 0.4 and earlier omit this field. */
@@ -87,10 +93,11 @@ export type RecordedResult<T> =
  */
 export function createBundleRecord(
   siteText: string,
-  { site, observed, pings, takenAt, cisVersion, cisCalls }: Observations,
+  observations: Observations,
   secrets: readonly string[],
   derivation?: Derivation,
 ): SupportBundleRecord {
+  const { site, observed, pings, takenAt, cisVersion, cisCalls } = observations;
   const labelKeys = listUsedLabelKeys(site, cisCalls);
   const record: SupportBundleRecord = {
     apiVersion: BUNDLE_VERSION,
@@ -116,7 +123,8 @@ export function createBundleRecord(
     ...(observed.pods ? { pods: observed.pods } : {}),
     ...(observed.orphanedPods?.length ? { orphanedPods: observed.orphanedPods } : {}),
     ...(observed.serviceSlices ? { serviceSlices: observed.serviceSlices } : {}),
-    ...(observed.services ? { services: observed.services } : {}),
+    ...(observed.areSlicesFromExport ? { areSlicesFromExport: true } : {}),
+    ...encodeLabelledObjects(observations),
     ...(observed.waysOut === undefined ? {} : { waysOut: observed.waysOut }),
     ...(observed.flannelConfig ? { flannelConfig: observed.flannelConfig } : {}),
     ...(observed.kubeContext ? { kubeContext: observed.kubeContext } : {}),
@@ -200,6 +208,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     ...(pods === undefined ? {} : { pods }),
     ...(record.orphanedPods ? { orphanedPods: record.orphanedPods } : {}),
     serviceSlices: record.serviceSlices ?? 'the support bundle does not include them',
+    ...(record.areSlicesFromExport ? { areSlicesFromExport: true } : {}),
     services: record.services ?? 'the support bundle does not include them',
     ...(waysOut === undefined ? {} : { waysOut }),
     ...(flannelConfig === undefined ? {} : { flannelConfig }),

@@ -1,7 +1,7 @@
 /** Implements `doctor --only`. A selector is a provider, the name of a BIG-IP, a check id, or a prefix of check ids such as `linux`. */
 import type { ProviderFilter } from '../plan/options.ts';
 import { RESERVED_PROVIDER_NAMES, type Site } from '../site/site.ts';
-import { CHECKS, type Check, type CheckId } from './check.ts';
+import { CHECKS, type Check, type CheckId, CIS_CHECKS } from './check.ts';
 
 /** Returns whether `doctor` must read a provider, because `--only` selects the provider or a check that uses it. */
 export function isProviderNeededForChecks(
@@ -14,7 +14,7 @@ export function isProviderNeededForChecks(
   const examinesProvider = (id: CheckId) =>
     ['host', 'nodes'].includes(providerName)
       ? findCheckProvider(id) === providerName
-      : id.startsWith('bigip-');
+      : id.startsWith('bigip-') || CIS_CHECKS.includes(id);
   const isExplainedByProvider = (id: CheckId) =>
     providerName === 'nodes' && /^bigip-(fdb|arp|pool-members)$/.test(id);
   return CHECKS.some(
@@ -25,7 +25,14 @@ export function isProviderNeededForChecks(
 /** Returns the provider that a check examines. Returns undefined for a BIG-IP check, because each result names its BIG-IP in `subjects`. */
 function findCheckProvider(id: CheckId): string | undefined {
   const [prefix = ''] = id.split('-');
-  return { site: 'etcd', etcd: 'etcd', linux: 'host', packets: 'host', nodes: 'nodes' }[prefix];
+  return {
+    site: 'etcd',
+    etcd: 'etcd',
+    linux: 'host',
+    packets: 'host',
+    nodes: 'nodes',
+    cis: 'nodes',
+  }[prefix];
 }
 
 /** Returns the checks that `--only` selects, and the failed checks that caused any of them to be skipped. */
@@ -82,6 +89,15 @@ export function isSiteFileOptional(only: string | undefined): boolean {
   const needsNoSiteFile = (selector: string) =>
     selector === 'linux' || (isHostSelector(selector) && selector !== 'packets');
   return only?.split(',').every(needsNoSiteFile) ?? false;
+}
+
+export function selectsCisChecks(isSelected: ProviderFilter): boolean {
+  return ['nodes', ...CIS_CHECKS].some((selector) => isSelected(selector));
+}
+
+/** Returns whether `--only` names only checks of CIS, which can run with nothing but access to the cluster. */
+export function selectsOnlyCisChecks(only: string | undefined): boolean {
+  return only?.split(',').every((selector) => ['cis', ...CIS_CHECKS].includes(selector)) ?? false;
 }
 
 function isHostSelector(selector: string): boolean {

@@ -18,11 +18,20 @@ export function diagnoseSupportBundle(
   isSelected: ProviderFilter,
   formatCommand: (args: string) => string,
 ): Diagnosis {
-  const { takenAt, cisVersion, cisCalls, derivation } = record;
+  const { takenAt, cisVersion, cisCalls, cisResources, derivation } = record;
   try {
     const pings = new Map(record.pings);
     const observed = decodeObservedState(record);
-    const observations = { site, findings, observed, pings, takenAt, cisVersion, cisCalls };
+    const observations = {
+      site,
+      findings,
+      observed,
+      pings,
+      takenAt,
+      cisVersion,
+      cisCalls,
+      cisResources,
+    };
     return derivation
       ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
       : diagnose(observations, formatCommand, { isSelected });

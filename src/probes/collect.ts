@@ -1,6 +1,10 @@
 import path from 'node:path';
-import { isHealthy, type Observations } from '../doctor/check.ts';
-import { isProviderNeededForChecks, selectsHostChecks } from '../doctor/check-selection.ts';
+import type { Observations } from '../doctor/check.ts';
+import {
+  isProviderNeededForChecks,
+  selectsCisChecks,
+  selectsHostChecks,
+} from '../doctor/check-selection.ts';
 import { diagnoseDerivedSite } from '../doctor/derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose, diagnoseWithoutSiteFile } from '../doctor/diagnose.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../doctor/scope.ts';
@@ -21,13 +25,12 @@ import { addressToString } from '../net/address.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import { HostProvider } from '../providers/host/provider.ts';
 import type { TraceTarget } from '../providers/host/trace.ts';
-import { explainListError } from '../providers/kubernetes/provider.ts';
 import { isUnallocatedSubnet, resolveAllocatedSubnets } from '../site/allocated-subnet.ts';
 import { type BigIp, type Site, vxlanBigips } from '../site/site.ts';
+import { readCisDeployments, readCisResources } from './cis.ts';
 import type { ProbeContext } from './context.ts';
 import { pingPodsFromBigips } from './ping-pods.ts';
-
-const RECHECK_INTERVAL_MS = 1_000;
+import { diagnoseUntilHealthy } from './recheck.ts';
 
 interface DoctorFlags {
   /** The value of `--only`: a comma-separated list of systems (such as `etcd`), BIG-IP names and check ids. */
@@ -36,6 +39,8 @@ interface DoctorFlags {
   readonly subnetFile?: string | undefined;
   /** True if this host is a flannel node. By default, that is inferred from `--only` and from the state of the host. */
   readonly onNode?: boolean | undefined;
+  /** The support bundle to create. It stores the report, so the logs of CIS are then not read. */
+  readonly archive?: string | undefined;
 }
 
 interface ProbeOptions {
@@ -66,77 +71,65 @@ export async function diagnoseLive(
   const cisVersion = flags.cisVersion ?? site.kubernetes.cisVersion ?? null;
   const access = await openDoctorProviders(context, isSelected, flags, pingOptions);
   const formatCommand = await loadCommandFormatter();
-  const runChecks = context.hasSiteFile ? diagnose : diagnoseWithoutSiteFile;
-  return withProviders(access, runtime, async (providers) => {
-    const deadline = runtime.clock.monotonicMs() + timeLimitMs;
-    for (;;) {
-      const state = await addEndpointSlices(providers, await providers.read());
-      const placedState = derivation?.unroutable ? treatPodIpsAsNodeSubnets(state) : state;
-      const kubeContext = getKubernetesProvider(providers.access)?.context;
-      const observed = {
-        ...skipHostUnlessNode(placedState, site, isNodeAccordingToUser),
-        ...(kubeContext ? { kubeContext } : {}),
-      };
-      const cisCalls = await readCisDeployments(providers, observed);
-      const pings = await pingPodsFromBigips(
-        providers,
-        { site, observed, cisCalls },
-        pingOptions.targets,
-      );
-      const takenAt = runtime.clock.now().toISOString();
-      const observations = { site, findings, observed, pings, cisCalls, takenAt, cisVersion };
+  const checksCis = selectsCisChecks(isSelected);
 
-      const diagnosis = derivation
-        ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
-        : runChecks(observations, formatCommand, { isSelected });
-      if (
-        isHealthy(diagnosis.checks) ||
-        runtime.clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline
-      ) {
-        return diagnosis;
-      }
-      await runtime.clock.sleep(RECHECK_INTERVAL_MS);
-    }
-  });
+  const observe = async (providers: ProviderSet): Promise<Observations> => {
+    const state = await addServicesAndSlices(providers, await providers.read(), checksCis);
+    const placedState = derivation?.unroutable ? treatPodIpsAsNodeSubnets(state) : state;
+    const kubeContext = getKubernetesProvider(providers.access)?.context;
+    const observed = {
+      ...skipHostUnlessNode(placedState, site, isNodeAccordingToUser),
+      ...(kubeContext ? { kubeContext } : {}),
+    };
+
+    // The resources also show whose a pool is. `doctor ping`, which passes its own targets, does not judge pools.
+    const needsResources = checksCis || (hasReadBigip(observed) && !pingOptions.targets);
+    const cisCalls = await readCisDeployments(providers, observed);
+    const cisResources = needsResources
+      ? await readCisResources(providers, observed, cisCalls)
+      : undefined;
+
+    const readings = { site, observed, cisCalls, cisResources };
+    const pings = await pingPodsFromBigips(providers, readings, pingOptions.targets);
+    return { ...readings, findings, pings, cisVersion, takenAt: runtime.clock.now().toISOString() };
+  };
+
+  const diagnoseSite = context.hasSiteFile ? diagnose : diagnoseWithoutSiteFile;
+  const runChecks = (observations: Observations) =>
+    derivation
+      ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
+      : diagnoseSite(observations, formatCommand, { isSelected });
+  return withProviders(access, runtime, (providers) =>
+    diagnoseUntilHealthy(providers, {
+      observe: () => observe(providers),
+      runChecks,
+      timeLimitMs,
+      mayReadCisLogs: checksCis && flags.archive === undefined,
+    }),
+  );
 }
 
-/** Adds the EndpointSlices if they were not read along with the Nodes, as on a site with leases in etcd. */
-async function addEndpointSlices(
+function hasReadBigip({ bigips }: ObservedState): boolean {
+  return [...bigips.values()].some(({ state }) => state === 'read');
+}
+
+/** Adds the Services and EndpointSlices if they were not read along with the Nodes, as on a site with leases in etcd. */
+async function addServicesAndSlices(
   providers: ProviderSet,
   observed: ObservedState,
+  checksCis: boolean,
 ): Promise<ObservedState> {
   const kubernetes = getRequiredProvider(providers.access.nodes);
   if (observed.serviceSlices || observed.nodes.state !== 'read' || kubernetes === null)
     return observed;
-  if (kubernetes.isFile)
-    return {
-      ...observed,
-      serviceSlices: 'the Nodes were read from a file, which may be out of date',
-    };
+  if (kubernetes.isFile) return { ...observed, ...(await kubernetes.readExportedSlices()) };
 
-  const hasPoolsToCompare = [...observed.bigips.values()].some(({ state }) => state === 'read');
-  if (!hasPoolsToCompare) return observed;
-  const servicePods = await providers.waitWithProgress(
-    kubernetes,
-    kubernetes.readServiceSlices(observed.nodes.value),
-  );
-  return { ...observed, ...servicePods };
-}
-
-/** Reads the CIS Deployments from the cluster. If that is not possible, it returns the reason as a phrase that follows a colon. */
-async function readCisDeployments(
-  providers: ProviderSet,
-  observed: ObservedState,
-): Promise<Observations['cisCalls']> {
-  const kubernetes = getRequiredProvider(providers.access.nodes);
-  if (observed.nodes.state !== 'read' || kubernetes === null) return [];
-  if (observed.cisDeployments !== undefined) return observed.cisDeployments;
-
-  try {
-    return await providers.waitWithProgress(kubernetes, kubernetes.listCisDeployments());
-  } catch (error) {
-    return explainListError('deployments', error);
-  }
+  const hasPoolsToCompare = hasReadBigip(observed);
+  if (!hasPoolsToCompare && !checksCis) return observed;
+  const read = hasPoolsToCompare
+    ? kubernetes.readServiceSlices(observed.nodes.value)
+    : kubernetes.readServices();
+  return { ...observed, ...(await providers.waitWithProgress(kubernetes, read)) };
 }
 
 /**

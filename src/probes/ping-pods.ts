@@ -46,7 +46,7 @@ interface BigipProbe {
  */
 export async function pingPodsFromBigips(
   providers: ProviderSet,
-  observations: Pick<Observations, 'site' | 'observed' | 'cisCalls'>,
+  observations: Pick<Observations, 'site' | 'observed' | 'cisCalls' | 'cisResources'>,
   requestedTargets: readonly TraceTarget[] = [],
 ): Promise<Map<string, BigipPingResults>> {
   const { bigips, host } = providers.access;

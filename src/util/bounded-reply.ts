@@ -30,6 +30,14 @@ export async function readBoundedReply(
   body: AsyncIterable<Uint8Array>,
   maxBytes = MAX_REPLY_BYTES,
 ): Promise<string> {
+  return requireJsonWithinLimits(await readBoundedText(body, maxBytes));
+}
+
+/** @throws ReplyLimitError if the body exceeds `maxBytes` */
+export async function readBoundedText(
+  body: AsyncIterable<Uint8Array>,
+  maxBytes: number,
+): Promise<string> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of body) {
@@ -37,7 +45,7 @@ export async function readBoundedReply(
     if (size > maxBytes) throw new ReplyLimitError(`is larger than ${maxBytes / MIB} MiB`);
     chunks.push(chunk);
   }
-  return requireJsonWithinLimits(new TextDecoder().decode(Buffer.concat(chunks)));
+  return new TextDecoder().decode(Buffer.concat(chunks));
 }
 
 /**

@@ -23,8 +23,8 @@ import {
   type LoadedSiteDraft,
   loadOptionalSiteDraft,
   loadPlaceholderSite,
-  loadSiteDraft,
   type SiteFlags,
+  throwMissingSiteFile,
 } from './site-file.ts';
 
 /**
@@ -38,11 +38,12 @@ export async function loadProbeContext(
   context: CommandContext,
 ): Promise<ProbeContext> {
   const { runtime } = context;
+  const loaded = await loadOptionalSiteDraft(flags, runtime);
   if (!isSiteFileOptional(flags.only)) {
-    return createProbeContext(flags, await loadSiteDraft(flags, runtime), context);
+    if (loaded === null) throwMissingSiteFile(runtime, await suggestFormsWithoutSiteFile(context));
+    return createProbeContext(flags, loaded, context);
   }
 
-  const loaded = await loadOptionalSiteDraft(flags, runtime);
   const flanneldRuntime = inheritFlanneldEtcdSettings(flags, loaded?.site ?? null, runtime);
   if (!loaded && !flanneldRuntime && !isEtcdSettingOverridden('endpoints', flags, runtime)) {
     throw new CliError(
@@ -56,6 +57,18 @@ export async function loadProbeContext(
 
   const draft = loaded ?? { ...(await loadPlaceholderSite('etcd', flags, runtime)), findings: [] };
   return createProbeContext(flags, draft, { ...context, runtime: flanneldRuntime ?? runtime });
+}
+
+async function suggestFormsWithoutSiteFile({
+  loadCommandFormatter,
+}: CommandContext): Promise<string[]> {
+  const formatCommand = await loadCommandFormatter();
+  return [
+    'To check a BIG-IP and its cluster without a site file, run:',
+    `  ${formatCommand('doctor --bigip https://BIGIP-ADDRESS')}`,
+    'To check Container Ingress Services (CIS) and its resources with only a kubeconfig, run:',
+    `  ${formatCommand('doctor --only cis')}`,
+  ];
 }
 
 /** Creates the functions through which `doctor` connects to and reads the etcd, Nodes and BIG-IPs of a site. */

@@ -142,6 +142,27 @@ export function openNodesAsLeaseSource(
 }
 
 /**
+ * Opens the cluster in `--node-list` or `--kubeconfig`, or else the one that kubectl would use. The CNI plugin is not detected.
+ *
+ * @throws CliError (exit 64) if there is no such cluster
+ */
+export function openClusterWithoutSite(
+  flags: KubernetesFlags & { readonly nodeList?: string | undefined },
+  runtime: Runtime,
+): KubernetesProvider | NodeListProvider {
+  if (flags.nodeList !== undefined) return new NodeListProvider(flags.nodeList, runtime);
+
+  const { list, exists } = findDefaultKubeconfig(runtime.cwd, runtime.env);
+  const kubeconfig = flags.kubeconfig || (exists ? list : undefined);
+  const access = resolveClusterAccess({ ...flags, kubeconfig }, null, runtime, true);
+  if (access) return new KubernetesProvider(access);
+  throw usageError(
+    `Cannot read the cluster, because the kubeconfig ${list} does not exist.`,
+    'Pass --kubeconfig, or --node-list with an export of the cluster.',
+  );
+}
+
+/**
  * Returns the error text for a site file that sets only `kubernetes.context`, if kubectl's default kubeconfig is
  * missing.
  */

@@ -111,10 +111,15 @@ export async function loadOptionalSiteDraft(
   return { ...siteFile, site, findings };
 }
 
-export function throwMissingSiteFile({ cwd }: Runtime): never {
+export function throwMissingSiteFile(
+  { cwd }: Runtime,
+  alternatives: readonly string[] = [],
+): never {
   throw new CliError(`No site file was found in ${cwd}.`, {
     exit: EXIT.invalid,
-    fix: 'Pass --file, or run `flannel-bigip init` to create a site file.',
+    fix: ['Pass --file, or run `flannel-bigip init` to create a site file.', ...alternatives].join(
+      '\n',
+    ),
   });
 }
 

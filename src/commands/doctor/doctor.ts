@@ -36,6 +36,10 @@ export const doctorCommand = defineCommand({
       'Check an existing setup without a site file, and change nothing',
     ],
     [
+      'flannel-bigip doctor --only cis',
+      'Check Container Ingress Services (CIS) and its resources with only a kubeconfig',
+    ],
+    [
       'flannel-bigip doctor --only host --wait 2m',
       'Wait up to 2 minutes for this node to become healthy (needs no site file)',
     ],

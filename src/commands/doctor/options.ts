@@ -19,7 +19,7 @@ export const DIAGNOSIS_OPTIONS = {
     type: 'string',
     coerce: joinCommaList,
     describe:
-      'Check only these targets (comma-separated): nodes, bigip, etcd, host, BIG-IP names, or check ids',
+      'Check only these targets (comma-separated): nodes, bigip, etcd, host, cis, BIG-IP names, or check ids',
   },
   'cis-version': {
     ...ADVANCED,

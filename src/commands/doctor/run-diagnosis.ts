@@ -1,5 +1,7 @@
+import { selectsOnlyCisChecks } from '../../doctor/check-selection.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
 import { diagnoseSupportBundle } from '../../doctor/diagnose-bundle.ts';
+import { findDefaultSiteFile } from '../../files/site-file.ts';
 import { readSupportBundle } from '../../files/support-bundle.ts';
 import { diagnoseLive } from '../../probes/collect.ts';
 import type { CommandContext } from '../command.ts';
@@ -8,7 +10,7 @@ import { parseBundledSiteDraft } from '../connect/site-file.ts';
 import type { DiagnosisFlags } from './options.ts';
 
 /**
- * Runs the checks on a support bundle, on the BIG-IPs in `--bigip`, or on the systems in the site file.
+ * Runs the checks on a support bundle, on the BIG-IPs in `--bigip`, on the systems in the site file, or on CIS alone.
  *
  * @param timeLimitMs how long to repeat the checks while any of them fails
  */
@@ -18,11 +20,17 @@ export async function runDiagnosis(
   timeLimitMs = 0,
 ): Promise<Diagnosis> {
   if (flags.from !== undefined) return diagnoseBundleFile(flags.from, flags.only, context);
-  if (flags.bigip === undefined)
-    return diagnoseLive(flags, await loadProbeContext(flags, context), { limit: timeLimitMs });
+  if (flags.bigip !== undefined) {
+    const { diagnoseExistingSetup } = await import('./existing-setup.ts');
+    return (await diagnoseExistingSetup(flags, context, timeLimitMs)).diagnosis;
+  }
 
-  const { diagnoseExistingSetup } = await import('./existing-setup.ts');
-  return (await diagnoseExistingSetup(flags, context, timeLimitMs)).diagnosis;
+  const siteFile = flags.file ?? findDefaultSiteFile(context.runtime.cwd);
+  if (siteFile === null && selectsOnlyCisChecks(flags.only)) {
+    const { diagnoseCisWithoutSite } = await import('./cis-only.ts');
+    return diagnoseCisWithoutSite(flags, context, timeLimitMs);
+  }
+  return diagnoseLive(flags, await loadProbeContext(flags, context), { limit: timeLimitMs });
 }
 
 async function diagnoseBundleFile(

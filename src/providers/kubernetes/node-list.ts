@@ -2,9 +2,10 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import { type FileReadRuntime, readTextInput } from '../../files/text-file.ts';
 import type { CisDeployment } from '../../model/cis.ts';
+import type { CisResources } from '../../model/cis-resource.ts';
 import { CliError } from '../../model/errors.ts';
 import type { CniName, KubeNode } from '../../model/kube-node.ts';
-import type { Provider } from '../../model/state.ts';
+import type { ObservedState, Provider } from '../../model/state.ts';
 import type { Clock } from '../../util/clock.ts';
 import { formatTimeAgo } from '../../util/wording.ts';
 import type { NodeListContents } from './parse-node-list.ts';
@@ -90,6 +91,20 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
     const { cisDeployments } = await this.readCniEvidence();
     if (cisDeployments === undefined) throw new CliError('the Nodes were read from a file');
     return cisDeployments;
+  }
+
+  async listCisResources(): Promise<CisResources> {
+    return (await this.readCniEvidence()).cisResources;
+  }
+
+  /** Returns the EndpointSlices if the file also has Services. The file may be out of date, so no plan may depend on them. */
+  async readExportedSlices(): Promise<
+    Pick<ObservedState, 'serviceSlices' | 'areSlicesFromExport'>
+  > {
+    const { serviceSlices } = await this.readCniEvidence();
+    return serviceSlices
+      ? { serviceSlices, areSlicesFromExport: true }
+      : { serviceSlices: 'the Nodes were read from a file, which may be out of date' };
   }
 
   write(): never {

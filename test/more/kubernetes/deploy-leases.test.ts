@@ -81,6 +81,14 @@ const SUBNETS = ['nodes', 'ciliumnodes', 'blockaffinities'].map((resource) => [
   ROLES['reader'],
 ]);
 
+const CIS_PERMISSIONS = [
+  'virtualservers',
+  'transportservers',
+  'ingresslinks',
+  'ingresses',
+  'ingressclasses',
+].map((resource) => [resource, ['list']]);
+
 const COMMON_PERMISSIONS = [
   ...SUBNETS,
   ...LISTED_RESOURCES.map((resource) => [resource, ['list']]),
@@ -92,7 +100,7 @@ const FLANNEL_PERMISSIONS = [
 
 it.each([
   ['watch', built, [...COMMON_PERMISSIONS, ...FLANNEL_PERMISSIONS]],
-  ['the network team', reader, COMMON_PERMISSIONS],
+  ['the network team', reader, [...COMMON_PERMISSIONS, ...CIS_PERMISSIONS]],
 ])(
   'the service account for %s can read only what its commands need',
   (_, documents, expectedPermissions) => {

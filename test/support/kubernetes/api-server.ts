@@ -211,10 +211,7 @@ class FakeApiServer implements ApiServer {
         const [, namespace] = DEPLOYMENTS_PATH.exec(url.pathname) ?? [];
         send(response, 200, this.#listDeployments(user, namespace));
       } else if (this.lists.has(url.pathname)) {
-        const list = this.#listObjects(user, url);
-        // These collections send no events, so their watches stay open and idle.
-        if (url.searchParams.has('watch')) response.flushHeaders();
-        else send(response, 200, list);
+        this.#handleListRequest(response, url, user);
       } else if (PODS_PATH.test(url.pathname)) {
         this.#handlePodRequest(response, url, user);
       } else if (!handleDiscovery(response, url.pathname, [...this.lists.keys()])) {
@@ -224,6 +221,13 @@ class FakeApiServer implements ApiServer {
       if (!(error instanceof ApiStatusError)) throw error;
       send(response, error.code, error.status);
     }
+  }
+
+  #handleListRequest(response: ServerResponse, url: URL, user: User): void {
+    const list = this.#listObjects(user, url);
+    // These collections send no events, so their watches stay open and idle.
+    if (url.searchParams.has('watch')) response.flushHeaders();
+    else send(response, 200, list);
   }
 
   #handlePodRequest(

@@ -1,0 +1,59 @@
+import type { V1Pod, V1PodList } from '@kubernetes/client-node';
+import { selectErrorLines } from '../../cis/log.ts';
+import { CIS_IMAGES, type CisDeployment } from '../../model/cis.ts';
+import { readBoundedReply, readBoundedText } from '../../util/bounded-reply.ts';
+import { MIB } from '../../util/input-limits.ts';
+import type { KubernetesClient } from './client.ts';
+
+const MAX_LOG_LINES = 1_000;
+const MAX_LOG_BYTES = 4 * MIB;
+const MAX_PODS = 20;
+
+/** Reads the last errors in the log of one pod of CIS. The log is only a hint, so any failure gives an empty list. */
+export async function readCisErrorLines(
+  client: KubernetesClient,
+  { namespace, podSelector }: CisDeployment,
+): Promise<string[]> {
+  if (!namespace || !podSelector) return [];
+  const podsPath = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods`;
+  try {
+    const podList = await requestOnce(client, podsPath, {
+      labelSelector: podSelector,
+      fieldSelector: 'status.phase=Running',
+      limit: String(MAX_PODS),
+    });
+    const { items } = JSON.parse(await readBoundedReply(podList)) as V1PodList;
+    const [source] = items.flatMap(listCisContainers);
+    if (source === undefined) return [];
+
+    const log = await requestOnce(client, `${podsPath}/${encodeURIComponent(source.pod)}/log`, {
+      container: source.container,
+      tailLines: String(MAX_LOG_LINES),
+      limitBytes: String(MAX_LOG_BYTES),
+    });
+    // Kubernetes may return slightly more than `limitBytes`.
+    return selectErrorLines(await readBoundedText(log, MAX_LOG_BYTES + MIB));
+  } catch {
+    return [];
+  }
+}
+
+function listCisContainers({ metadata, spec }: V1Pod): { pod: string; container: string }[] {
+  if (metadata?.deletionTimestamp) return [];
+  return (spec?.containers ?? [])
+    .filter(({ image }) => CIS_IMAGES.some((name) => image?.includes(name)))
+    .map(({ name }) => ({ pod: metadata?.name ?? '', container: name }));
+}
+
+/** Sends a request without retries, because the API server responds with HTTP 500 for as long as it cannot reach the kubelet. */
+function requestOnce(
+  { requests, clock, timeout }: KubernetesClient,
+  path: string,
+  query: Record<string, string>,
+): Promise<AsyncIterable<Uint8Array>> {
+  return requests.send({
+    method: 'GET',
+    path: `${path}?${new URLSearchParams(query)}`,
+    signal: () => clock.timeoutSignal(timeout),
+  });
+}

@@ -1,0 +1,104 @@
+// Reads the resources that ask Container Ingress Services (CIS) to publish Services, from the API server or from an export. Only `doctor`
+// needs them, and every read is optional.
+
+import { readLabels, readText } from '../../cis/fields.ts';
+import { readIngressClass } from '../../cis/ingress-class.ts';
+import { findResourceKind, LISTED_KINDS, readCisResource } from '../../cis/registry.ts';
+import type { CisResources, Labels, ResourceKind } from '../../model/cis-resource.ts';
+import { withoutFullStop } from '../../util/wording.ts';
+import type { KubernetesClient } from './client.ts';
+import { KubeApiError } from './errors.ts';
+import { NAMESPACES_PATH } from './ovn-gateways.ts';
+
+const INGRESS_CLASSES_PATH = '/apis/networking.k8s.io/v1/ingressclasses';
+
+/** Lists every kind in parallel. It never throws. */
+export async function listCisResources(
+  client: KubernetesClient,
+  needsNamespaces: boolean,
+): Promise<CisResources> {
+  const listIfPossible = <T>(path: string, parse: (object: unknown) => T | null) =>
+    listParsedObjects(client, path, parse).catch(() => null);
+  const [listings, ingressClasses, namespaces] = await Promise.all([
+    Promise.all(LISTED_KINDS.map(({ kind, path }) => listKind(client, kind, path))),
+    listIfPossible(INGRESS_CLASSES_PATH, readIngressClass),
+    needsNamespaces ? listIfPossible(NAMESPACES_PATH, readNamespace) : null,
+  ]);
+  return {
+    resources: listings.flatMap(({ resources }) => resources),
+    unread: listings.flatMap(({ unread }) => unread),
+    ...(ingressClasses && { ingressClasses }),
+    ...(namespaces && { namespaceLabels: Object.fromEntries(namespaces) }),
+  };
+}
+
+async function listKind(
+  client: KubernetesClient,
+  kind: ResourceKind,
+  path: string,
+): Promise<CisResources> {
+  try {
+    const resources = await listParsedObjects(client, path, (object) =>
+      readCisResource(kind, object),
+    );
+    return { resources, unread: [] };
+  } catch (error) {
+    const status = error instanceof KubeApiError ? error.status : null;
+    // The API server checks permissions first, so it also denies requests for a kind that is not installed.
+    const isInstalled =
+      status === 403 ? await client.servesCollection(path, kind).catch(() => true) : status !== 404;
+    return {
+      resources: [],
+      unread: isInstalled ? [{ kind, reason: explainUnreadKind(kind, error) }] : [],
+    };
+  }
+}
+
+async function listParsedObjects<T>(
+  client: KubernetesClient,
+  path: string,
+  parse: (object: unknown) => T | null,
+): Promise<T[]> {
+  const { items } = await client.listCollection(path, parse);
+  return items.filter((item) => item !== null);
+}
+
+function explainUnreadKind(kind: ResourceKind, error: unknown): string {
+  if (!(error instanceof KubeApiError)) return 'the API server did not return a valid list';
+  if (error.status !== 403) return withoutFullStop(error.message);
+
+  const advice =
+    kind === 'Route'
+      ? 'use an account that may read Routes, which can contain private keys'
+      : 'deploy/kubernetes/reader.yaml of this flannel-bigip version has the rules';
+  return `no permission to list them (${advice})`;
+}
+
+function readNamespace(object: unknown): [name: string, labels: Labels] {
+  return [readText(object, 'metadata', 'name') ?? '', readLabels(object, 'metadata', 'labels')];
+}
+
+/** Extracts the same data from the items of a `kubectl get` export. */
+export function extractCisResources(
+  items: readonly { readonly kind?: unknown }[],
+  sourceName: string,
+): CisResources {
+  const selectKind = (wantedKind: string) => items.filter(({ kind }) => kind === wantedKind);
+  const resources = items.flatMap((item) => {
+    const kind = findResourceKind(item);
+    return (kind && readCisResource(kind, item)) ?? [];
+  });
+  const ingressClasses = selectKind('IngressClass').flatMap((item) => readIngressClass(item) ?? []);
+  const namespaces = selectKind('Namespace').map(readNamespace);
+
+  // An export does not say which kinds were requested. One with Namespaces and Deployments is taken to come from the command in the
+  // manual, which requests all kinds. Only then does a missing kind mean that the cluster has no such objects.
+  const isComplete = namespaces.length > 0 && selectKind('Deployment').length > 0;
+  const unreadKinds = isComplete || resources.length > 0 ? [] : LISTED_KINDS;
+  return {
+    resources,
+    unread: unreadKinds.map(({ kind }) => ({ kind, reason: `${sourceName} contains none` })),
+    ...((isComplete || ingressClasses.length > 0) && { ingressClasses }),
+    ...(namespaces.length > 0 && { namespaceLabels: Object.fromEntries(namespaces) }),
+  };
+}
