@@ -8,9 +8,6 @@ import { collectCisPartitions } from './partitions.ts';
 /** Whose pods a pool holds. `shared`: they may run in any of the clusters. */
 export type PoolScope = 'local' | 'other-cluster' | 'shared';
 
-/** CIS 2.16 puts this name into its own cluster's pools, because it has no `--local-cluster-name`. */
-const DEFAULT_LOCAL_NAME = 'local_cluster';
-
 /**
  * Tells the scope of each pool in the partition of a multi-cluster CIS. Other pools have no entry.
  *
@@ -25,9 +22,9 @@ export function classifyMultiClusterPools(
   for (const cis of deployments.filter(({ multiCluster }) => multiCluster)) {
     const partitions = collectCisPartitions([cis]);
     const paths = poolPaths.filter((path) => partitions.has(getPartition(path)));
-    const localName = cis.multiCluster?.localClusterName ?? DEFAULT_LOCAL_NAME;
+    const localName = cis.multiCluster?.localClusterName;
     const localPrefixes = new Map(
-      paths.map((path) => [path, cutBeforeClusterName(path, localName)]),
+      paths.map((path) => [path, localName && cutBeforeClusterName(path, localName)]),
     );
     const prefixes = new Set(localPrefixes.values());
 
