@@ -54,3 +54,9 @@ export function describeRedirects(requests: readonly TracedRequest[]): string[] 
     `Virtual server ${truncatedList([...servers])} redirects to HTTPS, so the HTTPS request was traced.`,
   ];
 }
+
+export function describeUnreadResources(resources: Diagnosis['cisResources']): string[] {
+  return (resources?.unread ?? []).map(
+    ({ kind, reason }) => `${kind} resources were not read: ${withFullStop(reason)}`,
+  );
+}

@@ -9,6 +9,7 @@ import { findClosestWord } from '../../util/suggest.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import { listPaths, listServiceNames, type NamedObject } from './known-targets.ts';
+import { describeUnreadResources } from './notes.ts';
 import { formatWebTarget, parseWebTarget } from './web-target.ts';
 
 const MAX_LISTED_MATCHES = 5;
@@ -28,7 +29,7 @@ export function createUnknownTargetError(
   target: string,
   servers: readonly NamedObject[],
   pools: readonly Pool[],
-  { observed, publications }: Diagnosis,
+  { observed, publications, cisResources }: Diagnosis,
 ): CliError {
   const webTarget = parseWebTarget(target);
   const shownTarget = webTarget?.path ? formatWebTarget(webTarget) : target;
@@ -48,7 +49,7 @@ export function createUnknownTargetError(
       : 'Pass a URL, a host, a resource as KIND/NAMESPACE/NAME, a Service as NAMESPACE/NAME, the name of a pool, or the name or address of a virtual server.',
     ...(areServicesUnread
       ? ['The Services were not read from Kubernetes, so only the BIG-IP was searched.']
-      : []),
+      : describeUnreadResources(cisResources)),
   ];
   return new CliError(`No resource, Service, pool or virtual server matches "${shownTarget}".`, {
     exit: EXIT.found,

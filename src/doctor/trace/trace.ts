@@ -6,9 +6,14 @@ import type { Check } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import { findCauses } from './causes.ts';
 import { listCurlCommands } from './curl.ts';
-import { describeRedirects, describeUnreadSystems, describeUntracedPools } from './notes.ts';
+import {
+  describeRedirects,
+  describeUnreadResources,
+  describeUnreadSystems,
+  describeUntracedPools,
+} from './notes.ts';
 import type { TracedRequest } from './requests.ts';
-import type { TraceSubject } from './subject.ts';
+import { startsFromRequests, type TraceSubject } from './subject.ts';
 import { resolveTarget } from './target.ts';
 import { decideTraceVerdict, describeStandby, type TraceVerdict } from './trace-verdict.ts';
 import { listTraceableUnits } from './traceable-units.ts';
@@ -48,6 +53,7 @@ export function traceApplication(diagnosis: Diagnosis, targetText: string): Trac
   const untracedNotes = describeUntracedPools(target, units, allPools);
   const hasActivePool = pools.some(({ traffic }) => traffic.isActive);
   const standbys = hasActivePool ? units.filter(({ isActive }) => !isActive) : [];
+  const dependsOnResources = startsFromRequests(target.subject) || pools.length === 0;
   const causes = pools
     .filter(({ isIdleInSplit }) => !isIdleInSplit)
     .flatMap(({ application, traffic }) => findCauses(application, traffic.bigip.name, diagnosis));
@@ -62,6 +68,7 @@ export function traceApplication(diagnosis: Diagnosis, targetText: string): Trac
       ),
       ...(pools.length > 0 ? untracedNotes : []),
       ...describeUnreadSystems(diagnosis),
+      ...(dependsOnResources ? describeUnreadResources(diagnosis.cisResources) : []),
     ],
     curlCommands: listCurlCommands(requests),
   };

@@ -77,6 +77,7 @@ function buildCis(bigipHost: string, extraArgs: readonly string[] = []) {
 }
 
 interface Shop {
+  readonly unread?: readonly { kind: 'VirtualServer'; reason: string }[];
   readonly resources?: readonly ReturnType<typeof buildFront>[];
   readonly device?: Partial<DeviceState>;
   readonly cartPods?: readonly string[];
@@ -101,7 +102,10 @@ function trace(target: string, shop: Shop = {}) {
       ...shop.device,
     },
     cisCalls: cis,
-    cisResources: { resources: resources.filter((resource) => resource !== null), unread: [] },
+    cisResources: {
+      resources: resources.filter((resource) => resource !== null),
+      unread: shop.unread ?? [],
+    },
     observed: {
       cisDeployments: cis,
       serviceSlices: services.map(([service, ready]) => ({
@@ -150,6 +154,16 @@ describe('tracing a URL, host or resource', () => {
       `No client request was sent. To send one:\n  curl --resolve ${HOST}:443:10.2.1.5 'https://${HOST}/cart/a;b'`,
     );
     expect(text + JSON.stringify(json)).not.toContain('secret');
+  });
+
+  it('says which resources were not read', () => {
+    const shop: Shop = {
+      resources: [],
+      unread: [{ kind: 'VirtualServer', reason: 'no permission' }],
+    };
+    const note = expect.stringContaining('no permission');
+    expect(trace(HOST, shop)).toMatchObject({ ok: true, notes: [note] });
+    expect(() => trace(FRONT, shop)).toThrow(expect.objectContaining({ fix: note }));
   });
 
   it('prefers an exact host to a wildcard', () => {
@@ -292,10 +306,14 @@ describe('the verdict on publications', () => {
 });
 
 describe('tracing a split', () => {
-  function buildSplit(weight: number, device: Partial<DeviceState>, otherPool = CART): Shop {
+  function buildSplit(
+    weight: number,
+    device: Partial<DeviceState>,
+    [mainPool, otherPool] = [WEB, CART],
+  ): Shop {
     const alternateBackends = [{ service: 'cart', weight }];
     const pools = [
-      { path: WEB, share: 1 - weight / 100 },
+      { path: mainPool, share: 1 - weight / 100 },
       { path: otherPool, share: weight / 100 },
     ].filter(({ share }) => share > 0);
     return {
@@ -329,15 +347,16 @@ describe('tracing a split', () => {
   });
 
   it("does not count another cluster's pool as a fault", () => {
+    const local = { ...WEB_MEMBER, pool: `${WEB}_shop_example_com_east` };
     const remote = { ...WEB_MEMBER, pool: `${WEB}_shop_example_com_west`, address: '10.244.1.77' };
     const shop = {
-      ...buildSplit(50, { members: [WEB_MEMBER, remote] }, remote.pool),
+      ...buildSplit(50, { members: [local, remote] }, [local.pool, remote.pool]),
       resources: [buildFront({ pools: [WEB_BACKEND] })],
       cis: buildCis(UNCONFIGURED_DEVICE.hostname, [
         '--multi-cluster-mode=primary',
         '--local-cluster-name=east',
       ]),
     };
-    expect(trace(HOST, shop)).toMatchObject({ ok: true, pools: [WEB] });
+    expect(trace(HOST, shop)).toMatchObject({ ok: true, pools: [local.pool] });
   });
 });
