@@ -28,14 +28,15 @@ it('the commands in docs/check-a-setup.md find a missing route, and change nothi
   const api = await serveFlannelCluster(NODES, [sliceOf('web', PODS)]);
   api.lists.set('/api/v1/services', [serviceOf('web')]);
   const setup = new ExistingSetup([bigip], ['--kubeconfig', api.kubeconfig('admin')]);
-  const [doctor = [], trace = [], init = [], watchArgs = []] = COMMANDS.map((args) =>
+  const [doctor = [], cisOnly = [], trace = [], init = [], watchArgs = []] = COMMANDS.map((args) =>
     [...args, ...setup.clusterFlags].map((word) =>
       word
         .replace('https://10.1.1.245', `${bigip.url},fingerprint=${bigip.fingerprint}`)
         .replace(':9100', ':0'),
     ),
   );
-  expect(COMMANDS).toHaveLength(4);
+  expect(COMMANDS).toHaveLength(5);
+  expect(await setup.run(cisOnly)).toEndWith(0, { stdout: ['CIS'] });
 
   for (const args of [doctor, trace]) {
     expect(await setup.run(args)).toEndWith(2, {
