@@ -109,10 +109,9 @@ export const EXPECTED_RESULTS: Readonly<Record<string, ExpectedResult>> = {
     mentions: [FRONT],
     traces: { [SHOP_HOST]: 0, [CART_HOST]: 2 },
   },
-  // The resources share neither an address nor a path, so only CIS's validation rejects them.
   'bad-same-host-other-address': {
-    unpublished: { [FRONT]: 'status', [BASKET]: 'status' },
-    mentions: ['Same host'],
+    unpublished: { [FRONT]: 'conflict', [BASKET]: 'conflict' },
+    mentions: ['different addresses'],
   },
   'bad-unwatched-namespace': { unpublished: { [FRONT]: 'not-watched' }, mentions: ['--namespace'] },
   'bad-wrong-service-port': { empty: { [FRONT]: 'port-missing' }, losesTraffic: true },

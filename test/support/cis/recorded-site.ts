@@ -35,6 +35,14 @@ const BUILT_IN_LISTS = [
   '/apis/networking.k8s.io/v1/ingresses',
 ];
 
+/** Every cluster has this Service, but the recordings omit its namespace. */
+const API_SERVER_SERVICE: RecordedObject = {
+  apiVersion: 'v1',
+  kind: 'Service',
+  metadata: { name: 'kubernetes', namespace: 'default' },
+  spec: { type: 'ClusterIP', ports: [{ protocol: 'TCP', port: 443, targetPort: 6443 }] },
+};
+
 /** Starts both sides of a recording. The BIG-IP also gets a route to the pods of each node. */
 export async function startRecordedSite({
   objects,
@@ -51,7 +59,7 @@ export async function startRecordedSite({
   }
   loadAs3Tenants(device, acceptedTenants);
 
-  const site = await connectCluster(device, objects);
+  const site = await connectCluster(device, [...objects, API_SERVER_SERVICE]);
   site.api.logs.set('kube-system/cis', logLines);
   return site;
 }
