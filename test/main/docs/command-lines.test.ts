@@ -27,6 +27,7 @@ const OTHER_PROGRAM_WORDS = [
   '--kube-subnet-mgr',
   '--kubeconfig-file',
   '--list',
+  '--local-cluster-name',
   '--net-config-path',
   '--node-cidr-mask-size',
   '--node-ip',
