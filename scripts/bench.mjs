@@ -1,9 +1,9 @@
 // Measures the speed and memory use of flannel-bigip, and prints each result beside its limit.
 // Most times are ratios to a reference command that runs alternately with the measured one, so
 // that they do not depend on the speed of the machine.
-// With the argument `rollback`, `joins`, `doctor` or `polling`, only that benchmark runs. None of
-// them needs the executable. A second argument names another built checkout to measure, such as an
-// earlier release.
+// With the argument `rollback`, `joins`, `doctor`, `publications` or `polling`, only that benchmark
+// runs. None of them needs the executable. A second argument names another built checkout to
+// measure, such as an earlier release.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,6 +13,7 @@ import { KEY_PREFIX, startEtcd, writeLeases } from './bench/etcd.mjs';
 import { benchJoins, SIMULTANEOUS_JOINS } from './bench/joins.mjs';
 import { startKubernetes } from './bench/kubernetes.mjs';
 import { benchPolling, CLUSTER_POOL_COUNT } from './bench/polling.mjs';
+import { benchPublications } from './bench/publications.mjs';
 import { benchRollback } from './bench/rollback.mjs';
 import { benchWatch } from './bench/watch.mjs';
 import { addCondaProgramsToPath } from './conda-programs.mjs';
@@ -158,6 +159,28 @@ async function printDoctorScaling() {
   printResult(`doctor --bigip, ${POOL_COUNT} pools`, `${ratio} (${formatRun(many)})`, '10 x');
 }
 
+/** Prints what a publication for each pool adds to `doctor`. On a busy machine, only the CPU time is reliable. */
+async function printPublicationCost() {
+  const size = { nodeCount: DOCTOR_NODE_COUNT, poolCount: POOL_COUNT };
+  const { runs, baselineRuns } = await benchPublications(npmBuild, folder, size);
+  const getMedians = (field) =>
+    [runs, baselineRuns].map((series) => median(series.map((run) => run[field])));
+  const formatRatio = (field) => {
+    const [time, baseline] = getMedians(field);
+    return `${(time / baseline).toFixed(2)} x that without (${time.toFixed(0)} ms)`;
+  };
+  const formatAmount = (field, unit) => {
+    const [amount, baseline] = getMedians(field);
+    return `${amount.toFixed(0)} ${unit} (without: ${baseline.toFixed(0)})`;
+  };
+
+  printResult(`doctor --bigip, ${POOL_COUNT} publications`, formatRatio('duration'), '1.3 x');
+  printResult('  CPU time', formatRatio('cpuTime'), '1.3 x');
+  printResult('  peak memory', formatAmount('megabytes', 'MB'), '256 MB');
+  printResult('  to the BIG-IP', formatAmount('bigipRequests', 'requests'), 'the same');
+  printResult('  to Kubernetes', formatAmount('apiRequests', 'requests'), '1 more for each page');
+}
+
 /** Prints the load that an idle `watch` puts on a shared BIG-IP, and on one that has only the cluster's pools. */
 async function printPollingLoad() {
   const [shared, dedicated] = await Promise.all(
@@ -288,6 +311,7 @@ async function printAllBenchmarks() {
   await printRollbackScaling();
   await runIfApiServerIsInstalled(printJoinLatency);
   await runIfApiServerIsInstalled(printDoctorScaling);
+  await runIfApiServerIsInstalled(printPublicationCost);
   await printPollingLoad();
   printStartupBenchmarks();
   const etcd = await startEtcd(folder);
@@ -304,10 +328,12 @@ try {
   else if (selectedBenchmark === 'rollback') await printRollbackScaling();
   else if (selectedBenchmark === 'joins') await runIfApiServerIsInstalled(printJoinLatency);
   else if (selectedBenchmark === 'doctor') await runIfApiServerIsInstalled(printDoctorScaling);
+  else if (selectedBenchmark === 'publications')
+    await runIfApiServerIsInstalled(printPublicationCost);
   else if (selectedBenchmark === 'polling') await printPollingLoad();
   else
     throw new Error(
-      `Unknown benchmark ${selectedBenchmark}. Use rollback, joins, doctor or polling.`,
+      `Unknown benchmark ${selectedBenchmark}. Use rollback, joins, doctor, publications or polling.`,
     );
 } finally {
   rmSync(folder, { recursive: true, force: true });

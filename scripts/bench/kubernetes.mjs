@@ -8,26 +8,23 @@ import { findFreePort, nodeIp, WRITES_PER_TRANSACTION } from './etcd.mjs';
 
 export const PODS_PER_SERVICE = 6;
 
-const BLOCK_AFFINITY_CRD = {
-  apiVersion: 'apiextensions.k8s.io/v1',
-  kind: 'CustomResourceDefinition',
-  metadata: { name: 'blockaffinities.crd.projectcalico.org' },
-  spec: {
-    group: 'crd.projectcalico.org',
-    scope: 'Cluster',
-    names: { kind: 'BlockAffinity', plural: 'blockaffinities', singular: 'blockaffinity' },
-    versions: [
-      {
-        name: 'v1',
-        served: true,
-        storage: true,
-        schema: {
-          openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
-        },
-      },
-    ],
-  },
-};
+/** Defines a custom resource that accepts any fields. */
+export function defineCustomResource(cluster, { group, scope, kind, plural }) {
+  const schema = {
+    openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
+  };
+  return cluster.must('admin', 'POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: `${plural}.${group}` },
+    spec: {
+      group,
+      scope,
+      names: { kind, plural },
+      versions: [{ name: 'v1', served: true, storage: true, schema }],
+    },
+  });
+}
 
 /** Returns the first address of a node's Calico IPAM block, which has 64 addresses. */
 const blockAddress = (index) =>
@@ -99,28 +96,33 @@ function createEndpointSlice(index, nodeCount) {
   };
 }
 
-/** Writes the cluster's objects directly to etcd, which is much faster than an API request for each. */
-async function populateCluster(etcdEndpoint, nodeCount, podCount) {
+/** Writes objects directly to etcd, which is much faster than an API request for each. */
+export async function writeObjects(etcdEndpoint, count, resourcePath, createObject) {
   const client = new Etcd3({ hosts: etcdEndpoint });
-  const writeObjects = async (count, resourcePath, createObject) => {
-    for (let batchStart = 0; batchStart < count; batchStart += WRITES_PER_TRANSACTION) {
-      const batchSize = Math.min(WRITES_PER_TRANSACTION, count - batchStart);
-      const puts = Array.from({ length: batchSize }, (_, offset) => {
-        const object = createObject(batchStart + offset);
-        const key = Buffer.from(`/registry/${resourcePath}/${object.metadata.name}`);
-        return { request_put: { key, value: Buffer.from(JSON.stringify(object)) } };
-      });
-      await client.kv.txn({ success: puts });
-    }
-  };
+  for (let batchStart = 0; batchStart < count; batchStart += WRITES_PER_TRANSACTION) {
+    const batchSize = Math.min(WRITES_PER_TRANSACTION, count - batchStart);
+    const puts = Array.from({ length: batchSize }, (_, offset) => {
+      const object = createObject(batchStart + offset);
+      const key = Buffer.from(`/registry/${resourcePath}/${object.metadata.name}`);
+      return { request_put: { key, value: Buffer.from(JSON.stringify(object)) } };
+    });
+    await client.kv.txn({ success: puts });
+  }
+  client.close();
+}
 
+async function populateCluster(etcdEndpoint, nodeCount, podCount) {
   // The API server stores Nodes under their former name, "minions".
-  await writeObjects(nodeCount, 'minions', createNode);
-  await writeObjects(nodeCount, 'crd.projectcalico.org/blockaffinities', createBlockAffinity);
-  await writeObjects(podCount / PODS_PER_SERVICE, 'endpointslices/shop', (index) =>
+  await writeObjects(etcdEndpoint, nodeCount, 'minions', createNode);
+  await writeObjects(
+    etcdEndpoint,
+    nodeCount,
+    'crd.projectcalico.org/blockaffinities',
+    createBlockAffinity,
+  );
+  await writeObjects(etcdEndpoint, podCount / PODS_PER_SERVICE, 'endpointslices/shop', (index) =>
     createEndpointSlice(index, nodeCount),
   );
-  client.close();
 }
 
 /** Writes a site file that connects to the cluster as `user`, and returns its path. */
@@ -144,8 +146,12 @@ export async function startKubernetes(folder, etcdEndpoint, nodeCount, podCount)
   const cluster = new LabCluster(folder, '10.0.0.0/8', { etcd: etcdEndpoint, port });
   await cluster.serve();
 
-  const crdPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-  await cluster.must('admin', 'POST', crdPath, BLOCK_AFFINITY_CRD);
+  await defineCustomResource(cluster, {
+    group: 'crd.projectcalico.org',
+    scope: 'Cluster',
+    kind: 'BlockAffinity',
+    plural: 'blockaffinities',
+  });
   await populateCluster(etcdEndpoint, nodeCount, podCount);
 
   const verbs = ['get', 'list'];

@@ -21,7 +21,7 @@ export async function withCluster(parentFolder, { nodeCount, poolCount }, measur
   try {
     const podCount = poolCount * PODS_PER_SERVICE;
     kubernetes = await startKubernetes(folder, etcd.endpoint, nodeCount, podCount);
-    return await measure({ folder, nodeCount, poolCount, kubernetes });
+    return await measure({ folder, nodeCount, poolCount, kubernetes, etcd });
   } finally {
     kubernetes?.stop();
     etcd.stop();
