@@ -24,6 +24,17 @@ export interface ServiceSlice {
   readonly notReady: readonly string[];
   /** The name of each pod's Node, by pod IP. Absent in support bundles up to 0.6. */
   readonly nodeByIP?: Readonly<Record<string, string>>;
+  /** The IPs in `notReady` whose pods are terminating. Absent in support bundles up to 0.7. */
+  readonly terminating?: readonly string[];
+  /** The IPs of the endpoints that refer to no Pod, and may lie outside the cluster. Absent if there are none. */
+  readonly withoutPod?: readonly string[];
+  /** Present if a user or another controller chose the endpoints, as for a Service without a selector. */
+  readonly isCustom?: true;
+}
+
+/** Omits custom slices. They may be outdated or copied from another cluster, so no plan may rely on them. */
+export function omitCustomSlices(slices: readonly ServiceSlice[]): readonly ServiceSlice[] {
+  return slices.filter(({ isCustom }) => !isCustom);
 }
 
 /** An OVN-Kubernetes external gateway: the next hops for the egress traffic of some namespaces. */

@@ -237,6 +237,8 @@ export interface BigipPingResults {
    * and in support bundles up to 0.6.
    */
   readonly oneWayMembers?: readonly MemberKey[];
+  /** The pools in which some member sent packets to clients while `doctor` ran. Absent if there are none, and in support bundles up to 0.7. */
+  readonly replyingPools?: readonly string[];
   /** The BIG-IP's own explanations for a sample of the members that are down. Absent in support bundles up to 0.6. */
   readonly downReasons?: readonly DownReason[];
   /** A sentence that names the denied request for statistics. Absent if none was denied. */

@@ -1,5 +1,9 @@
 import type { Observations } from '../doctor/check.ts';
-import { selectFollowUpPings, selectInitialPings } from '../doctor/paths/ping-rounds.ts';
+import {
+  selectFollowUpPings,
+  selectInitialPings,
+  selectNodePings,
+} from '../doctor/paths/ping-rounds.ts';
 import {
   type ProbeTarget,
   selectPoolsForStatistics,
@@ -104,7 +108,7 @@ async function measureTrafficAndPingPods({
     selectPoolsForStatistics(targets),
   );
 
-  const initialIPs = [...requestedIPs, ...selectInitialPings(targets)];
+  const initialIPs = [...requestedIPs, ...selectInitialPings(targets), ...selectNodePings(traffic)];
   const { answers, failure } = await provider.ping(initialIPs, routeDomain);
   const firstRound = { answers, failure, ...statistics, drops: null };
 

@@ -6,6 +6,7 @@ import type { BigipPingResults, MemberKey } from '../model/state.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
 import { getRouteDomain } from '../site/route-domain.ts';
 import { formatMemberKey, isMarkedDown, mayCarryTraffic } from '../traffic/member-state.ts';
+import type { PoolFrontend } from '../traffic/pool-usage.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 
 const MAX_POOLS_FOR_TRAFFIC = 20;
@@ -13,7 +14,7 @@ const MAX_POOLS_FOR_DOWN_REASONS = 20;
 
 type SampleResults = Pick<
   BigipPingResults,
-  'activeMembers' | 'oneWayMembers' | 'downReasons' | 'statisticsDenial'
+  'activeMembers' | 'oneWayMembers' | 'replyingPools' | 'downReasons' | 'statisticsDenial'
 >;
 
 /**
@@ -39,26 +40,37 @@ export async function sampleClusterMembers(
   const { clusterMembers } = traffic;
   const oneWayMembers = keepMembers(statistics.oneWayMembers, clusterMembers);
   const downReasons = keepMembers(statistics.downReasons, clusterMembers.filter(isMarkedDown));
+  const { replyingPools } = statistics;
   return {
     activeMembers: [...new Set(activeIPs)],
     ...(oneWayMembers.length > 0 && { oneWayMembers }),
+    ...(replyingPools.length > 0 && { replyingPools }),
     ...(downReasons.length > 0 && { downReasons }),
     ...(statistics.denial && { statisticsDenial: statistics.denial }),
   };
 }
 
-/** Pools without SNAT and the pools that prove paths can each claim half of the limit, so that neither kind displaces the other. */
+/**
+ * Without SNAT automap, clients need a return path that monitors do not test. Such pools and the pools that prove paths can each use
+ * half of the limit, so that neither kind displaces the other.
+ */
 function selectPoolsForTraffic(traffic: Traffic, evidencePools: readonly string[]): string[] {
-  const poolsWithoutSnat = traffic.clusterPools
-    .filter(
-      ({ virtualServers, clusterMembers }) =>
-        virtualServers.some(({ snat, isEnabled }) => snat === 'none' && isEnabled) &&
-        clusterMembers.some(mayCarryTraffic),
-    )
-    .map(({ path }) => path);
-  const preferredPools = poolsWithoutSnat.slice(0, MAX_POOLS_FOR_TRAFFIC / 2);
-  const pools = new Set([...preferredPools, ...evidencePools, ...poolsWithoutSnat]);
+  const poolsWithoutAutomap = [
+    ...listPoolsBySnat(traffic, 'none'),
+    ...listPoolsBySnat(traffic, 'pool'),
+  ];
+  const preferredPools = poolsWithoutAutomap.slice(0, MAX_POOLS_FOR_TRAFFIC / 2);
+  const pools = new Set([...preferredPools, ...evidencePools, ...poolsWithoutAutomap]);
   return [...pools].slice(0, MAX_POOLS_FOR_TRAFFIC);
+}
+
+function listPoolsBySnat({ clusterPools }: Traffic, snat: PoolFrontend['snat']): string[] {
+  return clusterPools
+    .filter(({ virtualServers }) =>
+      virtualServers.some((server) => server.snat === snat && server.isEnabled),
+    )
+    .filter(({ clusterMembers }) => clusterMembers.some(mayCarryTraffic))
+    .map(({ path }) => path);
 }
 
 /** Pools come last if Kubernetes already explains why their members are down. */

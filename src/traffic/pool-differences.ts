@@ -11,7 +11,7 @@ export interface PoolDifference {
   readonly pool: string;
   /** The matched Service, as `NAMESPACE/NAME`. Null if no member is a pod of a Service. */
   readonly service: string | null;
-  /** The members that are not a pod of any Service, in BIG-IP notation. */
+  /** The members that are not an endpoint of any Service, in BIG-IP notation. */
   readonly stale: readonly string[];
   /** The ready pods of the Service that are not members. */
   readonly missing: readonly string[];
@@ -54,7 +54,10 @@ function comparePool(
     const addresses = [...new Set(familyMembers.map(({ address }) => address))];
     const podIPs = new Set(addresses.map(toCanonicalIP));
     const match = services.findBestMatchingServicePort(podIPs);
-    const stale = addresses.filter((address) => !services.hasPod(toCanonicalIP(address)));
+    const stale = addresses.filter((address) => {
+      const ip = toCanonicalIP(address);
+      return !services.hasPod(ip) && !services.hasEndpointWithoutPod(ip);
+    });
     const missing = [...(match?.ready ?? [])].filter(
       (ip) => !podIPs.has(ip) && cluster.isPodNetworkAddress(ip),
     );

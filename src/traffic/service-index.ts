@@ -18,6 +18,8 @@ interface ServicePort {
 export interface ServicePod {
   readonly ip: string;
   readonly isReady: boolean;
+  /** Undefined in support bundles up to 0.7. */
+  readonly isTerminating: boolean | undefined;
   /** Undefined in support bundles up to 0.6. */
   readonly node: string | undefined;
 }
@@ -42,8 +44,12 @@ export class ServiceIndex {
   readonly #servicePortsByAddress = new Map<string, Set<ServicePort>>();
   readonly #endpointsByAddress = new Map<string, Endpoint[]>();
   readonly #slicesByService: ReadonlyMap<string, readonly ServiceSlice[]>;
+  readonly #addressesWithoutPod: ReadonlySet<string>;
 
   constructor(slices: readonly ServiceSlice[]) {
+    this.#addressesWithoutPod = new Set(
+      slices.flatMap(({ withoutPod = [] }) => withoutPod.map(toCanonicalIP)),
+    );
     this.#slicesByService = groupBy(slices, ({ service }) => service);
     const servicePortsByKey = new Map<string, ServicePort>();
     for (const { service, ports, targetPorts = [], ready, notReady, nodeByIP } of slices) {
@@ -85,9 +91,14 @@ export class ServiceIndex {
   /** Lists the pods of one or more Services. A dual-stack pod counts once. */
   listPods(...services: readonly string[]): readonly ServicePod[] {
     const slices = services.flatMap((service) => this.#slicesByService.get(service) ?? []);
-    const pods = slices.flatMap(({ ready, notReady, nodeByIP }) => [
-      ...notReady.map((ip) => ({ ip, isReady: false, node: nodeByIP?.[ip] })),
-      ...ready.map((ip) => ({ ip, isReady: true, node: nodeByIP?.[ip] })),
+    const pods = slices.flatMap(({ ready, notReady, nodeByIP, terminating }) => [
+      ...notReady.map((ip) => ({
+        ip,
+        isReady: false,
+        isTerminating: terminating?.includes(ip),
+        node: nodeByIP?.[ip],
+      })),
+      ...ready.map((ip) => ({ ip, isReady: true, isTerminating: false, node: nodeByIP?.[ip] })),
     ]);
     const distinctPods = [...new Map(pods.map((pod) => [pod.ip, pod])).values()];
     const ipv4Pods = distinctPods.filter(({ ip }) => !ip.includes(':'));
@@ -102,6 +113,17 @@ export class ServiceIndex {
   /** Returns whether a pod of any Service has the address, whether or not the pod is ready. */
   hasPod(address: string): boolean {
     return this.#servicePortsByAddress.has(address);
+  }
+
+  /** Returns whether a Service lists an address without a reference to a Pod. Such an endpoint may lie outside the cluster. */
+  hasEndpointWithoutPod(address: string): boolean {
+    return this.#addressesWithoutPod.has(address);
+  }
+
+  /** Returns whether `listPods` covers all endpoints of some Services. Otherwise, they can serve clients without a ready pod. */
+  areAllEndpointsPods(...services: readonly string[]): boolean {
+    const slices = services.flatMap((service) => this.#slicesByService.get(service) ?? []);
+    return slices.every(({ withoutPod }) => withoutPod === undefined);
   }
 
   /**

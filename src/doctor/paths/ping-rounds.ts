@@ -1,6 +1,10 @@
 /** Selects the addresses that a BIG-IP pings in each round. */
 
 import type { BigipPingResults } from '../../model/state.ts';
+import { isSelectable, isUntested } from '../../traffic/member-state.ts';
+import type { Member } from '../../traffic/pools.ts';
+import { toCanonicalIP } from '../../traffic/service-index.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 import type { ProbeTarget } from './probe-targets.ts';
 import { MAX_PODS_PER_NODE } from './probe-targets.ts';
 
@@ -54,4 +58,31 @@ export function selectFollowUpPings(
 
   const addresses = new Set([...affectedNodeIPs, ...comparisonIPs]);
   return [...addresses].filter((ip) => answers[ip] === undefined);
+}
+
+const MAX_NOT_READY_NODES = 20;
+const MAX_COMPARISON_NODES = 3;
+
+/**
+ * Selects the addresses of NotReady nodes that still get clients, because no monitor removes them from their pools. Some Ready nodes of
+ * the same pools are added, to show whether nodes reply to pings at all.
+ */
+export function selectNodePings({ clusterMembers, cluster }: Traffic): readonly string[] {
+  const listNodeMembers = (isReady: boolean) =>
+    clusterMembers.filter(
+      ({ kind, node }) => kind === 'node' && node !== null && cluster.isNodeReady(node) === isReady,
+    );
+  const listIPs = (members: readonly Member[]) => [
+    ...new Set(members.map(({ address }) => toCanonicalIP(address))),
+  ];
+
+  const suspects = listNodeMembers(false).filter(
+    (member) => isUntested(member) && isSelectable(member),
+  );
+  const affectedPools = new Set(suspects.map(({ pool }) => pool));
+  const neighbours = listNodeMembers(true).filter(({ pool }) => affectedPools.has(pool));
+  return [
+    ...listIPs(suspects).slice(0, MAX_NOT_READY_NODES),
+    ...listIPs(neighbours).slice(0, MAX_COMPARISON_NODES),
+  ];
 }

@@ -46,6 +46,8 @@ export interface PoolListing {
   readonly members: readonly PoolMember[];
   /** The full paths of the pools without members. Absent if there are none, and in support bundles up to 0.6. */
   readonly emptyPools?: readonly string[];
+  /** The DNS names from which the BIG-IP generates members. A template itself gets no traffic. Absent if there are none. */
+  readonly fqdnTemplates?: readonly { readonly pool: string; readonly name: string }[];
   /** The LTM policies that select a pool. Absent if the policies were not read, as in support bundles up to 0.6. */
   readonly policies?: readonly Named<Policy>[];
   /** The data groups with which CIS's iRules select pools. Absent if no virtual server has such an iRule, or if they were not read. */

@@ -99,6 +99,10 @@ export interface PoolMember {
   readonly isForcedOffline?: true;
   /** Present if the member is disabled (`session user-disabled`), but not forced offline. Absent in support bundles up to 0.6. */
   readonly isDisabled?: true;
+  /** Members with a higher number are preferred. Absent unless the pool has priority group activation. */
+  readonly priorityGroup?: number;
+  /** Present if all the member's monitors are known or presumed to be UDP monitors that can stay up without a reply. */
+  readonly hasUdpMonitor?: true;
 }
 
 /** An LTM policy (`ltm policy`). */
@@ -159,8 +163,10 @@ export interface VirtualServer {
    * pool. Absent if the virtual server has none, or if they were not read.
    */
   readonly policies?: readonly string[];
-  /** Present if the virtual server is disabled, so that it accepts no connections. */
+  /** Present if the virtual server or its virtual address is disabled, so that it accepts no connections. */
   readonly isDisabled?: true;
+  /** Present if the virtual address is disabled. */
+  readonly isAddressDisabled?: true;
 }
 
 /** The traffic group of non-floating objects. */

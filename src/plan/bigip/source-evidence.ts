@@ -12,7 +12,7 @@ import {
 } from '../../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
-import { getKnownPods } from '../../model/pod.ts';
+import { getKnownPods, omitCustomSlices } from '../../model/pod.ts';
 import type { Suspicion } from '../../model/risk.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { addressToString, type Family, formatSubnet, type Subnet } from '../../net/address.ts';
@@ -277,5 +277,5 @@ function listPodAddresses(cluster: ClusterEvidence): readonly string[] | null {
   if (serviceSlices === undefined)
     return pods === null ? null : getKnownPods(pods).map(({ ip }) => ip);
   if (typeof serviceSlices === 'string') return [];
-  return serviceSlices.flatMap(({ ready, notReady }) => [...ready, ...notReady]);
+  return omitCustomSlices(serviceSlices).flatMap(({ ready, notReady }) => [...ready, ...notReady]);
 }

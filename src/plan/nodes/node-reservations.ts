@@ -9,6 +9,7 @@ import { isMachineNode } from '../../leases/from-nodes.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
+import { omitCustomSlices } from '../../model/pod.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { ClusterView } from '../../traffic/cluster-view.ts';
@@ -75,5 +76,10 @@ export function viewCluster(
   site: Site,
   leases = getObservedLeases(observed, site),
 ): ClusterView {
-  return new ClusterView(site, getLeasesForReachability(observed, site, leases) ?? [], observed);
+  const { serviceSlices } = observed;
+  const state =
+    typeof serviceSlices === 'object'
+      ? { ...observed, serviceSlices: omitCustomSlices(serviceSlices) }
+      : observed;
+  return new ClusterView(site, getLeasesForReachability(observed, site, leases) ?? [], state);
 }

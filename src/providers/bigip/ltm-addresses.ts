@@ -11,6 +11,7 @@ export interface VirtualAddress {
   readonly path: string;
   readonly address: string;
   readonly trafficGroup: string;
+  readonly isDisabled: boolean;
 }
 
 /** Reads the virtual addresses and the SNAT translations, each on first use. A list is null if its request is denied. */
@@ -45,5 +46,6 @@ function parseRestVirtualAddress(body: RestObject, defaultDomain: number): Virtu
     path: getStringField(body, 'fullPath'),
     address: parseRestAddress(body, defaultDomain),
     trafficGroup: getStringField(body, 'trafficGroup'),
+    isDisabled: getStringField(body, 'enabled') === 'no',
   };
 }

@@ -33,6 +33,8 @@ export interface MemberStatistics {
   readonly activeMembers: readonly MemberKey[];
   /** The members that were sent client packets, and sent none back. */
   readonly oneWayMembers: readonly MemberKey[];
+  /** The pools in which some member sent packets to clients. */
+  readonly replyingPools: readonly string[];
   readonly downReasons: readonly DownReason[];
   /** A sentence that names the request that the BIG-IP denied. Absent if it denied none. */
   readonly denial?: string;
@@ -74,12 +76,21 @@ export async function readMemberStatistics(
 
   const activeMembers: MemberKey[] = [];
   const oneWayMembers: MemberKey[] = [];
+  const replyingPools = new Set<string>();
   for (const [url, after] of (await sampleMembers(client, poolsToRepeat)).samples) {
-    const traffic = classifyTraffic(firstSamples.get(url) ?? after, after);
+    const before = firstSamples.get(url) ?? after;
+    if (after.packetsFromMember > before.packetsFromMember) replyingPools.add(after.member.pool);
+    const traffic = classifyTraffic(before, after);
     if (traffic === 'two-way') activeMembers.push(after.member);
     if (traffic === 'one-way') oneWayMembers.push(after.member);
   }
-  return { activeMembers, oneWayMembers, downReasons, ...(denial && { denial }) };
+  return {
+    activeMembers,
+    oneWayMembers,
+    replyingPools: [...replyingPools],
+    downReasons,
+    ...(denial && { denial }),
+  };
 }
 
 /** Returns null if the samples prove nothing, as for an idle member or after a reset of the statistics. */

@@ -4,8 +4,9 @@ import type { Named, Policy, PoolMember } from '../../model/bigip/objects.ts';
 import type { DeviceReader } from './client.ts';
 import { getStringField, getSubcollectionItems, parseRestAddress } from './objects.ts';
 import { parsePolicy } from './parse-policy.ts';
-import { readCollection } from './read-collection.ts';
+import { parseWithDefaultRouteDomains } from './read-collection.ts';
 import type { RestObject } from './reply.ts';
+import { listMonitors, selectUdpMonitors } from './udp-monitors.ts';
 import { POLICIES_URL, POOLS_URL, poolMembersUrl } from './urls.ts';
 
 /** `address-down` is the monitor status of a member whose LTM node is down. It is unconfirmed whether `state` can have that value too. */
@@ -29,21 +30,59 @@ export async function readPools(
   client: DeviceReader,
   obtainPolicies: PolicySource = (read) => read(),
 ): Promise<PoolListing> {
-  const pools = await readCollection(client, POOLS_URL, parsePool);
+  const bodies = await client.list(POOLS_URL);
+  const monitors = bodies.flatMap((pool) =>
+    [pool, ...getSubcollectionItems(pool, 'members')].flatMap(listMonitors),
+  );
+  const udpMonitors = await selectUdpMonitors(client, monitors);
+  const pools = await parseWithDefaultRouteDomains(client, bodies, (pool, defaultDomain) =>
+    parsePool(pool, defaultDomain, udpMonitors),
+  );
+
+  const fqdnTemplates = pools.flatMap((pool) => pool.fqdnTemplates);
   const emptyPools = pools.filter(({ members }) => members.length === 0).map(({ path }) => path);
   // A BIG-IP rejects a policy that names a missing pool, so without pools no policy selects one.
   const policies = pools.length === 0 ? [] : await obtainPolicies(() => readPoolPolicies(client));
   return {
     members: pools.flatMap(({ members }) => members),
     ...(emptyPools.length > 0 ? { emptyPools } : {}),
+    ...(fqdnTemplates.length > 0 ? { fqdnTemplates } : {}),
     ...(policies === null ? {} : { policies }),
   };
 }
 
-function parsePool(pool: RestObject, defaultDomain: number) {
+function parsePool(pool: RestObject, defaultDomain: number, udpMonitors: ReadonlySet<string>) {
   const path = getStringField(pool, 'fullPath') || getStringField(pool, 'name');
-  const members = getSubcollectionItems(pool, 'members');
-  return { path, members: members.map((member) => parsePoolMember(member, path, defaultDomain)) };
+  const bodies = getSubcollectionItems(pool, 'members');
+  const usesPriorityGroups = Number(pool['minActiveMembers']) > 0;
+
+  const members = bodies
+    .filter((body) => !isFqdnTemplate(body))
+    .map((body): PoolMember => {
+      const inheritsMonitors = ['', 'default'].includes(getStringField(body, 'monitor').trim());
+      const monitors = listMonitors(inheritsMonitors ? pool : body);
+      const hasUdpMonitor =
+        monitors.length > 0 && monitors.every((monitor) => udpMonitors.has(monitor));
+      return {
+        ...parsePoolMember(body, path, defaultDomain),
+        ...(usesPriorityGroups && { priorityGroup: Number(body['priorityGroup']) || 0 }),
+        ...(hasUdpMonitor && { hasUdpMonitor }),
+      };
+    });
+  const fqdnTemplates = bodies
+    .filter(isFqdnTemplate)
+    .map((body) => ({ pool: path, name: getDnsName(body) }));
+  return { path, members, fqdnTemplates };
+}
+
+/** The members that a template generates also have its DNS name, so only the missing address identifies a template. */
+function isFqdnTemplate(member: RestObject): boolean {
+  return /^(any6|::)(%\d+)?$/.test(getStringField(member, 'address'));
+}
+
+function getDnsName(template: RestObject): string {
+  const fqdn = (template['fqdn'] ?? {}) as RestObject;
+  return getStringField(fqdn, 'tmName') || getStringField(template, 'name').replace(/:\d+$/, '');
 }
 
 /** Reads the LTM policies that select a pool, or returns null on failure. Drafts are omitted, because no virtual server can use one. */
@@ -57,7 +96,10 @@ async function readPoolPolicies(client: DeviceReader): Promise<Named<Policy>[] |
     .filter(({ pools }) => pools.length > 0);
 }
 
-/** Reads the members of some pools, with one request for each. A pool that no longer exists has no members. */
+/**
+ * Reads the members of some pools, with one request for each. A pool that no longer exists has no members. The result omits
+ * `priorityGroup` and `hasUdpMonitor`, which depend on the pool's settings.
+ */
 export async function readMembersOfPools(
   client: DeviceReader,
   pools: readonly string[],
@@ -65,7 +107,9 @@ export async function readMembersOfPools(
   const members: PoolMember[] = [];
   for (const pool of pools) {
     const defaultDomain = await client.defaultRouteDomain(getPartition(pool));
-    const bodies = await client.list(poolMembersUrl(pool));
+    const bodies = (await client.list(poolMembersUrl(pool))).filter(
+      (body) => !isFqdnTemplate(body),
+    );
     members.push(...bodies.map((member) => parsePoolMember(member, pool, defaultDomain)));
   }
   return members;

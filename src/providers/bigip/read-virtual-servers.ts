@@ -119,6 +119,7 @@ function parseVirtualServer(
     ...(protocol === '' ? {} : { protocol }),
     ...(policies.length > 0 ? { policies } : {}),
     ...(body['disabled'] === true ? { isDisabled: true as const } : {}),
+    ...(virtualAddress?.isDisabled ? ({ isDisabled: true, isAddressDisabled: true } as const) : {}),
   };
 }
 

@@ -14,6 +14,7 @@ export const DEVICE_GROUPS_URL = `${TM_URL}/cm/device-group?expandSubcollections
 export const PARTITIONS_URL = `${TM_URL}/auth/partition?$select=name,fullPath,defaultRouteDomain`;
 export const ROUTE_DOMAINS_URL = `${TM_URL}/net/route-domain?$select=name,fullPath,id,vlans,routingProtocol`;
 export const POOLS_URL = `${TM_URL}/ltm/pool?expandSubcollections=true`;
+export const UDP_MONITORS_URL = `${TM_URL}/ltm/monitor/udp?$select=fullPath,recv`;
 export const POLICIES_URL = `${TM_URL}/ltm/policy?expandSubcollections=true`;
 export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,ipProtocol,disabled,pool,rules,ipForward,l2Forward,sourceAddressTranslation`;
 /** Lists the LTM policies of each virtual server. `$select` keeps the other subcollection, the profiles, out of the reply. */
@@ -22,7 +23,7 @@ const DATA_GROUPS_URL = `${TM_URL}/ltm/data-group/internal`;
 export const DATA_GROUP_NAMES_URL = `${DATA_GROUPS_URL}?$select=fullPath`;
 export const SNAT_POOLS_URL = `${TM_URL}/ltm/snatpool`;
 /** Virtual addresses and SNAT translation addresses are read because, like self IPs, they are in use by the BIG-IP. */
-export const VIRTUAL_ADDRESSES_URL = `${TM_URL}/ltm/virtual-address?$select=fullPath,address,partition,trafficGroup`;
+export const VIRTUAL_ADDRESSES_URL = `${TM_URL}/ltm/virtual-address?$select=fullPath,address,partition,trafficGroup,enabled`;
 export const SNAT_ADDRESSES_URL = `${TM_URL}/ltm/snat-translation?$select=fullPath,address,partition`;
 export const BASH_URL = `${TM_URL}/util/bash`;
 export const PING_URL = `${TM_URL}/util/ping`;

@@ -25,19 +25,19 @@ export interface EndpointSlice {
     | null;
 }
 
-/**
- * The `managed-by` label of Kubernetes' own EndpointSlice controller. Slices from other controllers, such as those for
- * OVN-Kubernetes secondary networks, are ignored.
- */
+/** The `managed-by` label of the controller that derives EndpointSlices from the selectors of Services. */
 const BUILT_IN_CONTROLLER = 'endpointslice-controller.k8s.io';
+
+/** OVN-Kubernetes copies slices with the addresses that pods have in its secondary networks. */
+const OVN_CONTROLLER_SUFFIX = '.ovn.org';
 
 /** A pod with a key for deduplication. A pod appears once for each Service that selects it. */
 type KeyedPod = readonly [key: string, pod: Pod];
 
-/** Extracts the pods from an EndpointSlice, except those that are terminating. */
+/** Extracts the pods from an EndpointSlice of the built-in controller, except those that are terminating. */
 export function extractSlicePods({ metadata, endpoints }: EndpointSlice): readonly KeyedPod[] {
   const service = findServiceName(metadata);
-  if (service === null) return [];
+  if (service === null || getController(metadata) !== BUILT_IN_CONTROLLER) return [];
 
   return (endpoints ?? []).flatMap(({ addresses: [ip], nodeName: node, targetRef, conditions }) => {
     if (!ip || !node || targetRef?.kind !== 'Pod' || conditions?.terminating) return [];
@@ -46,20 +46,24 @@ export function extractSlicePods({ metadata, endpoints }: EndpointSlice): readon
   });
 }
 
-/** Extracts the IPs of all pods from an EndpointSlice, by readiness. Returns null if the slice has no pods. */
+/** Extracts the IPs of all endpoints from an EndpointSlice. Returns null if the slice has none. */
 export function extractServiceSlice(slice: EndpointSlice): ServiceSlice | null {
   const service = findServiceName(slice.metadata);
   if (service === null) return null;
 
-  const pods = (slice.endpoints ?? []).flatMap(
+  const endpoints = (slice.endpoints ?? []).flatMap(
     ({ addresses: [ip], nodeName, targetRef, conditions }) => {
+      const isTerminating = conditions?.terminating === true;
       // An absent `ready` means ready. With publishNotReadyAddresses, it is true even for a terminating pod.
-      const isReady = conditions?.ready !== false && !conditions?.terminating;
-      return ip && targetRef?.kind === 'Pod' ? { ip, nodeName, isReady } : [];
+      const isReady = conditions?.ready !== false && !isTerminating;
+      return ip ? { ip, nodeName, isReady, isTerminating, isPod: targetRef?.kind === 'Pod' } : [];
     },
   );
-  if (pods.length === 0) return null;
+  if (endpoints.length === 0) return null;
 
+  const pods = endpoints.filter(({ isPod }) => isPod);
+  const withoutPod = endpoints.filter(({ isPod }) => !isPod).map(({ ip }) => ip);
+  const terminating = pods.filter(({ isTerminating }) => isTerminating).map(({ ip }) => ip);
   const readyPods = pods.filter(({ isReady }) => isReady);
   const unreadyPods = pods.filter(({ isReady }) => !isReady);
   const ready = readyPods.map(({ ip }) => ip);
@@ -72,14 +76,29 @@ export function extractServiceSlice(slice: EndpointSlice): ServiceSlice | null {
   );
   const ports = (slice.ports ?? []).map(({ name }) => name ?? '');
   const targetPorts = (slice.ports ?? []).flatMap(({ port }) => port ?? []);
-  return { service, ports, targetPorts, ready, notReady, nodeByIP };
+  return {
+    service,
+    ports,
+    targetPorts,
+    ready,
+    notReady,
+    nodeByIP,
+    terminating,
+    ...(withoutPod.length > 0 && { withoutPod }),
+    ...(getController(slice.metadata) !== BUILT_IN_CONTROLLER && { isCustom: true }),
+  };
 }
 
-/** Returns a slice's Service as `NAMESPACE/NAME`, or null if the built-in controller does not manage the slice. */
+/** Returns a slice's Service as `NAMESPACE/NAME`. Returns null if it has none, or if the slice describes a secondary network. */
 function findServiceName(metadata: EndpointSlice['metadata']): string | null {
-  const { namespace, labels = {} } = metadata ?? {};
-  if (labels['endpointslice.kubernetes.io/managed-by'] !== BUILT_IN_CONTROLLER) return null;
-  return `${namespace}/${labels['kubernetes.io/service-name']}`;
+  const name = metadata?.labels?.['kubernetes.io/service-name'];
+  const controller = getController(metadata);
+  if (controller.endsWith(OVN_CONTROLLER_SUFFIX)) return null;
+  return name || controller === BUILT_IN_CONTROLLER ? `${metadata?.namespace}/${name}` : null;
+}
+
+function getController(metadata: EndpointSlice['metadata']): string {
+  return String(metadata?.labels?.['endpointslice.kubernetes.io/managed-by'] ?? '');
 }
 
 /** Selects the pods whose Node object does not exist, without duplicates. `selectPodNetworkPods` omits them. */

@@ -188,6 +188,7 @@ function hasOnlyGainedRoutes(settled: DeviceState, current: DeviceState): boolea
     routes: null,
     members: null,
     emptyPools: null,
+    fqdnTemplates: null,
     policies: null,
     dataGroups: null,
     partitionAccess: null,
