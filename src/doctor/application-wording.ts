@@ -1,7 +1,7 @@
 /** Puts the problems of applications into words, for the table of pools, the checks and `doctor trace`. */
 
 import type { Application, PoolProblem } from '../traffic/applications.ts';
-import { hasOnlyDisabledVirtualServers } from '../traffic/member-service.ts';
+import { hasOnlyDisabledVirtualServers, usesSnat } from '../traffic/member-service.ts';
 import { isMarkedDown } from '../traffic/member-state.ts';
 import type { Member } from '../traffic/pools.ts';
 import { toCanonicalIP } from '../traffic/service-index.ts';
@@ -36,7 +36,7 @@ export function describeLostMembers(losingPools: readonly Application[]): string
 
 /** Describes the problem of a pool in a short sentence without a full stop. Returns null if it has none. */
 export function describePoolProblem(application: Application, traffic: Traffic): string | null {
-  const { problem, pods, members } = application;
+  const { problem, pool, pods, members } = application;
   const affected = members
     .filter((member) => member.problem === problem)
     .map(({ member }) => member);
@@ -51,7 +51,10 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     'no-path': () => `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${nodes()}`,
     'node-silent': () => `Nothing responds on ${nodes()}`,
     obstructed: () => `The path to ${nodes()} is broken`,
-    'one-way': () => 'Replies do not return, and there is no SNAT',
+    'one-way': () =>
+      usesSnat(pool, 'none')
+        ? 'Replies do not return, and there is no SNAT'
+        : 'Replies do not return to the SNAT pool',
     misplaced: () => `${count(['is', 'are'])} in another route domain`,
     'monitor-down': () => `${count(['is', 'are'])} down on ${nodes()}`,
     stale: () => `${count(['has', 'have'])} no pod`,
@@ -61,17 +64,23 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     'node-not-ready': () => `Members on NotReady nodes are still selected: ${nodes()}`,
     'closed-node-port': () => `Closed node ports are still selected: ${nodes()}`,
     disabled: () => 'The members are disabled',
-    retired: () => 'Retired: no Service and no virtual server uses it',
+    retired: () =>
+      pool.mayBeSelectedByRule
+        ? 'Retired, unless an iRule selects it'
+        : 'Retired: no Service and no virtual server uses it',
     'virtual-server-disabled': () => 'The virtual server is disabled',
     'served-elsewhere': () => 'Only members outside this cluster serve',
     'missing-pods': () => 'Ready pods of the Service are not members',
     empty: () =>
       `${emptiness}, but ${pluralize(readyCount, 'pod')} ${readyCount === 1 ? 'is' : 'are'} ready`,
-    'empty-without-service': () => `${emptiness}, and its Service is unknown`,
-    'all-down': () =>
-      members.some(({ member }) => isMarkedDown(member))
+    'empty-without-service': () => `${emptiness}, and no Service was found for it`,
+    'all-down': () => {
+      if (members.some(({ isServing }) => isServing))
+        return 'The pods are down, and only a sorry server responds';
+      return members.some(({ member }) => isMarkedDown(member))
         ? 'Every member is down'
-        : 'No member serves',
+        : 'No member serves';
+    },
     'pods-lost-with-nodes': () => 'The pods were lost with their nodes',
     'pods-not-ready': () => 'No pod is ready',
     'no-endpoints': () => 'The Service has no endpoints',

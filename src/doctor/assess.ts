@@ -3,7 +3,7 @@
 
 import type { ProviderFilter } from '../plan/options.ts';
 import type { BigIp } from '../site/site.ts';
-import { type Application, evaluateApplications } from '../traffic/applications.ts';
+import { type Application, addObstructions } from '../traffic/applications.ts';
 import type { Member } from '../traffic/pools.ts';
 import { groupBy } from '../util/group-by.ts';
 import { withFullStop } from '../util/wording.ts';
@@ -34,7 +34,7 @@ export interface Assessment {
 
 interface AssessmentInput
   extends ImpactContext,
-    Pick<CheckContext, 'isSiteDerived' | 'publications'> {
+    Pick<CheckContext, 'isSiteDerived' | 'publications' | 'applications'> {
   /** Selects checks and providers, as `--only` does. */
   readonly isSelected: ProviderFilter;
   readonly renderFix: FixRenderer;
@@ -60,11 +60,11 @@ export function assessFindings(
   const applications = new Map(
     [...input.trafficByBigip].map(([name, traffic]) => {
       const finders = problems.map((problem) => createObstructionFinder(problem, traffic, input));
+      const isObstructed = (member: Member) => finders.some((finder) => finder(member));
+      const modelled = input.applications.get(name) ?? [];
       return [
         name,
-        evaluateApplications(traffic, (member) =>
-          finders.some((isObstructed) => isObstructed(member)),
-        ),
+        modelled.map((application) => addObstructions(application, isObstructed, traffic)),
       ];
     }),
   );

@@ -3,7 +3,7 @@ import { checkCisIsRunning } from './checks/cis-running.ts';
 import { checkPublications } from './checks/publications.ts';
 import { concludeDiagnosis, type Diagnosis, type DiagnosisOptions } from './diagnose.ts';
 import { Report } from './findings.ts';
-import { evaluatePublications } from './publications/results.ts';
+import { evaluateSite } from './site-model.ts';
 
 /** Checks CIS and its resources from the cluster alone, for `doctor --only cis` without a site file or a BIG-IP. */
 export function diagnoseCisOnly(
@@ -11,8 +11,7 @@ export function diagnoseCisOnly(
   formatCommand: Report['formatCommand'],
   options: DiagnosisOptions = {},
 ): Diagnosis {
-  const publications = evaluatePublications(observations, []);
-  const basis = { ...observations, localNode: null, trafficByBigip: new Map(), publications };
+  const basis = { ...observations, localNode: null, ...evaluateSite(observations) };
   const findings = Report.collect(formatCommand, (report) => {
     const { nodes } = observations.observed;
     if (!report.ensureReadOrReport('nodes-reachable', nodes, CIS_CHECKS)) return;

@@ -2,7 +2,7 @@
 
 import type { RuleId } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
-import type { ObstructionFinder } from '../traffic/member-service.ts';
+import type { ObstructionFinder } from '../traffic/applications.ts';
 import { formatMemberKey } from '../traffic/member-state.ts';
 import { isInMaintenance } from '../traffic/paths.ts';
 import type { Traffic } from '../traffic/traffic.ts';

@@ -3,16 +3,18 @@
 
 import type { ClusterView } from './cluster-view.ts';
 import {
+  hasLowerPriority,
   hasOnlyDisabledVirtualServers,
   MemberEvaluator,
   type MemberProblem,
   type MemberService,
-  type ObstructionFinder,
   type PoolBackend,
 } from './member-service.ts';
-import { isSelectable } from './member-state.ts';
+import { isMarkedDown, isSelectable } from './member-state.ts';
 import type { PodNode } from './pool-memory.ts';
+import type { Member } from './pools.ts';
 import type { ServicePod } from './service-index.ts';
+import { toCanonicalIP } from './service-index.ts';
 import type { Traffic } from './traffic.ts';
 
 /** What is wrong with a whole pool. If only members have a problem, the pool has that of its worst member. */
@@ -36,7 +38,7 @@ export type PoolProblem =
 
 export interface Application extends PoolBackend {
   readonly members: readonly MemberService[];
-  /** The number of members that serve clients, including foreign ones. */
+  /** The number of members that serve clients, including foreign ones, but not a sorry server that has replaced ready pods. */
   readonly servingCount: number;
   readonly problem: PoolProblem | null;
   /** How much of the application's traffic is lost if this BIG-IP is active. A problem without a loss is a warning. */
@@ -71,15 +73,23 @@ const HARMLESS_IF_DOWN: readonly (MemberProblem | null)[] = [
   'node-not-ready',
 ];
 
-/** @param isObstructed adds the faults that the checks of `doctor` have found outside the BIG-IP's routes */
-export function evaluateApplications(
-  traffic: Traffic,
-  isObstructed: ObstructionFinder = () => false,
-): Application[] {
+/** An obstruction explains these problems. A member with any other problem would not serve without the obstruction either. */
+const OBSTRUCTION_SYMPTOMS: readonly (MemberProblem | null)[] = [
+  null,
+  'node-silent',
+  'one-way',
+  'wrong-port',
+  'monitor-down',
+];
+
+/** Returns whether something that the model cannot see keeps clients from a member. */
+export type ObstructionFinder = (member: Member) => boolean;
+
+export function evaluateApplications(traffic: Traffic): Application[] {
   const pools = traffic.ownPools;
   if (pools.length === 0) return [];
 
-  const evaluator = new MemberEvaluator(traffic, isObstructed);
+  const evaluator = new MemberEvaluator(traffic);
   const endpoints = traffic.cluster.getEndpoints();
   const differences = traffic.poolDifferences ?? [];
   const incompletePools = new Set(
@@ -91,12 +101,65 @@ export function evaluateApplications(
       pods: (pool.service && endpoints?.listPods(...pool.services)) ?? null,
     };
     const members = pool.members.map((member) => evaluator.evaluate(member, backend));
-    const servingCount = members.filter(({ isServing }) => isServing).length;
-    const ownMembers = members.filter(({ member }) => member.kind !== 'foreign');
-    const { problem, loss } = conclude(backend, ownMembers, servingCount, traffic);
-    const lesserProblem = incompletePools.has(pool.path) ? 'missing-pods' : null;
-    return { ...backend, members, servingCount, problem: problem ?? lesserProblem, loss };
+    const application = sumUpMembers(backend, members, traffic);
+    const isOnlyIncomplete = application.problem === null && incompletePools.has(pool.path);
+    return isOnlyIncomplete ? { ...application, problem: 'missing-pods' } : application;
   });
+}
+
+/** Adds the faults that the checks of `doctor` have found outside the BIG-IP's routes. */
+export function addObstructions(
+  application: Application,
+  isObstructed: ObstructionFinder,
+  traffic: Traffic,
+): Application {
+  const isAffected = ({ member, problem }: MemberService) =>
+    member.kind !== 'foreign' && OBSTRUCTION_SYMPTOMS.includes(problem) && isObstructed(member);
+  if (!application.members.some(isAffected)) return application;
+
+  const members = application.members.map(
+    (service): MemberService =>
+      isAffected(service)
+        ? { ...service, problem: 'obstructed', isServing: false, losesTraffic: true }
+        : service,
+  );
+  return sumUpMembers(application, members, traffic);
+}
+
+function sumUpMembers(
+  backend: PoolBackend,
+  members: readonly MemberService[],
+  traffic: Traffic,
+): Application {
+  const sorryServers = listActiveSorryServers(members, backend);
+  const realMembers = members.filter((service) => !sorryServers.includes(service));
+  const servingCount = realMembers.filter(({ isServing }) => isServing).length;
+  const ownMembers = realMembers.filter(({ member }) => member.kind !== 'foreign');
+  return {
+    ...backend,
+    members,
+    servingCount,
+    ...conclude(backend, ownMembers, servingCount, traffic),
+  };
+}
+
+/** A sorry server has a lower priority than the application's pods, and gets their clients once monitors mark all of them as down. */
+function listActiveSorryServers(
+  members: readonly MemberService[],
+  { pods }: PoolBackend,
+): MemberService[] {
+  const downMembers = members
+    .map(({ member }) => member)
+    .filter((member) => member.kind !== 'foreign' && isMarkedDown(member));
+  if (downMembers.length === 0 || !pods?.some(({ isReady }) => isReady)) return [];
+
+  const podIPs = new Set(pods.map(({ ip }) => ip));
+  const isSorryServer = ({ member }: MemberService) =>
+    (member.kind === 'foreign' ||
+      (member.kind === 'pod' && !podIPs.has(toCanonicalIP(member.address)))) &&
+    downMembers.every((downMember) => hasLowerPriority(member, downMember));
+  const servingMembers = members.filter(({ isServing }) => isServing);
+  return servingMembers.every(isSorryServer) ? servingMembers : [];
 }
 
 function conclude(

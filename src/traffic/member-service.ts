@@ -4,6 +4,7 @@ import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addres
 import { type DeviceState, listRoutingProtocols } from '../model/bigip/device-state.ts';
 import type { AddressPath } from './address-paths.ts';
 import { formatMemberKey, isMarkedDown, isSelectable, provesPath } from './member-state.ts';
+import type { PoolFrontend } from './pool-usage.ts';
 import type { Member, Pool } from './pools.ts';
 import { Resolver } from './resolver.ts';
 import { type ServicePod, toCanonicalIP } from './service-index.ts';
@@ -18,7 +19,7 @@ export type MemberProblem =
   | 'node-silent'
   /** A fault that the BIG-IP's routes do not show, such as a missing return path, keeps clients from the member. */
   | 'obstructed'
-  /** Client packets reach the member without SNAT, and its replies do not return through the BIG-IP. */
+  /** Client packets leave for the member without SNAT or from a SNAT pool, and no reply returns to the BIG-IP. */
   | 'one-way'
   | 'misplaced'
   | 'monitor-down'
@@ -43,8 +44,8 @@ export interface MemberService {
   readonly losesTraffic: boolean;
 }
 
-/** Returns whether something that the model cannot see keeps clients from a member. */
-export type ObstructionFinder = (member: Member) => boolean;
+/** A rollout gives members these problems until CIS has updated the pool. */
+const OUTDATED_MEMBER_PROBLEMS: readonly MemberProblem[] = ['stale', 'other-service'];
 
 /** What is known about the Service behind a pool. */
 export interface PoolBackend {
@@ -62,10 +63,7 @@ export class MemberEvaluator {
   readonly #poolsOnClosedPort: ReadonlySet<string>;
   readonly #resolver: Resolver;
 
-  constructor(
-    readonly traffic: Traffic,
-    readonly isObstructed: ObstructionFinder,
-  ) {
+  constructor(readonly traffic: Traffic) {
     this.#findUntestedCarrier = createUntestedCarrierLookup(traffic);
     this.#addressPaths = new Map(traffic.addressPaths.map((path) => [path.address, path]));
     this.#oneWayMembers = new Set(traffic.options.pings?.oneWayMembers?.map(formatMemberKey));
@@ -99,9 +97,8 @@ export class MemberEvaluator {
     const absence = this.findWhyPodIsAbsent(member, backend);
     if (absence !== null) {
       const isDead = isSelected && this.isCertainlyDead(member, absence, backend);
-      // A rollout does not excuse a closed node port, which stays closed and selected afterwards.
       const isRollout =
-        absence !== 'closed-node-port' && (backend.pods?.some(({ isReady }) => !isReady) ?? false);
+        isDead && OUTDATED_MEMBER_PROBLEMS.includes(absence) && this.isRollingOut(backend);
       const isServing = isSelected && absence === 'stale' && !isDead;
       const losesTraffic = isDead && !isRollout && !hasOnlyDisabledVirtualServers(backend.pool);
       return { member, problem: absence, isServing, losesTraffic };
@@ -130,6 +127,31 @@ export class MemberEvaluator {
     };
   }
 
+  /** One pod that never becomes ready must not excuse any number of stale members, nor must a pod that is stuck on a lost node. */
+  private isRollingOut({ pool, pods }: PoolBackend): boolean {
+    const { cluster } = this.traffic;
+    const unreadyPods = pods?.filter(({ isReady }) => !isReady) ?? [];
+    if (unreadyPods.length === 0) return false;
+    if (
+      unreadyPods.some(({ isTerminating, node = '' }) => isTerminating && cluster.isNodeReady(node))
+    )
+      return true;
+
+    const outdatedMembers = pool.clusterMembers
+      .filter(isSelectable)
+      .filter((member) => member.endpoint === 'stale' || this.belongsToOtherService(member, pool));
+    return outdatedMembers.length <= unreadyPods.length;
+  }
+
+  /** A firewall may drop pings to all nodes, so a missing reply counts only if another node replies. */
+  private isNodeSilent(member: Member): boolean {
+    if (member.kind !== 'node' || this.findPingReply(member) !== false) return false;
+    const { cluster, options } = this.traffic;
+    return Object.entries(options.pings?.answers ?? {}).some(
+      ([ip, hasReplied]) => hasReplied && cluster.findNodeByAddress(ip) !== undefined,
+    );
+  }
+
   /** Without the Services, a node port that is down cannot be told from one that is closed on purpose. */
   private explainDownMember({ kind, endpoint }: Member): MemberProblem {
     const isNodePort = kind === 'node' && endpoint === 'unknown';
@@ -154,7 +176,11 @@ export class MemberEvaluator {
     const { cluster } = this.traffic;
     const ip = toCanonicalIP(member.address);
     if (!cluster.isPodNetworkAddress(ip))
-      return isMarkedDown(member) && !cluster.isEndpoint(ip) ? 'stale' : null;
+      return isMarkedDown(member) &&
+        !cluster.isEndpoint(ip) &&
+        !cluster.getEndpoints()?.hasEndpointWithoutPod(ip)
+        ? 'stale'
+        : null;
     if (cluster.isNodeReady(member.node ?? '') !== false || this.findPingReply(member)) return null;
     const losesClients = isSelectable(member) && this.findBreakage(member, pool) !== null;
     return losesClients ? null : 'node-not-ready';
@@ -175,18 +201,23 @@ export class MemberEvaluator {
     return pods.some((pod) => pod.isReady && mayServeNode(pod)) ? null : 'closed-node-port';
   }
 
-  private belongsToOtherService({ kind, address }: Member, pool: Pool): boolean {
+  private belongsToOtherService(member: Member, pool: Pool): boolean {
+    const { kind, address } = member;
     const { service } = pool;
     if (!this.traffic.cluster.areEndpointsCurrent) return false;
     if (kind !== 'pod' || service === null || service.foundBy === 'members') return false;
     const services =
       this.traffic.cluster.getEndpoints()?.listServicesOfPod(toCanonicalIP(address)) ?? [];
-    return services.length > 0 && !services.some((name) => pool.services.includes(name));
+    if (services.length === 0 || services.some((name) => pool.services.includes(name)))
+      return false;
+    // A sorry server is in the pool on purpose.
+    return !pool.members.some((other) => hasLowerPriority(member, other));
   }
 
   /** A stale member of a pool without a Service may be a pod that no Service selects. A pod that is not ready may still respond. */
   private isCertainlyDead(member: Member, absence: MemberProblem, backend: PoolBackend): boolean {
     const { pool, pods } = backend;
+    if (absence === 'node-not-ready') return !member.isChecking && this.isNodeSilent(member);
     if (this.traffic.cluster.state.areSlicesFromExport) return false;
     // If the Service has no ready pod at all, the pool is not at fault.
     if (absence === 'closed-node-port')
@@ -200,13 +231,22 @@ export class MemberEvaluator {
 
   private findBreakage(member: Member, pool: Pool): MemberProblem | null {
     if (!this.hasPath(member)) return 'no-path';
-    if (this.isObstructed(member)) return 'obstructed';
     if (this.isOnSilentNode(member)) return 'node-silent';
-    if (this.isUdpOnly(pool)) return null;
-    const lacksSnat = pool.virtualServers.some(
-      ({ snat, isEnabled }) => isEnabled && snat === 'none',
+    return this.losesReplies(member, pool) ? 'one-way' : null;
+  }
+
+  /** All members see the same addresses of a SNAT pool, so one that replies shows that those addresses have a return path. */
+  private losesReplies(member: Member, pool: Pool): boolean {
+    if (!this.#oneWayMembers.has(formatMemberKey(member)) || this.mayNeverReply(pool)) return false;
+    if (usesSnat(pool, 'none')) return true;
+
+    const { replyingPools = [], activeMembers = [] } = this.traffic.options.pings ?? {};
+    const hasReplied = (other: Member) =>
+      !this.#oneWayMembers.has(formatMemberKey(other)) &&
+      activeMembers.includes(toCanonicalIP(other.address));
+    return (
+      usesSnat(pool, 'pool') && !replyingPools.includes(pool.path) && !pool.members.some(hasReplied)
     );
-    return lacksSnat && this.#oneWayMembers.has(formatMemberKey(member)) ? 'one-way' : null;
   }
 
   private isOnSilentNode(member: Member): boolean {
@@ -222,8 +262,14 @@ export class MemberEvaluator {
     return evidence.proof === null && isNodeAtFault;
   }
 
-  /** A UDP Service, such as syslog, may never reply. */
-  private isUdpOnly({ path, service }: Pool): boolean {
+  /** A UDP application, such as syslog, may never reply. The Service decides only if the virtual servers do not name their protocol. */
+  private mayNeverReply({ path, service, virtualServers }: Pool): boolean {
+    const protocols = virtualServers
+      .filter(({ isEnabled }) => isEnabled)
+      .map(({ protocol }) => protocol);
+    if (protocols.includes('udp')) return true;
+    if (protocols.every((protocol) => protocol === 'tcp')) return false;
+
     const ports = service
       ? this.traffic.cluster.getServiceDirectory().listPortsNamedByPool(path, service)
       : [];
@@ -289,6 +335,10 @@ export function hasWrongPort(
   return kind !== 'load-balancer' && areKnown && !expectedPorts.includes(port);
 }
 
+export function hasLowerPriority(member: Member, other: Member): boolean {
+  return (member.priorityGroup ?? 0) < (other.priorityGroup ?? 0);
+}
+
 export function hasOnlyDisabledVirtualServers({ virtualServers }: Pool): boolean {
   return virtualServers.length > 0 && virtualServers.every(({ isEnabled }) => !isEnabled);
 }
@@ -298,4 +348,8 @@ function isUnroutable(address: string, resolver: Resolver, device: DeviceState):
   const egress = resolver.resolveAddress(address);
   if (egress !== null) return egress.target === null && !egress.isInTunnel;
   return listRoutingProtocols(device, parseRouteDomain(address))?.length === 0;
+}
+
+export function usesSnat({ virtualServers }: Pool, kind: PoolFrontend['snat']): boolean {
+  return virtualServers.some(({ snat, isEnabled }) => isEnabled && snat === kind);
 }

@@ -3,19 +3,25 @@
 
 import type { PoolScope } from '../cis/multi-cluster.ts';
 import { collectCisPartitions, doesCisTarget } from '../cis/partitions.ts';
-import type { Publication } from '../cis/publication.ts';
 import type { Lease } from '../flannel/lease.ts';
-import { isAddressInSubnet, parseBigipSubnet, parseRouteDomain } from '../model/bigip/addresses.ts';
+import {
+  appendRouteDomain,
+  isAddressInSubnet,
+  parseBigipSubnet,
+  parseRouteDomain,
+} from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getPartition } from '../model/bigip/full-paths.ts';
 import type { PoolMember, StaticRoute } from '../model/bigip/objects.ts';
-import { clearHostBits } from '../net/address.ts';
+import { getKnownNodes } from '../model/state.ts';
+import { clearHostBits, formatSubnet, parseSubnet } from '../net/address.ts';
 import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp } from '../site/site.ts';
 import { once } from '../util/once.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { listLeaseNodeIps } from './connected-networks.ts';
 import { isDefaultEntry } from './forwarding-table.ts';
-import { isMarkedDown, provesPath } from './member-state.ts';
+import { provesPath } from './member-state.ts';
 import { PacketTracer } from './packet-tracer.ts';
 import { isReached, type Reachability } from './reachability.ts';
 import { Resolver } from './resolver.ts';
@@ -39,28 +45,31 @@ type ReasonForOurs =
   | 'path-to-node'
   | 'endpoints'
   | 'cis-partition'
-  /** The pool is empty or all down, and the address of a resource that CIS watches leads to it. */
-  | 'publication'
-  /** The pool is empty or holds only pod addresses that are down, and the AS3 labels of a Service name it. */
-  | 'service-labels'
-  /** The pool is empty, lies in the partition of a CIS whose BIG-IP is unknown, and has the name that CIS gives to a Service's pool. */
-  | 'cis-pool-name'
-  /** The pool was ours in an earlier read, and is now empty or holds only pod addresses that are down. */
-  | 'remembered';
+  | PoolClaim;
+
+/** The reasons for which a pool that serves no client is ours, although its members do not show that. */
+const POOL_CLAIMS = [
+  /** The address of a resource that CIS watches leads to the pool. */
+  'publication',
+  'service-labels',
+  /** The pool has the name that CIS gives to a Service's pool, in a partition that this cluster uses. */
+  'cis-pool-name',
+  /** The pool was ours in an earlier read. */
+  'remembered',
+] as const;
+
+export type PoolClaim = (typeof POOL_CLAIMS)[number];
+
+/** A claim serves only the diagnosis. The safety gate protects the members of such a pool like foreign ones. */
+export function isOnlyClaimed({ reason }: PoolOwnership): boolean {
+  return POOL_CLAIMS.some((claim) => claim === reason);
+}
 
 /**
  * What a member's address stands for. `node` is a node's own address, as with a node port or a host-network pod. `misplaced` is a pod
  * or node of this cluster in a route domain without a path to it. A `foreign` member serves clients, but proves no path of this cluster.
  */
 export type MemberKind = 'pod' | 'node' | 'load-balancer' | 'misplaced' | 'foreign';
-
-/** What is known about the pools apart from their members, by pool path. */
-interface PoolClaims {
-  /** The pools that were ours in an earlier read. */
-  readonly rememberedPools: ReadonlySet<string> | undefined;
-  readonly publicationsByPool: ReadonlyMap<string, readonly Publication[]>;
-  readonly multiClusterScopes: ReadonlyMap<string, PoolScope>;
-}
 
 export class PoolOwnershipRules {
   readonly #routeDomain: number;
@@ -72,7 +81,7 @@ export class PoolOwnershipRules {
     readonly bigip: BigIp,
     readonly device: DeviceState,
     readonly cluster: ClusterView,
-    readonly claims: PoolClaims,
+    readonly multiClusterScopes: ReadonlyMap<string, PoolScope>,
   ) {
     this.#routeDomain = resolveDeviceNames(bigip).routeDomain;
     this.#resolver = new Resolver(device);
@@ -80,7 +89,7 @@ export class PoolOwnershipRules {
   }
 
   decideOwner(poolPath: string, members: readonly PoolMember[]): PoolOwnership {
-    if (this.claims.multiClusterScopes.get(poolPath) === 'other-cluster')
+    if (this.multiClusterScopes.get(poolPath) === 'other-cluster')
       return { owner: 'foreign', reason: 'other-cluster' };
 
     const localMembers = members.filter((member) => this.isInSiteRouteDomain(member));
@@ -122,8 +131,32 @@ export class PoolOwnershipRules {
       : 'foreign';
   }
 
+  /** Returns whether a member lies in a network in which this cluster has pods or nodes. */
+  isInClusterNetwork(member: PoolMember): boolean {
+    const { address } = member;
+    if (!this.isInSiteRouteDomain(member)) return false;
+    if (this.cluster.isInClusterCidr(address) || this.cluster.findLease(address)) return true;
+    return this.#getNodeNetworks().has(this.identifyNetwork(toCanonicalIP(address)));
+  }
+
+  /** Returns whether a member has an address of this cluster's pod range that no endpoint has, and that no route sends elsewhere. */
+  isVacantPodAddress(member: PoolMember): boolean {
+    const { cluster } = this;
+    const ip = toCanonicalIP(member.address);
+    const isInUse = cluster.isEndpoint(ip) || cluster.getEndpoints()?.hasEndpointWithoutPod(ip);
+    return cluster.areEndpointsCurrent && !isInUse && this.isFormerPodAddress(member);
+  }
+
+  /** Kubernetes does not report the prefix length of a node's network. Unless a self IP shows it, the usual /24 or /64 is assumed. */
+  private identifyNetwork(ip: string): string {
+    const entry = this.#resolver.resolveAddress(appendRouteDomain(ip, this.#routeDomain))?.entry;
+    if (entry?.kind === 'self-ip') return entry.object.path;
+    const subnet = parseSubnet(`${ip}/${ip.includes(':') ? 64 : 24}`);
+    return subnet ? formatSubnet(clearHostBits(subnet)) : ip;
+  }
+
   private isSharedByClusters(poolPath: string): boolean {
-    return this.claims.multiClusterScopes.get(poolPath) === 'shared';
+    return this.multiClusterScopes.get(poolPath) === 'shared';
   }
 
   private findReasonInOtherDomain(
@@ -152,36 +185,7 @@ export class PoolOwnershipRules {
       ips.length > 0 &&
       !ips.some((ip) => cluster.findLease(ip));
     if (holdsOnlyOtherClusters) return null;
-    if (this.#getCisPartitions().has(getPartition(poolPath))) return 'cis-partition';
-    // A standby cluster can have the same manifests, so they decide nothing about a pool that may serve clients.
-    return members.every(isMarkedDown) ? this.findClaimToDeadPool(poolPath, members) : null;
-  }
-
-  private findClaimToDeadPool(
-    poolPath: string,
-    members: readonly PoolMember[],
-  ): ReasonForOurs | null {
-    const { cluster, claims } = this;
-    const publications = claims.publicationsByPool.get(poolPath) ?? [];
-    if (publications.some(({ address, watchers }) => address !== null && watchers.length > 0))
-      return 'publication';
-
-    if (!members.every(({ address }) => cluster.isInClusterCidr(address))) return null;
-    if (cluster.getServiceDirectory().listLabelledServices(poolPath).length > 0)
-      return 'service-labels';
-    if (members.length === 0 && this.hasNameAndPartitionOfCis(poolPath)) return 'cis-pool-name';
-    return claims.rememberedPools?.has(poolPath) ? 'remembered' : null;
-  }
-
-  /** CIS often reads the URL of its BIG-IP from a Secret. Its partition alone then proves nothing, because many clusters use `k8s`. */
-  private hasNameAndPartitionOfCis(poolPath: string): boolean {
-    const { cisDeployments = [] } = this.cluster.state;
-    const withUnknownBigip = cisDeployments.filter(({ bigipHost }) => bigipHost === undefined);
-    const directory = this.cluster.getServiceDirectory();
-    return (
-      collectCisPartitions(withUnknownBigip).has(getPartition(poolPath)) &&
-      directory.findServiceOfPool(poolPath, [], () => false) !== null
-    );
+    return this.#getCisPartitions().has(getPartition(poolPath)) ? 'cis-partition' : null;
   }
 
   /**
@@ -264,6 +268,15 @@ export class PoolOwnershipRules {
     const network = entry.kind === 'route' ? entry.object.network : entry.object.address;
     return (parseBigipSubnet(network)?.length ?? 0) <= clusterCidr.length;
   }
+
+  readonly #getNodeNetworks = once(() => {
+    const { leases, state } = this.cluster;
+    const nodeIPs = [
+      ...leases.flatMap(listLeaseNodeIps),
+      ...getKnownNodes(state.nodes).flatMap(({ internalIPs }) => internalIPs),
+    ];
+    return new Set(nodeIPs.map((ip) => this.identifyNetwork(ip)));
+  });
 
   readonly #getTracer = once(() => {
     const { bigip, device, cluster } = this;

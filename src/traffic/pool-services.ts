@@ -4,6 +4,7 @@ import type { Publication } from '../cis/publication.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { PoolService } from './service-directory.ts';
+import { toCanonicalIP } from './service-index.ts';
 
 interface ServiceHints {
   /** The publications that the pool serves. */
@@ -37,9 +38,20 @@ export function findPoolServices(
       service: { name, foundBy: published.includes(name) ? 'publication' : 'labels' },
       services: declared,
     };
-  if (inferred) return { service: inferred, services: [inferred.name] };
+  if (inferred) {
+    const sharing = inferred.foundBy === 'members' ? listServicesOfMembers(members, cluster) : [];
+    return { service: inferred, services: [...new Set([inferred.name, ...sharing])] };
+  }
 
   return members.length === 0 && formerService !== undefined && exists(formerService)
     ? { service: { name: formerService, foundBy: 'members' }, services: [formerService] }
     : { service: null, services: [] };
+}
+
+/** Several Services can select the same pods, and a manually created pool can hold the pods of several Services. */
+function listServicesOfMembers(members: readonly PoolMember[], cluster: ClusterView): string[] {
+  const endpoints = cluster.getEndpoints();
+  return members.flatMap(
+    ({ address, port = 0 }) => endpoints?.listServicesByTarget(toCanonicalIP(address), port) ?? [],
+  );
 }

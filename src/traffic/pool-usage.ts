@@ -1,7 +1,8 @@
-import { listPoolDataGroupPaths } from '../model/bigip/cis-rules.ts';
+import { isCisRule, listPoolDataGroupPaths } from '../model/bigip/cis-rules.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
-import { getPartition } from '../model/bigip/full-paths.ts';
+import { getObjectName, getPartition } from '../model/bigip/full-paths.ts';
 import type { VirtualServer } from '../model/bigip/objects.ts';
+import { SNAT_RULE } from '../model/bigip/objects.ts';
 
 /** A virtual server that sends its clients to a pool. */
 export interface PoolFrontend extends Pick<VirtualServer, 'destination' | 'protocol' | 'rules'> {
@@ -18,6 +19,8 @@ export class PoolUsage {
   /** The partitions in which a virtual server has an iRule. An iRule can select any pool. */
   readonly #partitionsWithRules = new Set<string>();
   readonly #canRuleOutUse: boolean;
+  /** True if some virtual server has an iRule whose effect is unknown. Such a rule can select a pool in any partition. */
+  readonly hasCustomRule: boolean;
 
   constructor({ automap, otherVirtuals = [], policies, dataGroups, routes }: DeviceState) {
     const poolsByPolicy = new Map(policies?.map(({ path, pools }) => [path, pools]));
@@ -55,6 +58,7 @@ export class PoolUsage {
 
     const gatewayPools = routes.flatMap(({ pool }) => pool ?? []);
     this.#namedPools = new Set([...[...poolsByPolicy.values()].flat(), ...gatewayPools]);
+    this.hasCustomRule = virtualServers.some(({ server }) => server.rules?.some(isCustomRule));
     this.#canRuleOutUse = virtualServers.length > 0 && policies !== undefined;
   }
 
@@ -75,4 +79,9 @@ export class PoolUsage {
     frontends.push(frontend);
     this.#frontendsByPool.set(poolPath, frontends);
   }
+}
+
+/** The iRules that ship with a BIG-IP start with `_sys_`. */
+function isCustomRule(path: string): boolean {
+  return path !== SNAT_RULE && !isCisRule(path) && !getObjectName(path).startsWith('_sys_');
 }

@@ -10,6 +10,7 @@ import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { getMemberState, isMarkedDown, isSelectable, type MemberState } from './member-state.ts';
+import { PoolClaims } from './pool-claims.ts';
 import type { PoolMemory } from './pool-memory.ts';
 import { type MemberKind, type PoolOwnership, PoolOwnershipRules } from './pool-ownership.ts';
 import { findPoolServices } from './pool-services.ts';
@@ -51,6 +52,10 @@ export type Pool = PoolOwnership & {
   readonly services: readonly string[];
   /** True if neither the cluster nor the BIG-IP uses the pool any more. */
   readonly isRetired: boolean;
+  /** True if an iRule may select the pool, so that even a retired pool may have clients. */
+  readonly mayBeSelectedByRule: boolean;
+  /** True if no member of a pool that is not ours is up, and a weak sign ties the pool to this cluster. */
+  readonly mayBeOurs: boolean;
   /** True if the pool balances the API server or another service of the control plane, which says nothing about applications. */
   readonly isControlPlane: boolean;
   /** True if `ignorePools` in the site file names the pool. */
@@ -62,6 +67,12 @@ const CONTROL_PLANE_PORTS = [6443, 9345, 22623];
 
 /** The states of members that get connections, best first. */
 const RESPONSIVE_STATES: readonly MemberState[] = ['up', 'checking', 'unmonitored', 'disabled'];
+
+/** These reasons say only that the members do not show the pool to be ours. */
+const REASONS_WITHOUT_EVIDENCE: readonly PoolOwnership['reason'][] = [
+  'not-in-cluster',
+  'endpoints-not-read',
+];
 
 /** Evaluates all pools of a BIG-IP, sorted by path. */
 export function evaluatePools(
@@ -83,47 +94,54 @@ export function evaluatePools(
   const multiClusterScopes = classifyMultiClusterPools(paths, cisDeployments, [
     ...declaredClusters,
   ]);
-  const rules = new PoolOwnershipRules(bigip, device, cluster, {
-    rememberedPools,
-    publicationsByPool,
-    multiClusterScopes,
-  });
+  const rules = new PoolOwnershipRules(bigip, device, cluster, multiClusterScopes);
+  const observedPools = paths
+    .toSorted((a, b) => a.localeCompare(b))
+    .map((path) => {
+      const observedMembers = membersByPool.get(path) ?? [];
+      return { path, observedMembers, byMembers: rules.decideOwner(path, observedMembers) };
+    });
+  const ownPools = observedPools
+    .filter(({ byMembers }) => byMembers.owner === 'ours')
+    .map(({ path }) => path);
+  const claims = new PoolClaims(rules, { ownPools, rememberedPools, publicationsByPool });
   const usage = new PoolUsage(device);
   const cisPartitions = collectCisPartitions(cisDeployments);
   const ignoredPools = new Set(cluster.site.ignorePools);
 
-  return paths
-    .toSorted((a, b) => a.localeCompare(b))
-    .map((path): Pool => {
-      const observedMembers = membersByPool.get(path) ?? [];
-      const ownership = rules.decideOwner(path, observedMembers);
-      const members = observedMembers.map((member) =>
-        evaluateMember(member, rules.classifyMember(member, ownership), cluster),
-      );
-      const clusterMembers = members.filter(
-        ({ kind }) => kind !== 'foreign' && kind !== 'misplaced',
-      );
+  return observedPools.map(({ path, observedMembers, byMembers }): Pool => {
+    const claim = REASONS_WITHOUT_EVIDENCE.includes(byMembers.reason)
+      ? claims.weigh(path, observedMembers)
+      : null;
+    const ownership: PoolOwnership =
+      claim === null || claim === 'possible' ? byMembers : { owner: 'ours', reason: claim };
+    const members = observedMembers.map((member) =>
+      evaluateMember(member, rules.classifyMember(member, ownership), cluster),
+    );
+    const clusterMembers = members.filter(({ kind }) => kind !== 'foreign' && kind !== 'misplaced');
 
-      const { service, services } = findPoolServices(path, members, cluster, {
-        publications: publicationsByPool.get(path) ?? [],
-        formerService: formerServices?.get(path),
-      });
-      const isUnknownToCluster =
-        cluster.areEndpointsCurrent && service === null && !cisPartitions.has(getPartition(path));
-      return {
-        ...ownership,
-        path,
-        state: determinePoolState(clusterMembers, members, cluster.getEndpoints()),
-        members,
-        clusterMembers,
-        virtualServers: usage.listFrontends(path),
-        service: ownership.owner === 'foreign' ? null : service,
-        services: ownership.owner === 'foreign' ? [] : services,
-        isRetired: isUnknownToCluster && usage.isUnreferenced(path),
-        isControlPlane: clusterMembers.length > 0 && clusterMembers.every(isControlPlaneMember),
-        isIgnored: ignoredPools.has(path),
-      };
+    const { service, services } = findPoolServices(path, members, cluster, {
+      publications: publicationsByPool.get(path) ?? [],
+      formerService: formerServices?.get(path),
     });
+    const isUnknownToCluster =
+      cluster.areEndpointsCurrent && service === null && !cisPartitions.has(getPartition(path));
+    return {
+      ...ownership,
+      path,
+      state: determinePoolState(clusterMembers, members, cluster.getEndpoints()),
+      members,
+      clusterMembers,
+      virtualServers: usage.listFrontends(path),
+      service: ownership.owner === 'foreign' ? null : service,
+      services: ownership.owner === 'foreign' ? [] : services,
+      isRetired: isUnknownToCluster && usage.isUnreferenced(path),
+      mayBeSelectedByRule: usage.hasCustomRule,
+      mayBeOurs: claim === 'possible' && clusterMembers.length === 0 && !ignoredPools.has(path),
+      isControlPlane: clusterMembers.length > 0 && clusterMembers.every(isControlPlaneMember),
+      isIgnored: ignoredPools.has(path),
+    };
+  });
 }
 
 /** Returns whether there are members and none has a pod address, as with NodePort. The BIG-IP then needs no route to pods. */
@@ -154,7 +172,10 @@ function findPodState(ip: string, port: number | undefined, cluster: ClusterView
   const endpoints = cluster.getEndpoints();
   if (endpoints === null) return 'unknown';
   const isReady = endpoints.isPodReady(ip);
-  if (isReady === null) return cluster.areEndpointsCurrent ? 'stale' : 'unknown';
+  if (isReady === null)
+    return cluster.areEndpointsCurrent && !endpoints.hasEndpointWithoutPod(ip)
+      ? 'stale'
+      : 'unknown';
   if (!isReady) return 'not-ready';
   return endpoints.isWrongPort(ip, port) ? 'wrong-port' : 'ready';
 }

@@ -56,6 +56,21 @@ export class ServiceDirectory {
     return [...(this.#byLabelledPool.get(poolPath) ?? [])];
   }
 
+  /** Returns whether CIS would give a pool's name to the pool of some Service. */
+  hasCisPoolName(poolPath: string): boolean {
+    return listPoolNameForms(getObjectName(poolPath)).some((form) => this.#byCisPoolName.has(form));
+  }
+
+  isNodePort(port: number): boolean {
+    return this.#byNodePort.has(port);
+  }
+
+  /** Recognizes a name such as `web.shop.svc.cluster.local`, whatever the cluster's domain. */
+  isServiceDnsName(hostName: string): boolean {
+    const [, name, namespace] = /([^.]+)\.([^.]+)\.svc(?:\.|$)/.exec(hostName.toLowerCase()) ?? [];
+    return this.#byName.has(`${namespace}/${name}`);
+  }
+
   isLoadBalancerIP(ip: string): boolean {
     return this.#byLoadBalancerIP.has(ip);
   }

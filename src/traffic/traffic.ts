@@ -104,8 +104,20 @@ export class Traffic {
   get needsPodPaths(): boolean {
     if (this.clusterMembers.length > 0) return !hasOnlyNodeMembers(this.clusterMembers);
     const { cisDeployments = [] } = this.cluster.state;
-    const isNodePortMode = cisDeployments.length > 0 && cisDeployments.every(usesNodesAsMembers);
-    return !isNodePortMode;
+    if (cisDeployments.length > 0 && cisDeployments.every(usesNodesAsMembers)) return false;
+
+    // The members of replaced nodes are no longer in the cluster, but still show what kind of pools it has.
+    const directory = this.cluster.getServiceDirectory();
+    const formerMembers = this.pools
+      .filter(
+        ({ owner, mayBeOurs, isControlPlane }) =>
+          (owner === 'ours' || mayBeOurs) && !isControlPlane,
+      )
+      .flatMap(({ members }) => members);
+    return (
+      formerMembers.length === 0 ||
+      !formerMembers.every(({ port = 0 }) => directory.isNodePort(port))
+    );
   }
 
   /** The paths to the pod subnets in the BIG-IP's address families. */

@@ -5,7 +5,6 @@ import type { KnownCis } from '../../cis/releases.ts';
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import type { CisDeployment } from '../../model/cis.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import { evaluateApplications } from '../../traffic/applications.ts';
 import type { PoolDifference } from '../../traffic/pool-differences.ts';
 import { hasOnlyNodeMembers } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
@@ -162,12 +161,12 @@ export function suggestMovingMembersToRouteDomain(siteDomain: number): string {
 
 function summarizeMatchingPools(
   traffic: Traffic,
-  { cisCalls, publications }: CheckContext,
+  { cisCalls, publications, applications }: CheckContext,
 ): Outcome {
   const { pools, clusterPools, ownPools } = traffic;
   // `bigip-pools` reports these pools.
   const mismatchedPools = new Set(
-    evaluateApplications(traffic)
+    (applications.get(traffic.bigip.name) ?? [])
       .filter(
         ({ pool, members }) =>
           pool.isRetired ||
@@ -189,8 +188,12 @@ function summarizeMatchingPools(
   if (summaries.length > 0) return { status: 'pass', message: summaries.join(', and ') };
   if (clusterPools.length > 0)
     return { status: 'skip', message: 'see bigip-pools for the members of its pools' };
-  // `cis-publications` says why the pools of declared resources are missing.
-  if (ownPools.length > 0 || publications.some(isUnpublished))
+  // `cis-publications` says why the pools of declared resources are missing, and `bigip-pools` names those that may be ours.
+  if (
+    ownPools.length > 0 ||
+    publications.some(isUnpublished) ||
+    pools.some(({ mayBeOurs }) => mayBeOurs)
+  )
     return { status: 'skip', message: 'no pool of this cluster has members to compare' };
   if (!pools.some(({ isIgnored }) => isIgnored))
     return listCisDeployments(cisCalls).length > 0 ? NO_POOLS_FROM_CIS : NO_POOLS;

@@ -3,8 +3,8 @@
 import { usesNodesAsMembers } from '../../cis/deployment.ts';
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import { suggestIgnorePoolsEdit } from '../../site/snippets.ts';
 import type { Application, PoolProblem } from '../../traffic/applications.ts';
+import { usesSnat } from '../../traffic/member-service.ts';
 import { isMarkedDown } from '../../traffic/member-state.ts';
 import type { Member } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
@@ -20,9 +20,7 @@ import {
   suggestCisTroubleshooting,
   suggestMovingMembersToRouteDomain,
 } from './pool-members.ts';
-
-/** If there are more retired pools than this, the advice mentions `ignorePools` without listing them. */
-const MAX_SUGGESTED_POOLS = 3;
+import { suggestIgnoringPools } from './possible-pools.ts';
 
 interface AffectedPools {
   readonly applications: readonly Application[];
@@ -62,11 +60,10 @@ export function describeProblem(
     case 'misplaced':
       return describeMisplacedPools(pools, members, traffic);
     case 'one-way':
-      return {
-        message: `${name} sends client packets to ${addresses} in ${pools}, but gets none back. The virtual server has no SNAT, so the replies probably take the nodes' default route instead.`,
-        advice:
-          'Enable SNAT automap on the virtual server, or in the CIS resource that declares it. To keep the client addresses, make the nodes route them through the BIG-IP.',
-      };
+      return describeLostReplies(
+        `${name} sends client packets to ${addresses} in ${pools}, but gets none back.`,
+        applications,
+      );
     case 'monitor-down':
       return {
         message: `${name} marks ${addresses} in ${pools} as down. Other members serve.`,
@@ -113,14 +110,11 @@ export function describeProblem(
       };
     case 'virtual-server-disabled':
       return {
-        message: `${name}: every virtual server of ${pools} is disabled.`,
+        message: `${name}: every virtual server of ${pools} is disabled, or its virtual address is.`,
         advice: 'Enable it on the BIG-IP, or in the declaration that manages it.',
       };
     case 'retired':
-      return {
-        message: `${name}: no Service, virtual server or policy uses ${pools}.`,
-        advice: suggestIgnoringRetiredPools(applications, context),
-      };
+      return describeRetiredPools(affected);
     case 'served-elsewhere':
       return {
         message: `${name}: no member of ${pools} in this cluster is available. Only members outside the cluster serve clients.`,
@@ -224,18 +218,42 @@ function adviseOnEmptyPools(
   );
 }
 
-function suggestIgnoringRetiredPools(
+function describeLostReplies(
+  symptom: string,
   applications: readonly Application[],
-  { site, isSiteDerived }: CheckContext,
-): string {
-  const advice = 'If the pool is no longer needed, its owner can delete it.';
-  if (isSiteDerived) return advice;
-  if (applications.length > MAX_SUGGESTED_POOLS)
-    return `${advice} To ignore it instead, list it under ignorePools in the site file.`;
-  return `${advice} It can also be ignored. ${suggestIgnorePoolsEdit(
-    applications.map(({ pool }) => pool.path),
-    site,
-  )}`;
+): Pick<CheckDetails, 'message' | 'advice'> {
+  if (!applications.some(({ pool }) => usesSnat(pool, 'none'))) {
+    return {
+      message: `${symptom} The virtual server uses a SNAT pool, whose addresses the monitors and pings do not test.`,
+      advice:
+        'Make the nodes route the addresses of the SNAT pool to the BIG-IP, and allow those addresses in network policies and firewalls.',
+    };
+  }
+  return {
+    message: `${symptom} The virtual server has no SNAT, so the replies probably take the nodes' default route instead.`,
+    advice:
+      'Enable SNAT automap on the virtual server, or in the CIS resource that declares it. To keep the client addresses, make the nodes route them through the BIG-IP.',
+  };
+}
+
+function describeRetiredPools({
+  applications,
+  traffic,
+  context,
+}: AffectedPools): Pick<CheckDetails, 'message' | 'advice'> {
+  const message = `${traffic.bigip.name}: no Service, virtual server or policy uses ${formatPoolsOf(applications)}.`;
+  const alternative = context.isSiteDerived
+    ? ''
+    : ` It can also be ignored. ${suggestIgnoringPools(listPoolPaths(applications), context)}`;
+  if (!applications.some(({ pool }) => pool.mayBeSelectedByRule))
+    return {
+      message,
+      advice: `If the pool is no longer needed, its owner can delete it.${alternative}`,
+    };
+  return {
+    message: `${message} An iRule may still select such a pool, which was not checked.`,
+    advice: `Search the iRules for the pool's name, to find out whether the pool has clients.${alternative}`,
+  };
 }
 
 export function formatPoolsOf(applications: readonly Application[]): string {

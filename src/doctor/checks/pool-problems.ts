@@ -114,10 +114,15 @@ function reportDownPools(
   const nodeNote =
     silentNodes.length > 0 ? ` No pod on ${truncatedList(silentNodes)} is up in any pool.` : '';
 
+  const hasSorryServer = applications.some((application) =>
+    application.members.some(({ isServing }) => isServing),
+  );
+  const exception = hasSorryServer ? ', except a sorry server of lower priority' : '';
+
   const kind = applications[0] && classifyDownPool(applications[0], traffic);
   const causeIds = kind === 'beside-working-pods' ? PER_POD_CAUSES : undefined;
   context.report.problem('bigip-pools', {
-    message: `${bigipName} marks every member of ${formatPoolsOf(applications)} as down.${nodeNote}`,
+    message: `${bigipName} marks every member of ${formatPoolsOf(applications)} as down${exception}.${nodeNote}`,
     subjects: [bigipName],
     advice: suggestFixForDownMembers(members, traffic, context),
     pools: listPoolPaths(applications),

@@ -2,7 +2,7 @@
 
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import { getRouteDomain } from '../../site/route-domain.ts';
-import { type Application, evaluateApplications } from '../../traffic/applications.ts';
+import type { Application } from '../../traffic/applications.ts';
 import { isMarkedDown, type MemberState, provesPath } from '../../traffic/member-state.ts';
 import type { NodePaths } from '../../traffic/paths.ts';
 import type { Member, Pool, PoolState } from '../../traffic/pools.ts';
@@ -14,6 +14,7 @@ import { BREAKS_NOTHING, packetLossOn } from '../findings.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
 import { formatPools } from './pool-members.ts';
 import { isEveryMemberDown, reportPoolProblems } from './pool-problems.ts';
+import { reportPossiblePools } from './possible-pools.ts';
 
 const CHECK_ID = 'bigip-pools';
 
@@ -27,7 +28,8 @@ const OTHER_STATE_LABELS: readonly (readonly [MemberState, string])[] = [
 
 /** Reports the health of a BIG-IP's pools, including each pool and each node whose members are all down. */
 export function checkPoolHealth(traffic: Traffic, context: CheckContext): void {
-  const applications = evaluateApplications(traffic);
+  const applications = context.applications.get(traffic.bigip.name) ?? [];
+  reportPossiblePools(traffic, context);
   if (applications.length === 0) {
     reportNoPools(traffic, context);
     return;

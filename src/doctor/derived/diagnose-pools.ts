@@ -9,8 +9,8 @@ import {
   runBigipToPodChecks,
 } from '../diagnose.ts';
 import { Report } from '../findings.ts';
-import { evaluatePublications } from '../publications/results.ts';
 import { markHiddenPools } from '../restricted-access.ts';
+import { evaluateSite } from '../site-model.ts';
 import { modelSiteTraffic } from '../site-traffic.ts';
 import type { Derivation } from './derivation.ts';
 
@@ -27,7 +27,7 @@ export function diagnosePoolsOnly(
   const { site, observed } = observations;
   const leases = getLeasesForReachability(observed, site);
   const trafficByBigip = modelSiteTraffic(observations, leases, true);
-  const publications = evaluatePublications(observations, [...trafficByBigip.values()]);
+  const model = evaluateSite(observations, trafficByBigip);
 
   const findings = Report.collect(formatCommand, (report) => {
     if (report.ensureReadOrReport('nodes-reachable', observed.nodes, [])) {
@@ -44,12 +44,8 @@ export function diagnosePoolsOnly(
     }
     report.skip('bigip-routes', { message, subjects: [...observed.bigips.keys()] });
 
-    const context = { ...observations, report, leases, trafficByBigip, publications };
+    const context = { ...observations, report, leases, ...model };
     runBigipToPodChecks(null, leases && { ...context, leases }, context);
   });
-  return concludeDiagnosis(
-    { ...observations, localNode: null, trafficByBigip, publications },
-    findings,
-    options,
-  );
+  return concludeDiagnosis({ ...observations, localNode: null, ...model }, findings, options);
 }

@@ -2,6 +2,7 @@ import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { Risk } from '../../model/risk.ts';
 import { formatSubnet } from '../../net/address.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
+import { isOnlyClaimed } from '../../traffic/pool-ownership.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import type { CoveredSubnet } from '../../traffic/wider-routes.ts';
 import { truncatedList } from '../../util/wording.ts';
@@ -36,7 +37,7 @@ export function assessDivertedForeignMembers(
 
   const foreignPools = new Set(
     traffic.pools
-      .filter(({ owner, isRetired }) => owner === 'foreign' && !isRetired)
+      .filter((pool) => (pool.owner === 'foreign' || isOnlyClaimed(pool)) && !pool.isRetired)
       .map(({ path }) => path),
   );
   const diverted = untested.filter(

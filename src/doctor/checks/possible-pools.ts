@@ -1,0 +1,29 @@
+import { suggestIgnorePoolsEdit } from '../../site/snippets.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
+import type { CheckContext } from '../check-context.ts';
+import { formatPools } from './pool-members.ts';
+
+/** If there are more pools than this, the advice mentions `ignorePools` without listing them. */
+const MAX_SUGGESTED_POOLS = 3;
+
+/** Names the pools in which no member responds, and which only a weak sign ties to this cluster. */
+export function reportPossiblePools({ bigip, pools }: Traffic, context: CheckContext): void {
+  const paths = pools.filter(({ mayBeOurs }) => mayBeOurs).map(({ path }) => path);
+  if (paths.length === 0) return;
+
+  context.report.warn('bigip-pools', {
+    message: `${bigip.name}: no member is up in ${formatPools(paths)}, which may belong to this cluster. A name, label or node port matches a Service, but no member is a pod or node of this cluster.`,
+    subjects: [bigip.name],
+    pools: paths,
+    advice: `If a pool is this cluster's, find out why its members are not updated. A pool of another cluster, such as one that is switched off, can be ignored. ${suggestIgnoringPools(paths, context)}`,
+  });
+}
+
+export function suggestIgnoringPools(
+  paths: readonly string[],
+  { site, isSiteDerived }: CheckContext,
+): string {
+  return isSiteDerived || paths.length > MAX_SUGGESTED_POOLS
+    ? 'List it under ignorePools in the site file.'
+    : suggestIgnorePoolsEdit(paths, site);
+}
