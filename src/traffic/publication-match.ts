@@ -1,7 +1,8 @@
 // Follows each publication through a BIG-IP as a request would travel: to a virtual server by its address, and to a pool by its host and
 // path. The names of pools are only a fallback, because they change between releases of CIS.
 
-import { findServicePort, type Publication } from '../cis/publication.ts';
+import { extractNamespace, findServicePort, type Publication } from '../cis/publication.ts';
+import { listSelectedServices } from '../cis/readers/ingress-link.ts';
 import { type DeviceState, findUnreadPart } from '../model/bigip/device-state.ts';
 import { getPartition } from '../model/bigip/full-paths.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
@@ -90,9 +91,10 @@ export class PublicationMatcher {
         publication,
         this.selector.findListeners({ ...publication, address }),
       );
-    if (host !== null) {
+    // The BIG-IP has no rule for the host of a default backend, a TransportServer or an IngressLink.
+    if (host !== null && publication.scheme !== null && !publication.isDefaultBackend) {
       const listeners = this.selector.findListenersByHost(host, port);
-      if (listeners.length > 0 || this.device.policies !== undefined)
+      if (listeners.length > 0 || this.selector.areHostsKnown())
         return this.matchListeners(publication, listeners);
     }
     return this.matchWithoutAddress(publication);
@@ -132,9 +134,10 @@ export class PublicationMatcher {
     const selectedPools = selection.pools.map(({ path }) => path);
 
     // CIS leaves a backend without weight out of the split, which is what the resource asks for.
-    if (publication.weight === 0 && selection.isSplit) return { ...base, state: 'published' };
+    if (publication.weight === 0 && selection.isSplit && selectedPools.length > 0)
+      return { ...base, state: 'published' };
 
-    const pools = this.filterServingPools(publication, selectedPools);
+    const pools = this.filterServingPools(publication, listener, selectedPools);
     if (pools.length > 0) return { ...base, state: 'published', pools };
 
     if (selection.doubt !== null) {
@@ -165,22 +168,41 @@ export class PublicationMatcher {
   /** Prefers the pools that are known to belong to the Service. Without one, a pool that belongs to no known Service will do. */
   private filterServingPools(
     publication: Publication,
+    listener: Listener,
     pools: readonly string[],
   ): readonly string[] {
     const { service } = publication;
     const poolsOfService = pools.filter(
-      (pool) =>
-        this.listServices(pool).has(service ?? '') && !this.isForOtherPort(pool, publication),
+      (pool) => this.isPoolOfBackend(pool, publication) && !this.isForOtherPort(pool, publication),
     );
     if (poolsOfService.length > 0) return poolsOfService;
 
     const isInOtherCluster =
       service === null && publication.watchers.some((cis) => cis.multiCluster);
-    return isInOtherCluster ? pools : pools.filter((pool) => this.listServices(pool).size === 0);
+    if (isInOtherCluster) return pools;
+
+    // CIS creates a pool in the partition of its virtual server.
+    const partition = getPartition(listener.path);
+    return pools.filter(
+      (pool) => this.listServices(pool).size === 0 && getPartition(pool) === partition,
+    );
+  }
+
+  /** An IngressLink names no Service if its selector matches several, or if the Services were not read. */
+  private isPoolOfBackend(pool: string, { service, resource }: Publication): boolean {
+    const poolServices = this.listServices(pool);
+    if (service !== null) return poolServices.has(service);
+    if (resource.serviceSelector === undefined) return false;
+
+    return [...poolServices]
+      .filter((name) => extractNamespace(name) === extractNamespace(resource.name))
+      .map((name) => this.cluster.getServiceDirectory().get(name))
+      .some((candidate) => !candidate || listSelectedServices(resource, [candidate]).length > 0);
   }
 
   private isForOtherPort(pool: string, publication: Publication): boolean {
-    const service = this.cluster.getServiceDirectory().get(publication.service ?? '');
+    const directory = this.cluster.getServiceDirectory();
+    const service = directory.get(publication.service ?? '');
     const wantedPort = service && findServicePort(service, publication.servicePort);
     // The number of a named target port is not in the Service.
     if (!service || typeof wantedPort?.targetPort !== 'number') return false;
@@ -188,7 +210,11 @@ export class PublicationMatcher {
     const members = this.#membersByPool.get(pool) ?? [];
     const isUsed = ({ targetPort, nodePort }: KubeServicePort) =>
       members.some(({ port }) => port !== undefined && (port === targetPort || port === nodePort));
-    return !isUsed(wantedPort) && service.ports.some(isUsed);
+    // Several Services can select the same pods on different ports.
+    const knownPorts = [...this.listServices(pool)].flatMap(
+      (name) => directory.get(name)?.ports ?? [],
+    );
+    return !isUsed(wantedPort) && knownPorts.some(isUsed);
   }
 
   private listPoolsOfService({ service }: Publication, partition: string | null): string[] {

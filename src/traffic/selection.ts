@@ -105,6 +105,13 @@ export class PoolSelector {
     return [];
   }
 
+  /** Returns false if a policy or data group that was not read may name a host that `findListenersByHost` cannot find. */
+  readonly areHostsKnown = once(
+    () =>
+      this.device.policies !== undefined &&
+      !this.#listeners.some((listener) => this.hasUnreadObjects(listener)),
+  );
+
   select(listener: Listener, request: ClientRequest): Selection {
     const selection = this.selectByKnownObjects(listener, request);
     if (this.hasUnreadObjects(listener)) return { ...selection, doubt: 'unread' };

@@ -9,12 +9,14 @@ export function readVirtualServer(parts: ResourceParts): ResourceFields {
   const hosts = [...new Set([readHost(spec), ...aliases])];
 
   const rules: Partial<ResourceRule>[] = readList(spec, 'pools').flatMap((pool) => {
-    const path = readText(pool, 'path') ?? null;
+    const declaredPath = readText(pool, 'path') ?? null;
+    // With `rewriteAppRoot`, the root path only redirects, and its pool serves the target of the redirect.
+    const path = declaredPath === '/' ? (readText(spec, 'rewriteAppRoot') ?? '/') : declaredPath;
     return readPoolBackends(pool, namespace).map((backend) => ({ ...backend, path }));
   });
-  // The default pool can also be an existing pool of the BIG-IP, which has no Service.
+  // The default pool can also be an existing pool of the BIG-IP, which does not belong to the cluster.
   const defaultPool = readField(spec, 'defaultPool');
-  if (defaultPool) {
+  if (defaultPool && readText(defaultPool, 'reference') !== 'bigip') {
     for (const backend of readPoolBackends(defaultPool, namespace))
       rules.push({ ...backend, isDefaultBackend: true });
   }

@@ -37,6 +37,8 @@ export function describeGap({
     case 'no-virtual-server':
       return `No virtual server accepts requests for ${entryPoint}.`;
     case 'no-pool':
+      if (selection?.isSplit)
+        return `Every backend of ${entryPoint} has a weight of 0 on the BIG-IP.`;
       if (listener) return `Virtual server ${listener.path} selects no pool for ${entryPoint}.`;
       return publication.poolPath
         ? `Pool ${publication.poolPath} does not exist.`
