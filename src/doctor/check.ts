@@ -149,9 +149,9 @@ export function isHealthy(checks: readonly Check[]): boolean {
 
 /**
  * Returns the failure to fix first, which is the first one along a packet's path among those with the worst effect. A failure that keeps
- * other checks from running is never passed over.
+ * other checks from running is not passed over, except for an unreachable BIG-IP while another one loses traffic.
  */
-export function findFirstFailure<C extends Pick<Check, 'status' | 'effect'>>(
+export function findFirstFailure<C extends Pick<Check, 'id' | 'status' | 'effect'>>(
   checks: readonly C[],
 ): C | undefined {
   const failures = checks.filter(({ status }) => status === 'fail');
@@ -159,7 +159,14 @@ export function findFirstFailure<C extends Pick<Check, 'status' | 'effect'>>(
   const worstEffect = effects.find((candidate) =>
     failures.some(({ effect }) => effect === candidate),
   );
-  return failures.find(({ effect }) => effect === undefined || effect === worstEffect);
+  const wasAnyBigipRead = checks.some(
+    ({ id, status }) => id === 'bigip-reachable' && status !== 'fail' && status !== 'skip',
+  );
+  const canWait = (id: CheckId) =>
+    id === 'bigip-reachable' && wasAnyBigipRead && worstEffect === 'lost';
+  return failures.find(({ id, effect }) =>
+    effect === undefined ? !canWait(id) : effect === worstEffect,
+  );
 }
 
 export function hasNoPacketLoss({

@@ -22,6 +22,11 @@ export function mayBeWrongCluster(input: ClusterEvidence): boolean {
   return input.isSiteDerived === true || ![...input.trafficByBigip.values()].some(matchesCluster);
 }
 
+/** Returns whether neither a pool nor the routes or tunnel lead to this cluster, so that replies to pings may come from another one. */
+export function mayRepliesBeForeign({ trafficByBigip, observed }: ClusterEvidence): boolean {
+  return mayBeWrongCluster({ trafficByBigip, observed, isSiteDerived: false });
+}
+
 /** Returns whether the cluster has resources for CIS, and a CIS that names the BIG-IP. Their causes then explain the lack of pools. */
 function awaitsPublications({ cluster, bigip, device, publications }: Traffic): boolean {
   if (publications.length === 0) return false;

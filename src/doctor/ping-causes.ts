@@ -3,12 +3,11 @@ import { getObservedLeases } from '../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { getObservedDevice } from '../model/state.ts';
-import { describeMissingObject } from '../plan/bigip/path-wording.ts';
 import type { BigIp } from '../site/site.ts';
 import type { Check, CheckId } from './check.ts';
 import { CHECK_ID_BY_RESOURCE_KIND } from './checks/drift.ts';
+import { describeFault } from './checks/reachability.ts';
 import type { Diagnosis } from './diagnose.ts';
-import { describeWrongGateway } from './paths/wrong-gateway.ts';
 import type { PingDestination } from './ping.ts';
 
 /** These checks test end to end whether packets arrive. */
@@ -95,8 +94,6 @@ function explainLostPing(
   if (rootCause) return rootCause;
 
   const { remediation, advice } = related ?? {};
-  const fault =
-    describeWrongGateway(trace, traffic) ?? `it is missing ${describeMissingObject(trace)}`;
-  const message = `${name} cannot reach ${address} on ${lease.name}, because ${fault}.`;
+  const message = `${name} cannot reach ${address} on ${lease.name}, because ${describeFault([trace], traffic)}.`;
   return { ...failure, id, message, remediation, advice };
 }

@@ -28,6 +28,8 @@ export interface Silence {
 
 interface SilenceCause {
   readonly title: string;
+  /** True if the cause affects single applications, and not the path to them. */
+  readonly isInApplication?: true;
   readonly applies: (silence: Silence) => boolean;
   readonly hint: (silence: Silence) => string;
 }
@@ -60,8 +62,10 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   {
     title: 'A host firewall drops forwarded packets',
     applies: affectsWholeNodes,
-    hint: () =>
-      'On the node, check that net.ipv4.ip_forward is 1, and that the FORWARD chain accepts traffic from the BIG-IP.',
+    hint: ({ doPodsAnswerPings }) =>
+      doPodsAnswerPings
+        ? "On the node, check that the FORWARD chain accepts the BIG-IP's connections, and not only its pings."
+        : 'On the node, check that net.ipv4.ip_forward is 1, and that the FORWARD chain accepts traffic from the BIG-IP.',
   },
   {
     title: "A firewall blocks the tunnel's UDP port",
@@ -71,12 +75,14 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   },
   {
     title: 'A network policy blocks the BIG-IP',
+    isInApplication: true,
     applies: () => true,
     hint: (silence) =>
       `Allow the BIG-IP's self IPs and SNAT addresses.${usesTunnel(silence) ? '' : ' The bigip-self-ip check shows the rule to add.'}`,
   },
   {
     title: 'The pods do not answer the monitor',
+    isInApplication: true,
     applies: ({ areMonitorsDown }) => areMonitorsDown,
     hint: () =>
       "Check that they listen on the monitored port, and that the pool's monitor expects their response.",
@@ -107,7 +113,7 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
 /** Lists the causes that fit, with the affected Services and a command that tests one of the pods. */
 export function adviseOnSilence(silence: Silence, formatCommand: (args: string) => string): string {
   const { services, exampleIP, doNeighboursRespond } = silence;
-  const causes = SILENCE_CAUSES.filter(({ applies }) => applies(silence));
+  const causes = listLikelyCauses(silence);
   const introduction = [
     ...(services.length > 0 ? [`This affects ${truncatedList(services)}.`] : []),
     ...(doNeighboursRespond ? ['Other pods on the same nodes are up.'] : []),
@@ -124,6 +130,17 @@ export function adviseOnSilence(silence: Silence, formatCommand: (args: string) 
         ]
       : []),
   ].join('\n');
+}
+
+/** If the pods reply to pings while other pods pass their monitors, the application is more likely at fault than the path. */
+function listLikelyCauses(silence: Silence): SilenceCause[] {
+  const causes = SILENCE_CAUSES.filter(({ applies }) => applies(silence));
+  const isAnyPodUp = silence.traffic.paths.some(({ evidence }) => evidence.monitor === 'up');
+  if (!silence.doPodsAnswerPings || !isAnyPodUp) return causes;
+  return [
+    ...causes.filter(({ isInApplication }) => isInApplication),
+    ...causes.filter(({ isInApplication }) => !isInApplication),
+  ];
 }
 
 /** Lists the tunnel's endpoints to which only the default route leads, unless the tunnel is known to work. */
@@ -157,5 +174,5 @@ export function describeMacComparison({ bigip, device, cluster }: Traffic): stri
   const lease = cluster.allLeases.find((candidate) => isBigipLease(candidate, bigip));
   const mac = lease && getLeaseVtepMac(lease);
   const holder = storesSubnetsInKubernetes(cluster.site) ? 'Node' : 'lease';
-  return `The ${holder} of ${bigip.name} has ${mac ?? 'no MAC'}. Compare that with the output of \`tmsh show net tunnels tunnel ${device.tunnel?.path} all-properties\`.`;
+  return `The ${holder} of ${bigip.name} has ${mac ?? 'no MAC'}. Compare that with the output of \`tmsh show net tunnels tunnel ${quoteShellWord(device.tunnel?.path ?? 'NAME')} all-properties\`.`;
 }

@@ -5,16 +5,16 @@ import { findUnreadPart } from '../model/bigip/device-state.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import type { Application, PoolProblem } from '../traffic/applications.ts';
 import { hasOnlyDisabledVirtualServers } from '../traffic/member-service.ts';
-import { isMarkedDown, provesPath } from '../traffic/member-state.ts';
-import { isInMaintenance } from '../traffic/paths.ts';
+import { hasAnsweredMonitor, isMarkedDown, provesPath } from '../traffic/member-state.ts';
+import { type Destination, isInMaintenance } from '../traffic/paths.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 import { groupBy } from '../util/group-by.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import { describeLostMembers, nameApplication } from './application-wording.ts';
-import { type Check, findFirstFailure } from './check.ts';
+import { type Check, type CheckId, findFirstFailure } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import { isProviderNeededForChecks } from './check-selection.ts';
-import { listBigipsWithoutPools } from './cluster-identity.ts';
+import { listBigipsWithoutPools, mayRepliesBeForeign } from './cluster-identity.ts';
 import { isUnpublished, listResourceNames } from './publications/results.ts';
 
 export interface Verdict {
@@ -29,7 +29,9 @@ export interface Verdict {
 
 interface VerdictInput
   extends Pick<CheckContext, 'site' | 'observed' | 'trafficByBigip' | 'publications'> {
+  /** The results that `--only` selects. */
   readonly checks: readonly Check[];
+  readonly allChecks: readonly Check[];
   readonly applications: ReadonlyMap<string, readonly Application[]>;
   readonly isSelected: ProviderFilter;
 }
@@ -56,6 +58,9 @@ const APPLICATION_WARNINGS: Partial<Record<PoolProblem, string>> = {
   'closed-node-port': 'has members whose node port is closed',
 };
 
+/** These checks report the monitors and pings that verify traffic. */
+const EVIDENCE_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-to-pods'];
+
 export function reachVerdict(input: VerdictInput): Verdict {
   const { checks, trafficByBigip, applications } = input;
   const failures = checks.filter(({ status }) => status === 'fail');
@@ -71,9 +76,6 @@ export function reachVerdict(input: VerdictInput): Verdict {
   const losses = liveApplications.filter(({ loss }) => loss !== null);
   // Without the pools, only the checks can show a loss.
   if (losses.length > 0 || failures.some(({ effect }) => effect === 'lost')) {
-    const nextStep = firstFailure
-      ? `Start with the failed check ${firstFailure.id}.`
-      : 'Run doctor without --only to find the cause.';
     return {
       traffic: 'lost',
       atRisk,
@@ -81,29 +83,91 @@ export function reachVerdict(input: VerdictInput): Verdict {
       message: [
         `Traffic is lost${describeLosses(losses, liveApplications)}.`,
         ...unpublishedNote,
-        nextStep,
+        ...describePossiblePools(testedUnits),
+        pointToCauseOfLoss(input),
       ].join(' '),
     };
   }
 
   const doubt = explainMissingEvidence(testedUnits, input);
+  const isVerified = doubt === null && activeUnits.length > 0;
   const sentences = [
-    doubt === null
-      ? `Traffic is verified ${describeCoverage(testedUnits, input)}.`
-      : `Traffic is not verified: ${doubt}.`,
-    ...describeActiveUnits(activeUnits, input),
+    ...describeVerification(testedUnits, doubt, input),
+    ...(isVerified ? describeUdpEvidence(testedUnits) : []),
+    ...(isVerified ? describeUnselectedEvidence(input) : []),
     ...describeMissingPools(input),
+    ...describePossiblePools(testedUnits),
     ...unpublishedNote,
     ...describeApplications('Not serving', APPLICATION_STATES, liveApplications),
     ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
     ...(firstFailure ? describeRisk(firstFailure, doubt === null, input) : []),
   ];
   return {
-    traffic: doubt === null ? 'verified' : 'not-verified',
+    traffic: isVerified ? 'verified' : 'not-verified',
     atRisk,
     unpublished: unpublished.length,
     message: sentences.join(' '),
   };
+}
+
+/** @param doubt the reason why the units have no evidence of working traffic, if there is one */
+function describeVerification(
+  units: readonly Traffic[],
+  doubt: string | null,
+  input: VerdictInput,
+): string[] {
+  const activeUnits = units.filter(({ isActive }) => isActive);
+  if (doubt !== null)
+    return [`Traffic is not verified: ${doubt}.`, ...describeActiveUnits(activeUnits, input)];
+
+  const coverage = describeCoverage(units, input);
+  if (activeUnits.length > 0) return [`Traffic is verified ${coverage}.`];
+  return [
+    'Traffic is not verified: doctor read no active unit.',
+    `The paths from ${listNames(units)} work ${coverage}.`,
+  ];
+}
+
+function pointToCauseOfLoss({ checks, allChecks }: VerdictInput): string {
+  const showsLoss = ({ status, effect }: Check) => status === 'fail' && effect === 'lost';
+  const unselectedCause = checks.some(showsLoss) ? undefined : allChecks.find(showsLoss);
+  const runAllChecks = 'Run doctor without --only to find the cause.';
+  if (unselectedCause) return `${describeUnselectedCheck(unselectedCause)} ${runAllChecks}`;
+
+  const firstFailure = findFirstFailure(checks);
+  return firstFailure ? `Start with the failed check ${firstFailure.id}.` : runAllChecks;
+}
+
+function describeUnselectedEvidence({ checks, allChecks }: VerdictInput): string[] {
+  const isEvidence = ({ id, status }: Check) => status === 'pass' && EVIDENCE_CHECKS.includes(id);
+  const unselectedEvidence = checks.some(isEvidence) ? undefined : allChecks.find(isEvidence);
+  return unselectedEvidence ? [describeUnselectedCheck(unselectedEvidence)] : [];
+}
+
+function describeUnselectedCheck({ id }: Check): string {
+  return `This verdict rests on the check ${id}, which was not selected.`;
+}
+
+function describeUdpEvidence(units: readonly Traffic[]): string[] {
+  const nodes = units
+    .flatMap((unit): readonly Destination[] =>
+      unit.needsPodPaths ? [...unit.nodes.values()] : unit.addressPaths,
+    )
+    .filter(({ evidence }) => evidence.caveat === 'udp-monitor')
+    .map(({ node }) => node);
+  if (nodes.length === 0) return [];
+  return [
+    `The only evidence for ${truncatedList([...new Set(nodes)])} is a UDP monitor, which may stay up without any reply.`,
+  ];
+}
+
+function describePossiblePools(units: readonly Traffic[]): string[] {
+  const paths = units
+    .flatMap(({ pools }) => pools)
+    .filter(({ mayBeOurs }) => mayBeOurs)
+    .map(({ path }) => path);
+  if (paths.length === 0) return [];
+  return [`Not serving, and may belong to this cluster: ${truncatedList([...new Set(paths)])}.`];
 }
 
 function listUnpublishedResources(
@@ -124,22 +188,32 @@ function describeLosses(
   const isTotal = applications.every(
     ({ servingCount, pool }) => servingCount === 0 || pool.isRetired || pool.isControlPlane,
   );
+  if (isTotal && losses.length > 1) return ': no pool of this cluster serves its clients';
+
   // A Service may have several pools, or a pool on several active units.
+  const services = [...groupBy(losses, nameApplication)].map(([name, pools]) => ({
+    name,
+    lostMembers: describeLostMembers(pools),
+  }));
+  const degradedServices = services.filter(({ lostMembers }) => lostMembers !== null);
+  const failingNames = services
+    .filter(({ lostMembers }) => lostMembers === null)
+    .map(({ name }) => name);
   const servedNames = new Set(applications.filter(servesClients).map(nameApplication));
-  const lossesByName = groupBy(losses, nameApplication);
-  const describeMembersOf = (name: string) => describeLostMembers(lossesByName.get(name) ?? []);
-  const namesByExtent = groupBy([...lossesByName.keys()], (name) => {
-    if (describeMembersOf(name) !== null) return 'members';
-    return servedNames.has(name) ? 'some' : 'all';
-  });
-  const clauses = (['all', 'some', 'members'] as const).flatMap((extent) => {
-    const names = namesByExtent.get(extent);
-    if (names === undefined) return [];
-    if (extent !== 'members') return `${extent} requests to ${truncatedList(names)} fail`;
-    const [name = ''] = names;
-    return `${truncatedList(names)} ${names.length === 1 ? describeMembersOf(name) : 'have lost some members'}`;
-  });
-  return `: ${isTotal && losses.length > 1 ? 'no pool of this cluster serves its clients' : clauses.join(', and ')}`;
+  const deadNames = failingNames.filter((name) => !servedNames.has(name));
+  const partlyServedNames = failingNames.filter((name) => servedNames.has(name));
+
+  const clauses: string[] = [];
+  if (deadNames.length > 0) clauses.push(`all requests to ${truncatedList(deadNames)} fail`);
+  if (partlyServedNames.length > 0)
+    clauses.push(`some requests to ${truncatedList(partlyServedNames)} fail`);
+  if (degradedServices.length > 0) {
+    const names = degradedServices.map(({ name }) => name);
+    const predicate =
+      names.length === 1 ? degradedServices[0]?.lostMembers : 'have lost some members';
+    clauses.push(`${truncatedList(names)} ${predicate}`);
+  }
+  return `: ${clauses.join(', and ')}`;
 }
 
 function servesClients({ pool, servingCount }: Application): boolean {
@@ -177,11 +251,12 @@ function explainMissingEvidence(units: readonly Traffic[], input: VerdictInput):
     return `doctor could not read all pools of ${listNames(unitsWithoutPools)}`;
 
   const untestedUnits = units.filter((traffic) => !hasEvidence(traffic));
-  if (untestedUnits.length === 0) return null;
+  if (untestedUnits.length === 0)
+    return mayRepliesBeForeign(input) ? 'the replies to pings may come from another cluster' : null;
   if (untestedUnits.every(hasDownMemberThatReplies))
     return `pods reply to pings from ${listNames(untestedUnits)}, but their health monitors fail`;
   const hasPodUp = ({ clusterMembers }: Traffic) =>
-    clusterMembers.some((member) => member.kind === 'pod' && provesPath(member));
+    clusterMembers.some((member) => member.kind === 'pod' && hasAnsweredMonitor(member));
   return untestedUnits.every(hasPodUp)
     ? 'some pool members are up, but doctor cannot tell on which nodes they run'
     : `no health monitor or ping on ${listNames(untestedUnits)} proves a path to the pods`;

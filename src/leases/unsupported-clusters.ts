@@ -149,7 +149,7 @@ const UNSUPPORTED_CLUSTER_CHECKS: readonly UnsupportedClusterCheck[] = [
     summary: 'OpenShift SDN is not supported.',
     reason:
       'Pods on OpenShift SDN are reachable only through a VXLAN tunnel that is specific to that plugin.',
-    alternative: `Set up that tunnel as F5's CIS documentation describes (--openshift-sdn-name), or migrate the cluster to OVN-Kubernetes, which is supported. Alternatively, use NodePort Services.`,
+    alternative: `If the BIG-IP does not have that tunnel yet, create it as F5's CIS documentation describes (--openshift-sdn-name), or migrate the cluster to OVN-Kubernetes, which is supported. Alternatively, use NodePort Services.`,
   },
   {
     isPossible: (nodes) => findIndicatedCni(nodes) === 'calico',

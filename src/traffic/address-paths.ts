@@ -40,14 +40,19 @@ export function evaluateAddressPaths({
   return [...new Set([...membersByAddress.keys(), ...tunnelEndpoints])].map((address) => {
     const node = cluster.findNodeByAddress(address) ?? address;
     const addressMembers = membersByAddress.get(address) ?? [];
-    const evidence = scale.weigh(addressMembers, [], null);
     const egress = resolver.resolveAddress(appendRouteDomain(address, routeDomain));
 
     let passage: Passage = 'open';
-    if (evidence.proof === null && (egress?.target ?? null) === null)
+    if ((egress?.target ?? null) === null)
       passage = egress === null && mayLearnRoutes ? 'untraced' : 'blocked';
+    const evidence = scale.weigh(
+      addressMembers,
+      [],
+      null,
+      passage === 'blocked' ? 'dropped' : null,
+    );
     return {
-      ...decidePathStatus(passage, evidence, true),
+      ...decidePathStatus(evidence.proof === null ? passage : 'open', evidence, true),
       node,
       isNodeReady: cluster.isNodeReady(node),
       members: addressMembers,

@@ -9,7 +9,7 @@ import { formatAddress } from '../net/address.ts';
 import type { Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { isMarkedDown, mayCarryTraffic, provesPath } from './member-state.ts';
+import { hasAnsweredMonitor, isMarkedDown, mayCarryTraffic, provesPath } from './member-state.ts';
 import type { Member } from './pools.ts';
 
 /** The kinds of evidence that prove a path, strongest first. */
@@ -18,7 +18,7 @@ export const PROOFS = ['clients', 'monitors', 'pings'] as const;
 export interface Evidence {
   /** The strongest evidence that the destination responds. Null if there is none, or if lost pings outweigh the monitors. */
   readonly proof: (typeof PROOFS)[number] | null;
-  /** `down` means that no member is up, and that the pods themselves do not explain it. Null if the monitors show neither. */
+  /** `down` means that no member is up, and that the pods themselves do not explain it. Null if the monitors show neither. A UDP monitor cannot show `up`. */
   readonly monitor: 'up' | 'down' | null;
   /** The members from which `monitor` was concluded. */
   readonly members: readonly Member[];
@@ -27,6 +27,19 @@ export interface Evidence {
    * `unconfirmed`: a member is up although no path to it is visible, and it does not reply. Null if no such ping matters.
    */
   readonly unansweredPing: 'lost' | 'silent' | 'unconfirmed' | null;
+  /**
+   * `udp-monitor`: the proof is a UDP monitor that nothing confirms or contradicts. `unknown-responder`: a ping got a reply, which is no
+   * proof because the route leads to no node of this cluster.
+   */
+  readonly caveat?: 'udp-monitor' | 'unknown-responder';
+}
+
+/** What the configuration holds against weak evidence. `dropped`: the packets have no path. `unknown-host`: the next hop is no node. */
+export type RouteDoubt = 'dropped' | 'unknown-host';
+
+/** Returns whether something responds at a destination's addresses, even if it may belong to another cluster. */
+export function hasAnyResponse({ proof, caveat }: Evidence): boolean {
+  return proof !== null || caveat === 'unknown-responder';
 }
 
 /**
@@ -57,7 +70,7 @@ export class EvidenceScale {
   ) {
     this.#answers = pings?.answers ?? {};
     this.#membersWithClients = new Set(pings?.activeMembers);
-    this.#workingPorts = new Set(podMembers.filter(provesPath).map(formatPoolPort));
+    this.#workingPorts = new Set(podMembers.filter(hasAnsweredMonitor).map(formatPoolPort));
     this.#membersByIP = groupBy(pings ? podMembers : [], ({ address }) =>
       stripRouteDomainAndMask(address),
     );
@@ -85,6 +98,37 @@ export class EvidenceScale {
    * @param pingedIPs the addresses at the destination that were pinged
    */
   weigh(
+    members: readonly Member[],
+    pingedIPs: readonly string[],
+    doubt: MonitorDoubt | null,
+    routeDoubt: RouteDoubt | null,
+  ): Evidence {
+    const evidence = this.weighReplies(members, pingedIPs, doubt);
+    const { proof, monitor, unansweredPing } = evidence;
+    if (proof === 'pings' && routeDoubt === 'unknown-host')
+      return { ...evidence, proof: null, caveat: 'unknown-responder' };
+    if (monitor === 'down' && this.arePodsAtFault(evidence.members))
+      return { ...evidence, monitor: null, members: [] };
+
+    const hasOtherEvidence =
+      proof !== null || monitor !== null || unansweredPing === 'lost' || routeDoubt !== null;
+    return !hasOtherEvidence && members.some(provesPath)
+      ? { ...evidence, proof: 'monitors', caveat: 'udp-monitor' }
+      : evidence;
+  }
+
+  /**
+   * Members that are down say nothing about their path if they reply to pings while other pods are up. But if several of them fail a
+   * monitor that passes on other nodes, their node may drop everything except pings.
+   */
+  private arePodsAtFault(downMembers: readonly Member[]): boolean {
+    const repliesToPings = ({ address }: Member) => this.#answers[stripRouteDomainAndMask(address)];
+    const isUpElsewhere = (member: Member) => this.#workingPorts.has(formatPoolPort(member));
+    const isNodeSuspect = downMembers.length > 1 && downMembers.some(isUpElsewhere);
+    return this.#workingPorts.size > 0 && downMembers.some(repliesToPings) && !isNodeSuspect;
+  }
+
+  private weighReplies(
     members: readonly Member[],
     pingedIPs: readonly string[],
     doubt: MonitorDoubt | null,
@@ -121,7 +165,7 @@ export class EvidenceScale {
   }
 
   private weighMonitors(members: readonly Member[]): Pick<Evidence, 'monitor' | 'members'> {
-    const upMembers = members.filter(provesPath);
+    const upMembers = members.filter(hasAnsweredMonitor);
     if (upMembers.length > 0) return { monitor: 'up', members: upMembers };
 
     // A member that is down says nothing about the path if its pod probably does not exist, or does not listen on the port.

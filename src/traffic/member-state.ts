@@ -25,9 +25,14 @@ export function getMonitorState({
   return monitored ?? (isChecking ? 'checking' : 'unmonitored');
 }
 
-/** Returns whether a monitor gets replies from the member, which shows that a path to it exists. A disabled member counts too. */
+/** Returns whether a monitor marks the member as up, which the safety gate takes as proof of a path. A disabled member counts too. */
 export function provesPath({ monitored }: PoolMember): boolean {
   return monitored === 'up';
+}
+
+/** Returns whether the member has certainly replied. A UDP monitor may stay up for as long as no ICMP error arrives. */
+export function hasAnsweredMonitor(member: PoolMember): boolean {
+  return provesPath(member) && !member.hasUdpMonitor;
 }
 
 export function isMarkedDown({ monitored }: PoolMember): boolean {

@@ -10,13 +10,19 @@ import type { BigIp } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import { once } from '../util/once.ts';
 import type { ClusterView } from './cluster-view.ts';
-import type { EvidenceScale, MonitorDoubt } from './evidence.ts';
-import { isMarkedDown, provesPath } from './member-state.ts';
+import {
+  type EvidenceScale,
+  hasAnyResponse,
+  type MonitorDoubt,
+  type RouteDoubt,
+} from './evidence.ts';
+import { hasAnsweredMonitor, isMarkedDown } from './member-state.ts';
 import { createMaintainerLookup, type PathMaintainer } from './path-maintainer.ts';
 import { decidePathStatus, type Passage, type PathStatus } from './path-state.ts';
 import type { PoolMemory } from './pool-memory.ts';
 import type { Member } from './pools.ts';
 import { isReached, NO_ROUTE, type Reachability } from './reachability.ts';
+import { selectTracesToUnknownHosts, selectUnprovenDefaultTraces } from './route-doubts.ts';
 
 export interface Destination extends PathStatus {
   /** The node, by the name of its lease, or of its Node if it has no lease. */
@@ -33,6 +39,7 @@ export interface SubnetPath extends Destination, Reachability {
   readonly carriesPackets: boolean;
   /** The reason to doubt the members that are up. Null if the configuration explains how they are reached. */
   readonly doubt: MonitorDoubt | null;
+  readonly routeDoubt: RouteDoubt | null;
   /** Null if the path does not exist. */
   readonly maintainer: PathMaintainer | null;
 }
@@ -93,6 +100,17 @@ export function evaluateSubnetPaths(
   const routeByPath = new Map(device.routes.map((route) => [route.path, route]));
   const findMaintainer = createMaintainerLookup(input.bigip, device);
 
+  const hasReplied = (trace: Reachability) =>
+    (membersByTrace.get(trace) ?? []).some(hasAnsweredMonitor) ||
+    (pingedIPsByTrace.get(trace) ?? []).some((ip) => scale.hasResponded(ip));
+  const unprovenTraces = new Set(selectUnprovenDefaultTraces(traces, hasReplied));
+  const tracesToUnknownHosts = new Set(selectTracesToUnknownHosts(traces));
+  const findRouteDoubt = (trace: Reachability, doubt: MonitorDoubt | null): RouteDoubt | null => {
+    if (input.options.areRoutesIrrelevant) return null;
+    if (tracesToUnknownHosts.has(trace)) return 'unknown-host';
+    return doubt === 'broken' || unprovenTraces.has(trace) ? 'dropped' : null;
+  };
+
   const rows = traces.map((observedTrace) => {
     const subnetMembers = membersByTrace.get(observedTrace) ?? [];
     const pingedIPs = pingedIPsByTrace.get(observedTrace) ?? [];
@@ -101,16 +119,18 @@ export function evaluateSubnetPaths(
       routeByPath,
       input.options.hasWrongTunnelSettings ?? false,
     );
-    const evidence = scale.weigh(subnetMembers, pingedIPs, doubt);
+    const routeDoubt = findRouteDoubt(observedTrace, doubt);
+    const evidence = scale.weigh(subnetMembers, pingedIPs, doubt, routeDoubt);
     const isLost = evidence.unansweredPing === 'lost';
-    const trace = isLost ? discardPathKnownFromMonitors(observedTrace) : observedTrace;
+    const areMonitorsRefuted = isLost || unprovenTraces.has(observedTrace);
+    const trace = areMonitorsRefuted ? discardPathKnownFromMonitors(observedTrace) : observedTrace;
 
     const hasReply = evidence.proof !== null || pingedIPs.some((ip) => scale.hasResponded(ip));
     const carriesPackets = hasReply && !isLost && coversWholeSubnet(trace, subnetMembers, scale);
-    return { ...trace, members: subnetMembers, doubt, evidence, carriesPackets };
+    return { ...trace, members: subnetMembers, doubt, routeDoubt, evidence, carriesPackets };
   });
 
-  const doesAnyPodRespond = rows.some(({ evidence }) => evidence.proof !== null);
+  const doesAnyPodRespond = rows.some(({ evidence }) => hasAnyResponse(evidence));
   return rows.map((row) => ({
     ...row,
     ...decidePathStatus(findPassage([row], input.options), row.evidence, doesAnyPodRespond),
@@ -146,7 +166,9 @@ export function evaluateNodePaths(
       .filter(({ evidence }) => evidence.monitor === 'up')
       .map(({ doubt }) => doubt);
     const doubt = doubts.includes(null) ? null : (doubts[0] ?? null);
-    const evidence = scale.weigh(nodeMembers, pingedIPsByNode.get(node) ?? [], doubt);
+    const hasProvenPath = paths.some(({ evidence }) => evidence.proof !== null);
+    const [routeDoubt = null] = hasProvenPath ? [] : paths.flatMap((path) => path.routeDoubt ?? []);
+    const evidence = scale.weigh(nodeMembers, pingedIPsByNode.get(node) ?? [], doubt, routeDoubt);
     return {
       node,
       paths,
@@ -157,7 +179,7 @@ export function evaluateNodePaths(
     };
   });
 
-  const doesAnyPodRespond = rows.some(({ evidence }) => evidence.proof !== null);
+  const doesAnyPodRespond = rows.some(({ evidence }) => hasAnyResponse(evidence));
   return new Map(
     rows.map((row) => [
       row.node,
@@ -186,13 +208,13 @@ function coversWholeSubnet(
   scale: EvidenceScale,
 ): boolean {
   if (reaches !== 'some') return true;
-  const upAddresses = new Set(members.filter(provesPath).map(({ address }) => address));
+  const upAddresses = new Set(members.filter(hasAnsweredMonitor).map(({ address }) => address));
   const responds = ({ address }: Member) =>
     upAddresses.has(address) || scale.hasResponded(stripRouteDomainAndMask(address));
   return missing?.target === 'arp-entry' && members.length > 0 && members.every(responds);
 }
 
-/** Only monitors show a path through the default route or a routing protocol, so lost pings leave the subnet without a path. */
+/** Only monitors show a path through the default route or a routing protocol, so without them the subnet has no path. */
 function discardPathKnownFromMonitors(trace: Reachability): Reachability {
   const { lease, subnet, widerRoute, routingProtocols } = trace;
   const reliesOnMonitors = routingProtocols || (widerRoute && isDefaultRoute(widerRoute.network));

@@ -9,6 +9,7 @@ import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import { adviseOnSilence, type Silence } from '../silence-causes.ts';
+import { describeUnusedNodePorts, selectUnusedNodePorts } from './node-members.ts';
 import { suggestCisTroubleshooting, WRONG_PORT_ADVICE } from './pool-members.ts';
 
 const NODE_MEMBER_ADVICE =
@@ -63,7 +64,8 @@ function adviseOnFailedMonitors(
   const wrongPort = members.filter(usesWrongPort);
   const otherMembers = members.filter((member) => !usesWrongPort(member));
   const podMembers = otherMembers.filter(({ kind }) => kind === 'pod');
-  const nodeMembers = otherMembers.filter(({ kind }) => kind !== 'pod');
+  const nodeMembers = otherMembers.filter(({ kind }) => kind === 'node');
+  const loadBalancerMembers = otherMembers.filter(({ kind }) => kind === 'load-balancer');
   const selectMembers = (...states: readonly Member['endpoint'][]) =>
     podMembers.filter(({ endpoint }) => states.includes(endpoint));
   const stale = selectMembers('stale');
@@ -86,13 +88,23 @@ function adviseOnFailedMonitors(
     const silence = describeSilence(unexplained, traffic);
     paragraphs.push(adviseOnSilence(silence, context.report.formatCommand));
   }
-  if (nodeMembers.length > 0) {
-    const failsToForward = listPoolsOf(nodeMembers, traffic).every((pool) =>
-      isUpOnlyBesidePods(pool, traffic),
+  if (loadBalancerMembers.length > 0) {
+    paragraphs.push(
+      `Nothing answers the monitor at these load balancer addresses: ${formatAddresses(loadBalancerMembers)}. Check that the cluster's load balancer, such as MetalLB, announces them to the BIG-IP's network, and that the members use a port of the Service.`,
     );
-    paragraphs.push(failsToForward ? NODE_FORWARDING_ADVICE : NODE_MEMBER_ADVICE);
   }
-  return paragraphs;
+  return [...paragraphs, ...adviseOnNodeMembers(nodeMembers, traffic)];
+}
+
+function adviseOnNodeMembers(members: readonly Member[], traffic: Traffic): string[] {
+  const withoutService = selectUnusedNodePorts(members, traffic);
+  const paragraphs = describeUnusedNodePorts(withoutService);
+  if (withoutService.length === members.length) return paragraphs;
+
+  const failsToForward = listPoolsOf(members, traffic).every((pool) =>
+    isUpOnlyBesidePods(pool, traffic),
+  );
+  return [...paragraphs, failsToForward ? NODE_FORWARDING_ADVICE : NODE_MEMBER_ADVICE];
 }
 
 /** Compares the port of the members with the port of the Service after which their pool is named. */

@@ -5,7 +5,7 @@ import type { BigipPingResults, ObservedState } from '../../model/state.ts';
 import { describeAssumedPort } from '../../plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
 import { routedBigips, type Site, vxlanBigips } from '../../site/site.ts';
-import { PROOFS } from '../../traffic/evidence.ts';
+import { hasAnyResponse, PROOFS } from '../../traffic/evidence.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
@@ -70,12 +70,13 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
   const pings = context.pings.get(bigipName) ?? NO_PINGS;
   const targets = selectProbeTargets(traffic, observed);
   const unproven = groupBy(
-    targets.filter(({ evidence }) => evidence.proof === null),
+    targets.filter(({ evidence }) => !hasAnyResponse(evidence)),
     ({ evidence }) => evidence.unansweredPing,
   );
   const lost = unproven.get('lost') ?? [];
   const silent = unproven.get('silent') ?? [];
   const untested = unproven.get(null) ?? [];
+  const unattributed = targets.filter(({ evidence }) => evidence.caveat === 'unknown-responder');
   const reachable = PROOFS.flatMap((proof) =>
     targets.filter(({ evidence }) => evidence.proof === proof),
   );
@@ -115,7 +116,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
   } else if (reachable.length > 0) {
     const message = `${bigipName}: pods reachable on ${reachable.length}/${pluralize(targets.length, 'node')} ${summarizeEvidence(reachable)}`;
     report.confirm('bigip-to-pods', { message, subjects });
-  } else if (silent.length > 0) {
+  } else if (silent.length > 0 && unattributed.length === 0) {
     const advice = areNodesSilent(silent, pings)
       ? adviseOnSilentNodeNetwork(traffic)
       : adviseOn(silent);
@@ -126,10 +127,14 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
     );
   }
 
-  if (silent.length > 0 && reachable.length + lost.length > 0) {
+  if (silent.length > 0 && reachable.length + lost.length + unattributed.length > 0) {
     reportInconclusivePings(bigipName, silent, report);
   }
   if (untested.length > 0) reportUntestedNodes(bigipName, untested, pings, report);
+  if (unattributed.length > 0) {
+    const message = `Pings from ${bigipName} to the pods on ${formatNodeNames(unattributed)} get replies, but through a gateway that is no node of this cluster. The replies may come from another cluster with the same pod network`;
+    report.inconclusive('bigip-to-pods', { message, subjects });
+  }
 
   const unconfirmed = reachable.filter(({ evidence }) => evidence.unansweredPing === 'unconfirmed');
   if (unconfirmed.length > 0) {

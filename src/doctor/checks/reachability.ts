@@ -196,7 +196,7 @@ function describeCarrier(carrier: UntestedCarrier): string {
 }
 
 /** Says in a clause what is wrong with the paths. A route that exists is not called missing. */
-function describeFault(paths: readonly SubnetPath[], traffic: Traffic): string {
+export function describeFault(paths: readonly SubnetPath[], traffic: Traffic): string {
   const [first] = paths;
   const wrongGateway = first && describeWrongGateway(first, traffic);
   if (!wrongGateway) return `it is missing ${describeMissingObjects(paths)}`;
