@@ -78,8 +78,13 @@ export function assessFindings(
   }
 
   const results = explained.map((item) => toCheck(item, effects.get(item.finding), input));
-  const checks = filterSelectedChecks(sortForReport(results), input.isSelected);
-  return { checks, applications, verdict: reachVerdict({ ...input, checks, applications }) };
+  const allChecks = sortForReport(results);
+  const checks = filterSelectedChecks(allChecks, input.isSelected);
+  return {
+    checks,
+    applications,
+    verdict: reachVerdict({ ...input, checks, allChecks, applications }),
+  };
 }
 
 function breaksSomething(finding: CheckFinding): finding is Problem {

@@ -3,7 +3,13 @@
 import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type DeviceState, listRoutingProtocols } from '../model/bigip/device-state.ts';
 import type { AddressPath } from './address-paths.ts';
-import { formatMemberKey, isMarkedDown, isSelectable, provesPath } from './member-state.ts';
+import {
+  formatMemberKey,
+  hasAnsweredMonitor,
+  isMarkedDown,
+  isSelectable,
+  provesPath,
+} from './member-state.ts';
 import type { PoolFrontend } from './pool-usage.ts';
 import type { Member, Pool } from './pools.ts';
 import { Resolver } from './resolver.ts';
@@ -68,7 +74,7 @@ export class MemberEvaluator {
     this.#addressPaths = new Map(traffic.addressPaths.map((path) => [path.address, path]));
     this.#oneWayMembers = new Set(traffic.options.pings?.oneWayMembers?.map(formatMemberKey));
     this.#poolsWithMemberUp = new Set(
-      traffic.clusterMembers.filter(provesPath).map(({ pool }) => pool),
+      traffic.clusterMembers.filter(hasAnsweredMonitor).map(({ pool }) => pool),
     );
     this.#poolsOnClosedPort = new Set(
       traffic.clusterPools.filter((pool) => usesClosedPort(pool, traffic)).map(({ path }) => path),
@@ -162,7 +168,7 @@ export class MemberEvaluator {
   /** Finds the reason why no ready pod of the pool's Service is behind a member. A member that responds is taken at its word. */
   private findWhyPodIsAbsent(member: Member, backend: PoolBackend): MemberProblem | null {
     if (this.belongsToOtherService(member, backend.pool)) return 'other-service';
-    if (provesPath(member)) return null;
+    if (hasAnsweredMonitor(member)) return null;
     if (member.endpoint === 'not-ready') return 'not-ready';
     if (member.endpoint === 'stale') return this.findPingReply(member) ? null : 'stale';
     if (member.kind === 'node') return this.findWhyNodePortIsClosed(member, backend);
@@ -283,11 +289,13 @@ export class MemberEvaluator {
 
     const path = traffic.findPath(ip);
     if (path === undefined)
-      return provesPath(member) || !isUnroutable(member.address, this.#resolver, traffic.device);
+      return (
+        hasAnsweredMonitor(member) || !isUnroutable(member.address, this.#resolver, traffic.device)
+      );
     if (path.cause !== 'no-path' || this.#findUntestedCarrier(path) !== null) return true;
     return (
       path.reaches === 'some' &&
-      (provesPath(member) || (!isMarkedDown(member) && traffic.reachesAddress(path, ip)))
+      (hasAnsweredMonitor(member) || (!isMarkedDown(member) && traffic.reachesAddress(path, ip)))
     );
   }
 

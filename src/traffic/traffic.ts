@@ -16,7 +16,7 @@ import { type AddressPath, evaluateAddressPaths } from './address-paths.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { EvidenceScale } from './evidence.ts';
 import { findIndirectPaths } from './indirect-paths.ts';
-import { isMarkedDown, provesPath } from './member-state.ts';
+import { hasAnsweredMonitor, isMarkedDown, provesPath } from './member-state.ts';
 import { PacketTracer } from './packet-tracer.ts';
 import {
   evaluateNodePaths,
@@ -269,7 +269,7 @@ export class Traffic {
 
   readonly #getNodesWithPodUp = once(() => {
     const upPods = this.#getWitnesses().filter(
-      (member) => member.kind === 'pod' && provesPath(member),
+      (member) => member.kind === 'pod' && hasAnsweredMonitor(member),
     );
     return new Set(
       upPods.map(({ node, address }) => node ?? this.cluster.findPod(toCanonicalIP(address))?.node),

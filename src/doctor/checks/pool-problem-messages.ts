@@ -13,6 +13,7 @@ import { nameApplication } from '../application-wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
 import { describeCause } from '../publications/cause-wording.ts';
+import { describeMembersWithoutNode } from './node-members.ts';
 import { adviseOnWrongPorts, suggestFixForDownMembers } from './pool-advice.ts';
 import {
   AS3_LABELS_ADVICE,
@@ -124,7 +125,12 @@ export function describeProblem(
       return {
         message: `${name} has ${noMember} in ${pools}, although ${servicesHave} ready pods.`,
         advice:
-          adviseFromPublication(affected) ?? adviseOnEmptyPools(applications, traffic, context),
+          adviseFromPublication(affected) ??
+          describeMembersWithoutNode(
+            applications.map(({ pool }) => pool),
+            traffic,
+          ) ??
+          adviseOnEmptyPools(applications, traffic, context),
       };
     case 'empty-without-service':
       return {

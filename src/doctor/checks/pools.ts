@@ -11,6 +11,7 @@ import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import { BREAKS_NOTHING, packetLossOn } from '../findings.ts';
+import { reportUnmatchedNodeMembers } from './node-members.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
 import { formatPools } from './pool-members.ts';
 import { isEveryMemberDown, reportPoolProblems } from './pool-problems.ts';
@@ -38,6 +39,7 @@ export function checkPoolHealth(traffic: Traffic, context: CheckContext): void {
   reportDownNodes(applications, traffic, context);
   reportPoolProblems(applications, traffic, context);
   reportPoolsWithoutMonitorResults(traffic, context);
+  reportUnmatchedNodeMembers(traffic, context);
   reportUpMembers(traffic, context);
 }
 

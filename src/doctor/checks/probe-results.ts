@@ -131,10 +131,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
     reportInconclusivePings(bigipName, silent, report);
   }
   if (untested.length > 0) reportUntestedNodes(bigipName, untested, pings, report);
-  if (unattributed.length > 0) {
-    const message = `Pings from ${bigipName} to the pods on ${formatNodeNames(unattributed)} get replies, but through a gateway that is no node of this cluster. The replies may come from another cluster with the same pod network`;
-    report.inconclusive('bigip-to-pods', { message, subjects });
-  }
+  reportUnattributedReplies(bigipName, unattributed, report);
 
   const unconfirmed = reachable.filter(({ evidence }) => evidence.unansweredPing === 'unconfirmed');
   if (unconfirmed.length > 0) {
@@ -178,6 +175,16 @@ function reportInconclusivePings(
     subjects: [bigipName],
     supersededBy: [failureOf(['bigip-way-back'], bigipName)],
   });
+}
+
+function reportUnattributedReplies(
+  bigipName: string,
+  unattributed: readonly ProbeTarget[],
+  report: Report,
+): void {
+  if (unattributed.length === 0) return;
+  const message = `Pings from ${bigipName} to the pods on ${formatNodeNames(unattributed)} get replies, but through a gateway that is no node of this cluster. The replies may come from another cluster with the same pod network`;
+  report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
 }
 
 function reportUntestedNodes(

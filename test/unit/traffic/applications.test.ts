@@ -388,7 +388,7 @@ describe('the verdict says what it covers', () => {
 
   test('if only the standby unit was read', () => {
     const { message } = judge({ device: { failoverState: 'standby' } });
-    expect(message).toContain("Today's traffic was not checked");
+    expect(message).toContain('Traffic is not verified: doctor read no active unit.');
   });
 
   test("if no pool is this cluster's, in which case missing routes fail but lose nothing", () => {
