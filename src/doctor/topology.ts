@@ -8,11 +8,13 @@ import { addressToString } from '../net/address.ts';
 import { findNodeNamesByLease } from '../plan/nodes/node-names.ts';
 import { getLeasesForReachability } from '../plan/nodes/node-reservations.ts';
 import type { BigIp } from '../site/site.ts';
+import type { Application } from '../traffic/applications.ts';
+import type { MemberProblem } from '../traffic/member-service.ts';
 import { isMarkedDown } from '../traffic/member-state.ts';
 import type { PathCause, PathState } from '../traffic/path-state.ts';
 import { isInMaintenance, type NodePaths } from '../traffic/paths.ts';
-import { hasOnlyNodeMembers, type Pool } from '../traffic/pools.ts';
 import type { Traffic } from '../traffic/traffic.ts';
+import { createUntestedCarrierLookup } from '../traffic/untested-paths.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { Check, CheckId } from './check.ts';
 import type { Diagnosis } from './diagnose.ts';
@@ -22,6 +24,9 @@ export type LinkEvidence =
   | PathCause
   | 'monitors-without-path'
   | 'no-return-path'
+  | 'no-path-to-node'
+  | 'obstructed'
+  | 'node-silent'
   | 'host-failure'
   | 'maintenance'
   | 'node-port-up'
@@ -70,27 +75,31 @@ const RETURN_PATH_CHECKS: readonly CheckId[] = ['etcd-bigip-lease', 'bigip-way-b
 
 const MISSING_PATH_EVIDENCE: readonly LinkEvidence[] = [
   'no-path',
+  'no-path-to-node',
   'no-return-path',
   'monitors-without-path',
 ];
+
+/** The problems for which the table of pools blames a node or the path to it. */
+const EVIDENCE_BY_PROBLEM: Partial<Record<MemberProblem, LinkEvidence>> = {
+  'no-path': 'no-path',
+  obstructed: 'obstructed',
+  'node-silent': 'node-silent',
+  'node-not-ready': 'node-silent',
+};
 
 type LinkFinder = (lease: Lease) => Link;
 
 /** Determines the state of every node, every BIG-IP, and the link between each pair of them. */
 export function buildTopology(diagnosis: Diagnosis): Topology {
-  const { site, observed, trafficByBigip } = diagnosis;
+  const { site, observed, applications } = diagnosis;
   const leases = getLeasesForReachability(observed, site) ?? [];
   const nodeLeases = filterPodLeases(leases, site).filter(isNodeLease);
   const nodeNames = storesSubnetsInKubernetes(site)
     ? new Map(nodeLeases.map(({ object, name }) => [object, name]))
     : findNodeNamesByLease(nodeLeases, getKnownNodes(observed.nodes), site);
 
-  const linkFinders = site.bigips.map(({ name }) => {
-    const traffic = trafficByBigip.get(name);
-    return traffic && hasOnlyNodeMembers(traffic.clusterMembers)
-      ? createNodePortLinkFinder(traffic)
-      : createPodLinkFinder(name, diagnosis);
-  });
+  const linkFinders = site.bigips.map(({ name }) => createLinkFinder(name, diagnosis));
 
   const notReadyNames = new Set(
     getKnownNodes(observed.nodes)
@@ -113,8 +122,7 @@ export function buildTopology(diagnosis: Diagnosis): Topology {
   });
   const bigips = site.bigips.map((bigip, index) => {
     const links = nodes.flatMap((node) => node.links[index] ?? []);
-    const pools = trafficByBigip.get(bigip.name)?.clusterPools ?? [];
-    return { bigip, ...assessBigip(links, pools) };
+    return { bigip, ...assessBigip(links, applications.get(bigip.name) ?? []) };
   });
   return { nodes, bigips };
 }
@@ -140,13 +148,17 @@ export function listBigipsWithDownLink(
 }
 
 /** A node that does not respond over a correct path is no fault of the BIG-IP, as long as other nodes respond. A missing path always is. */
-function assessBigip(links: readonly Link[], pools: readonly Pool[]): Omit<TopologyBigip, 'bigip'> {
+function assessBigip(
+  links: readonly Link[],
+  applications: readonly Application[],
+): Omit<TopologyBigip, 'bigip'> {
   const neededLinks = links.filter(({ state }) => state !== 'not-ready');
   const bestState = combineLinks(neededLinks.filter(({ state }) => state !== 'down'));
   const isEveryLinkDown =
     neededLinks.length > 0 && neededLinks.every(({ state }) => state === 'down');
   const isEveryPoolDown =
-    bestState !== 'verified' && pools.length > 0 && pools.every(({ state }) => state === 'down');
+    applications.some(({ loss }) => loss === 'all') &&
+    applications.every(({ servingCount }) => servingCount === 0);
 
   if (neededLinks.some(({ evidence }) => MISSING_PATH_EVIDENCE.includes(evidence))) {
     const state = isEveryLinkDown || isEveryPoolDown ? 'down' : 'degraded';
@@ -157,10 +169,45 @@ function assessBigip(links: readonly Link[], pools: readonly Pool[]): Omit<Topol
   return { state: bestState, problem: null };
 }
 
+/** A link is down wherever the table of pools blames the path for a loss. The other links show the evidence for their paths. */
+function createLinkFinder(bigipName: string, diagnosis: Diagnosis): LinkFinder {
+  const traffic = diagnosis.trafficByBigip.get(bigipName);
+  const applications = diagnosis.applications.get(bigipName) ?? [];
+  const findPathLink =
+    traffic && applications.length > 0 && !traffic.needsPodPaths
+      ? createNodePortLinkFinder(traffic, applications)
+      : createPodLinkFinder(bigipName, diagnosis);
+  const brokenLinks = findBrokenLinks(applications);
+
+  return (lease) => {
+    const link = findPathLink(lease);
+    return link.state === 'down' ? link : (brokenLinks.get(lease.name) ?? link);
+  };
+}
+
+/** Returns the links over which applications lose traffic, by the name of the node's lease. */
+function findBrokenLinks(applications: readonly Application[]): ReadonlyMap<string, Link> {
+  const links = new Map<string, Link>();
+  const membersOfLosingPools = applications.flatMap(({ loss, members }) => (loss ? members : []));
+  for (const { member, problem, losesTraffic } of membersOfLosingPools) {
+    const evidence = problem && EVIDENCE_BY_PROBLEM[problem];
+    if (!losesTraffic || !evidence || member.node === null) continue;
+    const lacksPathToNode = problem === 'no-path' && member.kind === 'node';
+    links.set(member.node, {
+      state: 'down',
+      evidence: lacksPathToNode ? 'no-path-to-node' : evidence,
+    });
+  }
+  return links;
+}
+
 /** Shows the paths to the node addresses, for a BIG-IP whose pools hold nothing else. */
-function createNodePortLinkFinder({ clusterPools, addressPaths, cluster }: Traffic): LinkFinder {
+function createNodePortLinkFinder(
+  { addressPaths, cluster }: Traffic,
+  applications: readonly Application[],
+): LinkFinder {
   const downPools = new Set(
-    clusterPools.filter(({ state }) => state === 'down').map(({ path }) => path),
+    applications.filter(({ loss }) => loss === 'all').map(({ pool }) => pool.path),
   );
   const pathsByNode = groupBy(addressPaths, ({ node }) => node);
 
@@ -188,11 +235,14 @@ function createPodLinkFinder(
   const members = traffic?.clusterMembers ?? [];
   const isEveryMemberDown = members.length > 0 && members.every(isMarkedDown);
   const bigipChecks = checks.filter(({ subjects }) => subjects.includes(bigipName));
+  const findCarrier = traffic && createUntestedCarrierLookup(traffic);
+  const mayBeReachedIndirectly = ({ cause, paths }: NodePaths) =>
+    cause === 'no-path' && paths.every((path) => path.cause !== 'no-path' || findCarrier?.(path));
 
   return (lease) => {
     const status = traffic?.nodes.get(lease.name);
     if (status && status.state !== 'verified' && isInMaintenance(status)) return MAINTENANCE_LINK;
-    const link = status ? convertToLink(status) : UNTRACED_LINK;
+    const link = status && !mayBeReachedIndirectly(status) ? convertToLink(status) : UNTRACED_LINK;
     const isSilent = link.evidence === 'no-reply' && status?.evidence.unansweredPing === 'silent';
     if (link.state === 'down' && !isSilent) return link;
 

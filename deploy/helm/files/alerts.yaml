@@ -222,6 +222,18 @@ groups:
             {{ $labels.pool }} on {{ $labels.bigip }} has members that are not pods of any Service.
             Run `flannel-bigip doctor trace {{ $labels.pool }}`, and check that F5 Container Ingress Services (CIS) is running.
 
+      # A NotReady node may still forward traffic, and watch sends no pings to find out.
+      - alert: FlannelBigipNotReadyNodeSelected
+        expr: flannel_bigip_pool_selects_not_ready_node == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The pool {{ $labels.pool }} still selects a NotReady node.
+          description: >-
+            {{ $labels.pool }} on {{ $labels.bigip }} has members on a NotReady node, and no monitor has marked them as down.
+            If the node is down, its share of the requests fails. Run `flannel-bigip doctor trace {{ $labels.pool }}`.
+
       - alert: FlannelBigipCisUnavailable
         expr: flannel_bigip_cis_unavailable == 1
         for: 5m

@@ -1,58 +1,77 @@
-/** Logs the nodes and pools that have gone down or recovered between two reads of a BIG-IP's pools. */
+// Logs the nodes and pools that have failed or recovered between two reads of a BIG-IP's pools. Each message names only a few of them, and
+// the log field `nodes` or `pools` lists them all.
 
 import { advise, citeCommand } from '../../model/advice.ts';
-import { provesPath } from '../../traffic/member-state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { WatchLogger } from '../log.ts';
-import { formatOutageKey, type Outage, type PoolStatus } from './pool-status.ts';
+import type { PoolFailure } from './pool-failures.ts';
+import type { PoolStatus } from './pool-status.ts';
 
-/** Logs new outages and recoveries. Each message names only a few nodes or pools, and the log field `nodes` or `pools` lists them all. */
-export function logOutageChanges(
+const RUN_DOCTOR = advise`Run ${citeCommand('doctor')} to find the cause.`;
+
+export function logNodeChanges(
   log: WatchLogger,
-  bigipName: string,
-  previousOutages: readonly Outage[],
   status: PoolStatus,
+  previous: PoolStatus | null,
 ): void {
-  const previousIds = new Set(previousOutages.map(formatOutageKey));
-  const newOutages = status.outages.filter((outage) => !previousIds.has(formatOutageKey(outage)));
-  for (const [kind, outages] of groupBy(newOutages, ({ kind }) => kind)) {
-    const { members, fields } = describeMembers(outages);
-    const explanation =
-      kind === 'unready-pool'
-        ? { reason: 'Kubernetes reports that the pods are not ready.' }
-        : { fix: advise`Run ${citeCommand('doctor')} to find the cause.` };
-    const level = kind === 'unready-pool' ? 'warn' : 'error';
-    const allFields = { source: bigipName, ...fields, ...explanation };
-    log(level, `All monitored ${members} are down`, allFields);
+  const { bigip: source, downNodes, upNodes } = status;
+  const failedNodes = [...downNodes.keys()].filter((node) => !previous?.downNodes.has(node)).sort();
+  if (failedNodes.length > 0) {
+    const message = `All monitored pool members on ${truncatedList(failedNodes)} are down`;
+    log('error', message, { source, nodes: failedNodes.join(), fix: RUN_DOCTOR });
   }
 
-  // Compare by name only. An outage changes its kind when the readiness of the pods changes, but that is not a recovery.
-  const downNames = new Set(status.outages.map(({ name }) => name));
-  const upPools = status.pools
-    .filter(({ clusterMembers }) => clusterMembers.some(provesPath))
-    .map(({ path }) => path);
-  const upNames = new Set([...status.upNodes, ...upPools]);
-  const endedOutages = previousOutages.filter(({ name }) => !downNames.has(name));
-  for (const sameKind of groupBy(endedOutages, ({ kind }) => kind === 'node').values()) {
-    for (const [isUp, outages] of groupBy(sameKind, ({ name }) => upNames.has(name))) {
-      const { members, fields } = describeMembers(outages);
-      const message = isUp
-        ? `Recovered: ${members} are up again`
-        : `The ${members} are no longer reported as down`;
-      const reason = isUp
-        ? undefined
-        : 'This is not a recovery, because no member is up. The members that were down have been removed, belong to pods that are not ready, or have no monitor result.';
-      log('info', message, { source: bigipName, ...fields, reason });
-    }
+  const formerNodes = [...(previous?.downNodes.keys() ?? [])].filter(
+    (node) => !downNodes.has(node),
+  );
+  for (const [isUp, nodes] of groupBy(formerNodes.sort(), (node) => upNodes.has(node))) {
+    const members = `pool members on ${truncatedList(nodes)}`;
+    const message = isUp
+      ? `Recovered: ${members} are up again`
+      : `The ${members} are no longer reported as down`;
+    const reason = isUp ? undefined : 'This is not a recovery, because no member is up.';
+    log('info', message, { source, nodes: nodes.join(), reason });
   }
 }
 
-/** Names the affected pool members for a log record. Pass either only node outages or only pool outages. */
-function describeMembers(outages: readonly Outage[]) {
-  const names = outages.map(({ name }) => name).toSorted();
-  const list = truncatedList(names);
-  return outages[0]?.kind === 'node'
-    ? { members: `pool members on ${list}`, fields: { nodes: names.join() } }
-    : { members: `members of ${list}`, fields: { pools: names.join() } };
+export function logPoolChanges(
+  log: WatchLogger,
+  status: PoolStatus,
+  previous: PoolStatus | null,
+): void {
+  const { bigip: source, failures, applications } = status;
+  const previousKinds = new Map(
+    previous?.failures.map((failure) => [failure.pool, getKind(failure)]),
+  );
+  const newFailures = failures.filter(
+    (failure) => previousKinds.get(failure.pool) !== getKind(failure),
+  );
+  for (const group of groupBy(newFailures, getKind).values()) {
+    const { servesNobody, losesTraffic, problem } = group[0] as PoolFailure;
+    const pools = group.map(({ pool }) => pool).sort();
+    const message = servesNobody
+      ? `No members of ${truncatedList(pools)} can serve clients`
+      : `Some members of ${truncatedList(pools)} cannot serve clients`;
+    const reason = `${truncatedList([...new Set(group.map(({ description }) => description))])}.`;
+    const fields = { source, pools: pools.join(), problem, reason, fix: RUN_DOCTOR };
+    log(servesNobody && losesTraffic ? 'error' : 'warn', message, fields);
+  }
+
+  const failingPools = new Set(failures.map(({ pool }) => pool));
+  const servingPools = new Set(
+    applications.flatMap(({ pool, servingCount }) => (servingCount > 0 ? pool.path : [])),
+  );
+  const formerPools = [...previousKinds.keys()].filter((pool) => !failingPools.has(pool)).sort();
+  for (const [isServing, pools] of groupBy(formerPools, (pool) => servingPools.has(pool))) {
+    const message = isServing
+      ? `Recovered: members of ${truncatedList(pools)} can serve clients again`
+      : `No longer in use by this cluster: ${truncatedList(pools)}`;
+    log('info', message, { source, pools: pools.join() });
+  }
+}
+
+/** Failures of one kind share a log record, and a failure is logged again when its kind changes. */
+function getKind({ problem, servesNobody, losesTraffic }: PoolFailure): string {
+  return [problem, servesNobody, losesTraffic].join();
 }

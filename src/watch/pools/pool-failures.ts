@@ -1,14 +1,18 @@
 // Lists the pools that serve no client or lose some traffic. A single read can mistake a rollout for either, because CIS and the monitors
 // follow the pods with a delay. A failure is therefore confirmed only as far as the previous read has shown it too.
 
+import { describePoolProblem } from '../../doctor/application-wording.ts';
 import type { Application, PoolProblem } from '../../traffic/applications.ts';
 import { formatMemberKey } from '../../traffic/member-state.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 
 export interface PoolFailure {
   readonly pool: string;
   /** The pool's Service as `NAMESPACE/NAME`, or an empty string if it is unknown. */
   readonly service: string;
   readonly problem: PoolProblem;
+  /** The problem in the words of the table of pools. */
+  readonly description: string;
   readonly servesNobody: boolean;
   /** False if the application itself or its administrator is the reason why the pool serves no client. */
   readonly losesTraffic: boolean;
@@ -16,8 +20,12 @@ export interface PoolFailure {
   readonly lostMembers: ReadonlyMap<string, string | null>;
 }
 
-export function listPoolFailures(applications: readonly Application[]): PoolFailure[] {
-  return applications.flatMap(({ pool, members, servingCount, problem, loss }) => {
+export function listPoolFailures(
+  applications: readonly Application[],
+  traffic: Traffic,
+): PoolFailure[] {
+  return applications.flatMap((application) => {
+    const { pool, members, servingCount, problem, loss } = application;
     const isInUse = problem !== 'retired' && problem !== 'virtual-server-disabled';
     if (problem === null || !isInUse || (servingCount > 0 && loss === null)) return [];
 
@@ -26,6 +34,7 @@ export function listPoolFailures(applications: readonly Application[]): PoolFail
       pool: pool.path,
       service: pool.service?.name ?? '',
       problem,
+      description: describePoolProblem(application, traffic) ?? problem,
       servesNobody: servingCount === 0,
       losesTraffic: loss !== null,
       lostMembers: new Map(lostMembers.map(({ member }) => [formatMemberKey(member), member.node])),

@@ -51,20 +51,16 @@ function publishMemberCounts(
 
 /** Sets the gauges for nodes and pools that are down. An outage counts only after a second read confirms it. */
 function publishOutages(gauges: WatchMetrics['pools'], bigip: string, status: PoolStatus): void {
-  const { pools, outages, lostMemberCounts } = status;
-  gauges.downNodes.set({ bigip }, 0);
-  for (const { path: pool } of pools) gauges.isPoolDown.set({ bigip, pool }, 0);
+  const { pools, confirmedDownPools, confirmedDownNodes, lostMemberCounts } = status;
+  for (const { path: pool } of pools)
+    gauges.isPoolDown.set({ bigip, pool }, Number(confirmedDownPools.has(pool)));
 
-  for (const { kind, name, confirmedCount } of outages) {
-    if (confirmedCount === 0) continue;
-    if (kind === 'pool') gauges.isPoolDown.set({ bigip, pool: name }, 1);
-    if (kind === 'node') {
-      gauges.downNodes.inc({ bigip });
-      gauges.downNodeMembers.set({ bigip, node: name }, confirmedCount);
-      // A single member does not condemn its node, because the pod itself may be broken.
-      const state = getState((lostMemberCounts.get(name) ?? 0) > 1, status);
-      gauges.nodeOutage.set({ bigip, node: name, state }, confirmedCount);
-    }
+  gauges.downNodes.set({ bigip }, confirmedDownNodes.size);
+  for (const [node, memberCount] of confirmedDownNodes) {
+    gauges.downNodeMembers.set({ bigip, node }, memberCount);
+    // A single member does not condemn its node, because the pod itself may be broken.
+    const state = getState((lostMemberCounts.get(node) ?? 0) > 1, status);
+    gauges.nodeOutage.set({ bigip, node, state }, memberCount);
   }
 }
 
@@ -74,6 +70,11 @@ function publishFailures(gauges: WatchMetrics['pools'], bigip: string, status: P
     const labels = { bigip, pool, service, problem, state: getState(losesTraffic, status) };
     if (servesNobody) gauges.isUnserved.set(labels, 1);
     else gauges.lostMembers.set(labels, lostMembers.size);
+  }
+
+  for (const { pool, problem, loss } of status.applications) {
+    if (problem === 'node-not-ready' && loss === null)
+      gauges.selectsNotReadyNode.set({ bigip, pool: pool.path }, 1);
   }
 }
 

@@ -7,7 +7,7 @@ import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import type { WatchSession } from '../session.ts';
 import { LastSlices } from './last-slices.ts';
-import { logOutageChanges } from './outage-log.ts';
+import { logNodeChanges, logPoolChanges } from './outage-log.ts';
 import { addPools, mayOmitPartitions } from './pool-cache.ts';
 import { getPoolReadPeriodMs, type ReadTimes } from './pool-reader.ts';
 import { needsConfirmation, type PoolStatus, summarizePools } from './pool-status.ts';
@@ -70,7 +70,13 @@ export class PoolReporter {
 
   /** True if a node or pool is known to be down, or if the first read of the pools has not finished. */
   get mayHaveOutage(): boolean {
-    return this.#lastOutcome === 'none' || Boolean(this.#evaluation?.status.outages.length);
+    const status = this.#evaluation?.status;
+    if (status === undefined) return this.#lastOutcome === 'none';
+    // An application that was scaled to zero or disabled may stay so for months.
+    const hasFailure = status.failures.some(
+      ({ problem }) => problem !== 'no-endpoints' && problem !== 'disabled',
+    );
+    return hasFailure || status.downNodes.size > 0;
   }
 
   /** Summarizes the latest reading and logs its outages, unless an earlier diagnosis has covered it. */
@@ -84,7 +90,8 @@ export class PoolReporter {
     this.#evaluation = { reading, status };
     if (reading.slices && status.pools.length > 0) this.warnIfUnreadable(reading.slices);
     const { conditions } = session.service;
-    logOutageChanges(conditions.log.bind(conditions), name, previous?.outages ?? [], status);
+    logNodeChanges(conditions.log.bind(conditions), status, previous);
+    logPoolChanges(conditions.log.bind(conditions), status, previous);
     if (reading.succeededAt)
       session.metrics.lastPoolRead.set({ bigip: name }, reading.succeededAt.getTime() / 1000);
 

@@ -15,30 +15,24 @@ import {
   type PoolFailure,
 } from './pool-failures.ts';
 
-/** A node or pool whose monitored members are all down. */
-export interface Outage {
-  /** `unready-pool` is a pool that is down because Kubernetes reports that its pods are not ready. */
-  readonly kind: 'node' | 'pool' | 'unready-pool';
-  /** The name of the node, or the full path of the pool. */
-  readonly name: string;
-  /** The pool, address and port of each member that is down. */
-  readonly members: readonly string[];
-  /**
-   * The number of `members` that were also down in the previous read. A single read can mistake a starting or stopping pod for a network
-   * outage, because a BIG-IP monitor reacts faster than the pod's readiness probe, and EndpointSlices are read later than pools.
-   */
-  readonly confirmedCount: number;
-}
+/** The members that a monitor marks as down, by node or pool. */
+type DownMembers = ReadonlyMap<string, ReadonlySet<string>>;
 
 export interface PoolStatus {
+  readonly bigip: string;
   readonly isActive: boolean;
   /** True if the account cannot see the partition of CIS. The other fields then describe the visible pools. */
   readonly hasHiddenPools: boolean;
   /** The pools that serve this cluster, including those that have lost all their members. */
   readonly pools: readonly Pool[];
+  readonly applications: readonly Application[];
   /** The names of the nodes on which a member is up. */
   readonly upNodes: ReadonlySet<string>;
-  readonly outages: readonly Outage[];
+  /** The nodes and pools whose monitored members are all down. Only `failures` says whether clients are affected. */
+  readonly downNodes: DownMembers;
+  readonly downPools: DownMembers;
+  readonly confirmedDownNodes: ReadonlyMap<string, number>;
+  readonly confirmedDownPools: ReadonlyMap<string, number>;
   readonly failures: readonly PoolFailure[];
   readonly confirmedFailures: readonly PoolFailure[];
   /** The number of members on each node that lose traffic in `confirmedFailures`, by the node's name. */
@@ -54,25 +48,21 @@ export function summarizePools(
   previous: PoolStatus | null,
 ): PoolStatus {
   const nameNode = createNodeNamer(traffic.cluster);
-  const previousMembers = new Map(
-    previous?.outages.map((outage) => [formatOutageKey(outage), new Set(outage.members)]),
+  const selectDown = (members: readonly Member[]) =>
+    new Set(members.filter(isMarkedDown).map(formatMemberKey));
+  const downNodes = new Map(
+    listDownNodes(traffic).map(({ node, evidence }) => [
+      nameNode(node),
+      selectDown(evidence.members),
+    ]),
   );
-  const toOutage = (kind: Outage['kind'], name: string, evidence: readonly Member[]) => {
-    const members = evidence.filter(isMarkedDown).map(formatMemberKey);
-    const earlierMembers = previousMembers.get(formatOutageKey({ kind, name }));
-    const confirmedCount = members.filter((member) => earlierMembers?.has(member)).length;
-    return { kind, name, members, confirmedCount };
-  };
-  const nodeOutages = listDownNodes(traffic).map(({ node, evidence }) =>
-    toOutage('node', nameNode(node), evidence.members),
+  const downPools = new Map(
+    traffic.clusterPools
+      .filter(({ state }) => state === 'down')
+      .map(({ path, clusterMembers }) => [path, selectDown(clusterMembers)]),
   );
-  const poolOutages = traffic.clusterPools
-    .filter(({ state }) => state === 'down' || state === 'not-ready')
-    .map(({ path, state, clusterMembers }) =>
-      toOutage(state === 'down' ? 'pool' : 'unready-pool', path, clusterMembers),
-    );
 
-  const failures = listPoolFailures(applications);
+  const failures = listPoolFailures(applications, traffic);
   const confirmedFailures = confirmPoolFailures(failures, previous?.failures ?? []);
   const nodesOfLostMembers = confirmedFailures.flatMap(({ lostMembers }) => [
     ...lostMembers.values(),
@@ -85,11 +75,16 @@ export function summarizePools(
   const upNodes = [...traffic.nodes.values()].filter(({ evidence }) => evidence.monitor === 'up');
   const { poolDifferences } = traffic;
   return {
+    bigip: traffic.bigip.name,
+    applications,
     isActive: traffic.isActive,
     hasHiddenPools: findUnreadPart(traffic.device, 'pools') !== undefined,
     pools: traffic.ownPools,
     upNodes: new Set(upNodes.map(({ node }) => nameNode(node))),
-    outages: [...nodeOutages, ...poolOutages],
+    downNodes,
+    downPools,
+    confirmedDownNodes: countMembersStillDown(downNodes, previous?.downNodes),
+    confirmedDownPools: countMembersStillDown(downPools, previous?.downPools),
     failures,
     confirmedFailures,
     lostMemberCounts: new Map([...lostMembersByNode].map(([node, { length }]) => [node, length])),
@@ -106,13 +101,20 @@ function compareEmptyPool({ pool, pods, problem }: Application): PoolDifference[
 }
 
 /** Returns whether the next read should follow soon, to confirm an outage. */
-export function needsConfirmation({ outages, failures, confirmedFailures }: PoolStatus): boolean {
+export function needsConfirmation(status: PoolStatus): boolean {
   return (
-    outages.some(({ kind, confirmedCount }) => kind !== 'unready-pool' && confirmedCount === 0) ||
-    hasUnconfirmedLoss(failures, confirmedFailures)
+    status.confirmedDownNodes.size < status.downNodes.size ||
+    status.confirmedDownPools.size < status.downPools.size ||
+    hasUnconfirmedLoss(status.failures, status.confirmedFailures)
   );
 }
 
-export function formatOutageKey({ kind, name }: Pick<Outage, 'kind' | 'name'>): string {
-  return `${kind} ${name}`;
+/** A single read can mistake a starting or stopping pod for an outage, because a monitor reacts faster than the pod's readiness probe. */
+function countMembersStillDown(current: DownMembers, previous?: DownMembers): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const [name, members] of current) {
+    const count = [...members].filter((member) => previous?.get(name)?.has(member)).length;
+    if (count > 0) counts.set(name, count);
+  }
+  return counts;
 }

@@ -176,6 +176,14 @@ export function createWatchMetrics() {
           'pool',
         ),
       ),
+      selectsNotReadyNode: new Gauge(
+        metricOptions(
+          'pool_selects_not_ready_node',
+          'Is 1 while the BIG-IP still selects members of a pool that are on a NotReady node.',
+          'bigip',
+          'pool',
+        ),
+      ),
       areHidden: new Gauge(
         metricOptions(
           'pools_hidden',

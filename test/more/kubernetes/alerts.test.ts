@@ -158,6 +158,11 @@ const SCENARIOS: readonly AlertScenario[] = [
     1,
     10,
   ),
+  createTrafficScenario(
+    'NotReadyNodeSelected',
+    bigipSeries('pool_selects_not_ready_node', ',pool="/k8s/web"'),
+    5,
+  ),
   createTrafficScenario('PoolsUnknown', bigipSeries('pools_hidden'), 15),
   createProblemScenario('FlannelBigipChangesWithheld', bigipSeries('withheld_changes'), 3, 15),
   createProblemScenario('FlannelBigipPruningBlocked', bigipSeries('pruning_blocked'), 1, 60),

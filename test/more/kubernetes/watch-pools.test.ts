@@ -6,6 +6,7 @@ import { useBigipSimulators } from '../../support/bigip/use-simulators.ts';
 import { startCli } from '../../support/cli/process.ts';
 import type { ApiServer } from '../../support/kubernetes/api-server.ts';
 import { leaseNode } from '../../support/kubernetes/nodes.ts';
+import { serviceOf } from '../../support/kubernetes/services.ts';
 import { sliceOf } from '../../support/kubernetes/slices.ts';
 import {
   deleteRoute,
@@ -99,6 +100,8 @@ it('logs an outage at the first read, alerts after the second, and is in sync on
 
   expect(watch.listRecords('are down')).toMatchObject([
     { level: 'error', source: 'bigip-1', nodes: 'node-151,node-152' },
+  ]);
+  expect(watch.listRecords('No members of')).toMatchObject([
     { level: 'error', source: 'bigip-1', pools: '/Common/web' },
   ]);
   expectAlerts(await watch.fetchMetrics(), []);
@@ -107,7 +110,8 @@ it('logs an outage at the first read, alerts after the second, and is in sync on
     '{alertname="FlannelBigipNodePodsDown",severity="critical",node="node-152"}',
     '{alertname="FlannelBigipPoolDown",severity="critical",pool="/Common/web"}',
   ]);
-  expect(watch.listRecords('are down')).toHaveLength(2);
+  expect(watch.listRecords('are down')).toHaveLength(1);
+  expect(watch.listRecords('No members of')).toHaveLength(1);
   expect(watch.listRecords(IN_SYNC)).toEqual([]);
   expect(await (await watch.fetchReadiness()).text()).toBe('ok\n');
 
@@ -132,7 +136,51 @@ it('fires no alert for one member that is down, and only a warning for pods that
   expectAlerts(await readPoolsAgain(watch), [
     '{alertname="FlannelBigipPoolDown",severity="warning",pool="/Common/web"}',
   ]);
-  expect(watch.listRecords('are down')).toMatchObject([{ level: 'warn', pools: '/Common/web' }]);
+  expect(watch.listRecords('No members of')).toMatchObject([
+    { level: 'warn', pools: '/Common/web' },
+  ]);
+});
+
+it.each([
+  ['an emptied pool', [], 'error', 'empty', 'The pool is empty, but 4 pods are ready.'],
+  ['a partial loss', [...PODS, '10.244.23.70'], 'warn', 'stale', '1 member has no pod.'],
+])(
+  'logs %s once, in the words of the table, and is in sync only after the recovery',
+  async (_, addresses, level, problem, reason) => {
+    const { device, site, server } = await createSiteWithPool();
+    server.lists.set('/api/v1/services', [serviceOf('web')]);
+    const watch = await startWatchAndRead(site);
+    await watch.untilLogged(IN_SYNC);
+
+    const members = addresses.map((address) => ({ address, port: 80, state: 'unchecked' }));
+    device.put('ltm/pool', { name: 'web', members });
+    await readPoolsAgain(watch);
+    await readPoolsAgain(watch);
+    expect(watch.listRecords('serve clients')).toMatchObject([
+      { level, source: 'bigip-1', pools: '/Common/web', problem, reason },
+    ]);
+    expect(watch.listRecords(IN_SYNC)).toHaveLength(1);
+
+    putPool(device, []);
+    await readPoolsAgain(watch);
+    expect(watch.listRecords('Recovered')).toMatchObject([{ pools: '/Common/web' }]);
+    await watch.until('the second sync', () => watch.listRecords(IN_SYNC).length === 2);
+  },
+);
+
+it('warns about a Service that is scaled to zero, and is then in sync', async () => {
+  const { device, site, server } = await createSiteWithPool();
+  server.lists.set('/api/v1/services', [serviceOf('web')]);
+  const watch = await startWatchAndRead(site);
+  await watch.untilLogged(IN_SYNC);
+
+  putPool(device, [], []);
+  server.lists.set('/apis/discovery.k8s.io/v1/endpointslices', [sliceOf('web', {})]);
+  await readPoolsAgain(watch);
+  expect(watch.listRecords('serve clients')).toMatchObject([
+    { level: 'warn', problem: 'no-endpoints' },
+  ]);
+  await watch.until('the second sync', () => watch.listRecords(IN_SYNC).length === 2);
 });
 
 it('counts stale and missing members, and exports series only for the pools of this cluster that exist', async () => {

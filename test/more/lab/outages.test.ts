@@ -24,7 +24,7 @@ const EXPECTED_STAGES = [
     downNodes: ['node-151', 'node-152'],
     messages: [
       'All monitored pool members on node-151 are down',
-      'All monitored members of /Common/web are down',
+      'No members of /Common/web can serve clients',
     ],
     alerts: [
       nodeAlert('node-151'),
@@ -37,7 +37,7 @@ const EXPECTED_STAGES = [
     downNodes: [],
     messages: [
       'Recovered: pool members on node-151, node-152 are up again',
-      'Recovered: members of /Common/web are up again',
+      'Recovered: members of /Common/web can serve clients again',
       IN_SYNC,
     ],
     alerts: [],

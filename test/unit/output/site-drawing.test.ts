@@ -1,8 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
+import { diagnose } from '../../../src/doctor/diagnose.ts';
+import { listPoolRows } from '../../../src/doctor/pool-table.ts';
 import { buildTopology } from '../../../src/doctor/topology.ts';
 import { drawAddressMaps } from '../../../src/output/doctor/html/map-drawing.ts';
 import { drawSite } from '../../../src/output/doctor/html/site-drawing.ts';
+import {
+  type ApplicationParts,
+  HTTP_PORT,
+  members,
+  NODE_IPS,
+  observeApplications,
+  service,
+  WEB_PODS,
+  WEB_POOL,
+} from '../doctor/application-site.ts';
 import { diagnoseHaSite, type HaSiteOptions } from '../doctor/ha-site.ts';
 import {
   type ClusterParts,
@@ -163,4 +175,52 @@ it('draws the address map only where flannel allocates subnets', () => {
   expect(drawAddressMaps(diagnosis)).toHaveLength(1);
   expect(drawAddressMaps({ ...diagnosis, site: { ...diagnosis.site, cni: 'calico' } })).toEqual([]);
   expect(drawAddressMaps(diagnoseCluster({ nodes: [flannelNode(11)] }))).toEqual([]);
+});
+
+describe('the diagram beside the table of pools', () => {
+  function drawApplications(parts: ApplicationParts) {
+    const diagnosis = diagnose(observeApplications(parts), String);
+    return {
+      ...drawDiagnosis(diagnosis),
+      problems: listPoolRows(diagnosis).map(({ problem }) => problem),
+    };
+  }
+  const ports = [{ ...HTTP_PORT, nodePort: 30080 }];
+  const cis = { poolMemberType: 'nodeport', makesRoutes: false };
+
+  it('draws a node as unreachable if its unmonitored node port has no route', () => {
+    const { problems, nodes, text } = drawApplications({
+      cis,
+      services: [service('web', WEB_PODS, { ports })],
+      device: { selfIps: [], routes: [], members: members(NODE_IPS, null, { port: 30080 }) },
+    });
+    expect(problems).toEqual(['no-path']);
+    expect(Object.values(nodes)).toEqual(['down', 'down', 'down']);
+    expect(text).toContain('The route to the node is missing');
+  });
+
+  it('does not draw a node as unreachable while an untested routing protocol may serve its members', () => {
+    const { problems, lines } = drawApplications({
+      cis: { makesRoutes: false },
+      device: { routes: [], routingProtocols: { 0: ['BGP'] }, members: members(WEB_PODS, null) },
+    });
+    expect(problems).toEqual([null]);
+    expect(lines).toBe('unknown unknown unknown');
+  });
+
+  it('draws a BIG-IP as down if its only pool has been emptied', () => {
+    const { problems, boxes } = drawApplications({ device: { emptyPools: [WEB_POOL] } });
+    expect(problems).toEqual(['empty']);
+    expect(boxes.at(-1)).toBe('down bigip-1');
+  });
+
+  it('draws nothing as down for the closed node ports of a Service that is scaled to zero', () => {
+    const { problems, boxes } = drawApplications({
+      cis,
+      services: [service('web', [], { ports })],
+      device: { members: members(NODE_IPS, 'down', { port: 30080 }) },
+    });
+    expect(problems).toEqual(['no-endpoints']);
+    expect(boxes.join()).not.toContain('down');
+  });
 });

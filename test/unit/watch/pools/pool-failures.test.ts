@@ -9,6 +9,7 @@ const losing = (...members: string[]): PoolFailure => ({
   pool: '/k8s/web',
   service: 'shop/web',
   problem: 'stale',
+  description: '',
   servesNobody: false,
   losesTraffic: true,
   lostMembers: new Map(members.map((member) => [member, null])),
