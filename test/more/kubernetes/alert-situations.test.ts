@@ -112,7 +112,7 @@ async function observe(
 
   const metrics = await watch.fetchMetrics();
   const [alerts = []] = listFiringAlerts([metrics]);
-  return { alerts, metrics };
+  return { alerts, metrics, watch };
 }
 
 /** The problems that the description of a pool's alert looks up. */
@@ -273,4 +273,82 @@ it.each<[string, (scene: Scene) => void, (scene: Scene) => void, string[]]>([
 ])('while the API server is unreachable, %s', async (_, change, laterChange, pages) => {
   const alerts = await summarize(change, '', laterChange);
   expect(alerts.filter((alert) => alert.startsWith('critical'))).toEqual(pages);
+});
+
+/** Replaces the pool of pods with a pool of node ports, which `watch` has never seen working, and removes the routes. */
+function switchToNodePorts(scene: Scene, nodes: readonly number[], state: string): void {
+  const ports = [{ protocol: 'TCP', port: 80, targetPort: 8080, nodePort: 30080 }];
+  scene.server.lists.set('/api/v1/services', [serviceOf('web', { type: 'NodePort', ports })]);
+  const nodeIPs = nodes.map((number) => `10.1.10.${number}`);
+  putPool(scene, nodeIPs, { name: 'ports', port: 30080, state });
+  for (const unit of [scene.active, scene.standby]) {
+    unit.drop('ltm/pool/~Common~web');
+    unit.put('ltm/virtual', {
+      name: 'web',
+      destination: '/Common/10.2.1.5:443',
+      pool: '/Common/ports',
+    });
+  }
+  for (const subnet of NODES) deleteRoutes(scene, subnet);
+}
+
+it('warns if an unmonitored pool still selects a NotReady node', async () => {
+  const loseNode = (scene: Scene) => {
+    switchToNodePorts(scene, NODES, 'unchecked');
+    markNotReady(scene, 13);
+  };
+  expect(await summarize(loseNode)).toEqual(['warning NotReadyNodeSelected /Common/ports']);
+});
+
+it.each([
+  ['its nodes', NODES, ['critical PoolDown /Common/ports all-down']],
+  ['replaced nodes', [21, 22, 23], []],
+])(
+  'raises no alert about pod routes for a NodePort cluster whose only pool is down on %s',
+  async (_, nodes, alerts) => {
+    expect(await summarize((scene) => switchToNodePorts(scene, nodes, 'down'))).toEqual(alerts);
+  },
+);
+
+/** Adds the Service `api`, and a pool in another partition whose only member was a pod on a removed node. */
+function addDeadPool({ active, standby, server }: Scene, name: string, labels = {}): void {
+  server.lists.set('/api/v1/services', [serviceOf('web'), serviceOf('api', {}, { labels })]);
+  const slicesPath = '/apis/discovery.k8s.io/v1/endpointslices';
+  const slice = sliceOf('api', { '10.244.13.5': 'node-13' });
+  server.lists.set(slicesPath, [...(server.lists.get(slicesPath) ?? []), slice]);
+
+  const folder = { partition: 'shop', subPath: 'app' };
+  const members = [{ address: '10.244.70.5', port: 8080, state: 'down' }];
+  for (const unit of [active, standby]) {
+    unit.put('ltm/pool', { ...folder, name, members });
+    unit.put('ltm/virtual', {
+      ...folder,
+      name: 'api',
+      destination: '/shop/10.2.1.6:443',
+      pool: `/shop/app/${name}`,
+    });
+  }
+}
+
+it('pages for a dead pool that only the AS3 labels of a Service tie to this cluster', async () => {
+  const labels = {
+    'cis.f5.com/as3-tenant': 'shop',
+    'cis.f5.com/as3-app': 'app',
+    'cis.f5.com/as3-pool': 'backend',
+  };
+  const alerts = await summarize((scene) => addDeadPool(scene, 'backend', labels));
+  expect(alerts.filter((alert) => alert.startsWith('critical'))).toEqual([
+    'critical PoolDown /shop/app/backend stale',
+  ]);
+});
+
+it('names a dead pool that may be ours on the page, but raises no alert and stays ready', async () => {
+  const { alerts, watch } = await observe((scene) => addDeadPool(scene, 'api_8080_shop'));
+  const readiness = await watch.fetchReadiness();
+  const page = await fetch(new URL('/', readiness.url));
+
+  expect(await page.text()).toContain('/shop/app/api_8080_shop');
+  expect(alerts).toEqual([]);
+  expect(await readiness.text()).toBe('ok\n');
+  expect(watch.listRecords('serve clients')).toEqual([]);
 });
