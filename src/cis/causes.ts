@@ -7,7 +7,12 @@ import { groupBy } from '../util/group-by.ts';
 import { once } from '../util/once.ts';
 import { type Conflict, ConflictIndex } from './conflicts.ts';
 import { formatDeploymentName, isUnavailable } from './deployment.ts';
-import { mentionsResource, reportsRejectedDeclaration } from './log.ts';
+import {
+  mentionsResource,
+  mentionsService,
+  reportsInvalidConfigMap,
+  reportsRejectedDeclaration,
+} from './log.ts';
 import { extractNamespace, findServicePort, type Publication } from './publication.ts';
 import type { CisCluster } from './publications.ts';
 import { listSelectedServices } from './readers/ingress-link.ts';
@@ -48,6 +53,8 @@ export type PublicationCause =
 
 const MAX_QUOTED_LINES = 5;
 
+const IPAM_PENDING_ERROR = 'IP address requested';
+
 /** The status of these kinds reports success even after AS3 has rejected them. */
 const KINDS_WITHOUT_AS3_STATUS: readonly ResourceKind[] = ['Ingress', 'Route', 'Service'];
 
@@ -84,13 +91,8 @@ export class CauseFinder {
 
   /** Returns the first cause that the cluster alone shows, or null if the publication may work. */
   findWithoutBigip(publication: Publication): PublicationCause | null {
-    const { resource, partition, watchers } = publication;
-    const lines = this.#listLogLines(watchers).filter(
-      (line) =>
-        mentionsResource(line, resource) ||
-        (KINDS_WITHOUT_AS3_STATUS.includes(resource.kind) &&
-          reportsRejectedDeclaration(line, partition)),
-    );
+    const { resource, watchers } = publication;
+    const lines = this.#listLogLines(watchers).filter((line) => mayConcern(line, publication));
     const causes = this.#listCauses(publication, watchers, lines.slice(-MAX_QUOTED_LINES));
     return causes.find((cause) => isEvidentWithoutBigip(cause, resource)) ?? null;
   }
@@ -121,8 +123,9 @@ export class CauseFinder {
     const serviceCause = this.#findServiceCause(publication, watchers);
     if (serviceCause) causes.push(serviceCause);
 
-    // Any error clears the address in the status, so only a status without an error shows that IPAM has not responded.
-    const awaitsIpam = resource.ipamLabel !== undefined && resource.statusError === undefined;
+    // Any error clears the address in the status, so another error does not show that IPAM has failed to respond.
+    const hasOtherError = resource.statusError?.startsWith(IPAM_PENDING_ERROR) === false;
+    const awaitsIpam = resource.ipamLabel !== undefined && !hasOtherError;
     if (address === null && (!isAddressHidden || awaitsIpam))
       causes.push({ id: 'no-address', watchers });
 
@@ -162,6 +165,18 @@ export class CauseFinder {
     }
     return service ? findPortCause(publication, service, watchers) : null;
   }
+}
+
+function mayConcern(
+  line: string,
+  { resource, service, partition, poolPath }: Publication,
+): boolean {
+  if (mentionsResource(line, resource) || mentionsService(line, service)) return true;
+  if (poolPath !== undefined && reportsInvalidConfigMap(line, extractNamespace(resource.name)))
+    return true;
+  return (
+    KINDS_WITHOUT_AS3_STATUS.includes(resource.kind) && reportsRejectedDeclaration(line, partition)
+  );
 }
 
 function findPortCause(

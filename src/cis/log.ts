@@ -37,8 +37,21 @@ export function mentionsResource(line: string, { kind, name }: CisResource): boo
   );
 }
 
-/** Returns whether a log line of CIS says that AS3 rejected a declaration that may include this partition. */
+/** Returns whether a log line of CIS says that AS3 or its schema rejected a declaration that may include this partition. */
 export function reportsRejectedDeclaration(line: string, partition: string | null): boolean {
   const [, tenant] = /tenant:(\S+)/.exec(line) ?? [];
-  return /code: 422/.test(line) && (tenant === undefined || tenant === partition);
+  return (
+    /code: 422|Template is not valid/.test(line) && (tenant === undefined || tenant === partition)
+  );
+}
+
+/** CIS logs a Service as `{NAME CLUSTER NAMESPACE}`, in which the cluster is usually empty. */
+export function mentionsService(line: string, service: string | null): boolean {
+  const [, name, namespace] = /service \{(\S+) \S* (\S+)\}/.exec(line) ?? [];
+  return service === `${namespace}/${name}`;
+}
+
+/** Returns whether a log line of CIS says that it cannot process some AS3 ConfigMap in a namespace. */
+export function reportsInvalidConfigMap(line: string, namespace: string): boolean {
+  return /processing configmap \S+ in namespace: (\S+)/.exec(line)?.[1] === namespace;
 }

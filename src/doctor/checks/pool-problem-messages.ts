@@ -194,7 +194,7 @@ function adviseFromPublication({
     ({ bigip, isEmpty, match, cause }) =>
       bigip === traffic.bigip.name &&
       isEmpty &&
-      cause?.id !== 'unknown' &&
+      cause !== null &&
       match?.pools.some((pool) => paths.has(pool)),
   );
   if (!result?.cause) return undefined;

@@ -33,15 +33,11 @@ export function checkPublications(context: CheckContext): void {
       isAside: true,
     });
   }
-  for (const group of groupBy(results.filter(needsWarning), ({ cause }) => cause?.id).values())
+  const problems = results.filter(({ cause }) => cause !== null);
+  for (const group of groupBy(problems, ({ cause }) => cause?.id).values())
     reportResultsWithSameCause(group, context);
   reportUncheckedResults(results, context);
   reportRemainingResults(results, context);
-}
-
-/** `bigip-pools` reports an empty pool. This check adds to that only if it knows why the pool is empty. */
-function needsWarning({ cause, isEmpty }: PublicationResult): boolean {
-  return cause !== null && !(isEmpty && cause.id === 'unknown');
 }
 
 function reportResultsWithSameCause(

@@ -193,6 +193,10 @@ function listHints(
   { resource, address, poolPath, servicePort }: Publication,
   watchers: readonly CisDeployment[],
 ): string[] {
+  if (resource.statusError?.startsWith('TLS profile not found'))
+    return [
+      'Check that the TLSProfile and its Secret exist. CIS reports the same error for either.',
+    ];
   if (poolPath !== undefined)
     return [`Check that a valid AS3 ConfigMap declares the pool ${poolPath}.`];
   if (address === null && resource.ipamLabel !== undefined)

@@ -100,9 +100,23 @@ function evaluateOnUnit(traffic: Traffic, causes: CauseFinder): PublicationResul
       isRelevant: isMeantForCis(publication) && !isForOtherBigip,
       isForOtherBigip,
       isEmpty,
-      cause,
+      cause:
+        isEmpty && isExplainedByLackOfPods(cause, publication, traffic)
+          ? findStatusError(publication)
+          : cause,
     };
   });
+}
+
+/** The pool of a Service without ready pods is rightly empty, whatever the log of CIS says. */
+function isExplainedByLackOfPods(
+  cause: PublicationCause | null,
+  { service }: Publication,
+  { cluster }: Traffic,
+): boolean {
+  if (cause?.id !== 'unknown' && cause?.id !== 'log') return false;
+  const pods = cluster.getEndpoints()?.listPods(service ?? '') ?? [];
+  return !pods.some(({ isReady }) => isReady);
 }
 
 function findStatusError({ resource, watchers }: Publication): PublicationCause | null {

@@ -33,7 +33,7 @@ export function describeGap({
   const selectedPools = truncatedList(selection?.pools.map(({ path }) => path) ?? pools);
   switch (gap) {
     case 'no-address':
-      return 'No virtual server can exist without an address.';
+      return 'It has no virtual server.';
     case 'no-virtual-server':
       return `No virtual server accepts requests for ${entryPoint}.`;
     case 'no-pool':

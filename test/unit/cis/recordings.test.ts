@@ -34,7 +34,6 @@ const RECORDINGS_BY_CAUSE = {
   ],
   status: [
     'bad-as3-422',
-    'bad-ipam-absent',
     'bad-missing-secret',
     'bad-missing-tlsprofile',
     'later-as3-422',
@@ -45,6 +44,12 @@ const RECORDINGS_BY_CAUSE = {
     'later-tlsprofile-misnamed',
   ],
   log: [
+    'bad-as3-configmap-json',
+    'bad-as3-configmap-schema',
+    'bad-as3-configmap-no-sharenodes',
+    'later-as3-configmap-bad-json',
+    'bad-endpointslice-only',
+    'bad-ingress-no-address-blocks-others',
     'bad-as3-422',
     'bad-ingress-as3-422',
     'bad-ingress-missing-secret',

@@ -58,6 +58,12 @@ describe('a route that would take the traffic of an unmonitored virtual machine'
     expect(listRisks({ ...device, routes }, {}, knowing('new-or-routed-earlier'))).toEqual([RISK]);
   });
 
+  it('is still withheld if only the AS3 labels of a Service make the pool ours', () => {
+    const members = [...device.members, memberOf('10.1.10.12', 'up', { pool: '/apps/nodes' })];
+    const services = [{ name: 'shop/web', ports: [], labelledPool: '/apps/web' }];
+    expect(listRisks({ ...device, members }, { services })).toEqual([RISK]);
+  });
+
   it('is restored at once if it was deleted', () => {
     expect(listRisks(device, {}, knowing('routed-earlier'))).toEqual([]);
   });
