@@ -17,15 +17,10 @@ export function explainHiddenPools(
   site: Site,
   state: ClusterState,
 ): string | null {
-  const { partitionAccess: access, members, emptyPools = [] } = device;
-  if (access === undefined) return null;
+  if (device.poolsIncompleteBecause !== undefined) return device.poolsIncompleteBecause;
 
-  const pools = [...members.map(({ pool }) => pool), ...emptyPools];
-  const partitionsWithPools = new Set(pools.map(getPartition));
-  const isHidden = (partition: string) =>
-    !listPartitionNames(partition).some(
-      (name) => partitionsWithPools.has(name) || access.partitions.includes(name),
-    );
+  const access = device.partitionAccess;
+  if (access === undefined) return null;
 
   const { cisDeployments = [], services } = state;
   const certainPartitions = cisDeployments
@@ -46,7 +41,7 @@ export function explainHiddenPools(
     : lacksPools
       ? certainPartitions
       : [];
-  const hidden = [...new Set(suspects.filter(isHidden))];
+  const hidden = [...new Set(suspects.filter(createHiddenPartitionTest(device)))];
   if (hidden.length === 0) {
     const isPartitionUnknown = cisDeployments.length === 0 && possiblePartitions.length === 0;
     return access.isLimited && lacksPools && isPartitionUnknown
@@ -58,6 +53,21 @@ export function explainHiddenPools(
   return access.isLimited
     ? `The account has no access to the ${partitions}.`
     : `The account cannot see the ${partitions}. Either it has no access, or no such partition exists.`;
+}
+
+/** Returns a function that tells whether the account may be unable to see a partition. Null stands for an unknown partition. */
+export function createHiddenPartitionTest({
+  partitionAccess,
+  members,
+  emptyPools = [],
+}: DeviceState): (partition: string | null) => boolean {
+  if (partitionAccess === undefined) return () => false;
+
+  const pools = [...members.map(({ pool }) => pool), ...emptyPools];
+  const visiblePartitions = new Set([...partitionAccess.partitions, ...pools.map(getPartition)]);
+  return (partition) =>
+    partition === null ||
+    !listPartitionNames(partition).some((name) => visiblePartitions.has(name));
 }
 
 function hasClusterMember({ members }: DeviceState, site: Site, { nodes }: ClusterState): boolean {

@@ -11,6 +11,7 @@ import { groupBy } from '../util/group-by.ts';
 import { once } from '../util/once.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { parseDestination } from './destination.ts';
+import { createHiddenPartitionTest } from './hidden-partitions.ts';
 import { PoolUsage } from './pool-usage.ts';
 import type { Listener, PoolSelector, Selection } from './selection.ts';
 
@@ -58,15 +59,17 @@ export class PublicationMatcher {
 
   match(publication: Publication): PublicationMatch {
     const match = this.matchVisibleObjects(publication);
-    const mayBeHidden = match.state === 'unpublished' && this.mayBeHidden(publication);
+    const mayBeHidden = match.state === 'unpublished' && this.mayBeHidden(match);
     return mayBeHidden ? { ...match, state: 'not-checked', gap: null } : match;
   }
 
-  private mayBeHidden({ partition }: Publication): boolean {
-    const access = this.device.partitionAccess;
-    const isPartitionHidden =
-      access?.isLimited === true && !access.partitions.includes(partition ?? '');
-    return isPartitionHidden || findUnreadPart(this.device, 'pools') !== undefined;
+  private mayBeHidden({ publication, listener, gap }: PublicationMatch): boolean {
+    if (findUnreadPart(this.device, 'pools')) return true;
+    // The resource itself shows that it has no address.
+    if (gap === 'no-address') return false;
+
+    const partition = publication.partition ?? (listener && getPartition(listener.path));
+    return this.#getHiddenPartitionTest()(partition);
   }
 
   private matchVisibleObjects(publication: Publication): PublicationMatch {
@@ -234,6 +237,8 @@ export class PublicationMatcher {
     this.#servicesByPool.set(pool, services);
     return services;
   }
+
+  readonly #getHiddenPartitionTest = once(() => createHiddenPartitionTest(this.device));
 
   readonly #getUsage = once(() => new PoolUsage(this.device));
 

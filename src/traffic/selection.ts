@@ -182,7 +182,7 @@ export class PoolSelector {
 
   private hasUnreadObjects(listener: Listener): boolean {
     const { policies, dataGroups } = this.device;
-    if (policies === undefined) return true;
+    if (policies === undefined || findUnreadPart(this.device, 'policies')) return true;
     if (dataGroups === undefined && listPoolDataGroupPaths(listener).length > 0) return true;
 
     const areRulesUnread = this.#policies.size < policies.length;

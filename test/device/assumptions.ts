@@ -1,7 +1,8 @@
 import type { Assumption } from './assumption.ts';
 import { LIFECYCLE_ASSUMPTIONS } from './lifecycle.ts';
 import { LTM_ASSUMPTIONS } from './ltm-assumptions.ts';
-import { PAGING_ASSUMPTION } from './paging-assumption.ts';
+import { PAGING_ASSUMPTION, TOTAL_ITEMS_ASSUMPTION } from './paging-assumption.ts';
+import { POOL_ASSUMPTIONS } from './pool-assumptions.ts';
 import { MANUAL_ASSUMPTIONS, REST_ASSUMPTIONS } from './rest-assumptions.ts';
 import { ROLE_ASSUMPTIONS } from './role-assumptions.ts';
 import { SAVE_ASSUMPTION } from './save-assumption.ts';
@@ -12,7 +13,9 @@ export const ASSUMPTIONS: readonly Assumption[] = [
   ...LIFECYCLE_ASSUMPTIONS,
   ...REST_ASSUMPTIONS,
   PAGING_ASSUMPTION,
+  TOTAL_ITEMS_ASSUMPTION,
   ...LTM_ASSUMPTIONS,
+  ...POOL_ASSUMPTIONS,
   ...TUNNEL_ASSUMPTIONS,
   ...ROLE_ASSUMPTIONS,
   SAVE_ASSUMPTION,

@@ -1,6 +1,6 @@
 /**
  * Records the GET requests of `doctor --bigip`. The command runs against a simulator, because some
- * requests are sent only to an HA pair, or only if the device has a SNAT pool, an LTM policy or an iRule of CIS. The simulator
+ * requests are sent only to an HA pair, or only if the device has a SNAT pool, a custom monitor, an LTM policy or an iRule of CIS. The simulator
  * gets the same test objects as the lab BIG-IP, so the recorded URLs are valid on both.
  */
 import { CliError, EXIT } from '../../src/model/errors.ts';
@@ -58,6 +58,7 @@ export function recordDoctorRequests(labContext: TestContext): Promise<string[]>
       const sourceAddressTranslation = { type: 'snat', pool: '/Common/snat' };
       const rules = ['/Common/web_443_tls_irule'];
       simulator.put('ltm/virtual', { name: 'web', rules, sourceAddressTranslation });
+      simulator.put('ltm/pool', { name: 'monitored', monitor: '/Common/custom' });
       putPolicy(simulator, '/Common/web', [`/${PARTITION}/web`]);
 
       const setupRequestCount = simulator.requests.length;

@@ -1,9 +1,9 @@
 /** flannel-bigip shrinks its pages when a BIG-IP is slow, so a page can start at any offset. */
 import { getCollectionItems, getStringField } from '../../src/providers/bigip/objects.ts';
 import { TM_URL } from '../../src/providers/bigip/urls.ts';
-import { type Assumption, confirmed, notTestable, refuted } from './assumption.ts';
+import { type Assumption, confirmed, confirmedIf, notTestable, refuted } from './assumption.ts';
 import { createRoute, NODE } from './network.ts';
-import { nameObject } from './partition.ts';
+import { nameObject, PARTITION } from './partition.ts';
 
 const ROUTES_URL = `${TM_URL}/net/route?$select=fullPath`;
 const ROUTE_NAMES = ['page-0', 'page-1', 'page-2', 'page-3', 'page-4'];
@@ -47,5 +47,21 @@ export const PAGING_ASSUMPTION: Assumption = {
     return hasListChanged
       ? notTestable('The list of routes changed during the test.')
       : refuted(failures.join(' '));
+  },
+};
+
+export const TOTAL_ITEMS_ASSUMPTION: Assumption = {
+  ...PAGING_ASSUMPTION,
+  id: 'total-items',
+  statement: '`totalItems` counts only the objects that a filtered list returns',
+  async test({ client }) {
+    const reply = await client.get(
+      `${TM_URL}/net/route?$filter=partition+eq+${PARTITION}&$top=100&$skip=0`,
+    );
+    const total = reply?.['totalItems'];
+    if (total === undefined) return notTestable('The reply has no `totalItems`.');
+
+    const count = getCollectionItems(reply).length;
+    return confirmedIf(total === count, `The list has ${count} routes, but counts ${total}.`);
   },
 };

@@ -253,4 +253,9 @@ export const MANUAL_ASSUMPTIONS: readonly Assumption[] = [
     'Neither a monitor nor `util/ping` reaches an address through the management interface',
     'It needs packets in route domain 0 that leave the BIG-IP.',
   ),
+  manualAssumption(
+    'fqdn-template',
+    'An FQDN template has the address `any6`, and its DNS name in `fqdn.tmName`',
+    'It needs DNS queries that leave the BIG-IP.',
+  ),
 ];

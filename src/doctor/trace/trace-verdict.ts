@@ -122,7 +122,10 @@ function describeMissingPool(
 ): string {
   const { kind } = subject;
   const label = nameSubject(subject);
-  const summary = `${label} has no pool on ${listNames(units)}.`;
+  const mayBeHidden = kind === 'service' && units.some(({ device }) => device.partitionAccess);
+  const summary = mayBeHidden
+    ? `${label} has no pool in the partitions that the account can see on ${listNames(units)}. Other partitions were not checked.`
+    : `${label} has no pool on ${listNames(units)}.`;
   const unserved =
     findUnpublishedRequest(requests) ?? requests.find(({ pools }) => pools.length === 0);
   if (unserved) {

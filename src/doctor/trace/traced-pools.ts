@@ -1,6 +1,6 @@
 // Joins the pools of a target with their results in the diagnosis, and with the virtual servers through which the target reaches them.
 
-import { listAllVirtualServers } from '../../model/bigip/device-state.ts';
+import { findUnreadPart, listAllVirtualServers } from '../../model/bigip/device-state.ts';
 import { getPartition } from '../../model/bigip/full-paths.ts';
 import type { Application } from '../../traffic/applications.ts';
 import { isSelectable } from '../../traffic/member-state.ts';
@@ -68,11 +68,14 @@ function listPossibleServers(
   { device, selector }: Traffic,
 ): Listener[] {
   const partition = getPartition(pool.path);
-  const maySelectPool = (server: Listener) =>
-    partition !== 'Common' &&
-    getPartition(server.path) === partition &&
-    findRedirectPort(server) === null &&
-    selector.select(server, { host: null, path: null }).doubt === 'custom-rule';
+  const hasFailedRead = Boolean(
+    findUnreadPart(device, 'policies') ?? findUnreadPart(device, 'data-groups'),
+  );
+  const maySelectPool = (server: Listener) => {
+    if (getPartition(server.path) !== partition || findRedirectPort(server) !== null) return false;
+    const { doubt } = selector.select(server, { host: null, path: null });
+    return doubt === 'unread' ? hasFailedRead : doubt === 'custom-rule' && partition !== 'Common';
+  };
 
   const declaredServers = new Set(
     requests.flatMap(({ listener, selection }) => (listener && selection?.doubt ? listener : [])),

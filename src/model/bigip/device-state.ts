@@ -46,6 +46,8 @@ export interface PoolListing {
   readonly members: readonly PoolMember[];
   /** The full paths of the pools without members. Absent if there are none, and in support bundles up to 0.6. */
   readonly emptyPools?: readonly string[];
+  /** A sentence that explains why some pools are missing. Absent if the BIG-IP returned all the pools that it counts. */
+  readonly poolsIncompleteBecause?: string;
   /** The DNS names from which the BIG-IP generates members. A template itself gets no traffic. Absent if there are none. */
   readonly fqdnTemplates?: readonly { readonly pool: string; readonly name: string }[];
   /** The LTM policies that select a pool. Absent if the policies were not read, as in support bundles up to 0.6. */

@@ -21,6 +21,8 @@ export type DeviceErrorKind =
   | 'refused'
   /** A collection kept changing while it was read page by page, so objects may be missing from the result. */
   | 'incomplete-list'
+  /** The BIG-IP returns fewer objects of a collection than it counts in `totalItems`. */
+  | 'truncated-list'
   /** A write got no reply, so it is unknown whether the BIG-IP applied it. */
   | 'lost';
 
@@ -56,9 +58,9 @@ export function explainDeviceConnectionError(url: string, error: unknown): Devic
   return new DeviceError(failure.kind, message, { fix, cause: error });
 }
 
-/** Returns whether an error means that the BIG-IP denied the request to this user. */
+/** Returns whether an error means that the BIG-IP denied the request to this user, or withheld a part of the result. */
 export function isDeviceRejection(error: unknown): error is DeviceError {
-  return error instanceof DeviceError && ['role', 'refused'].includes(error.kind);
+  return error instanceof DeviceError && ['role', 'refused', 'truncated-list'].includes(error.kind);
 }
 
 /** Returns whether a BIG-IP rejected a self IP because its VLAN or tunnel has only just joined a route domain. The same request succeeds a moment later. */

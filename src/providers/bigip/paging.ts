@@ -33,8 +33,25 @@ const OPTIONAL_READ_PAUSE_MS = 300_000;
 /** Reading a collection fails after this many consecutive pages that add no new object or return to the first page. */
 const MAX_PAGES_WITHOUT_PROGRESS = 10;
 
+/** A truncated page ends the read after this many consecutive pages without a new object. */
+const MAX_TRUNCATED_PAGES = 3;
+
 /** Thrown if the request for a page of a collection timed out, so that the caller can request a smaller page. */
 export class PageTimeoutError extends Error {}
+
+/** Thrown if a BIG-IP returns fewer objects than it counts. `objects` holds those that it did return. */
+export class TruncatedListError extends DeviceError {
+  constructor(
+    deviceUrl: string,
+    path: string,
+    readonly objects: readonly RestObject[],
+  ) {
+    const message = `The BIG-IP at ${new URL(deviceUrl).host} returned fewer objects for GET ${stripQuery(path)} than it counts in totalItems.`;
+    super('truncated-list', message, {
+      fix: 'Check that the account has access to all partitions, and look for errors in /var/log/restjavad.0.log on the BIG-IP.',
+    });
+  }
+}
 
 export interface PageOptions {
   /** If true, a timeout throws `PageTimeoutError`, so that the caller can ask for a smaller page. */
@@ -53,6 +70,8 @@ type PageRequest = (path: string, options: PageOptions) => Promise<RestObject | 
 interface Page {
   readonly objects: readonly RestObject[];
   readonly isLast: boolean;
+  /** True if the page is not full, although `totalItems` counts further objects. */
+  readonly isTruncated: boolean;
 }
 
 /** Reads the collections of one BIG-IP, and remembers how many objects per page it can return without a timeout. */
@@ -90,6 +109,12 @@ export class CollectionReader {
     this.#pendingReads.add(read);
     try {
       return await this.readPages(path, isOptional);
+    } catch (error) {
+      // `$select` only shortens the reply. Optional collections are too large to read without it.
+      const pathWithoutSelect = path.replace(/[?&]\$select=[^&]*$/, '');
+      const isRejected = error instanceof DeviceError && error.kind === 'refused';
+      if (!isRejected || isOptional || pathWithoutSelect === path) throw error;
+      return await this.readPages(pathWithoutSelect, isOptional);
     } finally {
       this.#pendingReads.delete(read);
     }
@@ -101,7 +126,7 @@ export class CollectionReader {
     let pagesWithoutProgress = 0;
 
     for (let pageCount = 0; pageCount < MAX_PAGES; pageCount++) {
-      const { objects, isLast } = await this.readPage(path, offset, {
+      const { objects, isLast, isTruncated } = await this.readPage(path, offset, {
         isRetry: pagesWithoutProgress > 0,
         isOptional,
       });
@@ -112,7 +137,7 @@ export class CollectionReader {
       if (isContiguous) {
         for (const object of objects) objectsByPath.set(getFullPathOrName(object), object);
         if (isLast) return [...objectsByPath.values()];
-        offset += objects.length - 1;
+        offset += Math.max(objects.length - 1, 0);
       } else {
         // Deletions have shifted the list by an unknown amount, so lower the offset by twice as much on each attempt.
         const step = Math.ceil(this.getPageSize(path) / 4) * 2 ** pagesWithoutProgress;
@@ -121,6 +146,8 @@ export class CollectionReader {
 
       const hasProgressed = objectsByPath.size > previousObjectCount && !isRestart;
       pagesWithoutProgress = hasProgressed ? 0 : pagesWithoutProgress + 1;
+      if (isTruncated && pagesWithoutProgress >= MAX_TRUNCATED_PAGES)
+        throw new TruncatedListError(this.deviceUrl, path, [...objectsByPath.values()]);
       if (pagesWithoutProgress === MAX_PAGES_WITHOUT_PROGRESS) throw this.incompleteListError(path);
     }
     throw explainDeviceConnectionError(this.deviceUrl, new TooManyPagesError());
@@ -161,12 +188,17 @@ export class CollectionReader {
       const canRequestSmallerPage = !isOptional && pageSize > MIN_PAGE_SIZE;
       const startedAt = this.clock.monotonicMs();
       try {
-        const objects = getCollectionItems(
-          await this.requestPage(`${path}${query}`, { canRequestSmallerPage, isOptional }),
-        );
+        const reply = await this.requestPage(`${path}${query}`, {
+          canRequestSmallerPage,
+          isOptional,
+        });
         const endedAt = this.clock.monotonicMs();
         if (endedAt - startedAt > SLOW_PAGE_MS) this.#lastSlowPageAt.set(path, endedAt);
-        return { objects, isLast: objects.length !== limit };
+
+        const objects = getCollectionItems(reply);
+        const isFull = objects.length === limit;
+        const isTruncated = !isFull && offset + objects.length < Number(reply?.['totalItems'] ?? 0);
+        return { objects, isLast: !isFull && !isTruncated, isTruncated };
       } catch (error) {
         if (!(error instanceof PageTimeoutError)) throw error;
         this.reducePageSize(path, pageSize);

@@ -3,6 +3,7 @@ import { getPartition } from '../../model/bigip/full-paths.ts';
 import type { Named, Policy, PoolMember } from '../../model/bigip/objects.ts';
 import type { DeviceReader } from './client.ts';
 import { getStringField, getSubcollectionItems, parseRestAddress } from './objects.ts';
+import { TruncatedListError } from './paging.ts';
 import { parsePolicy } from './parse-policy.ts';
 import { parseWithDefaultRouteDomains } from './read-collection.ts';
 import type { RestObject } from './reply.ts';
@@ -30,7 +31,7 @@ export async function readPools(
   client: DeviceReader,
   obtainPolicies: PolicySource = (read) => read(),
 ): Promise<PoolListing> {
-  const bodies = await client.list(POOLS_URL);
+  const { bodies, poolsIncompleteBecause } = await listPools(client);
   const monitors = bodies.flatMap((pool) =>
     [pool, ...getSubcollectionItems(pool, 'members')].flatMap(listMonitors),
   );
@@ -47,8 +48,21 @@ export async function readPools(
     members: pools.flatMap(({ members }) => members),
     ...(emptyPools.length > 0 ? { emptyPools } : {}),
     ...(fqdnTemplates.length > 0 ? { fqdnTemplates } : {}),
+    ...(poolsIncompleteBecause ? { poolsIncompleteBecause } : {}),
     ...(policies === null ? {} : { policies }),
   };
+}
+
+/** The pools of a truncated list are kept, so that plans still protect their members. */
+async function listPools(
+  client: DeviceReader,
+): Promise<{ bodies: readonly RestObject[]; poolsIncompleteBecause?: string }> {
+  try {
+    return { bodies: await client.list(POOLS_URL) };
+  } catch (error) {
+    if (!(error instanceof TruncatedListError)) throw error;
+    return { bodies: error.objects, poolsIncompleteBecause: error.message };
+  }
 }
 
 function parsePool(pool: RestObject, defaultDomain: number, udpMonitors: ReadonlySet<string>) {

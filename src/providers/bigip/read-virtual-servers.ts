@@ -34,7 +34,7 @@ export async function readVirtualServers(
   const addressByPath =
     virtualAddresses && new Map(virtualAddresses.map((address) => [address.path, address]));
   const needsPolicies = withPolicies && servers.length > 0;
-  const policiesByServer = needsPolicies ? await readAttachedPolicies(client) : new Map();
+  const policiesByServer = needsPolicies ? await readAttachedPolicies(client, optional) : new Map();
   const routeDomains = await optional.attempt('addresses', () =>
     readImpliedRouteDomains(client, servers, addressByPath),
   );
@@ -59,8 +59,17 @@ export async function readVirtualServers(
 }
 
 /** Maps the full path of each virtual server to those of its LTM policies. The map is empty if the request fails. */
-async function readAttachedPolicies(client: DeviceReader): Promise<Map<string, string[]>> {
-  const servers = (await client.listIfAvailable(ATTACHED_POLICIES_URL)) ?? [];
+async function readAttachedPolicies(
+  client: DeviceReader,
+  optional: OptionalReads,
+): Promise<Map<string, string[]>> {
+  const servers = await client.listIfAvailable(ATTACHED_POLICIES_URL);
+  if (servers === null) {
+    const reason = `The request GET ${ATTACHED_POLICIES_URL} failed or was denied.`;
+    optional.unreadParts.push({ part: 'policies', reason });
+    return new Map();
+  }
+
   const getPath = (body: RestObject) => getStringField(body, 'fullPath');
   return new Map(
     servers.map((server) => [

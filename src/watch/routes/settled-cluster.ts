@@ -188,6 +188,7 @@ function hasOnlyGainedRoutes(settled: DeviceState, current: DeviceState): boolea
     routes: null,
     members: null,
     emptyPools: null,
+    poolsIncompleteBecause: null,
     fqdnTemplates: null,
     policies: null,
     dataGroups: null,

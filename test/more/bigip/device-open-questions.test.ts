@@ -33,6 +33,9 @@ function beforeRead(device: BigIpSimulator, text: string, action: () => void): v
 
 it.each([
   'paging-with-select',
+  'total-items',
+  'priority-groups',
+  'disabled-virtual-address',
   'policies-of-virtual-server',
   'policy-fallback-pool',
   'policy-conditions',
@@ -66,6 +69,22 @@ describe('paging-with-select', () => {
       expect.stringContaining('changed during the test'),
     ]);
   });
+});
+
+it.each([
+  ['up', 'confirmed'],
+  ['down', 'refuted (harmless)'],
+  ['checking', 'not testable'],
+] as const)('udp-monitor-without-reply with a member that is %s is %s', async (state, result) => {
+  const device = await startLabDevice();
+  beforeRead(device, '~web/members', () =>
+    putPool(device, WEB, [{ address: '192.0.2.11', state }]),
+  );
+  expect(await runTest(device, 'udp-monitor-without-reply')).toEqual([
+    0,
+    result,
+    expect.stringContaining(state),
+  ]);
 });
 
 describe('member-of-down-node', () => {

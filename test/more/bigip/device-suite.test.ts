@@ -57,6 +57,7 @@ describe('without the opt-in', { timeout: 60_000 }, () => {
     );
     expect(listIds(stdout, 'not testable')).toEqual([
       'member-of-down-node',
+      'udp-monitor-without-reply',
       'mac-from-rest',
       'route-beats-connected-network',
       'static-arp-is-used',
@@ -72,6 +73,7 @@ describe('without the opt-in', { timeout: 60_000 }, () => {
       'ping-without-arp',
       'member-counter-direction',
       'no-probes-through-management',
+      'fqdn-template',
     ]);
   });
 });

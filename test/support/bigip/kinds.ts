@@ -62,9 +62,10 @@ const KINDS: Readonly<Record<string, CollectionSchema>> = {
   'cm/device': { type: 'device', fields: [] },
   'cm/device-group': { type: 'device group', fields: [] },
   'ltm/data-group/internal': { type: 'value list', fields: ['type', 'records'] },
+  'ltm/monitor/udp': { type: 'monitor', fields: ['recv'] },
   'ltm/node': { type: 'Node', fields: ['address', 'monitor'] },
   'ltm/policy': { type: 'Policy', fields: ['legacy', 'strategy', 'controls', 'requires', 'rules'] },
-  'ltm/pool': { type: 'Pool', fields: ['members'] },
+  'ltm/pool': { type: 'Pool', fields: ['members', 'monitor', 'minActiveMembers'] },
   // The text of an iRule is stored, but not parsed.
   'ltm/rule': { type: 'iRule', fields: ['apiAnonymous'] },
   'ltm/snat-translation': { type: 'SNAT Translation', fields: [] },
@@ -73,7 +74,7 @@ const KINDS: Readonly<Record<string, CollectionSchema>> = {
     type: 'Virtual Server',
     fields: ['destination', 'disabled', 'ipProtocol', 'profiles', 'policies'],
   },
-  'ltm/virtual-address': { type: 'Virtual Address', fields: ['address', 'arp'] },
+  'ltm/virtual-address': { type: 'Virtual Address', fields: ['address', 'arp', 'enabled'] },
 };
 
 /** Returns the schema of a collection, or null if the simulator does not have that collection. */

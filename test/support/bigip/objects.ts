@@ -100,13 +100,22 @@ export class ObjectHandler {
   }
 
   #list(collection: string, query: URLSearchParams): SimulatorResponse {
+    const { rejectedSelect, listLimits, maxPageSize } = this.settings.restrictions;
+    if (rejectedSelect !== undefined && query.get('$select')?.includes(rejectedSelect))
+      throw restError(400, 'Query parameter $select is invalid.');
+
     const account = new RestrictedAccount(this.settings);
     const objects = account.selectVisible(collection, this.configuration.all(collection));
-    const items = selectPage(filterByPartition(objects, query), query);
+    const matches = filterByPartition(objects, query);
+    const items = selectPage(matches.slice(0, listLimits?.[collection]), query).slice(
+      0,
+      maxPageSize,
+    );
     if (items.length > MAX_ITEMS_PER_RESPONSE) return BACKEND_TIMEOUT;
     const described = items.map((item) => describeListedObject(collection, item, query));
     const delay = this.settings.listTime(collection, items.length);
-    return { ...okResponse({ items: described }), delay };
+    const paging = query.has('$top') && { totalItems: matches.length };
+    return { ...okResponse({ items: described, ...paging }), delay };
   }
 
   /**

@@ -14,6 +14,12 @@ export interface AccountRestrictions {
   deniesOtherPartitions?: boolean;
   /** True for an LDAP or TACACS account, which has no object in `auth user`. */
   isRemote?: boolean;
+  /** The BIG-IP rejects each `$select` that contains this text. */
+  rejectedSelect?: string;
+  /** The number of objects after which a collection, such as `ltm/pool`, ends. `totalItems` still counts all of them. */
+  listLimits?: Readonly<Record<string, number>>;
+  /** The largest page that the BIG-IP returns, whatever `$top` requests. */
+  maxPageSize?: number;
 }
 
 interface AccountSettings {
