@@ -33,9 +33,6 @@ const OPTIONAL_READ_PAUSE_MS = 300_000;
 /** Reading a collection fails after this many consecutive pages that add no new object or return to the first page. */
 const MAX_PAGES_WITHOUT_PROGRESS = 10;
 
-/** A truncated page ends the read after this many consecutive pages without a new object. */
-const MAX_TRUNCATED_PAGES = 3;
-
 /** Thrown if the request for a page of a collection timed out, so that the caller can request a smaller page. */
 export class PageTimeoutError extends Error {}
 
@@ -146,9 +143,8 @@ export class CollectionReader {
 
       const hasProgressed = objectsByPath.size > previousObjectCount && !isRestart;
       pagesWithoutProgress = hasProgressed ? 0 : pagesWithoutProgress + 1;
-      if (isTruncated && pagesWithoutProgress >= MAX_TRUNCATED_PAGES)
-        throw new TruncatedListError(this.deviceUrl, path, [...objectsByPath.values()]);
-      if (pagesWithoutProgress === MAX_PAGES_WITHOUT_PROGRESS) throw this.incompleteListError(path);
+      if (pagesWithoutProgress === MAX_PAGES_WITHOUT_PROGRESS)
+        throw this.incompleteListError(path, isTruncated, objectsByPath);
     }
     throw explainDeviceConnectionError(this.deviceUrl, new TooManyPagesError());
   }
@@ -194,11 +190,7 @@ export class CollectionReader {
         });
         const endedAt = this.clock.monotonicMs();
         if (endedAt - startedAt > SLOW_PAGE_MS) this.#lastSlowPageAt.set(path, endedAt);
-
-        const objects = getCollectionItems(reply);
-        const isFull = objects.length === limit;
-        const isTruncated = !isFull && offset + objects.length < Number(reply?.['totalItems'] ?? 0);
-        return { objects, isLast: !isFull && !isTruncated, isTruncated };
+        return parsePage(reply, offset, limit);
       } catch (error) {
         if (!(error instanceof PageTimeoutError)) throw error;
         this.reducePageSize(path, pageSize);
@@ -224,13 +216,27 @@ export class CollectionReader {
     this.#reducedPageSizes.set(path, Math.min(this.getPageSize(path), halvedSize, SMALL_PAGE_SIZE));
   }
 
-  private incompleteListError(path: string): DeviceError {
+  private incompleteListError(
+    path: string,
+    isTruncated: boolean,
+    objectsByPath: ReadonlyMap<string, RestObject>,
+  ): DeviceError {
+    if (isTruncated)
+      return new TruncatedListError(this.deviceUrl, path, [...objectsByPath.values()]);
+
     const collection = stripQuery(path);
     const message = `Cannot read a complete list of ${collection} from the BIG-IP at ${new URL(this.deviceUrl).host}, because the list kept changing while it was read page by page.`;
     return new DeviceError('incomplete-list', message, {
       fix: 'Another client may be changing many objects. Run the command again when it has finished.',
     });
   }
+}
+
+function parsePage(reply: RestObject | null, offset: number, limit: number): Page {
+  const objects = getCollectionItems(reply);
+  const isFull = objects.length === limit;
+  const isTruncated = !isFull && offset + objects.length < Number(reply?.['totalItems'] ?? 0);
+  return { objects, isLast: !isFull && !isTruncated, isTruncated };
 }
 
 function getInitialPageSize(path: string): number {

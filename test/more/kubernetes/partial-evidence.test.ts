@@ -138,22 +138,13 @@ describe('a list with fewer objects than its totalItems', () => {
 
 describe('a Service without a selector', () => {
   it.each([
-    ['endpointslicemirroring-controller.k8s.io', 0],
-    ['operator.example.com', 0],
-    ['endpointslice-mirror-controller.k8s.ovn.org', 2],
-  ])('with a slice of %s makes trace exit with status %i', async (controller, code) => {
+    ['endpointslicemirroring-controller.k8s.io', '2/2'],
+    ['operator.example.com', '2/2'],
+    ['endpointslice-mirror-controller.k8s.ovn.org', '0/0'],
+  ])('with a slice of %s has %s ready pods', async (controller, count) => {
     const { device, setWebSlice, trace } = await createSite();
     putPool(device, POOL, MEMBERS);
     setWebSlice(sliceOf('web', PODS, controller));
-    expect(await trace(POOL)).toEqual(endsWith(code));
-  });
-
-  it('has no stale members if its endpoints refer to no Pod', async () => {
-    const { device, setWebSlice, trace } = await createSite();
-    putPool(device, POOL, MEMBERS);
-    const slice = sliceOf('web', PODS, 'endpointslicemirroring-controller.k8s.io');
-    for (const endpoint of slice.endpoints) Reflect.deleteProperty(endpoint, 'targetRef');
-    setWebSlice(slice);
-    expect((await trace(POOL)).text).not.toMatch(/stale|loses|no serving member/);
+    expect((await trace(POOL)).text).toContain(`${count} pods ready`);
   });
 });

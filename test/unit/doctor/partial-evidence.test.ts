@@ -5,6 +5,9 @@ import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { CisResource } from '../../../src/model/cis-resource.ts';
 import { getKnownNodes } from '../../../src/model/state.ts';
 import { viewCluster } from '../../../src/plan/nodes/node-reservations.ts';
+import { extractServiceSlice } from '../../../src/providers/kubernetes/endpoint-slices.ts';
+import { ServiceIndex } from '../../../src/traffic/service-index.ts';
+import { sliceOf } from '../../support/kubernetes/slices.ts';
 import { members, observeApplications, WEB_PODS } from './application-site.ts';
 
 it.each<[string, string, Partial<DeviceState>]>([
@@ -68,4 +71,26 @@ it('pings a NotReady node and its neighbours only if its pool has no monitor', (
   };
   expect(selectPings(null)).toEqual(nodeIPs);
   expect(selectPings('up')).toEqual([]);
+});
+
+it('an endpoint without a Pod reference is neither a stale member nor a pod', () => {
+  const [staleIP, ...endpointIPs] = WEB_PODS;
+  const slice = extractServiceSlice({
+    ...sliceOf('web', {}, 'endpointslicemirroring-controller.k8s.io'),
+    endpoints: endpointIPs.map((ip) => ({ addresses: [ip] })),
+  });
+  const observations = observeApplications({
+    device: { members: members(WEB_PODS, null) },
+    observed: { serviceSlices: slice ? [slice] : [] },
+  });
+  const traffic = diagnose(observations, String).trafficByBigip.get('bigip-1');
+  expect(traffic?.poolDifferences).toMatchObject([{ stale: [staleIP] }]);
+  expect(traffic?.cluster.getEndpoints()?.listPods('shop/web')).toEqual([]);
+  expect(traffic?.cluster.getEndpoints()?.areAllEndpointsPods('shop/web')).toBe(false);
+});
+
+it('tells terminating pods from running ones', () => {
+  const slice = extractServiceSlice(sliceOf('web', { '10.244.11.99': 'a', '10.244.11.5': 'a' }));
+  const pods = new ServiceIndex(slice ? [slice] : []).listPods('shop/web');
+  expect(pods.filter(({ isTerminating }) => isTerminating)).toMatchObject([{ ip: '10.244.11.99' }]);
 });
