@@ -3,6 +3,7 @@ import { collectCisPartitions, doesCisTarget } from '../cis/partitions.ts';
 import { getPartition } from '../model/bigip/full-paths.ts';
 import type { CisDeployment } from '../model/cis.ts';
 import type { Traffic } from '../traffic/traffic.ts';
+import { oncePerObject } from '../util/once-per-object.ts';
 
 /** Lists the CIS Deployments of a unit, or of an unknown BIG-IP, whose partition no available instance updates. */
 export function listStoppedCis(traffic: Traffic): CisDeployment[] {
@@ -27,14 +28,21 @@ export function isUpdatedByRunningCis(poolPath: string, traffic: Traffic): boole
  * Lists the instances that may manage a unit. `--bigip-url` can be a DNS alias or a translated address. So if no instance names the unit,
  * one whose partition holds a pool of this cluster counts too.
  */
-export function listPossibleCis({ cluster, bigip, device, ownPools }: Traffic): CisDeployment[] {
+export function listPossibleCis(traffic: Traffic): CisDeployment[] {
+  const { cluster, bigip, device } = traffic;
   const { cisDeployments = [] } = cluster.state;
   const namesUnit = (cis: CisDeployment) => doesCisTarget(cis, bigip, device);
   const claimedPartitions = collectCisPartitions(cisDeployments.filter(namesUnit));
-  const usedPartitions = new Set(ownPools.map(({ path }) => getPartition(path)));
+  const usedPartitions = collectUsedPartitions(traffic);
   const mayUseAlias = ({ partition = '' }: CisDeployment) =>
     usedPartitions.has(partition) && !claimedPartitions.has(partition);
   return cisDeployments.filter(
     (cis) => cis.bigipHost === undefined || namesUnit(cis) || mayUseAlias(cis),
   );
 }
+
+/** The checks ask about each pool, so collecting the partitions every time would take quadratic time. */
+const collectUsedPartitions = oncePerObject(
+  ({ ownPools }: Traffic): ReadonlySet<string> =>
+    new Set(ownPools.map(({ path }) => getPartition(path))),
+);

@@ -4,13 +4,14 @@ import type { Lease } from '../flannel/lease.ts';
 import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { Pod } from '../model/pod.ts';
 import {
-  addressBitLength,
   clearHostBits,
   containsAddress,
   formatSubnet,
+  hasHostBits,
   parseAddress,
   type Subnet,
 } from '../net/address.ts';
+import { PrefixTable } from '../net/prefix-table.ts';
 import { groupBy } from '../util/group-by.ts';
 
 /** A Node's name (`object`) with its pod subnets. */
@@ -30,26 +31,16 @@ export interface PodPlacement {
 export function createLeaseLookupByAddress<L extends Pick<Lease, 'subnets'>>(
   leases: readonly L[],
 ): (address: string) => L | undefined {
-  const leasesBySubnet = new Map(
-    leases.flatMap((lease) =>
-      lease.subnets.map((subnet) => [formatSubnet(subnet), lease] as const),
-    ),
-  );
-  const prefixLengths = new Set(
-    leases.flatMap(({ subnets }) => subnets.map(({ length }) => length)),
-  );
-  // Try the longest prefix first, because one node's subnet can lie inside another node's subnet.
-  const longestFirst = [...prefixLengths].sort((a, b) => b - a);
+  const leasesBySubnet = new PrefixTable<L>();
+  for (const lease of leases) {
+    for (const subnet of lease.subnets) {
+      if (!hasHostBits(subnet)) leasesBySubnet.set(subnet, lease);
+    }
+  }
 
   return (address) => {
     const parsed = parseAddress(stripRouteDomainAndMask(address));
-    if (parsed === null) return undefined;
-
-    const { family, value: base } = parsed;
-    const enclosingSubnets = longestFirst
-      .filter((length) => length <= addressBitLength(family))
-      .map((length) => clearHostBits({ family, base, length }));
-    return enclosingSubnets.map((subnet) => leasesBySubnet.get(formatSubnet(subnet))).find(Boolean);
+    return parsed === null ? undefined : leasesBySubnet.findLongestMatch(parsed);
   };
 }
 
@@ -85,7 +76,7 @@ export function classifyPodPlacement(
     const podNode = nodesByName.get(pod.node);
     if (
       podNode &&
-      findLongestMatchingPrefix(podNode, pod) >= findLongestMatchingPrefix(routeTarget, pod)
+      (podNode === routeTarget || hasEquallySpecificSubnet(podNode, routeTarget, pod))
     ) {
       reachable.push(pod);
     } else {
@@ -93,6 +84,10 @@ export function classifyPodPlacement(
     }
   }
   return { reachable, misrouted, unrouted };
+}
+
+function hasEquallySpecificSubnet(node: NodeSubnets, routeTarget: NodeSubnets, pod: Pod): boolean {
+  return findLongestMatchingPrefix(node, pod) >= findLongestMatchingPrefix(routeTarget, pod);
 }
 
 /** Returns the prefix length of the node's most specific subnet that contains the pod's IP, or -1 if none does. */

@@ -5,13 +5,8 @@ import {
 } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import type { Named, SelfIp, StaticRoute } from '../model/bigip/objects.ts';
-import {
-  type Address,
-  clearHostBits,
-  formatSubnet,
-  type Subnet,
-  subnetRange,
-} from '../net/address.ts';
+import { type Address, type Subnet, subnetRange } from '../net/address.ts';
+import { PrefixTable } from '../net/prefix-table.ts';
 
 /** An entry in a BIG-IP's forwarding table: a static route, or the connected network of a self IP. */
 export type ForwardingEntry =
@@ -31,9 +26,7 @@ export function isDefaultEntry(entry: ForwardingEntry): boolean {
 
 /** The routes and connected networks of one route domain, indexed for longest prefix matching. */
 export class ForwardingTable {
-  readonly #entryByNetwork = new Map<string, ForwardingEntry>();
-  /** The prefix lengths that occur in the table, longest first. */
-  readonly #prefixLengths: readonly number[];
+  readonly #entryByNetwork = new PrefixTable<ForwardingEntry>();
   /** The sorted addresses at which a route or connected network starts or ends. All addresses between two of them are forwarded alike. */
   readonly #boundaries: readonly Address[];
 
@@ -42,7 +35,7 @@ export class ForwardingTable {
     const addEntry = (network: string, entry: ForwardingEntry) => {
       const subnet = parseRouteDestination(network);
       if (subnet === null || parseRouteDomain(network) !== routeDomain) return;
-      this.#entryByNetwork.set(formatSubnet(clearHostBits(subnet)), entry);
+      this.#entryByNetwork.set(subnet, entry);
       const { first, last } = subnetRange(subnet);
       boundaries.push(
         { family: subnet.family, value: first },
@@ -52,16 +45,12 @@ export class ForwardingTable {
     for (const object of routes) addEntry(object.network, { kind: 'route', object });
     for (const object of selfIps) addEntry(object.address, { kind: 'self-ip', object });
 
-    const lengths = [...this.#entryByNetwork.keys()].map((network) =>
-      Number(network.replace(/^.*\//, '')),
-    );
-    this.#prefixLengths = [...new Set(lengths)].toSorted((a, b) => b - a);
     this.#boundaries = boundaries.toSorted((a, b) => (a.value < b.value ? -1 : 1));
   }
 
   /** Returns the route or connected network with the longest prefix that contains the address. */
   lookup(address: Address): ForwardingEntry | undefined {
-    return this.findLongestMatch(address, () => true);
+    return this.#entryByNetwork.findLongestMatch(address);
   }
 
   /**
@@ -69,7 +58,10 @@ export class ForwardingTable {
    * another (error 01070330).
    */
   findLink(gateway: Address): ForwardingEntry | undefined {
-    return this.findLongestMatch(gateway, (entry) => getInterfacePath(entry) !== undefined);
+    return this.#entryByNetwork.findLongestMatch(
+      gateway,
+      (entry) => getInterfacePath(entry) !== undefined,
+    );
   }
 
   /** Returns one address from each part of a subnet that may match a different route or connected network. */
@@ -83,19 +75,6 @@ export class ForwardingTable {
       if (boundary.family === family && samples.at(-1)?.value !== boundary.value)
         samples.push(boundary);
     }
-  }
-
-  private findLongestMatch(
-    { family, value }: Address,
-    isEligible: (entry: ForwardingEntry) => boolean,
-  ): ForwardingEntry | undefined {
-    for (const length of this.#prefixLengths) {
-      if (length > (family === 4 ? 32 : 128)) continue;
-      const subnet = clearHostBits({ family, base: value, length });
-      const entry = this.#entryByNetwork.get(formatSubnet(subnet));
-      if (entry && isEligible(entry)) return entry;
-    }
-    return undefined;
   }
 
   /** Finds the first boundary at or after an address, by binary search. */

@@ -26,6 +26,7 @@ import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp, Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
 import { ownValue } from '../util/json-object.ts';
+import { once } from '../util/once.ts';
 import {
   listLeaseNodeAddresses,
   listLeaseNodeIps,
@@ -54,8 +55,6 @@ export class PacketTracer {
   readonly #resolver: Resolver;
   readonly #routeDomain: number;
   readonly #table: ForwardingTable;
-  /** The pod IPs of each node, from the ARP entries of CIS and from the pool members that are ready or not marked down. */
-  readonly #podsByLease: ReadonlyMap<Lease | undefined, readonly string[]>;
   readonly #nodeAddresses: NodeAddressIndex;
   #allNodeAddresses: ReadonlySet<string> | null = null;
 
@@ -71,20 +70,24 @@ export class PacketTracer {
     this.#resolver = new Resolver(device);
     this.#routeDomain = routeDomain;
     this.#table = this.#resolver.getTable(routeDomain);
+    this.#nodeAddresses = new NodeAddressIndex(leases, bigip, site, device);
+  }
 
+  /** Returns the pod IPs of each node, from the ARP entries of CIS and from the pool members that are ready or not marked down. */
+  readonly #getPodsByLease = once(() => {
+    const { leases, device, readyDownPods } = this;
     const activeMembers = device.members.filter(mayCarryTraffic);
     // Another cluster may use the same pod addresses in another route domain.
     const podAddresses = [
       ...readyDownPods,
       ...activeMembers.map(({ address }) => address),
       ...listCisArpEntries(device).map(({ ipAddress }) => ipAddress),
-    ].filter((address) => parseRouteDomain(address) === routeDomain);
-    this.#podsByLease = groupBy(
+    ].filter((address) => parseRouteDomain(address) === this.#routeDomain);
+    return groupBy(
       [...new Set(podAddresses.map(stripRouteDomainAndMask))],
       createLeaseLookupByAddress(leases),
     );
-    this.#nodeAddresses = new NodeAddressIndex(leases, bigip, site, device);
-  }
+  });
 
   /**
    * Traces each part of a subnet that matches a different route or self IP, and reports the worst result.
@@ -165,7 +168,7 @@ export class PacketTracer {
     const tunnelTrace = this.traceThroughTunnel(mac, lease, viaObjects);
     if (!isReached(tunnelTrace)) return tunnelTrace;
 
-    const pods = this.#podsByLease.get(lease) ?? [];
+    const pods = this.#getPodsByLease().get(lease) ?? [];
     // Without CIS, a new pod would never get an ARP entry.
     if (pods.length === 0 && this.bigip.mode === 'vxlan' && !this.bigip.cis) {
       return buildUnreachableTrace(NO_ROUTE, viaObjects);

@@ -30,6 +30,14 @@ export const MAX_OBJECT_SHAPES = 250_000;
 /** Only this many keys of an object count towards its shape, because V8 stores larger objects as cheaper hash tables. */
 export const MAX_KEYS_PER_SHAPE = 128;
 
+const SPACE = ' '.charCodeAt(0);
+const QUOTE = '"'.charCodeAt(0);
+const COMMA = ','.charCodeAt(0);
+const OPENING_BRACE = '{'.charCodeAt(0);
+const CLOSING_BRACE = '}'.charCodeAt(0);
+const OPENING_BRACKET = '['.charCodeAt(0);
+const CLOSING_BRACKET = ']'.charCodeAt(0);
+
 /**
  * Builds the message for input that exceeds a size or nesting limit of flannel-bigip, although it may be valid.
  *
@@ -71,27 +79,41 @@ export function findClosingQuote(text: string, openingQuote: number): number {
   return text.length;
 }
 
-/**
- * Scans JSON text without parsing it, and returns the first limit that it exceeds, or null. Values are counted by
- * the commas and opening brackets that precede them.
- */
+type JsonLimit = 'depth' | 'values';
+
+/** Scans JSON text without parsing it, and returns the first limit that it exceeds, or null. */
 export function findExceededJsonLimit(
   text: string,
   maxDepth: number,
   maxValues: number,
-): 'depth' | 'values' | null {
-  const delimiters = /["[\]{},]/g;
+): JsonLimit | null {
+  return countJsonValues(text, maxDepth, maxValues).exceeded;
+}
+
+/** Counts values by the commas and opening brackets that precede them. The scan stops at the first limit that the text exceeds. */
+function countJsonValues(
+  text: string,
+  maxDepth: number,
+  maxValues: number,
+): { readonly values: number; readonly exceeded: JsonLimit | null } {
   let depth = 0;
   let values = 0;
-  while (delimiters.test(text)) {
-    const offset = delimiters.lastIndex - 1;
-    const delimiter = text[offset];
-    if (delimiter === '"') delimiters.lastIndex = findClosingQuote(text, offset) + 1;
-    else if (delimiter === '}' || delimiter === ']') depth = Math.max(depth - 1, 0);
-    else if (delimiter !== ',' && ++depth > maxDepth) return 'depth';
-    else if (!isEmptyCollection(text, offset) && ++values > maxValues) return 'values';
+  for (let offset = 0; offset < text.length; offset++) {
+    const code = text.charCodeAt(offset);
+    if (code === SPACE) continue;
+
+    if (code === QUOTE) offset = findClosingQuote(text, offset);
+    else if (code === COMMA) values++;
+    else if (code === CLOSING_BRACE || code === CLOSING_BRACKET) depth = Math.max(depth - 1, 0);
+    else if (code === OPENING_BRACE || code === OPENING_BRACKET) {
+      depth++;
+      if (!isEmptyCollection(text, offset)) values++;
+    }
+
+    if (depth > maxDepth) return { values, exceeded: 'depth' };
+    if (values > maxValues) return { values, exceeded: 'values' };
   }
-  return null;
+  return { values, exceeded: null };
 }
 
 function isEmptyCollection(text: string, offset: number): boolean {
@@ -139,13 +161,12 @@ function extendHash(hash: number, text: string, start: number, end: number): num
  * @returns the reason to reject the text, as a phrase without a subject, or null if it is safe
  */
 export function checkJsonData(text: string): string | null {
-  // A text with at most `MAX_OBJECT_SHAPES` values cannot exceed the other limits, so typical input needs only this scan.
-  if (findExceededJsonLimit(text, MAX_DATA_DEPTH, MAX_OBJECT_SHAPES) === null) return null;
+  const { values, exceeded } = countJsonValues(text, MAX_DATA_DEPTH, getMaxJsonValues(text.length));
+  if (exceeded !== null) return describeJsonExcess(exceeded, text.length);
 
-  const exceeded =
-    findExceededJsonLimit(text, MAX_DATA_DEPTH, getMaxJsonValues(text.length)) ??
-    (hasTooManyObjectShapes(text) ? 'shapes' : null);
-  return exceeded === null ? null : describeJsonExcess(exceeded, text.length);
+  // A text cannot have more shapes than values, so typical input needs no second scan.
+  const hasTooManyShapes = values > MAX_OBJECT_SHAPES && hasTooManyObjectShapes(text);
+  return hasTooManyShapes ? describeJsonExcess('shapes', text.length) : null;
 }
 
 /** Returns how many values machine-generated JSON of this length may have. */

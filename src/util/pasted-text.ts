@@ -38,6 +38,9 @@ function stripEmailQuoting(text: string, depth = 0): string {
 const FENCED_BLOCK = /^[ \t]*(```+|~~~+)[^`\n]*\n(.*?)(?:^[ \t]*\1[ \t\r]*$\n?|$(?!\n))/gms;
 
 function extractFencedBlocks(text: string): string {
+  // The pattern is slow on a large, indented node list.
+  if (!text.includes('```') && !text.includes('~~~')) return text;
+
   const blocks = [...text.matchAll(FENCED_BLOCK)].map(([, , block = '']) => block);
   if (blocks.length === 0 || DATA_PATTERN.test(text.replace(FENCED_BLOCK, ''))) return text;
   return blocks.join('');

@@ -52,6 +52,8 @@ export function checkOldPodAddresses(context: CheckContextWithLeases): void {
   const strayPods = Array.isArray(observed.pods)
     ? findPodsOutsideNodeSubnet(context)
     : findMembersInFormerSubnets(context, clusterMembers);
+  if (strayPods.length === 0) return;
+
   const membersByIP = groupBy(clusterMembers, ({ address }) => stripRouteDomainAndMask(address));
   const unroutedNodes = new Set(
     [...trafficByBigip.values()].flatMap(({ paths }) => listPathNodes(paths.filter(isPathMissing))),

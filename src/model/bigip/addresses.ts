@@ -5,7 +5,8 @@ import { addressToRange, type FamilyRange } from '../../net/overlap.ts';
 
 /** Strips the route domain and the prefix length from an address: `10.0.0.1%2/24` becomes `10.0.0.1`. */
 export function stripRouteDomainAndMask(address: string): string {
-  return address.replace(/[%/].*$/, '');
+  const hasSuffix = address.includes('%') || address.includes('/');
+  return hasSuffix ? address.replace(/[%/].*$/, '') : address;
 }
 
 /** Strips the route domain from a network, so that it is the same on every BIG-IP: `10.0.0.0%2/24` becomes `10.0.0.0/24`. */
@@ -39,6 +40,7 @@ export function isDefaultRoute(network: string): boolean {
 
 /** Returns the route domain of an address: 2 for `10.0.0.1%2`, and 0 if the address has no `%N` suffix. */
 export function parseRouteDomain(address: string): number {
+  if (!address.includes('%')) return 0;
   return Number(/%(\d+)/.exec(address)?.[1] ?? 0);
 }
 
