@@ -1,17 +1,18 @@
 // Measures the speed and memory use of flannel-bigip, and prints each result beside its limit.
 // Most times are ratios to a reference command that runs alternately with the measured one, so
 // that they do not depend on the speed of the machine.
-// With the argument `rollback`, `joins`, `doctor`, `publications` or `polling`, only that benchmark
-// runs. None of them needs the executable. A second argument names another built checkout to
-// measure, such as an earlier release.
+// With the name of a benchmark in `BENCHMARKS_BY_NAME` as its argument, only that benchmark runs.
+// None of them needs the executable. A second argument names another built checkout to measure.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { benchDoctor } from './bench/doctor.mjs';
+import { buildEarlierRelease } from './bench/earlier-release.mjs';
 import { KEY_PREFIX, startEtcd, writeLeases } from './bench/etcd.mjs';
 import { benchJoins, SIMULTANEOUS_JOINS } from './bench/joins.mjs';
 import { startKubernetes } from './bench/kubernetes.mjs';
+import { benchNodeList } from './bench/node-list.mjs';
 import { benchPolling, CLUSTER_POOL_COUNT } from './bench/polling.mjs';
 import { benchPublications } from './bench/publications.mjs';
 import { benchRollback } from './bench/rollback.mjs';
@@ -157,6 +158,21 @@ async function printDoctorScaling() {
   const ratio = `${(median(many.durations) / median(few.durations)).toFixed(1)} x that of ${fewPools}`;
   printResult(`doctor --bigip, ${fewPools} pools`, formatRun(few));
   printResult(`doctor --bigip, ${POOL_COUNT} pools`, `${ratio} (${formatRun(many)})`, '10 x');
+}
+
+async function printNodeListCost() {
+  const version = '0.7.0';
+  const release = await buildEarlierRelease(version, folder);
+  const size = { nodeCount: DOCTOR_NODE_COUNT, poolCount: POOL_COUNT };
+  const { cpuTimes, baselineCpuTimes } = await benchNodeList(npmBuild, release, folder, size);
+
+  const cpuTime = median(cpuTimes);
+  const ratio = `${(cpuTime / median(baselineCpuTimes)).toFixed(2)} x that of ${version}`;
+  printResult(
+    `doctor --node-list, ${POOL_COUNT} pools`,
+    `${ratio} (${cpuTime.toFixed(0)} ms of CPU)`,
+    '0.5 x',
+  );
 }
 
 /** Prints what a publication for each pool adds to `doctor`. On a busy machine, only the CPU time is reliable. */
@@ -312,6 +328,7 @@ async function printAllBenchmarks() {
   await runIfApiServerIsInstalled(printJoinLatency);
   await runIfApiServerIsInstalled(printDoctorScaling);
   await runIfApiServerIsInstalled(printPublicationCost);
+  await printNodeListCost();
   await printPollingLoad();
   printStartupBenchmarks();
   const etcd = await startEtcd(folder);
@@ -323,18 +340,25 @@ async function printAllBenchmarks() {
   }
 }
 
+const BENCHMARKS_BY_NAME = new Map([
+  ['rollback', printRollbackScaling],
+  ['joins', () => runIfApiServerIsInstalled(printJoinLatency)],
+  ['doctor', () => runIfApiServerIsInstalled(printDoctorScaling)],
+  ['publications', () => runIfApiServerIsInstalled(printPublicationCost)],
+  ['node-list', printNodeListCost],
+  ['polling', printPollingLoad],
+]);
+
 try {
-  if (selectedBenchmark === undefined) await printAllBenchmarks();
-  else if (selectedBenchmark === 'rollback') await printRollbackScaling();
-  else if (selectedBenchmark === 'joins') await runIfApiServerIsInstalled(printJoinLatency);
-  else if (selectedBenchmark === 'doctor') await runIfApiServerIsInstalled(printDoctorScaling);
-  else if (selectedBenchmark === 'publications')
-    await runIfApiServerIsInstalled(printPublicationCost);
-  else if (selectedBenchmark === 'polling') await printPollingLoad();
-  else
-    throw new Error(
-      `Unknown benchmark ${selectedBenchmark}. Use rollback, joins, doctor, publications or polling.`,
-    );
+  const printBenchmark =
+    selectedBenchmark === undefined
+      ? printAllBenchmarks
+      : BENCHMARKS_BY_NAME.get(selectedBenchmark);
+  if (printBenchmark === undefined) {
+    const names = [...BENCHMARKS_BY_NAME.keys()].join(', ');
+    throw new Error(`Unknown benchmark ${selectedBenchmark}. Use one of these: ${names}.`);
+  }
+  await printBenchmark();
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

@@ -16,6 +16,7 @@ import {
 import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp, Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
+import { once } from '../util/once.ts';
 import { ForwardingTable } from './forwarding-table.ts';
 import { listOwnedRoutes } from './site-objects.ts';
 
@@ -56,13 +57,16 @@ export function findSubnetsBehindWiderRoutes(
     const destination = parseRouteDestination(entry.object.network);
     return destination !== null && destination.length < subnet.length ? entry.object : null;
   };
-  const listMembersIn = createMemberLookup(scopeToRouteDomain(device, routeDomain).members);
+  const getMemberLookup = once(() =>
+    createMemberLookup(scopeToRouteDomain(device, routeDomain).members),
+  );
 
   return leases.flatMap((lease) =>
     lease.subnets.map(clearHostBits).flatMap((subnet) => {
       const address = table.sampleAddresses(subnet).find((part) => findWiderRoute(part, subnet));
       const route = address && findWiderRoute(address, subnet);
       if (!address || !route) return [];
+      const listMembersIn = getMemberLookup();
       const members = listMembersIn(subnet)
         .filter((entry) => findWiderRoute(entry.address, subnet) === route)
         .map(({ member }) => member);

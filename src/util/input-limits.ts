@@ -30,14 +30,6 @@ export const MAX_OBJECT_SHAPES = 250_000;
 /** Only this many keys of an object count towards its shape, because V8 stores larger objects as cheaper hash tables. */
 export const MAX_KEYS_PER_SHAPE = 128;
 
-const SPACE = ' '.charCodeAt(0);
-const QUOTE = '"'.charCodeAt(0);
-const COMMA = ','.charCodeAt(0);
-const OPENING_BRACE = '{'.charCodeAt(0);
-const CLOSING_BRACE = '}'.charCodeAt(0);
-const OPENING_BRACKET = '['.charCodeAt(0);
-const CLOSING_BRACKET = ']'.charCodeAt(0);
-
 /**
  * Builds the message for input that exceeds a size or nesting limit of flannel-bigip, although it may be valid.
  *
@@ -96,22 +88,17 @@ function countJsonValues(
   maxDepth: number,
   maxValues: number,
 ): { readonly values: number; readonly exceeded: JsonLimit | null } {
+  const delimiters = /["[\]{},]/g;
   let depth = 0;
   let values = 0;
-  for (let offset = 0; offset < text.length; offset++) {
-    const code = text.charCodeAt(offset);
-    if (code === SPACE) continue;
-
-    if (code === QUOTE) offset = findClosingQuote(text, offset);
-    else if (code === COMMA) values++;
-    else if (code === CLOSING_BRACE || code === CLOSING_BRACKET) depth = Math.max(depth - 1, 0);
-    else if (code === OPENING_BRACE || code === OPENING_BRACKET) {
-      depth++;
-      if (!isEmptyCollection(text, offset)) values++;
-    }
-
-    if (depth > maxDepth) return { values, exceeded: 'depth' };
-    if (values > maxValues) return { values, exceeded: 'values' };
+  while (delimiters.test(text)) {
+    const offset = delimiters.lastIndex - 1;
+    const delimiter = text[offset];
+    if (delimiter === '"') delimiters.lastIndex = findClosingQuote(text, offset) + 1;
+    else if (delimiter === '}' || delimiter === ']') depth = Math.max(depth - 1, 0);
+    else if (delimiter !== ',' && ++depth > maxDepth) return { values, exceeded: 'depth' };
+    else if (!isEmptyCollection(text, offset) && ++values > maxValues)
+      return { values, exceeded: 'values' };
   }
   return { values, exceeded: null };
 }

@@ -198,15 +198,12 @@ function buildPlanWithRisks(
   const { bigip, site, leases, device: before } = input;
   const { leases: nodes } = input.cluster;
   const reachabilityNow = traffic.trace('anyone');
-  const tracesAfter = traffic.hasDisregardedMembers
-    ? traffic.trace('cluster', after)
-    : reachabilityAfter;
-  const reach = countReachableNodes(
-    input,
-    traffic,
-    { device: after, traces: tracesAfter },
-    findings,
-  );
+  const countNodes = () => {
+    const traces = traffic.hasDisregardedMembers
+      ? traffic.trace('cluster', after)
+      : reachabilityAfter;
+    return countReachableNodes(input, traffic, { device: after, traces }, findings);
+  };
 
   const lost = findLostReachability(reachabilityNow, reachabilityAfter);
   const coveredSubnets =
@@ -234,7 +231,7 @@ function buildPlanWithRisks(
     changes,
     findings: [...findingsWithAdvice, ...takeovers.findings, ...checkUnreadParts(input, changes)],
     risks,
-    reach: leases ? [reach] : [],
+    reach: leases && input.countsReachableNodes ? [countNodes()] : [],
   };
 }
 
