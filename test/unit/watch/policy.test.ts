@@ -53,6 +53,7 @@ const EVERYTHING = {
   adopt: '',
   reclaimLease: true,
   ignoreCisEntries: true,
+  countsReachableNodes: true,
 };
 const listSafeChanges = (observed: ObservedState) =>
   decideUnattended(
