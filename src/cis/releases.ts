@@ -4,6 +4,7 @@
  */
 
 import { CIS_IMAGES, type CisDeployment } from '../model/cis.ts';
+import { quoteShellWord } from '../util/shell-quote.ts';
 
 type Version = readonly [major: number, minor: number, patch: number];
 
@@ -74,7 +75,7 @@ export function listCisDeploymentsUsingTunnel(
 
 /** Recommends starting CIS for a tunnel to which CIS has written nothing. Returns null if the cluster is known to have a CIS Deployment. */
 export function recommendCisStart(tunnel: string, { cisCalls }: KnownCis): string | null {
-  const advice = `Start CIS with --flannel-name=${tunnel} and --pool-member-type=cluster, and expose a Service through it.`;
+  const advice = `Start CIS with --flannel-name=${quoteShellWord(tunnel)} and --pool-member-type=cluster, and expose a Service through it.`;
   if (typeof cisCalls !== 'string') return cisCalls.length === 0 ? advice : null;
   return `${advice} If CIS is already running, check its arguments and its log. To find its Deployment, run:\n  ${FIND_CIS_COMMAND}`;
 }
@@ -91,12 +92,12 @@ export function recommendCisRestart(tunnel: string, { cisVersion, cisCalls }: Kn
   const tunnelDeployments = listCisDeploymentsUsingTunnel(tunnel, deployments);
   const [first] = tunnelDeployments;
   if (first === undefined) {
-    const notFoundAdvice = `Run CIS with --flannel-name=${tunnel}. This BIG-IP needs that flag, but no CIS Deployment has it. To list the CIS Deployments, run:\n  ${FIND_CIS_COMMAND}`;
+    const notFoundAdvice = `Run CIS with --flannel-name=${quoteShellWord(tunnel)}. This BIG-IP needs that flag, but no CIS Deployment has it. To list the CIS Deployments, run:\n  ${FIND_CIS_COMMAND}`;
     return { advice: deployments.length > 0 ? notFoundAdvice : `Restart CIS. ${RESTART_CIS_HINT}` };
   }
   const commands = tunnelDeployments.map(
     ({ namespace = 'kube-system', name }) =>
-      `kubectl -n ${namespace} rollout restart deployment/${name}`,
+      `kubectl -n ${quoteShellWord(namespace)} rollout restart deployment/${quoteShellWord(name)}`,
   );
   const interrupts = getCisBehavior(cisVersion ?? first.version)?.restartsWithoutOutage
     ? 'nothing'

@@ -8,6 +8,7 @@ import type { ChainPosition, DropRule, NftChain, PacketDrops, PacketTrace } from
 import { formatSubnet, parseSubnet } from '../net/address.ts';
 import { formatKernelRoute } from '../plan/host/compare-entries.ts';
 import type { HostNode } from '../plan/host/host-node.ts';
+import { quoteShellWord } from '../util/shell-quote.ts';
 import type { CheckId } from './check.ts';
 import type { CheckDetails, Report } from './findings.ts';
 import { createNonDisruptiveFix } from './remediation.ts';
@@ -115,7 +116,8 @@ export function explainForwardDrop(
       isFirewalldChain(name)
         ? `firewall-cmd --zone=trusted ${[...sourceOptions].join(' ')}`
         : flows.map(
-            ([from, to]) => `nft insert rule ${name} ip saddr ${from} ip daddr ${to} accept`,
+            ([from, to]) =>
+              `nft insert rule ${quoteChainName(name)} ip saddr ${from} ip daddr ${to} accept`,
           ),
     );
   return describeNftablesDrop(chains, commands, ALLOW_BIGIP_ADVICE);
@@ -253,6 +255,11 @@ function buildIptablesAcceptCommands(
   });
 }
 
+/** An nftables chain is named by three words: its family, its table and its own name. */
+function quoteChainName(name: string): string {
+  return name.split(' ').map(quoteShellWord).join(' ');
+}
+
 /** Builds commands that open the VXLAN port in nftables input or output chains. */
 function buildAcceptVxlanCommands(chains: readonly NftChain[], { config }: HostNode): string[] {
   const port = effectiveVxlanPort(config);
@@ -261,7 +268,7 @@ function buildAcceptVxlanCommands(chains: readonly NftChain[], { config }: HostN
     .map(({ name, hook }) =>
       isFirewalldChain(name) && hook === 'input'
         ? `firewall-cmd --add-port=${port}/udp`
-        : `nft insert rule ${name} udp dport ${port} accept`,
+        : `nft insert rule ${quoteChainName(name)} udp dport ${port} accept`,
     );
 }
 
@@ -290,7 +297,7 @@ export function explainRpFilterDrop(
  * higher of the two values. See ip-sysctl.rst.
  */
 function buildLooseRpFilterCommand(interfaceName: string): string {
-  return `sysctl -w net.ipv4.conf.${interfaceName.replaceAll('.', '/')}.rp_filter=2`;
+  return `sysctl -w net.ipv4.conf.${quoteShellWord(interfaceName.replaceAll('.', '/'))}.rp_filter=2`;
 }
 
 /**

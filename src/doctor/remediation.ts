@@ -6,6 +6,7 @@ import { isBlocking } from '../model/finding.ts';
 import { listRiskMessages } from '../model/risk.ts';
 import { FLANNELD_RESTART_IMPACT } from '../plan/etcd/restart.ts';
 import { escapeUnprintable } from '../util/printable.ts';
+import { quoteShellWord } from '../util/shell-quote.ts';
 import type { FixCommand, FlanneldAction, Remediation } from './check.ts';
 import type { CheckDetails, Report } from './findings.ts';
 
@@ -90,5 +91,5 @@ export function formatFixHeading({ purpose }: Pick<Remediation, 'purpose'>): str
 
 /** Formats the command that prints the log of a CIS Deployment, as an indented line of advice. */
 export function formatCisLogsCommand({ namespace = 'kube-system', name }: CisDeployment): string {
-  return `  kubectl -n ${namespace} logs deployment/${name}`;
+  return `  kubectl -n ${quoteShellWord(namespace)} logs deployment/${quoteShellWord(name)}`;
 }

@@ -2,6 +2,7 @@
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { getKnownNodes, type ObservedState } from '../model/state.ts';
 import type { HostNode } from '../plan/host/host-node.ts';
+import { quoteShellWord } from '../util/shell-quote.ts';
 import type { Check, CheckId, FlanneldAction, Observations, Remediation } from './check.ts';
 
 export type FixRenderer = (
@@ -63,7 +64,8 @@ const FLANNEL_POD_SELECTORS = ['app=flannel', "'app!=flannel,k8s-app in (canal,f
 
 /** Builds commands that restart the flannel pod on one node, or on every node if `nodeName` is undefined. */
 function buildPodRestartCommands(nodeName: string | undefined): string[] {
-  const nodeFilter = nodeName === undefined ? '' : ` --field-selector spec.nodeName=${nodeName}`;
+  const nodeFilter =
+    nodeName === undefined ? '' : ` --field-selector spec.nodeName=${quoteShellWord(nodeName)}`;
   return FLANNEL_POD_SELECTORS.map((labels) => `kubectl delete pod -A -l ${labels}${nodeFilter}`);
 }
 

@@ -3,6 +3,7 @@ import { getCisBehavior, listCisDeploymentsUsingTunnel } from '../../cis/release
 import type { CisDeployment } from '../../model/cis.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
 import { findCniTunnel } from '../../traffic/untested-paths.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { Report } from '../findings.ts';
 import { BREAKS_LATER, failureOf } from '../findings.ts';
@@ -83,7 +84,7 @@ export function checkCisTunnelFlag(
   report.warn('nodes-cis', {
     message: `No CIS Deployment runs with --flannel-name=${tunnel.path}, so nothing in the cluster updates the FDB records and ARP entries on ${name}.`,
     subjects: [name],
-    advice: `Run CIS with --flannel-name=${tunnel.path}, unless a CIS outside the cluster already does.`,
+    advice: `Run CIS with --flannel-name=${quoteShellWord(tunnel.path)}, unless a CIS outside the cluster already does.`,
   });
 }
 

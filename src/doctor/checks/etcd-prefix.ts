@@ -118,7 +118,7 @@ function buildCommandToDeleteKeyAtPrefix(
 
   // Without --endpoints, etcdctl connects to localhost.
   const urls = etcdDescription.match(/https?:\/\/[^\s,]+/g) ?? [];
-  const endpointsOption = urls.length > 0 ? `--endpoints ${urls.join(',')} ` : '';
+  const endpointsOption = urls.length > 0 ? `--endpoints ${quoteShellWord(urls.join(','))} ` : '';
   return [`ETCDCTL_API=2 etcdctl ${endpointsOption}rm ${quoteShellWord(key)}`];
 }
 

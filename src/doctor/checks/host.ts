@@ -14,6 +14,7 @@ import {
 import type { HostNode } from '../../plan/host/host-node.ts';
 import { formatLeasePublicIP } from '../../plan/nodes/match-nodes.ts';
 import { type Site, vxlanBigips } from '../../site/site.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import { listSectionCheckIds } from '../check.ts';
 import type { CheckContextWithLeases } from '../check-context.ts';
 import { BREAKS_CHECKS, failureOf, MAY_BREAK_LOCAL_NODE, type Report } from '../findings.ts';
@@ -81,7 +82,7 @@ function findNewSubnetHolder(
 function reportReallocatedSubnet({ host }: HostNode, newHolder: Lease, report: Report): void {
   report.problem('linux-node', {
     message: `This node has no lease. Its former subnet ${newHolder.name} is now allocated to ${formatLeasePublicIP(newHolder) ?? 'another node'}.`,
-    remediation: createFlanneldRestartFix([`rm ${host.subnetEnv.path}`]),
+    remediation: createFlanneldRestartFix([`rm ${quoteShellWord(host.subnetEnv.path)}`]),
     advice:
       'Then restart Docker or the CNI plugin and recreate the pods, because the node gets a new subnet.',
     impact: MAY_BREAK_LOCAL_NODE,
@@ -185,7 +186,7 @@ function checkSubnetEnv({ host, lease, device }: HostNode, site: Site, report: R
       message: `${path} contains the subnet of ${conflictingBigip.name}. At startup, flanneld v0.17 and earlier take over or delete that BIG-IP's lease.`,
       expected,
       found: `FLANNEL_SUBNET=${subnetText}`,
-      remediation: createFlanneldRestartFix([`rm ${path}`]),
+      remediation: createFlanneldRestartFix([`rm ${quoteShellWord(path)}`]),
       rule: 'subnet-held-by-node',
       impact: MAY_BREAK_LOCAL_NODE,
     });
@@ -237,7 +238,7 @@ function checkPodBridge({ host: { links }, lease, config }: HostNode, report: Re
   } else if (bridge) {
     report.problem('linux-bridge', {
       message: `The bridge ${bridge.name} is down, so the pods on this node have no connectivity.`,
-      remediation: createNonDisruptiveFix(`ip link set dev ${bridge.name} up`),
+      remediation: createNonDisruptiveFix(`ip link set dev ${quoteShellWord(bridge.name)} up`),
       impact: MAY_BREAK_LOCAL_NODE,
     });
   } else if (staleAddress) {
@@ -249,7 +250,10 @@ function checkPodBridge({ host: { links }, lease, config }: HostNode, report: Re
       expected: desired,
       found: current,
       remediation: {
-        commands: [`ip addr add ${desired} dev ${name}`, `ip addr del ${current} dev ${name}`],
+        commands: [
+          `ip addr add ${desired} dev ${quoteShellWord(name)}`,
+          `ip addr del ${current} dev ${quoteShellWord(name)}`,
+        ],
         interrupts: 'Pods with IPs in the old subnet lose connectivity and must be recreated.',
       },
       advice:
@@ -285,7 +289,9 @@ function checkIpForwarding({ host: { forwarding }, config }: HostNode, report: R
     message:
       'IP forwarding is disabled, so the node does not forward packets between pods and the tunnel.',
     found: disabledSysctls.map((name) => `${name} = 0`).join(', '),
-    remediation: createNonDisruptiveFix(...disabledSysctls.map((name) => `sysctl -w ${name}=1`)),
+    remediation: createNonDisruptiveFix(
+      ...disabledSysctls.map((name) => `sysctl -w ${quoteShellWord(name)}=1`),
+    ),
     advice: 'Also add the setting to /etc/sysctl.d/, so that it survives a reboot.',
     impact: MAY_BREAK_LOCAL_NODE,
   });

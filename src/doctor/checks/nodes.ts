@@ -12,6 +12,7 @@ import { type Finding, liveError } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
 import { vxlanBigips } from '../../site/site.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { CheckDetails, Report } from '../findings.ts';
@@ -230,7 +231,7 @@ function checkNodesIgnoredByCis(
     const [untaintArguments] = taintedNodes.flatMap(({ name, noExecute }) =>
       noExecute
         .filter((key) => !isNodeConditionTaint(key))
-        .map((key) => `${name} ${key}:NoExecute-`),
+        .map((key) => `${quoteShellWord(name)} ${quoteShellWord(key)}:NoExecute-`),
     );
     report.problem('nodes-cis', {
       impact: cisBehavior ? MAY_BREAK_ALL_PATHS : BREAKS_NOTHING,
@@ -252,7 +253,7 @@ function checkNodesIgnoredByCis(
     report.warn('nodes-cis', {
       message: `CIS creates no FDB record for a Node that is not Ready. Affected Nodes: ${truncatedList(unreadyNames)}.`,
       subjects: unreadyNames,
-      advice: `Run \`kubectl describe node ${unreadyNames[0]}\` to see why the Node is not Ready.`,
+      advice: `Run \`kubectl describe node ${quoteShellWord(unreadyNames[0] ?? '')}\` to see why the Node is not Ready.`,
     });
   }
   report.pass('nodes-cis', 'No Node is ignored by CIS');

@@ -31,6 +31,7 @@ import {
 } from '../../plan/bigip/vxlan/floating-self-ip.ts';
 import { resolveDeviceNames, scopeToSite } from '../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
@@ -223,7 +224,7 @@ function buildSnatPoolCommands(
 
     const [verb, option] = existingPool ? ['modify', 'replace-all-with'] : ['create', 'add'];
     const address = findFreeSnatAddress(bigip, device);
-    return [`tmsh ${verb} ltm snatpool ${path} members ${option} { ${address} }`];
+    return [`tmsh ${verb} ltm snatpool ${quoteShellWord(path)} members ${option} { ${address} }`];
   });
 }
 
@@ -241,7 +242,7 @@ function buildIruleCommands(
     .filter(({ pool, rules }) => pool !== null && !rules.includes(SNAT_RULE))
     .map(
       ({ path, rules }) =>
-        `tmsh modify ltm virtual ${path} rules { ${[...rules, SNAT_RULE].join(' ')} }`,
+        `tmsh modify ltm virtual ${quoteShellWord(path)} rules { ${[...rules, SNAT_RULE].map(quoteShellWord).join(' ')} }`,
     );
   return hasIrule ? attachCommands : [createCommand, ...attachCommands];
 }

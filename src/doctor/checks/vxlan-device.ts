@@ -3,6 +3,7 @@ import { ipv4Subnet } from '../../flannel/lease.ts';
 import { findLink, type HostState, type Link } from '../../model/host.ts';
 import { formatAddress } from '../../net/address.ts';
 import { type HostNode, listHostUnderlayAddresses } from '../../plan/host/host-node.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import type { Remediation } from '../check.ts';
 import type { Report } from '../findings.ts';
 import { type CheckDetails, MAY_BREAK_LOCAL_NODE } from '../findings.ts';
@@ -127,7 +128,7 @@ function suggestRecreatingDevice(node: HostNode): Remediation {
   if (leaseMac && underlay) {
     const gbpOption = config.vxlan.gbp ? ' gbp' : '';
     commands.push(
-      `ip link add ${name} address ${leaseMac} type vxlan id ${config.vxlan.vni} local ${localIP} dev ${underlay.name} dstport ${effectiveVxlanPort(config)} nolearning${gbpOption}`,
+      `ip link add ${name} address ${leaseMac} type vxlan id ${config.vxlan.vni} local ${localIP} dev ${quoteShellWord(underlay.name)} dstport ${effectiveVxlanPort(config)} nolearning${gbpOption}`,
     );
   }
   return {

@@ -16,7 +16,7 @@ import {
   getObjectAttributes,
   toManualSteps,
 } from '../../plan/bigip/step.ts';
-import { renderTmshCommands } from '../../plan/bigip/tmsh.ts';
+import { renderTmshShellCommands } from '../../plan/bigip/tmsh.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { canRunWatch, type RoutedBigIp, type Site } from '../../site/site.ts';
 import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
@@ -144,8 +144,7 @@ function suggestManualRoutes(
     };
   }
 
-  const script = renderTmshCommands(toManualSteps(steps), device.routeDomains);
-  const commands = script.make.map((command) => `tmsh ${command}`);
+  const commands = renderTmshShellCommands(toManualSteps(steps), device.routeDomains);
   const purpose = `The routes are maintained manually, so correct them on ${bigip.name}.`;
   return { remediation: { ...createNonDisruptiveFix(...commands), purpose } };
 }

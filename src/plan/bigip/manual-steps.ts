@@ -14,7 +14,7 @@ import type { Reachability } from '../../traffic/reachability.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { simulateChanges } from './simulate.ts';
-import { renderTmshCommands } from './tmsh.ts';
+import { renderTmshShellCommands } from './tmsh.ts';
 
 /** The data that is needed to simulate the tmsh commands that a finding recommends. */
 interface SimulationContext {
@@ -90,8 +90,8 @@ function listDependentsOfSteps(
 
 /** Formats the tmsh commands for manual steps as indented lines. None is omitted, because users paste them as they are. */
 export function formatTmshCommandLines(steps: readonly ManualStep[]): string {
-  const { make: commands } = renderTmshCommands(steps);
-  return commands.map((command) => `  tmsh ${command}`).join('\n');
+  const commands = renderTmshShellCommands(steps);
+  return commands.map((command) => `  ${command}`).join('\n');
 }
 
 /** Simulates manual steps, and finds the nodes, gateways and floating self IPs that depend on each changed object. */

@@ -10,6 +10,18 @@ import type { FdbRecord } from '../../model/bigip/objects.ts';
 import { splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
 import type { ManualStep } from '../../model/finding.ts';
 import { ownValue } from '../../util/json-object.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
+
+type WordQuoter = (word: string) => string;
+
+/** Renders changes as commands for the BIG-IP's shell, where each starts with `tmsh`. The last one saves the configuration. */
+export function renderTmshShellCommands(
+  changes: readonly ManualStep[],
+  routeDomains: RouteDomains = {},
+): string[] {
+  const { make: commands } = renderTmshCommands(changes, routeDomains, quoteShellWord);
+  return commands.map((command) => `tmsh ${command}`);
+}
 
 /**
  * Renders the changes of one BIG-IP as tmsh commands, followed by a command that saves the configuration.
@@ -20,6 +32,7 @@ import { ownValue } from '../../util/json-object.ts';
 export function renderTmshCommands(
   changes: readonly ManualStep[],
   routeDomains: RouteDomains = {},
+  quote: WordQuoter = quoteTmshWord,
 ) {
   const qualifyAddresses = (step: ManualStep): ManualStep => {
     const partition = step.object.split('/')[1] ?? '';
@@ -31,7 +44,7 @@ export function renderTmshCommands(
   };
   const saveCommands = changes.length > 0 ? ['save sys config'] : [];
   const renderScript = (steps: readonly ManualStep[]) => [
-    ...steps.flatMap((step) => renderCommand(qualifyAddresses(step)) ?? []),
+    ...steps.flatMap((step) => renderCommand(qualifyAddresses(step), quote) ?? []),
     ...saveCommands,
   ];
 
@@ -41,39 +54,42 @@ export function renderTmshCommands(
   return { make: renderScript(changes), undo: renderScript(rollbackSteps) };
 }
 
-function renderCommand({ target, object, before, after }: ManualStep): string | null {
+function renderCommand(
+  { target, object, before, after }: ManualStep,
+  quote: WordQuoter,
+): string | null {
   if (target === 'saved-config') return null;
   const component = RESOURCE_KINDS[target].tmshComponent;
 
-  if (target === 'route-domain-vlan') return renderVlanListCommand(object, after !== null);
+  if (target === 'route-domain-vlan') return renderVlanListCommand(object, after !== null, quote);
   if (target === 'fdb') {
     const records = (after?.['records'] ?? []) as readonly FdbRecord[];
     const entries = records.map(
-      ({ mac, ...attributes }) => `${mac} { ${renderOptions('fdb-record', attributes)} }`,
+      ({ mac, ...attributes }) => `${mac} { ${renderOptions('fdb-record', attributes, quote)} }`,
     );
     const replacement = entries.length === 0 ? 'none' : `replace-all-with { ${entries.join(' ')} }`;
-    return `modify ${component} ${formatTmshName(object)} records ${replacement}`;
+    return `modify ${component} ${quote(formatTmshName(object))} records ${replacement}`;
   }
   if (target === 'fdb-record') {
     const [tunnel = '', mac = ''] = object.split(' ');
     const writeVerb = before === null ? 'add' : 'modify';
     const verb = after === null ? 'delete' : writeVerb;
-    const record = after === null ? mac : `${mac} { ${renderOptions(target, after)} }`;
-    return `modify ${component} ${formatTmshName(tunnel)} records ${verb} { ${record} }`;
+    const record = after === null ? mac : `${mac} { ${renderOptions(target, after, quote)} }`;
+    return `modify ${component} ${quote(formatTmshName(tunnel))} records ${verb} { ${record} }`;
   }
 
-  if (after === null) return `delete ${component} ${formatTmshName(object)}`;
+  if (after === null) return `delete ${component} ${quote(formatTmshName(object))}`;
   const verb = before === null ? 'create' : 'modify';
-  return `${verb} ${component} ${formatTmshName(object)} ${renderOptions(target, after)}`;
+  return `${verb} ${component} ${quote(formatTmshName(object))} ${renderOptions(target, after, quote)}`;
 }
 
-function renderVlanListCommand(entryPath: string, isAdded: boolean): string {
+function renderVlanListCommand(entryPath: string, isAdded: boolean, quote: WordQuoter): string {
   const { routeDomain, tunnel } = splitVlanEntryPath(entryPath);
   const verb = isAdded ? 'add' : 'delete';
-  return `modify net route-domain ${formatTmshName(routeDomain)} vlans ${verb} { ${tunnel} }`;
+  return `modify net route-domain ${quote(formatTmshName(routeDomain))} vlans ${verb} { ${quote(tunnel)} }`;
 }
 
-function renderOptions(kind: ResourceKind, attributes: Attributes): string {
+function renderOptions(kind: ResourceKind, attributes: Attributes, quote: WordQuoter): string {
   return Object.entries(attributes)
     .filter(([, value]) => value !== null)
     .map(([name, value]) => {
@@ -83,9 +99,13 @@ function renderOptions(kind: ResourceKind, attributes: Attributes): string {
       const option = getExternalAttributeName(kind, name, 'tmshName');
       const isServiceList = name === 'allowService' && !['all', 'default', 'none'].includes(text);
       if (isServiceList) return `${option} replace-all-with { ${text} }`;
-      return `${option} ${/[\s"]/.test(text) ? JSON.stringify(text) : text}`;
+      return `${option} ${quote(text)}`;
     })
     .join(' ');
+}
+
+function quoteTmshWord(word: string): string {
+  return /[\s"]/.test(word) ? JSON.stringify(word) : word;
 }
 
 /** Omits the folder of an object in /Common, which is the default folder of tmsh. */

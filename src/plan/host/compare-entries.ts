@@ -2,6 +2,7 @@ import type { Lease } from '../../flannel/lease.ts';
 import type { FdbEntry, HostState, KernelRoute, Neighbour } from '../../model/host.ts';
 import { isAssignableMac } from '../../net/mac.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import { buildLeaseEntries, type LeaseEntries, selectIpCommand } from './entries.ts';
 import type { HostNode } from './host-node.ts';
 
@@ -94,7 +95,7 @@ function compareFdb(entries: readonly FdbEntry[], misdirected: readonly FdbEntry
 export function formatKernelRoute({ dst, gateway, dev, type }: KernelRoute): string {
   const typePrefix = type === 'unicast' ? '' : `${type} `;
   const via = gateway === null ? '' : ` via ${gateway}`;
-  const device = dev === null ? '' : ` dev ${dev}`;
+  const device = dev === null ? '' : ` dev ${quoteShellWord(dev)}`;
   return `${typePrefix}${dst}${via}${device}`;
 }
 
@@ -146,5 +147,5 @@ export function buildStaleEntryRemovalCommands(stale: StaleEntries): string[] {
 }
 
 export function buildFdbRemovalCommand({ mac, dst, dev }: FdbEntry): string {
-  return `bridge fdb del ${mac} dev ${dev}${dst === null ? '' : ` dst ${dst}`} self`;
+  return `bridge fdb del ${mac} dev ${quoteShellWord(dev)}${dst === null ? '' : ` dst ${dst}`} self`;
 }

@@ -9,6 +9,7 @@ import { formatSubnet, type Subnet, subnetContains } from '../../net/address.ts'
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import { checkBigipSubnet } from '../../site/rules/bigip-subnet.ts';
 import type { Site, TunnelBigIp } from '../../site/site.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 
 /** Returns the error for a subnet that the site file could not declare for this BIG-IP, or null. */
 export function checkAllocatedSubnet(
@@ -41,5 +42,5 @@ function areAllMachinesOutside(network: Subnet, nodes: readonly KubeNode[]): boo
 function adviseReplacingSubnet(name: string, bigipNode: KubeNode | undefined): Advice {
   const withNewSubnet = `Set subnet and selfIP for ${name} in the site file.`;
   if (bigipNode === undefined) return withNewSubnet;
-  return advise`A podCIDR cannot be changed, so the Node must be recreated. Run \`kubectl delete node ${bigipNode.name}\`, and then ${citeCommand('apply')}. If the tunnel has a self IP in a free subnet of the pod network, the new Node gets that subnet. Pods cannot reach ${name} between the two commands.`;
+  return advise`A podCIDR cannot be changed, so the Node must be recreated. Run \`kubectl delete node ${quoteShellWord(bigipNode.name)}\`, and then ${citeCommand('apply')}. If the tunnel has a self IP in a free subnet of the pod network, the new Node gets that subnet. Pods cannot reach ${name} between the two commands.`;
 }

@@ -23,6 +23,7 @@ import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { suggestCniEdit, suggestSiteEdit } from '../../site/snippets.ts';
 import { parseJsonText } from '../../syntax/json.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { checkHybridOverlayNodes } from './hybrid-overlay.ts';
 import { checkNodesRunVxlan } from './node-backend.ts';
@@ -219,7 +220,7 @@ function checkNodesHaveSubnets(nodes: readonly KubeNode[], site: Site): Finding[
   return nodesWithoutSubnet.map(({ name }) => {
     const message = `Node ${name} has no ${isPodCidr ? 'podCIDR' : `pod subnet from ${cni}`}. Pods cannot start on it, and no route is created for it.`;
     const fix = isPodCidr
-      ? `Run \`kubectl describe node ${name}\`. A CIDRNotAvailable event means that the cluster CIDR is exhausted. Otherwise, check that kube-controller-manager runs with --allocate-node-cidrs.`
+      ? `Run \`kubectl describe node ${quoteShellWord(name)}\`. A CIDRNotAvailable event means that the cluster CIDR is exhausted. Otherwise, check that kube-controller-manager runs with --allocate-node-cidrs.`
       : `Check the ${cni} pod on ${name}.`;
     return { ...liveWarning('node-without-subnet', name, message, fix), nodes: [name] };
   });
@@ -255,7 +256,7 @@ function checkDuplicateVteps(leases: readonly Lease[], { network }: Site): Findi
   const buildMacFix = (node: string) =>
     [
       `Give ${node} a new VTEP MAC. First remove its annotation:`,
-      `  kubectl annotate node ${node} ${BACKEND_DATA}-`,
+      `  kubectl annotate node ${quoteShellWord(node)} ${BACKEND_DATA}-`,
       `Then run \`ip link delete flannel.${network.config.vxlan.vni}\` on ${node}, and restart its flanneld. The node's pods are unreachable until flanneld is running again.`,
     ].join('\n');
 

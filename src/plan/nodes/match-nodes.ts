@@ -8,6 +8,7 @@ import { addressToString, findByFamily } from '../../net/address.ts';
 import { isAssignableMac } from '../../net/mac.ts';
 import type { BigIp } from '../../site/site.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 
 interface MatchedNode {
   readonly node: KubeNode;
@@ -131,7 +132,7 @@ function suggestDeletingStaleNode(group: DuplicateGroup): string | null {
   const [stale] = unready;
   if (stale === undefined || unready.length === group.length) return null;
   const { name } = stale.node;
-  return `Node ${name} is not Ready. If its machine no longer exists, run \`kubectl delete node ${name}\`.`;
+  return `Node ${name} is not Ready. If its machine no longer exists, run \`kubectl delete node ${quoteShellWord(name)}\`.`;
 }
 
 /** Builds a MAC that no other node has, by embedding the lease's public IP in it. */

@@ -1,5 +1,6 @@
 import type { ExternalGateways } from '../../model/pod.ts';
 import type { Site } from '../../site/site.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 
 /** The placeholder in suggested commands for a namespace that the user has to fill in. */
 export const NAMESPACE_PLACEHOLDER = 'NAMESPACE';
@@ -27,7 +28,7 @@ export function suggestExternalGateway(
     : [];
   const instruction = "Make the BIG-IP the external gateway of the pods' namespaces.";
   if (externalGateways?.knowsPolicies === false) {
-    const command = `kubectl annotate namespace ${namespaces.join(' ')} k8s.ovn.org/routing-external-gws=${nextHops.join()}`;
+    const command = `kubectl annotate namespace ${namespaces.map(quoteShellWord).join(' ')} k8s.ovn.org/routing-external-gws=${nextHops.join()}`;
     return { advice: instruction, commands: [command], notes: placeholderNotes };
   }
 
@@ -48,7 +49,10 @@ export function suggestExternalGateway(
     : '';
   const verb = existingPolicy || (externalGateways && !isFromNodeList) ? 'apply' : 'create';
 
-  const namespaceValues = allNamespaces.map((name) => JSON.stringify(name)).join(', ');
+  // The manifest is inside the shell's single quotes, so YAML must escape that character.
+  const namespaceValues = allNamespaces
+    .map((name) => JSON.stringify(name).replaceAll("'", '\\u0027'))
+    .join(', ');
   const nextHopValues = nextHops.map((ip) => `{ ip: "${ip}" }`).join(', ');
   return {
     advice: `${refreshHint}${instruction}`,

@@ -10,6 +10,7 @@ import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Pod } from '../../model/pod.ts';
 import type { Site } from '../../site/site.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize } from '../../util/wording.ts';
 
 /**
@@ -37,11 +38,11 @@ export function adviseOnSharedSubnet(
   const node = (staleHolder ?? holders.at(-1))?.object ?? '';
 
   // Deleting either Node makes flanneld delete the shared route, unless the Node has lost flannel's annotation first.
-  const removeAnnotation = `kubectl annotate node ${node} ${KUBE_SUBNET_MANAGER}-`;
+  const removeAnnotation = `kubectl annotate node ${quoteShellWord(node)} ${KUBE_SUBNET_MANAGER}-`;
   const commands = [
-    ...(staleHolder ? [] : [`kubectl drain ${node} --ignore-daemonsets`]),
+    ...(staleHolder ? [] : [`kubectl drain ${quoteShellWord(node)} --ignore-daemonsets`]),
     ...(cni === 'flannel' ? [removeAnnotation] : []),
-    `kubectl delete node ${node}`,
+    `kubectl delete node ${quoteShellWord(node)}`,
   ];
   const introduction = staleHolder
     ? `Node ${node} is not Ready. If its machine no longer exists, run:`

@@ -1,6 +1,7 @@
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { parseMac } from '../../net/mac.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import type { DeviceReader } from './client.ts';
 import { DeviceError, isDeviceRejection } from './errors.ts';
 import { getIfPermitted } from './optional-reads.ts';
@@ -64,7 +65,7 @@ export async function checkMacIsReadable(
 }
 
 function buildShowCommand(tunnel: string): string {
-  return `show net tunnels tunnel ${tunnel.replace(/^\/Common\//, '')} all-properties`;
+  return `show net tunnels tunnel ${quoteShellWord(tunnel.replace(/^\/Common\//, ''))} all-properties`;
 }
 
 /**

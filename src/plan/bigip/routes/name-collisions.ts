@@ -21,7 +21,7 @@ import {
 } from '../../../traffic/site-objects.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { renderTmshCommands } from '../tmsh.ts';
+import { renderTmshShellCommands } from '../tmsh.ts';
 import { getStaleRouteWording } from './route-findings.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './route-steps.ts';
 
@@ -153,8 +153,8 @@ function createRouteInUseWarning(route: Named<StaticRoute>, site: Site): Finding
 }
 
 function formatDeleteCommand({ path }: Named<StaticRoute>): string {
-  const [command] = renderTmshCommands([
+  const [command = ''] = renderTmshShellCommands([
     { target: 'route', object: path, before: null, after: null },
-  ]).make;
-  return `tmsh ${command}`;
+  ]);
+  return command;
 }

@@ -1,5 +1,6 @@
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { getObjectName } from '../../../model/bigip/full-paths.ts';
+import { quoteShellWord } from '../../../util/shell-quote.ts';
 
 /** Appears in suggested commands where the user has to fill in an unused IP address. */
 export const FREE_ADDRESS_PLACEHOLDER = 'A-FREE-ADDRESS';
@@ -22,7 +23,7 @@ export function suggestFloatingSelfIp(
   const isDefaultTaken = selfIps.some(({ path }) => path === defaultPath);
   const path = isDefaultTaken ? `${defaultPath}-${getObjectName(vlan)}` : defaultPath;
   return {
-    line: `tmsh create net self ${path} address ${address} vlan ${vlan} traffic-group ${trafficGroup} allow-service none`,
+    line: `tmsh create net self ${quoteShellWord(path)} address ${address} vlan ${quoteShellWord(vlan)} traffic-group ${quoteShellWord(trafficGroup)} allow-service none`,
     advice: `Replace ${FREE_ADDRESS_PLACEHOLDER} with an unused IP in the node network. On an HA pair, create the self IP on one unit only. ConfigSync copies it to the peer.`,
   };
 }
