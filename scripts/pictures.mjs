@@ -12,7 +12,6 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
-import { stripVTControlCharacters } from 'node:util';
 import { root } from './root.mjs';
 import { COLUMNS, renderTerminalSvg } from './terminal-picture.mjs';
 
@@ -21,10 +20,6 @@ const program = path.join(root, 'bin/flannel-bigip.js');
 /** Pictures show this path instead of the temporary folder. Both have the same length, so lines wrap alike. */
 const DISPLAYED_FOLDER = '/home/operator';
 const TEMP_FOLDER_PREFIX = '/tmp/fb-';
-
-/** The README shows only the paragraphs of the demo's `doctor` report that contain one of these texts. */
-const SHOWN_IN_README = ['$ flannel-bigip', 'VIRTUAL SERVER', 'Routes to pods', 'Traffic is lost'];
-const OMISSION_MARK = '\u001b[2m[...]\u001b[22m';
 
 /** Runs a Node.js script in a pseudo-terminal, and returns its output with the colours. */
 function runScriptInTerminal(folder, script, args = '') {
@@ -58,7 +53,7 @@ function captureCommands(folder, ...commands) {
   return renderTerminalSvg(transcript, title);
 }
 
-/** Runs the demo, and renders an excerpt of the report in which `doctor` finds the broken route. */
+/** Runs the demo, and renders the report in which `doctor` finds the broken route. */
 function captureDemo(folder) {
   const lines = runScriptInTerminal(folder, path.join(root, 'scripts/demo.mjs')).split('\n');
   const first = lines.findIndex((line) => line.includes('$ flannel-bigip doctor --bigip'));
@@ -72,15 +67,7 @@ function captureDemo(folder) {
     .replace(/(--bigip https:\/\/127\.0\.0\.1):\d+/, '$1:8443')
     .replace(/(\(https:\/\/127\.0\.0\.1):\d+/, '$1:6443');
 
-  const isShown = (paragraph) =>
-    SHOWN_IN_README.some((text) => stripVTControlCharacters(paragraph).includes(text));
-  const excerpt = report
-    .split('\n\n')
-    .map((paragraph) => (isShown(paragraph) ? paragraph : OMISSION_MARK))
-    .filter((paragraph, index, paragraphs) => paragraph !== paragraphs[index - 1])
-    .join('\n\n')
-    .replaceAll(`\n\n${OMISSION_MARK}\n\n`, `\n${OMISSION_MARK}\n`);
-  return renderTerminalSvg(excerpt, 'flannel-bigip doctor finds a broken route');
+  return renderTerminalSvg(report, 'flannel-bigip doctor finds a broken route');
 }
 
 /** Returns the pictures as pairs of a file path and its SVG. */

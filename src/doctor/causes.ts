@@ -34,7 +34,7 @@ export function findCause(
     switch (cause.kind) {
       case 'duplicate':
         return failures.find(
-          (other) => other.finding.id !== finding.id && other.finding.message === finding.message,
+          (other) => other.finding.id !== finding.id && isSameViolation(other.finding, finding),
         );
       case 'failure':
         return listFailures(cause.ids).find(
@@ -52,6 +52,12 @@ export function findCause(
     }
   };
   return causes.map(find).find((failure) => failure !== undefined);
+}
+
+function isSameViolation({ violation }: Problem, other: CheckFinding): boolean {
+  if (violation === undefined || other.kind !== 'problem') return false;
+  const { rule, object, about } = other.violation ?? {};
+  return violation.rule === rule && violation.object === object && violation.about === about;
 }
 
 /** There is a cause only if the failures together explain all of the nodes. */

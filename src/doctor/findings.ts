@@ -54,7 +54,7 @@ export type Cause =
       readonly nodes: readonly string[];
       readonly ids?: readonly CheckId[] | undefined;
     }
-  /** A failure of another check with the same message. */
+  /** A failure of another check that reports the same violation. */
   | { readonly kind: 'duplicate' };
 
 export function failureOf(ids: readonly CheckId[], subject?: string): Cause {
@@ -88,6 +88,8 @@ export interface CheckDetails
 
 export interface ProblemDetails extends CheckDetails {
   readonly impact: Impact;
+  /** Identifies the error of the planner or of site validation that the problem reports. Several checks may report one error. */
+  readonly violation?: Pick<Finding, 'rule'> & Record<'object' | 'about', string | undefined>;
 }
 
 export type CheckFinding = { readonly id: CheckId; readonly subjects: readonly string[] } & (
@@ -134,7 +136,7 @@ export class Report {
   /** Reports an error or warning of the planner or of site validation. `impact` applies only to an error. */
   planFinding(
     id: CheckId,
-    { rule, severity, message, fix }: Finding,
+    { rule, severity, message, fix, object, about }: Finding,
     { impact, ...overrides }: Partial<CheckDetails> & Pick<ProblemDetails, 'impact'>,
   ): void {
     const details = { rule, message, advice: fix?.toString(), ...overrides };
@@ -143,6 +145,7 @@ export class Report {
       this.problem(id, {
         ...details,
         impact,
+        violation: { rule, object, about },
         causedBy: [...(details.causedBy ?? []), { kind: 'duplicate' }],
       });
   }

@@ -17,7 +17,7 @@ import { InvalidListingError } from '../providers/bigip/tmsh/object.ts';
 import { readManagementSection } from '../site/read-management.ts';
 import { DEFAULT_DEVICE_NAMES, type DeviceNames, type ManagementEndpoint } from '../site/site.ts';
 import { findStringValue, type SourceNode, toPlainValue } from '../syntax/ast.ts';
-import { formatShellOption } from '../util/shell-quote.ts';
+import { formatShellOption, quoteShellWord } from '../util/shell-quote.ts';
 import { withFullStop } from '../util/wording.ts';
 import { checkDocument } from '../validate/document.ts';
 

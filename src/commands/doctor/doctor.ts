@@ -26,6 +26,10 @@ export const doctorCommand = defineCommand({
       conflicts: ['wait', 'bigip'],
     },
     ...defineOutputOption('text', 'json', 'junit', 'html'),
+    verbose: {
+      type: 'boolean',
+      describe: 'List every check in a terminal, including those that passed',
+    },
     // `--strict ID` makes the warnings of one check count as failures. It implements `bigip check` of release 0.1.
     strict: { type: 'string' },
   },
@@ -53,7 +57,7 @@ export const doctorCommand = defineCommand({
   async run(flags, context) {
     const limit = flags.wait === undefined ? 0 : parseDuration(flags.wait, 'wait');
     const diagnosis = await runDiagnosis(flags, context, limit);
-    await writeDiagnosis(diagnosis, flags.output, context.runtime);
+    await writeDiagnosis(diagnosis, flags.output, context.runtime, flags.verbose);
 
     const { checks } = diagnosis;
     const hasStrictWarning = checks.some(

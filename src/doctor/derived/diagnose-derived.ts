@@ -8,7 +8,7 @@ import type { Report } from '../findings.ts';
 import { inferMissingVxlanSettings } from './assumed-vxlan.ts';
 import type { Derivation } from './derivation.ts';
 import { diagnosePoolsOnly } from './diagnose-pools.ts';
-import { chooseNextStep } from './next-step.ts';
+import { chooseNextStep, type NextStep } from './next-step.ts';
 
 /** Matches the arguments of the commands that take `--bigip` instead of a site file. */
 const DOCTOR_ARGUMENTS = /^doctor($| )/;
@@ -25,7 +25,7 @@ export function diagnoseDerivedSite(
   derivation: Derivation,
   isSelected: ProviderFilter,
   formatCommand: Report['formatCommand'],
-): Diagnosis {
+): Diagnosis & NextStep {
   const siteFileCommands = new Set<string>();
   const formatDerivedCommand = (args: string) => {
     if (DOCTOR_ARGUMENTS.test(args)) return formatCommand(`${args} ${derivation.bigipFlags}`);
@@ -54,5 +54,5 @@ export function diagnoseDerivedSite(
     doctor: formatDerivedCommand('doctor'),
     needingSiteFile: siteFileCommands,
   };
-  return { ...diagnosis, nextStep: chooseNextStep(diagnosis, derivation, commands) };
+  return { ...diagnosis, ...chooseNextStep(diagnosis, derivation, commands) };
 }

@@ -14,24 +14,47 @@ interface NextCommands {
   readonly needingSiteFile: ReadonlySet<string>;
 }
 
+export interface NextStep extends Pick<Diagnosis, 'nextStep'> {
+  /** Set if the next step is to fix the first failure. Lists what `nextStep` says besides that, for a report that shows the fix anyway. */
+  readonly fixNotes?: readonly string[];
+}
+
 /** Tells a user without a site file what to do after `doctor`. Commands in the text are on indented lines of their own. */
 export function chooseNextStep(
   diagnosis: Diagnosis,
+  derivation: Derivation,
+  commands: NextCommands,
+): NextStep {
+  const firstFailure = findFirstFailure(diagnosis.checks);
+  if (!firstFailure) return { nextStep: chooseStepWithoutFailure(diagnosis, derivation, commands) };
+
+  const hint = suggestSetup(firstFailure, derivation, commands);
+  const step = `${introduceFix(diagnosis)}, and then run doctor again:\n  ${commands.doctor}`;
+  const clusterWarning = mayBeWrongCluster(diagnosis) ? `${introduceFix(diagnosis)}.` : undefined;
+  return {
+    nextStep: [step, hint].filter(Boolean).join('\n'),
+    fixNotes: [clusterWarning, hint].filter((note) => note !== undefined),
+  };
+}
+
+/** Says what must be set up for the fix of the first failure, which is the only fix that the report shows. */
+function suggestSetup(
+  firstFailure: Check,
+  { unroutable }: Derivation,
+  commands: NextCommands,
+): string | undefined {
+  const startsWithInit = firstFailure.remediation?.commands.includes(commands.init);
+  if (isReadFailure(firstFailure) || startsWithInit) return undefined;
+  return unroutable ? unroutable.fix : suggestInit([firstFailure], commands);
+}
+
+function chooseStepWithoutFailure(
+  { checks, verdict }: Diagnosis,
   { unroutable }: Derivation,
   commands: NextCommands,
 ): string {
-  const { checks, verdict } = diagnosis;
   const runAgain = `run doctor again:\n  ${commands.doctor}`;
-  const firstFailure = findFirstFailure(checks);
-  // If a check has failed, the report shows only the fix for the first failure.
-  const initHint = suggestInit(firstFailure ? [firstFailure] : checks, commands);
-
-  if (firstFailure) {
-    const step = `${introduceFix(diagnosis)}, and then ${runAgain}`;
-    const startsWithInit = firstFailure.remediation?.commands.includes(commands.init);
-    if (isReadFailure(firstFailure) || startsWithInit) return step;
-    return [step, unroutable ? unroutable.fix : initHint].filter(Boolean).join('\n');
-  }
+  const initHint = suggestInit(checks, commands);
 
   if (verdict.traffic === 'lost')
     return `The selected checks do not show why traffic is lost. Run all checks:\n  ${commands.doctor}`;

@@ -145,7 +145,9 @@ function suggestManualRoutes(
   }
 
   const commands = renderTmshShellCommands(toManualSteps(steps), device.routeDomains);
-  const purpose = `The routes are maintained manually, so correct them on ${bigip.name}.`;
+  // The report merges the results of several BIG-IPs only if their fixes are identical.
+  const target = site.bigips.length > 1 ? 'each named BIG-IP' : bigip.name;
+  const purpose = `The routes are maintained manually, so correct them on ${target}.`;
   return { remediation: { ...createNonDisruptiveFix(...commands), purpose } };
 }
 

@@ -5,6 +5,7 @@ import {
   isSkippedWithoutCause,
   REQUIRES_ROOT_MESSAGE,
 } from '../../doctor/check.ts';
+import type { NextStep } from '../../doctor/derived/next-step.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
 import { buildPoolTable, POOL_TABLE_HEADER } from '../../doctor/pool-table.ts';
 import { describeImpact, formatFixHeading } from '../../doctor/remediation.ts';
@@ -16,6 +17,7 @@ import { pluralize, withoutFullStop } from '../../util/wording.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { formatTable } from '../terminal/table.ts';
 import { wrapAfterLabel, wrapLine } from '../terminal/width.ts';
+import { listBriefLines } from './brief-checks.ts';
 import {
   type DisplayedStatus,
   formatInconclusiveAndSymptomCounts,
@@ -35,9 +37,17 @@ const STATUS_MARKERS: Record<DisplayedStatus, readonly [unicode: string, ascii: 
   skip: ['–', '-   '],
 };
 
-/** Formats the text output of `doctor`: what was checked, the pools, the checks, and the verdict on the last line. */
-export function formatDoctorReport(diagnosis: Diagnosis, style: Style): string {
+/**
+ * Formats the text output of `doctor`: what was checked, the pools, the checks, and the verdict on the last line. In a terminal, the checks
+ * are abridged unless `isVerbose` is set.
+ */
+export function formatDoctorReport(
+  diagnosis: Diagnosis & NextStep,
+  style: Style,
+  isVerbose = false,
+): string {
   const { checks, site, nextStep, verdict } = diagnosis;
+  const isBrief = style.width !== null && !isVerbose;
   const { colour } = style;
   const paint = {
     verified: verdict.atRisk ? colour.yellow : colour.green,
@@ -48,9 +58,12 @@ export function formatDoctorReport(diagnosis: Diagnosis, style: Style): string {
   const parts = [
     formatScope(diagnosis, style),
     formatPoolTable(diagnosis, style),
-    formatChecks(checks, style, site.bigips, nextStep),
+    isBrief
+      ? formatBriefChecks(diagnosis, style)
+      : formatChecks(checks, style, site.bigips, nextStep),
   ];
-  return `${parts.filter((part) => part !== '').join('\n\n')}\n${verdictLine}`;
+  const body = parts.filter((part) => part !== '').join('\n\n');
+  return [body, verdictLine].join(isBrief ? '\n\n' : '\n');
 }
 
 /** Names the cluster and the BIG-IPs, so that a wrong context is noticed first. */
@@ -89,17 +102,42 @@ export function formatChecks(
     [style.colour.bold(section.title), ...formatCheckLines(section.checks, style)].join('\n'),
   );
 
-  const firstFailure = findFirstFailure(checks);
-  const checksToExplain = firstFailure
-    ? [firstFailure]
-    : checks.filter(
-        ({ status, remediation, advice }) => status === 'warn' && (remediation ?? advice),
-      );
-  const details = checksToExplain.map((check) => formatCheckDetails(check, style));
+  const details = selectChecksToExplain(checks).map((check) => formatCheckDetails(check, style));
 
   if (nextStep !== undefined) details.push(formatNextStep(nextStep, style));
 
   return [...sections, ...details, formatSummary(checks, style)].join('\n\n');
+}
+
+function selectChecksToExplain(checks: readonly Check[]): Check[] {
+  const firstFailure = findFirstFailure(checks);
+  if (firstFailure) return [firstFailure];
+  return checks.filter(
+    ({ status, remediation, advice }) => status === 'warn' && (remediation ?? advice),
+  );
+}
+
+function formatBriefChecks(diagnosis: Diagnosis & NextStep, style: Style): string {
+  const { site, nextStep, fixNotes } = diagnosis;
+  const checks = groupChecksForDisplay(diagnosis.checks, site.bigips).flatMap(
+    (section) => section.checks,
+  );
+  const explainedChecks = selectChecksToExplain(checks);
+
+  const formatLine = (status: DisplayedStatus, text: string) =>
+    wrapLine(`${formatStatusMarker(status, style)} ${text}`, style, 2);
+  const explanations = explainedChecks.flatMap((check) => [
+    formatLine(check.status, `${style.colour.bold(check.id)}: ${escapeUnprintable(check.message)}`),
+    ...formatValues(check, style),
+    ...formatFix(check, style),
+  ]);
+  const otherLines = listBriefLines(checks, explainedChecks).map(({ status, text, isMinor }) => {
+    const line = formatLine(status, escapeUnprintable(text));
+    return isMinor ? style.colour.dim(line) : line;
+  });
+  const noteLines = fixNotes?.flatMap((advice) => formatFix({ advice }, style)) ?? [];
+  const nextStepLines = nextStep && !fixNotes ? [formatNextStep(nextStep, style)] : [];
+  return [...explanations, ...noteLines, ...otherLines, ...nextStepLines].join('\n');
 }
 
 function formatNextStep(nextStep: string, style: Style): string {
@@ -156,25 +194,44 @@ export function formatCheckDetails(
   failureTitle = 'First failure',
 ): string {
   const { colour } = style;
-  const { id, status, message, expected, found: actual, remediation, advice } = check;
+  const { id, status, message, remediation } = check;
   const heading =
     status === 'fail'
       ? colour.red(colour.bold(failureTitle))
       : colour.yellow(colour.bold('Warning'));
-  const lines = [`${heading}: ${id}`, wrapLine(`  ${escapeUnprintable(message)}`, style, 2)];
+  const asksToRunAgain = remediation && status === 'fail';
+  return [
+    `${heading}: ${id}`,
+    wrapLine(`  ${escapeUnprintable(message)}`, style, 2),
+    ...formatValues(check, style),
+    ...(remediation ? [''] : []),
+    ...formatFix(check, style),
+    ...(asksToRunAgain ? ['  Then run doctor again to check for remaining problems.'] : []),
+  ].join('\n');
+}
 
+function formatValues({ expected, found: actual }: Check, style: Style): string[] {
+  const lines: string[] = [];
   if (expected !== undefined) {
     lines.push(wrapAfterLabel('  expected: ', escapeUnprintable(expected), style));
   }
   if (actual !== undefined) {
     lines.push(wrapAfterLabel('  found:    ', escapeUnprintable(actual), style));
   }
+  return lines;
+}
+
+function formatFix(
+  { remediation, advice }: Pick<Check, 'remediation' | 'advice'>,
+  style: Style,
+): string[] {
+  const lines: string[] = [];
   if (remediation !== undefined) {
     const commands = remediation.commands.map(
-      (command) => `    ${colour.bold(escapeUnprintable(command))}`,
+      (command) => `    ${style.colour.bold(escapeUnprintable(command))}`,
     );
     const introduction = escapeUnprintable(formatFixHeading(remediation));
-    lines.push('', wrapLine(`  ${introduction}`, style, 2), ...commands);
+    lines.push(wrapLine(`  ${introduction}`, style, 2), ...commands);
     lines.push(
       wrapLine(`  Impact of the fix: ${escapeUnprintable(describeImpact(remediation))}`, style, 2),
     );
@@ -184,10 +241,7 @@ export function formatCheckDetails(
       lines.push(isVerbatimLine(line) ? `  ${line}` : wrapLine(`  ${line}`, style, 2));
     }
   }
-  if (remediation && status === 'fail') {
-    lines.push('  Then run doctor again to check for remaining problems.');
-  }
-  return lines.join('\n');
+  return lines;
 }
 
 function formatSummary(checks: readonly Check[], style: Style): string {

@@ -8,6 +8,7 @@ export async function writeDiagnosis(
   diagnosis: Diagnosis,
   format: 'text' | 'json' | 'junit' | 'html',
   { stdout, env }: Runtime,
+  isVerbose = false,
 ): Promise<void> {
   switch (format) {
     case 'json': {
@@ -26,7 +27,7 @@ export async function writeDiagnosis(
     }
     case 'text': {
       const { formatDoctorReport } = await import('./text.ts');
-      writeLine(stdout, formatDoctorReport(diagnosis, detectStyle(stdout, env)));
+      writeLine(stdout, formatDoctorReport(diagnosis, detectStyle(stdout, env), isVerbose));
     }
   }
 }
