@@ -19,7 +19,7 @@ export function renderTmshShellCommands(
   changes: readonly ManualStep[],
   routeDomains: RouteDomains = {},
 ): string[] {
-  const { make: commands } = renderTmshCommands(changes, routeDomains, quoteShellWord);
+  const { make: commands } = renderTmshCommands(changes, routeDomains, quoteTmshShellWord);
   return commands.map((command) => `tmsh ${command}`);
 }
 
@@ -102,6 +102,11 @@ function renderOptions(kind: ResourceKind, attributes: Attributes, quote: WordQu
       return `${option} ${quote(text)}`;
     })
     .join(' ');
+}
+
+/** Plain words, such as an owner tag, keep their double quotes, which both the shell and tmsh's own prompt accept. */
+function quoteTmshShellWord(word: string): string {
+  return /^[\w .-]+$/.test(word) ? quoteTmshWord(word) : quoteShellWord(word);
 }
 
 function quoteTmshWord(word: string): string {

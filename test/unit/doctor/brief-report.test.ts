@@ -98,7 +98,6 @@ describe.each(['flannel-bigip', 'CIS', 'an administrator'])(
       ['on an HA pair with --bigip', () => diagnoseWithBigipFlags(pair)],
     ])('fits in 30 rows of a terminal %s', (_, runDiagnosis) => {
       const report = formatDoctorReport(runDiagnosis(), TERMINAL);
-      console.log(countRows(report), _.includes('pair with --') ? report : '');
       expect(report).toContain('No correct route to node-11');
       expect(report.match(/cannot reach/g)).toHaveLength(1);
       expect(report).toMatch(/cis-publications.*: not checked/);
@@ -130,13 +129,11 @@ describe('the report', () => {
       diagnoseHaSite({ mode: 'vxlan', standby: 'unreadable' }),
       TERMINAL,
     );
-    console.log(report);
     expect(report).toContain('not checked for bigip-2, because bigip-reachable failed');
   });
 
   it('says in a terminal what the connectivity test of a healthy site did not cover', () => {
     const report = formatDoctorReport(diagnoseHaSite({ mode: 'static-routes' }), TERMINAL);
-    console.log(report);
     expect(report.replace(/\s+/g, ' ')).toMatch(/✓ bigip-to-pods: .*not tested/);
   });
 });
