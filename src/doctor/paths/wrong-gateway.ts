@@ -29,6 +29,6 @@ export function describeWrongGateway(
       : null;
   const expected = gateway && isGatewayAddress(gateway) ? addressToString(gateway) : lease.name;
   const { nextHop, owners } = missing;
-  const ownerNote = owners.length > 0 ? ` (${truncatedList(owners)})` : '';
+  const ownerNote = owners.length > 0 ? ` (${truncatedList([...new Set(owners)])})` : '';
   return `the route to ${network} points to ${nextHop}${ownerNote} instead of ${expected}`;
 }

@@ -99,6 +99,7 @@ describe.each(['flannel-bigip', 'CIS', 'an administrator'])(
     ])('fits in 30 rows of a terminal %s', (_, runDiagnosis) => {
       const report = formatDoctorReport(runDiagnosis(), TERMINAL);
       expect(report).toContain('No correct route to node-11');
+      expect(report).toContain('(node-12)');
       expect(report.match(/cannot reach/g)).toHaveLength(1);
       expect(report).toMatch(/cis-publications.*: not checked/);
       expect(countRows(report), report).toBeLessThanOrEqual(30);
