@@ -64,7 +64,7 @@ function captureDemo(folder) {
   const report = lines
     .slice(first, last + 1)
     .join('\n')
-    .replace(/(--bigip https:\/\/127\.0\.0\.1):\d+/, '$1:8443')
+    .replace(/(--bigip https:\/\/127\.0\.0\.1):\d+/g, '$1:8443')
     .replace(/(\(https:\/\/127\.0\.0\.1):\d+/, '$1:6443');
 
   return renderTerminalSvg(report, 'flannel-bigip doctor finds a broken route');
