@@ -111,6 +111,8 @@ async function measureTrafficAndPingPods({
   const initialIPs = [...requestedIPs, ...selectInitialPings(targets), ...selectNodePings(traffic)];
   const { answers, failure } = await provider.ping(initialIPs, routeDomain);
   const firstRound = { answers, failure, ...statistics, drops: null };
+  const hasUnansweredPing = Object.values(answers).includes(false);
+  if (!hasUnansweredPing) return firstRound;
 
   const followUpIPs = selectFollowUpPings(selectTargets(firstRound), firstRound);
   const secondRound = await provider.ping(followUpIPs, routeDomain);

@@ -5,11 +5,12 @@ import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
-import { getKnownPods, type Pod } from '../model/pod.ts';
+import { getKnownPods, type Pod, type ServiceSlice } from '../model/pod.ts';
 import { getKnownNodes, type ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import { ownValue } from '../util/json-object.ts';
 import { once } from '../util/once.ts';
+import { oncePerObject } from '../util/once-per-object.ts';
 import { listLeaseNodeIps } from './connected-networks.ts';
 import { ServiceDirectory } from './service-directory.ts';
 import { ServiceIndex, toCanonicalIP } from './service-index.ts';
@@ -24,6 +25,9 @@ export type ClusterState = Pick<
   | 'cisDeployments'
   | 'hasPodReadFailed'
 >;
+
+/** The pings, the plan and the checks of `doctor` each have a view of the same EndpointSlices. */
+const indexSlices = oncePerObject((slices: readonly ServiceSlice[]) => new ServiceIndex(slices));
 
 /**
  * What is known about a cluster, indexed by address. All BIG-IPs of a site share one view. Each index is built on first use, because most
@@ -46,7 +50,7 @@ export class ClusterView {
   readonly getEndpoints = once(() => {
     const { nodes, serviceSlices } = this.state;
     const areSlicesRead = nodes.state === 'read' && typeof serviceSlices === 'object';
-    return areSlicesRead ? new ServiceIndex(serviceSlices) : null;
+    return areSlicesRead ? indexSlices(serviceSlices) : null;
   });
 
   /** True if the EndpointSlices list today's pods, so that the absence of an address proves something. An export does not. */

@@ -149,9 +149,10 @@ export class EvidenceScale {
 
     const hasPodReplied = pingedIPs.some((ip) => this.#answers[ip] && !this.isFlannelDevice(ip));
     if (monitors.monitor === 'up') {
+      if (doubt === null || hasPodReplied) return conclude('monitors');
       const memberIPs = monitors.members.map(({ address }) => stripRouteDomainAndMask(address));
       const silentIPs = memberIPs.filter((ip) => this.#answers[ip] === false);
-      if (doubt === null || hasPodReplied || silentIPs.length === 0) return conclude('monitors');
+      if (silentIPs.length === 0) return conclude('monitors');
       const isLost = doubt === 'broken' || silentIPs.some((ip) => this.shouldReply(ip));
       return isLost ? conclude(null, 'lost') : conclude('monitors', 'unconfirmed');
     }

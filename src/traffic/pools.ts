@@ -154,18 +154,26 @@ function isControlPlaneMember({ kind, port = 0 }: Member): boolean {
 }
 
 function evaluateMember(member: PoolMember, kind: MemberKind, cluster: ClusterView): Member {
-  const ip = toCanonicalIP(member.address);
-  const endpoints = cluster.getEndpoints();
-  const evaluated = { ...member, kind, state: getMemberState(member) };
+  const { node, endpoint } = locateMember(member, kind, cluster);
+  // With `{ ...member, kind }`, Node.js 20 gives every member a hidden class of its own, which slows down all code that reads members.
+  return Object.assign({}, member, { kind, state: getMemberState(member), node, endpoint });
+}
+
+function locateMember(
+  { address, port }: PoolMember,
+  kind: MemberKind,
+  cluster: ClusterView,
+): Pick<Member, 'node' | 'endpoint'> {
+  const ip = toCanonicalIP(address);
   if (kind === 'pod') {
     const node = cluster.findNodeByPodAddress(ip) ?? null;
-    return { ...evaluated, node, endpoint: findPodState(ip, member.port, cluster) };
+    return { node, endpoint: findPodState(ip, port, cluster) };
   }
   if (kind === 'node') {
     const node = cluster.findNodeByAddress(ip) ?? null;
-    return { ...evaluated, node, endpoint: findHostPodState(ip, member.port, endpoints) };
+    return { node, endpoint: findHostPodState(ip, port, cluster.getEndpoints()) };
   }
-  return { ...evaluated, node: null, endpoint: 'unknown' };
+  return { node: null, endpoint: 'unknown' };
 }
 
 function findPodState(ip: string, port: number | undefined, cluster: ClusterView): EndpointState {

@@ -2,6 +2,7 @@ import { listCisPoolNames, listPoolNameForms } from '../cis/pool-names.ts';
 import { getObjectName } from '../model/bigip/full-paths.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
 import type { KubeService, KubeServicePort } from '../model/service.ts';
+import { oncePerObject } from '../util/once-per-object.ts';
 import { type ServiceIndex, toCanonicalIP } from './service-index.ts';
 
 /** The Service behind a pool, as `NAMESPACE/NAME`, and what ties the two together. */
@@ -25,7 +26,7 @@ export class ServiceDirectory {
     this.#byLabelledPool = indexServiceNames(services, ({ labelledPool }) =>
       labelledPool ? [labelledPool] : [],
     );
-    this.#byCisPoolName = indexServiceNames(services, listCisPoolNames);
+    this.#byCisPoolName = indexByCisPoolName(services);
     this.#byNodePort = indexServiceNames(services, ({ ports }) =>
       ports.flatMap(({ nodePort }) => nodePort ?? []),
     );
@@ -156,6 +157,11 @@ export class ServiceDirectory {
 }
 
 type ServiceNamesByKey<Key> = ReadonlyMap<Key, ReadonlySet<string>>;
+
+/** Each Service has dozens of possible pool names, so all directories of the same Services share this index. */
+const indexByCisPoolName = oncePerObject((services: readonly KubeService[]) =>
+  indexServiceNames(services, listCisPoolNames),
+);
 
 function indexServiceNames<Key>(
   services: readonly KubeService[],

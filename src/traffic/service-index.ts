@@ -35,6 +35,10 @@ interface Endpoint {
 
 /** Converts an address in BIG-IP notation to the canonical form that EndpointSlices use. */
 export function toCanonicalIP(bigipAddress: string): string {
+  // An IPv4 address has only one valid notation.
+  const isIpv6OrHasSuffix = /[:%/]/.test(bigipAddress);
+  if (!isIpv6OrHasSuffix) return bigipAddress;
+
   const address = parseAddress(stripRouteDomainAndMask(bigipAddress));
   return address === null ? bigipAddress : addressToString(address);
 }
@@ -163,8 +167,10 @@ export class ServiceIndex {
 
   /** Returns whether the target ports of a pod are known, and `port` is not among them. */
   isWrongPort(address: string, port: number | undefined): boolean {
-    const targetPorts = this.listTargetPorts(address);
-    return port !== undefined && targetPorts.length > 0 && !targetPorts.includes(port);
+    if (port === undefined) return false;
+    const endpoints = this.#endpointsByAddress.get(address) ?? [];
+    const arePortsKnown = endpoints.some(({ targetPorts }) => targetPorts.length > 0);
+    return arePortsKnown && !endpoints.some(({ targetPorts }) => targetPorts.includes(port));
   }
 
   /**

@@ -287,7 +287,9 @@ export class Traffic {
       ).length;
     // Tracing is slow with thousands of routes, so one set of traces serves both purposes if it can.
     const witnesses = this.#getWitnesses();
-    const areAllWitnesses = countInPodSubnets(witnesses) === countInPodSubnets(this.device.members);
+    const areAllWitnesses =
+      witnesses.length === this.device.members.length ||
+      countInPodSubnets(witnesses) === countInPodSubnets(this.device.members);
     const mayLackArpEntries = this.device.tunnel !== null && this.readyDownPods.size > 0;
     return areAllWitnesses && !mayLackArpEntries
       ? this.#getAnyEvidence()

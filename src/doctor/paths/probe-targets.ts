@@ -19,6 +19,7 @@ import { isInMaintenance } from '../../traffic/paths.ts';
 import type { Member } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { once } from '../../util/once.ts';
 
 /** The addresses that a BIG-IP can ping on one node, and the state of its pool members there. */
 export interface ProbeTarget {
@@ -64,37 +65,31 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
     cluster.mayPodReply(ip) &&
     (hasPodRoutes(bigip) || arpIPs.has(ip));
 
-  const poolByIP = new Map(
-    paths
-      .flatMap(({ members }) => members)
-      .map(({ address, pool }) => [stripRouteDomainAndMask(address), pool]),
-  );
+  const getPoolByIP = once(() => {
+    const members = paths.flatMap((path) => path.members);
+    return new Map(members.map(({ address, pool }) => [stripRouteDomainAndMask(address), pool]));
+  });
 
   // Pods that Kubernetes lists are preferred. Pool members and ARP entries are the fallback.
   const confirmedPodsByNode = samplePodsByNode(
     getKnownPods(observed.pods).filter(({ ip }) => canPing(ip)),
   );
   const localPodIP = observed.host.state === 'read' ? observed.host.value.pod : null;
-  const fallbackIPs = new Set([
-    ...(localPodIP === null ? [] : [localPodIP]),
-    ...poolByIP.keys(),
-    ...arpIPs,
-  ]);
-  const fallbackIPsByNode = groupBy(
-    [...fallbackIPs].filter(canPing),
-    (ip) => cluster.findLease(ip)?.name ?? '',
+  const localIPs = localPodIP === null ? [] : [localPodIP];
+  const groupPingableByNode = (ips: readonly string[]) =>
+    groupBy([...new Set(ips)].filter(canPing), (ip) => cluster.findLease(ip)?.name ?? '');
+  // The pod on this host comes first, because pinging it also tests the local packet filter.
+  const localIPsByNode = groupPingableByNode(localIPs);
+  const getFallbackIPsByNode = once(() =>
+    groupPingableByNode([...localIPs, ...getPoolByIP().keys(), ...arpIPs]),
   );
   const selectPods = ({ name: node, object }: Lease, deviceIP: string | null): readonly Pod[] => {
-    const confirmedPods = confirmedPodsByNode.get(object);
-    const fallbackPods = (fallbackIPsByNode.get(node) ?? [])
-      .filter((ip) => ip !== deviceIP)
-      .map((ip) => ({ node, ip, service: poolByIP.get(ip) ?? '' }));
-    // The pod on this host comes first, because pinging it also tests the local packet filter.
-    const localPods = fallbackPods.filter(
-      ({ ip }) => ip === localPodIP && !confirmedPods?.some((pod) => pod.ip === ip),
-    );
-    const pods = confirmedPods ? [...localPods, ...confirmedPods] : fallbackPods;
-    return pods.slice(0, MAX_PODS_PER_NODE);
+    const confirmedPods = confirmedPodsByNode.get(object) ?? [];
+    const otherIPsByNode = confirmedPods.length > 0 ? localIPsByNode : getFallbackIPsByNode();
+    const otherPods = (otherIPsByNode.get(node) ?? [])
+      .filter((ip) => ip !== deviceIP && !confirmedPods.some((pod) => pod.ip === ip))
+      .map((ip) => ({ node, ip, service: getPoolByIP().get(ip) ?? '' }));
+    return [...otherPods, ...confirmedPods].slice(0, MAX_PODS_PER_NODE);
   };
 
   // In VXLAN mode, the gateway of a route is a placeholder address that does not reply to pings.

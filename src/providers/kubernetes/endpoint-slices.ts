@@ -42,7 +42,7 @@ export function extractSlicePods({ metadata, endpoints }: EndpointSlice): readon
   return (endpoints ?? []).flatMap(({ addresses: [ip], nodeName: node, targetRef, conditions }) => {
     if (!ip || !node || targetRef?.kind !== 'Pod' || conditions?.terminating) return [];
     const name = targetRef.name ? { name: `${metadata?.namespace}/${targetRef.name}` } : {};
-    return [[`${targetRef.uid} ${ip}`, { ...name, node, ip, service }] as const];
+    return [[`${targetRef.uid} ${ip}`, { node, ip, service, ...name }] as const];
   });
 }
 
