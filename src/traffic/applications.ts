@@ -96,10 +96,9 @@ export function evaluateApplications(traffic: Traffic): Application[] {
     differences.filter(({ missing }) => missing.length > 0).map(({ pool }) => pool),
   );
   return pools.map((pool) => {
-    const backend = {
-      pool,
-      pods: (pool.service && endpoints?.listPods(...pool.services)) ?? null,
-    };
+    const arePodsKnown = pool.service && endpoints?.areAllEndpointsPods(...pool.services);
+    const pods = endpoints && arePodsKnown ? endpoints.listPods(...pool.services) : null;
+    const backend = { pool, pods };
     const members = pool.members.map((member) => evaluator.evaluate(member, backend));
     const application = sumUpMembers(backend, members, traffic);
     const isOnlyIncomplete = application.problem === null && incompletePools.has(pool.path);

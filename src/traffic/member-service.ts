@@ -56,7 +56,7 @@ const OUTDATED_MEMBER_PROBLEMS: readonly MemberProblem[] = ['stale', 'other-serv
 /** What is known about the Service behind a pool. */
 export interface PoolBackend {
   readonly pool: Pool;
-  /** Null if the Service is unknown, or the EndpointSlices were not read. */
+  /** Null if the Service is unknown or has endpoints that are not pods, or if the EndpointSlices were not read. */
   readonly pods: readonly ServicePod[] | null;
 }
 

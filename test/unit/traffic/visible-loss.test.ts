@@ -192,3 +192,24 @@ describe('a member of lower priority', () => {
     expect(diagnoseWith('10.9.0.2', 'down', 10).traffic).not.toBe('lost');
   });
 });
+
+it.each([
+  ['down', true],
+  [null, false],
+] as const)(
+  'judges a Service whose endpoints are not pods by its monitors: %s',
+  (monitored, isLost) => {
+    const slice = {
+      service: 'shop/web',
+      ports: ['http'],
+      ready: [],
+      notReady: [],
+      withoutPod: WEB_PODS,
+    };
+    const { traffic } = diagnoseApplications({
+      device: { members: members(WEB_PODS, monitored) },
+      observed: { serviceSlices: [slice] },
+    });
+    expect(traffic === 'lost').toBe(isLost);
+  },
+);
