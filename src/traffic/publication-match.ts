@@ -16,7 +16,7 @@ import { PoolUsage } from './pool-usage.ts';
 import type { Listener, PoolSelector, Selection } from './selection.ts';
 
 /** The first hop that a publication is missing on the BIG-IP. */
-export type PublicationGap =
+type PublicationGap =
   | 'no-address'
   | 'no-virtual-server'
   | 'no-pool'

@@ -1,3 +1,5 @@
+import { hasAnsweredMonitor } from '../../traffic/member-state.ts';
+import type { Traffic } from '../../traffic/traffic.ts';
 import { type Check, findFirstFailure, isReadFailure } from '../check.ts';
 import { mayBeWrongCluster } from '../cluster-identity.ts';
 import type { Diagnosis } from '../diagnose.ts';
@@ -28,7 +30,7 @@ export function chooseNextStep(
   const firstFailure = findFirstFailure(diagnosis.checks);
   if (!firstFailure) return { nextStep: chooseStepWithoutFailure(diagnosis, derivation, commands) };
 
-  const hint = suggestSetup(firstFailure, derivation, commands);
+  const hint = suggestSetup(firstFailure, diagnosis, derivation, commands);
   const step = `${introduceFix(diagnosis)}, and then run doctor again:\n  ${commands.doctor}`;
   const clusterWarning = mayBeWrongCluster(diagnosis) ? `${introduceFix(diagnosis)}.` : undefined;
   return {
@@ -40,12 +42,22 @@ export function chooseNextStep(
 /** Says what must be set up for the fix of the first failure, which is the only fix that the report shows. */
 function suggestSetup(
   firstFailure: Check,
+  { trafficByBigip }: Diagnosis,
   { unroutable }: Derivation,
   commands: NextCommands,
 ): string | undefined {
   const startsWithInit = firstFailure.remediation?.commands.includes(commands.init);
   if (isReadFailure(firstFailure) || startsWithInit) return undefined;
-  return unroutable ? unroutable.fix : suggestInit([firstFailure], commands);
+  if (!unroutable) return suggestInit([firstFailure], commands);
+  // This fix sets up a path to the pods, which exists if any pod responds.
+  return [...trafficByBigip.values()].every(doesAnyPodRespond) ? undefined : unroutable.fix;
+}
+
+function doesAnyPodRespond({ nodes, clusterMembers }: Traffic): boolean {
+  return (
+    clusterMembers.some((member) => member.kind === 'pod' && hasAnsweredMonitor(member)) ||
+    [...nodes.values()].some(({ evidence }) => evidence.proof !== null)
+  );
 }
 
 function chooseStepWithoutFailure(

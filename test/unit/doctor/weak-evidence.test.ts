@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../src/doctor/check.ts';
+import { diagnoseDerivedSite } from '../../../src/doctor/derived/diagnose-derived.ts';
 import { diagnose } from '../../../src/doctor/diagnose.ts';
 import {
   type ApplicationParts,
@@ -235,3 +236,22 @@ describe('members that are not pods', () => {
     );
   });
 });
+
+it.each([
+  ['up', false],
+  ['down', true],
+] as const)(
+  'advises setting up a tunnel only if no pod responds (other pods: %s)',
+  (state, isAdvised) => {
+    const observations = observeApplications({
+      services: [service('web', WEB_PODS), service('other', OTHER_PODS)],
+      device: {
+        members: [...members(WEB_PODS, 'down'), ...members(OTHER_PODS, state, OTHER_POOL)],
+      },
+    });
+    const unroutable = { message: 'The pods need a tunnel.', fix: 'Create the tunnel.' };
+    const derivation = { bigipFlags: '', initFlags: '', unroutable };
+    const { nextStep } = diagnoseDerivedSite(observations, derivation, () => true, String);
+    expect(nextStep?.includes(unroutable.fix)).toBe(isAdvised);
+  },
+);
