@@ -227,6 +227,7 @@ function toCheck(
     message,
     effect,
     pools: finding.pools,
+    requiresRoot: finding.requiresRoot,
     nodes: nodes?.size ? [...nodes] : undefined,
   };
   const outcome = (

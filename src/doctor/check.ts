@@ -56,9 +56,6 @@ export const CHECKS = [
 
 export type CheckId = (typeof CHECKS)[number]['id'];
 
-/** The message of a check that is skipped on a node because the user is not root. */
-export const REQUIRES_ROOT_MESSAGE = 'Requires root to send test packets from a pod';
-
 export type CheckStatus = 'pass' | 'warn' | 'fail' | 'skip';
 
 /** The real result of a check that ran but has the status `skip`, because another failure explains it or because it was inconclusive. */
@@ -90,6 +87,8 @@ export interface Check<Command = string> {
   readonly outcome?: SkippedOutcome | undefined;
   /** True if the check does not apply to this site, such as a tunnel check when every BIG-IP uses static routes. */
   readonly isNotApplicable?: true;
+  /** True if the check was skipped on a node because the user is not root. */
+  readonly requiresRoot?: true | undefined;
   /** Set for a failure or its symptom, unless the failure only keeps other checks from running. */
   readonly effect?: Effect | undefined;
   /** The nodes whose paths a failure affects, by the names of their leases. Absent if it names none. */

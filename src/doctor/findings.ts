@@ -73,7 +73,7 @@ export function packetLossOn(
 export interface CheckDetails
   extends Pick<
     Check<FixCommand>,
-    'message' | 'expected' | 'found' | 'remediation' | 'advice' | 'rule' | 'pools'
+    'message' | 'expected' | 'found' | 'remediation' | 'advice' | 'rule' | 'pools' | 'requiresRoot'
   > {
   readonly subjects?: readonly string[];
   /** If one of these causes applies, the finding is shown as its symptom. */

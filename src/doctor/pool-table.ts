@@ -90,7 +90,7 @@ export function buildPoolTable(diagnosis: TableInput & ClusterEvidence): PoolTab
     const [worst] = group;
     if (worst === undefined) return [];
     const affected = group
-      .filter(({ message }) => message === worst.message)
+      .filter(({ problem, serving }) => problem === worst.problem && serving === worst.serving)
       .map(({ bigip }) => bigip);
     const place = nameUnitsUnlessAll(affected, diagnosis);
     const virtualServers = truncatedList(worst.virtualServers, 2) || '-';

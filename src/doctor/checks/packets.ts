@@ -6,7 +6,7 @@ import { addressToString } from '../../net/address.ts';
 import { describeAssumedPort } from '../../plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
-import { hasNoPacketLoss, listSectionCheckIds, REQUIRES_ROOT_MESSAGE } from '../check.ts';
+import { hasNoPacketLoss, listSectionCheckIds } from '../check.ts';
 import type { CheckContextWithLeases } from '../check-context.ts';
 import {
   BREAKS_CHECKS,
@@ -26,6 +26,11 @@ import {
   explainRpFilterDrop,
   explainWrongRoute,
 } from '../packet-drops.ts';
+
+const REQUIRES_ROOT = {
+  message: 'Requires root to send test packets from a pod',
+  requiresRoot: true,
+} as const;
 
 const PING_CHECK_IDS = [
   'linux-packet-filter',
@@ -82,8 +87,7 @@ export function checkHostPings(
   }
   checkPodPings(node, leases, bigips, report);
 
-  if (bigips.length === 0 && !host.isRoot)
-    report.skip('linux-packet-filter', REQUIRES_ROOT_MESSAGE);
+  if (bigips.length === 0 && !host.isRoot) report.skip('linux-packet-filter', REQUIRES_ROOT);
   checkStrictRpFilter(node, report);
   const hasSentPackets = host.traces?.some(({ pings }) => pings.some(({ sent }) => sent > 0));
   if (hasSentPackets)
@@ -144,7 +148,7 @@ function reportPingResult(
   if (smallPing.isPod) {
     report.pass('linux-packet-filter', 'The firewall allows pod traffic and its replies', name);
   } else if (!node.host.isRoot) {
-    report.skip('linux-packet-filter', { message: REQUIRES_ROOT_MESSAGE, subjects: [name] });
+    report.skip('linux-packet-filter', { ...REQUIRES_ROOT, subjects: [name] });
   }
 }
 

@@ -3,7 +3,6 @@ import {
   type CheckStatus,
   findFirstFailure,
   isSkippedWithoutCause,
-  REQUIRES_ROOT_MESSAGE,
 } from '../../doctor/check.ts';
 import type { NextStep } from '../../doctor/derived/next-step.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
@@ -277,5 +276,5 @@ function wasSkippedForLackOfRootOnNode(check: Check, checks: readonly Check[]): 
 
   // On a node, a check can also be skipped for other reasons, such as a missing site file.
   const isOnNode = checks.some(({ id, status }) => id.startsWith('linux-') && status !== 'skip');
-  return !isOnNode || check.message === REQUIRES_ROOT_MESSAGE;
+  return !isOnNode || check.requiresRoot === true;
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Check, REQUIRES_ROOT_MESSAGE } from '../../../src/doctor/check.ts';
+import type { Check } from '../../../src/doctor/check.ts';
 import { isSiteFileOptional } from '../../../src/doctor/check-selection.ts';
 import { formatChecks } from '../../../src/output/doctor/text.ts';
 import { PLAIN } from '../output/plain.ts';
@@ -12,7 +12,7 @@ const skip = (id: Check['id'], message: string): Check => ({
   subjects: [],
 });
 const NO_SITE_FILE = skip('packets', 'Requires a site file');
-const NOT_ROOT = skip('linux-packet-filter', REQUIRES_ROOT_MESSAGE);
+const NOT_ROOT: Check = { ...skip('linux-packet-filter', 'Requires root'), requiresRoot: true };
 
 it.each([
   ['only the site file is missing', [NO_SITE_FILE], '1 not checked'],
