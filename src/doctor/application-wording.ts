@@ -64,10 +64,7 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     'node-not-ready': () => `Members on NotReady nodes are still selected: ${nodes()}`,
     'closed-node-port': () => `Closed node ports are still selected: ${nodes()}`,
     disabled: () => 'The members are disabled',
-    retired: () =>
-      pool.mayBeSelectedByRule
-        ? 'Retired, unless an iRule selects it'
-        : 'Retired: no Service and no virtual server uses it',
+    retired: () => describeRetirement(pool),
     'virtual-server-disabled': () => 'The virtual server is disabled',
     'served-elsewhere': () => 'Only members outside this cluster serve',
     'missing-pods': () => 'Ready pods of the Service are not members',
@@ -95,4 +92,11 @@ function usesTunnel(traffic: Traffic): boolean {
 /** Names a member's Node if that is known, and otherwise its lease or its address. */
 export function nameNodeOfMember({ node, address }: Member, { cluster }: Traffic): string {
   return cluster.getEndpoints()?.findNodeOfPod(toCanonicalIP(address)) ?? node ?? address;
+}
+
+function describeRetirement({ mayBeRetired, mayBeSelectedByRule }: Application['pool']): string {
+  if (mayBeRetired) return 'Serves no client, and may be retired';
+  return mayBeSelectedByRule
+    ? 'Retired, unless an iRule selects it'
+    : 'Retired: no Service and no virtual server uses it';
 }

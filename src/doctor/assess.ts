@@ -188,8 +188,11 @@ function findEffect(
   const losesTrafficOn = ({ name }: BigIp) => {
     const traffic = input.trafficByBigip.get(name);
     if (!concernsBigip(problem, name) || traffic?.isActive === false) return false;
-    if (traffic === undefined || !arePoolsKnown(name, input.observed))
+    if (traffic === undefined || !arePoolsKnown(name, input.observed)) {
+      // A network policy may drop pings to pods whose unread monitors are up.
+      if (problem.id === 'bigip-to-pods') return false;
       return kinds.has('paths') || kinds.has('missing-paths');
+    }
     if (kinds.has('applications')) return true;
 
     const isObstructed = createObstructionFinder(problem, traffic, input);

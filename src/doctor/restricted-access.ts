@@ -8,6 +8,7 @@ import {
 } from '../model/bigip/restricted-access.ts';
 import type { ObservedBigip } from '../model/state.ts';
 import { explainHiddenPools } from '../traffic/hidden-partitions.ts';
+import { truncatedList } from '../util/wording.ts';
 import type { CheckId, Observations } from './check.ts';
 import { BREAKS_CHECKS, BREAKS_NOTHING, type CheckFinding, failureOf } from './findings.ts';
 
@@ -62,7 +63,18 @@ export function accountForUnreadParts(
     for (const unread of unreadParts)
       adjusted = [...skipDependentChecks(adjusted, name, unread), reportUnreadPart(name, unread)];
   }
-  return [...adjusted, ...reportDeniedStatistics(pings)];
+  return [...adjusted, ...reportLimitedPartitions(observed), ...reportDeniedStatistics(pings)];
+}
+
+/** Even if the account sees some pools of this cluster, other partitions may hold more. */
+function reportLimitedPartitions({ bigips }: Observations['observed']): CheckFinding[] {
+  return [...bigips].flatMap(([name, result]): CheckFinding[] => {
+    if (result.state !== 'read' || result.value.poolsUnknownBecause !== undefined) return [];
+    const access = result.value.device.partitionAccess;
+    if (!access?.isLimited) return [];
+    const message = `The account on ${name} has access only to ${truncatedList(access.partitions)}. Pools in other partitions were not checked.`;
+    return [{ id: 'bigip-pools', kind: 'skip', subjects: [name], message, isAside: true }];
+  });
 }
 
 function reportDeniedStatistics(pings: Observations['pings']): CheckFinding[] {

@@ -167,7 +167,8 @@ function conclude(
   servingCount: number,
   traffic: Traffic,
 ): Conclusion {
-  if (backend.pool.isRetired) return { problem: 'retired', loss: null };
+  const { isRetired, mayBeRetired } = backend.pool;
+  if (isRetired || (mayBeRetired && servingCount === 0)) return { problem: 'retired', loss: null };
 
   const losingMembers = members.filter(({ losesTraffic }) => losesTraffic);
   if (losingMembers.length > 0)

@@ -9,6 +9,7 @@ import { groupBy } from '../util/group-by.ts';
 import { once } from '../util/once.ts';
 import { isMarkedDown, provesPath } from './member-state.ts';
 import type { PoolClaim, PoolOwnershipRules } from './pool-ownership.ts';
+import { toCanonicalIP } from './service-index.ts';
 
 interface ClaimInput {
   /** The pools that their members or their partition show to be ours. */
@@ -58,8 +59,15 @@ export class PoolClaims {
       directory.hasCisPoolName(poolPath) ||
       this.input.publicationsByPool.has(poolPath) ||
       members.some(({ port = 0 }) => directory.isNodePort(port)) ||
+      members.some((member) => this.isPodOnTargetPort(member)) ||
       this.hasDnsNameOfService(poolPath)
     );
+  }
+
+  private isPodOnTargetPort({ address, port }: PoolMember): boolean {
+    const { cluster } = this.rules;
+    const ip = toCanonicalIP(address);
+    return cluster.isEndpoint(ip) && cluster.getEndpoints()?.isWrongPort(ip, port) === false;
   }
 
   private hasDnsNameOfService(poolPath: string): boolean {

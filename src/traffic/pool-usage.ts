@@ -1,5 +1,5 @@
 import { isCisRule, listPoolDataGroupPaths } from '../model/bigip/cis-rules.ts';
-import type { DeviceState } from '../model/bigip/device-state.ts';
+import { type DeviceState, findUnreadPart } from '../model/bigip/device-state.ts';
 import { getObjectName, getPartition } from '../model/bigip/full-paths.ts';
 import type { VirtualServer } from '../model/bigip/objects.ts';
 import { SNAT_RULE } from '../model/bigip/objects.ts';
@@ -19,10 +19,12 @@ export class PoolUsage {
   /** The partitions in which a virtual server has an iRule. An iRule can select any pool. */
   readonly #partitionsWithRules = new Set<string>();
   readonly #canRuleOutUse: boolean;
+  readonly #mayHaveHiddenFrontends: boolean;
   /** True if some virtual server has an iRule whose effect is unknown. Such a rule can select a pool in any partition. */
   readonly hasCustomRule: boolean;
 
-  constructor({ automap, otherVirtuals = [], policies, dataGroups, routes }: DeviceState) {
+  constructor(device: DeviceState) {
+    const { automap, otherVirtuals = [], policies, dataGroups, routes, partitionAccess } = device;
     const poolsByPolicy = new Map(policies?.map(({ path, pools }) => [path, pools]));
     const poolsByDataGroup = new Map(
       dataGroups?.map(({ path, records }) => [path, records.flatMap(({ pools }) => pools)]),
@@ -60,6 +62,9 @@ export class PoolUsage {
     this.#namedPools = new Set([...[...poolsByPolicy.values()].flat(), ...gatewayPools]);
     this.hasCustomRule = virtualServers.some(({ server }) => server.rules?.some(isCustomRule));
     this.#canRuleOutUse = virtualServers.length > 0 && policies !== undefined;
+    this.#mayHaveHiddenFrontends =
+      findUnreadPart(device, 'virtual-servers') !== undefined ||
+      partitionAccess?.isLimited === true;
   }
 
   listFrontends(poolPath: string): readonly PoolFrontend[] {
@@ -70,8 +75,16 @@ export class PoolUsage {
   isUnreferenced(poolPath: string): boolean {
     const partition = getPartition(poolPath);
     const mayBeSelectedByRule = partition !== 'Common' && this.#partitionsWithRules.has(partition);
-    const isNamed = this.#frontendsByPool.has(poolPath) || this.#namedPools.has(poolPath);
-    return this.#canRuleOutUse && !isNamed && !mayBeSelectedByRule;
+    return this.#canRuleOutUse && !this.isNamed(poolPath) && !mayBeSelectedByRule;
+  }
+
+  /** Returns whether only virtual servers that the account cannot see could show that a pool is in use. */
+  isUseHidden(poolPath: string): boolean {
+    return this.#mayHaveHiddenFrontends && !this.#canRuleOutUse && !this.isNamed(poolPath);
+  }
+
+  private isNamed(poolPath: string): boolean {
+    return this.#frontendsByPool.has(poolPath) || this.#namedPools.has(poolPath);
   }
 
   private addFrontend(poolPath: string, frontend: PoolFrontend): void {

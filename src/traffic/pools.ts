@@ -52,6 +52,8 @@ export type Pool = PoolOwnership & {
   readonly services: readonly string[];
   /** True if neither the cluster nor the BIG-IP uses the pool any more. */
   readonly isRetired: boolean;
+  /** True if the cluster does not use the pool, and the account cannot see whether the BIG-IP does. The gate treats such a pool as in use. */
+  readonly mayBeRetired: boolean;
   /** True if an iRule may select the pool, so that even a retired pool may have clients. */
   readonly mayBeSelectedByRule: boolean;
   /** True if no member of a pool that is not ours is up, and a weak sign ties the pool to this cluster. */
@@ -136,6 +138,7 @@ export function evaluatePools(
       service: ownership.owner === 'foreign' ? null : service,
       services: ownership.owner === 'foreign' ? [] : services,
       isRetired: isUnknownToCluster && usage.isUnreferenced(path),
+      mayBeRetired: isUnknownToCluster && usage.isUseHidden(path),
       mayBeSelectedByRule: usage.hasCustomRule,
       mayBeOurs: claim === 'possible' && clusterMembers.length === 0 && !ignoredPools.has(path),
       isControlPlane: clusterMembers.length > 0 && clusterMembers.every(isControlPlaneMember),

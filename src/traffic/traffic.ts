@@ -108,15 +108,16 @@ export class Traffic {
 
     // The members of replaced nodes are no longer in the cluster, but still show what kind of pools it has.
     const directory = this.cluster.getServiceDirectory();
-    const formerMembers = this.pools
-      .filter(
-        ({ owner, mayBeOurs, isControlPlane }) =>
-          (owner === 'ours' || mayBeOurs) && !isControlPlane,
-      )
-      .flatMap(({ members }) => members);
+    const pools = this.pools.filter(
+      ({ isControlPlane, members }) => !isControlPlane && members.length > 0,
+    );
+    const ownPools = pools.filter(({ owner, isRetired }) => owner === 'ours' && !isRetired);
+    const decidingPools =
+      ownPools.length > 0 ? ownPools : pools.filter(({ mayBeOurs }) => mayBeOurs);
+    const usesNodePort = ({ port = 0 }: Member) => directory.isNodePort(port);
     return (
-      formerMembers.length === 0 ||
-      !formerMembers.every(({ port = 0 }) => directory.isNodePort(port))
+      decidingPools.length === 0 ||
+      !decidingPools.every(({ members }) => members.some(usesNodePort))
     );
   }
 

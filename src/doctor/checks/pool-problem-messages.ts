@@ -2,6 +2,7 @@
 
 import { usesNodesAsMembers } from '../../cis/deployment.ts';
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
+import { AUDITOR_ADVICE } from '../../model/bigip/restricted-access.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { Application, PoolProblem } from '../../traffic/applications.ts';
 import { usesSnat } from '../../traffic/member-service.ts';
@@ -247,6 +248,12 @@ function describeRetiredPools({
   traffic,
   context,
 }: AffectedPools): Pick<CheckDetails, 'message' | 'advice'> {
+  if (applications.some(({ pool }) => pool.mayBeRetired))
+    return {
+      message: `${traffic.bigip.name}: no member works in ${formatPoolsOf(applications)}, which no Service uses. The account cannot see whether a virtual server sends clients there.`,
+      advice: AUDITOR_ADVICE,
+    };
+
   const message = `${traffic.bigip.name}: no Service, virtual server or policy uses ${formatPoolsOf(applications)}.`;
   const alternative = context.isSiteDerived
     ? ''

@@ -15,7 +15,7 @@ import { reportUnmatchedNodeMembers } from './node-members.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
 import { formatPools } from './pool-members.ts';
 import { isEveryMemberDown, reportPoolProblems } from './pool-problems.ts';
-import { reportPossiblePools } from './possible-pools.ts';
+import { reportPossiblePools, reportUnreadServices } from './possible-pools.ts';
 
 const CHECK_ID = 'bigip-pools';
 
@@ -31,6 +31,7 @@ const OTHER_STATE_LABELS: readonly (readonly [MemberState, string])[] = [
 export function checkPoolHealth(traffic: Traffic, context: CheckContext): void {
   const applications = context.applications.get(traffic.bigip.name) ?? [];
   reportPossiblePools(traffic, context);
+  reportUnreadServices(traffic, context);
   if (applications.length === 0) {
     reportNoPools(traffic, context);
     return;
