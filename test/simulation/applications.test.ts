@@ -14,6 +14,7 @@ import {
 import { checkAlerts, scrapeDryRun } from './applications/alert-properties.ts';
 import { FAULTS } from './applications/faults.ts';
 import { buildWorld, generateRecipe, type Recipe } from './applications/generate.ts';
+import { checkNaming } from './applications/naming-property.ts';
 import { observeWorld, probeWorld, runDoctor } from './applications/observe.ts';
 import { checkPoolRows, checkVerdict, listOutcomes } from './applications/verdict-properties.ts';
 import type { Unit, World } from './applications/world.ts';
@@ -27,6 +28,14 @@ const REQUIRED_FEATURES = [
   ...['loss', 'own-state', 'warning', 'symptom', 'nothing'].map((level) => `revealed ${level}`),
   ...['lost', 'verified', 'not-verified'].map((traffic) => `verdict ${traffic}`),
   ...['ok', 'warning', 'at-risk', 'lost'].map((state) => `row ${state}`),
+  ...['config-map', 'as3-labels', 'virtual-servers', 'transport-servers'].map(
+    (kind) => `publishing ${kind}`,
+  ),
+  ...['second-virtual-server', 'second-service', 'other-cluster'].map(
+    (user) => `shared with ${user}`,
+  ),
+  ...['only-common', 'no-pools', 'no-virtual-servers'].map((access) => `access ${access}`),
+  ...['paths bgp', 'iRule', 'failing application: named', 'failing application: denied read named'],
   ...['no failure', 'only at risk', 'exit 0', 'exit 2', 'loss all', 'loss some'],
 ];
 
@@ -47,7 +56,7 @@ testInBatches(
       const recipe = generateRecipe(seed);
       const { violations, features } = await examineSite(recipe);
       expect.soft(violations, `Seed ${seed}: ${JSON.stringify(recipe)}`).toEqual([]);
-      metFeatures.push(...new Set(features));
+      metFeatures.push(...features);
     }
     return metFeatures;
   },
@@ -74,6 +83,13 @@ testInBatches(
       const alerts = alertsBySite[index] ?? [];
       const context = `Seed ${seeds[index]}: ${JSON.stringify(recipes[index])}, ${JSON.stringify(alerts)}`;
       expect.soft(checkAlerts(world, alerts), context).toEqual([]);
+      if (recipes[index]?.faults.length === 0)
+        expect
+          .soft(
+            alerts.filter(({ severity }) => severity === 'critical'),
+            context,
+          )
+          .toEqual([]);
     }
     return alertsBySite;
   },
@@ -98,7 +114,9 @@ async function examineSite(recipe: Recipe) {
 
   const explain = (view: string, result: Diagnosis, violations: readonly string[]) =>
     violations.map((violation) => `${violation} | ${view}: ${result.verdict.message}`);
+  const naming = await checkNaming(busyWorld, busyDiagnosis);
   const violations = [
+    ...explain('with additions', busyDiagnosis, naming.violations),
     ...explain('doctor', diagnosis, [
       ...checkVerdict(world, diagnosis),
       ...checkPoolRows(world, diagnosis),
@@ -113,7 +131,22 @@ async function examineSite(recipe: Recipe) {
       ...(world.setup.hasSiteFile ? checkStatusPage(observations, passiveDiagnosis) : []),
     ]),
   ];
-  return { violations, features: listFeatures(recipe, world, diagnosis) };
+  const features = [...new Set(listFeatures(recipe, world, diagnosis)), ...naming.results];
+
+  const bigipAccess = recipe.restrictedAccess;
+  if (bigipAccess !== null) {
+    const restrictedWorld = { ...busyWorld, setup: { ...world.setup, bigipAccess } };
+    const result = runDoctor(
+      restrictedWorld,
+      await probeWorld(restrictedWorld, observeWorld(restrictedWorld)),
+    );
+    const restrictedNaming = await checkNaming(restrictedWorld, result);
+    violations.push(...explain(bigipAccess, result, restrictedNaming.violations));
+    if (recipe.faults.length === 0 && result.verdict.traffic === 'lost')
+      violations.push(...explain(bigipAccess, result, ['healthy site is lost']));
+    features.push(`access ${bigipAccess}`, ...restrictedNaming.results);
+  }
+  return { violations, features };
 }
 
 function listFeatures(recipe: Recipe, world: World, diagnosis: Diagnosis): string[] {
@@ -123,6 +156,9 @@ function listFeatures(recipe: Recipe, world: World, diagnosis: Diagnosis): strin
   );
   return [
     `paths ${recipe.setup.paths}`,
+    `publishing ${recipe.setup.publishing}`,
+    ...world.applications.map(({ sharedWith }) => `shared with ${sharedWith}`),
+    ...world.applications.flatMap(({ isSelectedByIrule }) => (isSelectedByIrule ? 'iRule' : [])),
     `verdict ${traffic}`,
     `exit ${isHealthy(diagnosis.checks) ? 0 : 2}`,
     ...(atRisk && traffic !== 'lost' ? ['only at risk'] : []),

@@ -1,7 +1,13 @@
 /** What else a production site has besides its applications. None of it may change the verdict. */
 
 import { shutDown } from './faults.ts';
-import { type Bystander, formatNodeIP, formatPodIP, type World } from './world.ts';
+import {
+  type Bystander,
+  findNodeOfAddress,
+  formatNodeIP,
+  formatPodIP,
+  type World,
+} from './world.ts';
 
 const DRAINED_NODE = 30;
 
@@ -43,14 +49,14 @@ const ADDERS = {
     ];
     bystanders.push(...pools.map((pool) => ({ ...pool, hasVirtualServer: false })));
   },
-  /** A pool with a monitor keeps the node's port as a member that is down. */
+  /** A pool with a monitor keeps the node's port as a member that is down, unless the pool no longer follows the nodes. */
   'drained-node': (world) => {
     const node = { id: DRAINED_NODE, isRunning: true, isReady: true };
     world.nodes.push(node);
     shutDown(world, node);
     for (const { exposure, hasMonitor, members } of world.applications) {
       const [sibling] = members;
-      if (sibling && exposure !== 'pods' && hasMonitor)
+      if (sibling && findNodeOfAddress(world, sibling.address) && exposure !== 'pods' && hasMonitor)
         members.push({ ...sibling, address: formatNodeIP(node.id) });
     }
   },

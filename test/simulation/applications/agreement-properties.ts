@@ -21,7 +21,9 @@ export function checkTrace(world: World, diagnosis: Diagnosis): string[] {
 
   return listOutcomes(world, activeUnit, diagnosis).flatMap(({ application, failures }) => {
     const row = rows.find(({ pool }) => pool === application.pool);
-    const isWorking = application.isEnabled && row?.loss === null && row.serving > 0;
+    // Allowance: a trace cannot follow an iRule, so it may find no virtual server for a working pool.
+    const seemsEnabled = application.isEnabled || application.isSelectedByIrule;
+    const isWorking = seemsEnabled && row?.loss === null && row.serving > 0;
     const hasOnlyThisPool = rows.filter(({ service }) => service === row?.service).length === 1;
     const targets = [
       application.pool,
@@ -34,6 +36,7 @@ export function checkTrace(world: World, diagnosis: Diagnosis): string[] {
     );
     return targets.flatMap((target) => {
       const { ok, message } = traceApplication(diagnosis, target);
+      if (!ok && application.isSelectedByIrule) return [];
       if (ok !== isWorking) return `trace disagrees with doctor: ${target}: ${message}`;
       return ok && mustFail ? `trace passes a broken application: ${target}: ${message}` : [];
     });
@@ -65,7 +68,7 @@ export function checkStatusPage({ site, observed }: Observations, diagnosis: Dia
 
 /** @param diagnosis the result of `doctor` without pings, which `list` does not send */
 export function checkList(world: World, { site, observed }: Observations, diagnosis: Diagnosis) {
-  if (usesTunnel(world.setup)) return [];
+  if (usesTunnel(world.setup) || world.setup.paths === 'bgp') return [];
   const routes = addRoutesToRows(listLeases(observed, site).leases, observed, site).flatMap(
     (row) => row.routes ?? [],
   );

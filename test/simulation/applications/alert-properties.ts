@@ -15,6 +15,7 @@ import {
   listRevealedCutOffNodes,
   mayBeLost,
   mayBlamePodOnNode,
+  mayDoubtLearnedRoutes,
   reveals,
 } from './verdict-properties.ts';
 import { formatNodeName, type Unit, type World } from './world.ts';
@@ -102,7 +103,9 @@ function checkPaging(world: World, outcomes: readonly Outcome[], alerts: readonl
 function checkNodeAlerts(world: World, unit: Unit, alerts: readonly Alert[]): string[] {
   const namedNodes = alerts.filter(isAbout('NodesUnreachable')).map(({ node }) => node);
   const faultyNodes = world.nodes
-    .filter(({ id, isReady }) => isReady && unit.pathFaults.has(id))
+    .filter(
+      ({ id, isReady }) => isReady && (unit.pathFaults.has(id) || mayDoubtLearnedRoutes(world)),
+    )
     .map(({ id }) => formatNodeName(id));
   const hasOnlyNodePorts =
     world.applications.every(({ exposure }) => exposure !== 'pods') &&
@@ -135,7 +138,12 @@ function checkSilence(world: World, alerts: readonly Alert[]): string[] {
   const hasFailure = world.units.some((unit) =>
     sendClientRequests(world, unit).some(({ failures }) => failures.length > 0),
   );
-  const mayAlert = hasFailure || hasFaultyReadyNode(world) || mayBlamePodOnNode(world);
+  const mayAlert =
+    hasFailure ||
+    !world.isCisRunning ||
+    mayDoubtLearnedRoutes(world) ||
+    hasFaultyReadyNode(world) ||
+    mayBlamePodOnNode(world);
   const hasAlert = alerts.some((alert) => !isAbout('PoolMembersStale')(alert));
   return hasAlert && !mayAlert ? ['alert for a healthy site'] : [];
 }

@@ -32,6 +32,7 @@ interface Victims {
 
 /** No node has this subnet any more. */
 const REMOVED_NODE = 40;
+const FIRST_REPLACEMENT_NODE = 50;
 
 const INJECTORS = {
   'path-missing': ({ world, node }) => {
@@ -71,6 +72,25 @@ const INJECTORS = {
       application.pods = application.pods.filter((pod) => pod.node !== node.id);
       removeMembers(application, [formatNodeIP(node.id)]);
     }
+  },
+
+  'node-replaced': ({ world, node }) => replaceNode(world, node),
+  'all-nodes-replaced': ({ world }) => replaceAllNodes(world),
+
+  'cis-stopped': ({ world }) => {
+    world.isCisRunning = false;
+  },
+  'cis-stopped-and-node-replaced': ({ world, node }) => {
+    world.isCisRunning = false;
+    replaceNode(world, node);
+  },
+  'cis-stopped-and-all-nodes-replaced': ({ world }) => {
+    world.isCisRunning = false;
+    replaceAllNodes(world);
+  },
+  'cis-stopped-before-publishing': ({ world, application }) => {
+    world.isCisRunning = false;
+    if (application.isManagedByCis) Object.assign(application, { isDeployed: false, members: [] });
   },
 
   'pool-empty': ({ application }) => {
@@ -144,6 +164,40 @@ export function injectFault(world: World, fault: Fault): void {
   if (application && node) INJECTORS[fault.kind]({ world, application, node, pick });
 }
 
+function replaceAllNodes(world: World): void {
+  for (const node of [...world.nodes]) replaceNode(world, node);
+}
+
+/** The new node has another address and pod subnet. Manually created pools and routes do not follow, nor do those of a stopped CIS. */
+function replaceNode(world: World, oldNode: WorldNode): void {
+  const { nodes, setup, isCisRunning } = world;
+  const id = Math.max(FIRST_REPLACEMENT_NODE, ...nodes.map((node) => node.id + 1));
+  nodes[nodes.indexOf(oldNode)] = { id, isRunning: true, isReady: true };
+
+  const arePathsFrozen =
+    setup.paths === 'manual-routes' || (setup.paths.startsWith('cis-') && !isCisRunning);
+  for (const { pathFaults, leftoverPaths } of world.units) {
+    if (arePathsFrozen) pathFaults.set(id, 'missing');
+    if (arePathsFrozen && !pathFaults.has(oldNode.id)) leftoverPaths.push(oldNode.id);
+    pathFaults.delete(oldNode.id);
+  }
+
+  const moveAddress = (address: string) =>
+    address === formatNodeIP(oldNode.id)
+      ? formatNodeIP(id)
+      : address.replace(`10.244.${oldNode.id}.`, `10.244.${id}.`);
+  for (const application of world.applications) {
+    application.pods = application.pods.map((pod) =>
+      pod.node === oldNode.id ? { ...pod, node: id, ip: moveAddress(pod.ip) } : pod,
+    );
+    if (application.isManagedByCis && isCisRunning)
+      application.members = application.members.map((member) => ({
+        ...member,
+        address: moveAddress(member.address),
+      }));
+  }
+}
+
 function removePaths({ nodes }: World, units: readonly Unit[]): void {
   for (const unit of units) for (const { id } of nodes) unit.pathFaults.set(id, 'missing');
 }
@@ -176,8 +230,8 @@ function addPod(
   if (state === 'ready') addPodMember(application, ip);
 }
 
-function addPodMember({ exposure, members }: WorldApplication, address: string): void {
-  if (exposure === 'pods' && !members.some((member) => member.address === address))
+function addPodMember({ exposure, members, isDeployed }: WorldApplication, address: string): void {
+  if (isDeployed && exposure === 'pods' && !members.some((member) => member.address === address))
     members.push({ address, port: TARGET_PORT, session: 'enabled' });
 }
 

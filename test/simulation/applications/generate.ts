@@ -8,6 +8,7 @@ import {
   formatPodIP,
   type Setup,
   TARGET_PORT,
+  usesCustomResources,
   type World,
   type WorldApplication,
 } from './world.ts';
@@ -21,10 +22,15 @@ export interface Recipe {
   readonly faults: readonly Fault[];
   /** `buildWorld` leaves these out, because they must not change the verdict. */
   readonly additions: readonly Addition[];
+  /** The access of a second BIG-IP account, with which the site is diagnosed again. */
+  readonly restrictedAccess: Setup['bigipAccess'] | null;
 }
 
 interface ApplicationRecipe
-  extends Pick<WorldApplication, 'isManagedByCis' | 'exposure' | 'hasMonitor' | 'hasSnat'> {
+  extends Pick<
+    WorldApplication,
+    'isManagedByCis' | 'exposure' | 'hasMonitor' | 'hasSnat' | 'isSelectedByIrule' | 'sharedWith'
+  > {
   readonly hasNetworkPolicy: boolean;
   /** The index of each pod's node. */
   readonly placement: readonly number[];
@@ -43,12 +49,17 @@ const anySetup = fc
       'site-routes',
       'cis-routes',
       'manual-routes',
+      'bgp',
       'site-tunnel',
       'cis-tunnel',
     ),
     leases: fc.constantFrom('kubernetes', 'kubernetes', 'etcd'),
     hasSiteFile: fc.boolean(),
     hasDefaultRoute: fc.boolean(),
+    publishing: fc.constantFrom('config-map', 'as3-labels', 'virtual-servers', 'transport-servers'),
+    hasBigipAlias: rarely,
+    bigipAccess: fc.constant('everything'),
+    canReadResources: mostly,
     canReadSlices: mostly,
     canReadServices: mostly,
     canReadCis: mostly,
@@ -71,6 +82,11 @@ const anyApplication = fc.record<ApplicationRecipe>({
   hasMonitor: fc.constantFrom(true, true, false),
   hasSnat: mostly,
   hasNetworkPolicy: rarely,
+  isSelectedByIrule: rarely,
+  sharedWith: fc.oneof(
+    fc.constant('nothing'),
+    fc.constantFrom('second-virtual-server', 'second-service', 'canary-service', 'other-cluster'),
+  ),
   placement: fc.array(fc.nat(59), { minLength: 1, maxLength: 4 }),
 });
 
@@ -89,6 +105,14 @@ const anyRecipe = fc.record<Recipe>({
     .constantFrom(1, 1, 1, 1, 2, 2, 3)
     .chain((length) => fc.array(anyFault, { minLength: length, maxLength: length })),
   additions: fc.subarray([...ADDITIONS], { minLength: 1 }),
+  restrictedAccess: fc.constantFrom(
+    'only-common',
+    'no-pools',
+    'no-virtual-servers',
+    null,
+    null,
+    null,
+  ),
 });
 
 export function generateRecipe(seed: number): Recipe {
@@ -109,9 +133,13 @@ export function buildWorld({ setup, nodeCount, unitCount, applications, faults }
     units: Array.from({ length: unitCount }, (_, index) => ({
       name: `bigip-${index + 1}`,
       pathFaults: new Map(),
+      leftoverPaths: [],
     })),
-    applications: applications.map((recipe, index) => buildApplication(recipe, index, nodeIds)),
+    applications: applications.map((recipe, index) =>
+      buildApplication(recipe, index, nodeIds, setup),
+    ),
     bystanders: [],
+    isCisRunning: true,
   };
   for (const fault of faults) injectFault(world, fault);
   return world;
@@ -121,6 +149,7 @@ function buildApplication(
   { placement, hasNetworkPolicy, ...options }: ApplicationRecipe,
   index: number,
   nodeIds: readonly number[],
+  setup: Setup,
 ): WorldApplication {
   const name = SERVICE_NAMES[index];
   const nodePort = 30080 + index;
@@ -135,10 +164,22 @@ function buildApplication(
 
   // `externalTrafficPolicy: Local` works only with a monitor. The fault `monitor-removed` covers the opposite.
   const hasMonitor = options.hasMonitor || options.exposure === 'local-node-ports';
+  const cisPool =
+    setup.publishing === 'as3-labels'
+      ? `/store/app-${index + 1}/backend`
+      : `/k8s/Shared/${name}_80_shop`;
+  const hasCustomResource = options.isManagedByCis && usesCustomResources(setup);
+  // CIS fills a pool from one Service, and a node port belongs to one Service.
+  const canHaveCanary = !options.isManagedByCis && options.exposure === 'pods';
   return {
     ...options,
     service: `shop/${name}`,
-    pool: options.isManagedByCis ? `/k8s/Shared/${name}_80_shop` : `/Common/pool-${index + 1}`,
+    pool: options.isManagedByCis ? cisPool : `/Common/pool-${index + 1}`,
+    virtualAddress: `10.2.1.${index + 1}`,
+    isSelectedByIrule: options.isSelectedByIrule && !hasCustomResource,
+    sharedWith:
+      options.sharedWith === 'canary-service' && !canHaveCanary ? 'nothing' : options.sharedWith,
+    isDeployed: true,
     nodePort,
     hasMonitor,
     // Without a monitor, nothing tells a pod that drops pings from one that is cut off.

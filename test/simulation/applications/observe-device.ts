@@ -1,16 +1,14 @@
 /** Derives what a BIG-IP reports about itself. */
 
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
-import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import { macOf } from '../../unit/doctor/observations.ts';
 import { UNCONFIGURED_DEVICE } from '../../unit/plan/bigip/states.ts';
-import { runMonitor } from './requests.ts';
+import { observePools } from './observe-pools.ts';
 import {
   findDetourNode,
   findNodeOfAddress,
   formatNodeIP,
   isPodAddress,
-  TARGET_PORT,
   type Unit,
   usesTunnel,
   type World,
@@ -72,18 +70,22 @@ function buildSelfIp(name: string, address: string, vlan: string) {
   return { path: `/Common/${name}`, address, vlan, allowService: 'none', trafficGroup: LOCAL_ONLY };
 }
 
-function listOtherRoutes({ setup, bystanders }: World): DeviceState['routes'] {
+function listOtherRoutes({ setup, bystanders, applications }: World): DeviceState['routes'] {
   const defaultRoutes = setup.hasDefaultRoute ? [{ network: 'default', gateway: '10.1.10.1' }] : [];
-  return [...defaultRoutes, ...bystanders.flatMap(({ routes }) => routes)].map((route, index) => ({
-    ...route,
-    path: `/Common/route-${index}`,
-    description: null,
-  }));
+  const hasSharedPool = applications.some(({ sharedWith }) => sharedWith === 'other-cluster');
+  const sharedRoutes = hasSharedPool ? [{ network: '10.43.0.0/16', gateway: '10.1.10.204' }] : [];
+  return [...defaultRoutes, ...sharedRoutes, ...bystanders.flatMap(({ routes }) => routes)].map(
+    (route, index) => ({
+      ...route,
+      path: `/Common/route-${index}`,
+      description: null,
+    }),
+  );
 }
 
 /** Lists the nodes to which a unit has some path, each with the host at which that path ends. */
 function listNextHops(world: World, unit: Unit): { node: number; host: number }[] {
-  return world.nodes.flatMap(({ id: node }) => {
+  return [...world.nodes.map(({ id }) => id), ...unit.leftoverPaths].flatMap((node) => {
     const fault = unit.pathFaults.get(node);
     if (fault === 'missing') return [];
     if (fault === 'detour') return { node, host: findDetourNode(world, node)?.id ?? node };
@@ -102,6 +104,9 @@ function buildSiteRoute({ units }: World, node: number, gateway: string) {
 
 function observeNodeRoutes(world: World, unit: Unit): Partial<DeviceState> {
   const { paths } = world.setup;
+  // iControl REST does not list learned routes.
+  if (paths === 'bgp') return { routingProtocols: { 0: ['BGP'] } };
+
   const routes = listNextHops(world, unit).map(({ node, host }) => {
     const route = buildSiteRoute(world, node, formatNodeIP(host));
     if (paths === 'site-routes') return route;
@@ -151,55 +156,5 @@ function observeTunnel(world: World, unit: Unit): Partial<DeviceState> {
     ...tunnel,
     arp: gateways.map(({ id, ip }) => buildArpEntry('flannel-site-a', ip, id)),
     routes: gateways.map(({ id, ip }) => buildSiteRoute(world, id, ip)),
-  };
-}
-
-function observePools(world: World, unit: Unit): Partial<DeviceState> {
-  const { applications, bystanders } = world;
-  const members = applications.flatMap((application) =>
-    application.members.map(
-      (member): PoolMember => ({
-        pool: application.pool,
-        address: member.address,
-        port: member.port,
-        monitored: runMonitor(world, unit, application, member),
-        ...(member.session === 'disabled' && { isDisabled: true }),
-        ...(member.session === 'forced-offline' && { isForcedOffline: true }),
-      }),
-    ),
-  );
-  const otherMembers = bystanders.flatMap(({ pool, members: poolMembers }) =>
-    poolMembers.map((member) => ({ ...member, pool, port: TARGET_PORT })),
-  );
-
-  const usedPools = [
-    ...applications,
-    ...bystanders.flatMap(({ pool, hasVirtualServer }) =>
-      hasVirtualServer ? { pool, hasSnat: true, isEnabled: true } : [],
-    ),
-  ];
-  const virtualServers = usedPools.map(({ pool, hasSnat, isEnabled }, index) => ({
-    hasSnat,
-    server: {
-      path: `${pool}_vs`,
-      pool,
-      destination: `10.2.1.${index + 1}:443`,
-      rules: [],
-      ...(!isEnabled && { isDisabled: true as const }),
-    },
-  }));
-
-  return {
-    members: [...members, ...otherMembers],
-    emptyPools: [...applications, ...bystanders].flatMap((owner) =>
-      owner.members.length === 0 ? owner.pool : [],
-    ),
-    policies: [],
-    automap: virtualServers.flatMap(({ hasSnat, server }) =>
-      hasSnat ? { ...server, trafficGroup: '/Common/traffic-group-1' } : [],
-    ),
-    otherVirtuals: virtualServers.flatMap(({ hasSnat, server }) =>
-      hasSnat ? [] : { ...server, snatPool: null },
-    ),
   };
 }

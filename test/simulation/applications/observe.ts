@@ -5,7 +5,6 @@ import { diagnoseDerivedSite } from '../../../src/doctor/derived/diagnose-derive
 import { type Diagnosis, diagnose } from '../../../src/doctor/diagnose.ts';
 import type { ProviderSet } from '../../../src/engine/providers.ts';
 import { buildFlannelAnnotations } from '../../../src/flannel/annotations.ts';
-import type { CisDeployment } from '../../../src/model/cis.ts';
 import type { KubeNode } from '../../../src/model/kube-node.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
 import { pingPodsFromBigips } from '../../../src/probes/ping-pods.ts';
@@ -21,27 +20,21 @@ import {
   NETWORK,
   reservation,
 } from '../../unit/snapshots.ts';
-import { getUnitAddresses, observeDevice, TUNNEL } from './observe-device.ts';
+import { DENIALS, observeCis, observeCisResources, observeServices } from './observe-cluster.ts';
+import { getUnitAddresses, observeDevice } from './observe-device.ts';
+import { BIGIP_DENIAL } from './observe-pools.ts';
 import { selectMembers, sendPing, sendRequest } from './requests.ts';
-import {
-  formatNodeName,
-  isPodReady,
-  SERVICE_PORT,
-  TARGET_PORT,
-  type Unit,
-  usesTunnel,
-  type World,
-} from './world.ts';
-
-const FORBIDDEN = 'no permission';
+import { type Unit, usesTunnel, type World } from './world.ts';
 
 export const formatCommand = (args: string) => `flannel-bigip ${args}`;
 
 /** Returns what `watch` and `list` can read. They send no pings, and read no counters. */
 export function observeWorld(world: World): Observations {
   const cisDeployments = world.setup.canReadCis ? [observeCis(world)] : undefined;
+  const denial = world.setup.bigipAccess === 'no-pools' && { poolsUnknownBecause: BIGIP_DENIAL };
   const devices = world.units.map(
-    (unit) => [unit.name, read({ device: observeDevice(world, unit), unsaved: null })] as const,
+    (unit) =>
+      [unit.name, read({ device: observeDevice(world, unit), unsaved: null, ...denial })] as const,
   );
   return {
     site: describeSite(world),
@@ -58,12 +51,16 @@ export function observeWorld(world: World): Observations {
     findings: [],
     takenAt: '2026-01-02T03:04:05.000Z',
     cisVersion: cisDeployments?.[0]?.version ?? null,
-    cisCalls: cisDeployments ?? FORBIDDEN,
+    cisCalls: cisDeployments ?? DENIALS.canReadCis,
   };
 }
 
-/** Adds the pings and counters that `doctor` asks the BIG-IPs for. */
-export async function probeWorld(world: World, observations: Observations): Promise<Observations> {
+/** Adds what only `doctor` reads: the resources of CIS, pings and counters. */
+export async function probeWorld(
+  world: World,
+  passiveObservations: Observations,
+): Promise<Observations> {
+  const observations = { ...passiveObservations, cisResources: observeCisResources(world) };
   const bigips = world.units.map(
     (unit) => [unit.name, { provider: fakeBigip(world, unit) }] as const,
   );
@@ -89,7 +86,7 @@ function fakeBigip(world: World, unit: Unit): Pick<BigipProvider, 'ping' | 'read
       answers: Object.fromEntries(
         canPing ? addresses.map((address) => [address, sendPing(world, unit, address)]) : [],
       ),
-      failure: canPing ? null : FORBIDDEN,
+      failure: canPing ? null : DENIALS.canPing,
     }),
     readMemberStatistics: async ({ forTraffic }) => {
       const isBusy = hasClients && unit === world.units[0];
@@ -108,6 +105,7 @@ function fakeBigip(world: World, unit: Unit): Pick<BigipProvider, 'ping' | 'read
       return {
         activeMembers: listMembersWith(null, 'other-service'),
         oneWayMembers: listMembersWith('no-reply'),
+        replyingPools: [...new Set(listMembersWith(null, 'other-service').map(({ pool }) => pool))],
         downReasons: [],
       };
     },
@@ -181,55 +179,4 @@ function observeNodes(world: World): KubeNode[] {
     }),
   );
   return [...world.nodes.map(({ id, isReady }) => flannelNode(id, { isReady })), ...bigipNodes];
-}
-
-function observeServices(world: World): Pick<ObservedState, 'pods' | 'serviceSlices' | 'services'> {
-  const { applications, setup } = world;
-  const services = applications.map(({ service, exposure, nodePort }) => ({
-    name: service,
-    ports: [
-      {
-        name: 'http',
-        protocol: 'TCP' as const,
-        port: SERVICE_PORT,
-        targetPort: TARGET_PORT,
-        ...(exposure !== 'pods' && { nodePort }),
-      },
-    ],
-    ...(exposure === 'local-node-ports' && { isTrafficPolicyLocal: true as const }),
-  }));
-  const serviceSlices = applications
-    .filter(({ pods }) => pods.length > 0)
-    .map(({ service, pods }) => ({
-      service,
-      ports: ['http'],
-      targetPorts: [TARGET_PORT],
-      ready: pods.filter((pod) => isPodReady(world, pod)).map(({ ip }) => ip),
-      notReady: pods.filter((pod) => !isPodReady(world, pod)).map(({ ip }) => ip),
-      nodeByIP: Object.fromEntries(pods.map(({ ip, node }) => [ip, formatNodeName(node)])),
-    }));
-  const runningPods = applications.flatMap(({ service, pods }) =>
-    pods
-      .filter(({ state }) => state !== 'terminating')
-      .map(({ ip, node }) => ({ ip, node: formatNodeName(node), service })),
-  );
-  return {
-    services: setup.canReadServices ? services : FORBIDDEN,
-    serviceSlices: setup.canReadSlices ? serviceSlices : FORBIDDEN,
-    pods: setup.canReadSlices ? runningPods : FORBIDDEN,
-  };
-}
-
-function observeCis({ setup }: World): CisDeployment {
-  return {
-    namespace: 'kube-system',
-    name: 'k8s-bigip-ctlr',
-    version: '2.16.1',
-    agent: 'as3',
-    tunnel: setup.paths === 'cis-tunnel' ? TUNNEL : null,
-    makesRoutes: setup.paths === 'cis-routes',
-    poolMemberType: 'auto',
-    partition: 'k8s',
-    bigipHost: '10.1.1.245',
-  };
 }

@@ -55,30 +55,44 @@ interface Scene {
 
 /** Returns what happens to the clients of each application if `unit` is active. */
 export function sendClientRequests(world: World, unit: Unit, answers?: PingAnswers): Outcome[] {
-  return world.applications.map((application) => {
-    const scene = { world, unit, application, answers };
-    const selectedMembers = application.isEnabled ? selectMembers(world, unit, application) : [];
-    const results = application.members
-      .filter((member) => selectedMembers.includes(member) || isReadyMember(scene, member))
-      .flatMap((member) =>
-        [...new Set(sendRequest(world, unit, application, member))].map((error) => ({
-          member,
-          error,
-        })),
+  return world.applications
+    .filter(({ isDeployed }) => isDeployed)
+    .map((application) => {
+      const scene = { world, unit, application, answers };
+      const selectedMembers = application.isEnabled ? selectMembers(world, unit, application) : [];
+      const results = application.members
+        .filter((member) => selectedMembers.includes(member) || isReadyMember(scene, member))
+        .flatMap((member) =>
+          [...new Set(sendRequest(world, unit, application, member))].map((error) => ({
+            member,
+            error,
+          })),
+        );
+      const failures = results.flatMap(({ member, error }): Failure[] =>
+        error === null
+          ? []
+          : [
+              {
+                reason: error,
+                member: member.address,
+                revealed: revealError(scene, member, error),
+              },
+            ],
       );
-    const failures = results.flatMap(({ member, error }): Failure[] =>
-      error === null
-        ? []
-        : [{ reason: error, member: member.address, revealed: revealError(scene, member, error) }],
-    );
-    if (!application.isEnabled) {
-      const revealed = isPoolRecognizable(scene) ? 'own-state' : 'nothing';
-      failures.push({ reason: 'virtual-server-disabled', revealed });
-    } else if (selectedMembers.length === 0) {
-      failures.push({ reason: 'no-member', revealed: revealLackOfMembers(scene) });
-    }
-    return { application, failures, servesClients: results.some(({ error }) => error === null) };
-  });
+      const isServedElsewhere = application.sharedWith === 'other-cluster';
+      if (!application.isEnabled) {
+        const revealed =
+          isPoolRecognizable(scene) && !application.isSelectedByIrule ? 'own-state' : 'nothing';
+        failures.push({ reason: 'virtual-server-disabled', revealed });
+      } else if (selectedMembers.length === 0 && !isServedElsewhere) {
+        failures.push({ reason: 'no-member', revealed: revealLackOfMembers(scene) });
+      }
+      return {
+        application,
+        failures,
+        servesClients: isServedElsewhere || results.some(({ error }) => error === null),
+      };
+    });
 }
 
 /** Lists the Ready nodes on which a new pod would be cut off from a unit. */
@@ -106,17 +120,23 @@ function isReadyMember(scene: Scene, member: WorldMember): boolean {
 }
 
 /** A pool is this cluster's if a member is on one of its nodes, or if the pool is in the partition of its CIS. */
-function isPoolRecognizable({ world, unit, application }: Scene): boolean {
-  const { canReadCis, canReadSlices } = world.setup;
+function isPoolRecognizable(scene: Scene): boolean {
+  const { world, unit, application } = scene;
+  // Without a Service, a pool that only an iRule selects looks unused.
+  if (application.isSelectedByIrule && !arePodsKnown(scene)) return false;
+
+  const { canReadCis, canReadSlices, hasBigipAlias, publishing, paths } = world.setup;
   const isOnNode = ({ address }: WorldMember) => {
     const node = findNodeOfAddress(world, address);
     if (node === undefined) return false;
     // Without a path to it, an address that is not a pod's may be a virtual machine's.
-    return !isPodAddress(address) || !canReadSlices || !unit.pathFaults.has(node.id);
+    return (
+      !isPodAddress(address) || !canReadSlices || (paths !== 'bgp' && !unit.pathFaults.has(node.id))
+    );
   };
   const podCount = application.members.filter(({ address }) => isPod(world, address)).length;
   return (
-    (application.isManagedByCis && canReadCis) ||
+    (application.isManagedByCis && canReadCis && !hasBigipAlias && publishing !== 'as3-labels') ||
     application.members.some(isOnNode) ||
     (canReadSlices && podCount * 2 > application.members.length)
   );
@@ -212,6 +232,8 @@ const REVEAL_BY_ERROR: Record<
     const node = findNodeOfAddress(world, member.address);
     if (!isPod(world, member.address)) return revealMissingPod(scene, member);
     if (!isReadyMember(scene, member)) return 'nothing';
+    // The BIG-IP does not list its learned routes.
+    if (world.setup.paths === 'bgp') return 'nothing';
     // A detour through a dead node looks like one that works.
     return node && unit.pathFaults.get(node.id) === 'detour' ? 'nothing' : 'loss';
   },
@@ -232,7 +254,8 @@ const REVEAL_BY_ERROR: Record<
   },
   'no-reply': ({ world, unit, application, answers }) => {
     const hasClients = world.setup.hasClients && application.isEnabled && unit === world.units[0];
-    return hasClients && answers ? 'loss' : 'nothing';
+    // Behind an iRule, the pool's SNAT setting is unknown.
+    return hasClients && answers && !application.isSelectedByIrule ? 'loss' : 'nothing';
   },
 };
 
@@ -241,11 +264,19 @@ function revealMissingPod(scene: Scene, { address }: WorldMember): Failure['reve
   // An address outside all pod subnets may be another owner's.
   const mayBeForeign = findNodeOfAddress(world, address) === undefined;
   if (!world.setup.canReadSlices) return 'nothing';
+  // A deleted node's address, or a route that still leads to it, looks like another cluster's.
+  const hasLeftoverPath = scene.unit.leftoverPaths.some((node) =>
+    address.startsWith(`10.244.${node}.`),
+  );
+  if (!isPodAddress(address) || hasLeftoverPath) return 'nothing';
   if (!arePodsKnown(scene)) return mayBeForeign ? 'nothing' : 'symptom';
   return revealUnlessRollout(scene);
 }
 
-/** EndpointSlices do not say why a pod is not ready, so any such pod may be part of a rollout. */
+/** Beside a pod that is not ready, an outdated member may be part of a rollout. A rollout is certain only if it accounts for the member. */
 function revealUnlessRollout({ world, application }: Scene): Failure['revealed'] {
-  return application.pods.every((pod) => isPodReady(world, pod)) ? 'loss' : 'warning';
+  const { pods, members } = application;
+  if (pods.every((pod) => isPodReady(world, pod))) return 'loss';
+  const outdatedMembers = members.filter(({ address }) => !pods.some(({ ip }) => ip === address));
+  return outdatedMembers.length === 1 ? 'warning' : 'symptom';
 }

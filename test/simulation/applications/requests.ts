@@ -27,6 +27,9 @@ export type RequestError =
   | 'no-endpoint'
   | 'no-reply';
 
+/** `refused`: the BIG-IP has no virtual server, or no member to select. */
+export type ClientError = RequestError | 'refused';
+
 /** Returns every way in which a client's request to a member can end. Null stands for success. kube-proxy may pick any ready pod. */
 export function sendRequest(
   world: World,
@@ -39,6 +42,20 @@ export function sendRequest(
     if (!application.pods.includes(result)) return 'other-service';
     return application.hasSnat || application.hasReturnRoute ? null : 'no-reply';
   });
+}
+
+/** Sends a client request to every member that a unit may select, and lists the errors. */
+export function listClientErrors(
+  world: World,
+  unit: Unit,
+  application: WorldApplication,
+): ClientError[] {
+  const members = selectMembers(world, unit, application);
+  const hasServer = members.length > 0 || application.sharedWith === 'other-cluster';
+  if (!application.isDeployed || !application.isEnabled || !hasServer) return ['refused'];
+  return members
+    .flatMap((member) => sendRequest(world, unit, application, member))
+    .filter((error) => error !== null);
 }
 
 /** The monitor opens a TCP connection from the self IP. One success in several attempts keeps the member up. */

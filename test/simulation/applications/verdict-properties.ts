@@ -5,7 +5,13 @@ import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
 import { listPoolRows, type PoolRow } from '../../../src/doctor/pool-table.ts';
 import { type Failure, listCutOffNodes, type Outcome, sendClientRequests } from './oracle.ts';
 import { runMonitor } from './requests.ts';
-import { TARGET_PORT, type Unit, type World, type WorldApplication } from './world.ts';
+import {
+  findNodeOfAddress,
+  TARGET_PORT,
+  type Unit,
+  type World,
+  type WorldApplication,
+} from './world.ts';
 
 export function listOutcomes(world: World, unit: Unit, { pings }: Diagnosis): Outcome[] {
   return sendClientRequests(world, unit, pings.get(unit.name)?.answers);
@@ -25,7 +31,8 @@ export function checkVerdict(world: World, diagnosis: Diagnosis): string[] {
     const needsMention = reveals(outcome, 'own-state', 'warning', 'symptom') && !isNamed(outcome);
     return needsMention ? `unnamed application: ${describe(outcome)}` : [];
   });
-  if (isLost && !outcomes.some((outcome) => mayBeLost(world, outcome)))
+  // If no application is deployed, every request fails.
+  if (isLost && outcomes.length > 0 && !outcomes.some((outcome) => mayBeLost(world, outcome)))
     violations.push('false loss');
 
   const hasCutOffNode = world.units.some((unit) => listRevealedCutOffNodes(world, unit).length > 0);
@@ -35,8 +42,10 @@ export function checkVerdict(world: World, diagnosis: Diagnosis): string[] {
   if (mustFail && !isLost && !verdict.atRisk) violations.push('missed risk');
 
   const mayFail =
+    !world.isCisRunning ||
     hasFaultyReadyNode(world) ||
     mayBlamePolicyOnNetwork(world) ||
+    mayDoubtLearnedRoutes(world) ||
     mayBlamePodOnNode(world) ||
     outcomesByUnit.flat().some((outcome) => mayBeLost(world, outcome));
   if (!mayFail && (!isHealthy(checks) || verdict.atRisk)) violations.push('false alarm');
@@ -61,7 +70,7 @@ function checkPoolRow(world: World, outcome: Outcome, row: PoolRow | undefined):
   const loss = row?.loss ?? null;
   if (loss === null && reveals(outcome, 'loss')) return 'row without its loss';
   if (loss !== null && !mayBeLost(world, outcome)) return 'row with a false loss';
-  if (mayDoubtDetour(world, outcome)) return null;
+  if (mayDoubtDetour(world, outcome) || mayBlameNeighbour(world, outcome)) return null;
   if (loss === 'all' && outcome.servesClients) return 'row exaggerates the loss';
 
   const isAllRevealed = outcome.failures.every(({ revealed }) => revealed === 'loss');
@@ -79,7 +88,10 @@ export function reveals({ failures }: Outcome, ...levels: Failure['revealed'][])
 export function mayBeLost(world: World, outcome: Outcome): boolean {
   const servesNobody = reveals(outcome, 'warning') && !outcome.servesClients;
   return (
-    servesNobody || reveals(outcome, 'loss', 'symptom', 'nothing') || mayDoubtDetour(world, outcome)
+    servesNobody ||
+    reveals(outcome, 'loss', 'symptom', 'nothing') ||
+    mayDoubtDetour(world, outcome) ||
+    mayBlameNeighbour(world, outcome)
   );
 }
 
@@ -99,7 +111,8 @@ export function listRevealedCutOffNodes(world: World, unit: Unit): number[] {
       members.length > 0 &&
       members.every(({ address }) => pods.some(({ ip }) => ip === address)),
   );
-  return hasPodPool ? listCutOffNodes(world, unit) : [];
+  // The BIG-IP does not list its learned routes.
+  return hasPodPool && world.setup.paths !== 'bgp' ? listCutOffNodes(world, unit) : [];
 }
 
 /** Returns whether a new pod on some Ready node would be cut off, now or after another node's reboot. */
@@ -108,6 +121,42 @@ export function hasFaultyReadyNode({ nodes, units }: World): boolean {
     ({ id, isReady, isRunning }) =>
       isReady && (!isRunning || units.some(({ pathFaults }) => pathFaults.has(id))),
   );
+}
+
+/** Allowance: the BIG-IP does not list its learned routes, so a pod subnet in which no monitor succeeds may seem to have no route. */
+export function mayDoubtLearnedRoutes(world: World): boolean {
+  if (world.setup.paths !== 'bgp') return false;
+  return world.units.some((unit) => {
+    const results = listPodMonitorResults(world, unit);
+    return (
+      !results.some(({ result }) => result === 'up') ||
+      world.nodes.some(({ id }) => areAllMonitorsDown(world, unit, id))
+    );
+  });
+}
+
+/** Allowance: over BGP, a node whose monitored pods are all down may seem cut off, along with its pods that have no monitor. */
+function mayBlameNeighbour(world: World, { application }: Outcome): boolean {
+  const { exposure, hasMonitor, pods } = application;
+  if (world.setup.paths !== 'bgp' || exposure !== 'pods' || hasMonitor) return false;
+  return pods.some(({ node }) => world.units.some((unit) => areAllMonitorsDown(world, unit, node)));
+}
+
+function areAllMonitorsDown(world: World, unit: Unit, nodeId: number): boolean {
+  const results = listPodMonitorResults(world, unit).filter(({ node }) => node === nodeId);
+  return results.length > 0 && results.every(({ result }) => result === 'down');
+}
+
+function listPodMonitorResults(world: World, unit: Unit) {
+  return world.applications
+    .filter(({ exposure }) => exposure === 'pods')
+    .flatMap((application) =>
+      application.members.map((member) => ({
+        node: findNodeOfAddress(world, member.address)?.id,
+        result: runMonitor(world, unit, application, member),
+      })),
+    )
+    .filter(({ result }) => result !== null);
 }
 
 /** Allowance: if no monitor gets a reply from any pod, a network policy that drops pings looks like a broken network. */

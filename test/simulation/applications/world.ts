@@ -7,15 +7,28 @@ export interface World {
   readonly units: Unit[];
   readonly applications: WorldApplication[];
   readonly bystanders: Bystander[];
+  isCisRunning: boolean;
 }
 
 export interface Setup {
   /** Who gives the BIG-IPs their paths to the pods. Only flannel-bigip's paths come with a site file in every case. */
-  readonly paths: 'site-routes' | 'cis-routes' | 'manual-routes' | 'site-tunnel' | 'cis-tunnel';
+  readonly paths:
+    | 'site-routes'
+    | 'cis-routes'
+    | 'manual-routes'
+    | 'bgp'
+    | 'site-tunnel'
+    | 'cis-tunnel';
   readonly leases: 'kubernetes' | 'etcd';
   readonly hasSiteFile: boolean;
   /** The router behind the default route drops packets to pods. */
   readonly hasDefaultRoute: boolean;
+  /** What asks CIS for its pools. `doctor` does not read a ConfigMap. */
+  readonly publishing: 'config-map' | 'as3-labels' | 'virtual-servers' | 'transport-servers';
+  /** True if `--bigip-url` has a DNS name that the BIG-IP does not know as its own. */
+  readonly hasBigipAlias: boolean;
+  readonly bigipAccess: 'everything' | 'only-common' | 'no-pools' | 'no-virtual-servers';
+  readonly canReadResources: boolean;
   readonly canReadSlices: boolean;
   readonly canReadServices: boolean;
   readonly canReadCis: boolean;
@@ -39,6 +52,8 @@ export interface Unit {
   readonly name: string;
   /** The faults of the paths to the pods, by node. */
   readonly pathFaults: Map<number, PathFault>;
+  /** The deleted nodes to which the unit still has a path. */
+  readonly leftoverPaths: number[];
 }
 
 export interface WorldPod {
@@ -58,11 +73,26 @@ export interface WorldMember {
 export interface WorldApplication {
   readonly service: string;
   readonly pool: string;
-  /** CIS puts its pools into its partition, and names them after their Services. */
+  /** CIS puts its pools into its partition, and names them after their Services, unless AS3 labels name the pools. */
   readonly isManagedByCis: boolean;
   /** `local-node-ports` have `externalTrafficPolicy: Local`. */
   readonly exposure: 'pods' | 'node-ports' | 'local-node-ports';
   readonly nodePort: number;
+  readonly virtualAddress: string;
+  /** True if the virtual server has no default pool, and a custom iRule selects the pool. */
+  readonly isSelectedByIrule: boolean;
+  /**
+   * What else uses the pool. `second-service` selects the same pods. `canary-service` selects every second pod instead of the main Service.
+   * `other-cluster` adds a member that always works.
+   */
+  readonly sharedWith:
+    | 'nothing'
+    | 'second-virtual-server'
+    | 'second-service'
+    | 'canary-service'
+    | 'other-cluster';
+  /** False if the BIG-IPs have neither the pool nor its virtual servers. */
+  isDeployed: boolean;
   hasMonitor: boolean;
   /** True if a network policy drops pings to the pods. */
   dropsPings: boolean;
@@ -93,6 +123,21 @@ export const formatPodIP = (node: number, host: number) => `10.244.${node}.${hos
 
 export function usesTunnel({ paths }: Setup): boolean {
   return paths === 'site-tunnel' || paths === 'cis-tunnel';
+}
+
+export function usesCustomResources({ publishing }: Setup): boolean {
+  return publishing === 'virtual-servers' || publishing === 'transport-servers';
+}
+
+/** Lists the Services behind an application's pool, each with the pods that it selects. */
+export function listServices({ service, sharedWith, pods }: WorldApplication) {
+  if (sharedWith === 'second-service')
+    return [service, `${service}-internal`].map((name) => ({ name, pods }));
+  if (sharedWith !== 'canary-service') return [{ name: service, pods }];
+  return [service, `${service}-canary`].map((name, parity) => ({
+    name,
+    pods: pods.filter((_, index) => index % 2 === parity),
+  }));
 }
 
 export function findNode({ nodes }: World, id: number): WorldNode | undefined {
