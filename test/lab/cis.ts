@@ -13,6 +13,7 @@ export function cisDeployment(...args: string[]): V1Deployment {
   return {
     metadata: { namespace: 'kube-system', name: 'k8s-bigip-ctlr-deployment' },
     spec: { selector: {}, template },
+    status: { availableReplicas: 1 },
   };
 }
 

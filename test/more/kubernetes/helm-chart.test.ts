@@ -226,6 +226,9 @@ function defineClusterTests(): void {
     return Number(count);
   }
 
+  /** The chart does not allow `doctor` to list IngressClasses, or the five kinds of resources that CIS publishes. */
+  const OPTIONAL_DOCTOR_READS = 6;
+
   const listRoutes = (device: BigIpSimulator) =>
     device.list('net/route').map(({ network, gw }) => `${network} ${gw}`);
 
@@ -254,7 +257,7 @@ function defineClusterTests(): void {
       await waitUntil('the stale route to be pruned', () => listRoutes(device).length === 1);
 
       expect(await stopWatch()).toEndWith(0);
-      expect(await countDeniedRequests()).toBe(deniedBefore);
+      expect(await countDeniedRequests()).toBe(deniedBefore + OPTIONAL_DOCTOR_READS);
     },
   );
 
@@ -303,7 +306,7 @@ function defineClusterTests(): void {
 
     expect(await deployed.run(['doctor']).result).toEndWith(0);
     expect(await stopWatch()).toEndWith(0);
-    expect(await countDeniedRequests()).toBe(deniedBefore);
+    expect(await countDeniedRequests()).toBe(deniedBefore + OPTIONAL_DOCTOR_READS);
   });
 
   it('pauses a release without replacing its pod, and the paused pod is ready and writes nothing', async () => {

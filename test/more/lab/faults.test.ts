@@ -67,14 +67,17 @@ function listCheckIds({ checks }: DoctorResult, status: string): string[] {
   return [...new Set(checks.filter((check) => check.status === status).map(({ id }) => id))];
 }
 
-it('a healthy site passes every check and carries traffic', () => {
+it('a healthy site passes every check of its path and carries traffic', () => {
   const { flows, doctor } = getResult(null);
   expect({
     broken: listBrokenFlows(flows),
     code: doctor.code,
-    notPassed: doctor.checks.filter(({ status }) => status !== 'pass').map(({ id }) => id),
+    // The lab's CIS maintains only the tunnel, so there is no resource to check.
+    notPassed: doctor.checks
+      .filter(({ status }) => status !== 'pass')
+      .map(({ id, status }) => `${id} ${status}`),
     stderr: doctor.stderr,
-  }).toEqual({ broken: [], code: 0, notPassed: [], stderr: '' });
+  }).toEqual({ broken: [], code: 0, notPassed: ['cis-publications skip'], stderr: '' });
 });
 
 describe.each(FAULTS)('$name: $what', (fault) => {
