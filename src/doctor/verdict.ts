@@ -121,11 +121,17 @@ function describeVerification(
     return [`Traffic is not verified: ${doubt}.`, ...describeActiveUnits(activeUnits, input)];
 
   const coverage = describeCoverage(units, input);
-  if (activeUnits.length > 0) return [`Traffic is verified ${coverage}.`];
-  return [
-    'Traffic is not verified: doctor read no active unit.',
-    `The paths from ${listNames(units)} work ${coverage}.`,
-  ];
+  if (activeUnits.length === 0)
+    return [
+      'Traffic is not verified: doctor read no active unit.',
+      `The paths from ${listNames(units)} work ${coverage}.`,
+    ];
+
+  const awaitsFirstApplication =
+    countServingPools(units, input) === 0 && listUnpublishedResources(units, input).length > 0;
+  return awaitsFirstApplication
+    ? [`Only the network paths are verified, ${coverage}.`]
+    : [`Traffic is verified ${coverage}.`];
 }
 
 function pointToCauseOfLoss({ checks, allChecks }: VerdictInput): string {
@@ -167,7 +173,9 @@ function describePossiblePools(units: readonly Traffic[]): string[] {
     .filter(({ mayBeOurs }) => mayBeOurs)
     .map(({ path }) => path);
   if (paths.length === 0) return [];
-  return [`Not serving, and may belong to this cluster: ${truncatedList([...new Set(paths)])}.`];
+  return [
+    `No member is up in pools that may belong to this cluster: ${truncatedList([...new Set(paths)])}.`,
+  ];
 }
 
 function listUnpublishedResources(
@@ -285,13 +293,18 @@ function hasLoadBalancerUp({ needsPodPaths, clusterMembers }: Traffic): boolean 
   return !needsPodPaths && clusterMembers.some(provesPath);
 }
 
-function describeCoverage(units: readonly Traffic[], { applications }: VerdictInput): string {
+function countServingPools(units: readonly Traffic[], { applications }: VerdictInput): number {
   const pools = new Set(
     units
       .flatMap(({ bigip }) => applications.get(bigip.name) ?? [])
       .filter(servesClientsFromCluster)
       .map(({ pool }) => pool.path),
   );
+  return pools.size;
+}
+
+function describeCoverage(units: readonly Traffic[], input: VerdictInput): string {
+  const poolCount = countServingPools(units, input);
   const verifiedNodes = new Set(units.flatMap(listVerifiedNodes));
   const untestedNodes = units
     .flatMap(({ needsPodPaths, nodes }) => (needsPodPaths ? [...nodes.values()] : []))
@@ -299,7 +312,7 @@ function describeCoverage(units: readonly Traffic[], { applications }: VerdictIn
     .map(({ node }) => node);
 
   const scope = [
-    ...(pools.size > 0 ? [`for ${pluralize(pools.size, 'pool')}`] : []),
+    ...(poolCount > 0 ? [`for ${pluralize(poolCount, 'pool')}`] : []),
     ...(verifiedNodes.size > 0 ? [`on ${pluralize(verifiedNodes.size, 'node')}`] : []),
   ].join(' ');
   // A load balancer's address is on no node, and its pool may be idle.

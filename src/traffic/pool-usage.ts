@@ -62,7 +62,11 @@ export class PoolUsage {
     this.#namedPools = new Set([...[...poolsByPolicy.values()].flat(), ...gatewayPools]);
     this.hasCustomRule = virtualServers.some(({ server }) => server.rules?.some(isCustomRule));
     this.#canRuleOutUse = virtualServers.length > 0 && policies !== undefined;
+    // Old support bundles have neither policies nor destinations.
+    const arePoliciesUnread =
+      policies === undefined && virtualServers.some(({ server }) => server.destination);
     this.#mayHaveHiddenFrontends =
+      arePoliciesUnread ||
       findUnreadPart(device, 'virtual-servers') !== undefined ||
       partitionAccess?.isLimited === true;
   }
@@ -71,20 +75,23 @@ export class PoolUsage {
     return this.#frontendsByPool.get(poolPath) ?? [];
   }
 
-  /** Returns whether nothing on the BIG-IP can select a pool. iRules in `/Common` do not count, because almost every BIG-IP has some. */
+  /** Returns whether nothing on the BIG-IP can select a pool. */
   isUnreferenced(poolPath: string): boolean {
+    return this.#canRuleOutUse && !this.hasVisibleUse(poolPath);
+  }
+
+  /** Returns whether only virtual servers or policies that the account cannot see could show that a pool is in use. */
+  isUseHidden(poolPath: string): boolean {
+    return this.#mayHaveHiddenFrontends && !this.#canRuleOutUse && !this.hasVisibleUse(poolPath);
+  }
+
+  /** iRules in `/Common` do not count, because almost every BIG-IP has some. */
+  private hasVisibleUse(poolPath: string): boolean {
     const partition = getPartition(poolPath);
     const mayBeSelectedByRule = partition !== 'Common' && this.#partitionsWithRules.has(partition);
-    return this.#canRuleOutUse && !this.isNamed(poolPath) && !mayBeSelectedByRule;
-  }
-
-  /** Returns whether only virtual servers that the account cannot see could show that a pool is in use. */
-  isUseHidden(poolPath: string): boolean {
-    return this.#mayHaveHiddenFrontends && !this.#canRuleOutUse && !this.isNamed(poolPath);
-  }
-
-  private isNamed(poolPath: string): boolean {
-    return this.#frontendsByPool.has(poolPath) || this.#namedPools.has(poolPath);
+    return (
+      mayBeSelectedByRule || this.#frontendsByPool.has(poolPath) || this.#namedPools.has(poolPath)
+    );
   }
 
   private addFrontend(poolPath: string, frontend: PoolFrontend): void {

@@ -64,6 +64,11 @@ describe('a route that would take the traffic of an unmonitored virtual machine'
     expect(listRisks({ ...device, members }, { services })).toEqual([RISK]);
   });
 
+  it('is still withheld if only a custom EndpointSlice lists the member', () => {
+    const slice = { ...webSlice({ '10.244.11.77': 11 }), isCustom: true } as const;
+    expect(listRisks(device, { serviceSlices: [slice] })).toEqual([RISK]);
+  });
+
   it('is restored at once if it was deleted', () => {
     expect(listRisks(device, {}, knowing('routed-earlier'))).toEqual([]);
   });
