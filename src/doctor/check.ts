@@ -5,6 +5,7 @@ import type { PingResult } from '../model/host.ts';
 import type { BigipPingResults, ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import type { PoolMemory } from '../traffic/pool-memory.ts';
+import type { Traffic } from '../traffic/traffic.ts';
 
 /** The groups of checks, in report order. JUnit output uses them as suite names, so do not rename them. `sections.ts` has the report headings. */
 export const CHECK_SECTIONS = ['site', 'etcd', 'host', 'bigip', 'back', 'packets'] as const;
@@ -195,6 +196,8 @@ export interface Observations extends KnownCis {
   readonly poolMemories?: ReadonlyMap<string, PoolMemory>;
   /** The time of the observations, in ISO 8601 format. */
   readonly takenAt: string;
+  /** The models from which the ping targets were selected. They only save work, so a support bundle does not store them. */
+  readonly trafficBeforePings?: ReadonlyMap<string, Traffic>;
 }
 
 /** The checks of the pools themselves, as opposed to the paths to their members. */

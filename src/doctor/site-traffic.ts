@@ -1,5 +1,6 @@
 /** Builds the traffic model of each BIG-IP for `doctor`, and answers the questions that concern all BIG-IPs of a site. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Lease } from '../flannel/lease.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { type BigipPingResults, getObservedDevice, type ObservedState } from '../model/state.ts';
@@ -18,7 +19,8 @@ import { listDeclaredPublications } from './publications/results.ts';
 /** The traffic model of each BIG-IP that was read, by BIG-IP name. */
 export type SiteTraffic = ReadonlyMap<string, Traffic>;
 
-interface TrafficInput extends Pick<Observations, 'cisCalls' | 'cisResources'> {
+interface TrafficInput
+  extends Pick<Observations, 'cisCalls' | 'cisResources' | 'trafficBeforePings'> {
   readonly site: Site;
   readonly observed: ObservedState;
   readonly pings?: ReadonlyMap<string, BigipPingResults>;
@@ -26,7 +28,7 @@ interface TrafficInput extends Pick<Observations, 'cisCalls' | 'cisResources'> {
 }
 
 export function modelSiteTraffic(
-  { site, observed, cisCalls, cisResources, pings, poolMemories }: TrafficInput,
+  { site, observed, cisCalls, cisResources, pings, poolMemories, trafficBeforePings }: TrafficInput,
   leases: readonly Lease[] | null,
   areRoutesIrrelevant = false,
 ): SiteTraffic {
@@ -44,9 +46,33 @@ export function modelSiteTraffic(
         areRoutesIrrelevant,
         hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
       };
-      return [[bigip.name, new Traffic(bigip, device, cluster, options)]];
+      const earlierModel = trafficBeforePings?.get(bigip.name);
+      const isReusable =
+        earlierModel && differsOnlyInPings(earlierModel, { device, cluster, options });
+      const traffic = new Traffic(
+        bigip,
+        device,
+        cluster,
+        options,
+        isReusable ? earlierModel : undefined,
+      );
+      return [[bigip.name, traffic]];
     }),
   );
+}
+
+type ModelInput = Pick<Traffic, 'device' | 'cluster' | 'options'>;
+
+/** The diagnosis can adjust its input after the pings, for example by ignoring the Nodes that CIS does not use. */
+function differsOnlyInPings(first: ModelInput, second: ModelInput): boolean {
+  const listInputs = ({ device, cluster, options }: ModelInput) => [
+    device,
+    cluster.site,
+    cluster.allLeases,
+    cluster.state,
+    { ...options, pings: undefined },
+  ];
+  return isDeepStrictEqual(listInputs(first), listInputs(second));
 }
 
 function hasWrongTunnelSettings(bigip: BigIp, device: DeviceState, site: Site): boolean {

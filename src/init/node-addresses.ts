@@ -5,6 +5,7 @@ import { filterNodeLeases } from '../leases/bigip-lease.ts';
 import { buildLeasesFromNodes } from '../leases/from-nodes.ts';
 import type { Site } from '../site/site.ts';
 import { listLeaseNodeAddresses } from '../traffic/connected-networks.ts';
+import { oncePerObject } from '../util/once-per-object.ts';
 import type { DiscoveredCluster, InitFacts } from './answers.ts';
 import { validateDraft } from './site-draft.ts';
 
@@ -32,9 +33,10 @@ export function listNodeIpv4Addresses(facts: InitFacts): readonly (readonly bigi
     .filter((addresses) => addresses.length > 0);
 }
 
-function buildClusterLeases(cluster: DiscoveredCluster): readonly Lease[] {
-  return buildLeasesFromNodes(cluster.nodes, buildPlaceholderSite(cluster));
-}
+/** The questions are generated again after each answer, and several of them need the leases. */
+const buildClusterLeases = oncePerObject((cluster: DiscoveredCluster): readonly Lease[] =>
+  buildLeasesFromNodes(cluster.nodes, buildPlaceholderSite(cluster)),
+);
 
 /** Builds a site without BIG-IPs, for evaluating the Nodes before the questions have been answered. */
 export function buildPlaceholderSite({ cni }: DiscoveredCluster): Site {

@@ -90,8 +90,14 @@ export async function diagnoseLive(
       : undefined;
 
     const readings = { site, observed, cisCalls, cisResources };
-    const pings = await pingPodsFromBigips(providers, readings, pingOptions.targets);
-    return { ...readings, findings, pings, cisVersion, takenAt: runtime.clock.now().toISOString() };
+    const pingOutcome = await pingPodsFromBigips(providers, readings, pingOptions.targets);
+    return {
+      ...readings,
+      ...pingOutcome,
+      findings,
+      cisVersion,
+      takenAt: runtime.clock.now().toISOString(),
+    };
   };
 
   const diagnoseSite = context.hasSiteFile ? diagnose : diagnoseWithoutSiteFile;

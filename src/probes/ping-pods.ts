@@ -9,7 +9,7 @@ import {
   selectPoolsForStatistics,
   selectProbeTargets,
 } from '../doctor/paths/probe-targets.ts';
-import { modelSiteTraffic } from '../doctor/site-traffic.ts';
+import { modelSiteTraffic, type SiteTraffic } from '../doctor/site-traffic.ts';
 import type { ProviderSet } from '../engine/providers.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import { CliError } from '../model/errors.ts';
@@ -44,7 +44,7 @@ interface BigipProbe {
 }
 
 /**
- * Makes every BIG-IP ping a sample of pods, in parallel, and returns the results by BIG-IP name.
+ * Makes every BIG-IP ping a sample of pods, in parallel, and returns the results by BIG-IP name, with the models that chose the pods.
  *
  * @param requestedTargets destinations that the user named; the pods among them are always pinged
  */
@@ -52,7 +52,7 @@ export async function pingPodsFromBigips(
   providers: ProviderSet,
   observations: Pick<Observations, 'site' | 'observed' | 'cisCalls' | 'cisResources'>,
   requestedTargets: readonly TraceTarget[] = [],
-): Promise<Map<string, BigipPingResults>> {
+): Promise<{ pings: Map<string, BigipPingResults>; trafficBeforePings: SiteTraffic }> {
   const { bigips, host } = providers.access;
   const { observed } = observations;
   const site = resolveSite(observations.site, observed);
@@ -81,9 +81,10 @@ export async function pingPodsFromBigips(
     return [probe.name, await providers.waitWithProgress(probe.provider, pings)] as const;
   });
   const resultsByBigip = new Map(await Promise.all(pendingResults));
+  const outcome = { pings: resultsByBigip, trafficBeforePings: trafficByBigip };
 
   const localPodIP = observed.host.state === 'read' ? observed.host.value.pod : null;
-  if (localPodIP === null || 'skipped' in host) return resultsByBigip;
+  if (localPodIP === null || 'skipped' in host) return outcome;
 
   // The BIG-IPs take turns, because the packet filter's counters do not distinguish between senders.
   for (const probe of probes) {
@@ -91,7 +92,7 @@ export async function pingPodsFromBigips(
     if (pings === undefined || !isLocalPodUnreachable(localPodIP, probe, pings)) continue;
     resultsByBigip.set(probe.name, await addLocalFilterDrops(probe, localPodIP, pings));
   }
-  return resultsByBigip;
+  return outcome;
 }
 
 async function measureTrafficAndPingPods({

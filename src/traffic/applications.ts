@@ -135,7 +135,8 @@ function sumUpMembers(
   const servingCount = realMembers.filter(({ isServing }) => isServing).length;
   const ownMembers = realMembers.filter(({ member }) => member.kind !== 'foreign');
   return {
-    ...backend,
+    pool: backend.pool,
+    pods: backend.pods,
     members,
     servingCount,
     ...conclude(backend, ownMembers, servingCount, traffic),

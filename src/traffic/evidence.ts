@@ -8,6 +8,7 @@ import type { BigipPingResults } from '../model/state.ts';
 import { formatAddress } from '../net/address.ts';
 import type { Site } from '../site/site.ts';
 import { groupBy } from '../util/group-by.ts';
+import { once } from '../util/once.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { hasAnsweredMonitor, isMarkedDown, mayCarryTraffic, provesPath } from './member-state.ts';
 import type { Member } from './pools.ts';
@@ -57,7 +58,9 @@ export class EvidenceScale {
   readonly #answers: BigipPingResults['answers'];
   readonly #membersWithClients: ReadonlySet<string>;
   /** The pool and port of each pod member that is up. */
-  readonly #workingPorts: ReadonlySet<string>;
+  readonly #getWorkingPorts: () => ReadonlySet<string>;
+  readonly #isAnyMemberUp: boolean;
+  /** Only the members whose addresses were pinged are indexed. */
   readonly #membersByIP: ReadonlyMap<string, readonly Member[]>;
   /** The Services and pools of which some pod replies to pings. No network policy blocks pings to their other pods. */
   readonly #pingableGroups: ReadonlySet<string>;
@@ -70,15 +73,20 @@ export class EvidenceScale {
   ) {
     this.#answers = pings?.answers ?? {};
     this.#membersWithClients = new Set(pings?.activeMembers);
-    this.#workingPorts = new Set(podMembers.filter(hasAnsweredMonitor).map(formatPoolPort));
-    this.#membersByIP = groupBy(pings ? podMembers : [], ({ address }) =>
-      stripRouteDomainAndMask(address),
+    this.#getWorkingPorts = once(
+      () => new Set(podMembers.filter(hasAnsweredMonitor).map(formatPoolPort)),
     );
+    this.#isAnyMemberUp = podMembers.some(hasAnsweredMonitor);
+
+    const getIP = ({ address }: Member) => stripRouteDomainAndMask(address);
+    const pingedIPs = new Set(Object.keys(this.#answers));
+    const pingedMembers = pings ? podMembers.filter((member) => pingedIPs.has(getIP(member))) : [];
+    this.#membersByIP = groupBy(pingedMembers, getIP);
 
     const groups = this.listPingedPodAddresses()
       .filter((ip) => this.#answers[ip])
       .flatMap((ip) => this.listGroups(ip));
-    const doesAnyPodRespond = groups.length > 0 || this.#workingPorts.size > 0;
+    const doesAnyPodRespond = groups.length > 0 || this.#isAnyMemberUp;
     this.#pingableGroups = new Set(doesAnyPodRespond ? [...groups, FLANNEL_DEVICES] : []);
   }
 
@@ -123,9 +131,9 @@ export class EvidenceScale {
    */
   private arePodsAtFault(downMembers: readonly Member[]): boolean {
     const repliesToPings = ({ address }: Member) => this.#answers[stripRouteDomainAndMask(address)];
-    const isUpElsewhere = (member: Member) => this.#workingPorts.has(formatPoolPort(member));
+    const isUpElsewhere = (member: Member) => this.#getWorkingPorts().has(formatPoolPort(member));
     const isNodeSuspect = downMembers.length > 1 && downMembers.some(isUpElsewhere);
-    return this.#workingPorts.size > 0 && downMembers.some(repliesToPings) && !isNodeSuspect;
+    return this.#isAnyMemberUp && downMembers.some(repliesToPings) && !isNodeSuspect;
   }
 
   private weighReplies(
@@ -174,7 +182,7 @@ export class EvidenceScale {
       (member) =>
         isMarkedDown(member) &&
         member.endpoint !== 'stale' &&
-        (member.endpoint !== 'wrong-port' || this.#workingPorts.has(formatPoolPort(member))),
+        (member.endpoint !== 'wrong-port' || this.#getWorkingPorts().has(formatPoolPort(member))),
     );
     const isSettled = members.every(({ isChecking }) => !isChecking);
     return isSettled && downMembers.length > 0

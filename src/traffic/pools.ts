@@ -129,8 +129,9 @@ export function evaluatePools(
     const isUnknownToCluster =
       cluster.areEndpointsCurrent && service === null && !cisPartitions.has(getPartition(path));
     return {
-      ...ownership,
       path,
+      // A leading spread would give each pool a hidden class of its own, as `evaluateMember` explains.
+      ...ownership,
       state: determinePoolState(clusterMembers, members, cluster.getEndpoints()),
       members,
       clusterMembers,

@@ -167,10 +167,14 @@ function indexServiceNames<Key>(
   services: readonly KubeService[],
   listKeys: (service: KubeService) => readonly Key[],
 ): ServiceNamesByKey<Key> {
-  const namesByKey = new Map<Key, Set<string>>();
+  const namesByKey = new Map<Key, ReadonlySet<string>>();
   for (const service of services) {
-    for (const key of listKeys(service))
-      namesByKey.set(key, (namesByKey.get(key) ?? new Set<string>()).add(service.name));
+    // Most keys belong to a single Service, so they can share one set.
+    const onlyThisName = new Set([service.name]);
+    for (const key of listKeys(service)) {
+      const otherNames = namesByKey.get(key);
+      namesByKey.set(key, otherNames ? new Set(otherNames).add(service.name) : onlyThisName);
+    }
   }
   return namesByKey;
 }

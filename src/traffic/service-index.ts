@@ -28,6 +28,7 @@ export interface ServicePod {
 interface Endpoint {
   readonly isReady: boolean;
   readonly service: string;
+  readonly servicePorts: readonly ServicePort[];
   readonly nodeByIP: ServiceSlice['nodeByIP'];
   /** The ports on which the Service sends traffic to the pod. Empty if they are unknown. */
   readonly targetPorts: readonly number[];
@@ -45,7 +46,6 @@ export function toCanonicalIP(bigipAddress: string): string {
 
 /** An index of EndpointSlices by pod IP. All addresses are in canonical form, without a route domain. */
 export class ServiceIndex {
-  readonly #servicePortsByAddress = new Map<string, Set<ServicePort>>();
   readonly #endpointsByAddress = new Map<string, Endpoint[]>();
   readonly #slicesByService: ReadonlyMap<string, readonly ServiceSlice[]>;
   readonly #addressesWithoutPod: ReadonlySet<string>;
@@ -57,13 +57,9 @@ export class ServiceIndex {
     this.#slicesByService = groupBy(slices, ({ service }) => service);
     const servicePortsByKey = new Map<string, ServicePort>();
     for (const { service, ports, targetPorts = [], ready, notReady, nodeByIP } of slices) {
-      this.addEndpoint({ isReady: true, service, targetPorts, nodeByIP }, ready);
-      this.addEndpoint({ isReady: false, service, targetPorts, nodeByIP }, notReady);
-
-      const addresses = [...ready, ...notReady];
       // All addresses in a slice have the same family.
-      const family = addresses[0]?.includes(':') ? 'ipv6' : 'ipv4';
-      for (const port of ports.length > 0 ? ports : ['']) {
+      const family = (ready[0] ?? notReady[0])?.includes(':') ? 'ipv6' : 'ipv4';
+      const servicePorts = [...new Set(ports.length > 0 ? ports : [''])].map((port) => {
         const key = `${service} ${port} ${family}`;
         const servicePort = servicePortsByKey.get(key) ?? {
           service,
@@ -72,24 +68,26 @@ export class ServiceIndex {
         };
         servicePortsByKey.set(key, servicePort);
         for (const address of ready) servicePort.ready.add(address);
-        this.addServicePort(servicePort, addresses);
-      }
+        return servicePort;
+      });
+
+      this.addEndpoint({ isReady: true, service, servicePorts, targetPorts, nodeByIP }, ready);
+      this.addEndpoint({ isReady: false, service, servicePorts, targetPorts, nodeByIP }, notReady);
     }
   }
 
   private addEndpoint(endpoint: Endpoint, addresses: readonly string[]): void {
     for (const address of addresses) {
-      const endpoints = this.#endpointsByAddress.get(address) ?? [];
-      endpoints.push(endpoint);
-      this.#endpointsByAddress.set(address, endpoints);
+      const endpoints = this.#endpointsByAddress.get(address);
+      if (endpoints) endpoints.push(endpoint);
+      else this.#endpointsByAddress.set(address, [endpoint]);
     }
   }
 
-  private addServicePort(servicePort: ServicePort, addresses: readonly string[]): void {
-    for (const address of addresses) {
-      const servicePorts = this.#servicePortsByAddress.get(address) ?? new Set();
-      this.#servicePortsByAddress.set(address, servicePorts.add(servicePort));
-    }
+  private listServicePorts(address: string): Iterable<ServicePort> {
+    const endpoints = this.#endpointsByAddress.get(address) ?? [];
+    if (endpoints.length <= 1) return endpoints[0]?.servicePorts ?? [];
+    return new Set(endpoints.flatMap(({ servicePorts }) => servicePorts));
   }
 
   /** Lists the pods of one or more Services. A dual-stack pod counts once. */
@@ -116,7 +114,7 @@ export class ServiceIndex {
 
   /** Returns whether a pod of any Service has the address, whether or not the pod is ready. */
   hasPod(address: string): boolean {
-    return this.#servicePortsByAddress.has(address);
+    return this.#endpointsByAddress.has(address);
   }
 
   /** Returns whether a Service lists an address without a reference to a Pod. Such an endpoint may lie outside the cluster. */
@@ -137,9 +135,11 @@ export class ServiceIndex {
    * @param port selects among the host-network pods of a node, which all have the node's address
    */
   isPodReady(address: string, port?: number): boolean | null {
-    const endpoints = (this.#endpointsByAddress.get(address) ?? []).filter(
-      ({ targetPorts }) => port === undefined || targetPorts.includes(port),
-    );
+    const onAnyPort = this.#endpointsByAddress.get(address) ?? [];
+    const endpoints =
+      port === undefined
+        ? onAnyPort
+        : onAnyPort.filter(({ targetPorts }) => targetPorts.includes(port));
     return endpoints.length === 0 ? null : endpoints.some(({ isReady }) => isReady);
   }
 
@@ -183,7 +183,7 @@ export class ServiceIndex {
   ): ServicePort | undefined {
     const scores = new Map<ServicePort, { shared: number; missing: number }>();
     for (const address of addresses) {
-      for (const servicePort of this.#servicePortsByAddress.get(address) ?? []) {
+      for (const servicePort of this.listServicePorts(address)) {
         const score = scores.get(servicePort) ?? { shared: 0, missing: servicePort.ready.size };
         score.shared++;
         if (servicePort.ready.has(address)) score.missing--;

@@ -45,26 +45,30 @@ import { PoolSelector } from './selection.ts';
 import { toCanonicalIP } from './service-index.ts';
 
 export class Traffic {
-  /** @param device the BIG-IP as it was observed */
+  /**
+   * @param device the BIG-IP as it was observed
+   * @param earlierModel a model whose input differs only in the pings. Pools and matches do not depend on pings, so they are reused.
+   */
   constructor(
     readonly bigip: BigIp,
     readonly device: DeviceState,
     readonly cluster: ClusterView,
     readonly options: TrafficOptions = {},
+    private readonly earlierModel?: Traffic,
   ) {}
 
   /** How far each of the cluster's publications gets on this BIG-IP. */
   get publications(): readonly PublicationMatch[] {
-    return this.#getPublications();
+    return this.earlierModel?.publications ?? this.#getPublications();
   }
 
   get selector(): PoolSelector {
-    return this.#getSelector();
+    return this.earlierModel?.selector ?? this.#getSelector();
   }
 
   /** All pools, including empty and foreign ones, sorted by path. */
   get pools(): readonly Pool[] {
-    return this.#getPools();
+    return this.earlierModel?.pools ?? this.#getPools();
   }
 
   /** The pools with members in this cluster, except those that the site file ignores. */
@@ -148,7 +152,7 @@ export class Traffic {
   }
 
   withPings(pings: BigipPingResults): Traffic {
-    return new Traffic(this.bigip, this.device, this.cluster, { ...this.options, pings });
+    return new Traffic(this.bigip, this.device, this.cluster, { ...this.options, pings }, this);
   }
 
   /** Returns whether a monitor marks a pod on the node as up, even if the pod's address is outside the node's subnets. */

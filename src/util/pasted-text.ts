@@ -21,7 +21,8 @@ const MAX_INTRODUCTION_LINES = 3;
 const MAX_QUOTE_DEPTH = 16;
 
 function stripEmailQuoting(text: string, depth = 0): string {
-  if (depth === MAX_QUOTE_DEPTH || !/^>/m.test(text)) return text;
+  const hasQuotedLine = text.includes('>') && /^>/m.test(text);
+  if (depth === MAX_QUOTE_DEPTH || !hasQuotedLine) return text;
   const lines = text.split('\n');
   const quoteStart = lines.findIndex((line) => line.startsWith('>'));
   const introduction = lines.slice(0, quoteStart).filter((line) => line.trim() !== '');

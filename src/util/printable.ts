@@ -5,7 +5,8 @@ export function escapeUnprintable(text: string): string {
 
 /** Escapes control characters in untrusted text for display in a terminal, but preserves line breaks. */
 export function escapeUnprintableLines(text: string): string {
-  return text.split('\n').map(escapeUnprintable).join('\n');
+  const isPlainAscii = !/[^\n\x20-\x7e]/.test(text);
+  return isPlainAscii ? text : text.split('\n').map(escapeUnprintable).join('\n');
 }
 
 /** Matches text that consists only of printable ASCII characters, which is the common case. */

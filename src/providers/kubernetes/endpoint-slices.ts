@@ -69,11 +69,7 @@ export function extractServiceSlice(slice: EndpointSlice): ServiceSlice | null {
   const ready = readyPods.map(({ ip }) => ip);
   const notReady = unreadyPods.map(({ ip }) => ip);
   // If a terminating pod and a ready pod share an address, the ready pod counts.
-  const nodeByIP = Object.fromEntries(
-    [...unreadyPods, ...readyPods].flatMap(({ ip, nodeName }) =>
-      nodeName ? [[ip, nodeName]] : [],
-    ),
-  );
+  const nodeByIP = indexNodesByIP([...unreadyPods, ...readyPods]);
   const ports = (slice.ports ?? []).map(({ name }) => name ?? '');
   const targetPorts = (slice.ports ?? []).flatMap(({ port }) => port ?? []);
   return {
@@ -87,6 +83,20 @@ export function extractServiceSlice(slice: EndpointSlice): ServiceSlice | null {
     ...(withoutPod.length > 0 && { withoutPod }),
     ...(getController(slice.metadata) !== BUILT_IN_CONTROLLER && { isCustom: true }),
   };
+}
+
+/**
+ * V8 stores an object that starts without a prototype as a hash table. Starting from `{}` would create a hidden class for each address,
+ * and after thousands of those, unrelated objects no longer share their hidden classes either.
+ */
+function indexNodesByIP(
+  pods: readonly { ip: string; nodeName: string | undefined }[],
+): Record<string, string> {
+  const nodeByIP: Record<string, string> = Object.create(null);
+  for (const { ip, nodeName } of pods) {
+    if (nodeName) nodeByIP[ip] = nodeName;
+  }
+  return Object.setPrototypeOf(nodeByIP, Object.prototype);
 }
 
 /** Returns a slice's Service as `NAMESPACE/NAME`. Returns null if it has none, or if the slice describes a secondary network. */

@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { type FileReadRuntime, readTextInput } from '../../files/text-file.ts';
 import type { CisDeployment } from '../../model/cis.ts';
@@ -27,6 +27,12 @@ async function readNodeListText(file: string, runtime: FileReadRuntime): Promise
   if (isPipe) pipeTextsByRun.set(runtime.stdin, pipeTexts.set(file, text));
   return text;
 }
+
+/**
+ * The Node list that each command has parsed last, by the command's stdin stream. `doctor --bigip` needs the list first to derive the site,
+ * and then to check it. `version` identifies the file and its last change.
+ */
+const parsedListByRun = new WeakMap<object, { version: string; contents: NodeListContents }>();
 
 /** Reads Nodes from the saved output of `kubectl get nodes -o json` or `-o yaml`. */
 export class NodeListProvider implements Provider<readonly KubeNode[]> {
@@ -63,7 +69,7 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
 
   /** Reads the data from which the cluster's CNI plugin is detected. */
   async readCniEvidence(): Promise<NodeListContents> {
-    this.#evidence ??= await this.parseFile();
+    this.#evidence ??= await this.loadContents();
     return this.#evidence;
   }
 
@@ -111,15 +117,25 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
     throw new Error(this.readOnly);
   }
 
-  private async parseFile(): Promise<NodeListContents> {
+  private async loadContents(): Promise<NodeListContents> {
     const { file, runtime } = this;
-    const text = await readNodeListText(file, runtime);
+    const absolutePath = path.resolve(runtime.cwd, file);
+    // `readNodeListText` explains why a file is inaccessible.
+    const stat = existsSync(absolutePath) ? statSync(absolutePath) : undefined;
+    const version = [absolutePath, stat?.ino, stat?.size, stat?.ctimeMs].join(' ');
+
+    const parsedList = parsedListByRun.get(runtime.stdin);
+    const contents = parsedList?.version === version ? parsedList.contents : await this.parseFile();
+    parsedListByRun.set(runtime.stdin, { version, contents });
+
+    if (stat) this.#ageSuffix = `, written ${formatTimeAgo(stat.mtime, runtime.clock.now())}`;
+    return contents;
+  }
+
+  private async parseFile(): Promise<NodeListContents> {
+    const text = await readNodeListText(this.file, this.runtime);
     // The import is lazy because it loads parsers and an HTTP client that most commands do not need.
     const { parseNodeList } = await import('./parse-node-list.ts');
-    const evidence = parseNodeList(text, this.at, this.cni ?? 'flannel');
-
-    const stat = statSync(path.resolve(runtime.cwd, file), { throwIfNoEntry: false });
-    if (stat) this.#ageSuffix = `, written ${formatTimeAgo(stat.mtime, runtime.clock.now())}`;
-    return evidence;
+    return parseNodeList(text, this.at, this.cni ?? 'flannel');
   }
 }

@@ -68,7 +68,7 @@ export async function probeWorld(
     access: { bigips: new Map(bigips), host: { skipped: '' } },
     waitWithProgress: (_: unknown, result: unknown) => result,
   };
-  const pings = await pingPodsFromBigips(providers as unknown as ProviderSet, observations);
+  const { pings } = await pingPodsFromBigips(providers as unknown as ProviderSet, observations);
   return { ...observations, pings };
 }
 

@@ -38,3 +38,12 @@ it.each([
 it('the location of a Node list omits its age until the file is read', () => {
   expect(createProvider('nodes.json', Buffer.from(TEXT)).at).toBe('nodes.json');
 });
+
+it('parses a file once in each command, and again after the file changes', async () => {
+  const { file, runtime } = createProvider('nodes.json', Buffer.from(TEXT));
+  const readContents = () => new NodeListProvider(file, runtime).readCniEvidence();
+  expect(await readContents()).toBe(await readContents());
+
+  writeFileSync(path.join(runtime.cwd, file), TEXT.replace('node-11', 'node-2'));
+  expect((await readContents()).nodes).toMatchObject([{ name: 'node-2' }]);
+});
