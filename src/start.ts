@@ -1,5 +1,5 @@
 import { main } from './cli/main.ts';
-import { optimizeForLowMemory } from './files/runtime.ts';
+import { optimizeForLowMemory, optimizeForShortRun } from './files/runtime.ts';
 import { EXIT } from './model/errors.ts';
 import { clearProgress } from './output/terminal/progress.ts';
 import { systemClock } from './system-clock.ts';
@@ -61,7 +61,10 @@ export async function start(): Promise<void> {
     });
   }
 
-  const exitCode = await main(process.argv.slice(2), {
+  const args = process.argv.slice(2);
+  if (args[0] === 'doctor') optimizeForShortRun();
+
+  const exitCode = await main(args, {
     env,
     cwd: process.cwd(),
     stdin: process.stdin,
