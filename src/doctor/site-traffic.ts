@@ -1,6 +1,6 @@
 /** Builds the traffic model of each BIG-IP for `doctor`, and answers the questions that concern all BIG-IPs of a site. */
 
-import { isDeepStrictEqual } from 'node:util';
+import { dequal as isDeepEqual } from 'dequal';
 import type { Lease } from '../flannel/lease.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { type BigipPingResults, getObservedDevice, type ObservedState } from '../model/state.ts';
@@ -72,7 +72,7 @@ function differsOnlyInPings(first: ModelInput, second: ModelInput): boolean {
     cluster.state,
     { ...options, pings: undefined },
   ];
-  return isDeepStrictEqual(listInputs(first), listInputs(second));
+  return isDeepEqual(listInputs(first), listInputs(second));
 }
 
 function hasWrongTunnelSettings(bigip: BigIp, device: DeviceState, site: Site): boolean {

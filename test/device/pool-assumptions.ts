@@ -26,6 +26,7 @@ export const POOL_ASSUMPTIONS: readonly Assumption[] = [
     id: 'udp-monitor-without-reply',
     statement: 'A UDP monitor without a receive string marks a member as up that never replies',
     creates: POOL_OBJECTS,
+    isHarmless: true,
     simulatorGap: 'The simulator runs no monitors.',
     prepare: ({ partition }) => createSilentPool(partition, { monitor: '/Common/udp' }),
     async test({ client, partition, signal, target }) {
@@ -42,7 +43,7 @@ export const POOL_ASSUMPTIONS: readonly Assumption[] = [
       const state = getStringField(member, 'state');
       const detail = `The state is "${state}".`;
       if (state === 'up') return confirmed(detail);
-      return state === 'down' ? { ...refuted(detail), isHarmless: true } : notTestable(detail);
+      return state === 'down' ? refuted(detail) : notTestable(detail);
     },
   },
   {

@@ -394,7 +394,10 @@ bigips:
 
     const denied = await createProvider('reader-without-services').readServiceSlices([]);
     expect(denied.services).toContain('no permission to list services');
-    expect(denied.serviceSlices).toHaveLength(1);
+    expect(denied.serviceSlices).toMatchObject([
+      { service: 'default/kubernetes', isCustom: true },
+      { service: expect.stringMatching(/^shop\//) },
+    ]);
     expect(denied).not.toHaveProperty('hasPodReadFailed');
   });
 
