@@ -1,4 +1,4 @@
-import { isCisRule, listPoolDataGroupPaths } from '../model/bigip/cis-rules.ts';
+import { isCisRule, listPoolDataGroupPaths } from '../cis/irules.ts';
 import { type DeviceState, findUnreadPart } from '../model/bigip/device-state.ts';
 import { getObjectName, getPartition } from '../model/bigip/full-paths.ts';
 import type { VirtualServer } from '../model/bigip/objects.ts';

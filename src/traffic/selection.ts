@@ -1,6 +1,6 @@
 /** Finds the virtual server that accepts a request, and the pool that it selects: by a data group, an LTM policy, or by default. */
 
-import { isCisRule, isSplitDataGroup, listPoolDataGroupPaths } from '../model/bigip/cis-rules.ts';
+import { isCisRule, isSplitDataGroup, listPoolDataGroupPaths } from '../cis/irules.ts';
 import {
   type DeviceState,
   findUnreadPart,

@@ -3,7 +3,7 @@
  * are never requested. iControl REST filters a list only by partition, which is why the names are listed first.
  */
 
-import { isCisDataGroup } from '../../model/bigip/cis-rules.ts';
+import { isCisDataGroup } from '../../cis/irules.ts';
 import { getParentFolder, getPartition } from '../../model/bigip/full-paths.ts';
 import type { Named, PoolDataGroup, SelectedPool } from '../../model/bigip/objects.ts';
 import { EXIT } from '../../model/errors.ts';

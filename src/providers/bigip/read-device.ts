@@ -1,5 +1,5 @@
+import { listPoolDataGroupPaths } from '../../cis/irules.ts';
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
-import { listPoolDataGroupPaths } from '../../model/bigip/cis-rules.ts';
 import {
   type DeviceState,
   listAllVirtualServers,

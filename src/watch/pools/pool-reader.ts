@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { listPoolDataGroupPaths } from '../../model/bigip/cis-rules.ts';
+import { listPoolDataGroupPaths } from '../../cis/irules.ts';
 import { listAllVirtualServers, type PoolListing } from '../../model/bigip/device-state.ts';
 import type { Named, Policy, PoolDataGroup, PoolMember } from '../../model/bigip/objects.ts';
 import { CliError } from '../../model/errors.ts';

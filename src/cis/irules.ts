@@ -3,7 +3,7 @@
  * looks them up in a data group. Both are recognized by name: they share a folder and, except for legacy Routes, a prefix.
  */
 
-import type { VirtualServer } from './objects.ts';
+import type { VirtualServer } from '../model/bigip/objects.ts';
 
 const TLS_RULE = /^(.*\/(?=openshift_)|.*_\d+_)(?:openshift_passthrough|tls)_irule$/;
 const SPLIT_RULE = /^(.*[/_])ab_deployment_path_irule$/;
