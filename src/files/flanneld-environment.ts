@@ -1,11 +1,8 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import {
-  DEFAULT_ETCD_PREFIX,
-  type FlanneldSettings,
-  readFlanneldEnvironment,
-} from '../flannel/flanneld-environment.ts';
+import { type FlanneldSettings, readFlanneldEnvironment } from '../flannel/flanneld-environment.ts';
 import { isSystemdUnit, readEnvironmentVariables } from '../flannel/flanneld-start.ts';
+import { DEFAULT_ETCD_PREFIX } from '../flannel/lease-key.ts';
 import { findUnitConfigWrites, type UnitConfigWrite } from '../flannel/unit-config-writes.ts';
 import { CliError } from '../model/errors.ts';
 import {

@@ -1,8 +1,6 @@
 import { findLastFlagValue, readFlanneldInvocation } from './flanneld-start.ts';
 import { splitShellWords } from './shell-words.ts';
 
-export const DEFAULT_ETCD_PREFIX = '/coreos.com/network';
-
 /** flanneld's settings for etcd, as written in its environment file (e.g. `/etc/sysconfig/flanneld`). */
 export interface FlanneldSettings {
   readonly endpoints?: string;

@@ -66,3 +66,6 @@ export function formatLeaseKey(subnets: readonly Subnet[]): string {
     .map(({ family, base, length }) => `${formatAddress(family, base)}-${length}`)
     .join('&');
 }
+
+/** flanneld keeps its network config and leases under this key, unless `--etcd-prefix` names another. */
+export const DEFAULT_ETCD_PREFIX = '/coreos.com/network';

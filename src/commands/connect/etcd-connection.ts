@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { expandHome, resolveUserPath } from '../../files/home-folder.ts';
 import { readPasswordFile } from '../../files/password-file.ts';
-import { DEFAULT_ETCD_PREFIX } from '../../flannel/flanneld-environment.ts';
+import { DEFAULT_ETCD_PREFIX } from '../../flannel/lease-key.ts';
 import type { EtcdApi } from '../../flannel/snapshot.ts';
 import type { CliError } from '../../model/errors.ts';
 import { usageError } from '../../model/errors.ts';
