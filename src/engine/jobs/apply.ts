@@ -44,7 +44,9 @@ export async function applySite(
   const job = {
     siteName: site.name,
     summaryVerb: 'Applied',
-    coverage: assessCoverage(listSiteTargets(site, access), access),
+    ...(entries
+      ? { noChangesMessage: 'Only FDB records, ARP entries and routes were compared.' }
+      : { coverage: assessCoverage(listSiteTargets(site, access), access) }),
     loadCommandFormatter,
     plan(observed) {
       bigipsWithStaleMac = findBigipsWithStaleLeaseMac(observed, site);

@@ -58,6 +58,12 @@ function listSnatHops({ virtualServers, members }: PoolHops): Hop[] {
   return [...serversBySnat].map(([snat, servers]) => {
     const names = truncatedList(servers.map(({ name }) => name));
     const text = `${SNAT_LABELS[snat]}${serversBySnat.size > 1 ? ` on ${names}` : ''}`;
+    if (snat === 'pool' && isOneWay)
+      return {
+        status: 'fail',
+        label: 'SNAT',
+        text: `${text}. Replies to its addresses do not return`,
+      };
     if (snat !== 'none') return { status: 'pass', label: 'SNAT', text };
     return {
       status: isOneWay ? 'fail' : 'skip',
