@@ -27,7 +27,7 @@ interface Sample {
 
 testInBatches(
   'doctor fails if a unit loses a pod, and not if every unit reaches every pod',
-  { caseCount: SEED_COUNT, batchSize: 5, checkCoverage },
+  { caseCount: SEED_COUNT, batchSize: 2, checkCoverage },
   async (seeds) => {
     const samples: Sample[] = [];
     for (const seed of seeds) {

@@ -97,7 +97,6 @@ export const EXPECTED_RESULTS: Readonly<Record<string, ExpectedResult>> = {
     healthy: [ROUTE],
     unpublished: { 'Route/shop/copy': 'conflict' },
     empty: { 'Route/shop/orphan': 'service-missing' },
-    suspected: { [ROUTE]: 'conflict' },
     mentions: [ROUTE],
   },
   // The Route is valid and admitted, and CIS logs no error.

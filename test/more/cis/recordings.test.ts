@@ -79,7 +79,7 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
     );
     const knownCauses = Object.entries(causes).filter(([, cause]) => cause !== 'unknown');
 
-    expect({ ...suspected, ...report.causes }).toEqual({
+    expect(report.causes).toEqual({
       ...suspected,
       ...Object.fromEntries(knownCauses),
     });

@@ -44,11 +44,17 @@ function omitKubeconfigDefault(line: string): string {
 
 /** The timeout is long because each release has hundreds of command lines. */
 const LONG = 120_000;
+const PART_COUNT = 3;
 
 describe('the command lines of earlier releases', { timeout: LONG }, () => {
-  it.each(RELEASES)('from %s are accepted and keep their meaning', async (release) => {
+  const parts = RELEASES.flatMap((release) =>
+    Array.from({ length: PART_COUNT }, (_, part) => [release, part] as const),
+  );
+
+  it.each(parts)('from %s are accepted and keep their meaning (part %i)', async (release, part) => {
     const file = path.join(copyReleasedFiles(release), 'command-lines.txt');
-    const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
+    const allLines = readFileSync(file, 'utf8').trimEnd().split('\n');
+    const lines = allLines.filter((_, index) => index % PART_COUNT === part);
     const currentMeanings: string[] = [];
     for (const line of lines) {
       const commandLine = line.replace(/ {2}=> .*/, '');
