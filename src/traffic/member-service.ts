@@ -292,7 +292,12 @@ export class MemberEvaluator {
       return (
         hasAnsweredMonitor(member) || !isUnroutable(member.address, this.#resolver, traffic.device)
       );
-    if (path.cause !== 'no-path' || this.#findUntestedCarrier(path) !== null) return true;
+    if (path.cause !== 'no-path') return true;
+
+    // A single neighbour that is down may be broken itself, so it does not test a path that only monitors can show.
+    const downMembers = path.members.filter(isMarkedDown);
+    const witnesses = downMembers.length > 1 ? downMembers : [member];
+    if (this.#findUntestedCarrier({ ...path, members: witnesses }) !== null) return true;
     return (
       path.reaches === 'some' &&
       (hasAnsweredMonitor(member) || (!isMarkedDown(member) && traffic.reachesAddress(path, ip)))

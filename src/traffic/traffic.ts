@@ -116,13 +116,11 @@ export class Traffic {
       ({ isControlPlane, members }) => !isControlPlane && members.length > 0,
     );
     const ownPools = pools.filter(({ owner, isRetired }) => owner === 'ours' && !isRetired);
-    const decidingPools =
-      ownPools.length > 0 ? ownPools : pools.filter(({ mayBeOurs }) => mayBeOurs);
-    const usesNodePort = ({ port = 0 }: Member) => directory.isNodePort(port);
-    return (
-      decidingPools.length === 0 ||
-      !decidingPools.every(({ members }) => members.some(usesNodePort))
-    );
+    const usesNodePorts = ({ members }: Pool) =>
+      members.some(({ port = 0 }) => directory.isNodePort(port));
+    if (ownPools.length > 0) return !ownPools.every(usesNodePorts);
+    // Another cluster's pools often have the same names as ours, but rarely the same node ports.
+    return !pools.filter(({ mayBeOurs }) => mayBeOurs).some(usesNodePorts);
   }
 
   /** The paths to the pod subnets in the BIG-IP's address families. */

@@ -17,7 +17,7 @@ export interface ExpectedResult {
   readonly withoutReadyPods?: readonly string[];
   /** True if the Service of an empty pool has ready pods. Only this makes `doctor` exit with status 2. */
   readonly losesTraffic?: true;
-  /** Causes that may be reported for healthy resources, because only the BIG-IP shows that they serve. */
+  /** Causes that `--only cis` reports for healthy resources, because only the BIG-IP shows that they serve. */
   readonly suspected?: Causes;
   /** Text that the report must contain. */
   readonly mentions?: readonly string[];

@@ -213,3 +213,34 @@ it.each([
     expect(traffic === 'lost').toBe(isLost);
   },
 );
+
+it('does not blame one hung pod on its unmonitored neighbour over BGP', () => {
+  const { text } = diagnoseApplications({
+    services: [service('web', WEB_PODS), service('cart', ['10.244.11.3'])],
+    device: {
+      routes: [],
+      routingProtocols: { 0: ['BGP'] },
+      members: [
+        ...members(['10.244.11.2'], 'down'),
+        ...members(['10.244.12.2'], 'up'),
+        ...members(['10.244.11.3'], null, { pool: '/k8s/Shared/cart' }),
+      ],
+    },
+  });
+  expect(text).toContain('shop/web');
+  expect(text).not.toContain('shop/cart');
+});
+
+it("needs no pod routes for dead node ports, even beside another cluster's pool of the same name", () => {
+  const { problem } = diagnoseApplications({
+    services: [service('web', WEB_PODS, NODE_PORTS)],
+    device: {
+      routes: [],
+      members: [
+        ...members(['10.1.10.77'], 'down', { pool: '/x/y', port: 30080 }),
+        ...members(GONE, 'down', { pool: '/staging/Shared/web_80_shop' }),
+      ],
+    },
+  });
+  expect(problem?.status).toBe('warn');
+});
