@@ -2,8 +2,15 @@ import { build } from 'esbuild';
 import { describe, expect, test } from 'vitest';
 import { importSimulation } from '../../scripts/import-simulation.mjs';
 
-const { EXAMPLES, explainFailure, formatOutcome, generateHistory, runHistory } =
-  await importSimulation();
+const {
+  EXAMPLES,
+  KNOWN_FAULTS,
+  SITUATION_NAMES,
+  explainFailure,
+  formatOutcome,
+  generateHistory,
+  runHistory,
+} = await importSimulation();
 
 const SEED_COUNT = 200;
 const SEEDS_PER_TEST = 10;
@@ -22,6 +29,36 @@ describe('named histories', () => {
     expect(outcome.violation, report).toBeNull();
     // A history that misses its prompt or write would pass without testing what its title says.
     expect(outcome.missedTriggers, report).toEqual([]);
+  });
+});
+
+describe('known faults', () => {
+  test.each(Object.entries(KNOWN_FAULTS))(
+    'not yet true: %s',
+    async (_title, { history, violation }) => {
+      const outcome = await runHistory(history);
+      const report = formatOutcome(history, outcome);
+      expect(outcome.violation, report).toEqual(violation);
+      expect(outcome.missedTriggers, report).toEqual([]);
+    },
+  );
+});
+
+describe('situations', () => {
+  const seeds = Array.from({ length: SEED_COUNT }, (_, index) => 1 + index);
+  const withAll = JSON.stringify(seeds.map((seed) => generateHistory(seed, SITUATION_NAMES)));
+  const withNone = JSON.stringify(seeds.map((seed) => generateHistory(seed, [])));
+
+  test.each([
+    'sharedPodIps',
+    'hasPool',
+    'node-rejoins',
+    'pool-list-is-slow',
+    'logins-are-refused',
+    'rest-service-restarts',
+  ])('random histories contain %s only if the situations are mixed in', (optionOrEvent) => {
+    expect(withAll.includes(optionOrEvent)).toBe(true);
+    expect(withNone.includes(optionOrEvent)).toBe(false);
   });
 });
 

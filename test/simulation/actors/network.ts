@@ -88,7 +88,7 @@ class Network {
 
   async #exchangeWithUnit(unit: Unit, request: ServerRequest): Promise<ServerReply> {
     const { oracle, schedule } = this.stage;
-    const { latencyMs } = unit;
+    const latencyMs = unit.getLatencyMs(request);
     const replyLatencyMs = latencyMs > NORMAL_LATENCY_MS ? latencyMs / 2 : 0;
     await this.#arrive(latencyMs - replyLatencyMs);
 

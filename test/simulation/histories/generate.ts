@@ -5,6 +5,7 @@ import { MISHAPS, type Mishap } from './mishaps.ts';
 import { NODE_MISHAPS } from './node-mishaps.ts';
 import { anyCommand, anyDelay, anyEvent, anyTrigger, anyWatch } from './random-events.ts';
 import { SHARED_BIGIP_MISHAPS } from './shared-bigip-mishaps.ts';
+import { SITUATIONS, type Situation, type SituationName } from './situations.ts';
 
 const anyForeignServer: fc.Arbitrary<ForeignServerOptions> = fc.record({
   kind: fc.constantFrom('virtual-machine', 'virtual-machine', 'pod-of-other-cluster'),
@@ -88,14 +89,14 @@ function toArbitrary<T>(value: T | fc.Arbitrary<T>): fc.Arbitrary<T> {
   return value instanceof fc.Arbitrary ? value : fc.constant(value);
 }
 
-function generateMishap({
-  site: requiredOptions = {},
-  steps: outline,
-}: Mishap): fc.Arbitrary<History> {
+function generateMishap(
+  { site: requiredOptions = {}, steps: outline }: Mishap,
+  anyUnrelatedStep: fc.Arbitrary<Step>,
+): fc.Arbitrary<History> {
   const noSteps = fc.constant<Step[]>([]);
   const unrelatedSteps = fc.oneof(
     { weight: 4, arbitrary: noSteps },
-    { weight: 1, arbitrary: fc.array(anyStep, { maxLength: 3 }) },
+    { weight: 1, arbitrary: fc.array(anyUnrelatedStep, { maxLength: 3 }) },
   );
   const parts = outline.flatMap(([after, event]) => {
     const step = fc.record({ after: toArbitrary(after), event: toArbitrary(event) });
@@ -122,9 +123,32 @@ const anyUnguidedHistory: fc.Arbitrary<History> = fc.record({
     .map(([firstActor, steps]) => [firstActor, ...steps]),
 });
 
-export const anyHistory: fc.Arbitrary<History> = fc.oneof(
+function generateAnyMishap(
+  mishaps: readonly Mishap[],
+  anyUnrelatedStep: fc.Arbitrary<Step> = anyStep,
+): fc.Arbitrary<History> {
+  return fc.oneof(...mishaps.map((mishap) => generateMishap(mishap, anyUnrelatedStep)));
+}
+
+const anyBasicHistory: fc.Arbitrary<History> = fc.oneof(
   { weight: 1, arbitrary: anyUnguidedHistory },
-  { weight: 2, arbitrary: fc.oneof(...Object.values(MISHAPS).map(generateMishap)) },
-  { weight: 2, arbitrary: fc.oneof(...Object.values(NODE_MISHAPS).map(generateMishap)) },
-  { weight: 1, arbitrary: fc.oneof(...Object.values(SHARED_BIGIP_MISHAPS).map(generateMishap)) },
+  { weight: 2, arbitrary: generateAnyMishap(Object.values(MISHAPS)) },
+  { weight: 2, arbitrary: generateAnyMishap(Object.values(NODE_MISHAPS)) },
+  { weight: 1, arbitrary: generateAnyMishap(Object.values(SHARED_BIGIP_MISHAPS)) },
 );
+
+/** A third of the histories outline one of the named situations, and can also contain the events of the other named ones. */
+export function generateHistories(names: readonly SituationName[]): fc.Arbitrary<History> {
+  if (names.length === 0) return anyBasicHistory;
+
+  const situations = names.map((name): Situation => SITUATIONS[name]);
+  const event = fc.oneof(...situations.map(({ typicalEvent }) => typicalEvent));
+  const anyUnrelatedStep = fc.oneof(
+    { weight: 4, arbitrary: anyStep },
+    { weight: 1, arbitrary: fc.record({ after: anyTrigger, event }) },
+  );
+  return fc.oneof(
+    { weight: 2, arbitrary: anyBasicHistory },
+    { weight: 1, arbitrary: generateAnyMishap(situations, anyUnrelatedStep) },
+  );
+}

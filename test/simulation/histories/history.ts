@@ -36,6 +36,17 @@ export interface SiteOptions {
   /** Whether the addresses of the nodes have static ARP entries. */
   readonly hasNodeArpEntries?: boolean;
   readonly foreignServer?: ForeignServerOptions | undefined;
+  readonly otherCluster?: OtherClusterOptions;
+}
+
+/** Describes the cluster that `store-serves-other-cluster` shows. It has the same pod subnets as the site's cluster. */
+interface OtherClusterOptions {
+  /** How many of its pods have the IP of a pod in the site's cluster. By default, none does. */
+  readonly sharedPodIps?: 'one' | 'all';
+  /** By default, the pods of both clusters listen on the same port. */
+  readonly podPort?: number;
+  /** Whether its pods are the members of a monitored pool on the site's BIG-IPs. */
+  readonly hasPool?: boolean;
 }
 
 /** Describes a pool member in the cluster CIDR that is no pod of the cluster. */
@@ -51,6 +62,9 @@ export interface ForeignServerOptions {
 
 /** A node that is `replaced` passes its subnets on to the new machine. One that is `rebuilt` is followed by a machine with new subnets. */
 export type NodeChange = 'replaced' | 'rebuilt' | 'renumbered' | 'removed';
+
+/** What the new Node of a machine has in common with the machine's leftover Node. */
+export type KeptOnRejoin = 'address' | 'subnets' | 'address-and-subnets';
 
 /** Nodes, subnets and units are numbered from 0. A number beyond the last one wraps around. */
 export type NodeEvent =
@@ -80,6 +94,13 @@ export type NodeEvent =
         | 'node-changes-address'
         | 'node-is-replaced';
       readonly node: number;
+    }
+  | {
+      /** The machine is down for `seconds`, and then registers under a new name. Its old Node is left over, and becomes NotReady. */
+      readonly type: 'node-rejoins';
+      readonly node: number;
+      readonly keeps: KeptOnRejoin;
+      readonly seconds: number;
     }
   | { readonly type: 'subnet-moves'; readonly subnet: number; readonly node: number };
 
@@ -128,7 +149,16 @@ export type UnitEvent =
   /** The unit refuses connections, and keeps its configuration. */
   | { readonly type: 'unit-is-away'; readonly unit: number; readonly seconds: number }
   | {
-      readonly type: 'unit-is-slow';
+      /**
+       * Both events end all sessions. With `logins-are-refused`, the unit rejects the correct password, as it does while its LDAP
+       * server is down. With `rest-service-restarts`, it responds to every request with HTTP 503.
+       */
+      readonly type: 'logins-are-refused' | 'rest-service-restarts';
+      readonly unit: number;
+      readonly seconds: number;
+    }
+  | {
+      readonly type: 'unit-is-slow' | 'pool-list-is-slow';
       readonly unit: number;
       readonly latencyMs: number;
       readonly seconds: number;

@@ -13,10 +13,12 @@ import {
 } from './random-events.ts';
 
 /** By this time, `watch` has read everything. */
-const ONCE_CONNECTED = { seconds: 3 };
+export const ONCE_CONNECTED = { seconds: 3 };
 
 /** Generates the options of a site that works at first. */
-function workingSite(options: { [Name in keyof SiteOptions]?: fc.Arbitrary<SiteOptions[Name]> }) {
+export function workingSite(
+  options: { [Name in keyof SiteOptions]?: fc.Arbitrary<SiteOptions[Name]> },
+) {
   const defaults = {
     start: oneOf('applied'),
     members: oneOf('monitored', 'monitored', 'monitored', 'unmonitored'),

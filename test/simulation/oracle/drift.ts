@@ -14,8 +14,10 @@ import { OWNER_TAG, type World } from '../world/world.ts';
 
 export type Records = readonly NodeRecord[];
 
+/** A leftover Node can list the same subnet as its successor. The pods are then on the Node that is Ready, or else on the newer one. */
 export function findLease(records: Records, subnet: string): NodeRecord | undefined {
-  return records.find(({ subnets }) => subnets.includes(subnet));
+  const holders = records.filter(({ subnets }) => subnets.includes(subnet));
+  return holders.findLast(({ isReady }) => isReady) ?? holders.at(-1);
 }
 
 export function isOwned(entry: Entry | undefined): boolean {

@@ -1,5 +1,6 @@
 /** The true state of a cluster's machines and pods, whatever Kubernetes or etcd says about them. */
 import type { FakeClock } from '../../support/fake-clock.ts';
+import type { KeptOnRejoin } from '../histories/history.ts';
 import { FIRST_SUBNET_NUMBER } from './addresses.ts';
 
 /** Kubernetes marks a Node as not ready this long after its last heartbeat. */
@@ -22,6 +23,8 @@ export interface Machine {
   /** False after the machine's Node or lease was deleted. */
   isRegistered: boolean;
   isRunning: boolean;
+  /** True if the machine has given up this name for a new one. It never runs under this name again. */
+  isLeftover?: boolean;
   /** The time at which the machine last started, stopped, or got another address or subnet. */
   changedAt: number;
 }
@@ -60,11 +63,14 @@ export class Cluster {
     );
   }
 
-  join(subnets: readonly string[] = this.#allocateSubnets()): void {
+  join(
+    subnets: readonly string[] = this.#allocateSubnets(),
+    address: string = this.#allocateAddress(),
+  ): void {
     const record = {
       name: `node-${this.machines.length}`,
       uid: this.#createUid(),
-      address: this.#allocateAddress(),
+      address,
       mac: this.#createMac(),
       subnets,
       isReady: true,
@@ -88,7 +94,7 @@ export class Cluster {
   /** Starts and registers a machine. A machine whose subnets have moved away gets a new one. */
   bringBack(machine: Machine): void {
     const { record, isRegistered, isRunning } = machine;
-    if (isRegistered && isRunning) return;
+    if ((isRegistered && isRunning) || machine.isLeftover) return;
     machine.isRegistered = true;
     machine.isRunning = true;
     this.#update(machine, {
@@ -112,6 +118,20 @@ export class Cluster {
     this.clock.startTimer(REBOOT_DURATION_MS, () => this.bringBack(machine));
   }
 
+  /** Stops a machine, and starts it under a new name. Its old Node is not deleted. */
+  rejoin(machine: Machine, keeps: KeptOnRejoin, downtimeMs: number): void {
+    if (!machine.isRunning || machine.record.subnets.length === 0) return;
+    machine.isLeftover = true;
+    this.crash(machine);
+    this.clock.startTimer(downtimeMs, () => {
+      const { subnets, address } = machine.record;
+      this.join(
+        keeps === 'address' ? this.#allocateSubnets() : subnets,
+        keeps === 'subnets' ? this.#allocateAddress() : address,
+      );
+    });
+  }
+
   /** Stops two machines, and starts each with the address of the other. */
   swapAddresses(first: Machine, second: Machine, downtimeMs: number): void {
     for (const machine of [first, second]) this.crash(machine);
@@ -131,7 +151,7 @@ export class Cluster {
 
   replace(machine: Machine): void {
     const { subnets } = machine.record;
-    if (subnets.length === 0) return;
+    if (subnets.length === 0 || machine.isLeftover) return;
     machine.record = { ...machine.record, subnets: [] };
     this.leave(machine);
     this.join(subnets);
@@ -139,7 +159,9 @@ export class Cluster {
 
   /** Moves a subnet and its pods to another machine, as Calico moves an address block. */
   moveSubnet(subnet: string, target: Machine): void {
-    const source = this.machines.find(({ record }) => record.subnets.includes(subnet));
+    const source = this.machines.find(
+      ({ record, isLeftover }) => !isLeftover && record.subnets.includes(subnet),
+    );
     if (!source || source === target || !target.isRunning || !target.isRegistered) return;
     this.#update(source, { subnets: source.record.subnets.filter((other) => other !== subnet) });
     this.#update(target, { subnets: [...target.record.subnets, subnet] });

@@ -23,6 +23,8 @@ const REQUEST_FAULT_SECONDS = 45;
 
 const RESTORE_OUTAGE_SECONDS = 3;
 
+type RejoinEvent = Extract<NodeEvent, { type: 'node-rejoins' }>;
+
 export function applyWorldEvent(world: World, event: NodeEvent | StoreEvent | UnitEvent): void {
   switch (event.type) {
     case 'store-fails':
@@ -39,6 +41,9 @@ export function applyWorldEvent(world: World, event: NodeEvent | StoreEvent | Un
     case 'node-joins':
       world.cluster.join();
       break;
+    case 'node-rejoins':
+      rejoinNode(world, event);
+      break;
     case 'nodes-change':
       changeNodes(world, event);
       break;
@@ -54,7 +59,10 @@ export function applyWorldEvent(world: World, event: NodeEvent | StoreEvent | Un
   }
 }
 
-function applyNodeEvent(world: World, event: Extract<NodeEvent, { node: number }>): void {
+function applyNodeEvent(
+  world: World,
+  event: Exclude<Extract<NodeEvent, { node: number }>, RejoinEvent>,
+): void {
   const { cluster } = world;
   const machine = pickItem(cluster.machines, event.node);
   const actions: Record<typeof event.type, () => void> = {
@@ -74,6 +82,14 @@ function applyNodeEvent(world: World, event: Extract<NodeEvent, { node: number }
     },
   };
   actions[event.type]();
+}
+
+function rejoinNode(world: World, { node, keeps, seconds }: RejoinEvent): void {
+  const { cluster, options } = world;
+  const machine = pickItem(cluster.machines, node);
+  // A lease in etcd has no node name, so a machine with a new name finds its lease again, as after any reboot.
+  if (options.leases === 'etcd') cluster.reboot(machine);
+  else cluster.rejoin(machine, keeps, world.beginFault(seconds));
 }
 
 function changeNodes(
@@ -129,6 +145,7 @@ function applyStoreEvent(world: World, event: StoreEvent): void {
       const record =
         sharedNode === undefined ? null : pickItem(cluster.machines, sharedNode).record;
       leaseSource.serveOtherCluster(record, beginFault(seconds));
+      for (const unit of world.units) unit.probeMembers();
       break;
     }
     case 'bigip-leases-are-deleted':
@@ -166,6 +183,16 @@ function applyUnitEvent(
       break;
     case 'unit-is-slow':
       unit.slowDown(event.latencyMs, world.beginFault(event.seconds, unit));
+      break;
+    case 'pool-list-is-slow':
+      unit.slowDownPoolList(event.latencyMs, world.beginFault(event.seconds, unit));
+      break;
+    case 'logins-are-refused':
+      unit.refuseLogins(world.beginFault(event.seconds, unit));
+      break;
+    case 'rest-service-restarts':
+      // A unit that responds with 503 is not away, so healing may not wait for the next poll.
+      unit.restartRestService(world.beginFault(event.seconds));
       break;
     case 'requests-fail':
       unit.failRequests(event, world.beginFault(REQUEST_FAULT_SECONDS, unit));

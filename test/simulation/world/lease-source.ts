@@ -22,6 +22,7 @@ export class LeaseSource {
   /** The records that are served in place of the true ones. */
   #falseRecords: readonly NodeRecord[] | null = null;
   #source: View['source'] = 'truth';
+  #servedOtherCluster: readonly NodeRecord[] | null = null;
   #downUntil = 0;
   #cancelTimers: (() => void)[] = [];
 
@@ -38,6 +39,11 @@ export class LeaseSource {
 
   get records(): readonly NodeRecord[] | null {
     return this.views.at(-1)?.records ?? null;
+  }
+
+  /** Until the store first serves the other cluster, that cluster grows with the site's cluster. */
+  get otherClusterRecords(): readonly NodeRecord[] {
+    return this.#servedOtherCluster ?? this.#buildOtherCluster(null);
   }
 
   /** Lists the views that a read could have shown at or after a point in time. */
@@ -80,19 +86,20 @@ export class LeaseSource {
 
   /** Serves a cluster that has the same subnets on other machines, except that one node has the same address too. */
   serveOtherCluster(sharedNode: NodeRecord | null, durationMs: number | null): void {
-    const records = this.cluster.machines.map(({ record }, index) => ({
+    this.#servedOtherCluster = this.#buildOtherCluster(sharedNode);
+    this.#serveFalseRecords(this.#servedOtherCluster, durationMs, 'other-cluster');
+  }
+
+  #buildOtherCluster(sharedNode: NodeRecord | null): NodeRecord[] {
+    const records = this.cluster.machines.map(({ record, isLeftover }, index) => ({
       name: `other-${index}`,
       uid: `other-uid-${index}`,
       address: record === sharedNode ? record.address : `10.1.10.${150 + index}`,
       mac: `5a:7d:2e:91:ff:${(16 + index).toString(16)}`,
-      subnets: record.subnets,
+      subnets: isLeftover ? [] : record.subnets,
       isReady: true,
     }));
-    this.#serveFalseRecords(
-      records.filter(({ subnets }) => subnets.length > 0),
-      durationMs,
-      'other-cluster',
-    );
+    return records.filter(({ subnets }) => subnets.length > 0);
   }
 
   #serveFalseRecords(

@@ -6,7 +6,8 @@ import type { SiteOptions } from '../histories/history.ts';
 import { addRouteDomain, isIpv6, listPodAddresses, OTHER_ROUTE_DOMAIN } from './addresses.ts';
 import type { Cluster } from './cluster.ts';
 import { type ForeignServer, reachesForeignServer } from './foreign-server.ts';
-import { type Entries, reachesPod } from './forwarding.ts';
+import { type Entries, findNextHop, leadsToNode, reachesPod } from './forwarding.ts';
+import type { LeaseSource } from './lease-source.ts';
 import { type Member, Monitors } from './monitors.ts';
 import { NODE_PORT, POD_PORT, type Workload } from './workload.ts';
 
@@ -14,6 +15,7 @@ import { NODE_PORT, POD_PORT, type Workload } from './workload.ts';
 export interface Servers {
   readonly cluster: Cluster;
   readonly workload: Workload;
+  readonly leaseSource: LeaseSource;
   readonly foreignServer: ForeignServer | null;
 }
 
@@ -29,6 +31,7 @@ export class LocalTraffic {
   readonly podMonitors: Monitors;
   readonly foreignMonitors: Monitors;
   readonly #nodePortMonitors: Monitors;
+  readonly #otherClusterMonitors: Monitors;
   readonly #pools: readonly Pool[];
   #arePoolsOutdated = true;
 
@@ -43,6 +46,7 @@ export class LocalTraffic {
     this.podMonitors = createMonitors(options.members === 'monitored');
     this.foreignMonitors = createMonitors(servers.foreignServer?.isMonitored ?? false);
     this.#nodePortMonitors = createMonitors(options.nodePorts === 'monitored');
+    this.#otherClusterMonitors = createMonitors(true);
     this.#pools = this.#listPools();
     if (options.poolSelection) this.#createVirtualServers();
   }
@@ -60,6 +64,7 @@ export class LocalTraffic {
       this.foreignMonitors.follow(foreignServer.address, isReachable);
     }
     if (this.options.nodePorts) this.#probeNodePorts();
+    if (this.options.otherCluster?.hasPool) this.#probeOtherCluster(entries);
   }
 
   invalidatePools(): void {
@@ -83,15 +88,36 @@ export class LocalTraffic {
   /** Nodes are in the network of a self IP, so their ports respond whatever the routes to the pods are. */
   #probeNodePorts(): void {
     const { cluster, workload } = this.servers;
-    const machines = cluster.machines.filter(({ isRegistered }) => isRegistered);
+    const machines = cluster.machines.filter(
+      ({ isRegistered, isLeftover }) => isRegistered && !isLeftover,
+    );
     this.#nodePortMonitors.retain(machines.map(({ record }) => record.address));
     for (const { record, isRunning } of machines)
       this.#nodePortMonitors.follow(record.address, isRunning && !workload.isRestarting);
   }
 
+  /** A pod of the other cluster responds only if its subnet is routed to that cluster's node. */
+  #probeOtherCluster(entries: Entries): void {
+    const { cluster, workload, leaseSource } = this.servers;
+    const pods = leaseSource.otherClusterRecords.flatMap((node) =>
+      node.subnets
+        .flatMap((subnet) => workload.listPods(subnet, 'other-cluster'))
+        .map((address) => ({ address, node })),
+    );
+    this.#otherClusterMonitors.retain(pods.map(({ address }) => address));
+    for (const { address, node } of pods) {
+      // If both clusters have a node at one address, the BIG-IP reaches the site's node.
+      const isShadowed = cluster.runningMachines.some(
+        ({ record }) => record.address === node.address,
+      );
+      const isRouted = leadsToNode(findNextHop(entries, address), node);
+      this.#otherClusterMonitors.follow(address, isRouted && !isShadowed);
+    }
+  }
+
   #listPools(): Pool[] {
     const { members, nodePorts, hasOtherRouteDomain, routeDomain = 0 } = this.options;
-    const { cluster, foreignServer } = this.servers;
+    const { cluster, workload, foreignServer } = this.servers;
     const pools: Pool[] = [];
     const addPool = (name: string, port: number, monitors: Monitors, isInUse = true) =>
       pools.push({
@@ -105,6 +131,8 @@ export class LocalTraffic {
     if (members !== 'none') addPool('web', POD_PORT, this.podMonitors);
     if (nodePorts) addPool('web-node-ports', NODE_PORT, this.#nodePortMonitors);
     if (foreignServer) addPool('billing', 8443, this.foreignMonitors, !foreignServer.isRetired);
+    if (this.options.otherCluster?.hasPool)
+      addPool('staging', workload.getPodPort('other-cluster'), this.#otherClusterMonitors);
     if (hasOtherRouteDomain) {
       pools.push({
         name: 'other',

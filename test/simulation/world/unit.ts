@@ -17,6 +17,8 @@ export const NORMAL_LATENCY_MS = 10;
 export const UNIT_REBOOT_DURATION_MS = 30_000;
 
 const SAVE_PATH = '/mgmt/tm/sys/config';
+const LOGIN_PATH = '/mgmt/shared/authn/login';
+const POOL_LIST_PATH = '/mgmt/tm/ltm/pool';
 
 type RequestFault = Extract<UnitEvent, { type: 'requests-fail' }>;
 
@@ -35,7 +37,7 @@ export function isConfigurationWrite({ method, path }: ServerRequest): boolean {
 const REQUEST_FILTERS: Record<RequestFault['requests'], (request: ServerRequest) => boolean> = {
   any: () => true,
   writes: isConfigurationWrite,
-  pools: ({ path }) => path.startsWith('/mgmt/tm/ltm/pool'),
+  pools: ({ path }) => path.startsWith(POOL_LIST_PATH),
   saves: ({ path }) => path === SAVE_PATH,
 };
 
@@ -68,7 +70,10 @@ export class Unit {
   readonly #hostname: string;
   #faults: { readonly fault: RequestFault; remaining: number }[] = [];
   #slowness = { latencyMs: NORMAL_LATENCY_MS, until: 0 };
+  #poolListSlowness = { latencyMs: NORMAL_LATENCY_MS, until: 0 };
   #downUntil = 0;
+  #restartsUntil = 0;
+  #refusesLoginsUntil = 0;
 
   /** @param index 0 for the unit that is active at first, and 1 for its peer */
   constructor(
@@ -106,9 +111,11 @@ export class Unit {
     return this.revisions.at(-1)?.entries ?? [];
   }
 
-  get latencyMs(): number {
-    const { latencyMs, until } = this.#slowness;
-    return this.clock.monotonicMs() < until ? latencyMs : NORMAL_LATENCY_MS;
+  getLatencyMs({ path }: ServerRequest): number {
+    const now = this.clock.monotonicMs();
+    const isSlowPoolList = path === POOL_LIST_PATH && now < this.#poolListSlowness.until;
+    const { latencyMs, until } = isSlowPoolList ? this.#poolListSlowness : this.#slowness;
+    return now < until ? latencyMs : NORMAL_LATENCY_MS;
   }
 
   get role(): string {
@@ -119,7 +126,11 @@ export class Unit {
 
   /** Executes a request at once. Only the reply is asynchronous. */
   async handle(request: ServerRequest, author: object): Promise<ServerReply> {
-    if (this.clock.monotonicMs() < this.#downUntil) return { errorCode: 'ECONNREFUSED' };
+    const now = this.clock.monotonicMs();
+    if (now < this.#downUntil) return { errorCode: 'ECONNREFUSED' };
+    if (now < this.#restartsUntil) return buildFaultResponse('503-html', '', '');
+    if (now < this.#refusesLoginsUntil && request.path === LOGIN_PATH)
+      return buildFaultResponse('401-refused', '', '');
     if (!this.allowsUtilities && request.path.startsWith('/mgmt/tm/util/'))
       return FAILURE_REPLIES.rejected;
     const failure = this.#takeFailure(request);
@@ -183,6 +194,17 @@ export class Unit {
     this.#downUntil = Math.max(this.#downUntil, this.clock.monotonicMs() + durationMs);
   }
 
+  restartRestService(durationMs: number): void {
+    this.#backend.sessions.tokens.clear();
+    this.#restartsUntil = Math.max(this.#restartsUntil, this.clock.monotonicMs() + durationMs);
+  }
+
+  refuseLogins(durationMs: number): void {
+    this.#backend.sessions.tokens.clear();
+    const endsAt = this.clock.monotonicMs() + durationMs;
+    this.#refusesLoginsUntil = Math.max(this.#refusesLoginsUntil, endsAt);
+  }
+
   /** Makes the active unit the standby one, and the other way round, in this unit's list of devices. */
   swapRoles(): void {
     const { configuration } = this.#backend;
@@ -203,6 +225,10 @@ export class Unit {
 
   slowDown(latencyMs: number, durationMs: number): void {
     this.#slowness = { latencyMs, until: this.clock.monotonicMs() + durationMs };
+  }
+
+  slowDownPoolList(latencyMs: number, durationMs: number): void {
+    this.#poolListSlowness = { latencyMs, until: this.clock.monotonicMs() + durationMs };
   }
 
   failRequests(fault: RequestFault, durationMs: number): void {

@@ -88,7 +88,7 @@ export class World {
   #publishWorkload({ listers, deniedResources }: KubernetesApi): void {
     const { workload, leaseSource } = this;
     listers.set('endpointslices', () => workload.buildSlices(leaseSource.view));
-    listers.set('services', () => [workload.buildService()]);
+    listers.set('services', () => [workload.buildService(leaseSource.view)]);
     if (this.options.denied) deniedResources.add('services');
     if (!this.canListEndpoints) deniedResources.add('endpointslices');
   }

@@ -1,0 +1,131 @@
+/** A situation is a mishap that the generator mixes in by name, so that it can be simulated before flannel-bigip handles it. */
+import fc from 'fast-check';
+import type { SiteOptions } from './history.ts';
+import { AT_ONCE, anyApply, anyMove, anyWriter, LATER, type Mishap, SOON } from './mishaps.ts';
+import { ONCE_CONNECTED, workingSite } from './node-mishaps.ts';
+import {
+  anyDelay,
+  anyNode,
+  anyOtherCluster,
+  anyUnit,
+  anyWatch,
+  oneOf,
+  type RandomEvent,
+} from './random-events.ts';
+
+export interface Situation extends Mishap {
+  /** This event also occurs at random moments, in this situation and in the others. */
+  readonly typicalEvent: RandomEvent;
+}
+
+export type SituationName = keyof typeof SITUATIONS;
+
+const anyRejoin: RandomEvent = fc.record({
+  type: oneOf('node-rejoins'),
+  node: anyNode,
+  keeps: oneOf('address', 'subnets', 'address-and-subnets'),
+  // After the shorter time, the old Node is still Ready.
+  seconds: oneOf(45, 10),
+});
+const anySlowPoolList: RandomEvent = fc.record({
+  type: oneOf('pool-list-is-slow'),
+  unit: anyUnit,
+  latencyMs: oneOf(10_000, 5_000, 20_000),
+  seconds: oneOf(30, 90),
+});
+const anyPoolFailure: RandomEvent = fc.record({
+  type: oneOf('requests-fail'),
+  unit: anyUnit,
+  requests: oneOf('pools'),
+  failure: oneOf('rejected', 'busy', 'hang'),
+  count: oneOf(50),
+});
+const anyLoginRefusal: RandomEvent = fc.record({
+  type: oneOf('logins-are-refused'),
+  unit: anyUnit,
+  seconds: oneOf(8, 30),
+});
+const anyRestRestart: RandomEvent = fc.record({
+  type: oneOf('rest-service-restarts'),
+  unit: anyUnit,
+  seconds: oneOf(20, 8, 45, 90),
+});
+const reload: RandomEvent = fc.record({ type: oneOf('site-file-changes') });
+const anyJoinOrMove: RandomEvent = fc.oneof(fc.record({ type: oneOf('node-joins') }), anyMove);
+
+/** The members are up although the site has no routes yet. */
+const anySiteWithOtherPath = fc.record({
+  start: oneOf('empty'),
+  members: oneOf('monitored'),
+  widerRoute: oneOf('unlisted-bgp', 'unlisted-bgp', 'bgp', 'working'),
+});
+
+/** The site's pods fail their monitors while the store serves another cluster. */
+function outlineWrongCluster(otherCluster: fc.Arbitrary<SiteOptions['otherCluster']>): Situation {
+  return {
+    typicalEvent: anyOtherCluster,
+    site: workingSite({ otherCluster }),
+    steps: [
+      [SOON, anyWatch],
+      [anyDelay, anyOtherCluster],
+      [anyDelay, fc.record({ type: oneOf('pods-restart'), seconds: oneOf(30, 90) })],
+      [LATER, anyApply],
+    ],
+  };
+}
+
+/** A node needs a route while a unit accepts no requests. The fault begins at any moment between two polls. */
+function outlineChangeDuring(fault: RandomEvent): Situation {
+  return {
+    typicalEvent: fault,
+    site: workingSite({}),
+    steps: [
+      [SOON, anyWatch],
+      [fc.record({ seconds: fc.integer({ min: 3, max: 62 }) }), fault],
+      [SOON, anyJoinOrMove],
+    ],
+  };
+}
+
+export const SITUATIONS = {
+  'shared-pod-ips': outlineWrongCluster(
+    fc.record({ sharedPodIps: oneOf('one', 'all'), podPort: oneOf(8080, 80) }),
+  ),
+  'other-cluster-pool': outlineWrongCluster(
+    fc.record({ hasPool: fc.constant(true), podPort: oneOf(8080, 80) }),
+  ),
+  'leftover-node': {
+    typicalEvent: anyRejoin,
+    site: workingSite({ leases: oneOf('kubernetes', 'calico') }),
+    steps: [
+      [SOON, anyWriter],
+      [ONCE_CONNECTED, anyRejoin],
+      [anyDelay, anyWatch],
+    ],
+  },
+  'site-file-reload': {
+    typicalEvent: reload,
+    site: anySiteWithOtherPath,
+    steps: [
+      [SOON, anyWatch],
+      [LATER, fc.oneof(anyPoolFailure, anySlowPoolList)],
+      [SOON, reload],
+    ],
+  },
+  'slow-first-read': {
+    typicalEvent: anySlowPoolList,
+    site: anySiteWithOtherPath,
+    steps: [
+      [SOON, anySlowPoolList],
+      [AT_ONCE, anyWatch],
+      [anyDelay, { type: 'node-joins' }],
+    ],
+  },
+  'refused-login': outlineChangeDuring(anyLoginRefusal),
+  'rest-restart': outlineChangeDuring(anyRestRestart),
+} satisfies Record<string, Situation>;
+
+export const SITUATION_NAMES = Object.keys(SITUATIONS) as readonly SituationName[];
+
+/** The tests and `npm run simulate` mix in these situations by default. Changing the list changes the histories of the seeds. */
+export const DEFAULT_SITUATIONS: readonly SituationName[] = [];
