@@ -69,17 +69,6 @@ export interface Suspicion {
   readonly members: readonly PoolMember[];
 }
 
-/** The risks that exist because pool members receive traffic on the path that a plan would change. */
-export const LIVE_TRAFFIC_RISKS: readonly RiskId[] = [
-  'members-redirected',
-  'route-in-use',
-  'wider-route-in-use',
-  'wider-route-unmonitored',
-  'dynamic-route-overridden',
-  'unknown-path-in-use',
-  'foreign-members-diverted',
-];
-
 /** Lists the distinct messages of risks, for display and for the field `dangers` in JSON output and saved plans. */
 export function listRiskMessages(risks: readonly Risk[]): string[] {
   return [...new Set(risks.map(({ message }) => message))];

@@ -6,7 +6,8 @@ import { stripRouteDomain } from '../model/bigip/addresses.ts';
 import type { StaticRoute } from '../model/bigip/objects.ts';
 import { filterDeviceChanges, type Plan } from '../model/change.ts';
 import { isBlocking } from '../model/finding.ts';
-import { LIVE_TRAFFIC_RISKS, type RiskId, type Suspicion } from '../model/risk.ts';
+import type { RiskId, Suspicion } from '../model/risk.ts';
+import { RISK_TRAITS } from '../model/risk-traits.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { CONDITION_KEYS } from '../model/watch-status.ts';
 import type { Withholding } from '../plan/gate/gate.ts';
@@ -17,16 +18,6 @@ import { formatShellOption } from '../util/shell-quote.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import type { Condition } from './log.ts';
 import type { ReconcileTask } from './writer.ts';
-
-/** These risks suggest that `watch` reads the wrong cluster. They may need a user, so they make `/readyz` fail. */
-const WRONG_CLUSTER_RISKS: readonly RiskId[] = [
-  'other-cluster',
-  'most-routes-redirected',
-  'most-fdb-records-deleted',
-];
-
-/** These risks exist only because the pools or leases could not be read, and end when a read succeeds. */
-const UNREAD_STATE_RISKS: readonly RiskId[] = ['pools-unknown', 'leases-unknown'];
 
 /** Describes the errors in a plan that prevent `watch` from writing some or all of a BIG-IP's routes, FDB records and ARP entries. */
 export function describePlanErrors(
@@ -57,14 +48,15 @@ export function describeWithheldChanges(
   const { id, place } = risk;
   const withheld = { risk: id, place, objects };
   const logFields = { risk: id, place };
-  if (!WRONG_CLUSTER_RISKS.includes(id) || risk.appliesOnlyToDeletion) {
+  if (!RISK_TRAITS[id].failsReadiness || risk.appliesOnlyToDeletion) {
     return {
       about: CONDITION_KEYS.withheld(place),
       message: `Withholding ${getWithheldChangesLabel(id)} on ${place}`,
       reason: risk.message,
-      fix: UNREAD_STATE_RISKS.includes(id)
-        ? 'watch reconsiders the change as soon as it can read the pools and the pod subnets.'
-        : advise`Run ${citeCommand('apply')} to review and confirm the change.`,
+      fix:
+        RISK_TRAITS[id].cause === 'unread-state'
+          ? 'watch reconsiders the change as soon as it can read the pools and the pod subnets.'
+          : advise`Run ${citeCommand('apply')} to review and confirm the change.`,
       level: 'warn',
       isHarmless: true,
       withheld,
@@ -102,8 +94,8 @@ function describeSuspicion(suspicion: Suspicion | undefined): string[] {
 }
 
 function getWithheldChangesLabel(id: RiskId): string {
-  if (LIVE_TRAFFIC_RISKS.includes(id)) return 'routes that would move live traffic';
-  if (UNREAD_STATE_RISKS.includes(id)) return 'routes that may move live traffic';
+  if (RISK_TRAITS[id].cause === 'live-traffic') return 'routes that would move live traffic';
+  if (RISK_TRAITS[id].cause === 'unread-state') return 'routes that may move live traffic';
   return 'changes that need a confirmation';
 }
 

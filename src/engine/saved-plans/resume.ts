@@ -18,6 +18,7 @@ import {
 import { CliError } from '../../model/errors.ts';
 import { isBlocking } from '../../model/finding.ts';
 import { isRiskCoveredBy, type Risk, toSavedRisks } from '../../model/risk.ts';
+import { RISK_TRAITS } from '../../model/risk-traits.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { buildDevicePlanInput, buildPlanFromSteps } from '../../plan/bigip/plan-device.ts';
 import { buildDeviceStep } from '../../plan/bigip/step.ts';
@@ -36,15 +37,6 @@ import { isNotConfigSave, measureSavedPlanProgress } from './progress.ts';
 import { getSavedChanges } from './site-plan.ts';
 import { requireNoConflictingBigipObjects } from './started-plan.ts';
 import { describePlanDependency, formatValueId, listModifiedValues } from './value-ids.ts';
-
-/** The risks of creating a route, which can take traffic away from a less specific route or from a routing protocol. */
-const NEW_ROUTE_RISKS: readonly Risk['id'][] = [
-  'wider-route-in-use',
-  'wider-route-unmonitored',
-  'dynamic-route-overridden',
-  'unknown-path-in-use',
-  'foreign-members-diverted',
-];
 
 /** @throws CliError (exit 1) if the site's name or desired state has changed since the plan was saved */
 export function requireUnchangedSiteFile(saved: SitePlanDocument, site: Site): void {
@@ -144,7 +136,7 @@ function planSavedChangesOnly(
   if (!simulatedRisks.every((risk) => isRiskCoveredBy(risk, currentPlan.risks))) return null;
   // `currentPlan` also has the risks of routes to new nodes, which are not created now. Risks of new routes therefore come from
   // `simulatedRisks`.
-  const comesFromNewRoute = ({ id }: Risk) => NEW_ROUTE_RISKS.includes(id);
+  const comesFromNewRoute = ({ id }: Risk) => RISK_TRAITS[id].comesFromNewRoute;
   const risks = [
     ...currentPlan.risks.filter((risk) => !comesFromNewRoute(risk)),
     ...simulatedRisks.filter(comesFromNewRoute),

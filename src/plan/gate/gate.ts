@@ -3,7 +3,8 @@
 
 import type { Change, Plan } from '../../model/change.ts';
 import { isBlocking } from '../../model/finding.ts';
-import { LIVE_TRAFFIC_RISKS, type Risk } from '../../model/risk.ts';
+import type { Risk } from '../../model/risk.ts';
+import { RISK_TRAITS } from '../../model/risk-traits.ts';
 import { listFailedProviders, type ObservedState } from '../../model/state.ts';
 import { provesPath } from '../../traffic/member-state.ts';
 import { listObservedHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '../bigip/ha-pair.ts';
@@ -158,16 +159,9 @@ function withholdChangesToObjectsAtRisk(
   });
 }
 
-/**
- * Returns whether a risk exists because pool members are up behind a route. Members without a monitor do not show that a path works, and
- * members that one unit reaches through a routing protocol do not show that the peer's static route is right.
- */
+/** Returns whether a risk exists because pool members are up behind a route. */
 function restsOnLiveMembers({ id, suspicion }: Risk): boolean {
-  if (id === 'dynamic-route-overridden' || id === 'unknown-path-in-use') return false;
-  if (suspicion) return suspicion.members.some(provesPath);
-  return (
-    LIVE_TRAFFIC_RISKS.includes(id) &&
-    id !== 'wider-route-unmonitored' &&
-    id !== 'foreign-members-diverted'
-  );
+  const { holdsPeer } = RISK_TRAITS[id];
+  if (holdsPeer === 'never') return false;
+  return suspicion ? suspicion.members.some(provesPath) : holdsPeer === 'always';
 }

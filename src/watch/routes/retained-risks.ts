@@ -5,11 +5,10 @@
 // All reconcilers share these risks, because the units of an HA group are planned separately while one of them is slow.
 
 import type { Plan } from '../../model/change.ts';
-import { LIVE_TRAFFIC_RISKS, type Risk, type RiskId } from '../../model/risk.ts';
+import type { Risk } from '../../model/risk.ts';
+import { RISK_TRAITS } from '../../model/risk-traits.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { listObservedHaPeers } from '../../plan/bigip/ha-pair.ts';
-
-const RETAINED_RISKS: readonly RiskId[] = ['unknown-path-in-use', 'foreign-members-diverted'];
 
 export class RetainedRisks {
   /** The risks to live traffic that reads have shown, by BIG-IP and risk. */
@@ -20,7 +19,7 @@ export class RetainedRisks {
    * they belong to an HA peer that is planned separately.
    */
   update(bigipNames: readonly string[], plan: Plan, observed: ObservedState): Risk[] {
-    const plannedRisks = plan.risks.filter(({ id }) => LIVE_TRAFFIC_RISKS.includes(id));
+    const plannedRisks = plan.risks.filter(({ id }) => RISK_TRAITS[id].cause === 'live-traffic');
     for (const risk of plannedRisks.filter(isShownByRead))
       this.#shownRisks.set(formatKey(risk), risk);
 
@@ -31,7 +30,10 @@ export class RetainedRisks {
       if (plannedKeys.has(key)) continue;
       if (!bigipNames.includes(risk.place)) {
         if (peerNames.includes(risk.place)) retainedRisks.push(risk);
-      } else if (RETAINED_RISKS.includes(risk.id) && isEvidenceUnreadable(risk, observed)) {
+      } else if (
+        RISK_TRAITS[risk.id].whileUnreadable === 'retained' &&
+        isEvidenceUnreadable(risk, observed)
+      ) {
         retainedRisks.push(risk);
       } else if (!isReplacedByUnknownPools(risk, plan)) {
         this.#shownRisks.delete(key);
@@ -59,5 +61,5 @@ function isEvidenceUnreadable({ id, place }: Risk, observed: ObservedState): boo
   if (bigip?.state !== 'read' || bigip.value.poolsUnknownBecause !== undefined) return true;
   const areEndpointsUnreadable =
     typeof observed.serviceSlices === 'string' || observed.nodes.state !== 'read';
-  return id === 'foreign-members-diverted' && areEndpointsUnreadable;
+  return RISK_TRAITS[id].evidence === 'pools-and-slices' && areEndpointsUnreadable;
 }

@@ -1,5 +1,5 @@
 import type { PoolMember } from '../../model/bigip/objects.ts';
-import { LIVE_TRAFFIC_RISKS } from '../../model/risk.ts';
+import { listRisksWith, RISK_TRAITS } from '../../model/risk-traits.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { createOverlapTest, parseRange } from '../../net/overlap.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
@@ -145,7 +145,8 @@ export class RouteEvidence {
 
   /** Schedules the polls that notice when a withheld change becomes safe. A failed read is not polled, because the reconciler retries it. */
   schedulePolls(units: readonly RoutedUnit[], decision: WriteDecision, observed: ObservedState) {
-    this.#withheldSubnets = new Set(listWithheldSubnets(decision, LIVE_TRAFFIC_RISKS));
+    const liveTrafficRisks = listRisksWith('cause', 'live-traffic');
+    this.#withheldSubnets = new Set(listWithheldSubnets(decision, liveTrafficRisks));
     this.#isHoldingBackChange =
       this.#withheldSubnets.size > 0 ||
       listSuspicions(decision).length > 0 ||
@@ -163,17 +164,13 @@ export class RouteEvidence {
     decision: WriteDecision,
     observed: ObservedState,
   ): void {
-    // The pods behind a redirection have probably moved, so their members should go down soon. Another path may work for months.
-    const redirectedSubnets = listSubnetsWithheldOnlyBy(decision, ['members-redirected']);
-    const slowdown = redirectedSubnets.length > 0 ? 1 : OTHER_PATH_SLOWDOWN;
-    const subnets =
-      redirectedSubnets.length > 0
-        ? redirectedSubnets
-        : listSubnetsWithheldOnlyBy(decision, [
-            'wider-route-in-use',
-            'dynamic-route-overridden',
-            'unknown-path-in-use',
-          ]);
+    const urgentSubnets = listSubnetsWithheldOnlyBy(decision, listRisksWith('poll', 'members'));
+    const slowSubnets = listSubnetsWithheldOnlyBy(
+      decision,
+      listRisksWith('poll', 'members-slowly'),
+    );
+    const slowdown = urgentSubnets.length > 0 ? 1 : OTHER_PATH_SLOWDOWN;
+    const subnets = urgentSubnets.length > 0 ? urgentSubnets : slowSubnets;
 
     const { site } = this.session.watched;
     const subnetByMember = new Map<PoolMember, string>();
@@ -194,7 +191,7 @@ export class RouteEvidence {
   /** While a pool member keeps a guard in force, it is enough to poll that member. Without a monitor result, any pool or pod may decide. */
   private pollEvidenceOfGuards({ name, pools }: RoutedUnit, decision: WriteDecision): void {
     const suspicions = listSuspicions(decision).filter(
-      ({ riskId, reason }) => reason !== 'not-read' && !LIVE_TRAFFIC_RISKS.includes(riskId),
+      ({ riskId, reason }) => reason !== 'not-read' && RISK_TRAITS[riskId].poll === 'suspicion',
     );
     const read = () => pools.readAll().then(() => this.slices.poll());
     const polledMembers = suspicions
@@ -214,7 +211,7 @@ export class RouteEvidence {
 
   /** Foreign members have no monitor result to watch. Their risk ends if they leave their pools, or appear in the EndpointSlices. */
   private pollForeignMembers(unit: RoutedUnit, decision: WriteDecision): void {
-    const subnets = listWithheldSubnets(decision, ['foreign-members-diverted']);
+    const subnets = listWithheldSubnets(decision, listRisksWith('poll', 'pools-and-slices'));
     const read = () => this.readPoolsInSubnets(unit, subnets).then(() => this.slices.poll());
     unit.pools.schedule(
       'foreign-members',
