@@ -17,15 +17,8 @@ import type { BigipProvider } from '../providers/bigip/provider.ts';
 import type { Condition } from './log.ts';
 import { POOLS_NOT_REQUESTED } from './pools/pool-cache.ts';
 import { PoolReader } from './pools/pool-reader.ts';
-import {
-  attemptRead,
-  RETRY_INTERVAL_MS,
-  type Reconciler,
-  type RoundResult,
-  type WatchSession,
-} from './session.ts';
-
-const SAVE_INTERVAL_MS = 60_000;
+import { attemptRead, type Reconciler, type RoundResult, type WatchSession } from './session.ts';
+import { RETRY_INTERVAL_MS, SAVE_INTERVAL_MS } from './timing.ts';
 
 const MAX_SINGLE_ROUTE_READS = 10;
 
@@ -143,7 +136,6 @@ export class BigipPoller implements Reconciler {
     return this.lastPollAt + this.#pollIntervalMs - this.session.clock.monotonicMs();
   }
 
-  /** A save takes seconds and a busy cluster changes constantly, so the configuration is saved at most once a minute. */
   private getTimeUntilSaveMs(): number {
     const { service, clock } = this.session;
     if (service.unsavedChanges.getStartTime(this.name) === undefined)

@@ -3,14 +3,9 @@
 
 import { getKnownNodes } from '../model/state.ts';
 import type { WatchSession } from './session.ts';
+import { MAX_POSTPONEMENT_MS, QUIET_PERIOD_MS } from './timing.ts';
 
 const LARGE_CLUSTER_NODE_COUNT = 250;
-
-/** A burst of changes counts as finished after this long without one. */
-export const QUIET_PERIOD_MS = 5_000;
-
-/** The nodes of a large cluster may never stop changing, so the work waits at most this long. */
-const MAX_WAIT_MS = 30_000;
 
 /** Decides when one kind of work on the whole cluster may run. Its first run never waits. */
 export class Postponement {
@@ -23,7 +18,10 @@ export class Postponement {
   get remainingMs(): number {
     if (this.#waitingSince === null) return Number.POSITIVE_INFINITY;
     const { leaseVersionAt, clock } = this.session;
-    const dueAt = Math.min(leaseVersionAt + QUIET_PERIOD_MS, this.#waitingSince + MAX_WAIT_MS);
+    const dueAt = Math.min(
+      leaseVersionAt + QUIET_PERIOD_MS,
+      this.#waitingSince + MAX_POSTPONEMENT_MS,
+    );
     return dueAt - clock.monotonicMs();
   }
 

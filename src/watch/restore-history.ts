@@ -1,8 +1,8 @@
 import type { Clock } from '../util/clock.ts';
 import { groupBy } from '../util/group-by.ts';
+import { RESTORE_WINDOW_MS } from './timing.ts';
 
 const MAX_RESTORES_IN_WINDOW = 3;
-const WINDOW_MS = 600_000;
 
 /** Counts how often `watch` has restored each object. Three restores to the same value in ten minutes mean that another client keeps changing the object. */
 export class RestoreHistory {
@@ -22,7 +22,7 @@ export class RestoreHistory {
 
   /** Lists the objects that were restored three times in ten minutes, because another client keeps changing them. */
   listRepeatedlyRestored(): string[] {
-    const windowStart = this.clock.monotonicMs() - WINDOW_MS;
+    const windowStart = this.clock.monotonicMs() - RESTORE_WINDOW_MS;
     this.#restores = this.#restores.filter(({ at }) => at > windowStart);
 
     return [...groupBy(this.#restores, ({ key }) => key).values()]

@@ -22,13 +22,8 @@ import { NodeHistory } from './nodes/node-history.ts';
 import type { WatchedSite, WatchService } from './service.ts';
 import type { WatchMetrics } from './status/metrics.ts';
 import { WithheldCounts } from './status/withheld-counts.ts';
+import { RESYNC_INTERVAL_MS, RETRY_INTERVAL_MS } from './timing.ts';
 import { WatchWriter } from './writer.ts';
-
-/** A reconciler runs at this interval if no event triggers it. */
-export const RESYNC_INTERVAL_MS = 60_000;
-
-/** Failed or incomplete work is retried after this delay. */
-export const RETRY_INTERVAL_MS = 2_000;
 
 export interface RoundResult {
   /** Lists every current problem of the reconciler, and replaces the conditions of its previous round. */

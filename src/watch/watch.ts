@@ -26,9 +26,10 @@ import { RouteReconciler } from './routes/route-reconciler.ts';
 import { RoutedUnit } from './routes/routed-unit.ts';
 import { limitWaitForFirstReads } from './routes/slow-units.ts';
 import type { WatchedSite, WatchService } from './service.ts';
-import { RETRY_INTERVAL_MS, type Reconciler, WatchSession } from './session.ts';
+import { type Reconciler, WatchSession } from './session.ts';
 import { serveStatusEndpoints } from './status/health.ts';
 import { createWatchMetrics } from './status/metrics.ts';
+import { RETRY_INTERVAL_MS } from './timing.ts';
 import { UnsavedChanges } from './unsaved-changes.ts';
 import { WritePause } from './write-pause.ts';
 

@@ -13,14 +13,15 @@ import {
 import type { TunnelBigIp } from '../../site/site.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import type { Condition } from '../log.ts';
-import { MEMBER_POLL_INTERVAL_MS, type ReadTimes } from '../pools/pool-reader.ts';
-import { attemptRead, RESYNC_INTERVAL_MS, type WatchSession } from '../session.ts';
+import type { ReadTimes } from '../pools/pool-reader.ts';
+import { attemptRead, type WatchSession } from '../session.ts';
+import {
+  FIRST_READ_TIMEOUT_MS,
+  MEMBER_POLL_INTERVAL_MS,
+  OUTAGE_TOLERANCE_MS,
+  RESYNC_INTERVAL_MS,
+} from '../timing.ts';
 import { ListedVtepChanges } from './listed-vtep-changes.ts';
-
-/** A BIG-IP counts as unreadable if its first read takes longer than this. */
-const FIRST_READ_TIMEOUT_MS = 5_000;
-/** Members that were up still count during an outage of this length, such as a restart of the BIG-IP's REST service. */
-const OUTAGE_TOLERANCE_MS = 60_000;
 
 /** A BIG-IP with all its pools, from a read that started after the differences were found. */
 interface Evidence {

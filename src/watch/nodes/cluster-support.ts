@@ -8,9 +8,7 @@ import { checkAzureRouteTable } from '../../plan/nodes/azure-route-table.ts';
 import type { KubernetesProvider } from '../../providers/kubernetes/provider.ts';
 import type { Condition } from '../log.ts';
 import type { Reconciler, RoundResult, WatchSession } from '../session.ts';
-
-/** Checking whether the cluster is supported reads all Nodes, so the check runs at most once in this interval. */
-const RECHECK_INTERVAL_MS = 300_000;
+import { SUPPORT_CHECK_INTERVAL_MS } from '../timing.ts';
 
 /**
  * Reports a cluster that `apply` rejects as unsupported, and decides whether `watch` may write routes to its pods.
@@ -74,7 +72,8 @@ export class ClusterSupportMonitor implements Reconciler {
 
   private isClusterCheckDue(isBeforeWrite: boolean): boolean {
     if (this.#lastReadAt === null) return true;
-    const isOutdated = this.session.clock.monotonicMs() - this.#lastReadAt >= RECHECK_INTERVAL_MS;
+    const isOutdated =
+      this.session.clock.monotonicMs() - this.#lastReadAt >= SUPPORT_CHECK_INTERVAL_MS;
     return isOutdated && (isBeforeWrite || this.#verdict?.isCertain === true);
   }
 

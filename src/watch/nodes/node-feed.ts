@@ -12,9 +12,7 @@ import {
 } from '../../providers/kubernetes/watch-nodes.ts';
 import { indexAddressesBySubnet } from '../leases/lease-history.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
-
-/** For this long after an event, the connection to the API server is assumed to work. */
-const CONNECTION_TRUST_MS = 2_000;
+import { FRESHNESS_MS } from '../timing.ts';
 
 /** Watches the cluster's Nodes, and publishes them to the session. */
 export class NodeFeed {
@@ -53,7 +51,7 @@ export class NodeFeed {
    */
   async isCurrent(subnets: ReadonlySet<string>): Promise<boolean> {
     if (this.#isRestarting) return false;
-    if (this.session.clock.monotonicMs() - this.#lastEventAt < CONNECTION_TRUST_MS) return true;
+    if (this.session.clock.monotonicMs() - this.#lastEventAt < FRESHNESS_MS) return true;
     const listed = await attemptRead(this.provider);
     if (listed.state !== 'read') return this.haveChangedInEvents(subnets);
 

@@ -5,9 +5,7 @@ import { formatSubnet } from '../../net/address.ts';
 import type { NodeWatchEvent } from '../../providers/kubernetes/watch-nodes.ts';
 import type { Clock } from '../../util/clock.ts';
 import { listNodeAddresses } from '../routes/stale-routes.ts';
-
-/** Kubernetes marks an unresponsive Node as NotReady within 50 seconds. Until then, a dead Node from a restored etcd snapshot looks Ready. */
-const READY_CONFIRMATION_MS = 60_000;
+import { READY_CONFIRMATION_MS } from '../timing.ts';
 
 /**
  * Remembers whether each change of a Node arrived as a watch event or in a full list of Nodes. Only events are trusted at once, because a list

@@ -1,7 +1,5 @@
 import type { WatchSession } from '../session.ts';
-
-/** An optional read delays a decision by at most this long. */
-const PATIENCE_MS = 1_000;
+import { OPTIONAL_READ_PATIENCE_MS } from '../timing.ts';
 
 /** Holds data that `watch` can do without, such as Services. A slow read continues in the background, and serves later decisions. */
 export class OptionalRead<T> {
@@ -15,7 +13,7 @@ export class OptionalRead<T> {
   /** Starts a read unless one is in progress, and waits briefly for its result. */
   async refresh(read: () => Promise<T | null>): Promise<void> {
     if (this.session.hasEnded) return;
-    this.#wait ??= this.session.waitForRead(this.storeResult(read()), PATIENCE_MS);
+    this.#wait ??= this.session.waitForRead(this.storeResult(read()), OPTIONAL_READ_PATIENCE_MS);
     await this.#wait;
   }
 

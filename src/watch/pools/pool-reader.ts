@@ -6,12 +6,10 @@ import { CliError } from '../../model/errors.ts';
 import { getObservedDevice, type ReadResult } from '../../model/state.ts';
 import type { BigipProvider } from '../../providers/bigip/provider.ts';
 import { groupBy } from '../../util/group-by.ts';
-import { attemptRead, RESYNC_INTERVAL_MS, type WatchSession } from '../session.ts';
+import { attemptRead, type WatchSession } from '../session.ts';
+import { RESYNC_INTERVAL_MS } from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
 import { POOLS_NOT_REQUESTED, PoolCache } from './pool-cache.ts';
-
-/** The interval for polling the pool members that hold back a change. */
-export const MEMBER_POLL_INTERVAL_MS = 4_000;
 
 /** The interval between reads of all pools is at least this many times a read's duration, so a BIG-IP spends at most 5% of its time on them. */
 const PERIOD_PER_READ_DURATION = 20;

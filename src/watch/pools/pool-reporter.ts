@@ -6,6 +6,7 @@ import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import type { WatchSession } from '../session.ts';
+import { MIN_RESULT_LIFETIME_MS } from '../timing.ts';
 import { LastSlices } from './last-slices.ts';
 import { logNodeChanges, logPoolChanges } from './outage-log.ts';
 import { addPools, mayOmitPartitions } from './pool-cache.ts';
@@ -15,9 +16,6 @@ import { NOT_CONNECTED, type SliceReader, type SliceState } from './slice-reader
 
 /** A read of the pools stays valid for this many read intervals, so that one or two failed reads do not clear a firing alert. */
 const PERIODS_UNTIL_OUTDATED = 3;
-
-/** A read of the pools stays valid for at least this long, so that an alert keeps firing while writes and saves delay the next read. */
-const MIN_RESULT_LIFETIME_MS = 180_000;
 
 /** The result of one successful periodic read of a BIG-IP's pools. */
 interface PoolReading {

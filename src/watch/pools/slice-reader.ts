@@ -2,13 +2,8 @@ import { getKubernetesProvider } from '../../engine/providers.ts';
 import type { CisDeployment } from '../../model/cis.ts';
 import { getKnownNodes, type ObservedState, type ReadResult } from '../../model/state.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
+import { CIS_POLL_INTERVAL_MS, DEPLOYMENT_READ_INTERVAL_MS, FRESHNESS_MS } from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
-
-/** BIG-IPs whose pools are polled within this time of each other, such as an HA pair, share one read of the EndpointSlices. */
-const SHARED_READ_WINDOW_MS = 2_000;
-const DEPLOYMENT_READ_INTERVAL_MS = 600_000;
-/** Once a CIS has been found, polls read the Deployments this often, to notice when it stops. */
-const CIS_POLL_INTERVAL_MS = 120_000;
 
 export type SliceState = Pick<ObservedState, 'serviceSlices' | 'services' | 'cisDeployments'>;
 
@@ -34,7 +29,7 @@ export class SliceReader {
   poll(): Promise<SliceState> {
     const now = this.session.clock.monotonicMs();
     if (now >= this.#sharedRead.expiresAt && !this.session.hasEnded)
-      this.#sharedRead = { state: this.read(), expiresAt: now + SHARED_READ_WINDOW_MS };
+      this.#sharedRead = { state: this.read(), expiresAt: now + FRESHNESS_MS };
     return this.#sharedRead.state;
   }
 

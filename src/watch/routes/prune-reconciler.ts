@@ -10,14 +10,8 @@ import type { ClusterSupportMonitor } from '../nodes/cluster-support.ts';
 import { addPools } from '../pools/pool-cache.ts';
 import type { SliceReader } from '../pools/slice-reader.ts';
 import { suggestApplyIfMostRoutesAreStale } from '../route-conditions.ts';
-import {
-  attemptRead,
-  RESYNC_INTERVAL_MS,
-  RETRY_INTERVAL_MS,
-  type Reconciler,
-  type RoundResult,
-  type WatchSession,
-} from '../session.ts';
+import { attemptRead, type Reconciler, type RoundResult, type WatchSession } from '../session.ts';
+import { FRESHNESS_MS, RESYNC_INTERVAL_MS, RETRY_INTERVAL_MS } from '../timing.ts';
 import { describeTaskFailure, findWriteError } from '../writer.ts';
 import { decidePruning, type PruneObjection } from './prune-policy.ts';
 import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
@@ -143,7 +137,7 @@ export class PruneReconciler implements Reconciler {
     const pollers = units.map(({ poller }) => poller);
     await Promise.all(pollers.map((poller) => poller.waitUntilIdle()));
     const conditions = await runExclusivelyOnAll(pollers, async () => {
-      const areReadsOutdated = session.clock.monotonicMs() - readAt > RETRY_INTERVAL_MS;
+      const areReadsOutdated = session.clock.monotonicMs() - readAt > FRESHNESS_MS;
       return areReadsOutdated ? null : this.pruneGroup(units, roundStartedAt);
     });
     return conditions ?? (session.hasEnded ? [] : this.readAndPruneGroup(units, roundStartedAt));

@@ -1,7 +1,5 @@
 import type { Clock } from '../../util/clock.ts';
-
-const FIRST_DELAY_MS = 2_000;
-const MAX_DELAY_MS = 30_000;
+import { MAX_RETRY_INTERVAL_MS, RETRY_INTERVAL_MS } from '../timing.ts';
 
 /**
  * Delays the repetition of a failed or reverted write, with exponential backoff. Every read wakes the reconcilers, so such a write would
@@ -27,7 +25,9 @@ export class RetryBackoff {
   recordAttempt(workId: string): void {
     const previous = this.#lastAttempt;
     const delayMs =
-      previous?.workId === workId ? Math.min(previous.delayMs * 2, MAX_DELAY_MS) : FIRST_DELAY_MS;
+      previous?.workId === workId
+        ? Math.min(previous.delayMs * 2, MAX_RETRY_INTERVAL_MS)
+        : RETRY_INTERVAL_MS;
     this.#lastAttempt = { workId, at: this.clock.monotonicMs(), delayMs };
   }
 

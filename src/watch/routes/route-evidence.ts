@@ -5,13 +5,17 @@ import { createOverlapTest, parseRange } from '../../net/overlap.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { isUntested, provesPath } from '../../traffic/member-state.ts';
 import { addPools, hasMemberIn, mayOmitPartitions } from '../pools/pool-cache.ts';
-import {
-  getPoolReadPeriodMs,
-  MEMBER_POLL_INTERVAL_MS,
-  type ReadTimes,
-} from '../pools/pool-reader.ts';
+import { getPoolReadPeriodMs, type ReadTimes } from '../pools/pool-reader.ts';
 import type { SliceReader } from '../pools/slice-reader.ts';
-import { RESYNC_INTERVAL_MS, type WatchSession } from '../session.ts';
+import type { WatchSession } from '../session.ts';
+import {
+  FULL_READ_INTERVAL_MS,
+  MEMBER_POLL_INTERVAL_MS,
+  MEMBER_POLL_MS_PER_POOL,
+  RESYNC_INTERVAL_MS,
+  SLICE_READ_PATIENCE_MS,
+  SLOW_BIGIP_PATIENCE_MS,
+} from '../timing.ts';
 import type { JoinedSubnets } from './joined-subnets.ts';
 import {
   groupSiteMembersBySubnet,
@@ -25,16 +29,8 @@ import {
 import type { RoutedUnit } from './routed-unit.ts';
 import type { PeerPatience } from './slow-units.ts';
 
-/** The interval for polling pool members is at least this long for each polled pool, which limits the load on the BIG-IP. */
-const MEMBER_POLL_MS_PER_POOL = 500;
 /** Members that are up through a wider route or a routing protocol are polled this many times less often. */
 const OTHER_PATH_SLOWDOWN = 5;
-/** The shortest interval for polling pools together with all EndpointSlices. It lets `watch` notice within 10 seconds that a risk has ended. */
-const FULL_READ_INTERVAL_MS = 8_000;
-/** After reads of the EndpointSlices have failed for this long, the gate decides without them, so that a repair does not wait for ever. */
-const SLICE_READ_PATIENCE_MS = 10_000;
-/** A change that the gate allows with unreadable pools waits at most this long for them. */
-const POOL_READ_PATIENCE_MS = 8_000;
 
 /** Supplies the pools and EndpointSlices for the route decisions of an HA group, and has them polled while they hold back a change. */
 export class RouteEvidence {
@@ -86,7 +82,7 @@ export class RouteEvidence {
     // These reads take the place of the next poll of all pools.
     for (const { pools } of units) pools.schedule('guard-evidence', null);
     const readableUnits = this.selectReadable(units);
-    const timeLimitMs = requiresSuccessfulRead(decision) ? undefined : POOL_READ_PATIENCE_MS;
+    const timeLimitMs = requiresSuccessfulRead(decision) ? undefined : SLOW_BIGIP_PATIENCE_MS;
     const readAllPools = () =>
       this.patience.runOnAll(readableUnits, ({ pools }) => pools.readAll(timeLimitMs));
     const needsSlices = listSuspicions(decision).length > 0;

@@ -7,6 +7,7 @@ import type { SliceReader } from '../pools/slice-reader.ts';
 import { Postponement } from '../postponement.ts';
 import { describeWithheldChanges } from '../route-conditions.ts';
 import type { Reconciler, RoundResult, WatchSession } from '../session.ts';
+import { MAX_CATCH_UP_MS } from '../timing.ts';
 import { JoinedSubnets } from './joined-subnets.ts';
 import type { RetainedRisks } from './retained-risks.ts';
 import { areRoutesMaintainedByCis, listUnchangedRoutesInSubnets } from './route-decision.ts';
@@ -17,7 +18,6 @@ import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
 import {
   listUnitsWithTimedOutWrite,
   logSlowUnit,
-  MAX_CATCH_UP_MS,
   PeerPatience,
   SlowUnitsError,
 } from './slow-units.ts';

@@ -6,13 +6,8 @@ import type { WriteResult } from '../../model/state.ts';
 import { mayHaveUnreadStandby } from '../../plan/bigip/ha-pair.ts';
 import { DeviceError } from '../../providers/bigip/errors.ts';
 import type { WatchSession } from '../session.ts';
+import { SLOW_BIGIP_PATIENCE_MS } from '../timing.ts';
 import type { RoutedUnit } from './routed-unit.ts';
-
-/** How long a unit waits for its peer. That leaves two seconds to read and write the unit itself within ten. */
-const PEER_PATIENCE_MS = 8_000;
-
-/** A unit returns to its group after this long, even with changes that fail or are withheld. If it is still slow, it leaves again. */
-export const MAX_CATCH_UP_MS = 300_000;
 
 /** Ends the round of an HA group, so that it can be repeated without the slow units. */
 export class SlowUnitsError extends Error {
@@ -23,7 +18,7 @@ export class SlowUnitsError extends Error {
 
 /** Limits how long the units of a group wait for each other in one round. */
 export class PeerPatience {
-  #remainingMs = PEER_PATIENCE_MS;
+  #remainingMs = SLOW_BIGIP_PATIENCE_MS;
   #hasRunInGroup = false;
 
   constructor(readonly session: WatchSession) {}
@@ -32,8 +27,8 @@ export class PeerPatience {
   startRound(units: readonly RoutedUnit[]): void {
     const firstReadTimes = units.map(({ poller }) => poller.firstPollAt);
     const lagMs = Math.max(...firstReadTimes) - Math.min(...firstReadTimes);
-    const hasWaited = !this.#hasRunInGroup && lagMs < PEER_PATIENCE_MS;
-    this.#remainingMs = PEER_PATIENCE_MS - (hasWaited ? lagMs : 0);
+    const hasWaited = !this.#hasRunInGroup && lagMs < SLOW_BIGIP_PATIENCE_MS;
+    this.#remainingMs = SLOW_BIGIP_PATIENCE_MS - (hasWaited ? lagMs : 0);
     this.#hasRunInGroup ||= units.length > 1;
   }
 
@@ -83,7 +78,7 @@ export function limitWaitForFirstReads(session: WatchSession): void {
       cancelTimer = undefined;
       return;
     }
-    cancelTimer ??= session.clock.startTimer(PEER_PATIENCE_MS, () =>
+    cancelTimer ??= session.clock.startTimer(SLOW_BIGIP_PATIENCE_MS, () =>
       markPendingBigipsAsFailed(session),
     );
   });

@@ -1,17 +1,14 @@
 /** Limits how much time `watch` spends on the checks of `doctor`, which take seconds with thousands of nodes. */
-import { QUIET_PERIOD_MS } from '../postponement.ts';
 import type { WatchSession } from '../session.ts';
+import {
+  MAX_PAUSE_UNTIL_IN_SYNC_MS,
+  PAGE_VISIT_TIMEOUT_MS,
+  QUIET_PERIOD_MS,
+  REEVALUATION_INTERVAL_MS,
+} from '../timing.ts';
 
 /** The pause after the checks is their duration times one of these factors, so that they rarely delay the reconcilers. */
 const PAUSE_FACTOR = { withVisitor: 20, withoutVisitor: 100 };
-
-/** The status page counts as being viewed for this long after its last request. */
-const PAGE_VISIT_TIMEOUT_MS = 600_000;
-
-/** `watch` logs "In sync" only after the checks have run. If the site may have just converged, they wait at most this long. */
-const MAX_PAUSE_UNTIL_IN_SYNC_MS = 5_000;
-
-const REEVALUATION_INTERVAL_MS = 250;
 
 /**
  * Waits until the checks may run again. The wait gets shorter if a user opens the status page, or if the writes have finished. It ends

@@ -1,0 +1,66 @@
+// The fixed intervals and time limits of `watch`.
+
+// Reconciling
+
+/** A reconciler runs at this interval if no event triggers it. */
+export const RESYNC_INTERVAL_MS = 60_000;
+/** Failed or incomplete work is first retried after this delay, which avoids a tight loop. */
+export const RETRY_INTERVAL_MS = 2_000;
+/** The backoff of a failing write stops growing here, so that a repaired BIG-IP soon gets its routes. */
+export const MAX_RETRY_INTERVAL_MS = 30_000;
+/** A save takes seconds and a busy cluster changes constantly, so a BIG-IP is saved at most once in this interval. */
+export const SAVE_INTERVAL_MS = 60_000;
+/** Repeated restores of one object within this time mean that another client keeps changing the object. */
+export const RESTORE_WINDOW_MS = 600_000;
+/** A slow unit returns to its HA group after this long, even with changes that fail or are withheld. If it is still slow, it leaves again. */
+export const MAX_CATCH_UP_MS = 300_000;
+
+// Waiting for reads
+
+/** A write waits this long for an HA peer, or for pools that it can do without. That leaves two seconds to finish within ten. */
+export const SLOW_BIGIP_PATIENCE_MS = 8_000;
+/** After reads of the EndpointSlices have failed for this long, the gate decides without them, so that a repair does not wait for ever. */
+export const SLICE_READ_PATIENCE_MS = 10_000;
+/** Node annotations wait this long for the first read of a BIG-IP, so that a silent BIG-IP does not block them. */
+export const FIRST_READ_TIMEOUT_MS = 5_000;
+/** An optional read delays a decision by at most this long. */
+export const OPTIONAL_READ_PATIENCE_MS = 1_000;
+
+// Trusting what was read
+
+/** A read or an event counts as current for this long, which saves repeating the read, for example for the HA peer. */
+export const FRESHNESS_MS = 2_000;
+/** Kubernetes marks an unresponsive Node as NotReady within 50 seconds. Until then, a dead Node from a restored etcd snapshot looks Ready. */
+export const READY_CONFIRMATION_MS = 60_000;
+/** Members that were up still count during an outage of this length, such as a restart of the BIG-IP's REST service. */
+export const OUTAGE_TOLERANCE_MS = 60_000;
+/** A read of the pools stays valid for at least this long, so that an alert keeps firing while writes and saves delay the next read. */
+export const MIN_RESULT_LIFETIME_MS = 180_000;
+
+// Polling
+
+/** The pool members that hold back a change are polled this often, so that the change follows within seconds once they are down. */
+export const MEMBER_POLL_INTERVAL_MS = 4_000;
+/** The interval for polling pool members is at least this long for each polled pool, which limits the load on the BIG-IP. */
+export const MEMBER_POLL_MS_PER_POOL = 500;
+/** The shortest interval for polling pools together with all EndpointSlices. It lets `watch` notice within 10 seconds that a risk has ended. */
+export const FULL_READ_INTERVAL_MS = 8_000;
+/** The Deployments are searched for a CIS only this often, because they rarely change. */
+export const DEPLOYMENT_READ_INTERVAL_MS = 600_000;
+/** Once a CIS has been found, polls read the Deployments this often, to notice when it stops. */
+export const CIS_POLL_INTERVAL_MS = 120_000;
+/** Checking whether the cluster is supported reads all Nodes, so the check runs at most once in this interval. */
+export const SUPPORT_CHECK_INTERVAL_MS = 300_000;
+
+// Work on the whole cluster, such as the diagnosis
+
+/** A burst of changes counts as finished after this long without one. */
+export const QUIET_PERIOD_MS = 5_000;
+/** The nodes of a large cluster may never stop changing, so the work waits at most this long. */
+export const MAX_POSTPONEMENT_MS = 30_000;
+/** The status page counts as being viewed, and is updated more often, for this long after its last request. */
+export const PAGE_VISIT_TIMEOUT_MS = 600_000;
+/** `watch` logs "In sync" only after the checks have run. If the site may have just converged, they wait at most this long. */
+export const MAX_PAUSE_UNTIL_IN_SYNC_MS = 5_000;
+/** The pause after a diagnosis is recalculated this often, because a visit to the status page shortens it without an event. */
+export const REEVALUATION_INTERVAL_MS = 250;
