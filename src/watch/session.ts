@@ -15,10 +15,10 @@ import {
 } from '../model/state.ts';
 import type { Clock } from '../util/clock.ts';
 import { ChangeExplainer } from './changes/change-explainer.ts';
-import { LeaseHistory } from './leases/lease-history.ts';
+import { recordHolders } from './ledger/holders.ts';
+import { Ledger } from './ledger/ledger.ts';
 import type { Condition } from './log.ts';
 import { ClusterSelection } from './nodes/cluster-selection.ts';
-import { NodeHistory } from './nodes/node-history.ts';
 import type { WatchedSite, WatchService } from './service.ts';
 import type { WatchMetrics } from './status/metrics.ts';
 import { WithheldCounts } from './status/withheld-counts.ts';
@@ -60,11 +60,10 @@ export class WatchSession {
   leaseVersionAt = Number.NEGATIVE_INFINITY;
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);
-  readonly nodeHistory: NodeHistory;
   readonly changeExplainer: ChangeExplainer;
   readonly withheldCounts: WithheldCounts;
-  /** Must be updated before the observed state, so that no plan sees a change of the leases without its origin. */
-  readonly leaseHistory = new LeaseHistory();
+  /** Record a list or an event here before updating the observed state, so that no plan sees a change of the leases without its origin. */
+  readonly ledger: Ledger;
   /** Aborting this controller wakes every reconciler that is waiting for a change of the observed state. */
   #wakeUp = createWakeUpController();
   /** Holds the error of each system (etcd, Kubernetes or a BIG-IP) that is currently unreachable. */
@@ -86,8 +85,8 @@ export class WatchSession {
       bigips: new Map([...bigips].map(([name, slot]) => [name, chooseInitialResult(slot)])),
       pods: null,
     };
-    this.nodeHistory = new NodeHistory(service.runtime.clock);
-    this.changeExplainer = new ChangeExplainer(watched.site);
+    this.ledger = new Ledger(watched.site, service.runtime.clock);
+    this.changeExplainer = new ChangeExplainer(this.ledger);
     this.withheldCounts = new WithheldCounts(service.metrics.withheldChanges);
 
     service.conditions.reset();
@@ -117,12 +116,13 @@ export class WatchSession {
 
   /** Merges an update into the observed state and wakes all reconcilers. An empty update only wakes them. */
   updateObserved(update: Partial<ObservedState>): void {
-    this.observed = { ...this.observed, ...update, leaseEvents: this.leaseHistory.events };
+    this.observed = { ...this.observed, ...update, leaseEvents: this.ledger.events };
     if (update.etcd || update.nodes) {
       this.leaseVersion++;
       this.leaseVersionAt = this.clock.monotonicMs();
     }
     if (update.etcd) this.lastLeaseChangeAt = this.clock.monotonicMs();
+    recordHolders(this.ledger, this.observed);
     this.changeExplainer.update(this.observed);
     for (const listener of this.#observedChangeListeners) listener();
     this.#wakeUp.abort();

@@ -12,6 +12,7 @@ import type { Diagnoser } from './diagnoser.ts';
 import { DiagnosisLoop } from './diagnosis-loop.ts';
 import { checkEmptyPrefix, checkUnreadableSubnetKeys } from './leases/etcd-conditions.ts';
 import { LeaseReconciler } from './leases/lease-reconciler.ts';
+import { recordLeases } from './ledger/origins.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
 import { ClusterSupportMonitor } from './nodes/cluster-support.ts';
 import { NodeFeed } from './nodes/node-feed.ts';
@@ -21,7 +22,6 @@ import { PoolMonitor } from './pools/pool-monitor.ts';
 import { SliceReader } from './pools/slice-reader.ts';
 import { RestoreHistory } from './restore-history.ts';
 import { PruneReconciler } from './routes/prune-reconciler.ts';
-import { RetainedRisks } from './routes/retained-risks.ts';
 import { RouteReconciler } from './routes/route-reconciler.ts';
 import { RoutedUnit } from './routes/routed-unit.ts';
 import { limitWaitForFirstReads } from './routes/slow-units.ts';
@@ -232,11 +232,10 @@ function createRouteReconcilers(
   const units = pollers
     .filter(({ name }) => routedNames.includes(name))
     .map((poller) => new RoutedUnit(session, poller));
-  const risks = new RetainedRisks();
   const { pruneAfterMs } = session.service;
   return [
     ...units.map(
-      (unit) => new RouteReconciler(session, unit, units, clusterSupport, nodeFeed, slices, risks),
+      (unit) => new RouteReconciler(session, unit, units, clusterSupport, nodeFeed, slices),
     ),
     ...(pruneAfterMs === undefined
       ? []
@@ -287,8 +286,7 @@ async function consumeEtcdUpdates(etcd: EtcdProvider, session: WatchSession): Pr
 
     const { etcd: previous } = session.observed;
     const knownLeases = previous.state === 'read' ? previous.value.keys.leases : [];
-    if (result.isFromEvent) session.leaseHistory.recordEvent(knownLeases, keys.leases);
-    else session.leaseHistory.recordList(knownLeases, keys.leases);
+    recordLeases(session.ledger, result.isFromEvent ? 'event' : 'list', knownLeases, keys.leases);
     session.updateObserved({ etcd: result });
   }
 }

@@ -2,9 +2,9 @@
 // the later event counts. Nothing here does I/O.
 
 import type { Change } from '../../model/change.ts';
+import type { SubnetHolder } from '../ledger/ledger.ts';
 import type { Cause } from './explanation.ts';
 import { type ObjectRecord, replacesOwnWrite } from './object-history.ts';
-import type { SubnetHolder } from './subnet-holders.ts';
 
 /** An event in the cluster that would explain a change, with the version of the observed state that first showed it. */
 export interface ClusterEvent {

@@ -15,9 +15,9 @@ import type { KubeNode } from '../../model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { findPodSubnet } from '../../plan/bigip/routes/route-steps.ts';
 import { findNodeNamesByLease } from '../../plan/nodes/node-names.ts';
-import type { Site } from '../../site/site.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { ownValue } from '../../util/json-object.ts';
+import type { Ledger, SubnetHolder } from '../ledger/ledger.ts';
 import {
   type ClusterEvent,
   findArrival,
@@ -28,17 +28,13 @@ import {
 import { DeviceHistory } from './device-history.ts';
 import { type Explanation, getFdbRecordMac, getText } from './explanation.ts';
 import { ObjectHistory } from './object-history.ts';
-import { type SubnetHolder, SubnetHolders } from './subnet-holders.ts';
 
 /** An explanation whose node is known only as the holder of a subnet. */
 type UnnamedExplanation = Explanation & { readonly holder?: SubnetHolder | undefined };
 
 export class ChangeExplainer {
-  /** Counts the updates of the observed state, so that events can be put in order. */
-  #version = 0;
   #nodes: readonly KubeNode[] = [];
   readonly #isLeaseInEtcd: boolean;
-  readonly #holders: SubnetHolders;
   readonly #devices: ReadonlyMap<string, DeviceHistory>;
   readonly #leaseHistory = new ObjectHistory<StoredLease>(
     ({ object }) => object,
@@ -50,18 +46,17 @@ export class ChangeExplainer {
     (node) => (this.#isLeaseInEtcd || node.kubelet === undefined ? formatAnnotations(node) : null),
   );
 
-  constructor(readonly site: Site) {
+  constructor(readonly ledger: Ledger) {
+    const { site } = ledger;
     this.#isLeaseInEtcd = !storesSubnetsInKubernetes(site);
-    this.#holders = new SubnetHolders(site);
     this.#devices = new Map(site.bigips.map(({ name }) => [name, new DeviceHistory(site)]));
   }
 
-  /** Call this after every update of the observed state. */
+  /** Call this after every update of the observed state, once the ledger has recorded the holders. */
   update(observed: ObservedState): void {
-    const version = ++this.#version;
+    const { version } = this.ledger;
     const { etcd, nodes } = observed;
     this.#nodes = getKnownNodes(nodes);
-    this.#holders.update(observed, version);
 
     if (etcd.state === 'read') this.#leaseHistory.update(etcd.value.keys.leases, version);
     if (nodes.state === 'read') {
@@ -76,7 +71,7 @@ export class ChangeExplainer {
 
   /** Records a successful write, so that its effect is not attributed to another client. */
   recordWrite(change: Change): void {
-    this.findHistory(change)?.recordWrite(change, this.#version);
+    this.findHistory(change)?.recordWrite(change, this.ledger.version);
   }
 
   /** Explains each change. Call this before the changes are written. */
@@ -126,13 +121,14 @@ export class ChangeExplainer {
       getText(after ?? before, 'network') ?? this.#devices.get(place)?.findDestination(object);
     const subnet = stripRouteDomain(destination ?? '');
     const podSubnet = findPodSubnet(subnet, {
-      has: (candidate) => this.#holders.listCurrent(candidate).length > 0,
+      has: (candidate) => this.ledger.listCurrentHolders(candidate).length > 0,
     });
-    const holder = chooseHolder(this.#holders.listCurrent(podSubnet), getAddress(after, 'gateway'));
+    const holders = this.ledger.listCurrentHolders(podSubnet);
+    const holder = chooseHolder(holders, getAddress(after, 'gateway'));
 
     if (holder === undefined) {
       const cause = action === 'delete' ? ({ id: 'stale' } as const) : null;
-      return { change, cause, subnet, holder: this.#holders.list(subnet).at(-1) };
+      return { change, cause, subnet, holder: this.ledger.listHolders(subnet).at(-1) };
     }
     if (podSubnet !== subnet && action !== 'update') {
       const cause = action === 'delete' ? ({ id: 'overlap' } as const) : null;
@@ -155,7 +151,7 @@ export class ChangeExplainer {
     oldAddress: string | null,
     nodeIp: string | null,
   ): UnnamedExplanation {
-    const holders = this.#holders.listCurrent(mac);
+    const holders = this.ledger.listCurrentHolders(mac);
     const holder = chooseHolder(holders, nodeIp);
     if (holder === undefined) return this.explainUnusedMac(change, mac);
     // Cloned machines share a MAC, and only an IP address tells them apart.
@@ -169,8 +165,8 @@ export class ChangeExplainer {
 
   private explainUnusedMac(change: DeviceChange, mac: string): UnnamedExplanation {
     if (change.action !== 'delete') return { change, cause: null };
-    const holder = this.#holders.list(mac).at(-1);
-    const successor = this.#holders.listCurrent(holder?.subnet ?? '').at(-1);
+    const holder = this.ledger.listHolders(mac).at(-1);
+    const successor = this.ledger.listCurrentHolders(holder?.subnet ?? '').at(-1);
     const cause = successor && this.findEndOfAddress(mac, successor)?.cause;
     return { change, holder, cause: cause?.id === 'mac-changed' ? cause : { id: 'stale' } };
   }
@@ -178,7 +174,8 @@ export class ChangeExplainer {
   private explainAnnotations(change: NodeChange, node: KubeNode | undefined): UnnamedExplanation {
     const { object: name, before, after } = change;
     const mac = parseMacAnnotation({ ...node?.annotations, ...after });
-    const holder = chooseHolder(this.#holders.listCurrent(mac ?? ''), getText(after, PUBLIC_IP));
+    const holders = this.ledger.listCurrentHolders(mac ?? '');
+    const holder = chooseHolder(holders, getText(after, PUBLIC_IP));
     const leaseEvent =
       holder &&
       (this.findEndOfAddress(getText(before, PUBLIC_IP), holder) ??
@@ -208,7 +205,7 @@ export class ChangeExplainer {
   }
 
   private findEndOfAddress(address: string | null, holder: SubnetHolder): ClusterEvent | null {
-    const holders = this.#holders.list(holder.subnet);
+    const holders = this.ledger.listHolders(holder.subnet);
     return findEndOfAddress(address, holder, holders, this.#isLeaseInEtcd);
   }
 
@@ -230,14 +227,14 @@ export class ChangeExplainer {
       internalIPs.some((ip) => ips.has(ip)) ||
       externalIPs.some((ip) => ips.has(ip)) ||
       ips.has(annotations[PUBLIC_IP]) ||
-      ips.has(ownValue(this.site.kubernetes.nodes ?? {}, name));
+      ips.has(ownValue(this.ledger.site.kubernetes.nodes ?? {}, name));
     const nodes = ips.size > 0 ? this.#nodes.filter(hasHolderIp) : [];
 
     // The former and the current holder of a subnet have the same key in etcd, so they are matched separately.
     const holderGroups = groupBy([...new Set(holders)], ({ endedAt }) => String(endedAt === null));
     const entries = [...holderGroups.values()].flatMap((group) => {
       const leases = group.map(({ lease }) => lease);
-      const namesByKey = findNodeNamesByLease(leases, nodes, this.site);
+      const namesByKey = findNodeNamesByLease(leases, nodes, this.ledger.site);
       return group.flatMap((holder) => {
         const name = namesByKey.get(holder.lease.object);
         return name === undefined ? [] : [[holder, name] as const];

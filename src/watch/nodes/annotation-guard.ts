@@ -12,6 +12,7 @@ import {
 } from '../../plan/nodes/vtep-changes.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
+import { recordVtepChanges } from '../ledger/origins.ts';
 import type { Condition } from '../log.ts';
 import type { ReadTimes } from '../pools/pool-reader.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
@@ -21,7 +22,6 @@ import {
   OUTAGE_TOLERANCE_MS,
   RESYNC_INTERVAL_MS,
 } from '../timing.ts';
-import { ListedVtepChanges } from './listed-vtep-changes.ts';
 
 /** A BIG-IP with all its pools, from a read that started after the differences were found. */
 interface Evidence {
@@ -34,7 +34,6 @@ interface Evidence {
  * risk, and cause no request to a BIG-IP. A BIG-IP that cannot be read adds no risk either.
  */
 export class AnnotationGuard {
-  readonly #listedChanges = new ListedVtepChanges();
   /** The evidence by BIG-IP name. It is discarded when a list reveals a new difference, so that no older read decides about it. */
   readonly #evidence = new Map<string, Evidence>();
 
@@ -46,18 +45,14 @@ export class AnnotationGuard {
   /**
    * Returns the risks without waiting for a BIG-IP. Call it in every round.
    *
-   * @param listCount how often the leases and the Nodes have been listed so far
    * @param hasDrift false if no Node needs a change, which saves comparing them again
    */
-  assess(observed: ObservedState, listCount: number, hasDrift: boolean): Risk[] {
+  assess(observed: ObservedState, hasDrift: boolean): Risk[] {
     const { site } = this.session.watched;
-    const needsComparison = hasDrift && this.#listedChanges.maySelect(listCount);
+    const { ledger } = this.session;
+    const needsComparison = hasDrift && (ledger.hasNewList || ledger.listedVtepKeys.size > 0);
     const changes = needsComparison ? listVtepChanges(site, observed) : [];
-    const { listed, hasNewChange } = this.#listedChanges.select(
-      changes,
-      listCount,
-      observed.leaseEvents,
-    );
+    const { listed, hasNewChange } = recordVtepChanges(ledger, changes);
     if (hasNewChange || listed.length === 0) {
       this.#evidence.clear();
       for (const { pools } of this.pollers) pools.schedule('annotations', null);

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import { buildLeasesFromNodes } from '../../leases/from-nodes.ts';
-import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { selectOverlappingSubnets } from '../../plan/gate/change-subnets.ts';
@@ -10,7 +9,7 @@ import {
   type NodeWatchEvent,
   watchNodes,
 } from '../../providers/kubernetes/watch-nodes.ts';
-import { indexAddressesBySubnet } from '../leases/lease-history.ts';
+import { indexAddressesBySubnet, recordNodes } from '../ledger/origins.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import { FRESHNESS_MS } from '../timing.ts';
 
@@ -18,8 +17,6 @@ import { FRESHNESS_MS } from '../timing.ts';
 export class NodeFeed {
   /** Caches the cluster's Nodes by name. It is null until the first list arrives. */
   nodes: Map<string, KubeNode> | null = null;
-  /** Counts the full lists of the Nodes. */
-  listCount = 0;
   /** Aborting this controller ends the current watch, and starts a new one with a full list. */
   #restart = new AbortController();
   #isRestarting = false;
@@ -56,7 +53,8 @@ export class NodeFeed {
     if (listed.state !== 'read') return this.haveChangedInEvents(subnets);
 
     const indexHolders = (nodes: Iterable<KubeNode>) => {
-      const holders = indexAddressesBySubnet(this.toLeases([...nodes]));
+      const leases = buildLeasesFromNodes([...nodes], this.session.watched.site);
+      const holders = indexAddressesBySubnet(leases);
       const relevant = selectOverlappingSubnets(new Set(holders.keys()), subnets);
       return new Map([...holders].filter(([subnet]) => relevant.has(subnet)));
     };
@@ -75,7 +73,7 @@ export class NodeFeed {
   }
 
   private haveChangedInEvents(subnets: ReadonlySet<string>): boolean {
-    const { formerAddresses, newSubnets } = this.session.leaseHistory.events;
+    const { formerAddresses, newSubnets } = this.session.ledger.events;
     const changedSubnets = new Set([...formerAddresses.keys(), ...newSubnets]);
     return selectOverlappingSubnets(subnets, changedSubnets).size === subnets.size;
   }
@@ -86,39 +84,14 @@ export class NodeFeed {
     if (event.kind !== 'lost') this.#lastEventAt = session.clock.monotonicMs();
     if (event.kind === 'all') {
       this.nodes ??= new Map();
-      this.listCount++;
       this.#isRestarting = false;
       session.lastRelistAt = session.clock.monotonicMs();
     }
     if (this.nodes === null) return;
 
-    session.nodeHistory.record(event, this.nodes);
-    if (storesSubnetsInKubernetes(session.watched.site)) this.recordLeaseChanges(event, this.nodes);
+    recordNodes(session.ledger, event, this.nodes);
     if (!applyNodeEvent(this.nodes, event)) return;
 
     session.updateObserved({ nodes: this.toReadResult(this.nodes) });
-  }
-
-  /** @param knownNodes the Nodes by name, before the event is applied */
-  private recordLeaseChanges(
-    event: NodeWatchEvent,
-    knownNodes: ReadonlyMap<string, KubeNode>,
-  ): void {
-    const { leaseHistory } = this.session;
-    if (event.kind === 'lost') return;
-    if (event.kind === 'all') {
-      leaseHistory.recordList(this.toLeases([...knownNodes.values()]), this.toLeases(event.nodes));
-      return;
-    }
-
-    const previous = knownNodes.get(event.kind === 'gone' ? event.name : event.node.name);
-    leaseHistory.recordEvent(
-      this.toLeases(previous ? [previous] : []),
-      this.toLeases(event.kind === 'changed' ? [event.node] : []),
-    );
-  }
-
-  private toLeases(nodes: readonly KubeNode[]) {
-    return buildLeasesFromNodes(nodes, this.session.watched.site);
   }
 }

@@ -84,8 +84,7 @@ export class NodeReconciler implements Reconciler {
     nodes: Map<string, KubeNode>,
   ): Promise<RoundResult> {
     const { session, feed } = this;
-    const listCount = session.leaseHistory.listCount + feed.listCount;
-    const risks = this.#guard.assess(observed, listCount, plan.changes.length > 0);
+    const risks = this.#guard.assess(observed, plan.changes.length > 0);
     const guardedPlan = { ...plan, risks: [...plan.risks, ...risks] };
     const { changes, withheld } = decideWrites(guardedPlan, observed, { level: 'unattended' });
 

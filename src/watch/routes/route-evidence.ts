@@ -4,6 +4,7 @@ import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { createOverlapTest, parseRange } from '../../net/overlap.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { isUntested, provesPath } from '../../traffic/member-state.ts';
+import { getTimeSinceJoinMs } from '../ledger/routing.ts';
 import { addPools, hasMemberIn, mayOmitPartitions } from '../pools/pool-cache.ts';
 import { getPoolReadPeriodMs, type ReadTimes } from '../pools/pool-reader.ts';
 import type { SliceReader } from '../pools/slice-reader.ts';
@@ -16,7 +17,6 @@ import {
   SLICE_READ_PATIENCE_MS,
   SLOW_BIGIP_PATIENCE_MS,
 } from '../timing.ts';
-import type { JoinedSubnets } from './joined-subnets.ts';
 import {
   groupSiteMembersBySubnet,
   listSubnetsAwaitingPoolRead,
@@ -45,7 +45,7 @@ export class RouteEvidence {
   constructor(
     readonly session: WatchSession,
     readonly slices: SliceReader,
-    readonly joinedSubnets: JoinedSubnets,
+    readonly firstUnitName: string,
     readonly patience: PeerPatience,
   ) {}
 
@@ -126,14 +126,17 @@ export class RouteEvidence {
     decision: WriteDecision,
     subnets: readonly string[],
   ): boolean {
-    const { observed, watched } = this.session;
+    const { observed, watched, ledger, service } = this.session;
+    // A node may get its address only after its subnet.
+    const hasJustJoined = (subnet: string) =>
+      getTimeSinceJoinMs(ledger, this.firstUnitName, subnet) <= service.intervalMs;
     const overlapsSubnets = createOverlapTest(subnets.map(parseRange));
     const bigips = watched.site.bigips.filter(({ name }) =>
       units.some((unit) => unit.name === name),
     );
     return (
       onlyCreates(decision) &&
-      subnets.every((subnet) => this.joinedSubnets.hasJustJoined(subnet)) &&
+      subnets.every(hasJustJoined) &&
       units.every(({ pools: { recent } }) => recent && !hasMemberIn(recent, overlapsSubnets)) &&
       !bigips.some((bigip) => mayHavePathBesidesDefaultRoute(bigip, observed, overlapsSubnets))
     );

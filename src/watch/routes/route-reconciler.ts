@@ -1,5 +1,6 @@
 import type { WriteResult } from '../../model/state.ts';
 import { runExclusivelyOnAll } from '../bigip-poller.ts';
+import { recordRound, recordSkippedRound } from '../ledger/routing.ts';
 import type { Condition } from '../log.ts';
 import type { ClusterSupportMonitor } from '../nodes/cluster-support.ts';
 import type { NodeFeed } from '../nodes/node-feed.ts';
@@ -8,8 +9,6 @@ import { Postponement } from '../postponement.ts';
 import { describeWithheldChanges } from '../route-conditions.ts';
 import type { Reconciler, RoundResult, WatchSession } from '../session.ts';
 import { MAX_CATCH_UP_MS } from '../timing.ts';
-import { JoinedSubnets } from './joined-subnets.ts';
-import type { RetainedRisks } from './retained-risks.ts';
 import { areRoutesMaintainedByCis, listUnchangedRoutesInSubnets } from './route-decision.ts';
 import { RouteEvidence } from './route-evidence.ts';
 import { RoutePlanner } from './route-planner.ts';
@@ -30,7 +29,6 @@ export class RouteReconciler implements Reconciler {
   readonly #writer: RouteWriter;
   readonly #evidence: RouteEvidence;
   readonly #planner: RoutePlanner;
-  readonly #joinedSubnets: JoinedSubnets;
   readonly #patience: PeerPatience;
   readonly #wholePlanPostponement: Postponement;
   /** The conditions of the last whole plan. */
@@ -46,13 +44,11 @@ export class RouteReconciler implements Reconciler {
     readonly clusterSupport: ClusterSupportMonitor | null,
     readonly nodeFeed: NodeFeed | null,
     slices: SliceReader,
-    readonly retainedRisks: RetainedRisks,
   ) {
     this.#planner = new RoutePlanner(session.watched.site);
-    this.#joinedSubnets = new JoinedSubnets(session);
     this.#wholePlanPostponement = new Postponement(session);
     this.#patience = new PeerPatience(session);
-    this.#evidence = new RouteEvidence(session, slices, this.#joinedSubnets, this.#patience);
+    this.#evidence = new RouteEvidence(session, slices, unit.name, this.#patience);
     this.#writer = new RouteWriter(session, this.#planner, this.#evidence, this);
   }
 
@@ -100,7 +96,7 @@ export class RouteReconciler implements Reconciler {
     this.#writer.backoff.reset();
     this.#wholePlanPostponement.recordRun();
     this.#planner.requireWholePlan();
-    this.#joinedSubnets.recordGap();
+    recordSkippedRound(this.session.ledger, this.unit.name);
   }
 
   private async reconcile(units: readonly RoutedUnit[]): Promise<RoundResult> {
@@ -112,7 +108,8 @@ export class RouteReconciler implements Reconciler {
       return this.monitorCisRoutes(units);
 
     const cachedDecision = this.#writer.decide(units, this.#evidence.getCachedState(units));
-    const newSubnets = this.#joinedSubnets.update(cachedDecision);
+    const { ledger, lastRelistAt } = session;
+    const newSubnets = recordRound(ledger, this.unit.name, cachedDecision, lastRelistAt);
     const { decision, results } = await this.#writer.attemptPendingWork(units, cachedDecision);
     const didWrite = results.length > 0;
     // The end of the session interrupts reads, which must not be reported as failures.

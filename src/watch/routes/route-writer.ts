@@ -4,10 +4,11 @@ import { EMPTY_PLAN, identifyWrite } from '../../model/change.ts';
 import { markOutdated, type ObservedState, type WriteResult } from '../../model/state.ts';
 import { CONDITION_KEYS } from '../../model/watch-status.ts';
 import { decideWrites, type WriteDecision } from '../../plan/gate/gate.ts';
+import { listFacts } from '../ledger/routing.ts';
+import { recordRisks } from '../ledger/shown-risks.ts';
 import type { ClusterSupportMonitor } from '../nodes/cluster-support.ts';
 import type { NodeFeed } from '../nodes/node-feed.ts';
 import type { WatchSession } from '../session.ts';
-import type { RetainedRisks } from './retained-risks.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import {
   listSubnetsAwaitingPoolRead,
@@ -36,7 +37,6 @@ interface GroupContext {
   readonly unit: RoutedUnit;
   readonly clusterSupport: ClusterSupportMonitor | null;
   readonly nodeFeed: NodeFeed | null;
-  readonly retainedRisks: RetainedRisks;
   findHaGroup(): readonly RoutedUnit[];
   rereadConfigurations(units: readonly RoutedUnit[]): Promise<void>;
 }
@@ -55,15 +55,18 @@ export class RouteWriter {
   }
 
   decide(units: readonly RoutedUnit[], observed: ObservedState): RouteDecision {
+    const { ledger } = this.session;
     const bigipNames = units.map(({ name }) => name);
     const planning = this.planner.plan(bigipNames, observed);
     const { plan: applyPlan, plannedState } = planning;
     const rivalRisks = units.flatMap((unit) => unit.assessRivalSite(applyPlan));
-    const retainedRisks = this.context.retainedRisks.update(bigipNames, applyPlan, observed);
+    const retainedRisks = recordRisks(ledger, bigipNames, applyPlan, observed);
     const plan = { ...applyPlan, risks: [...applyPlan.risks, ...rivalRisks, ...retainedRisks] };
 
     const needsFacts = plan.risks.length > 0 && plan.changes.length > 0;
-    const facts = needsFacts ? units.flatMap((unit) => unit.facts.list(plannedState)) : [];
+    const facts = needsFacts
+      ? bigipNames.flatMap((name) => listFacts(ledger, name, plannedState))
+      : [];
     const decision = decideWrites(plan, plannedState, { level: 'unattended', facts });
     return { ...planning, ...decision, observed, leaseVersion: this.session.leaseVersion };
   }

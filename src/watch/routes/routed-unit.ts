@@ -5,6 +5,7 @@ import { CONDITION_KEYS } from '../../model/watch-status.ts';
 import { groupHaUnits } from '../../plan/bigip/ha-pair.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
+import { recordRoutes } from '../ledger/routing.ts';
 import type { Condition } from '../log.ts';
 import type { PoolReader } from '../pools/pool-reader.ts';
 import { RestoreHistory } from '../restore-history.ts';
@@ -17,7 +18,6 @@ import {
   listStaleNetworks,
 } from '../route-conditions.ts';
 import type { WatchSession } from '../session.ts';
-import { SubnetFacts } from '../subnet-facts.ts';
 import { describeTaskFailure, findWriteError } from '../writer.ts';
 import { listStaleRoutes } from './stale-routes.ts';
 
@@ -25,7 +25,6 @@ import { listStaleRoutes } from './stale-routes.ts';
 export class RoutedUnit {
   readonly name: string;
   readonly pools: PoolReader;
-  readonly facts: SubnetFacts;
   /** True while the unit is reconciled apart from its HA group, which has stopped waiting for it. See `slow-units.ts`. */
   isCatchingUp = false;
   readonly #restores: RestoreHistory;
@@ -47,12 +46,11 @@ export class RoutedUnit {
   ) {
     this.name = poller.name;
     this.pools = poller.pools;
-    this.facts = new SubnetFacts(this.name, session.watched.site, session.nodeHistory);
     this.#restores = new RestoreHistory(session.clock);
     session.metrics.routeWrites.inc({ bigip: this.name }, 0);
     // Update on every event rather than once per round. A slow BIG-IP can delay the first round, so that a node that joined in the meantime
     // would seem to have existed at startup.
-    session.onObservedChange(() => this.facts.update(session.observed));
+    session.onObservedChange(() => recordRoutes(session.ledger, this.name, session.observed));
   }
 
   /** Records the outcome of an attempt to write to this BIG-IP's HA group. Call it with empty lists once nothing is left to write. */

@@ -2,9 +2,13 @@ import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import type { Change } from '../../../../src/model/change.ts';
 import type { KubeNode } from '../../../../src/model/kube-node.ts';
+import type { ObservedState } from '../../../../src/model/state.ts';
 import { buildDeviceStep, stepToChange } from '../../../../src/plan/bigip/step.ts';
 import { ChangeExplainer } from '../../../../src/watch/changes/change-explainer.ts';
 import { describeChange } from '../../../../src/watch/changes/describe-change.ts';
+import { recordHolders } from '../../../../src/watch/ledger/holders.ts';
+import { Ledger } from '../../../../src/watch/ledger/ledger.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
 import {
   buildClusterSite,
   flannelNode,
@@ -26,10 +30,15 @@ const CREATE_ROUTE = buildChange('route', ROUTE, null, routeValues);
 const updateRoute = (from: number, to: number) =>
   buildChange('route', ROUTE, { gateway: `10.1.10.${from}` }, { gateway: `10.1.10.${to}` });
 
+function showState(explainer: ChangeExplainer, observed: ObservedState): void {
+  recordHolders(explainer.ledger, observed);
+  explainer.update(observed);
+}
+
 function startExplainer(nodes: readonly KubeNode[], device: Partial<DeviceState> = {}) {
-  const explainer = new ChangeExplainer(buildClusterSite());
+  const explainer = new ChangeExplainer(new Ledger(buildClusterSite(), new FakeClock()));
   const observe = (nodes: readonly KubeNode[], device: Partial<DeviceState> = {}) =>
-    explainer.update(observeCluster({ nodes, device }).observed);
+    showState(explainer, observeCluster({ nodes, device }).observed);
   const describeAll = (...changes: Change[]) =>
     explainer.explain(changes).map((explanation) => describeChange(explanation, false));
   observe(nodes, device);
@@ -107,14 +116,19 @@ it('explains the deletion of a route that overrides a part of a pod subnet', () 
 describe('with leases in etcd', () => {
   /** Shows the explainer each version of the lease of 10.244.11.0/24, given by the last number of its address, and explains a change. */
   function explain(addresses: readonly number[], nodes: readonly KubeNode[], change: Change) {
-    const explainer = new ChangeExplainer(buildSite({ bigips: [ROUTED_BIGIP] }));
+    const explainer = new ChangeExplainer(
+      new Ledger(buildSite({ bigips: [ROUTED_BIGIP] }), new FakeClock()),
+    );
     const routes = change.action === 'create' ? [] : [routeTo(11)];
     for (const address of addresses) {
       const lease = node(11);
       const value = lease.value.replace('10.1.10.11', `10.1.10.${address}`);
       const keys = buildSnapshot({ leases: [{ ...lease, value }] });
       const etcd = read({ keys, other: null, ttls: new Map(), otherTtls: new Map(), networks: [] });
-      explainer.update(observeCluster({ nodes, device: { routes }, observed: { etcd } }).observed);
+      showState(
+        explainer,
+        observeCluster({ nodes, device: { routes }, observed: { etcd } }).observed,
+      );
     }
     return explainer.explain([change]).map((explanation) => describeChange(explanation, false));
   }

@@ -9,7 +9,6 @@ import type { BigipProvider } from '../../../../src/providers/bigip/provider.ts'
 import { ConditionTracker } from '../../../../src/watch/log.ts';
 import { PoolReader } from '../../../../src/watch/pools/pool-reader.ts';
 import { SliceReader } from '../../../../src/watch/pools/slice-reader.ts';
-import { JoinedSubnets } from '../../../../src/watch/routes/joined-subnets.ts';
 import { RouteEvidence } from '../../../../src/watch/routes/route-evidence.ts';
 import type { RoutedUnit } from '../../../../src/watch/routes/routed-unit.ts';
 import { PeerPatience } from '../../../../src/watch/routes/slow-units.ts';
@@ -87,7 +86,7 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
   const evidence = new RouteEvidence(
     session,
     new SliceReader(session),
-    new JoinedSubnets(session),
+    unit.name,
     new PeerPatience(session),
   );
   const decideOnCache = () => decide(evidence.getCachedState(units), verdict);

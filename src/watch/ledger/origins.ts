@@ -1,0 +1,166 @@
+// Records whether a change of the leases or Nodes arrived as an event or in a full list. A list may come from a restored snapshot or from
+// another cluster. An event cannot, because it continues the state that the same source served before.
+
+import { isDeepStrictEqual } from 'node:util';
+import { BACKEND_DATA, parseVtepMacAsJson } from '../../flannel/annotations.ts';
+import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
+import { buildLeasesFromNodes } from '../../leases/from-nodes.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { type KubeNode, parsePodSubnets } from '../../model/kube-node.ts';
+import { formatSubnet } from '../../net/address.ts';
+import type { VtepChange } from '../../plan/nodes/vtep-changes.ts';
+import type { NodeWatchEvent } from '../../providers/kubernetes/watch-nodes.ts';
+import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
+import { listNodeAddresses } from '../routes/stale-routes.ts';
+import type { Ledger } from './ledger.ts';
+
+/** An autoscaling cluster reuses its subnets without end, so only this many former addresses are remembered for each. */
+const MAX_FORMER_ADDRESSES = 64;
+
+/** Records a change of the leases. For an event, it is enough to pass the leases that the event concerns. */
+export function recordLeases(
+  ledger: Ledger,
+  origin: 'event' | 'list',
+  oldLeases: readonly Lease[],
+  newLeases: readonly Lease[],
+): void {
+  const before = indexAddressesBySubnet(oldLeases);
+  const after = indexAddressesBySubnet(newLeases);
+  if (isDeepStrictEqual(before, after)) return;
+  const isUnchanged = (subnet: string) =>
+    after.has(subnet) && isDeepStrictEqual(before.get(subnet), after.get(subnet));
+
+  if (origin === 'list') {
+    ledger.hasNewList = true;
+    for (const [subnet, record] of ledger.subnets) {
+      record.isNewFromEvent = false;
+      if (record.formerAddresses && !isUnchanged(subnet)) delete record.formerAddresses;
+    }
+  } else {
+    for (const subnet of new Set([...before.keys(), ...after.keys()]))
+      if (!isUnchanged(subnet)) recordLeaseEvent(ledger, subnet, before.get(subnet));
+  }
+  ledger.events = collectEvents(ledger);
+}
+
+function recordLeaseEvent(ledger: Ledger, subnet: string, oldAddresses?: ReadonlySet<string>) {
+  const record = ledger.getSubnet(subnet);
+  if (oldAddresses === undefined) {
+    record.isNewFromEvent ||= record.formerAddresses === undefined;
+    return;
+  }
+  const earlier = [...(record.formerAddresses ?? [])].filter(
+    (address) => !oldAddresses.has(address),
+  );
+  record.formerAddresses = new Set([...earlier, ...oldAddresses].slice(-MAX_FORMER_ADDRESSES));
+}
+
+function collectEvents({ subnets }: Ledger): Ledger['events'] {
+  const formerAddresses = new Map<string, ReadonlySet<string>>();
+  const newSubnets = new Set<string>();
+  for (const [subnet, record] of subnets) {
+    if (record.formerAddresses) formerAddresses.set(subnet, record.formerAddresses);
+    if (record.isNewFromEvent) newSubnets.add(subnet);
+  }
+  return { formerAddresses, newSubnets };
+}
+
+/** @param knownNodes the Nodes by name, before the event is applied */
+export function recordNodes(
+  ledger: Ledger,
+  event: NodeWatchEvent,
+  knownNodes: ReadonlyMap<string, KubeNode>,
+): void {
+  if (event.kind === 'lost') return;
+  const toLeases = (nodes: readonly KubeNode[]) =>
+    storesSubnetsInKubernetes(ledger.site) ? buildLeasesFromNodes(nodes, ledger.site) : [];
+
+  if (event.kind === 'all') {
+    ledger.hasNewList = true;
+    for (const node of event.nodes) recordListedNode(ledger, knownNodes.get(node.name), node);
+    recordLeases(ledger, 'list', toLeases([...knownNodes.values()]), toLeases(event.nodes));
+    return;
+  }
+
+  const previous = knownNodes.get(event.kind === 'gone' ? event.name : event.node.name);
+  if (event.kind === 'gone') ledger.formerAddressesByNode.delete(event.name);
+  else recordChangedNode(ledger, previous, event.node);
+  const newLeases = event.kind === 'gone' ? [] : toLeases([event.node]);
+  recordLeases(ledger, 'event', previous ? toLeases([previous]) : [], newLeases);
+}
+
+function recordChangedNode(ledger: Ledger, previous: KubeNode | undefined, node: KubeNode): void {
+  for (const subnet of listNewSubnets(previous, node)) delete ledger.getSubnet(subnet).listedAt;
+  if (previous === undefined || previous.uid !== node.uid) {
+    ledger.formerAddressesByNode.delete(node.name);
+    return;
+  }
+
+  const formerAddresses = new Set(ledger.formerAddressesByNode.get(node.name));
+  for (const address of listAddressesAndMac(previous)) formerAddresses.add(address);
+  for (const address of listAddressesAndMac(node)) formerAddresses.delete(address);
+  ledger.formerAddressesByNode.set(node.name, formerAddresses);
+}
+
+function recordListedNode(ledger: Ledger, previous: KubeNode | undefined, node: KubeNode): void {
+  const isSameMachine =
+    previous !== undefined &&
+    previous.uid === node.uid &&
+    isDeepStrictEqual(listAddressesAndMac(previous), listAddressesAndMac(node));
+  if (!isSameMachine) ledger.formerAddressesByNode.delete(node.name);
+
+  for (const subnet of listNewSubnets(isSameMachine ? previous : undefined, node))
+    ledger.getSubnet(subnet).listedAt = ledger.clock.monotonicMs();
+}
+
+/**
+ * Records all current differences between leases and Node annotations. Returns those that a list has revealed and no event has altered,
+ * and whether any of them is new since the previous call.
+ */
+export function recordVtepChanges(ledger: Ledger, changes: readonly VtepChange[]) {
+  const isKnown = (change: VtepChange) => ledger.listedVtepKeys.has(formatChangeKey(change));
+  const candidates = ledger.hasNewList ? changes : changes.filter(isKnown);
+  // A list can follow an event before the event's annotation is written.
+  const listed = candidates.filter((change) => !isLeaseFromEvent(ledger, change));
+  const hasNewChange = !listed.every(isKnown);
+
+  ledger.hasNewList = false;
+  ledger.listedVtepKeys = new Set(listed.map(formatChangeKey));
+  return { listed, hasNewChange };
+}
+
+function isLeaseFromEvent(ledger: Ledger, { subnets }: VtepChange): boolean {
+  const records = subnets.map((subnet) => ledger.getSubnet(formatSubnet(subnet)));
+  return records.some(({ formerAddresses, isNewFromEvent }) => formerAddresses || isNewFromEvent);
+}
+
+function formatChangeKey({ nodeName, annotated, leased }: VtepChange): string {
+  return [nodeName, annotated.mac, annotated.publicIP, leased.mac, leased.publicIP].join(' ');
+}
+
+/** Maps each leased subnet to the IP and MAC addresses of the node that holds it. */
+export function indexAddressesBySubnet(
+  leases: readonly Lease[],
+): ReadonlyMap<string, ReadonlySet<string>> {
+  const addressesBySubnet = new Map<string, ReadonlySet<string>>();
+  for (const lease of leases) {
+    const mac = getLeaseVtepMac(lease);
+    const addresses = [...listLeaseNodeIps(lease), ...(mac === null ? [] : [mac])];
+    for (const subnet of lease.subnets.map(formatSubnet)) {
+      const otherAddresses = addressesBySubnet.get(subnet) ?? [];
+      addressesBySubnet.set(subnet, new Set([...otherAddresses, ...addresses]));
+    }
+  }
+  return addressesBySubnet;
+}
+
+/** Lists a Node's IP addresses, and the MAC of its VXLAN device if it has one. */
+function listAddressesAndMac(node: KubeNode): string[] {
+  const mac = parseVtepMacAsJson(node.annotations[BACKEND_DATA] ?? '')?.toLowerCase();
+  return [...listNodeAddresses(node), ...(mac ? [mac] : [])];
+}
+
+function listNewSubnets(previous: KubeNode | undefined, node: KubeNode): string[] {
+  const podCIDRs = node.podCIDRs.filter((podCIDR) => !previous?.podCIDRs.includes(podCIDR));
+  return parsePodSubnets({ podCIDRs }).map(formatSubnet);
+}
