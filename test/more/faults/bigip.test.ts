@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import {
   type BigIpFault,
   type BigIpOptions,
@@ -229,26 +229,29 @@ function describeDifference(actual: string, expected: string): string {
     : `${actual.slice(offset, offset + 200)} instead of ${expected.slice(offset, offset + 200)}`;
 }
 
-describe('a failed write to a BIG-IP', () => {
-  it.for(SCENARIOS)(
-    '$name converges when it is run again, and leaves unrelated objects unchanged',
+describe.each(SCENARIOS)('$name', (scenario) => {
+  let writeCount: number;
+  let expectedState: string;
+  beforeAll(async () => {
+    const clean = await stage(scenario);
+    expect(await clean.site.run(scenario.args)).toEndWith(0);
+    writeCount = clean.device.requests.filter(isWrite).length;
+    expectedState = readFinalState(clean);
+    await clean.device.stop();
+  });
+
+  it.for(FAULTS)(
+    'converges when it is run again after a write was $name, and leaves unrelated objects unchanged',
     LONG,
-    async (scenario) => {
-      const failures: string[] = [];
-      const clean = await stage(scenario);
-      expect(await clean.site.run(scenario.args)).toEndWith(0);
-      const writes = clean.device.requests.filter(isWrite).length;
-      const expectedState = readFinalState(clean);
-      await clean.device.stop();
+    async (fault) => {
       // A full run injects every fault into every write. Otherwise, the faults are spread over the writes.
-      const points = FAULTS.flatMap((fault, i) => {
-        const numbers = Array.from({ length: writes }, (_, number) => number);
-        const sampledWrite = Math.floor(((i + 0.5) * writes) / FAULTS.length);
-        return (FULL ? numbers : [sampledWrite]).map((number) => ({ number, fault }));
-      });
-      for (const point of points) {
-        const description = `${scenario.name}: write ${point.number + 1} of ${writes} ${point.fault.name}`;
-        await checkPoint(failures, description, scenario, point, expectedState);
+      const allWrites = Array.from({ length: writeCount }, (_, number) => number);
+      const sampledWrite = Math.floor(((FAULTS.indexOf(fault) + 0.5) * writeCount) / FAULTS.length);
+
+      const failures: string[] = [];
+      for (const number of FULL ? allWrites : [sampledWrite]) {
+        const description = `write ${number + 1} of ${writeCount}`;
+        await checkPoint(failures, description, scenario, { number, fault }, expectedState);
       }
       expect(failures).toEqual([]);
     },
