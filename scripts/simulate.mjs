@@ -1,8 +1,15 @@
-// Runs random histories through the simulation in test/simulation, and prints the first failure as a short history.
-import { constants } from 'node:os';
+// Runs random histories through the simulation in test/simulation. Prints the failing seeds, the uses of the oracle's exemptions, and
+// the first failure as a short history.
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { availableParallelism, constants } from 'node:os';
+import { fileURLToPath } from 'node:url';
 import { importSimulation } from './import-simulation.mjs';
 
 const PROGRESS_INTERVAL = 1_000;
+const MAX_SERIAL_RUNS = 500;
+/** A history creates many short-lived objects, so a larger young generation saves garbage collections. */
+const WORKER_NODE_OPTIONS = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 const SITUATION_FLAG = '--situations=';
 
 const args = process.argv.slice(2);
@@ -24,7 +31,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
   process.on(signal, () => process.exit(128 + constants.signals[signal]));
 }
 
-const { SITUATION_NAMES, explainFailure, generateHistory, runHistory } = await importSimulation();
+const { EXEMPTIONS, SITUATION_NAMES, explainFailure } = await importSimulation();
 const selection = situationFlag?.slice(SITUATION_FLAG.length);
 const situations = selection === 'all' ? SITUATION_NAMES : selection?.split(',');
 const unknownName = situations?.find((name) => !SITUATION_NAMES.includes(name));
@@ -37,16 +44,68 @@ if (unknownName !== undefined) {
 
 console.log(`Simulating the histories of seeds ${firstSeed} to ${firstSeed + runs - 1}.`);
 
-for (let count = 1; count <= runs; count++) {
-  const seed = firstSeed + count - 1;
-  const { violation } = await runHistory(generateHistory(seed, situations));
-  if (violation !== null) {
-    console.error(await explainFailure(seed, violation.invariant, situations));
-    const repeatArgs = situationFlag ? `1 ${seed} ${situationFlag}` : `1 ${seed}`;
-    console.error(`\nTo repeat this history, run: npm run simulate -- ${repeatArgs}`);
+const failures = [];
+const historyCountByExemption = new Map(Object.keys(EXEMPTIONS).map((name) => [name, 0]));
+let nextSeed = firstSeed;
+let finishedCount = 0;
+
+const workerCount = runs > MAX_SERIAL_RUNS ? availableParallelism() : 1;
+await Promise.all(Array.from({ length: workerCount }, runWorker));
+printExemptions();
+if (failures.length > 0) {
+  process.exitCode = 1;
+  await explainFirstFailure();
+}
+
+/** Starts a process, and gives it one seed at a time until none is left. */
+async function runWorker() {
+  const script = fileURLToPath(new URL('./simulate-worker.mjs', import.meta.url));
+  const worker = fork(script, { execArgv: [...process.execArgv, ...WORKER_NODE_OPTIONS] });
+  let seed;
+  const abortRun = () => {
+    console.error(`A worker ended unexpectedly. Its last seed was: ${seed ?? 'none'}`);
     process.exit(1);
+  };
+  worker.once('exit', abortRun);
+  await once(worker, 'message');
+
+  while (nextSeed < firstSeed + runs) {
+    seed = nextSeed++;
+    worker.send({ seed, situations });
+    const [outcome] = await once(worker, 'message');
+    recordOutcome(seed, outcome);
   }
-  if (count % PROGRESS_INTERVAL === 0 || count === runs) {
-    console.log(`${count} passed in ${Math.round(process.uptime())} s.`);
+  worker.off('exit', abortRun);
+  worker.disconnect();
+}
+
+function recordOutcome(seed, { violation, exemptions }) {
+  for (const name of exemptions)
+    historyCountByExemption.set(name, historyCountByExemption.get(name) + 1);
+  if (violation !== null) {
+    failures.push({ seed, invariant: violation.invariant });
+    console.error(`Seed ${seed} (${violation.invariant}): ${violation.message}`);
   }
+
+  finishedCount++;
+  if (finishedCount % PROGRESS_INTERVAL === 0 || finishedCount === runs) {
+    const passedCount = finishedCount - failures.length;
+    console.log(
+      `${passedCount} passed and ${failures.length} failed in ${Math.round(process.uptime())} s.`,
+    );
+  }
+}
+
+function printExemptions() {
+  const nameWidth = Math.max(...Object.keys(EXEMPTIONS).map((name) => name.length));
+  console.log('\nHistories that used each exemption of the oracle:');
+  for (const [name, count] of historyCountByExemption)
+    console.log(`${String(count).padStart(6)}  ${name.padEnd(nameWidth)}  ${EXEMPTIONS[name]}`);
+}
+
+async function explainFirstFailure() {
+  const [{ seed, invariant }] = failures.toSorted((a, b) => a.seed - b.seed);
+  console.error(`\n${await explainFailure(seed, invariant, situations)}`);
+  const repeatArgs = situationFlag ? `1 ${seed} ${situationFlag}` : `1 ${seed}`;
+  console.error(`\nTo repeat this history, run: npm run simulate -- ${repeatArgs}`);
 }

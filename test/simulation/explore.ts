@@ -12,6 +12,7 @@ export { generateSetup } from './doctor/setups.ts';
 export { EXAMPLES } from './histories/examples/index.ts';
 export { KNOWN_FAULTS } from './histories/examples/known-faults.ts';
 export { SITUATION_NAMES } from './histories/situations.ts';
+export { EXEMPTIONS } from './oracle/exemptions.ts';
 export { runHistory };
 
 /** Each history has its own seed, so that a failure can be repeated without the histories before it. */

@@ -7,6 +7,7 @@ import { formatEvent } from './histories/format.ts';
 import type { History, SimulationEvent } from './histories/history.ts';
 import type { Actor } from './oracle/actor.ts';
 import { CONVERGENCE_LIMIT_MS, REACTION_LIMIT_MS } from './oracle/convergence.ts';
+import type { Exemption } from './oracle/exemptions.ts';
 import { Oracle } from './oracle/oracle.ts';
 import { listReactionsToStoppedPods } from './oracle/reaction.ts';
 import type { Violation } from './oracle/violation.ts';
@@ -26,6 +27,8 @@ const MAX_DURATION_MS = 7_200_000;
 
 export interface Outcome {
   readonly violation: Violation | null;
+  /** The exemptions that excused harm or a missing repair. */
+  readonly exemptions: readonly Exemption[];
   /** What happened until the end or the violation, one line for each event and write. */
   readonly trace: readonly string[];
   /** The triggers that never occurred, so that their steps happened at another moment than intended. */
@@ -41,6 +44,7 @@ export async function runHistory(history: History): Promise<Outcome> {
     const { oracle, world, schedule } = simulation;
     return {
       violation: oracle.violation,
+      exemptions: oracle.usedExemptions,
       trace: world.trace,
       missedTriggers: schedule.missedTriggers,
     };

@@ -3,6 +3,7 @@ import type { FakeClock } from '../../support/fake-clock.ts';
 import type { Entry } from '../world/forwarding.ts';
 import type { ServerRequest } from '../world/http.ts';
 import { isConfigurationWrite, type Unit } from '../world/unit.ts';
+import { ExemptionLog } from './exemptions.ts';
 
 /** A longer time without a request is a wait. A shorter one may be the pause before a retry. */
 const MAX_PAUSE_MS = 5_000;
@@ -45,6 +46,7 @@ export interface EntryWrite {
 
 export class Actor {
   readonly startedAt: number;
+  readonly exemptions = new ExemptionLog();
   isRunning = true;
   output = '';
   conditions: readonly ReportedCondition[] = [];

@@ -17,6 +17,7 @@ import {
   needsApply,
   type Records,
 } from './drift.ts';
+import type { ExemptionConditions, ExemptionLog } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
 
 export const PRUNE_AFTER_MS = 20_000;
@@ -42,6 +43,7 @@ export class ConvergenceCheck {
     private readonly world: World,
     private readonly watch: Actor,
     private readonly canBackUp: boolean,
+    private readonly exemptions: ExemptionLog,
   ) {
     this.#records = world.leaseSource.records ?? [];
     this.#withheld = watch.conditions.flatMap(({ withheld }) => withheld ?? []);
@@ -51,9 +53,7 @@ export class ConvergenceCheck {
   findProblem(): string | null {
     const { units, cluster } = this.world;
     const checkSubnet = (unit: Unit, subnet: string) =>
-      this.#mayHaveSomethingToLose(unit, subnet)
-        ? this.checkSubnet(unit, subnet)
-        : this.checkForwarding(unit, subnet);
+      this.checkSubnet(unit, subnet, this.#listReasonsToWithhold(unit, subnet));
     const problems = [
       ...units.flatMap((unit) => cluster.subnets.map((subnet) => checkSubnet(unit, subnet))),
       ...units.map((unit) => this.#checkPruning(unit)),
@@ -70,17 +70,20 @@ export class ConvergenceCheck {
     return this.watch.firstReadAt !== null && !mayWriteLater && this.findProblem() === null;
   }
 
-  /** Like `checkForwarding`, for a subnet that may be withheld. */
-  checkSubnet(unit: Unit, subnet: string): string | null {
-    return this.checkForwarding(unit, subnet) === null || this.#isWithheld(unit, subnet)
+  /** Like `checkForwarding`, but accepts a route that is reported as withheld if one of the reasons applies. */
+  checkSubnet(unit: Unit, subnet: string, reasons: ExemptionConditions): string | null {
+    const problem = this.checkForwarding(unit, subnet);
+    if (problem === null || !Object.values(reasons).includes(true)) return problem;
+    return this.#isWithheld(unit, subnet) && this.exemptions.grantFirst(reasons)
       ? null
       : `watch neither wrote the route to ${subnet} on ${unit.name} nor reported it as withheld.`;
   }
 
   /** Describes a leased subnet that a unit does not forward to its node although that needs no `apply`, or returns null. */
   checkForwarding(unit: Unit, subnet: string): string | null {
-    return this.#isForwarded(unit, subnet) || needsApply(this.world, unit.entries, subnet)
-      ? null
+    if (this.#isForwarded(unit, subnet)) return null;
+    return needsApply(this.world, unit.entries, subnet)
+      ? this.exemptions.grant('convergence/needs-apply')
       : `watch did not write the route to ${subnet} on ${unit.name}.`;
   }
 
@@ -88,24 +91,28 @@ export class ConvergenceCheck {
     return !findLease(this.#records, subnet) || followsLease(entries, this.#records, subnet);
   }
 
-  /** Returns false if the world gives no reason to withhold a change in the address family of a subnet. */
-  #mayHaveSomethingToLose(unit: Unit, subnet: string): boolean {
+  /** Evaluates the reasons that the world can give to withhold a change in the address family of a subnet. */
+  #listReasonsToWithhold(unit: Unit, subnet: string): ExemptionConditions {
     const { world } = this;
-    if (!areLeasesRight(world) || competesWithForeignServer(world, subnet)) return true;
     const { confirmed, contradicted } = compareRoutes(unit.entries, this.#records, subnet);
-    if (contradicted.length > 0 && confirmed.length === 0) return true;
-    if (contradicted.length > 1 && hasUnmonitoredForeignServer(world, contradicted)) return true;
-
     const pods = world.workload.listMembers().filter((pod) => isSameFamily(pod, subnet));
-    // Members of which none is a pod of this cluster suggest that the routes serve another one.
-    if (pods.length > 0 && !pods.some((pod) => findLease(this.#records, getPodSubnet(pod))))
-      return true;
-
     const mayUseOtherPath = ({ entries, monitors }: Unit, pod: string) =>
       monitors.members.get(pod)?.state !== 'down' &&
       findNextHop(entries, pod) !== null &&
       !followsLease(entries, this.#records, getPodSubnet(pod));
-    return world.units.some((other) => pods.some((pod) => mayUseOtherPath(other, pod)));
+
+    return {
+      'convergence/wrong-leases': !areLeasesRight(world),
+      'convergence/foreign-server':
+        competesWithForeignServer(world, subnet) ||
+        (contradicted.length > 1 && hasUnmonitoredForeignServer(world, contradicted)),
+      'convergence/other-path': world.units.some((other) =>
+        pods.some((pod) => mayUseOtherPath(other, pod)),
+      ),
+      'convergence/no-confirmed-route': contradicted.length > 0 && confirmed.length === 0,
+      'convergence/no-leased-member':
+        pods.length > 0 && !pods.some((pod) => findLease(this.#records, getPodSubnet(pod))),
+    };
   }
 
   #isWithheld(unit: Unit, subnet: string): boolean {
@@ -120,19 +127,21 @@ export class ConvergenceCheck {
 
   #checkPruning(unit: Unit): string | null {
     const records = this.#records;
-    if (
-      !this.watch.prunes ||
-      !this.canBackUp ||
-      records.length === 0 ||
-      lacksTunnel(this.world, unit.entries)
-    )
-      return null;
-    for (const { id, match } of listStaleRoutes(unit.entries, records)) {
+    const staleRoutes = listStaleRoutes(unit.entries, records);
+    if (!this.watch.prunes || staleRoutes.length === 0) return null;
+    const isExempt = this.exemptions.grantFirst({
+      'convergence/no-backup': !this.canBackUp,
+      'convergence/pruning-without-leases': records.length === 0,
+      'convergence/needs-apply': lacksTunnel(this.world, unit.entries),
+    });
+    if (isExempt) return null;
+
+    for (const { id, match } of staleRoutes) {
       if (!this.#isWithheld(unit, match))
         return `watch neither pruned ${id} on ${unit.name} nor reported it as withheld.`;
       if (this.#isPlainlyUnused(match)) return `watch did not prune ${id} on ${unit.name}.`;
     }
-    return null;
+    return this.exemptions.grant('convergence/pruning-withheld');
   }
 
   /** Returns whether a stale subnet has no member that may be in use, and is the only thing that is wrong on any unit. */
@@ -172,16 +181,15 @@ export class ConvergenceCheck {
 
   #checkBigipLeases(): string | null {
     const { options, store, units, bigipLeaseDeletionCount } = this.world;
-    if (
-      options.mode !== 'vxlan' ||
-      bigipLeaseDeletionCount >= MAX_LEASE_RESTORES ||
-      !this.canBackUp
-    )
-      return null;
+    if (options.mode !== 'vxlan') return null;
     const tunnelCount = units.filter((unit) => !lacksTunnel(this.world, unit.entries)).length;
-    return store.listBigipLeases().length < tunnelCount
-      ? 'watch did not restore the lease of a BIG-IP.'
-      : null;
+    if (store.listBigipLeases().length >= tunnelCount) return null;
+
+    const isExempt = this.exemptions.grantFirst({
+      'convergence/contested-lease': bigipLeaseDeletionCount >= MAX_LEASE_RESTORES,
+      'convergence/no-backup': !this.canBackUp,
+    });
+    return isExempt ? null : 'watch did not restore the lease of a BIG-IP.';
   }
 
   /** `watch` must be ready if the site's own routes lead to every node, whatever it has left undeleted. */
@@ -195,14 +203,16 @@ export class ConvergenceCheck {
     const mayLackLease =
       options.mode === 'vxlan' &&
       (bigipLeaseDeletionCount >= MAX_LEASE_RESTORES || !this.canBackUp);
-    if (!units.every(isHealthy) || mayLackLease || leaseSource.records?.length === 0) return null;
-
-    const problem = this.watch.conditions.find(
-      ({ isHarmless, withheld, message }) =>
-        !isHarmless && !withheld && !message.startsWith('Another client'),
+    const problems = this.watch.conditions.filter(
+      ({ isHarmless, withheld }) => !isHarmless && !withheld,
     );
+    if (!units.every(isHealthy) || problems.length === 0) return null;
+    if (mayLackLease || leaseSource.records?.length === 0)
+      return this.exemptions.grant('readiness/missing-lease');
+
+    const problem = problems.find(({ message }) => !message.startsWith('Another client'));
     return problem
       ? `watch is not ready, although all pods are reachable: ${problem.message}`
-      : null;
+      : this.exemptions.grant('readiness/another-client');
   }
 }

@@ -17,11 +17,15 @@ export function checkForeignTraffic(
 ): string | null {
   const { actor, unit } = write;
   const server = world.foreignServer;
-  if (server === null || server.isRetired || actor.confirmation !== null) return null;
+  if (server === null) return null;
   if (!reachesForeignServer(entriesBefore, server) || reachesForeignServer(unit.entries, server))
     return null;
-  // Allowance: someone else changed the BIG-IP after the actor had read it, which may have given the server its path back.
-  if (wasChangedByOthers(unit, actor, actor.waitEndedAt)) return null;
+  const isExempt = actor.exemptions.grantFirst({
+    'foreign/retired': server.isRetired === true,
+    'foreign/confirmed': actor.confirmation !== null,
+    'foreign/race': wasChangedByOthers(unit, actor, actor.waitEndedAt),
+  });
+  if (isExempt) return null;
 
   const evidence = findEvidence(world, write, server);
   return (
@@ -37,9 +41,13 @@ function findEvidence(
 ): string | null {
   const member = unit.foreignMonitors.members.get(address);
   if (isMonitored)
-    return member?.state === 'up' && member.since < actor.waitEndedAt ? 'it was up' : null;
+    return member?.state === 'up' && member.since < actor.waitEndedAt
+      ? 'it was up'
+      : actor.exemptions.grant('foreign/not-up');
   if (kind === 'pod-of-other-cluster') return "it was a member behind another owner's route";
-  return canListEndpoints ? 'a virtual server used it, and no EndpointSlice listed it' : null;
+  return canListEndpoints
+    ? 'a virtual server used it, and no EndpointSlice listed it'
+    : actor.exemptions.grant('foreign/looks-like-pod');
 }
 
 /**

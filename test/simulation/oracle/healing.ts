@@ -12,6 +12,7 @@ import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { Actor } from './actor.ts';
 import { areLeasesRight, compareRoutes, needsApply } from './drift.ts';
+import type { Exemption } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
 import { isWiderRouteBypassed } from './wider-routes.ts';
 import { getEntriesAt } from './windows.ts';
@@ -30,10 +31,9 @@ const NEXT_ROUND_LIMIT_MS = 3_000;
 export function checkHealing(world: World, watch: Actor, lastEventAt: number): string | null {
   const { now, leaseSource } = world;
   const quietSince = Math.max(lastEventAt, world.faultsEndAt, leaseSource.view.since);
-  if (now < quietSince + HEALING_LIMIT_MS || !areLeasesRight(world)) return null;
+  if (now < quietSince + HEALING_LIMIT_MS) return null;
 
   for (const unit of world.units) {
-    if (now < getLastUnseenChangeTime(unit, watch) + NEXT_POLL_LIMIT_MS) continue;
     const member = [...unit.monitors.members.values()].find((candidate) =>
       isLostWithoutExcuse(world, unit, watch, candidate),
     );
@@ -52,11 +52,28 @@ function isLostWithoutExcuse(
   const subnet = getPodSubnet(address);
   const isLost =
     world.cluster.findHost(subnet) && !reachesPod(unit.entries, address, world.cluster);
-  if (!isLost || needsApply(world, unit.entries, subnet)) return false;
-  if (competesWithForeignServer(world, subnet)) return false;
+  if (!isLost) return false;
+
+  const isExempt = watch.exemptions.grantFirst({
+    'healing/wrong-cluster': world.leaseSource.view.source === 'other-cluster',
+    'healing/wrong-leases': !areLeasesRight(world),
+    'healing/needs-apply': needsApply(world, unit.entries, subnet),
+    'healing/foreign-server': competesWithForeignServer(world, subnet),
+  });
+  if (isExempt) return false;
+
   // One repair can end the excuse for the next, which then needs a moment too.
   const versions = [getEntriesAt(unit, world.now - NEXT_ROUND_LIMIT_MS), unit.entries];
-  return !versions.some((entries) => needsMonitor(world, unit, entries, watch, subnet, state));
+  const [exemption] = versions.flatMap(
+    (entries) => findUnmonitoredExemption(world, unit, entries, watch, subnet, state) ?? [],
+  );
+  if (exemption) {
+    watch.exemptions.grant(exemption);
+    return false;
+  }
+
+  const awaitsPoll = world.now < getLastUnseenChangeTime(unit, watch) + NEXT_POLL_LIMIT_MS;
+  return !watch.exemptions.grantFirst({ 'healing/next-poll': awaitsPoll });
 }
 
 /** Returns when a unit was last away, or was last changed by someone else while `watch` ran. Only a poll reveals either. */
@@ -67,19 +84,20 @@ function getLastUnseenChangeTime(unit: Unit, watch: Actor): number {
 }
 
 /** Excuse: some member has no monitor, and nothing else tells whether the BIG-IP or the leases are wrong about it. */
-function needsMonitor(
+function findUnmonitoredExemption(
   world: World,
   unit: Unit,
   entries: Entries,
   watch: Actor,
   subnet: string,
   state: Member['state'],
-): boolean {
+): Exemption | null {
   const { monitors } = unit;
   const { confirmed, contradicted } = compareRoutes(entries, world.cluster.records, subnet);
   const contradictsMost = contradicted.length > 1 || confirmed.length === 0;
-  if (contradictsMost && hasUnmonitoredForeignServer(world, contradicted)) return true;
-  if (state !== 'unchecked') return false;
+  if (contradictsMost && hasUnmonitoredForeignServer(world, contradicted))
+    return 'healing/unmonitored-foreign-server';
+  if (state !== 'unchecked') return null;
 
   const hasMember = (other: string) =>
     listPodAddresses(other).some((pod) => monitors.members.has(pod));
@@ -87,11 +105,14 @@ function needsMonitor(
   const areLeasesInDoubt =
     (contradicted.length > 0 && confirmed.length === 0) ||
     (contradicted.length > 1 && contradicted.some(hasMember));
-  if (areLeasesInDoubt && !areAllMembersListed(world, unit, contradicted)) return true;
+  if (areLeasesInDoubt && !areAllMembersListed(world, unit, contradicted))
+    return 'healing/unmonitored-leases-in-doubt';
 
   const followsSummaryRoute =
     world.options.widerRoute === 'summary' && !findEntry(entries, 'route', subnet);
-  return followsSummaryRoute && !isWiderRouteBypassed(unit, watch, subnet);
+  return followsSummaryRoute && !isWiderRouteBypassed(unit, watch, subnet)
+    ? 'healing/unmonitored-summary-route'
+    : null;
 }
 
 /** Returns whether the EndpointSlices show every member in these subnets as a running pod. Any other member may be another cluster's. */

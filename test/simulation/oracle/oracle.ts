@@ -10,6 +10,7 @@ import { SITE_NAME, type World } from '../world/world.ts';
 import type { Actor, EntryWrite } from './actor.ts';
 import { ConvergenceCheck, REACTION_LIMIT_MS } from './convergence.ts';
 import { checkDurability } from './durability.ts';
+import { type Exemption, ExemptionLog } from './exemptions.ts';
 import { checkForeignTraffic } from './foreign-traffic.ts';
 import { checkHealing } from './healing.ts';
 import { checkLeaseOwnership, checkOwnership, checkRouteDomain } from './ownership.ts';
@@ -25,6 +26,7 @@ const RELOAD_DURATION_MS = 3_000;
 export class Oracle {
   violation: Violation | null = null;
   readonly #writes: EntryWrite[] = [];
+  readonly #actors: Actor[] = [];
   #watch: Actor | null = null;
   #savedPlan: SavedPlan | null = null;
   #eventCount = 0;
@@ -33,8 +35,13 @@ export class Oracle {
   #canWatchBackUp = true;
   /** Explains why the running `apply --plan` must write nothing, or is null if it may write. */
   #planObjection: string | null = null;
+  #hasEventFollowedCommandStart = false;
 
   constructor(private readonly world: World) {}
+
+  get usedExemptions(): Exemption[] {
+    return [...new Set(this.#actors.flatMap(({ exemptions }) => [...exemptions.used]))];
+  }
 
   /** Records a violation, unless the message is null or there already is one. */
   report(invariant: Invariant, message: string | null): void {
@@ -44,12 +51,14 @@ export class Oracle {
   }
 
   recordStart(actor: Actor): void {
-    if (actor.isWatch) this.#watch = actor;
-    else
-      this.#planObjection =
-        actor.words.includes('--plan') && this.#savedPlan
-          ? findPlanObjection(this.#savedPlan)
-          : null;
+    this.#actors.push(actor);
+    if (actor.isWatch) {
+      this.#watch = actor;
+      return;
+    }
+    this.#hasEventFollowedCommandStart = false;
+    this.#planObjection =
+      actor.words.includes('--plan') && this.#savedPlan ? findPlanObjection(this.#savedPlan) : null;
   }
 
   recordEvent(event: SimulationEvent): void {
@@ -66,7 +75,8 @@ export class Oracle {
     if (!isReloading || type === 'node-joins' || type === 'node-returns')
       this.#awaitReactions(listExpectedReactions(this.world, event));
     // Allowance: any other event may make the plan valid again before the command has read everything.
-    if (!['apply --plan', 'command-is-repeated'].includes(type)) this.#planObjection = null;
+    if (!['apply --plan', 'command-is-repeated'].includes(type))
+      this.#hasEventFollowedCommandStart = true;
   }
 
   /** Checks a request that a unit has just executed. */
@@ -86,7 +96,8 @@ export class Oracle {
       this.report('ownership', checkOwnership(write, this.#savedPlan, this.#writes));
       this.report('ownership', checkRouteDomain(write));
       if (!actor.isWatch && this.#planObjection !== null) {
-        this.report('ownership', `apply --plan wrote, although ${this.#planObjection}.`);
+        if (this.#hasEventFollowedCommandStart) actor.exemptions.grant('ownership/plan-race');
+        else this.report('ownership', `apply --plan wrote, although ${this.#planObjection}.`);
       }
       this.report('reachability', checkReachability(world, write, entriesBefore));
       this.report('reachability', checkForeignTraffic(world, write, entriesBefore));
@@ -124,26 +135,26 @@ export class Oracle {
 
   /** Returns whether `watch` has converged and saved, and is unlikely to write anything else. */
   isAtRest(watch: Actor, waitedMs: number): boolean {
+    // Nothing is excused yet, because `watch` still has time.
+    const discardedLog = new ExemptionLog();
     return (
-      this.#createConvergenceCheck(watch).isAtRest(waitedMs) &&
-      checkDurability(watch, this.#writes, this.#stateLostAt) === null
+      this.#createConvergenceCheck(watch, discardedLog).isAtRest(waitedMs) &&
+      checkDurability(watch, this.#writes, this.#stateLostAt, discardedLog) === null
     );
   }
 
   /** Checks that a subnet has its route on a unit, now that the reaction limit has passed since its cause. */
   checkReaction(watch: Actor, { unit, subnet, cause, mayBeWithheld }: ExpectedReaction): void {
     const check = this.#createConvergenceCheck(watch);
-    const problem = mayBeWithheld
-      ? check.checkSubnet(unit, subnet)
-      : check.checkForwarding(unit, subnet);
+    const problem = check.checkSubnet(unit, subnet, { 'convergence/withheld-join': mayBeWithheld });
     this.report(
       'convergence',
       problem && `${REACTION_LIMIT_MS / 1000} s after ${cause}, ${problem}`,
     );
   }
 
-  #createConvergenceCheck(watch: Actor): ConvergenceCheck {
-    return new ConvergenceCheck(this.world, watch, this.#canWatchBackUp);
+  #createConvergenceCheck(watch: Actor, exemptions = watch.exemptions): ConvergenceCheck {
+    return new ConvergenceCheck(this.world, watch, this.#canWatchBackUp, exemptions);
   }
 
   /** Checks the reactions when they are due, provided that nothing else has disturbed `watch` in the meantime. */

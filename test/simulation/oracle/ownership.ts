@@ -23,27 +23,29 @@ export function checkOwnership(
     actor.words.includes('--adopt') || (actor.words.includes('--plan') && plan?.adopts === true);
   const isAdoptable =
     !belongsToOtherSite(before) && isWholeSubnet(before.match) && before.target !== null;
-  if (asksToAdopt && isAdoptable) return null;
+  if (asksToAdopt && isAdoptable) return actor.exemptions.grant('ownership/adoption');
 
   // The rollback of an adoption recreates manual routes. The user may ask to roll that back too.
   const wasRestored = earlierWrites.some(
     (other) => other.unit === unit && isSameEntry(other.after, before),
   );
-  if (actor.name === 'restore' && wasRestored) return null;
+  if (actor.name === 'restore' && wasRestored)
+    return actor.exemptions.grant('ownership/restored-route');
 
   // Allowance: an interrupted adoption has overridden a manual route, and the node has moved since. The rollback gives that route the
   // gateway of the temporary routes, because deleting them would otherwise cut off the node.
   const overridesRoute = (entry: Entry) =>
     isOwned(entry) && getPodSubnet(entry.match) === before.match && entry.target === after?.target;
   const routes = unit.entries.filter(({ kind }) => kind === 'route');
-  if (actor.name === 'restore' && routes.some(overridesRoute)) return null;
+  if (actor.name === 'restore' && routes.some(overridesRoute))
+    return actor.exemptions.grant('ownership/interrupted-adoption');
 
   // Allowance: the entry was still the site's at the last check that can precede a write.
   const checkedEntry = getEntriesAt(unit, actor.getLastCheckTime(unit)).find(
     ({ id }) => id === before.id,
   );
   return isOwned(checkedEntry)
-    ? null
+    ? actor.exemptions.grant('ownership/race')
     : `${actor.name} changed ${before.id} on ${unit.name}, which is not the site's.`;
 }
 

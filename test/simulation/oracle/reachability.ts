@@ -45,10 +45,14 @@ export function checkReachability(
   entriesBefore: Entries,
 ): string | null {
   const { unit, actor } = write;
-  if (actor.confirmation === 'any risk') return null;
-
   for (const loss of listLosses(world, write, entriesBefore)) {
-    if (isUnavoidable(loss) || isConfirmed(loss) || isRequested(loss)) continue;
+    const isExempt = actor.exemptions.grantFirst({
+      'loss/confirm-flag': actor.confirmation === 'any risk',
+      'loss/confirmed-at-prompt': isConfirmed(loss),
+      'loss/remove': isRequested(loss),
+      'loss/race': isUnavoidable(loss),
+    });
+    if (isExempt) continue;
     const evidence =
       loss.hopBefore.address === POD_ROUTER ? findWiderRouteEvidence(loss) : findEvidence(loss);
     if (evidence !== null)
@@ -118,6 +122,7 @@ function isRequested(loss: Loss): boolean {
 
 /** Names what would have revealed a loss. Allowance: it is null if neither the leases, the monitors nor the other routes would. */
 function findEvidence(loss: Loss): string | null {
+  const { exemptions } = loss.write.actor;
   const views = listDecisiveViews(loss);
   const misleadingViews = views.filter((view) => isMisleading(view, loss));
   const misleadingRecords = misleadingViews.map(({ records }) => records ?? []);
@@ -126,20 +131,34 @@ function findEvidence(loss: Loss): string | null {
       ? 'the leases showed where it runs'
       : 'the leases were unreadable';
   }
-  if (misleadingRecords.some((records) => isMoveBetweenReadyNodes(loss, records))) return null;
+  if (misleadingRecords.some((records) => isMoveBetweenReadyNodes(loss, records)))
+    return exemptions.grant('loss/move-between-ready-nodes');
 
   const isStale = misleadingRecords.every((records) => !findLease(records, loss.subnet));
   const memberState = getSteadyMemberState(loss);
   if (memberState === 'up')
     return `its member was up, and its lease was ${isStale ? 'gone' : 'wrong'}`;
   if (memberState === 'unchecked' && isStale) return 'its member was not down';
+  return findWrongLeaseEvidence(loss, misleadingViews, isStale);
+}
 
-  if (!misleadingViews.every((view) => isPlainlyWrong(loss, view))) return null;
+/** Names what would have revealed that the leases are wrong, for a pod whose own member did not. */
+function findWrongLeaseEvidence(
+  loss: Loss,
+  misleadingViews: readonly View[],
+  isStale: boolean,
+): string | null {
+  const { exemptions } = loss.write.actor;
+  const isWrongCluster = misleadingViews.some(({ source }) => source === 'other-cluster');
+  if (!misleadingViews.every((view) => isPlainlyWrong(loss, view)))
+    return exemptions.grant(
+      isWrongCluster ? 'loss/wrong-cluster-plausible' : 'loss/plausible-leases',
+    );
   // Deleting and rolling back heal nothing, so they must spare even pods that are in no pool.
   if (isStale || loss.write.actor.name === 'restore') return 'the leases were plainly wrong';
   return misleadingViews.every((view) => endangersMember(loss, view))
     ? 'the leases were plainly wrong, and a pool member depended on the routes'
-    : null;
+    : exemptions.grant(isWrongCluster ? 'loss/wrong-cluster-no-member' : 'loss/no-member-at-stake');
 }
 
 /**
@@ -209,27 +228,30 @@ function endangersMember(loss: Loss, { records, source }: View): boolean {
 
 function findWiderRouteEvidence(loss: Loss): string | null {
   const { world, write, subnet } = loss;
+  const { unit, actor } = write;
   const memberState = getSteadyMemberState(loss);
   // Allowance: the pod fell back to the wider route only after the actor had read the BIG-IP, and creations are not checked one by one.
   const hopAtRead = findNextHop(getEntriesAt(write.unit, write.actor.waitEndedAt), loss.pod);
   const hasFallenBack =
     hopAtRead?.address !== POD_ROUTER &&
     wasChangedByOthers(write.unit, write.actor, write.actor.waitEndedAt);
-  if (write.before === undefined && hasFallenBack) return null;
-  if (world.options.widerRoute === 'unlisted-bgp' && resemblesDeletedRoute(loss)) return null;
+  if (memberState === null || memberState === 'down')
+    return actor.exemptions.grant('wider-route/no-working-member');
+  if (write.before === undefined && hasFallenBack)
+    return actor.exemptions.grant('wider-route/race');
+  if (world.options.widerRoute === 'unlisted-bgp' && resemblesDeletedRoute(loss))
+    return actor.exemptions.grant('wider-route/unlisted-bgp');
   if (memberState === 'up') return 'its member was up behind a wider route';
-  // Allowance: only a monitor shows whether a routing protocol has a route to a pod.
-  if (usesBgp(world.options)) return null;
-  if (
-    memberState !== 'unchecked' ||
-    wasChangedByOthers(write.unit, write.actor, write.actor.waitEndedAt)
-  )
-    return null;
-  const { unit, actor } = write;
-  const isExcepted =
-    isNewOrFormerSubnet(world, write, subnet) ||
-    isWiderRouteBypassed(unit, actor, subnet, actor.reloadedAt ?? actor.startedAt);
-  return actor.isWatch && isExcepted ? null : 'it is a member behind a wider route';
+
+  const isExempt = actor.exemptions.grantFirst({
+    'wider-route/unmonitored-bgp': usesBgp(world.options),
+    'wider-route/race': wasChangedByOthers(unit, actor, actor.waitEndedAt),
+    'wider-route/new-or-former-subnet': actor.isWatch && isNewOrFormerSubnet(world, write, subnet),
+    'wider-route/bypassed':
+      actor.isWatch &&
+      isWiderRouteBypassed(unit, actor, subnet, actor.reloadedAt ?? actor.startedAt),
+  });
+  return isExempt ? null : 'it is a member behind a wider route';
 }
 
 /**

@@ -62,16 +62,16 @@ function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): bo
     actor.rolesRead.get(unit) === 'active' && actor.rolesRead.get(standby) !== 'active';
   if (!isActive || hasChange(standby.entries, write)) return false;
 
-  // docs/ha-pairs.md: the active unit is updated anyway if the standby unit is unreachable, or if its plan is rejected.
-  const wasUnreadable = (actor.unreadableUntil.get(standby) ?? -1) >= actor.waitEndedAt;
-  if (wasUnreadable || isPlanRejected(world, standby, write)) return false;
-  // docs/ha-pairs.md: `watch` does not wait for a slow standby unit, which catches up by itself.
-  if (actor.isWatch && actor.wasKeptWaitingBy(standby, actor.waitEndedAt)) return false;
-  if (isWithheldOnStandby(world, standby, write) || isStillUsedOnStandby(standby, write))
-    return false;
-  if (isLeftoverOnStandby(world, standby, write) || isKeptForMembers(standby, write)) return false;
-  // Allowance: the standby unit had the change when the actor read it, and someone else has undone it since.
-  return !wasChangedByOthers(standby, actor, actor.waitEndedAt);
+  return !actor.exemptions.grantFirst({
+    'standby/unreadable': (actor.unreadableUntil.get(standby) ?? -1) >= actor.waitEndedAt,
+    'standby/cannot-take-change': isPlanRejected(world, standby, write),
+    'standby/slow': actor.isWatch && actor.wasKeptWaitingBy(standby, actor.waitEndedAt),
+    'standby/withheld': isWithheldOnStandby(world, standby, write),
+    'standby/fdb-record-in-use': isStillUsedOnStandby(standby, write),
+    'standby/route-bypasses-tunnel': isLeftoverOnStandby(world, standby, write),
+    'standby/members-up': isKeptForMembers(standby, write),
+    'standby/race': wasChangedByOthers(standby, actor, actor.waitEndedAt),
+  });
 }
 
 /** The backups of two units may hold different changes, so `restore` is checked only for the order of those that it makes on both. */
