@@ -218,8 +218,9 @@ export function splitNetworkInHalf(network: string): string[] {
 /** Finds the smallest of `candidates` that contains a route's network and is larger than it. Returns null if there is none. */
 export function findEnclosingNetwork(
   { network }: Pick<StaticRoute, 'network'>,
-  candidates: { has(network: string): boolean },
+  candidates: { has(network: string): boolean; readonly size?: number },
 ): string | null {
+  if (candidates.size === 0) return null;
   const subnet = parseBigipSubnet(network);
   if (subnet === null) return null;
   for (let length = subnet.length - 1; length > 0; length--) {
