@@ -1,6 +1,6 @@
 import { leasePublicIPs } from '../flannel/lease.ts';
 import { appendRouteDomain } from '../model/bigip/addresses.ts';
-import { listRoutingProtocols } from '../model/bigip/device-state.ts';
+import { mayRunRoutingProtocol } from '../model/bigip/device-state.ts';
 import { addressToString } from '../net/address.ts';
 import { resolveDeviceNames } from '../site/route-domain.ts';
 import { groupBy } from '../util/group-by.ts';
@@ -35,7 +35,7 @@ export function evaluateAddressPaths({
       .filter(({ family }) => family === 4)
       .map(addressToString),
   );
-  const mayLearnRoutes = listRoutingProtocols(device, routeDomain)?.length !== 0;
+  const mayLearnRoutes = mayRunRoutingProtocol(device, routeDomain);
 
   return [...new Set([...membersByAddress.keys(), ...tunnelEndpoints])].map((address) => {
     const node = cluster.findNodeByAddress(address) ?? address;

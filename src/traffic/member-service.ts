@@ -1,7 +1,7 @@
 // Decides whether one pool member serves clients, and what is wrong with it otherwise.
 
 import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
-import { type DeviceState, listRoutingProtocols } from '../model/bigip/device-state.ts';
+import { type DeviceState, mayRunRoutingProtocol } from '../model/bigip/device-state.ts';
 import type { AddressPath } from './address-paths.ts';
 import {
   formatMemberKey,
@@ -360,7 +360,7 @@ export function hasOnlyDisabledVirtualServers({ virtualServers }: Pool): boolean
 function isUnroutable(address: string, resolver: Resolver, device: DeviceState): boolean {
   const egress = resolver.resolveAddress(address);
   if (egress !== null) return egress.target === null && !egress.isInTunnel;
-  return listRoutingProtocols(device, parseRouteDomain(address))?.length === 0;
+  return !mayRunRoutingProtocol(device, parseRouteDomain(address));
 }
 
 export function usesSnat({ virtualServers }: Pool, kind: PoolFrontend['snat']): boolean {

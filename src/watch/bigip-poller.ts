@@ -85,7 +85,7 @@ export class BigipPoller implements Reconciler {
     await this.#lastOperation;
   }
 
-  /** Reads the BIG-IP's configuration again. After a failed read, it leaves the retry to the next poll. */
+  /** Reads the BIG-IP's configuration again. A BIG-IP that is unreachable or has not responded yet is left to the polls, and delays no write. */
   async rereadConfiguration(): Promise<void> {
     const isReadable = () => getObservedDevice(this.session.observed, this.name) !== null;
     if (!isReadable()) return;

@@ -79,6 +79,7 @@ type Reporter = object | string;
  */
 export class ConditionTracker {
   readonly #byReporter = new Map<Reporter, readonly ActiveCondition[]>();
+  readonly #keysByTopic = new Map<string, ReadonlySet<string>>();
   /** True if the last log line reported that the site is in sync. */
   #hasLoggedInSync = false;
 
@@ -125,11 +126,19 @@ export class ConditionTracker {
       );
       if (unchanged) return { ...rendered, since: unchanged.since };
 
-      const { message, reason, fix } = condition;
-      if (level !== null) this.log(level, message, { ...logFields, reason, fix });
+      const { message, reason, fix, withheld } = condition;
+      const riskFields = withheld && { risk: withheld.risk, place: withheld.place };
+      if (level !== null) this.log(level, message, { ...riskFields, ...logFields, reason, fix });
       return { ...rendered, since: this.clock.now() };
     });
     this.#byReporter.set(reporter, current);
+  }
+
+  /** Returns the items that the previous call for a topic did not have, so that each is reported once while it lasts. */
+  selectNew<T>(topic: string, items: readonly T[], getKey: (item: T) => string = String): T[] {
+    const previousKeys = this.#keysByTopic.get(topic);
+    this.#keysByTopic.set(topic, new Set(items.map(getKey)));
+    return items.filter((item) => !previousKeys?.has(getKey(item)));
   }
 
   hasConditions(reporter: Reporter): boolean {
@@ -139,6 +148,7 @@ export class ConditionTracker {
   /** Forgets all ongoing problems. After the site file is reloaded, the new reconcilers report them again. */
   reset(): void {
     this.#byReporter.clear();
+    this.#keysByTopic.clear();
   }
 
   /** Lists all ongoing problems that `watch` knows of, oldest first. */

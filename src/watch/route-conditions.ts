@@ -47,7 +47,6 @@ export function describeWithheldChanges(
 ): Condition {
   const { id, place } = risk;
   const withheld = { risk: id, place, objects };
-  const logFields = { risk: id, place };
   if (!RISK_TRAITS[id].failsReadiness || risk.appliesOnlyToDeletion) {
     return {
       about: CONDITION_KEYS.withheld(place),
@@ -60,7 +59,6 @@ export function describeWithheldChanges(
       level: 'warn',
       isHarmless: true,
       withheld,
-      logFields,
     };
   }
 
@@ -75,7 +73,6 @@ export function describeWithheldChanges(
       finding?.fix ??
       advise`Check that watch reads the right cluster. If it does, run ${citeApplyWithConfirmFlag(site)}.`,
     withheld,
-    logFields,
   };
 }
 
@@ -117,11 +114,11 @@ export function describeTunnelBypass(
   const routes = device && hasTunnel && hasLeftovers ? listRoutesBypassingTunnel(site, device) : [];
   if (routes.length === 0) return null;
 
+  const objects = routes.map(({ network }) => stripRouteDomain(network));
   const descriptions = routes.map((route) => `${route.network} via ${formatNextHop(route)}`);
   const count = reach.find(({ bigip }) => bigip === bigipName);
   const reachesAllNodes = count === undefined || count.afterwards === count.nodes;
   const consequence = reachesAllNodes ? '' : ` ${bigipName} cannot reach the pods on some nodes.`;
-  const logFields = { risk: 'other-mode-left', place: bigipName } as const;
   return {
     about: `the routes of ${bigipName} that bypass the tunnel`,
     message: `Not updating routes that bypass the tunnel on ${bigipName}`,
@@ -129,8 +126,7 @@ export function describeTunnelBypass(
     fix: advise`Run ${citeCommand('apply', '--prune')} to point the routes at the tunnel.`,
     level: 'warn',
     isHarmless: reachesAllNodes,
-    withheld: { ...logFields, objects: routes.map(({ network }) => stripRouteDomain(network)) },
-    logFields,
+    withheld: { risk: 'other-mode-left', place: bigipName, objects },
   };
 }
 

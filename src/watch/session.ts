@@ -21,7 +21,6 @@ import type { Condition } from './log.ts';
 import { ClusterSelection } from './nodes/cluster-selection.ts';
 import type { WatchedSite, WatchService } from './service.ts';
 import type { WatchMetrics } from './status/metrics.ts';
-import { WithheldCounts } from './status/withheld-counts.ts';
 import { RESYNC_INTERVAL_MS, RETRY_INTERVAL_MS } from './timing.ts';
 import { WatchWriter } from './writer.ts';
 
@@ -61,13 +60,13 @@ export class WatchSession {
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);
   readonly changeExplainer: ChangeExplainer;
-  readonly withheldCounts: WithheldCounts;
   /** Record a list or an event here before updating the observed state, so that no plan sees a change of the leases without its origin. */
   readonly ledger: Ledger;
   /** Aborting this controller wakes every reconciler that is waiting for a change of the observed state. */
   #wakeUp = createWakeUpController();
   /** Holds the error of each system (etcd, Kubernetes or a BIG-IP) that is currently unreachable. */
   readonly #connectionErrors = new Map<string, CliError>();
+  readonly #withheldCounts = new Map<string, { routes: number; annotations: number }>();
   readonly #observedChangeListeners: (() => void)[] = [];
 
   /** @param abortController ends the session, either to reload the site file or to shut down */
@@ -87,7 +86,6 @@ export class WatchSession {
     };
     this.ledger = new Ledger(watched.site, service.runtime.clock);
     this.changeExplainer = new ChangeExplainer(this.ledger);
-    this.withheldCounts = new WithheldCounts(service.metrics.withheldChanges);
 
     service.conditions.reset();
     service.metrics.connected.reset();
@@ -223,6 +221,13 @@ export class WatchSession {
     return isFailing && this.watched.haveCredentialsChanged();
   }
 
+  /** Updates the metric `withheld_changes`, which adds up the changes to a BIG-IP and to the Node annotations that CIS reads for it. */
+  setWithheldCount(bigip: string, kind: 'routes' | 'annotations', count: number): void {
+    const counts = { routes: 0, annotations: 0, ...this.#withheldCounts.get(bigip), [kind]: count };
+    this.#withheldCounts.set(bigip, counts);
+    this.metrics.withheldChanges.set({ bigip }, counts.routes + counts.annotations);
+  }
+
   isAwaitingFirstRead(bigipName: string): boolean {
     return this.observed.bigips.get(bigipName)?.state === 'pending';
   }
@@ -245,13 +250,11 @@ export class WatchSession {
 
   /** Returns the observed state for a plan. While etcd or Kubernetes is unreachable, the data last read from it is marked as outdated. */
   getStateForPlanning(): ObservedState {
-    const { observed } = this;
-    const prepare = <T>(source: string, result: ReadResult<T>): ReadResult<T> =>
-      this.isConnected(source) ? result : markOutdated(result);
+    const { etcd, nodes } = this.observed;
     return {
-      ...observed,
-      etcd: prepare('etcd', observed.etcd),
-      nodes: prepare('kubernetes', observed.nodes),
+      ...this.observed,
+      etcd: this.isConnected('etcd') ? etcd : markOutdated(etcd),
+      nodes: this.isConnected('kubernetes') ? nodes : markOutdated(nodes),
     };
   }
 }

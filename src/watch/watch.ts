@@ -1,7 +1,6 @@
 import { getKubernetesProvider, getRequiredProvider, withProviders } from '../engine/providers.ts';
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { CliError } from '../model/errors.ts';
-import { getObservedDevice } from '../model/state.ts';
 import { type ActiveCondition, CONDITION_KEYS } from '../model/watch-status.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { LoginHistory } from '../providers/bigip/login-history.ts';
@@ -11,7 +10,7 @@ import { BigipPoller } from './bigip-poller.ts';
 import type { Diagnoser } from './diagnoser.ts';
 import { DiagnosisLoop } from './diagnosis-loop.ts';
 import { checkEmptyPrefix, checkUnreadableSubnetKeys } from './leases/etcd-conditions.ts';
-import { LeaseReconciler } from './leases/lease-reconciler.ts';
+import { reconcileLeases } from './leases/lease-reconciler.ts';
 import { recordLeases } from './ledger/origins.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
 import { ClusterSupportMonitor } from './nodes/cluster-support.ts';
@@ -57,17 +56,14 @@ export async function watchSite(
   runtime: Runtime,
   signal: AbortSignal,
 ): Promise<void> {
-  const { listen, page, dryRun, pause, backupDir, intervalMs, pruneAfterMs } = options;
+  const { listen, page, pause, diagnoser: _, ...settings } = options;
   const conditions = new ConditionTracker(log, runtime.clock);
   const service: WatchService = {
+    ...settings,
     runtime,
     conditions,
     metrics: createWatchMetrics(),
-    dryRun,
     pause: new WritePause(pause, conditions),
-    backupDir,
-    intervalMs,
-    pruneAfterMs,
     lastLeases: new Map(),
     leaseRestores: new RestoreHistory(runtime.clock),
     loginHistory: new LoginHistory(runtime.clock, true),
@@ -75,7 +71,7 @@ export async function watchSite(
     recentRestores: [],
     lastPageVisitAt: Number.NEGATIVE_INFINITY,
   };
-  if (dryRun) log('info', 'Dry run: changes are logged but not written');
+  if (service.dryRun) log('info', 'Dry run: changes are logged but not written');
 
   let hasStarted = false;
   if (listen !== undefined) {
@@ -162,22 +158,14 @@ async function runSession(
         ? new ClusterSupportMonitor(session, kubernetes)
         : null;
     const pollers = createBigipPollers(session);
-    const nodeReconcilers = nodeFeed ? [new NodeReconciler(session, nodeFeed, pollers)] : [];
     const slices = new SliceReader(session);
     const poolMonitor = new PoolMonitor(session, pollers, slices);
-    const refreshBigip = async (bigipName: string) => {
-      const poller = pollers.find(({ name }) => name === bigipName);
-      // A BIG-IP that is unreachable or has not responded yet must not delay the restore of its lease.
-      if (getObservedDevice(session.observed, bigipName) === null) return;
-      await poller?.rereadConfiguration();
-    };
     const restoresLeases = isSelected('etcd') && !storesSubnetsInKubernetes(watched.site);
-    const leaseReconcilers = restoresLeases ? [new LeaseReconciler(session, refreshBigip)] : [];
     const reconcilers = [
       { runRound: async () => ({ conditions: session.clusterSelection.report(), isDone: true }) },
       ...(clusterSupport ? [clusterSupport] : []),
-      ...nodeReconcilers,
-      ...leaseReconcilers,
+      ...(nodeFeed ? [new NodeReconciler(session, nodeFeed, pollers)] : []),
+      ...(restoresLeases ? [{ runRound: () => reconcileLeases(session, pollers) }] : []),
       ...pollers,
       ...createRouteReconcilers(session, pollers, clusterSupport, nodeFeed, slices),
     ];

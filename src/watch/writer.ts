@@ -5,11 +5,10 @@ import type { Advice } from '../model/advice.ts';
 import type { CliError } from '../model/errors.ts';
 import type { ObservedState, WriteResult } from '../model/state.ts';
 import type { ApprovedChanges } from '../plan/gate/gate.ts';
-import type { ChangeExplainer } from './changes/change-explainer.ts';
-import { ChangeLog } from './changes/change-log.ts';
+import { type ChangeLogContext, logDryRun, logWrites } from './changes/change-log.ts';
 import type { Condition } from './log.ts';
 import type { ClusterSelection } from './nodes/cluster-selection.ts';
-import type { WatchedSite, WatchService } from './service.ts';
+import type { WatchedSite } from './service.ts';
 
 /** The changes that `watch` may make in one round, and the reason why it cannot make the others. */
 export interface ReconcileTask {
@@ -38,14 +37,12 @@ interface WatchWriteOptions {
   readonly isShuttingDown?: boolean;
 }
 
-interface WriterContext {
+interface WriterContext extends ChangeLogContext {
   readonly watched: WatchedSite;
   readonly providers: ProviderSet;
-  readonly service: WatchService;
   readonly abortController: AbortController;
   readonly observed: ObservedState;
   readonly clusterSelection: ClusterSelection;
-  readonly changeExplainer: ChangeExplainer;
 }
 
 /** Performs the writes of a session's reconcilers, and records them in the log, in the metrics and on the status page. */
@@ -53,11 +50,8 @@ export class WatchWriter {
   writesInProgress = 0;
   /** Holds the monotonic time at which the last write ended. */
   lastWriteAt = Number.NEGATIVE_INFINITY;
-  readonly #changeLog: ChangeLog;
 
-  constructor(readonly session: WriterContext) {
-    this.#changeLog = new ChangeLog(session);
-  }
+  constructor(readonly session: WriterContext) {}
 
   /** True during a dry run, while the pause file exists, and while the Nodes may belong to another site's cluster. */
   get areWritesDisabled(): boolean {
@@ -94,7 +88,7 @@ export class WatchWriter {
     options: WatchWriteOptions,
   ): Promise<readonly WriteResult[] | null> {
     const { service, changeExplainer } = this.session;
-    if (service.dryRun) this.#changeLog.recordDryRun(taskKey, changes);
+    if (service.dryRun) logDryRun(this.session, taskKey, changes);
     if (changes.length === 0) return [];
 
     this.writesInProgress++;
@@ -108,7 +102,7 @@ export class WatchWriter {
     if (outcome === null) return null;
 
     this.lastWriteAt = service.runtime.clock.monotonicMs();
-    this.#changeLog.recordWrites(outcome.written, explanations, outcome.backups);
+    logWrites(this.session, outcome.written, explanations, outcome.backups);
     return outcome.written;
   }
 

@@ -113,6 +113,11 @@ export interface DeviceState extends PoolListing {
 /** The default route domain of each partition. Partitions that use route domain 0 are omitted. */
 export type RouteDomains = Readonly<Record<string, number>>;
 
+/** Returns whether a route domain runs a dynamic routing protocol, or its protocols could not be read. */
+export function mayRunRoutingProtocol(device: DeviceState, routeDomain: number): boolean {
+  return listRoutingProtocols(device, routeDomain)?.length !== 0;
+}
+
 /** Lists the dynamic routing protocols that a route domain runs. Returns null if they could not be read. */
 export function listRoutingProtocols(
   { routingProtocols }: DeviceState,

@@ -2,7 +2,7 @@
 // divert traffic counts as a risk. A new route that overrides no other route does not.
 
 import { stripRouteDomain } from '../../model/bigip/addresses.ts';
-import { listRoutingProtocols } from '../../model/bigip/device-state.ts';
+import { mayRunRoutingProtocol } from '../../model/bigip/device-state.ts';
 import type { Change } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
@@ -91,7 +91,7 @@ function listSubnetsWhoseNewRouteMayDivertTraffic(
 ): string[] {
   const { routeDomain } = resolveDeviceNames(bigip);
   const { covered, uncovered } = classifyNewRoutes(moves, device, routeDomain);
-  const mayRunProtocol = listRoutingProtocols(device, routeDomain)?.length !== 0;
+  const mayRunProtocol = mayRunRoutingProtocol(device, routeDomain);
   return [...covered, ...(mayRunProtocol ? uncovered : [])].map(stripRouteDomain);
 }
 

@@ -76,11 +76,9 @@ export class ChangeExplainer {
 
   /** Explains each change. Call this before the changes are written. */
   explain(changes: readonly Change[]): Explanation[] {
-    const annotatedNodes = this.findAnnotatedNodes(changes);
     const explanations = changes.map((change): UnnamedExplanation => {
       if (change.kind === 'device') return this.explainDeviceChange(change);
-      if (change.kind === 'node' && change.about === null)
-        return this.explainAnnotations(change, annotatedNodes.get(change.object));
+      if (change.kind === 'node' && change.about === null) return this.explainAnnotations(change);
       return this.explainBigipLeaseOrNode(change);
     });
 
@@ -171,8 +169,9 @@ export class ChangeExplainer {
     return { change, holder, cause: cause?.id === 'mac-changed' ? cause : { id: 'stale' } };
   }
 
-  private explainAnnotations(change: NodeChange, node: KubeNode | undefined): UnnamedExplanation {
+  private explainAnnotations(change: NodeChange): UnnamedExplanation {
     const { object: name, before, after } = change;
+    const node = this.#nodeHistory.current.get(name);
     const mac = parseMacAnnotation({ ...node?.annotations, ...after });
     const holders = this.ledger.listCurrentHolders(mac ?? '');
     const holder = chooseHolder(holders, getText(after, PUBLIC_IP));
@@ -207,14 +206,6 @@ export class ChangeExplainer {
   private findEndOfAddress(address: string | null, holder: SubnetHolder): ClusterEvent | null {
     const holders = this.ledger.listHolders(holder.subnet);
     return findEndOfAddress(address, holder, holders, this.#isLeaseInEtcd);
-  }
-
-  private findAnnotatedNodes(changes: readonly Change[]): ReadonlyMap<string, KubeNode> {
-    const names = new Set(
-      changes.filter(({ kind }) => kind === 'node').map(({ object }) => object),
-    );
-    const nodes = names.size > 0 ? this.#nodes.filter(({ name }) => names.has(name)) : [];
-    return new Map(nodes.map((node) => [node.name, node]));
   }
 
   /** A lease in etcd has no Node name, so it is matched with the Nodes. Only those with one of the holders' IP addresses are parsed. */

@@ -1,3 +1,5 @@
+// Records the changes of `watch` in the log, in the metrics and on the status page.
+
 import { type Change, identifyWrite, isDeviceChange } from '../../model/change.ts';
 import type { WriteResult } from '../../model/state.ts';
 import type { RestoredObjects } from '../../model/watch-status.ts';
@@ -13,68 +15,60 @@ const MAX_RECENT_RESTORES = 6;
 /** The status page describes this many changes of a group. A node in VXLAN mode needs three. */
 const MAX_MESSAGES_IN_GROUP = 3;
 
-interface ChangeLogContext {
+export interface ChangeLogContext {
   readonly service: WatchService;
   readonly changeExplainer: ChangeExplainer;
 }
 
-/** Records the changes of `watch` in the log, in the metrics and on the status page. */
-export class ChangeLog {
-  /** Holds the changes that a dry run has already logged, so that each is logged once. The key names what is being reconciled. */
-  readonly #loggedDryRunChanges = new Map<string, ReadonlySet<string>>();
+/**
+ * Records the writes that have succeeded.
+ *
+ * @param explanations explain the planned changes, as of the time before the first write
+ * @param backups the file that holds the previous values of each provider
+ */
+export function logWrites(
+  { service, changeExplainer }: ChangeLogContext,
+  results: readonly WriteResult[],
+  explanations: readonly Explanation[],
+  backups: readonly { readonly place: string; readonly file: string }[],
+): void {
+  const explanationsByKey = groupBy(explanations, ({ change }) => identifyObjectAction(change));
+  const written = results
+    .filter(({ status }) => status === 'done')
+    .map(({ change }) => ({
+      cause: null,
+      ...explanationsByKey.get(identifyObjectAction(change))?.[0],
+      change,
+    }));
 
-  constructor(readonly session: ChangeLogContext) {}
-
-  /**
-   * Records the writes that have succeeded.
-   *
-   * @param explanations explain the planned changes, as of the time before the first write
-   * @param backups the file that holds the previous values of each provider
-   */
-  recordWrites(
-    results: readonly WriteResult[],
-    explanations: readonly Explanation[],
-    backups: readonly { readonly place: string; readonly file: string }[],
-  ): void {
-    const { service, changeExplainer } = this.session;
-    const explanationsByKey = groupBy(explanations, ({ change }) => identifyObjectAction(change));
-    const written = results
-      .filter(({ status }) => status === 'done')
-      .map(({ change }) => ({
-        cause: null,
-        ...explanationsByKey.get(identifyObjectAction(change))?.[0],
-        change,
-      }));
-
-    for (const explanation of written) {
-      const { change } = explanation;
-      const backup = backups.find(({ place }) => place === change.place)?.file;
-      const fields = { ...buildLogFields(explanation), backup };
-      service.conditions.log('info', describeChange(explanation, false), fields);
-      countAppliedChange(service.metrics, change);
-      changeExplainer.recordWrite(change);
-    }
-
-    const groups = summarizeForStatusPage(written, service.runtime.clock.now());
-    service.recentRestores = [...groups, ...service.recentRestores].slice(0, MAX_RECENT_RESTORES);
+  for (const explanation of written) {
+    const { change } = explanation;
+    const backup = backups.find(({ place }) => place === change.place)?.file;
+    const fields = { ...buildLogFields(explanation), backup };
+    service.conditions.log('info', describeChange(explanation, false), fields);
+    countAppliedChange(service.metrics, change);
+    changeExplainer.recordWrite(change);
   }
 
-  /** Logs and counts the changes that a dry run would make, except those that the previous round already logged. */
-  recordDryRun(taskKey: string, changes: readonly Change[]): void {
-    const { service, changeExplainer } = this.session;
-    const alreadyLogged = this.#loggedDryRunChanges.get(taskKey);
-    const changesByKey = new Map(changes.map((change) => [identifyWrite(change), change]));
-    const newChanges = [...changesByKey].flatMap(([key, change]) =>
-      alreadyLogged?.has(key) ? [] : change,
-    );
+  const groups = summarizeForStatusPage(written, service.runtime.clock.now());
+  service.recentRestores = [...groups, ...service.recentRestores].slice(0, MAX_RECENT_RESTORES);
+}
 
-    for (const explanation of changeExplainer.explain(newChanges)) {
-      const { place, after } = explanation.change;
-      const fields = { ...buildLogFields(explanation), after: formatLogValue(after) };
-      service.conditions.log('info', describeChange(explanation, true), fields);
-      service.metrics.dryRunChanges.inc({ place });
-    }
-    this.#loggedDryRunChanges.set(taskKey, new Set(changesByKey.keys()));
+/** Logs and counts the changes that a dry run would make, except those that the previous round already logged. */
+export function logDryRun(
+  { service, changeExplainer }: ChangeLogContext,
+  taskKey: string,
+  changes: readonly Change[],
+): void {
+  const changesByKey = new Map(changes.map((change) => [identifyWrite(change), change]));
+  const newKeys = service.conditions.selectNew(`dry run of ${taskKey}`, [...changesByKey.keys()]);
+  const newChanges = newKeys.flatMap((key) => changesByKey.get(key) ?? []);
+
+  for (const explanation of changeExplainer.explain(newChanges)) {
+    const { place, after } = explanation.change;
+    const fields = { ...buildLogFields(explanation), after: formatLogValue(after) };
+    service.conditions.log('info', describeChange(explanation, true), fields);
+    service.metrics.dryRunChanges.inc({ place });
   }
 }
 

@@ -12,7 +12,6 @@ export class DeviceHistory {
   #mac: string | null = null;
   #tunnelPath = '';
   #device: DeviceState | null = null;
-  #routesByPath: ReadonlyMap<string, StaticRoute> | null = null;
   #destinations: ReadonlySet<string> | null = null;
   readonly #routes: ObjectHistory<Named<StaticRoute>>;
   readonly #arpEntries: ObjectHistory<Named<ArpEntry>>;
@@ -38,7 +37,6 @@ export class DeviceHistory {
   update(device: DeviceState, version: number): void {
     if (device === this.#device) return;
     this.#device = device;
-    this.#routesByPath = null;
     this.#destinations = null;
     this.#tunnelPath = device.tunnel?.path ?? this.#tunnelPath;
     if (this.#mac && device.mac && device.mac !== this.#mac) this.macChangedAt = version;
@@ -57,8 +55,7 @@ export class DeviceHistory {
 
   /** Returns the destination of a route, which the change that updates the route does not contain. */
   findDestination(path: string): string | undefined {
-    this.#routesByPath ??= new Map(this.#device?.routes.map((route) => [route.path, route]));
-    return this.#routesByPath.get(path)?.network;
+    return this.#routes.current.get(path)?.network;
   }
 
   hasRouteTo(destination: string): boolean {

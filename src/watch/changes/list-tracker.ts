@@ -13,6 +13,10 @@ export class ListTracker<T> {
 
   constructor(readonly getKey: (item: T) => string) {}
 
+  get(key: string): T | undefined {
+    return this.#itemsByKey.get(key);
+  }
+
   update(list: readonly T[]): ListDifference<T> {
     const isFirst = this.#list === null;
     if (list === this.#list) return { isFirst, changed: [], removedKeys: [] };

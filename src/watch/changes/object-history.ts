@@ -16,7 +16,8 @@ export interface ObjectRecord {
 /** Remembers when the objects of one kind, such as the routes of a BIG-IP, have appeared, changed and disappeared. */
 export class ObjectHistory<T> {
   readonly #records = new Map<string, ObjectRecord>();
-  readonly #tracker: ListTracker<T>;
+  /** The objects as last read, including those without a record. */
+  readonly current: ListTracker<T>;
 
   /**
    * @param getKey returns the `object` of the changes that concern an item
@@ -26,12 +27,12 @@ export class ObjectHistory<T> {
     readonly getKey: (item: T) => string,
     readonly getValue: (item: T) => string | null,
   ) {
-    this.#tracker = new ListTracker(getKey);
+    this.current = new ListTracker(getKey);
   }
 
   /** @returns the keys of the items that have left the list */
   update(items: readonly T[], version: number): readonly string[] {
-    const { isFirst, changed, removedKeys } = this.#tracker.update(items);
+    const { isFirst, changed, removedKeys } = this.current.update(items);
     for (const item of changed)
       this.recordValue(this.getKey(item), this.getValue(item), isFirst ? 0 : version);
     for (const key of removedKeys) this.recordValue(key, null, version);

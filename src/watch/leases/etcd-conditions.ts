@@ -25,13 +25,8 @@ export function checkUnreadableSubnetKeys({ leases, snapshot }: DecodedSnapshot)
   if (names.length === 0) {
     const skippedNames = unreadableLeases.map(({ name }) => name);
     const message = `Cannot read ${truncatedList(skippedNames, 3)} under subnets/ in etcd`;
-    return [
-      {
-        about: CONDITION_KEYS.entries,
-        message,
-        reason: describeLimitExceededByLease(firstLease) ?? '',
-      },
-    ];
+    const reason = describeLimitExceededByLease(firstLease) ?? '';
+    return [{ about: CONDITION_KEYS.entries, message, reason }];
   }
 
   return [

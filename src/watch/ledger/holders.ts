@@ -70,11 +70,8 @@ function replaceHolders(ledger: Ledger, key: string, newHolders: readonly Subnet
   ledger.holdersByLease.set(key, newHolders);
 
   for (const holder of newHolders.filter((holder) => !oldHolders.includes(holder))) {
-    const { subnet, mac } = holder;
-    ledger.getSubnet(subnet).holders = [...ledger.listHolders(subnet), holder];
-    // Only the IPv4 subnet is listed under the MAC, because a BIG-IP's tunnel carries no other.
-    if (mac !== null && !subnet.includes(':'))
-      ledger.holdersByMac.set(mac, [...ledger.listHolders(mac), holder]);
+    for (const indexKey of listIndexKeys(holder))
+      ledger.holdersBySubnetOrMac.set(indexKey, [...ledger.listHolders(indexKey), holder]);
   }
   for (const holder of oldHolders.filter((holder) => !newHolders.includes(holder))) {
     holder.endedAt = ledger.version;
@@ -83,13 +80,17 @@ function replaceHolders(ledger: Ledger, key: string, newHolders: readonly Subnet
 }
 
 function forgetOldestHolders(ledger: Ledger, subnet: string): void {
-  const record = ledger.getSubnet(subnet);
-  const formerHolders = record.holders.filter(({ endedAt }) => endedAt !== null);
+  const formerHolders = ledger.listHolders(subnet).filter(({ endedAt }) => endedAt !== null);
   for (const holder of formerHolders.slice(0, -MAX_FORMER_HOLDERS)) {
-    record.holders = record.holders.filter((other) => other !== holder);
-    if (holder.mac === null) continue;
-    const remaining = ledger.listHolders(holder.mac).filter((other) => other !== holder);
-    if (remaining.length > 0) ledger.holdersByMac.set(holder.mac, remaining);
-    else ledger.holdersByMac.delete(holder.mac);
+    for (const indexKey of listIndexKeys(holder)) {
+      const remaining = ledger.listHolders(indexKey).filter((other) => other !== holder);
+      if (remaining.length > 0) ledger.holdersBySubnetOrMac.set(indexKey, remaining);
+      else ledger.holdersBySubnetOrMac.delete(indexKey);
+    }
   }
+}
+
+/** Only the IPv4 subnet is listed under the MAC, because a BIG-IP's tunnel carries no other. */
+function listIndexKeys({ subnet, mac }: SubnetHolder): string[] {
+  return mac === null || subnet.includes(':') ? [subnet] : [subnet, mac];
 }

@@ -6,7 +6,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { Risk } from '../../model/risk.ts';
 import type { LeaseEvents } from '../../model/state.ts';
-import { type FamilyRange, parseRange } from '../../net/overlap.ts';
+import type { FamilyRange } from '../../net/overlap.ts';
 import type { Site } from '../../site/site.ts';
 import type { Clock } from '../../util/clock.ts';
 import { ListTracker } from '../changes/list-tracker.ts';
@@ -29,48 +29,31 @@ export interface SubnetHolder {
   readonly formerMac: string | null;
 }
 
-interface SubnetRecord {
-  readonly range: FamilyRange | null;
-  /** The current and former holders, oldest first. */
-  holders: readonly SubnetHolder[];
-  /** The IP and MAC addresses that the subnet had before events changed or ended its lease. */
-  formerAddresses?: ReadonlySet<string>;
-  /** True if an event has leased the subnet for the first time. */
-  isNewFromEvent?: boolean;
-  /** The monotonic time at which a full list, rather than an event, showed the subnet's Node as new or changed. */
-  listedAt?: number;
-  /** The subnet's history on each BIG-IP, by the BIG-IP's name. */
-  readonly routing: Map<string, SubnetRouting>;
-}
-
-interface SubnetRouting {
-  /** The subnet existed at startup and has had no route since. This outlasts the lease, because a Calico block may be missing only briefly. */
-  isUnroutedSinceStart?: boolean;
-  /** The site has had a route with exactly this destination since startup. */
-  wasRouted?: boolean;
-  /** The subnet had a node in the previous round of the BIG-IP's reconciler. */
-  wasPlanned?: boolean;
-  /** The monotonic time of the round in which the subnet appeared. */
-  joinedAt?: number;
-}
-
-/** What has been recorded for a BIG-IP as a whole. */
+/** The history of the pod subnets on one BIG-IP. */
 interface BigipRecord {
   lastDevice?: DeviceState | null;
   /** The destinations of the site's routes at the first read, with their route domain. */
   routedAtStart?: ReadonlySet<string>;
-  /** Counts the subnets with `isUnroutedSinceStart`. Absent until the leases are read. */
-  unroutedCount?: number;
-  /** True if the leases were known in the previous whole plan. */
-  hasPlannedLeases?: boolean;
+  /** The destinations of all routes that the site has had since startup. */
+  readonly routedEarlier: Map<string, FamilyRange | null>;
+  /**
+   * The subnets that existed at startup and have had no route since. Absent until the leases are read. An entry outlasts its lease,
+   * because a Calico block may be missing only briefly.
+   */
+  unroutedSinceStart?: Set<string>;
+  /** The subnets that had a node in the previous round of the BIG-IP's reconciler. Null if the leases were unknown. */
+  plannedSubnets: Set<string> | null;
   /** The session's `lastRelistAt` in the previous round. Absent if that round ignored the subnets. */
   plannedRelistAt?: number;
+  /** The monotonic time of the round in which each subnet appeared. */
+  readonly joinedAt: Map<string, number>;
 }
 
+/** Subnets are in CIDR notation without a route domain, unless a field says otherwise. */
 export class Ledger {
-  /** The records by pod subnet or route destination, in CIDR notation without a route domain. */
-  readonly subnets = new Map<string, SubnetRecord>();
   readonly #bigips = new Map<string, BigipRecord>();
+  /** By subnet, the monotonic time at which a full list, rather than an event, showed the subnet's Node as new or changed. */
+  readonly listedAt = new Map<string, number>();
   /** The risks to live traffic that reads have shown, by BIG-IP and risk. Each names its subnets. */
   readonly shownRisks = new Map<string, Risk>();
   /** The IP and MAC addresses that each Node had before events changed them. They follow the Node, which may get its subnet later. */
@@ -82,11 +65,12 @@ export class Ledger {
 
   /** Counts the updates of the observed state, so that events can be put in order. */
   version = 0;
-  /** A snapshot of what the records say about events, for the planner. */
+  /** What events have shown about each subnet. Observed states share this value, so it is replaced rather than modified. */
   events: LeaseEvents = { formerAddresses: new Map(), newSubnets: new Set() };
   /** The current holders, by Node name or etcd key. A Node that joins gets its entry together with its first subnet. */
   readonly holdersByLease = new Map<string, readonly SubnetHolder[]>();
-  readonly holdersByMac = new Map<string, readonly SubnetHolder[]>();
+  /** The current and former holders, oldest first. */
+  readonly holdersBySubnetOrMac = new Map<string, readonly SubnetHolder[]>();
   readonly nodeTracker = new ListTracker<KubeNode>(({ name }) => name);
   readonly leaseTracker = new ListTracker<Lease>(({ object }) => object);
 
@@ -95,32 +79,23 @@ export class Ledger {
     readonly clock: Clock,
   ) {}
 
-  getSubnet(subnet: string): SubnetRecord {
-    const createRecord = () => ({ range: parseRange(subnet), holders: [], routing: new Map() });
-    return getOrCreate(this.subnets, subnet, createRecord);
-  }
-
-  getRouting(subnet: string, bigipName: string): SubnetRouting {
-    return getOrCreate(this.getSubnet(subnet).routing, bigipName, () => ({}));
-  }
-
   getBigip(name: string): BigipRecord {
-    return getOrCreate(this.#bigips, name, () => ({}));
+    const record = this.#bigips.get(name) ?? {
+      routedEarlier: new Map(),
+      plannedSubnets: null,
+      joinedAt: new Map(),
+    };
+    this.#bigips.set(name, record);
+    return record;
   }
 
   /** Lists the current and former holders of a pod subnet or a VTEP MAC, oldest first. */
   listHolders(subnetOrMac: string): readonly SubnetHolder[] {
-    return this.subnets.get(subnetOrMac)?.holders ?? this.holdersByMac.get(subnetOrMac) ?? [];
+    return this.holdersBySubnetOrMac.get(subnetOrMac) ?? [];
   }
 
   /** Lists the current holders of a pod subnet or a VTEP MAC. There are several only in a conflict, or for cloned machines. */
   listCurrentHolders(subnetOrMac: string): SubnetHolder[] {
     return this.listHolders(subnetOrMac).filter(({ endedAt }) => endedAt === null);
   }
-}
-
-function getOrCreate<T>(records: Map<string, T>, key: string, create: () => T): T {
-  const record = records.get(key) ?? create();
-  records.set(key, record);
-  return record;
 }

@@ -32,37 +32,26 @@ export function recordLeases(
 
   if (origin === 'list') {
     ledger.hasNewList = true;
-    for (const [subnet, record] of ledger.subnets) {
-      record.isNewFromEvent = false;
-      if (record.formerAddresses && !isUnchanged(subnet)) delete record.formerAddresses;
-    }
-  } else {
-    for (const subnet of new Set([...before.keys(), ...after.keys()]))
-      if (!isUnchanged(subnet)) recordLeaseEvent(ledger, subnet, before.get(subnet));
-  }
-  ledger.events = collectEvents(ledger);
-}
-
-function recordLeaseEvent(ledger: Ledger, subnet: string, oldAddresses?: ReadonlySet<string>) {
-  const record = ledger.getSubnet(subnet);
-  if (oldAddresses === undefined) {
-    record.isNewFromEvent ||= record.formerAddresses === undefined;
+    const stillValid = [...ledger.events.formerAddresses].filter(([subnet]) => isUnchanged(subnet));
+    ledger.events = { formerAddresses: new Map(stillValid), newSubnets: new Set() };
     return;
   }
-  const earlier = [...(record.formerAddresses ?? [])].filter(
-    (address) => !oldAddresses.has(address),
-  );
-  record.formerAddresses = new Set([...earlier, ...oldAddresses].slice(-MAX_FORMER_ADDRESSES));
-}
 
-function collectEvents({ subnets }: Ledger): Ledger['events'] {
-  const formerAddresses = new Map<string, ReadonlySet<string>>();
-  const newSubnets = new Set<string>();
-  for (const [subnet, record] of subnets) {
-    if (record.formerAddresses) formerAddresses.set(subnet, record.formerAddresses);
-    if (record.isNewFromEvent) newSubnets.add(subnet);
+  const formerAddresses = new Map(ledger.events.formerAddresses);
+  for (const [subnet, oldAddresses] of before) {
+    if (isUnchanged(subnet)) continue;
+    const recorded = [...(formerAddresses.get(subnet) ?? [])];
+    const earlier = recorded.filter((address) => !oldAddresses.has(address));
+    formerAddresses.set(
+      subnet,
+      new Set([...earlier, ...oldAddresses].slice(-MAX_FORMER_ADDRESSES)),
+    );
   }
-  return { formerAddresses, newSubnets };
+
+  const newSubnets = new Set(ledger.events.newSubnets);
+  for (const subnet of after.keys())
+    if (!before.has(subnet) && !formerAddresses.has(subnet)) newSubnets.add(subnet);
+  ledger.events = { formerAddresses, newSubnets };
 }
 
 /** @param knownNodes the Nodes by name, before the event is applied */
@@ -90,7 +79,7 @@ export function recordNodes(
 }
 
 function recordChangedNode(ledger: Ledger, previous: KubeNode | undefined, node: KubeNode): void {
-  for (const subnet of listNewSubnets(previous, node)) delete ledger.getSubnet(subnet).listedAt;
+  for (const subnet of listNewSubnets(previous, node)) ledger.listedAt.delete(subnet);
   if (previous === undefined || previous.uid !== node.uid) {
     ledger.formerAddressesByNode.delete(node.name);
     return;
@@ -110,7 +99,7 @@ function recordListedNode(ledger: Ledger, previous: KubeNode | undefined, node: 
   if (!isSameMachine) ledger.formerAddressesByNode.delete(node.name);
 
   for (const subnet of listNewSubnets(isSameMachine ? previous : undefined, node))
-    ledger.getSubnet(subnet).listedAt = ledger.clock.monotonicMs();
+    ledger.listedAt.set(subnet, ledger.clock.monotonicMs());
 }
 
 /**
@@ -130,8 +119,10 @@ export function recordVtepChanges(ledger: Ledger, changes: readonly VtepChange[]
 }
 
 function isLeaseFromEvent(ledger: Ledger, { subnets }: VtepChange): boolean {
-  const records = subnets.map((subnet) => ledger.getSubnet(formatSubnet(subnet)));
-  return records.some(({ formerAddresses, isNewFromEvent }) => formerAddresses || isNewFromEvent);
+  const { formerAddresses, newSubnets } = ledger.events;
+  return subnets
+    .map(formatSubnet)
+    .some((cidr) => formerAddresses.has(cidr) || newSubnets.has(cidr));
 }
 
 function formatChangeKey({ nodeName, annotated, leased }: VtepChange): string {

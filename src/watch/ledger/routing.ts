@@ -30,27 +30,20 @@ import type { Ledger } from './ledger.ts';
 export function recordRoutes(ledger: Ledger, place: string, observed: ObservedState): void {
   const bigip = ledger.getBigip(place);
   const device = getObservedDevice(observed, place);
-  if (device === bigip.lastDevice && bigip.unroutedCount === 0) return;
+  if (device === bigip.lastDevice && bigip.unroutedSinceStart?.size === 0) return;
   bigip.lastDevice = device;
 
   const routes = device === null ? [] : listOwnedRoutes(device, ledger.site);
   const networks = routes.map(({ network }) => network);
-  for (const network of networks)
-    ledger.getRouting(stripRouteDomain(network), place).wasRouted = true;
+  for (const network of networks.map(stripRouteDomain))
+    if (!bigip.routedEarlier.has(network)) bigip.routedEarlier.set(network, parseRange(network));
   if (device !== null) bigip.routedAtStart ??= new Set(networks);
-  if (bigip.unroutedCount === 0) return;
+  if (bigip.unroutedSinceStart?.size === 0) return;
 
   const subnets = listPodSubnets(ledger.site, observed);
   if (subnets === null) return;
-  if (bigip.unroutedCount === undefined) {
-    for (const subnet of subnets) ledger.getRouting(subnet, place).isUnroutedSinceStart = true;
-    bigip.unroutedCount = subnets.size;
-  }
-  for (const network of networks) {
-    const routing = ledger.getRouting(findPodSubnet(network, subnets), place);
-    if (routing.isUnroutedSinceStart) bigip.unroutedCount--;
-    routing.isUnroutedSinceStart = false;
-  }
+  bigip.unroutedSinceStart ??= new Set(subnets);
+  for (const network of networks) bigip.unroutedSinceStart.delete(findPodSubnet(network, subnets));
 }
 
 /**
@@ -64,20 +57,17 @@ export function recordRound(
   lastRelistAt: number,
 ): readonly string[] | 'unknown' {
   const bigip = ledger.getBigip(place);
-  const { hasPlannedLeases, plannedRelistAt } = bigip;
+  const { plannedSubnets, plannedRelistAt } = bigip;
   const current = listPodSubnets(ledger.site, plannedState);
-  const subnets = [...(current ?? [])];
-  const newSubnets = subnets.filter((subnet) => !ledger.getRouting(subnet, place).wasPlanned);
+  const newSubnets = [...(current ?? [])].filter((subnet) => !plannedSubnets?.has(subnet));
 
-  for (const subnet of isPartial ? newSubnets : ledger.subnets.keys())
-    ledger.getRouting(subnet, place).wasPlanned = current?.has(subnet) ?? false;
-  if (!isPartial) bigip.hasPlannedLeases = current !== null;
+  if (isPartial) for (const subnet of newSubnets) plannedSubnets?.add(subnet);
+  else bigip.plannedSubnets = current;
   bigip.plannedRelistAt = lastRelistAt;
 
-  if (!hasPlannedLeases) return [];
+  if (plannedSubnets === null) return [];
   if (plannedRelistAt !== lastRelistAt) return 'unknown';
-  for (const subnet of newSubnets)
-    ledger.getRouting(subnet, place).joinedAt = ledger.clock.monotonicMs();
+  for (const subnet of newSubnets) bigip.joinedAt.set(subnet, ledger.clock.monotonicMs());
   return newSubnets;
 }
 
@@ -87,28 +77,25 @@ export function recordSkippedRound(ledger: Ledger, place: string): void {
 }
 
 export function getTimeSinceJoinMs(ledger: Ledger, place: string, subnet: string): number {
-  const { joinedAt = Number.NEGATIVE_INFINITY } = ledger.getRouting(subnet, place);
+  const joinedAt = ledger.getBigip(place).joinedAt.get(subnet) ?? Number.NEGATIVE_INFINITY;
   return ledger.clock.monotonicMs() - joinedAt;
 }
 
 export function listFacts(ledger: Ledger, place: string, observed: ObservedState): SubnetFact[] {
   const device = getObservedDevice(observed, place);
-  const { unroutedCount } = ledger.getBigip(place);
-  if (device === null || unroutedCount === undefined) return [];
+  const { unroutedSinceStart, routedEarlier: routedNetworks } = ledger.getBigip(place);
+  if (device === null || unroutedSinceStart === undefined) return [];
 
   const podSubnets = listPodSubnets(ledger.site, observed) ?? new Set<string>();
   const overlapsPodSubnet = createOverlapTest([...podSubnets].map(parseRange));
-  const routed = [...ledger.subnets].filter(([, { routing }]) => routing.get(place)?.wasRouted);
   // A route may cover half of a pod subnet, and the gate looks up the facts of the whole subnet.
-  const overlapping = routed.filter(([, { range }]) => overlapsPodSubnet(range));
+  const overlapping = [...routedNetworks].filter(([, range]) => overlapsPodSubnet(range));
   const routedEarlier = new Set(overlapping.map(([network]) => findPodSubnet(network, podSubnets)));
-  const newOrRouted = [...podSubnets].filter(
-    (subnet) => !ledger.getRouting(subnet, place).isUnroutedSinceStart,
-  );
+  const newOrRouted = [...podSubnets].filter((subnet) => !unroutedSinceStart.has(subnet));
   const newSubnets = newOrRouted.filter((subnet) => !routedEarlier.has(subnet));
-  const wereAllRouted = routed.length > 0 && unroutedCount === 0;
+  const wereAllRouted = routedNetworks.size > 0 && unroutedSinceStart.size === 0;
   const besideRouted =
-    unroutedCount > 0 ? findSubnetsBesideRoutedOnes(ledger, place, observed) : [];
+    unroutedSinceStart.size > 0 ? findSubnetsBesideRoutedOnes(ledger, place, observed) : [];
 
   const createFacts = (kind: SubnetFact['kind'], subnets: Iterable<string>) =>
     [...subnets].map((subnet) => ({ kind, place, subnet }));
@@ -171,7 +158,7 @@ function explainOutdatedRoutes(ledger: Ledger, place: string, observed: Observed
       return [{ kind: 'node-readdressed', place, subnet }];
     if (leadsToNode) return [];
 
-    const { listedAt = Number.NEGATIVE_INFINITY } = ledger.getSubnet(subnet);
+    const listedAt = ledger.listedAt.get(subnet) ?? Number.NEGATIVE_INFINITY;
     const isReadyStatusCurrent = ledger.clock.monotonicMs() - listedAt >= READY_CONFIRMATION_MS;
     const areBothReady = node.isReady && readyAddresses.has(target) && isReadyStatusCurrent;
     return areBothReady ? [{ kind: 'moved-between-ready-nodes', place, subnet }] : [];
@@ -179,7 +166,7 @@ function explainOutdatedRoutes(ledger: Ledger, place: string, observed: Observed
 }
 
 /** Lists the subnets of the nodes in plain CIDR notation. Returns null if the leases were not read. */
-function listPodSubnets(site: Site, observed: ObservedState): ReadonlySet<string> | null {
+function listPodSubnets(site: Site, observed: ObservedState): Set<string> | null {
   const leases = getObservedLeases(observed, site);
   if (leases === null) return null;
   return new Set(filterPodLeases(leases, site).flatMap(({ subnets }) => subnets.map(formatSubnet)));

@@ -42,7 +42,7 @@ export function recordRisks(
 
 /** `pools-unknown` protects the BIG-IP itself until its pools are read again, but not its HA peer. */
 function isReplacedByUnknownPools({ place }: Risk, { risks }: Plan): boolean {
-  return risks.some((risk) => risk.id === 'pools-unknown' && risk.place === place);
+  return risks.some((risk) => isCausedByUnreadPools(risk) && risk.place === place);
 }
 
 function formatKey({ place, id }: Risk): string {
@@ -61,4 +61,9 @@ function isRetainedWithoutEvidence({ id, place }: Risk, observed: ObservedState)
   const areEndpointsUnreadable =
     typeof observed.serviceSlices === 'string' || observed.nodes.state !== 'read';
   return evidence === 'pools-and-slices' && areEndpointsUnreadable;
+}
+
+/** Returns whether a risk exists only because the pools are unread, so that a successful read ends it. */
+export function isCausedByUnreadPools({ id }: Risk): boolean {
+  return RISK_TRAITS[id].cause === 'unread-state' && RISK_TRAITS[id].evidence === 'pools';
 }

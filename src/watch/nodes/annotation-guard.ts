@@ -13,6 +13,7 @@ import {
 import type { TunnelBigIp } from '../../site/site.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import { recordVtepChanges } from '../ledger/origins.ts';
+import { isCausedByUnreadPools } from '../ledger/shown-risks.ts';
 import type { Condition } from '../log.ts';
 import type { ReadTimes } from '../pools/pool-reader.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
@@ -60,8 +61,8 @@ export class AnnotationGuard {
 
     return listCisBigips(site).flatMap((bigip) => {
       const risk = listed.length > 0 ? this.assessOnBigip(listed, bigip) : null;
-      const withheldCount = risk?.id === 'members-redirected' ? risk.objects.length : 0;
-      this.session.withheldCounts.set(bigip.name, 'annotations', withheldCount);
+      const withheldCount = risk && !isCausedByUnreadPools(risk) ? risk.objects.length : 0;
+      this.session.setWithheldCount(bigip.name, 'annotations', withheldCount);
       return risk ?? [];
     });
   }
@@ -133,7 +134,7 @@ function createPendingReadRisk(bigipName: string, changes: readonly VtepChange[]
 /** Reports the annotations that the gate withholds. The wait for a BIG-IP's first read is omitted, because it ends within seconds. */
 export function describeWithheldAnnotations(withheld: readonly Withholding[]): Condition[] {
   return withheld
-    .filter(({ risk }) => risk.id !== 'pools-unknown')
+    .filter(({ risk }) => !isCausedByUnreadPools(risk))
     .map(({ risk: { id, place, message }, objects }) => ({
       about: 'the withheld Node annotations',
       message: 'Withholding Node annotations that would move live traffic',
@@ -142,6 +143,5 @@ export function describeWithheldAnnotations(withheld: readonly Withholding[]): C
       level: 'warn',
       isHarmless: true,
       withheld: { risk: id, place, objects },
-      logFields: { risk: id, place },
     }));
 }

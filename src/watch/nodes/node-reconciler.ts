@@ -1,10 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { getLeaseProviderName, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
-import type { Change, Plan } from '../../model/change.ts';
+import { type Change, EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
-import type { ObservedState } from '../../model/state.ts';
-import { getKnownNodes } from '../../model/state.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { planApply } from '../../plan/apply.ts';
 import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../../plan/gate/gate.ts';
 import { findBigipNode } from '../../site/allocated-subnet.ts';
@@ -31,7 +30,6 @@ export class NodeReconciler implements Reconciler {
   readonly #postponement: Postponement;
   /** The Nodes of the BIG-IPs in the last plan that had nothing to restore. Null if the last plan had changes. */
   #correctBigipNodes: readonly (KubeNode | undefined)[] | null = null;
-  #loggedMessages = new Set<string>();
   /** The monotonic time of the last lease change that has been copied to the Node annotations. */
   #lastProcessedLeaseChangeAt = 0;
 
@@ -67,10 +65,7 @@ export class NodeReconciler implements Reconciler {
     this.#correctBigipNodes = plan.changes.length === 0 ? bigipNodes : null;
     this.logFindings(plan);
     if (!storesSubnetsInKubernetes(site)) return this.annotateNodes(plan, observed, nodes);
-
-    const decide = (changes: readonly Change[]) =>
-      decideWrites({ ...plan, changes }, observed, { level: 'unattended' }).changes;
-    return this.restoreBigipNodes(isSelected(provider.name) ? plan.changes : [], decide);
+    return this.restoreBigipNodes(isSelected(provider.name) ? plan : EMPTY_PLAN, observed);
   }
 
   getTimeUntilNextRoundMs(): number {
@@ -115,12 +110,9 @@ export class NodeReconciler implements Reconciler {
     return { conditions, isDone: written.length === changes.length };
   }
 
-  private async restoreBigipNodes(
-    changes: readonly Change[],
-    decide: (changes: readonly Change[]) => ApprovedChanges,
-  ): Promise<RoundResult> {
-    const { watched, service } = this.session;
-    const changesByBigip = groupBy(changes, ({ about }) => about ?? '');
+  private async restoreBigipNodes(plan: Plan, observed: ObservedState): Promise<RoundResult> {
+    const { watched, service, writer } = this.session;
+    const changesByBigip = groupBy(plan.changes, ({ about }) => about ?? '');
     for (const { name } of watched.site.bigips) {
       const isInSync = !changesByBigip.has(name) && !this.session.isAwaitingFirstRead(name);
       if (isInSync) service.leaseRestores.resume(name);
@@ -130,25 +122,17 @@ export class NodeReconciler implements Reconciler {
     for (const [bigipName, nodeChanges] of changesByBigip) {
       // The BIG-IP must be read first, because its self IP shows which subnet its Node had.
       if (this.session.isAwaitingFirstRead(bigipName)) continue;
-      results.push(await this.restoreBigipNode(bigipName, nodeChanges, decide(nodeChanges)));
+      const nodePlan = { ...plan, changes: nodeChanges };
+      const { changes } = decideWrites(nodePlan, observed, { level: 'unattended' });
+      const blocker = this.findRestoreBlocker(bigipName, nodeChanges, changes);
+      const task = blocker ? { changes: NO_CHANGES, ...blocker } : { changes, objection: null };
+      const { written, conditions } = await writer.runTask(`the Node of ${bigipName}`, task);
+
+      const writtenActions = (written ?? []).map(({ change }) => change.action);
+      if (writtenActions.includes('create')) service.leaseRestores.record(bigipName);
+      results.push({ conditions, isDone: blocker !== null || writtenActions.length > 0 });
     }
     return combineRoundResults(results);
-  }
-
-  private async restoreBigipNode(
-    bigipName: string,
-    plannedChanges: readonly Change[],
-    changes: ApprovedChanges,
-  ): Promise<RoundResult> {
-    const { session } = this;
-    const blocker = this.findRestoreBlocker(bigipName, plannedChanges, changes);
-    const task =
-      blocker === null ? { changes, objection: null } : { changes: NO_CHANGES, ...blocker };
-    const { written, conditions } = await session.writer.runTask(`the Node of ${bigipName}`, task);
-
-    const writtenActions = (written ?? []).map(({ change }) => change.action);
-    if (writtenActions.includes('create')) session.service.leaseRestores.record(bigipName);
-    return { conditions, isDone: blocker !== null || writtenActions.length > 0 };
   }
 
   /** Explains why `watch` must not restore the Node of a BIG-IP, and what the user can do. Returns null if it may be restored. */
@@ -175,15 +159,14 @@ export class NodeReconciler implements Reconciler {
 
   /** Counts the plan's findings in the metrics, and logs those that the previous round did not have. */
   private logFindings({ findings }: Plan): void {
-    this.session.metrics.findings.reset();
-    for (const { rule, severity, message, fix } of findings) {
-      this.session.metrics.findings.inc({ rule });
-      if (this.#loggedMessages.has(message)) continue;
+    const { metrics, conditions } = this.session.service;
+    metrics.findings.reset();
+    for (const { rule } of findings) metrics.findings.inc({ rule });
 
-      const level = severity === 'error' ? 'error' : 'warn';
-      this.session.service.conditions.log(level, message, { rule, fix });
-      if (rule === 'stale-arp-entry') this.session.metrics.staleArpEntries.inc();
+    const newFindings = conditions.selectNew('findings', findings, ({ message }) => message);
+    for (const { rule, severity, message, fix } of newFindings) {
+      conditions.log(severity === 'error' ? 'error' : 'warn', message, { rule, fix });
+      if (rule === 'stale-arp-entry') metrics.staleArpEntries.inc();
     }
-    this.#loggedMessages = new Set(findings.map(({ message }) => message));
   }
 }

@@ -4,6 +4,8 @@ import { groupBy } from '../../util/group-by.ts';
 import type { WatchMetrics } from '../status/metrics.ts';
 import type { PoolStatus } from './pool-status.ts';
 
+type PoolGauges = WatchMetrics['pools'];
+
 const MEMBER_STATES: readonly MonitorState[] = [
   'up',
   'down',
@@ -14,7 +16,7 @@ const MEMBER_STATES: readonly MonitorState[] = [
 
 /** Replaces all Prometheus series about pools and nodes, so that no series remains for a deleted pool or from an expired read. */
 export function publishPoolMetrics(
-  gauges: WatchMetrics['pools'],
+  gauges: PoolGauges,
   statusByBigip: ReadonlyMap<string, PoolStatus>,
 ): void {
   for (const gauge of Object.values(gauges)) gauge.reset();
@@ -27,7 +29,7 @@ export function publishPoolMetrics(
 }
 
 function publishMemberCounts(
-  gauges: WatchMetrics['pools'],
+  gauges: PoolGauges,
   bigip: string,
   { pools, differences }: PoolStatus,
 ): void {
@@ -50,7 +52,7 @@ function publishMemberCounts(
 }
 
 /** Sets the gauges for nodes and pools that are down. An outage counts only after a second read confirms it. */
-function publishOutages(gauges: WatchMetrics['pools'], bigip: string, status: PoolStatus): void {
+function publishOutages(gauges: PoolGauges, bigip: string, status: PoolStatus): void {
   const { pools, confirmedDownPools, confirmedDownNodes, lostMemberCounts } = status;
   for (const { path: pool } of pools)
     gauges.isPoolDown.set({ bigip, pool }, Number(confirmedDownPools.has(pool)));
@@ -64,7 +66,7 @@ function publishOutages(gauges: WatchMetrics['pools'], bigip: string, status: Po
   }
 }
 
-function publishFailures(gauges: WatchMetrics['pools'], bigip: string, status: PoolStatus): void {
+function publishFailures(gauges: PoolGauges, bigip: string, status: PoolStatus): void {
   for (const failure of status.confirmedFailures) {
     const { pool, service, problem, servesNobody, losesTraffic, lostMembers } = failure;
     const labels = { bigip, pool, service, problem, state: getState(losesTraffic, status) };

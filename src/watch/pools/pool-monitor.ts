@@ -14,7 +14,6 @@ const CHECKS_NEEDING_POOLS = ['bigip-pools', 'bigip-pool-members', 'bigip-self-i
 
 export class PoolMonitor {
   readonly #reporters: readonly PoolReporter[];
-  readonly #warnings = { areSlicesUnreadable: false };
   #publishedStatuses: ReadonlyMap<string, PoolStatus> = new Map();
 
   constructor(
@@ -22,9 +21,7 @@ export class PoolMonitor {
     pollers: readonly BigipPoller[],
     slices: SliceReader,
   ) {
-    this.#reporters = pollers.map(
-      (poller) => new PoolReporter(session, poller, slices, this.#warnings),
-    );
+    this.#reporters = pollers.map((poller) => new PoolReporter(session, poller, slices));
     publishPoolMetrics(session.metrics.pools, this.#publishedStatuses);
   }
 

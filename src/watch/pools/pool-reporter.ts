@@ -1,13 +1,14 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
 import type { PoolListing } from '../../model/bigip/device-state.ts';
 import { AUDITOR_ADVICE } from '../../model/bigip/restricted-access.ts';
 import { CliError } from '../../model/errors.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
+import { formatMemberKey } from '../../traffic/member-state.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import type { WatchSession } from '../session.ts';
 import { MIN_RESULT_LIFETIME_MS } from '../timing.ts';
-import { LastSlices } from './last-slices.ts';
 import { logNodeChanges, logPoolChanges } from './outage-log.ts';
 import { addPools, mayOmitPartitions } from './pool-cache.ts';
 import { getPoolReadPeriodMs, type ReadTimes } from './pool-reader.ts';
@@ -46,16 +47,13 @@ export class PoolReporter {
   #evaluation: { readonly reading: PoolReading; readonly status: PoolStatus } | null = null;
   #lastOutcome: 'none' | 'read' | 'failed' = 'none';
   #needsConfirmation = false;
-  readonly #lastSlices = new LastSlices();
-  /** The denied requests that have been logged, and were still denied at the last read. */
-  #loggedDenials: readonly string[] = [];
+  /** The last successful read of the EndpointSlices, with the pools at that time. */
+  #lastSlices: { readonly listing: PoolListing; readonly slices: SliceState } | null = null;
 
-  /** @param warnings is shared by all BIG-IPs, so that a problem of the cluster is logged once */
   constructor(
     readonly session: WatchSession,
     readonly poller: BigipPoller,
     readonly sliceReader: SliceReader,
-    readonly warnings: { areSlicesUnreadable: boolean },
   ) {
     this.name = poller.name;
     session.metrics.lastPoolRead.set({ bigip: this.name }, 0);
@@ -134,7 +132,7 @@ export class PoolReporter {
       this.poller.pools.readAll(),
       isClusterReadable() && this.sliceReader.pollDeployments(),
     ]);
-    if (result.state === 'failed' && !session.hasEnded) this.recordFailure(result.why);
+    if (result.state === 'failed' && !session.hasEnded) this.recordOutcome(result.why);
     if (result.state !== 'read') return;
 
     const listing = result.value;
@@ -145,15 +143,14 @@ export class PoolReporter {
       : null;
     if (session.hasEnded) return;
 
-    if (slices) this.#lastSlices.remember(listing, slices);
+    if (typeof slices?.serviceSlices === 'object') this.#lastSlices = { listing, slices };
     const fallbackSlices = this.findFallbackSlices(listing, slices);
     const observed = {
       ...addPools(session.observed, [[name, listing]]),
       ...(fallbackSlices ?? slices),
     };
     const hiddenPoolsError = this.findHiddenPools(observed);
-    if (hiddenPoolsError) this.recordFailure(hiddenPoolsError);
-    else this.recordSuccess();
+    this.recordOutcome(hiddenPoolsError);
 
     // The visible pools are monitored even if others are hidden.
     const now = clock.monotonicMs();
@@ -164,19 +161,21 @@ export class PoolReporter {
     this.readCount++;
   }
 
+  /**
+   * Without the EndpointSlices and Services, pods that are not ready and retired pools look like outages, and an emptied pool looks
+   * harmless. A failure of the API server must not change the alerts in that way, so the last successful read stands in for a failed
+   * one. That read is outdated as soon as CIS changes the members of one of this cluster's pools.
+   */
   private findFallbackSlices(listing: PoolListing, slices: SliceState | null): SliceState | null {
     const mayRecover = slices === NOT_CONNECTED || this.sliceReader.latest.hasFailed;
-    if (typeof slices?.serviceSlices !== 'string' || !mayRecover) return null;
-    return this.#lastSlices.findIfStillValid(listing, this.#evaluation?.status.pools ?? []);
-  }
+    if (typeof slices?.serviceSlices !== 'string' || !mayRecover || !this.#lastSlices) return null;
 
-  private recordSuccess(): void {
-    const { name } = this;
-    if (this.#lastOutcome === 'failed') {
-      const message = `The pools of ${name} are readable again`;
-      this.session.service.conditions.log('info', message, { source: name });
-    }
-    this.#lastOutcome = 'read';
+    const ownPaths = new Set(this.#evaluation?.status.pools.map(({ path }) => path));
+    const collectMembers = ({ members }: PoolListing) =>
+      new Set(members.filter(({ pool }) => ownPaths.has(pool)).map(formatMemberKey));
+    if (!isDeepStrictEqual(collectMembers(listing), collectMembers(this.#lastSlices.listing)))
+      this.#lastSlices = null;
+    return this.#lastSlices?.slices ?? null;
   }
 
   /** Returns an error if the account cannot see the partition of CIS. */
@@ -191,33 +190,37 @@ export class PoolReporter {
   private logNewDenials(): void {
     const { session, name } = this;
     const unreadParts = getObservedDevice(session.observed, name)?.unreadParts ?? [];
-    for (const { reason, fix } of unreadParts) {
-      if (this.#loggedDenials.includes(reason)) continue;
+    const { conditions } = session.service;
+    const denials = conditions.selectNew(`denials of ${name}`, unreadParts, ({ reason }) => reason);
+    for (const { reason, fix } of denials) {
       const message = `Some checks of ${name} cannot run, because a request was denied`;
-      session.service.conditions.log('warn', message, { source: name, reason, fix });
+      conditions.log('warn', message, { source: name, reason, fix });
     }
-    this.#loggedDenials = unreadParts.map(({ reason }) => reason);
   }
 
   private warnIfUnreadable(slices: SliceState): void {
     if (slices === NOT_CONNECTED) return;
     const { serviceSlices } = slices;
-    const hasFailed = typeof serviceSlices === 'string';
-    if (hasFailed && !this.warnings.areSlicesUnreadable) {
+    const unreadKinds = typeof serviceSlices === 'string' ? ['EndpointSlices'] : [];
+    // All BIG-IPs share the topic, so that a problem of the cluster is logged once.
+    if (this.session.service.conditions.selectNew('unread kinds', unreadKinds).length > 0) {
       const message = 'Cannot compare pool members with the pods of their Services';
       const reason = `Cannot read EndpointSlices: ${serviceSlices}. watch cannot report stale or missing pool members, and may mistake pods that are not ready for a network outage.`;
       this.session.service.conditions.log('warn', message, { source: 'kubernetes', reason });
     }
-    this.warnings.areSlicesUnreadable = hasFailed;
   }
 
-  /** Logs the first of consecutive failures to read the pools. A failure affects neither `/readyz` nor the BIG-IP's connection status. */
-  private recordFailure({ message: reason, fix }: CliError): void {
+  /** Logs when reads of the pools begin to fail, and when they recover. A failure affects neither `/readyz` nor the connection status. */
+  private recordOutcome(error: CliError | null): void {
     const { name } = this;
-    if (this.#lastOutcome !== 'failed') {
-      const fields = { source: name, reason, fix };
-      this.session.service.conditions.log('warn', `Failed to read the pools of ${name}`, fields);
+    const { conditions } = this.session.service;
+    const hadFailed = this.#lastOutcome === 'failed';
+    this.#lastOutcome = error ? 'failed' : 'read';
+    if (error && !hadFailed) {
+      const fields = { source: name, reason: error.message, fix: error.fix };
+      conditions.log('warn', `Failed to read the pools of ${name}`, fields);
+    } else if (!error && hadFailed) {
+      conditions.log('info', `The pools of ${name} are readable again`, { source: name });
     }
-    this.#lastOutcome = 'failed';
   }
 }

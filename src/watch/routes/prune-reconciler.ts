@@ -51,10 +51,7 @@ export class PruneReconciler implements Reconciler {
     if (findSubnetsDueForPruning(this.#timers, startedAt).size > 0) {
       // Retry the postponed subnets too. Each attempt replaces `#conditions`, so their warnings would otherwise disappear.
       this.setTimers(this.#postponedSubnets, startedAt);
-      this.#conditions = await this.prune(
-        findSubnetsDueForPruning(this.#timers, startedAt),
-        startedAt,
-      );
+      this.#conditions = await this.prune(startedAt);
       this.postponeTimers(findSubnetsDueForPruning(this.#timers, startedAt));
     }
 
@@ -103,10 +100,8 @@ export class PruneReconciler implements Reconciler {
   }
 
   /** @param roundStartedAt timers that expire later are ignored, so that the state is always read after a timer has expired */
-  private async prune(
-    dueSubnets: ReadonlySet<string>,
-    roundStartedAt: number,
-  ): Promise<Condition[]> {
+  private async prune(roundStartedAt: number): Promise<Condition[]> {
+    const dueSubnets = findSubnetsDueForPruning(this.#timers, roundStartedAt);
     if ((await this.clusterSupport?.mayWriteRoutes()) === false) return [];
 
     const { observed } = this.session;
@@ -223,10 +218,7 @@ function describePostponedPruning(
     fix,
     level: 'warn',
     isHarmless: true,
-    ...(withheld && {
-      withheld: { ...withheld, place: bigip },
-      logFields: { risk: withheld.risk, place: bigip },
-    }),
+    ...(withheld && { withheld: { ...withheld, place: bigip } }),
   };
 }
 

@@ -7,7 +7,7 @@ import {
   parseRouteDestination,
   stripRouteDomain,
 } from '../../model/bigip/addresses.ts';
-import { listRoutingProtocols } from '../../model/bigip/device-state.ts';
+import { mayRunRoutingProtocol } from '../../model/bigip/device-state.ts';
 import {
   isCisRoute,
   type Named,
@@ -32,6 +32,7 @@ import { resolveDeviceNames, scopeToSite } from '../../site/route-domain.ts';
 import { type BigIp, routedBigips, type Site } from '../../site/site.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { isCausedByUnreadPools } from '../ledger/shown-risks.ts';
 
 /** Plans the changes for the named BIG-IPs. Unlike `apply`, it does not move routes between folders on an HA pair, or save the configuration. */
 export function planBigips(
@@ -67,8 +68,8 @@ export function requiresSuccessfulRead({ withheld }: WriteDecision): boolean {
   return withheld.some(({ risk }) => endsOnlyWithSuccessfulRead(risk));
 }
 
-function endsOnlyWithSuccessfulRead({ id, suspicion }: Risk): boolean {
-  return id === 'pools-unknown' || suspicion?.reason === 'not-read';
+function endsOnlyWithSuccessfulRead(risk: Risk): boolean {
+  return isCausedByUnreadPools(risk) || risk.suspicion?.reason === 'not-read';
 }
 
 /** Lists the pod subnets whose route changes are withheld until the BIG-IP's pools or the EndpointSlices have been read. */
@@ -88,7 +89,7 @@ export function mayHavePathBesidesDefaultRoute(
   const device = getObservedDevice(observed, bigip.name);
   if (device === null) return true;
   const { routeDomain } = resolveDeviceNames(resolveRouteDomain(bigip, device));
-  if (listRoutingProtocols(device, routeDomain)?.length !== 0) return true;
+  if (mayRunRoutingProtocol(device, routeDomain)) return true;
   return device.routes.some(({ network }) => {
     const destination = parseRouteDestination(network);
     if (destination === null || destination.length === 0) return false;
@@ -138,7 +139,7 @@ export function onlyAddsSameRoutesToEachBigip(
   { changes, withheld }: WriteDecision,
   bigipNames: readonly string[],
 ): boolean {
-  const awaitingPools = withheld.filter(({ risk }) => risk.id === 'pools-unknown');
+  const awaitingPools = withheld.filter(({ risk }) => isCausedByUnreadPools(risk));
   const requested = [...changes, ...awaitingPools.flatMap((withholding) => withholding.changes)];
   const routesByBigip = bigipNames.map((name) =>
     filterDeviceChanges(requested, name)

@@ -4,6 +4,7 @@ import { isBlocking } from '../../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
+import { isCausedByUnreadPools } from '../ledger/shown-risks.ts';
 import { planBigips } from './route-decision.ts';
 import { SettledCluster } from './settled-cluster.ts';
 
@@ -73,7 +74,7 @@ export class RoutePlanner {
     const onlyAddsRoutes =
       plan.changes.every(({ action }) => action === 'create') &&
       plan.findings.every(({ severity }) => severity !== 'error') &&
-      plan.risks.every(({ id, awaitsPoolRead }) => id === 'pools-unknown' || awaitsPoolRead);
+      plan.risks.every((risk) => isCausedByUnreadPools(risk) || risk.awaitsPoolRead);
     if (!onlyAddsRoutes) return null;
     this.#partialPlan = { observed, planning: { plan, plannedState, isPartial: true } };
     return this.#partialPlan.planning;

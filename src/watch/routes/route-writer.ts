@@ -76,6 +76,7 @@ export class RouteWriter {
     units: readonly RoutedUnit[],
     cachedDecision: RouteDecision,
   ): Promise<Attempt> {
+    const withoutWrites = { decision: cachedDecision, results: [] };
     const work = this.formatPendingWorkKey(cachedDecision);
     if (work === '') {
       this.backoff.reset();
@@ -85,13 +86,17 @@ export class RouteWriter {
     if (work !== '' && this.backoff.isDue(work)) {
       const attempt = (await this.mayWriteRoutes())
         ? await this.decideAndWrite(units, cachedDecision)
-        : toAttemptWithoutWrites(cachedDecision);
+        : withoutWrites;
       this.backoff.recordAttempt(work);
       return attempt;
     }
-    return this.session.writer.areWritesDisabled
-      ? this.logChangesWithoutWriting(units, cachedDecision)
-      : toAttemptWithoutWrites(cachedDecision);
+    if (!this.session.writer.areWritesDisabled) return withoutWrites;
+
+    if (cachedDecision.changes.length > 0 && !(await this.mayWriteRoutes())) return withoutWrites;
+    // The pause may have ended during the wait.
+    if (!this.session.writer.areWritesDisabled) return this.decideAndWrite(units, cachedDecision);
+    // The writer logs the changes during `--dry-run`, and ignores them during `--pause`.
+    return { decision: cachedDecision, results: await this.write(units, cachedDecision) };
   }
 
   /** Returns a key for the writes and pool reads that a decision calls for, so that retries can be recognized. The key is empty if there are none. */
@@ -105,23 +110,19 @@ export class RouteWriter {
     return (await this.context.clusterSupport?.mayWriteRoutes()) !== false;
   }
 
-  /** Passes the changes to the writer while writes are disabled. It logs them during `--dry-run`, and ignores them during `--pause`. */
-  private async logChangesWithoutWriting(
-    units: readonly RoutedUnit[],
-    cachedDecision: RouteDecision,
-  ): Promise<Attempt> {
-    if (cachedDecision.changes.length > 0 && !(await this.mayWriteRoutes()))
-      return toAttemptWithoutWrites(cachedDecision);
-    // The pause may have ended during the wait.
-    if (!this.session.writer.areWritesDisabled) return this.decideAndWrite(units, cachedDecision);
-    return { decision: cachedDecision, results: await this.write(units, cachedDecision) };
-  }
-
+  /** Reads the BIG-IPs again and repeats the safety gate's decision, so that no write is based on outdated routes or pool members. */
   private async decideAndWrite(
     units: readonly RoutedUnit[],
     cachedDecision: RouteDecision,
   ): Promise<Attempt> {
-    const freshDecision = await this.decideOnFreshState(units, cachedDecision);
+    // A new node's route can be created without reading the BIG-IP first, because a BIG-IP rejects a duplicate route.
+    const bigipNames = units.map(({ name }) => name);
+    const isFromEvent = units.every(({ poller }) => poller.lastReadAt > this.session.lastRelistAt);
+    if (!isFromEvent || !onlyAddsSameRoutesToEachBigip(cachedDecision, bigipNames))
+      await this.context.rereadConfigurations(units);
+
+    const decide = (observed: ObservedState) => this.decide(units, observed);
+    const freshDecision = await this.evidence.decideOnFreshReads(units, decide);
     const decision = await this.confirmNodes(units, freshDecision);
     return { decision, results: await this.write(units, decision) };
   }
@@ -143,21 +144,6 @@ export class RouteWriter {
     const { observed, leaseVersion } = decision;
     const outdatedState = { ...observed, nodes: markOutdated(observed.nodes) };
     return { ...this.decide(units, outdatedState), leaseVersion };
-  }
-
-  /** Reads the BIG-IPs again and repeats the safety gate's decision, so that no write is based on outdated routes or pool members. */
-  private async decideOnFreshState(
-    units: readonly RoutedUnit[],
-    cachedDecision: RouteDecision,
-  ): Promise<RouteDecision> {
-    const { session } = this;
-    // A new node's route can be created without reading the BIG-IP first, because a BIG-IP rejects a duplicate route.
-    const bigipNames = units.map(({ name }) => name);
-    const isFromEvent = units.every(({ poller }) => poller.lastReadAt > session.lastRelistAt);
-    if (!isFromEvent || !onlyAddsSameRoutesToEachBigip(cachedDecision, bigipNames))
-      await this.context.rereadConfigurations(units);
-
-    return this.evidence.decideOnFreshReads(units, (observed) => this.decide(units, observed));
   }
 
   private async write(
@@ -186,8 +172,4 @@ export class RouteWriter {
     for (const unit of units) unit.recordWrites(decision, results);
     return results;
   }
-}
-
-function toAttemptWithoutWrites(decision: RouteDecision): Attempt {
-  return { decision, results: [] };
 }

@@ -34,9 +34,6 @@ export class RoutedUnit {
   #failedStandbys: readonly string[] = [];
   /** Describes the FDB records that CIS has yet to write, or is null if there are none. */
   #waitingForCisMessage: string | null = null;
-  /** The destinations of the stale routes that were already logged. */
-  #loggedStaleNetworks: ReadonlySet<string> = new Set();
-  #hasLoggedCisRoutes = false;
   /** True if another client keeps replacing all of the site's routes, as a second site with the same name would. */
   #hasRival = false;
 
@@ -119,11 +116,10 @@ export class RoutedUnit {
    */
   reportCisRoutes(plan: Plan, observed: ObservedState): Condition[] {
     const { name, session } = this;
-    if (!this.#hasLoggedCisRoutes) {
-      const message = `Monitoring the routes that CIS maintains on ${name}`;
-      session.service.conditions.log('info', message, { source: name });
-    }
-    this.#hasLoggedCisRoutes = true;
+    const { conditions } = session.service;
+    const message = `Monitoring the routes that CIS maintains on ${name}`;
+    if (conditions.selectNew(CONDITION_KEYS.cisRoutes(name), [name]).length > 0)
+      conditions.log('info', message, { source: name });
     this.updateMetrics(plan, observed, 0);
     return describeMissingCisRoutes(name, plan);
   }
@@ -135,7 +131,7 @@ export class RoutedUnit {
   ): void {
     const { metrics, watched } = this.session;
     const labels = { bigip: this.name };
-    this.session.withheldCounts.set(this.name, 'routes', withheldCount);
+    this.session.setWithheldCount(this.name, 'routes', withheldCount);
     const count = reach.find(({ bigip }) => bigip === this.name);
     if (count) metrics.unreachableNodes.set(labels, count.nodes - count.now);
 
@@ -156,6 +152,7 @@ export class RoutedUnit {
 
   /** Logs each stale route once, and returns the full list as a condition for the status page and `/readyz`. */
   private reportStaleRoutes(plan: Plan, observed: ObservedState): Condition[] {
+    if (observed.bigips.get(this.name)?.state !== 'read') return [];
     const { watched, service } = this.session;
     const context = {
       site: watched.site,
@@ -164,13 +161,11 @@ export class RoutedUnit {
     };
     const networks = listStaleNetworks(this.name, plan, observed);
 
-    const newNetworks = networks.filter((network) => !this.#loggedStaleNetworks.has(network));
+    const newNetworks = service.conditions.selectNew(CONDITION_KEYS.oldRoutes(this.name), networks);
     if (newNetworks.length > 0) {
       const { message, reason, fix } = describeStaleRoutes(this.name, newNetworks, context);
       service.conditions.log('warn', message, { reason, fix });
     }
-    if (observed.bigips.get(this.name)?.state === 'read')
-      this.#loggedStaleNetworks = new Set(networks);
     return networks.length > 0 ? [describeStaleRoutes(this.name, networks, context)] : [];
   }
 }
