@@ -4,7 +4,7 @@
 import type { NetworkConfig } from '../flannel/network-config.ts';
 import { type DeviceState, listCisArpEntries } from '../model/bigip/device-state.ts';
 import { CliError, EXIT } from '../model/errors.ts';
-import { parseOwnerTag } from '../traffic/site-objects.ts';
+import { findRouteSite } from '../traffic/site-objects.ts';
 import {
   type Answers,
   buildSiteDraft,
@@ -77,7 +77,7 @@ export function deriveSiteFromLiveState(
   );
 
   const [name] = bigips.flatMap(({ routes }) =>
-    routes.flatMap(({ description }) => parseOwnerTag(description) ?? []),
+    routes.flatMap((route) => findRouteSite(route) ?? []),
   );
   if (name !== undefined) presets.set('name', name);
   const withoutCis =

@@ -43,7 +43,7 @@ import {
   type Reachability,
 } from './reachability.ts';
 import { Resolver } from './resolver.ts';
-import { formatOwnerTag } from './site-objects.ts';
+import { isRouteTaggedFor } from './site-objects.ts';
 
 type Trace = Omit<Reachability, 'lease' | 'subnet'>;
 
@@ -310,7 +310,7 @@ export class PacketTracer {
   private isGatewayOfNode(
     gateway: Address,
     link: ForwardingEntry,
-    { description }: StaticRoute,
+    route: Named<StaticRoute>,
     lease: Lease,
     subnet: Subnet,
   ): boolean {
@@ -337,7 +337,7 @@ export class PacketTracer {
     );
     const isOnLink = ({ value }: Address) =>
       linkSubnet !== null && containsAddress(linkSubnet, value);
-    return description === formatOwnerTag(site) && !knownAddresses.some(isOnLink);
+    return isRouteTaggedFor(route, site.name) && !knownAddresses.some(isOnLink);
   }
 }
 

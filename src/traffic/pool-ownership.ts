@@ -26,7 +26,7 @@ import { PacketTracer } from './packet-tracer.ts';
 import { isReached, type Reachability } from './reachability.ts';
 import { Resolver } from './resolver.ts';
 import { toCanonicalIP } from './service-index.ts';
-import { hasSiteOwnerTag, listOwnedRoutes } from './site-objects.ts';
+import { listOwnedRoutes } from './site-objects.ts';
 
 export type PoolOwnership =
   | { readonly owner: 'ours'; readonly reason: ReasonForOurs }
@@ -264,7 +264,7 @@ export class PoolOwnershipRules {
 
     const entry = this.#resolver.resolveAddress(address)?.entry;
     if (entry === undefined) return true;
-    if (entry.kind === 'route' && hasSiteOwnerTag(entry.object.description, site)) return true;
+    if (entry.kind === 'route' && this.#siteRoutes.has(entry.object)) return true;
     const network = entry.kind === 'route' ? entry.object.network : entry.object.address;
     return (parseBigipSubnet(network)?.length ?? 0) <= clusterCidr.length;
   }

@@ -20,8 +20,12 @@ const GENERIC_OWNER_TAG = 'flannel-bigip';
 const FLANNEL_NAME_PREFIX = 'flannel-';
 /** Routes for other CNI plugins have a different prefix, so that they are not mistaken for flannel's. */
 const OTHER_CNI_NAME_PREFIX = 'pods-';
+const NAME_PREFIXES = [FLANNEL_NAME_PREFIX, OTHER_CNI_NAME_PREFIX];
+/** A route can keep its name when the site `prod` becomes `prod-2`, so a character that continues a word does not begin a note. */
+const NOTE_SEPARATOR = /[^\w.-]|[.-]\s/g;
 
 type SiteIdentity = Pick<Site, 'name' | 'formerName'>;
+type TaggedRoute = Pick<Named<StaticRoute>, 'path' | 'network' | 'description'>;
 
 /** Formats the description that marks a BIG-IP object as belonging to a site. */
 export function formatOwnerTag({ name }: Pick<Site, 'name'>): string {
@@ -33,13 +37,44 @@ export function parseOwnerTag(description: string | null): string | null {
   return /^flannel-bigip (.+)$/.exec(description ?? '')?.[1] ?? null;
 }
 
+/**
+ * Returns the site that a route's description names, without any note that follows the name, such as a ticket number. Site names can
+ * contain spaces, so only the route's own name shows where a note begins.
+ */
+export function findRouteSite({ path, network, description }: TaggedRoute): string | null {
+  const text = parseOwnerTag(description);
+  if (text === null) return null;
+
+  const possibleNames = [...text.matchAll(NOTE_SEPARATOR)].map(({ index }) => text.slice(0, index));
+  const generatesRouteName = (name: string) =>
+    NAME_PREFIXES.some((prefix) => formatObjectName(prefix, name, network) === getObjectName(path));
+  return possibleNames.find(generatesRouteName) ?? text;
+}
+
+/** Returns whether a route has the owner tag of a site, with or without a note. */
+export function isRouteTaggedFor(route: TaggedRoute, name: string | undefined): boolean {
+  if (name === undefined) return false;
+  return route.description === formatOwnerTag({ name }) || findRouteSite(route) === name;
+}
+
+/** Returns the text after the site's current or former owner tag, including its separator. It is empty for other owners' routes. */
+export function getRouteNote(route: TaggedRoute, site: SiteIdentity): string {
+  if (route.description === null || hasSiteOwnerTag(route.description, site)) return '';
+  const name = [site.name, site.formerName].find((siteName) => isRouteTaggedFor(route, siteName));
+  return name === undefined ? '' : route.description.slice(formatOwnerTag({ name }).length);
+}
+
 /** Builds the name of a site's route or ARP entry. For example, `10.244.23.0%2/24` becomes `flannel-SITE-10.244.23.0-24-rd2`. */
 export function buildOwnedObjectName(
   { name, cni }: Pick<Site, 'name' | 'cni'>,
   address: string,
 ): string {
   const prefix = cni === 'flannel' ? FLANNEL_NAME_PREFIX : OTHER_CNI_NAME_PREFIX;
-  const safeSiteName = name.replace(/[^\w.-]/g, '_');
+  return formatObjectName(prefix, name, address);
+}
+
+function formatObjectName(prefix: string, siteName: string, address: string): string {
+  const safeSiteName = siteName.replace(/[^\w.-]/g, '_');
   const safeAddress = address.replace(/%\d+/, '').replace(/[/:]/g, '-');
   const [, routeDomain] = /%(\d+)/.exec(address) ?? [];
   const suffix = routeDomain === undefined ? '' : `-rd${routeDomain}`;
@@ -66,16 +101,12 @@ export function listOwnedRoutes(
   { routes }: Pick<DeviceState, 'routes'>,
   site: SiteIdentity,
 ): readonly Named<StaticRoute>[] {
-  const hasKnownPrefix = (name: string) =>
-    name.startsWith(FLANNEL_NAME_PREFIX) || name.startsWith(OTHER_CNI_NAME_PREFIX);
-  return routes.filter(({ path, gateway, description }) => {
+  const hasKnownPrefix = (name: string) => NAME_PREFIXES.some((prefix) => name.startsWith(prefix));
+  return routes.filter((route) => {
+    if (!hasKnownPrefix(getObjectName(route.path))) return false;
+    if (isRouteTaggedFor(route, site.name)) return true;
     // A blackhole, pool or interface route that has the site's former name is not taken over by `--adopt=NAME`.
-    if (gateway === null && description !== formatOwnerTag(site)) return false;
-    return (
-      hasKnownPrefix(getObjectName(path)) &&
-      description !== GENERIC_OWNER_TAG &&
-      hasSiteOwnerTag(description, site)
-    );
+    return route.gateway !== null && isRouteTaggedFor(route, site.formerName);
   });
 }
 

@@ -8,14 +8,14 @@ import {
   stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
 import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
-import type { PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
+import type { Named, PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
 import { formatSubnet } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
 import { isDefaultEntry } from '../../traffic/forwarding-table.ts';
 import { isMarkedDown, isUntested, provesPath } from '../../traffic/member-state.ts';
 import { type ResolvedAddress, Resolver } from '../../traffic/resolver.ts';
-import { collectLeasedNetworks, formatOwnerTag } from '../../traffic/site-objects.ts';
+import { collectLeasedNetworks, isRouteTaggedFor } from '../../traffic/site-objects.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
@@ -38,7 +38,7 @@ export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
     const oldTarget = findGatewayRoute(member, resolverBefore);
     const newTarget = findGatewayRoute(member, resolverAfter);
     if (!oldTarget || !newTarget || isSameNode(oldTarget.node, newTarget.node)) return [];
-    if (oldTarget.route.description === formatOwnerTag(site) && isUntested(member)) return [];
+    if (isRouteTaggedFor(oldTarget.route, site.name) && isUntested(member)) return [];
     // Either route may be a temporary /25 inside a /24. The risk is reported for the whole pod subnet.
     const route = chooseMoreSpecificRoute(oldTarget.route, newTarget.route);
     return {
@@ -122,7 +122,7 @@ export function createSameNodePredicate(
 function findGatewayRoute(
   { address }: PoolMember,
   resolver: Resolver,
-): { readonly route: StaticRoute; readonly node: string } | null {
+): { readonly route: Named<StaticRoute>; readonly node: string } | null {
   const entry = resolver.resolveAddress(address)?.entry;
   if (entry?.kind !== 'route' || entry.object.gateway === null || isDefaultEntry(entry))
     return null;

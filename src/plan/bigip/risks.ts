@@ -14,7 +14,7 @@ import { mayCarryTraffic } from '../../traffic/member-state.ts';
 import type { Reachability } from '../../traffic/reachability.ts';
 import {
   collectLeasedNetworks,
-  hasFormerOwnerTag,
+  isRouteTaggedFor,
   listOwnedRoutes,
 } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
@@ -131,9 +131,7 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
     };
 
     // Another site may still be using this site's former name.
-    const formerRoutes = lostRoutes.filter(({ description }) =>
-      hasFormerOwnerTag(description, site),
-    );
+    const formerRoutes = lostRoutes.filter((route) => isRouteTaggedFor(route, site.formerName));
     if (formerRoutes.length > 0) {
       addRisk(
         'former-site-routes-deleted',

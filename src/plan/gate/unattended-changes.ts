@@ -4,9 +4,10 @@
 import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import type { Attributes } from '../../model/bigip/attributes.ts';
 import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
-import type { StaticRoute } from '../../model/bigip/objects.ts';
+import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
 import { type Change, isDeviceChange } from '../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { findRouteSite } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { findEnclosingNetwork } from '../bigip/routes/route-steps.ts';
 import { findArpAndFdbDeletionsOfRoutes } from '../bigip/vxlan/entries-only.ts';
@@ -62,7 +63,7 @@ function isAllowedUnattendedKind(change: Change): boolean {
  */
 function selectRestoringChanges(
   changes: readonly Change[],
-  currentRoutes: readonly StaticRoute[],
+  currentRoutes: readonly Named<StaticRoute>[],
 ): Change[] {
   const routeDeletions = listRouteChanges(changes, 'delete');
   const retainedNetworks = findNetworksThatKeepTheirRoute(currentRoutes, routeDeletions, changes);
@@ -116,15 +117,19 @@ function listRouteChanges(changes: readonly Change[], action: Change['action']):
 
 /** Returns the destinations of the site's routes that still exist after the changes, possibly in another folder. */
 function findNetworksThatKeepTheirRoute(
-  routes: readonly StaticRoute[],
+  routes: readonly Named<StaticRoute>[],
   deletions: readonly Change[],
   changes: readonly Change[],
 ): ReadonlySet<string> {
   const writtenNetworks = new Set(changes.map(({ after }) => getNetwork(after)));
   const deletedNetworks = new Set(deletions.map(({ before }) => getNetwork(before)));
-  const ownerTags = new Set(deletions.map(({ before }) => (before as StaticRoute).description));
+  const siteNames = new Set(
+    deletions.map(({ object, before }) =>
+      findRouteSite({ ...(before as StaticRoute), path: object }),
+    ),
+  );
   const ownedNetworks = routes
-    .filter(({ description }) => ownerTags.has(description))
+    .filter((route) => siteNames.has(findRouteSite(route)))
     .map(({ network }) => network);
   return new Set(
     ownedNetworks.filter(

@@ -2,7 +2,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { ResourceKind } from '../../model/bigip/kinds.ts';
 import type { ArpEntry, FdbRecord, Named, StaticRoute } from '../../model/bigip/objects.ts';
 import type { Site } from '../../site/site.ts';
-import { hasSiteOwnerTag } from '../../traffic/site-objects.ts';
+import { hasSiteOwnerTag, isRouteTaggedFor } from '../../traffic/site-objects.ts';
 import { ObjectHistory } from './object-history.ts';
 
 /** Remembers what `watch` has seen of the site's routes, ARP entries and FDB records on one BIG-IP. */
@@ -22,7 +22,7 @@ export class DeviceHistory {
       hasSiteOwnerTag(description, site) ? value : null;
     this.#routes = new ObjectHistory(
       ({ path }) => path,
-      (route) => ifOwned(route, `via ${route.gateway}`),
+      (route) => (isRouteTaggedFor(route, site.name) ? `via ${route.gateway}` : null),
     );
     this.#arpEntries = new ObjectHistory(
       ({ path }) => path,

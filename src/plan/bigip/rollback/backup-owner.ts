@@ -5,7 +5,7 @@ import type { RollbackEntry, RollbackRecord } from '../../../model/backup.ts';
 import type { Attributes } from '../../../model/bigip/attributes.ts';
 import { CliError } from '../../../model/errors.ts';
 import type { ObservedState } from '../../../model/state.ts';
-import { parseOwnerTag } from '../../../traffic/site-objects.ts';
+import { findRouteSite, parseOwnerTag } from '../../../traffic/site-objects.ts';
 import { inferResourceKind } from './rollback.ts';
 
 /**
@@ -58,9 +58,14 @@ function listSiteNames(record: RollbackRecord, observed: ObservedState): string[
 }
 
 function listSiteNamesInDescriptions(entries: readonly RollbackEntry[]): string[] {
-  return entries
-    .flatMap(({ before, after }) => [after, before] as (Attributes | null | undefined)[])
-    .flatMap((attributes) => parseOwnerTag(String(attributes?.['description'] ?? '')) ?? []);
+  return entries.flatMap(({ object: path, before, after }) => {
+    const versions = [after, before] as (Attributes | null | undefined)[];
+    return versions.flatMap((attributes) => {
+      const network = String(attributes?.['network'] ?? '');
+      const description = String(attributes?.['description'] ?? '');
+      return findRouteSite({ path, network, description }) ?? [];
+    });
+  });
 }
 
 /** Lists the sites that now own the routes, ARP entries and FDB records in a backup. */
@@ -76,5 +81,8 @@ function listCurrentOwnerSites(
   const paths = new Set(objects.map(({ object }) => object));
   return [...routes, ...arp, ...fdbRecords]
     .filter(({ path }) => paths.has(path))
-    .flatMap(({ description }) => parseOwnerTag(description) ?? []);
+    .flatMap(
+      (object) =>
+        ('network' in object ? findRouteSite(object) : parseOwnerTag(object.description)) ?? [],
+    );
 }

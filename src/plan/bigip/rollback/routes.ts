@@ -3,9 +3,9 @@
 
 import { hasNextHop, matchesAttributes } from '../../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
-import { getParentFolder } from '../../../model/bigip/full-paths.ts';
+import { getObjectName, getParentFolder } from '../../../model/bigip/full-paths.ts';
 import { isCisRoute, LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
-import { formatOwnerTag } from '../../../traffic/site-objects.ts';
+import { findRouteSite, formatOwnerTag, isRouteTaggedFor } from '../../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import {
   type DeviceRoute,
@@ -55,13 +55,16 @@ export function planNetworkRollbacks(
   // The backup of a run that only deleted leftover temporary routes makes those look like original routes. They are not restored
   // if the site has an enclosing route with the same gateway.
   const isCovered = (route: DeviceRoute) => {
-    if (routes.has(route.network) || route.description !== ownerTag) return false;
+    if (routes.has(route.network) || !isRouteTaggedFor(route, site.name)) return false;
     const wider = routes.get(findEnclosingNetwork(route, networks) ?? '');
-    return wider?.description === ownerTag && wider.gateway === route.gateway;
+    return (
+      wider !== undefined && isRouteTaggedFor(wider, site.name) && wider.gateway === route.gateway
+    );
   };
 
-  return histories.map((history) => {
-    const currentRoutes = findCurrentRoutes(history, routes, ownerTag);
+  return histories.map((recordedHistory) => {
+    const currentRoutes = findCurrentRoutes(recordedHistory, routes, site.name);
+    const history = applyCurrentNote(recordedHistory, currentRoutes, site.name);
     const original = listRoutesBefore(history.writes, position).find((route) => !isCovered(route));
     const originalParts = listRoutesBefore(history.temporaryWrites, position);
     return {
@@ -72,6 +75,28 @@ export function planNetworkRollbacks(
   });
 }
 
+/** Gives the recorded versions of the site's route its current note, so that a note neither prevents a rollback nor is undone by one. */
+function applyCurrentNote(
+  history: NetworkHistory,
+  { whole: [current] }: NetworkRoutes,
+  siteName: string,
+): NetworkHistory {
+  if (current === undefined || !isRouteTaggedFor(current, siteName)) return history;
+
+  const applyNote = (version: DeviceRoute) => {
+    const hasSameName = getObjectName(version.path) === getObjectName(current.path);
+    return hasSameName && isRouteTaggedFor(version, siteName)
+      ? { ...version, description: current.description }
+      : version;
+  };
+  const writes = history.writes.map(({ before, after, ...write }) => ({
+    ...write,
+    before: before && applyNote(before),
+    after: after && applyNote(after),
+  }));
+  return { ...history, writes };
+}
+
 function indexRoutesByNetwork({ routes }: DeviceState): ReadonlyMap<string, DeviceRoute> {
   return new Map(routes.map((route) => [route.network, route]));
 }
@@ -79,16 +104,13 @@ function indexRoutesByNetwork({ routes }: DeviceState): ReadonlyMap<string, Devi
 function findCurrentRoutes(
   { network, temporaryNetworks, temporaryWrites }: NetworkHistory,
   routes: ReadonlyMap<string, DeviceRoute>,
-  ownerTag: string,
+  siteName: string,
 ): NetworkRoutes {
-  const ownerTags = [
-    ownerTag,
-    ...listRecordedRoutes(temporaryWrites).map((route) => route.description),
-  ];
+  const recordedTags = listRecordedRoutes(temporaryWrites).map((route) => route.description);
   const whole = routes.get(network);
   const parts = temporaryNetworks
     .flatMap((half) => routes.get(half) ?? [])
-    .filter(({ description }) => ownerTags.includes(description));
+    .filter((part) => isRouteTaggedFor(part, siteName) || recordedTags.includes(part.description));
   return { whole: whole ? [whole] : [], parts };
 }
 
@@ -159,7 +181,7 @@ function chooseRoutesAfterNodeIpChange(
  */
 function mustRestoreMoreSpecificRoute(part: DeviceRoute, whole: DeviceRoute | undefined): boolean {
   if (whole === undefined) return true;
-  return whole.description === part.description && whole.gateway !== part.gateway;
+  return findRouteSite(whole) === findRouteSite(part) && whole.gateway !== part.gateway;
 }
 
 /** Returns whether a route is in a state that the backup records, which means that no other client or later run has changed it. */

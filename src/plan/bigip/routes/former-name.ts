@@ -2,7 +2,7 @@ import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
 import type { Site } from '../../../site/site.ts';
-import { parseOwnerTag } from '../../../traffic/site-objects.ts';
+import { findRouteSite, parseOwnerTag } from '../../../traffic/site-objects.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { ProviderFilter } from '../../options.ts';
@@ -36,8 +36,9 @@ export function checkFormerSiteNameInUse(
 }
 
 function listSiteNames({ routes, arp, fdb }: DeviceState): string[] {
-  const names = [...routes, ...arp, ...fdb].flatMap(
-    ({ description }) => parseOwnerTag(description) ?? [],
-  );
+  const names = [
+    ...routes.flatMap((route) => findRouteSite(route) ?? []),
+    ...[...arp, ...fdb].flatMap(({ description }) => parseOwnerTag(description) ?? []),
+  ];
   return [...new Set(names)].sort();
 }

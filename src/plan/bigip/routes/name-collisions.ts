@@ -15,9 +15,9 @@ import { provesPath } from '../../../traffic/member-state.ts';
 import { Resolver } from '../../../traffic/resolver.ts';
 import {
   collectLeasedNetworks,
+  findRouteSite,
   isOwnedArpEntry,
   listOwnedRoutes,
-  parseOwnerTag,
 } from '../../../traffic/site-objects.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import type { DevicePlanInput } from '../../options.ts';
@@ -33,10 +33,7 @@ export interface RoutedSite {
 
 /** Lists the sites that are named in the descriptions of a BIG-IP's routes. */
 export function listSitesWithRoutes(device: DeviceState): readonly RoutedSite[] {
-  const routesBySite = groupBy(
-    device.routes,
-    ({ description }) => parseOwnerTag(description) ?? '',
-  );
+  const routesBySite = groupBy(device.routes, (route) => findRouteSite(route) ?? '');
   const resolver = new Resolver(device);
   return [...routesBySite]
     .filter(([name]) => name !== '')
@@ -136,17 +133,17 @@ function findRoutesServingUnknownNodes(
 }
 
 function createRouteOutsideClusterCidrWarning(route: Named<StaticRoute>, site: Site): Finding {
-  const { path, network, gateway, description } = route;
-  const siteName = parseOwnerTag(description) ?? site.name;
+  const { path, network, gateway } = route;
+  const siteName = findRouteSite(route) ?? site.name;
   const message = `The route to ${network} via ${gateway} is outside this site's cluster CIDR or route domain. It is kept, because it may belong to another site named ${siteName}.`;
   const fix = `If there is no such site, delete the route:\n  ${formatDeleteCommand(route)}`;
   return liveWarning('route-outside-network', path, message, fix);
 }
 
 function createRouteInUseWarning(route: Named<StaticRoute>, site: Site): Finding {
-  const { path, network, gateway, description } = route;
+  const { path, network, gateway } = route;
   const { ownerOfSubnet, ifInUse } = getStaleRouteWording(site);
-  const siteName = parseOwnerTag(description) ?? site.name;
+  const siteName = findRouteSite(route) ?? site.name;
   const message = `No ${ownerOfSubnet} ${network}, but pool members in that subnet are up. The route via ${gateway} is kept.`;
   const fix = `${ifInUse} Another cluster may own the route, if its site file also has the name ${siteName}. If the route is no longer needed, delete it:\n  ${formatDeleteCommand(route)}`;
   return liveWarning('route-in-use', path, message, fix);

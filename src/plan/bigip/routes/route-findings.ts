@@ -25,7 +25,7 @@ import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { canRunWatch } from '../../../site/site.ts';
 import { suggestCniEdit } from '../../../site/snippets.ts';
 import { Resolver } from '../../../traffic/resolver.ts';
-import { formatOwnerTag, parseOwnerTag } from '../../../traffic/site-objects.ts';
+import { findRouteSite, formatOwnerTag } from '../../../traffic/site-objects.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { adviseOnSharedSubnet } from '../../nodes/shared-subnet.ts';
@@ -203,7 +203,7 @@ export function checkConflictingRoute(
   if (existing === undefined) return [];
   const hasCorrectGateway = existing.gateway === gateway;
   const isFromCis = isCisRoute(existing);
-  const otherSite = parseOwnerTag(existing.description);
+  const otherSite = findRouteSite(existing);
   const origin = otherSite ? `belongs to a site named ${otherSite}` : 'was created by another user';
   const mismatch = hasCorrectGateway
     ? ''
@@ -252,7 +252,7 @@ function planManualCorrection(
   gateway: string,
   site: Site,
 ): Pick<Finding, 'fix' | 'byHand'> {
-  const otherSite = parseOwnerTag(route.description);
+  const otherSite = findRouteSite(route);
   const corrections = {
     ...(route.gateway === gateway ? {} : { gateway }),
     ...(otherSite === null ? {} : { description: formatOwnerTag(site) }),

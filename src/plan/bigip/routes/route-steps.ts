@@ -22,7 +22,12 @@ import {
 } from '../../../model/bigip/objects.ts';
 import { clearHostBits, subnetRange } from '../../../net/address.ts';
 import type { Site } from '../../../site/site.ts';
-import { buildOwnedObjectName, formatRouteNetwork } from '../../../traffic/site-objects.ts';
+import {
+  buildOwnedObjectName,
+  formatOwnerTag,
+  formatRouteNetwork,
+  isRouteTaggedFor,
+} from '../../../traffic/site-objects.ts';
 import {
   buildCreateStep,
   buildDeleteSteps,
@@ -195,7 +200,10 @@ function buildTemporaryRoutes(
     // A temporary route that was created under the site's former name keeps its own name, and gets the new site name in its
     // description.
     ...existingParts.map((part) =>
-      applyAttributes(part, { gateway: template.gateway, description: template.description }),
+      applyAttributes(part, {
+        gateway: template.gateway,
+        description: isRouteTaggedFor(part, site.name) ? part.description : formatOwnerTag(site),
+      }),
     ),
     ...missingNetworks.map((network) => ({
       ...template,

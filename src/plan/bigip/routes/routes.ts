@@ -26,7 +26,7 @@ import {
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import { addressToString, clearHostBits, parseAddress, type Subnet } from '../../../net/address.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
-import { hasAddressFamily, type RoutedBigIp } from '../../../site/site.ts';
+import { hasAddressFamily, type RoutedBigIp, type Site } from '../../../site/site.ts';
 import {
   listConnectedNetworks,
   listLeaseNodeAddresses,
@@ -36,6 +36,7 @@ import {
   collectLeasedNetworks,
   formatOwnerTag,
   formatRouteNetwork,
+  getRouteNote,
   isAdoptableRoute,
   listOwnedRoutes,
   listTunnelRoutes,
@@ -345,7 +346,7 @@ export function compareRoutes(
     if (selfIpByNetwork.has(network) || (conflict && !overridesConflict)) return [];
 
     const existing = managedByNetwork.get(network) ?? adoptedByNetwork.get(network);
-    const desired = inheritMtu(existing ?? conflict ?? temporaryRoutes[0], route);
+    const desired = inheritMtuAndNote(existing ?? conflict ?? temporaryRoutes[0], route, site);
     const current = { whole: existing ? [existing] : [], parts: temporaryRoutes };
     return [planRoutesOfNetwork(desired, current, overridesConflict, options)];
   });
@@ -404,11 +405,18 @@ function indexByNetwork(routes: readonly DeviceRoute[]): ReadonlyMap<string, Dev
 }
 
 /**
- * Copies the MTU of a replaced route to the new route, because the site file cannot declare an MTU.
+ * Copies the MTU and the note of a replaced route to the new route, because the site file can declare neither.
  * After an interrupted run, `replaced` may be a temporary route.
  */
-function inheritMtu(replaced: DeviceRoute | undefined, route: DesiredRoute): DesiredRoute {
-  return replaced?.mtu === undefined ? route : { ...route, mtu: replaced.mtu };
+function inheritMtuAndNote(
+  replaced: DeviceRoute | undefined,
+  route: DesiredRoute,
+  site: Site,
+): DesiredRoute {
+  if (replaced === undefined) return route;
+  const note = getRouteNote(replaced, site);
+  const withNote = note === '' ? route : { ...route, description: `${route.description}${note}` };
+  return replaced.mtu === undefined ? withNote : { ...withNote, mtu: replaced.mtu };
 }
 
 /** Formats the network of a self IP in the notation of a route's network. */
