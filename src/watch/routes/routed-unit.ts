@@ -10,6 +10,7 @@ import type { Condition } from '../log.ts';
 import type { PoolReader } from '../pools/pool-reader.ts';
 import { RestoreHistory } from '../restore-history.ts';
 import {
+  describeDuplicateNodes,
   describeMissingCisRoutes,
   describePlanErrors,
   describeRevertedObjects,
@@ -104,6 +105,7 @@ export class RoutedUnit {
     );
     return [
       ...this.reportStaleRoutes(plan, observed),
+      ...describeDuplicateNodes(name, plan),
       ...(tunnelBypass ? [tunnelBypass] : []),
       ...describeTaskFailure(CONDITION_KEYS.routes(name), { ...planErrors, objection }, writeError),
       ...(revertedObjects.length > 0 ? [describeRevertedObjects(name, revertedObjects)] : []),
