@@ -68,6 +68,8 @@ export interface SupportBundleRecord {
   readonly flannelConfig?: string;
   /** Names the kubeconfig's context. Bundles from flannel-bigip 0.6 and earlier omit this field. */
   readonly kubeContext?: string;
+  /** Holds the cluster's ID, if it was read. Bundles from flannel-bigip 0.7 and earlier omit this field. */
+  readonly kubernetesClusterId?: string;
   /** Holds the warning that the cluster may be unsupported. Bundles from flannel-bigip 0.5 and earlier omit this field. */
   readonly clusterWarning?: Finding;
   /** Holds the CIS Deployments and their arguments, or the reason why they were not read. */
@@ -128,6 +130,7 @@ export function createBundleRecord(
     ...(observed.waysOut === undefined ? {} : { waysOut: observed.waysOut }),
     ...(observed.flannelConfig ? { flannelConfig: observed.flannelConfig } : {}),
     ...(observed.kubeContext ? { kubeContext: observed.kubeContext } : {}),
+    ...(observed.kubernetesClusterId ? { kubernetesClusterId: observed.kubernetesClusterId } : {}),
     ...(observed.clusterWarning ? { clusterWarning: observed.clusterWarning } : {}),
     host: encodeReadResult(observed.host, (host) => ({
       ...host,
@@ -213,6 +216,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     ...(waysOut === undefined ? {} : { waysOut }),
     ...(flannelConfig === undefined ? {} : { flannelConfig }),
     ...(record.kubeContext ? { kubeContext: record.kubeContext } : {}),
+    ...(record.kubernetesClusterId ? { kubernetesClusterId: record.kubernetesClusterId } : {}),
     ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),
     host: decodeReadResult(host, (value) => value),
   };

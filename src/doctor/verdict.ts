@@ -1,5 +1,6 @@
 /** Sums up what the traffic model shows about the clients of the BIG-IPs. */
 
+import { findUnexpectedClusterId } from '../leases/cluster-id.ts';
 import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { findUnreadPart } from '../model/bigip/device-state.ts';
 import type { ProviderFilter } from '../plan/options.ts';
@@ -62,6 +63,13 @@ const APPLICATION_WARNINGS: Partial<Record<PoolProblem, string>> = {
 const EVIDENCE_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-to-pods'];
 
 export function reachVerdict(input: VerdictInput): Verdict {
+  const verdict = summarizeTraffic(input);
+  if (findUnexpectedClusterId(input.site, input.observed) === null) return verdict;
+  const message = `This may be the wrong cluster, because its ID differs from clusterId in the site file. ${verdict.message}`;
+  return { ...verdict, message };
+}
+
+function summarizeTraffic(input: VerdictInput): Verdict {
   const { checks, trafficByBigip, applications } = input;
   const failures = checks.filter(({ status }) => status === 'fail');
   const atRisk = failures.some(({ effect }) => effect === 'broken' || effect === 'later');

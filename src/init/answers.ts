@@ -75,6 +75,8 @@ export interface DiscoveredTunnel {
 /** A cluster whose pod subnets are stored in Kubernetes instead of etcd. */
 export interface DiscoveredCluster {
   readonly cni: CniName;
+  /** The value for `clusterId`. Undefined if it could not be read. */
+  readonly id?: string | undefined;
   /** The `kubernetes` section to write to the site file. */
   readonly kubernetes: KubernetesDocument;
   readonly nodes: readonly KubeNode[];

@@ -31,7 +31,7 @@ export interface NewSite {
  */
 export function buildNewSite(answers: Answers, facts: InitFacts, flags: InitOptions): NewSite {
   const answeredDraft = disableConfigManagementIfUnneeded(buildSiteDraft(answers, facts), facts);
-  const withRange = keepRangeAroundEnclosedSubnets(answeredDraft, facts);
+  const withRange = keepRangeAroundEnclosedSubnets(addClusterId(answeredDraft, facts), facts);
   const { draft, warnings: nameWarnings } = keepReservedTunnelNames(
     withRange.draft,
     answers,
@@ -45,6 +45,12 @@ export function buildNewSite(answers: Answers, facts: InitFacts, flags: InitOpti
   const notes = buildImportNotes(draft, facts.etcdState);
   const etcdLeases = facts.etcdState?.leases ?? [];
   return { draft, notes, observed: buildObservedState(draft, facts), etcdLeases, warnings };
+}
+
+/** Records the ID of the cluster that stores the pod subnets, if `init` has read it. */
+function addClusterId(draft: SiteDraft, { cluster, etcdState }: InitFacts): SiteDraft {
+  const clusterId = draft.kubernetes ? cluster?.id : etcdState?.snapshot.clusterId;
+  return clusterId ? { ...draft, clusterId } : draft;
 }
 
 /**

@@ -15,6 +15,7 @@ export interface SiteNotes {
 /** The end-of-line comments of a new site file, by YAML path. Only the first BIG-IP is commented. */
 const VALUE_COMMENTS: readonly (readonly [path: readonly (string | number)[], text: string])[] = [
   [['name'], 'Disruptive changes ask you to type this name'],
+  [['clusterId'], 'Detects a connection to the wrong cluster'],
   [['subnetManager'], 'flanneld runs with --kube-subnet-mgr'],
   [['etcd', 'api'], 'flannel up to v0.17 uses v2, later releases use v3'],
   [['etcd', 'manageConfig'], "Only read flannel's network config, and never write it"],

@@ -24,6 +24,7 @@ export type FlannelDocument = Readonly<Record<string, unknown>>;
  */
 export interface SiteDraft {
   readonly name: string;
+  readonly clusterId?: string;
   readonly etcd: EtcdDocument;
   /** The cluster that stores the pod subnets. Absent if flannel stores its leases in etcd. */
   readonly kubernetes?: KubernetesDocument | undefined;
@@ -75,6 +76,7 @@ export function draftToDocument(draft: SiteDraft): object {
     apiVersion: 'flannel-bigip/v1',
     kind: 'Site',
     name,
+    ...(draft.clusterId && { clusterId: draft.clusterId }),
     ...connectionSections,
     network,
     ...(bigips.length > 0 ? { bigips } : {}),

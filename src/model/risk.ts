@@ -63,10 +63,16 @@ export interface Suspicion {
     | 'members-in-use'
     /** The cluster lists pods, but none of them is a pool member. */
     | 'other-pods'
+    /** A pool in use has members behind the routes that the leases contradict, but none of the cluster's pods. */
+    | 'pools-without-pods'
+    /** The cluster's ID differs from the site's `clusterId`. */
+    | 'other-cluster-id'
     /** No route matches a Node, and no pool member is down for lack of a path. */
     | 'nothing-to-repair';
-  /** The pool members that are in use. The list is empty for the other reasons. */
+  /** The pool members that are in use behind the routes that the leases contradict. */
   readonly members: readonly PoolMember[];
+  /** The full paths of the pools for `pools-without-pods`. */
+  readonly pools?: readonly string[];
 }
 
 /** Lists the distinct messages of risks, for display and for the field `dangers` in JSON output and saved plans. */

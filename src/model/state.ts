@@ -127,12 +127,16 @@ export interface ObservedState {
   readonly waysOut?: ExternalGateways | string;
   /** The kubeconfig's context through which the Nodes were read. Only `doctor` records it. */
   readonly kubeContext?: string;
+  /** The UID of the Service `default/kubernetes`. Absent if it was not requested or could not be read. */
+  readonly kubernetesClusterId?: string;
   /** A warning that the cluster may use an unsupported CNI plugin. Absent if nothing suggests that. */
   readonly clusterWarning?: Finding;
   /** The last known lease of each BIG-IP, by the BIG-IP's name. Only `watch` sets this. */
   readonly lastLeases?: ReadonlyMap<string, LeaseValue>;
   /** How the leases have changed while `watch` was connected. Only `watch` sets this. */
   readonly leaseEvents?: LeaseEvents;
+  /** The pool members that have been down for too long to be restarting, by BIG-IP, as from `formatMemberKey`. Only `watch` sets this. */
+  readonly longDownMembers?: ReadonlyMap<string, ReadonlySet<string>>;
   /** The `doctor` checks that cannot run because their data is missing, as in an old support bundle. */
   readonly unread?: readonly string[] | undefined;
 }

@@ -116,6 +116,7 @@ export function readSiteDocument(
     network: { text: JSON.stringify(toPlainValue(networkNode)), config, pods },
     bigips: entries.map(({ bigip }) => bigip),
     kubernetes: { ...document.kubernetes },
+    ...(document.clusterId ? { clusterId: document.clusterId } : {}),
     ...(document.ignorePools ? { ignorePools: document.ignorePools } : {}),
   };
   return { site: hasError(findings) ? null : draft, draft, findings, ignored };

@@ -8,6 +8,8 @@ export interface Site {
   readonly name: string;
   /** The site's name before a rename. `apply --adopt` takes over the BIG-IP objects whose description contains this name. */
   readonly formerName?: string;
+  /** The expected ID of the etcd or Kubernetes cluster that stores the pod subnets. */
+  readonly clusterId?: string;
   /** The system that stores the pod subnets of the nodes. */
   readonly subnetManager: 'etcd' | 'kubernetes';
   /** The cluster's CNI plugin. All plugins except flannel require the `kubernetes` subnet manager. */

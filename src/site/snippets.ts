@@ -84,6 +84,11 @@ export function suggestIgnorePoolsEdit(pools: readonly string[], site: Site): st
   return formatEditInstruction(`set ${formatInlinePairs({ ignorePools })}`);
 }
 
+/** Returns a sentence that tells the user to set `clusterId` in the site file. */
+export function suggestClusterIdEdit(clusterId: string): string {
+  return formatEditInstruction(`set ${formatInlinePairs({ clusterId })}`);
+}
+
 function suggestBigipSectionEdit(
   values: object,
   section: 'gateways' | 'management',

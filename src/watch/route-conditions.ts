@@ -17,6 +17,7 @@ import { listRoutesBypassingTunnel } from '../traffic/site-objects.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import type { Condition } from './log.ts';
+import { FORGOTTEN_POOL_MS } from './timing.ts';
 import type { ReconcileTask } from './writer.ts';
 
 /** Describes the errors in a plan that prevent `watch` from writing some or all of a BIG-IP's routes, FDB records and ARP entries. */
@@ -84,6 +85,9 @@ function describeSuspicion(suspicion: Suspicion | undefined): string[] {
       'watch waits until the pool members behind the current routes are down, have left their pools, or are pods on the new nodes.',
     'other-pods':
       'None of the pods that the cluster lists in its EndpointSlices is a pool member. watch waits until one is.',
+    'pools-without-pods': `watch waits until each of these pools has a pod of this cluster, or has been down for ${FORGOTTEN_POOL_MS / 60_000} minutes: ${truncatedList(suspicion?.pools ?? [])}.`,
+    'other-cluster-id':
+      "The cluster's ID differs from clusterId in the site file. watch waits until they match.",
     'nothing-to-repair':
       'watch waits until a pool member on one of these Nodes is cut off because no route leads to its Node.',
   };

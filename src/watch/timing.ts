@@ -36,6 +36,8 @@ export const READY_CONFIRMATION_MS = 60_000;
 export const OUTAGE_TOLERANCE_MS = 60_000;
 /** A read of the pools stays valid for at least this long, so that an alert keeps firing while writes and saves delay the next read. */
 export const MIN_RESULT_LIFETIME_MS = 180_000;
+/** Pods rarely restart for this long. A pool that stays down has probably been forgotten, and no longer suggests a wrong cluster. */
+export const FORGOTTEN_POOL_MS = 300_000;
 
 // Polling
 

@@ -7,6 +7,7 @@ import { LoginHistory } from '../providers/bigip/login-history.ts';
 import type { EtcdProvider } from '../providers/etcd/provider.ts';
 import { hasPodRoutes } from '../site/site.ts';
 import { BigipPoller } from './bigip-poller.ts';
+import { createClusterIdReporter } from './cluster-id.ts';
 import type { Diagnoser } from './diagnoser.ts';
 import { DiagnosisLoop } from './diagnosis-loop.ts';
 import { checkEmptyPrefix, checkUnreadableSubnetKeys } from './leases/etcd-conditions.ts';
@@ -162,6 +163,7 @@ async function runSession(
     const poolMonitor = new PoolMonitor(session, pollers, slices);
     const restoresLeases = isSelected('etcd') && !storesSubnetsInKubernetes(watched.site);
     const reconcilers = [
+      createClusterIdReporter(session),
       { runRound: async () => ({ conditions: session.clusterSelection.report(), isDone: true }) },
       ...(clusterSupport ? [clusterSupport] : []),
       ...(nodeFeed ? [new NodeReconciler(session, nodeFeed, pollers)] : []),

@@ -199,8 +199,10 @@ export class ClusterReader {
     if (detected instanceof CliError) throw reject(detected);
 
     if (!this.isEtcdSelected) this.announceCluster(api, kubernetes, detected, evidence.pods);
+    const { kubernetesClusterId } = await provider.readClusterId();
     return {
       cni: detected.cni,
+      id: kubernetesClusterId,
       kubernetes,
       nodes: detected.nodes,
       network: parseConfigMapNetwork(configText),
@@ -313,6 +315,7 @@ export class ClusterReader {
     const { nodes: _, ...cisUsage } = evidence;
     return {
       cni: detected.cni,
+      id: evidence.kubernetesClusterId,
       kubernetes,
       nodes: detected.nodes,
       network:

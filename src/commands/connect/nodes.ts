@@ -122,6 +122,7 @@ export function openNodesAsLeaseSource(
     return new KubernetesProvider({
       ...access,
       ...flannelSettings,
+      needsClusterId: loaded.site.clusterId !== undefined,
       ...(pods ? { pods } : {}),
       cni,
     });

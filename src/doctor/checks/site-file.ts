@@ -1,4 +1,5 @@
 import { evaluateNetworkConfig } from '../../flannel/network-config.ts';
+import { checkClusterId } from '../../leases/cluster-id.ts';
 import type { FileFinding } from '../../model/finding.ts';
 import { planApply } from '../../plan/apply.ts';
 import type { Site } from '../../site/site.ts';
@@ -15,6 +16,9 @@ import { createNonDisruptiveFix, suggestApply } from '../remediation.ts';
  */
 export function checkSiteFile(fileFindings: readonly FileFinding[], context: CheckContext): void {
   const { site, observed, isSiteDerived, report } = context;
+  for (const mismatch of checkClusterId(site, observed))
+    report.planFinding('site-file', mismatch, { impact: BREAKS_CHECKS });
+
   const findings = isSiteDerived
     ? fileFindings.map((finding) => adaptRangeFindingToLeases(finding, context))
     : fileFindings;

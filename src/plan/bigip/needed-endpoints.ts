@@ -1,21 +1,24 @@
 import type { Lease } from '../../flannel/lease.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import type { PoolMember } from '../../model/bigip/objects.ts';
 import { parsePodSubnets } from '../../model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
-import { isUntested } from '../../traffic/member-state.ts';
+import { isMarkedDown, isUntested } from '../../traffic/member-state.ts';
 import { Resolver } from '../../traffic/resolver.ts';
+import { parseOwnerTag } from '../../traffic/site-objects.ts';
 
 /**
  * Returns whether the risks of a plan may depend on all EndpointSlices, so that a sample is not enough. That is the case if a pool member
- * without a monitor lies in a pod subnet whose traffic does not go to the subnet's node.
+ * that is not up lies in a pod subnet whose traffic does not go to the subnet's node.
  */
 export function mayNeedAllEndpoints(
   observed: Pick<ObservedState, 'etcd' | 'nodes' | 'bigips'>,
 ): boolean {
   const devices = [...observed.bigips.keys()]
     .flatMap((name) => getObservedDevice(observed, name) ?? [])
-    .filter(({ members }) => members.some(isUntested));
+    .filter((device) => listMembersToIdentify(device).length > 0);
   if (devices.length === 0) return false;
 
   const etcdLeases: readonly Lease[] =
@@ -29,9 +32,15 @@ export function mayNeedAllEndpoints(
   ]);
   return devices.some((device) => {
     const resolver = new Resolver(device);
-    return device.members.filter(isUntested).some(({ address }) => {
+    return listMembersToIdentify(device).some(({ address }) => {
       const target = resolver.resolveAddress(address)?.target ?? '';
       return findOwner(address)?.addresses.includes(target) === false;
     });
   });
+}
+
+/** Members that are down matter only to the guards that count routes, and so only once flannel-bigip has written a route. */
+function listMembersToIdentify({ members, routes }: DeviceState): PoolMember[] {
+  const hasTaggedRoute = routes.some(({ description }) => parseOwnerTag(description) !== null);
+  return members.filter((member) => isUntested(member) || (hasTaggedRoute && isMarkedDown(member)));
 }

@@ -1,8 +1,9 @@
 // If the leases contradict many of a BIG-IP's routes, they may come from another cluster or from a restored snapshot. But they look
 // the same after several nodes were replaced. This file weighs the evidence that tells the two apart: the events that `watch` has
-// seen, the pool members behind the routes, and the pods that the cluster lists.
+// seen, the pool members behind the routes, the pods that the cluster lists, and the cluster's ID.
 
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
+import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress, createSubnetLookup } from '../../leases/pod-placement.ts';
 import {
@@ -12,17 +13,28 @@ import {
 } from '../../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
-import { getKnownPods, omitCustomSlices } from '../../model/pod.ts';
 import type { Suspicion } from '../../model/risk.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { addressToString, type Family, formatSubnet, type Subnet } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
-import { isInService, isMarkedDown, isUntested } from '../../traffic/member-state.ts';
+import {
+  formatMemberKey,
+  isInService,
+  isMarkedDown,
+  isUntested,
+} from '../../traffic/member-state.ts';
+import { PoolUsage } from '../../traffic/pool-usage.ts';
 import { isReached, type Reachability } from '../../traffic/reachability.ts';
 import { Resolver } from '../../traffic/resolver.ts';
-import { listOwnedRoutes } from '../../traffic/site-objects.ts';
+import { listOwnedFdbRecords, listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../options.ts';
+import {
+  indexListedPods,
+  type ListedPods,
+  matchesPodAddress,
+  matchesPodAddressAndPort,
+} from './listed-pods.ts';
 import { findPodSubnet } from './routes/route-steps.ts';
 
 type EvidenceInput = Pick<
@@ -32,7 +44,13 @@ type EvidenceInput = Pick<
 
 type ClusterEvidence = Pick<
   ObservedState,
-  'leaseEvents' | 'pods' | 'serviceSlices' | 'hasPodReadFailed'
+  | 'etcd'
+  | 'kubernetesClusterId'
+  | 'longDownMembers'
+  | 'leaseEvents'
+  | 'pods'
+  | 'serviceSlices'
+  | 'hasPodReadFailed'
 >;
 
 /** One of the site's routes, compared with the leases. */
@@ -50,6 +68,7 @@ interface ComparedRoute {
 }
 
 const NOT_READ: Suspicion = { reason: 'not-read', members: [] };
+const OTHER_PODS: Suspicion = { reason: 'other-pods', members: [] };
 
 /** The evidence about the source of the leases, for one BIG-IP. It is evaluated on first use, because most plans do not need it. */
 export class SourceEvidence {
@@ -73,10 +92,7 @@ export class SourceEvidence {
 
   /** True if the source agrees with a route, or did so before an event. Routes that were written for its own new nodes prove nothing. */
   get isSourceConfirmed(): boolean {
-    return this.routes.some(
-      ({ status, podSubnet }) =>
-        status === 'outdated' || (status === 'agrees' && !this.isNewSubnet(podSubnet)),
-    );
+    return this.hasOutdatedRoute || this.listConfirmingTraces().length > 0;
   }
 
   /** Returns whether `watch` has seen a pod subnet being leased for the first time. */
@@ -120,6 +136,8 @@ export class SourceEvidence {
       (member) =>
         isInService(member) && findContradictedRoute(member.address) && !this.hasMoved(member),
     );
+    if (findUnexpectedClusterId(this.input.site, this.cluster) !== null)
+      return { reason: 'other-cluster-id', members };
     if (members.length > 0 && members.every(isUntested) && this.input.cluster.areEndpointsPending)
       return NOT_READ;
     if (members.length > 0) return { reason: 'members-in-use', members };
@@ -131,8 +149,7 @@ export class SourceEvidence {
     ];
     const mayBeOtherOutage =
       !this.isSourceConfirmed || this.listMembersIn(subnets, family).some(isMarkedDown);
-    const readsNodes = storesSubnetsInKubernetes(this.input.site);
-    return readsNodes && mayBeOtherOutage ? this.checkPodsAreMembers() : null;
+    return mayBeOtherOutage ? this.checkPodsAreMembers(contradictedRoutes) : null;
   }
 
   /** Returns null if a pool member is cut off in a pod subnet to which the BIG-IP has no path, so that following the leases would repair it. */
@@ -149,21 +166,80 @@ export class SourceEvidence {
     return isUntested(member) && this.input.cluster.isPodOfSubnetOwner(member);
   }
 
-  /** If the cluster has pods but none is a pool member, the pools belong to another cluster, whose members may only be restarting. */
-  private checkPodsAreMembers(): Suspicion | null {
-    const podAddresses = listPodAddresses(this.cluster);
-    if (podAddresses === null) return NOT_READ;
+  /** Checks whether the pools belong to another cluster, whose members may only be restarting. The less the BIG-IP confirms, the more must match. */
+  private checkPodsAreMembers(contradictedRoutes: readonly ComparedRoute[]): Suspicion | null {
+    const { site, cluster } = this.input;
+    const confirmingTraces = this.listConfirmingTraces();
+    const isFirmlyConfirmed =
+      this.hasOutdatedRoute ||
+      new Set(confirmingTraces.map(({ lease }) => lease.object)).size > 1 ||
+      this.hasConfirmingFdbRecord();
+    if (!storesSubnetsInKubernetes(site)) {
+      // The pods say something about leases in etcd only if the kubeconfig is for the same cluster.
+      const hasNodeOfLease = cluster.leases.some(({ name }) => cluster.hasNode(name));
+      if (isFirmlyConfirmed || !hasNodeOfLease) return null;
+    }
 
-    const { pods: podNetworks } = this.input.site.network;
-    const listedPods = new Set(
-      podAddresses.filter((ip) => podNetworks.some((network) => isAddressInSubnet(ip, network))),
+    const pods = indexListedPods(this.cluster, site);
+    if (pods === 'pending') return NOT_READ;
+    if (pods === 'unavailable') return null;
+
+    const matchesPod = isFirmlyConfirmed ? matchesPodAddress : matchesPodAddressAndPort;
+    const podMembers = this.scopedDevice.members.filter((member) => matchesPod(member, pods));
+    if (pods.size > 0 && podMembers.length === 0) return OTHER_PODS;
+    if (isFirmlyConfirmed || this.isConfirmedBySingleNode(confirmingTraces, pods)) return null;
+
+    const poolsWithPods = new Set(podMembers.map(({ pool }) => pool));
+    const pools = this.listPoolsInUseBehind(contradictedRoutes).filter(
+      (pool) => !poolsWithPods.has(pool),
     );
-    const isAnyMemberListed = this.scopedDevice.members.some(({ address }) =>
-      listedPods.has(stripRouteDomainAndMask(address)),
+    return pools.length > 0 ? { reason: 'pools-without-pods', members: [], pools } : null;
+  }
+
+  /** Lists the traces of the pod subnets whose routes agree with the source, and were not written for its own new nodes. */
+  private listConfirmingTraces(): Reachability[] {
+    const confirmedSubnets = new Set(
+      this.routes
+        .filter(({ status, podSubnet }) => status === 'agrees' && !this.isNewSubnet(podSubnet))
+        .map(({ podSubnet }) => podSubnet),
     );
-    return listedPods.size === 0 || isAnyMemberListed
-      ? null
-      : { reason: 'other-pods', members: [] };
+    return this.traces.filter(({ subnet }) => confirmedSubnets.has(formatSubnet(subnet)));
+  }
+
+  private hasConfirmingFdbRecord(): boolean {
+    const records = listOwnedFdbRecords(this.scopedDevice, this.input.site);
+    const endpointByMac = new Map(
+      records.map(({ mac, endpoint }) => [mac, stripRouteDomainAndMask(endpoint)]),
+    );
+    return this.traces.some(({ lease, subnet }) => {
+      const endpoint = endpointByMac.get(getLeaseVtepMac(lease) ?? '');
+      if (endpoint === undefined || this.isNewSubnet(formatSubnet(subnet))) return false;
+      return listLeaseNodeIps(lease).includes(endpoint);
+    });
+  }
+
+  /** Two clusters can share one node's address and subnet. If that subnet has members, one of them must be a working pod of this cluster. */
+  private isConfirmedBySingleNode(traces: readonly Reachability[], pods: ListedPods): boolean {
+    if (traces.length === 0) return false;
+    const findTrace = createSubnetLookup(traces, ({ subnet }) => subnet);
+    const members = this.scopedDevice.members.filter(({ address }) => findTrace(address));
+    const isWorkingPod = (member: PoolMember) =>
+      !isMarkedDown(member) && matchesPodAddressAndPort(member, pods);
+    return members.length === 0 || members.some(isWorkingPod);
+  }
+
+  /** Lists the pools that may have clients, and have a member behind the routes that may only be restarting. */
+  private listPoolsInUseBehind(routes: readonly ComparedRoute[]): string[] {
+    const { bigip, device } = this.input;
+    const findRoute = createLeaseLookupByAddress(routes);
+    const longDownMembers = this.cluster.longDownMembers?.get(bigip.name);
+    const pools = this.scopedDevice.members
+      .filter((member) => findRoute(member.address) && !member.isForcedOffline)
+      .filter((member) => !longDownMembers?.has(formatMemberKey(member)))
+      .map(({ pool }) => pool);
+
+    const usage = new PoolUsage(device);
+    return [...new Set(pools)].filter((pool) => !usage.isUnreferenced(pool)).toSorted();
   }
 
   private listMembersIn(subnets: readonly Subnet[], family: Family): readonly PoolMember[] {
@@ -268,14 +344,4 @@ export function isNextHopOfNode(
 function isOtherMac(mac: string | null, lease: Lease): boolean {
   const leasedMac = getLeaseVtepMac(lease);
   return mac !== null && leasedMac !== null && mac !== leasedMac;
-}
-
-/** Lists the addresses of the pods behind Services. The list is empty if they can never be read, and null if they were not read this time. */
-function listPodAddresses(cluster: ClusterEvidence): readonly string[] | null {
-  const { pods, serviceSlices, hasPodReadFailed } = cluster;
-  if (hasPodReadFailed) return null;
-  if (serviceSlices === undefined)
-    return pods === null ? null : getKnownPods(pods).map(({ ip }) => ip);
-  if (typeof serviceSlices === 'string') return [];
-  return omitCustomSlices(serviceSlices).flatMap(({ ready, notReady }) => [...ready, ...notReady]);
 }

@@ -8,6 +8,7 @@ import {
   stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
 import type { FdbRecord, StaticRoute } from '../../model/bigip/objects.ts';
+import type { Suspicion } from '../../model/risk.ts';
 import { addressToString, type Family, formatSubnet } from '../../net/address.ts';
 import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
 import { Resolver } from '../../traffic/resolver.ts';
@@ -42,11 +43,11 @@ export function assessWrongCluster(impact: PlanImpact): BigipRisk[] {
 
   return suspicions.flatMap((suspicion) => {
     if (suspicion === null) return [];
-    if (trustedFamilies.length === 0) return { ...risk, suspicion };
+    if (trustedFamilies.length === 0) return addSuspicion(risk, suspicion);
     const objects = moves
       .filter((move) => !trustedFamilies.includes(getRouteFamily(move)))
       .map(({ network }) => stripRouteDomain(network));
-    return objects.length > 0 ? { ...risk, objects, suspicion } : [];
+    return objects.length > 0 ? addSuspicion({ ...risk, objects }, suspicion) : [];
   });
 }
 
@@ -155,7 +156,13 @@ function keepWhileSuspected(
 ): BigipRisk[] {
   if (evidence === undefined) return [risk];
   const suspicion = evidence.findSuspicion(family);
-  return suspicion === null ? [] : [{ ...risk, suspicion }];
+  return suspicion === null ? [] : [addSuspicion(risk, suspicion)];
+}
+
+function addSuspicion(risk: BigipRisk, suspicion: Suspicion): BigipRisk {
+  if (suspicion.pools === undefined) return { ...risk, suspicion };
+  const message = `${risk.message} The current routes serve ${truncatedList(suspicion.pools)}, where no member is a pod of this cluster.`;
+  return { ...risk, message, suspicion };
 }
 
 /** Lists the routes that lead to another node after the plan. */

@@ -78,6 +78,7 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
       pods,
       orphanedPods,
       services,
+      kubernetesClusterId,
       waysOut: externalGateways,
       flannelConfig,
     } = await this.readCniEvidence();
@@ -86,6 +87,7 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
     return {
       pods,
       ...(orphanedPods === undefined ? {} : { orphanedPods }),
+      ...(kubernetesClusterId === undefined ? {} : { kubernetesClusterId }),
       ...(services === undefined ? {} : { services }),
       ...(externalGateways === undefined ? {} : { waysOut: externalGateways }),
       ...(hasFlannelConfig ? { flannelConfig } : {}),

@@ -1,8 +1,13 @@
 import type { V1Service, V1ServicePort } from '@kubernetes/client-node';
 import { readCisResource } from '../../cis/registry.ts';
 import type { KubeService, KubeServicePort } from '../../model/service.ts';
+import type { ObservedState } from '../../model/state.ts';
 
 export const SERVICES_PATH = '/api/v1/services';
+
+/** Selects the Service `default/kubernetes` from a list, because the manifests grant `list` on Services, but not `get`. */
+export const API_SERVICE_LIST_PATH =
+  '/api/v1/namespaces/default/services?fieldSelector=metadata.name%3Dkubernetes';
 
 /** With these labels, a Service tells CIS which pool of an AS3 declaration gets its endpoints. Their values form the pool's full path. */
 const AS3_POOL_LABELS = ['cis.f5.com/as3-tenant', 'cis.f5.com/as3-app', 'cis.f5.com/as3-pool'];
@@ -27,6 +32,17 @@ export function parseKubeService({ metadata, spec, status }: V1Service): KubeSer
     ...(otherLabels.length > 0 ? { labels: Object.fromEntries(otherLabels) } : {}),
     ...(cisResource ? { cisResource } : {}),
   };
+}
+
+/** The API server creates the Service `default/kubernetes` when it first starts, so that Service's UID identifies the cluster. */
+export function extractClusterId(
+  services: readonly V1Service[],
+): Pick<ObservedState, 'kubernetesClusterId'> {
+  const apiService = services.find(
+    ({ metadata }) => metadata?.namespace === 'default' && metadata.name === 'kubernetes',
+  );
+  const uid = apiService?.metadata?.uid;
+  return typeof uid === 'string' && uid !== '' ? { kubernetesClusterId: uid } : {};
 }
 
 function parseServicePort({

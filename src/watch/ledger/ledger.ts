@@ -31,6 +31,8 @@ export interface SubnetHolder {
 
 /** The history of the pod subnets on one BIG-IP. */
 interface BigipRecord {
+  /** The pool members that were down at the last read of all pools, by member key. Times are monotonic. */
+  downMembers?: { readonly readAt: number; readonly downSince: ReadonlyMap<string, number> };
   lastDevice?: DeviceState | null;
   /** The destinations of the site's routes at the first read, with their route domain. */
   routedAtStart?: ReadonlySet<string>;

@@ -6,6 +6,7 @@ import { CliError } from '../../model/errors.ts';
 import { getObservedDevice, type ReadResult } from '../../model/state.ts';
 import type { BigipProvider } from '../../providers/bigip/provider.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { recordDownMembers } from '../ledger/down-members.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import { RESYNC_INTERVAL_MS } from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
@@ -82,7 +83,10 @@ export class PoolReader {
     const startedAt = clock.monotonicMs();
     const result = await this.read(
       () => this.readListing(),
-      (readId, listing) => this.#cache.recordAll(readId, listing),
+      (readId, listing) => {
+        this.#cache.recordAll(readId, listing);
+        recordDownMembers(this.session.ledger, this.provider.name, listing.members);
+      },
       timeLimitMs,
     );
     this.#lastFullRead = { startedAt, endedAt: clock.monotonicMs() };

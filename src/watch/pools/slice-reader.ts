@@ -1,6 +1,7 @@
 import { getKubernetesProvider } from '../../engine/providers.ts';
 import type { CisDeployment } from '../../model/cis.ts';
 import { getKnownNodes, type ObservedState, type ReadResult } from '../../model/state.ts';
+import { refreshClusterId } from '../cluster-id.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import { CIS_POLL_INTERVAL_MS, DEPLOYMENT_READ_INTERVAL_MS, FRESHNESS_MS } from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
@@ -71,6 +72,8 @@ export class SliceReader {
       kubernetes.readEndpointSlices(getKnownNodes(observed.nodes)),
       this.#services.refresh(() => kubernetes.readServices()),
       deploymentsWait,
+      // Pods can end a suspicion, so the cluster's ID must be as recent as they are.
+      refreshClusterId(this.session),
     ]);
     const deployments = this.#deployments.latest;
     const state = {

@@ -4,6 +4,7 @@ import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { createOverlapTest, parseRange } from '../../net/overlap.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { isUntested, provesPath } from '../../traffic/member-state.ts';
+import { collectLongDownMembers } from '../ledger/down-members.ts';
 import { getTimeSinceJoinMs } from '../ledger/routing.ts';
 import { addPools, hasMemberIn, mayOmitPartitions } from '../pools/pool-cache.ts';
 import { getPoolReadPeriodMs, type ReadTimes } from '../pools/pool-reader.ts';
@@ -245,7 +246,12 @@ export class RouteEvidence {
     const failsSince = this.#slicesFailSince ?? startedAt;
     this.#slicesFailSince = hasFailed ? failsSince : null;
     const isWorthWaiting = hasFailed && startedAt - failsSince < SLICE_READ_PATIENCE_MS;
-    return isWorthWaiting ? withPools : { ...withPools, ...state };
+    if (isWorthWaiting) return withPools;
+
+    const longDownMembers = new Map(
+      units.map(({ name }) => [name, collectLongDownMembers(this.session.ledger, name)]),
+    );
+    return { ...withPools, ...state, longDownMembers };
   }
 }
 

@@ -1,10 +1,12 @@
 /** The temporary folder in which the actors of one history run. It holds the site files, backups and state. */
+
 import { appendFileSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { siteFileHeader } from '../../support/sites.ts';
 import { IPV6_CLUSTER_CIDR, toIpv6NodeAddress } from '../world/addresses.ts';
 import { renderNetworkConfig } from '../world/etcd-keys.ts';
+import { FIRST_CLUSTER_ID } from '../world/lease-source.ts';
 import type { Unit } from '../world/unit.ts';
 import { NEIGHBOUR_NAME, SITE_NAME, type World } from '../world/world.ts';
 
@@ -68,7 +70,8 @@ function renderSite({ options, units }: World): string {
     calico: `cni: calico\n${kubernetes}\nnetwork: ${JSON.stringify(networks)}`,
   };
   const bigips = units.map((unit) => renderBigip(unit, options.mode === 'vxlan', isDualStack));
-  return `${siteFileHeader(SITE_NAME)}${leaseSettings[options.leases]}\nbigips:\n${bigips.join('')}`;
+  const clusterId = options.hasClusterId ? `clusterId: ${FIRST_CLUSTER_ID}\n` : '';
+  return `${siteFileHeader(SITE_NAME)}${clusterId}${leaseSettings[options.leases]}\nbigips:\n${bigips.join('')}`;
 }
 
 function renderNeighbour({ units }: World): string {

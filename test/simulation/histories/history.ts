@@ -37,6 +37,8 @@ export interface SiteOptions {
   readonly hasNodeArpEntries?: boolean;
   readonly foreignServer?: ForeignServerOptions | undefined;
   readonly otherCluster?: OtherClusterOptions;
+  /** Whether the site file has the ID that the cluster has at first. */
+  readonly hasClusterId?: boolean;
 }
 
 /** Describes the cluster that `store-serves-other-cluster` shows. It has the same pod subnets as the site's cluster. */
@@ -120,6 +122,8 @@ export type StoreEvent =
       readonly sharedNode?: number;
       readonly seconds?: number;
     }
+  /** The store is restored from a current snapshot, or rebuilt. It keeps its records, but gets another ID. */
+  | { readonly type: 'store-gets-new-id' }
   | { readonly type: 'bigip-leases-are-deleted' }
   /** etcd only: flannel allocates the subnets of the BIG-IPs to nodes. Only named examples use this event, because those nodes have no pods. */
   | { readonly type: 'bigip-leases-are-taken' }

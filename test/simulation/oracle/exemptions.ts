@@ -11,6 +11,8 @@ export const EXEMPTIONS = {
   'loss/move-between-ready-nodes': 'A false move between Ready Nodes lasted for a minute.',
   'loss/plausible-leases': 'A few wrong or missing leases look like nodes that moved or left.',
   'loss/no-member-at-stake': 'The leases were plainly wrong, but no member was seen to be in use.',
+  'loss/twin':
+    "Another cluster had a pod with a member's address and port, and no ID told it apart.",
   'loss/wrong-cluster-plausible':
     "Another cluster's leases contradicted too few routes to stand out.",
   'loss/wrong-cluster-no-member':
@@ -67,6 +69,9 @@ export const EXEMPTIONS = {
     'Nothing shows whether the routes or the leases are wrong.',
   'healing/unmonitored-summary-route':
     'Nothing shows whether the summary route reaches the member.',
+  'healing/new-cluster-id': 'A cluster with a new ID and new nodes looks like a twin.',
+  'healing/forgotten-pool':
+    "For a while, a forgotten pool looks like another cluster's restarting pods.",
   'healing/next-poll': 'Only the next poll reveals that a BIG-IP has changed or returned.',
 
   // `watch` left something undone.

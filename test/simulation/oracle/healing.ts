@@ -5,6 +5,7 @@
  * Two excuses need no code. Right leases never call for a write that cuts off a working member, and unreadable pools are a fault
  * that has ended when the time limit begins.
  */
+
 import { getPodSubnet, listPodAddresses } from '../world/addresses.ts';
 import { type Entries, findEntry, reachesPod } from '../world/forwarding.ts';
 import { type Member, MONITOR_DOWN_DELAY_MS } from '../world/monitors.ts';
@@ -14,6 +15,7 @@ import type { Actor } from './actor.ts';
 import { areLeasesRight, compareRoutes, needsApply } from './drift.ts';
 import type { Exemption } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
+import { hasNewIdAndNewNodes, mayServeRestartingCluster } from './lookalikes.ts';
 import { isWiderRouteBypassed } from './wider-routes.ts';
 import { getEntriesAt } from './windows.ts';
 
@@ -59,6 +61,14 @@ function isLostWithoutExcuse(
     'healing/wrong-leases': !areLeasesRight(world),
     'healing/needs-apply': needsApply(world, unit.entries, subnet),
     'healing/foreign-server': competesWithForeignServer(world, subnet),
+    'healing/new-cluster-id': hasNewIdAndNewNodes(world, unit, subnet),
+    'healing/forgotten-pool': mayServeRestartingCluster(
+      world,
+      unit,
+      watch,
+      subnet,
+      NEXT_POLL_LIMIT_MS,
+    ),
   });
   if (isExempt) return false;
 

@@ -4,6 +4,7 @@
  * The oracle knows where each pod truly runs, and an actor does not. A loss is therefore a violation only if a read would have
  * revealed it. Each allowance is stated once below, with its reason.
  */
+
 import { getPodSubnet, isSameFamily, listPodAddresses } from '../world/addresses.ts';
 import type { Machine } from '../world/cluster.ts';
 import {
@@ -21,6 +22,7 @@ import type { Member } from '../world/monitors.ts';
 import type { World } from '../world/world.ts';
 import type { EntryWrite } from './actor.ts';
 import { compareRoutes, findLease, listSiteRoutes, type Records } from './drift.ts';
+import { isTwin } from './lookalikes.ts';
 import { isWiderRouteBypassed } from './wider-routes.ts';
 import { getEntriesAt, getLeaseWindowStart, WATCH_LAG_MS, wasChangedByOthers } from './windows.ts';
 
@@ -156,9 +158,17 @@ function findWrongLeaseEvidence(
     );
   // Deleting and rolling back heal nothing, so they must spare even pods that are in no pool.
   if (isStale || loss.write.actor.name === 'restore') return 'the leases were plainly wrong';
-  return misleadingViews.every((view) => endangersMember(loss, view))
-    ? 'the leases were plainly wrong, and a pool member depended on the routes'
-    : exemptions.grant(isWrongCluster ? 'loss/wrong-cluster-no-member' : 'loss/no-member-at-stake');
+  if (misleadingViews.every((view) => endangersMember(loss, view)))
+    return 'the leases were plainly wrong, and a pool member depended on the routes';
+
+  const { world, write } = loss;
+  if (misleadingViews.every((view) => world.showsUnexpectedId(view)))
+    return 'the leases were plainly wrong, and the cluster had another ID';
+  if (misleadingViews.some((view) => isTwin(world, write.unit, view)))
+    return exemptions.grant('loss/twin');
+  return exemptions.grant(
+    isWrongCluster ? 'loss/wrong-cluster-no-member' : 'loss/no-member-at-stake',
+  );
 }
 
 /**
@@ -210,10 +220,12 @@ function isPlainlyWrong({ world, write, subnet }: Loss, { since, records, source
  * Returns whether a view contradicts the working route of any pool member, and a read would have shown that the member matters.
  * A member that is down because it restarts matters if the EndpointSlices are another cluster's, and so do not list it.
  */
-function endangersMember(loss: Loss, { records, source }: View): boolean {
+function endangersMember(loss: Loss, view: View): boolean {
+  const { records, source } = view;
   const { world, write, entriesBefore, subnet } = loss;
   const { contradicted } = compareRoutes(entriesBefore, records ?? [], subnet);
-  const hasForeignSlices = source === 'other-cluster' && world.canListEndpoints;
+  const hasForeignSlices =
+    source === 'other-cluster' && world.canListEndpoints && !isTwin(world, write.unit, view);
   return contradicted.flatMap(listPodAddresses).some((pod) => {
     const member = write.unit.monitors.members.get(pod);
     if (!member || !reachesPod(entriesBefore, pod, world.cluster)) return false;

@@ -2,7 +2,7 @@
 import { CONFIG_VALUE, ETCD_PREFIX, nodeLease } from '../../support/sites.ts';
 import { IPV6_CLUSTER_CIDR, toIpv6NodeAddress } from './addresses.ts';
 import type { NodeRecord } from './cluster.ts';
-import type { View } from './lease-source.ts';
+import { FIRST_CLUSTER_ID, type View } from './lease-source.ts';
 
 export const ETCD_CONFIG_KEY = `${ETCD_PREFIX}/config`;
 
@@ -28,9 +28,8 @@ export class EtcdKeys {
   readonly keys = new Map<string, EtcdKey>();
   readonly listeners = new Set<() => void>();
   revision = 100 * RESTORED_REVISIONS;
-  clusterId = '1';
+  clusterId = FIRST_CLUSTER_ID;
   isDown = false;
-  #otherClusterCount = 0;
 
   constructor(isDualStack = false) {
     this.write(ETCD_CONFIG_KEY, renderNetworkConfig(isDualStack));
@@ -52,13 +51,12 @@ export class EtcdKeys {
   }
 
   /** A client can tell a snapshot or another cluster from events: by an outage, a lower revision or another cluster ID. */
-  show({ records, source, breaksWatches }: View): void {
+  show({ records, source, clusterId, breaksWatches }: View): void {
     const wasDown = this.isDown;
     this.isDown = records === null;
     if (records === null) return;
 
-    if (source === 'other-cluster' && breaksWatches) this.#otherClusterCount++;
-    this.clusterId = String(source === 'other-cluster' ? 1 + this.#otherClusterCount : 1);
+    this.clusterId = clusterId;
     if (source === 'snapshot' && breaksWatches && !wasDown) {
       this.revision -= RESTORED_REVISIONS;
       for (const { key, value, expires } of [...this.keys.values()])

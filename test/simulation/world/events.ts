@@ -27,6 +27,7 @@ type RejoinEvent = Extract<NodeEvent, { type: 'node-rejoins' }>;
 
 export function applyWorldEvent(world: World, event: NodeEvent | StoreEvent | UnitEvent): void {
   switch (event.type) {
+    case 'store-gets-new-id':
     case 'store-fails':
     case 'store-serves-snapshot':
     case 'store-serves-other-cluster':
@@ -133,6 +134,9 @@ function applyStoreEvent(world: World, event: StoreEvent): void {
   const beginFault = (seconds?: number) =>
     seconds === undefined ? null : world.beginFault(seconds);
   switch (event.type) {
+    case 'store-gets-new-id':
+      leaseSource.renewClusterId();
+      break;
     case 'store-fails':
       leaseSource.fail(world.beginFault(event.seconds));
       break;

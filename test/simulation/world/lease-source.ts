@@ -2,6 +2,8 @@
 import type { FakeClock } from '../../support/fake-clock.ts';
 import { type Cluster, NOT_READY_DELAY_MS, type NodeRecord } from './cluster.ts';
 
+export const FIRST_CLUSTER_ID = 'c1';
+
 /** What a read of the store shows from a point in time until the next view. */
 export interface View {
   readonly since: number;
@@ -9,6 +11,8 @@ export interface View {
   readonly records: readonly NodeRecord[] | null;
   /** Whose records these are. */
   readonly source: 'truth' | 'snapshot' | 'other-cluster';
+  /** etcd's cluster ID, or the UID of the Service `default/kubernetes`. */
+  readonly clusterId: string;
   /** True if no events lead to this view from the previous one, so that a watch must list again. */
   readonly breaksWatches: boolean;
 }
@@ -23,6 +27,9 @@ export class LeaseSource {
   #falseRecords: readonly NodeRecord[] | null = null;
   #source: View['source'] = 'truth';
   #servedOtherCluster: readonly NodeRecord[] | null = null;
+  #clusterIdCount = 1;
+  #ownClusterId = FIRST_CLUSTER_ID;
+  #otherClusterId = '';
   #downUntil = 0;
   #cancelTimers: (() => void)[] = [];
 
@@ -61,6 +68,11 @@ export class LeaseSource {
     if (this.#falseRecords === null) this.#publish(false);
   }
 
+  renewClusterId(): void {
+    this.#ownClusterId = this.#createClusterId();
+    this.#publish(true);
+  }
+
   fail(durationMs: number): void {
     this.#downUntil = Math.max(this.#downUntil, this.clock.monotonicMs() + durationMs);
     this.#publish(true);
@@ -86,8 +98,13 @@ export class LeaseSource {
 
   /** Serves a cluster that has the same subnets on other machines, except that one node has the same address too. */
   serveOtherCluster(sharedNode: NodeRecord | null, durationMs: number | null): void {
+    this.#otherClusterId = this.#createClusterId();
     this.#servedOtherCluster = this.#buildOtherCluster(sharedNode);
     this.#serveFalseRecords(this.#servedOtherCluster, durationMs, 'other-cluster');
+  }
+
+  #createClusterId(): string {
+    return `c${++this.#clusterIdCount}`;
   }
 
   #buildOtherCluster(sharedNode: NodeRecord | null): NodeRecord[] {
@@ -130,7 +147,8 @@ export class LeaseSource {
   #publish(breaksWatches: boolean): void {
     const since = this.clock.monotonicMs();
     const records = since < this.#downUntil ? null : (this.#falseRecords ?? this.cluster.records);
-    const view = { since, records, source: this.#source, breaksWatches };
+    const clusterId = this.#source === 'other-cluster' ? this.#otherClusterId : this.#ownClusterId;
+    const view = { since, records, clusterId, source: this.#source, breaksWatches };
     this.views.push(view);
     this.onChange(view);
   }

@@ -31,7 +31,7 @@ export class LocalTraffic {
   readonly podMonitors: Monitors;
   readonly foreignMonitors: Monitors;
   readonly #nodePortMonitors: Monitors;
-  readonly #otherClusterMonitors: Monitors;
+  readonly otherClusterMonitors: Monitors;
   readonly #pools: readonly Pool[];
   #arePoolsOutdated = true;
 
@@ -46,7 +46,7 @@ export class LocalTraffic {
     this.podMonitors = createMonitors(options.members === 'monitored');
     this.foreignMonitors = createMonitors(servers.foreignServer?.isMonitored ?? false);
     this.#nodePortMonitors = createMonitors(options.nodePorts === 'monitored');
-    this.#otherClusterMonitors = createMonitors(true);
+    this.otherClusterMonitors = createMonitors(true);
     this.#pools = this.#listPools();
     if (options.poolSelection) this.#createVirtualServers();
   }
@@ -104,14 +104,14 @@ export class LocalTraffic {
         .flatMap((subnet) => workload.listPods(subnet, 'other-cluster'))
         .map((address) => ({ address, node })),
     );
-    this.#otherClusterMonitors.retain(pods.map(({ address }) => address));
+    this.otherClusterMonitors.retain(pods.map(({ address }) => address));
     for (const { address, node } of pods) {
       // If both clusters have a node at one address, the BIG-IP reaches the site's node.
       const isShadowed = cluster.runningMachines.some(
         ({ record }) => record.address === node.address,
       );
       const isRouted = leadsToNode(findNextHop(entries, address), node);
-      this.#otherClusterMonitors.follow(address, isRouted && !isShadowed);
+      this.otherClusterMonitors.follow(address, isRouted && !isShadowed);
     }
   }
 
@@ -132,7 +132,7 @@ export class LocalTraffic {
     if (nodePorts) addPool('web-node-ports', NODE_PORT, this.#nodePortMonitors);
     if (foreignServer) addPool('billing', 8443, this.foreignMonitors, !foreignServer.isRetired);
     if (this.options.otherCluster?.hasPool)
-      addPool('staging', workload.getPodPort('other-cluster'), this.#otherClusterMonitors);
+      addPool('staging', workload.getPodPort('other-cluster'), this.otherClusterMonitors);
     if (hasOtherRouteDomain) {
       pools.push({
         name: 'other',

@@ -56,6 +56,7 @@ export class Unit {
   /** The monitors of the cluster's pods. */
   readonly monitors: Monitors;
   readonly foreignMonitors: Monitors;
+  readonly otherClusterMonitors: Monitors;
   readonly revisions: Revision[] = [];
   peer: Unit | null = null;
   savedEntries: Entries = [];
@@ -103,6 +104,7 @@ export class Unit {
     this.#localTraffic = new LocalTraffic(options, clock, servers, this.#backend.objects);
     this.monitors = this.#localTraffic.podMonitors;
     this.foreignMonitors = this.#localTraffic.foreignMonitors;
+    this.otherClusterMonitors = this.#localTraffic.otherClusterMonitors;
     this.#recordRevision(null);
     this.save();
   }

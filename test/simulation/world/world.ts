@@ -6,7 +6,7 @@ import { EtcdKeys } from './etcd-keys.ts';
 import { createForeignServer, type ForeignServer } from './foreign-server.ts';
 import { DEFAULT_GATEWAY, POD_ROUTER } from './forwarding.ts';
 import { KubernetesApi } from './kubernetes-api.ts';
-import { LeaseSource } from './lease-source.ts';
+import { FIRST_CLUSTER_ID, LeaseSource, type View } from './lease-source.ts';
 import { Unit } from './unit.ts';
 import { Workload } from './workload.ts';
 
@@ -73,6 +73,13 @@ export class World {
     return this.options.leases !== 'etcd' && this.options.denied !== 'services-and-slices';
   }
 
+  /** Returns whether a read of a view shows another cluster ID than the one in the site file. */
+  showsUnexpectedId({ clusterId }: View): boolean {
+    const { hasClusterId = false, leases, denied } = this.options;
+    const isReadable = leases === 'etcd' || denied === undefined;
+    return hasClusterId && isReadable && clusterId !== FIRST_CLUSTER_ID;
+  }
+
   log(message: string): void {
     this.trace.push(`${(this.now / 1000).toFixed(2).padStart(8)} s  ${message}`);
   }
@@ -88,7 +95,10 @@ export class World {
   #publishWorkload({ listers, deniedResources }: KubernetesApi): void {
     const { workload, leaseSource } = this;
     listers.set('endpointslices', () => workload.buildSlices(leaseSource.view));
-    listers.set('services', () => [workload.buildService(leaseSource.view)]);
+    listers.set('services', () => [
+      workload.buildService(leaseSource.view),
+      buildApiService(leaseSource.view),
+    ]);
     if (this.options.denied) deniedResources.add('services');
     if (!this.canListEndpoints) deniedResources.add('endpointslices');
   }
@@ -118,7 +128,15 @@ export class World {
       since: 0,
       records: neighbour.records,
       source: 'truth',
+      clusterId: 'neighbour',
       breaksWatches: false,
     });
   }
+}
+
+function buildApiService({ clusterId }: View): object {
+  return {
+    metadata: { name: 'kubernetes', namespace: 'default', uid: clusterId },
+    spec: { type: 'ClusterIP', ports: [{ name: 'https', port: 443, targetPort: 6443 }] },
+  };
 }

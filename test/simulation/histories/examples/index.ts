@@ -1,12 +1,15 @@
 /** Short histories in which flannel-bigip once violated an invariant, or would without one of its guards. Each title states what must happen. */
+
 import { COMMAND_EXAMPLES } from './commands.ts';
 import { HEALING_EXAMPLES } from './healing.ts';
 import { SHARED_BIGIP_EXAMPLES } from './shared-bigip.ts';
 import { WATCH_EXAMPLES } from './watch.ts';
+import { WRONG_CLUSTER_EXAMPLES } from './wrong-cluster.ts';
 
 export const EXAMPLES = {
   ...COMMAND_EXAMPLES,
   ...WATCH_EXAMPLES,
   ...HEALING_EXAMPLES,
   ...SHARED_BIGIP_EXAMPLES,
+  ...WRONG_CLUSTER_EXAMPLES,
 };

@@ -1,0 +1,33 @@
+// Two clusters can have the same pod subnets, pod IPs and ports. The site file's `clusterId` tells them apart. It identifies the system
+// that stores the leases: etcd by its cluster ID, and Kubernetes by the UID of the Service `default/kubernetes`.
+
+import { type Finding, liveWarning } from '../model/finding.ts';
+import type { ObservedState } from '../model/state.ts';
+import type { Site } from '../site/site.ts';
+import { suggestClusterIdEdit } from '../site/snippets.ts';
+import { getLeaseProviderName, storesSubnetsInKubernetes } from './leases.ts';
+
+type ClusterIdSources = Pick<ObservedState, 'etcd' | 'kubernetesClusterId'>;
+
+/** Returns the connected cluster's ID if it differs from the site's `clusterId`. Returns null if they are equal, or if either is unknown. */
+export function findUnexpectedClusterId(site: Site, observed: ClusterIdSources): string | null {
+  if (site.clusterId === undefined) return null;
+  const { etcd, kubernetesClusterId = null } = observed;
+  const etcdClusterId = etcd.state === 'read' ? etcd.value.keys.snapshot.clusterId : null;
+  const observedId = storesSubnetsInKubernetes(site) ? kubernetesClusterId : etcdClusterId;
+  return observedId?.toLowerCase() === site.clusterId.toLowerCase() ? null : observedId;
+}
+
+/** A mismatch is only a warning, because restoring etcd or rebuilding a cluster also changes the ID. */
+export function checkClusterId(site: Site, observed: ClusterIdSources): Finding[] {
+  const observedId = findUnexpectedClusterId(site, observed);
+  if (observedId === null) return [];
+
+  const [system, settings, harmlessCause] = storesSubnetsInKubernetes(site)
+    ? ['Kubernetes', 'the kubeconfig and its context', 'the cluster was rebuilt']
+    : ['etcd', 'the etcd endpoints', 'etcd was restored or rebuilt'];
+  const message = `The ${system} cluster has the ID ${observedId}, but the site file has clusterId ${site.clusterId}. This may be the wrong cluster.`;
+  const fix = `Check ${settings}. If ${harmlessCause}, accept the new ID. ${suggestClusterIdEdit(observedId)}`;
+  const warning = liveWarning('cluster-id-differs', undefined, message, fix);
+  return [{ ...warning, place: getLeaseProviderName(site) }];
+}

@@ -1,0 +1,61 @@
+/** Describes when another cluster looks like the site's cluster after its nodes were replaced, and the other way round. */
+import { getPodSubnet } from '../world/addresses.ts';
+import type { View } from '../world/lease-source.ts';
+import type { Unit } from '../world/unit.ts';
+import type { World } from '../world/world.ts';
+import type { Actor } from './actor.ts';
+import { compareRoutes } from './drift.ts';
+
+/** Pods that have failed their monitors for this long are not restarting. */
+const LONGEST_RESTART_MS = 300_000;
+
+/**
+ * Returns whether a view shows a twin: another cluster that lists a member of the site's pool by address and port, and whose ID reveals
+ * nothing. While the members are down, every read shows the same as after the site's own nodes were replaced.
+ */
+export function isTwin(world: World, unit: Unit, view: View): boolean {
+  const { workload } = world;
+  if (view.source !== 'other-cluster' || world.showsUnexpectedId(view)) return false;
+  if (workload.getPodPort('other-cluster') !== workload.getPodPort('truth')) return false;
+  return (view.records ?? [])
+    .flatMap(({ subnets }) => subnets.flatMap((subnet) => workload.listPods(subnet, view.source)))
+    .some((pod) => unit.monitors.members.has(pod));
+}
+
+/** Returns whether the site's own cluster has a new ID and contradicts most routes, exactly as a twin would. */
+export function hasNewIdAndNewNodes(world: World, unit: Unit, subnet: string): boolean {
+  const { confirmed, contradicted } = compareRoutes(unit.entries, world.cluster.records, subnet);
+  return world.showsUnexpectedId(world.leaseSource.view) && contradicted.length > confirmed.length;
+}
+
+/**
+ * Returns whether the routes may serve another cluster whose pods are restarting. That is so if they lead to members that are not the
+ * cluster's pods and were not seen to be down for long, and no more than one node, without a working pod, agrees with the routes.
+ *
+ * @param reactionMs the time that a repair may take once a restart is ruled out
+ */
+export function mayServeRestartingCluster(
+  world: World,
+  unit: Unit,
+  watch: Actor,
+  subnet: string,
+  reactionMs: number,
+): boolean {
+  const { records } = world.cluster;
+  const { confirmed, contradicted } = compareRoutes(unit.entries, records, subnet);
+  const hasWorkingPod = [...unit.monitors.members.values()].some(
+    ({ address, state }) => state !== 'down' && confirmed.includes(getPodSubnet(address)),
+  );
+  if (!world.canListEndpoints || confirmed.length > 1 || hasWorkingPod) return false;
+
+  const observedSince = Math.max(watch.reloadedAt ?? watch.startedAt, unit.faultsEndAt);
+  const foreignMembers = [
+    ...(world.foreignServer?.isRetired ? [] : unit.foreignMonitors.members.values()),
+    ...unit.otherClusterMonitors.members.values(),
+  ];
+  return foreignMembers.some(
+    ({ address, since }) =>
+      contradicted.includes(getPodSubnet(address)) &&
+      world.now < Math.max(since, observedSince) + LONGEST_RESTART_MS + reactionMs,
+  );
+}
