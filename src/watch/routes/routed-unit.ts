@@ -10,7 +10,6 @@ import type { Condition } from '../log.ts';
 import type { PoolReader } from '../pools/pool-reader.ts';
 import { RestoreHistory } from '../restore-history.ts';
 import {
-  describeDuplicateNodes,
   describeMissingCisRoutes,
   describePlanErrors,
   describeRevertedObjects,
@@ -20,6 +19,7 @@ import {
 } from '../route-conditions.ts';
 import type { WatchSession } from '../session.ts';
 import { describeTaskFailure, findWriteError } from '../writer.ts';
+import { describeDuplicateNodes } from './duplicate-nodes.ts';
 import { listStaleRoutes } from './stale-routes.ts';
 
 /** One BIG-IP whose routes `watch` reconciles. It holds what must be remembered between rounds, and reports the BIG-IP's problems. */
