@@ -6,6 +6,7 @@ import { isStateUnknown, type ObservedState } from '../model/state.ts';
 import { type Subnet, subnetContains } from '../net/address.ts';
 import { type BigIp, hasAddressFamily, type Site } from '../site/site.ts';
 import { buildLeasesFromNodes } from './from-nodes.ts';
+import { dropSubnetsOfSuccessors, linkLeftoverNodes } from './leftover-nodes.ts';
 import { dropStaleSubnetAssignments } from './pod-placement.ts';
 
 /** Returns the site's leases from etcd or from the Nodes, whichever stores them. Returns null if they were not read. */
@@ -15,7 +16,9 @@ export function getObservedLeases(
 ): readonly Lease[] | null {
   if (site !== null && storesSubnetsInKubernetes(site)) {
     if (nodes.state !== 'read') return null;
-    return dropStaleSubnetAssignments(buildLeasesFromNodes(nodes.value, site), getKnownPods(pods));
+    const leases = linkLeftoverNodes(buildLeasesFromNodes(nodes.value, site));
+    // Running pods show whose a subnet is more reliably than the Ready condition does, so they decide first.
+    return dropSubnetsOfSuccessors(dropStaleSubnetAssignments(leases, getKnownPods(pods)));
   }
   return etcd.state === 'read' ? etcd.value.keys.leases : null;
 }

@@ -55,6 +55,12 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
   'unknown-path-in-use': { ...OTHER_PATH, poll: 'members-slowly', whileUnreadable: 'retained' },
   // Members without a monitor do not show that a path works, and have no state to poll.
   'wider-route-unmonitored': OTHER_PATH,
+  'mixed-pool-diverted': OTHER_PATH,
+  'unready-node-in-use': {
+    ...LIVE_TRAFFIC,
+    evidence: 'pools-and-slices',
+    poll: 'pools-and-slices',
+  },
   'foreign-members-diverted': {
     ...OTHER_PATH,
     evidence: 'pools-and-slices',

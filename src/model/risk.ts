@@ -19,6 +19,8 @@ export type RiskId =
   | 'dynamic-route-overridden'
   | 'unknown-path-in-use'
   | 'foreign-members-diverted'
+  | 'mixed-pool-diverted'
+  | 'unready-node-in-use'
   // In etcd and on Nodes:
   | 'node-subnets-change'
   | 'tunnel-settings-change'

@@ -172,7 +172,9 @@ export class ClusterView {
     const nodeEntries = [...this.#getNodeIPsByName()].flatMap(([name, ips]) =>
       ips.map((ip) => [ip, name] as const),
     );
-    const leaseEntries = this.leases.flatMap((lease) =>
+    // The last entry wins, so an address belongs to a Ready Node rather than to its leftover Node.
+    const successors = this.leases.filter(({ leftoverNodes }) => leftoverNodes !== undefined);
+    const leaseEntries = [...this.leases, ...successors].flatMap((lease) =>
       listLeaseNodeIps(lease).map((ip) => [ip, lease.name] as const),
     );
     return new Map([...nodeEntries, ...leaseEntries]);

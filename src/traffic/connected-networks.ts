@@ -99,12 +99,17 @@ export class NodeAddressIndex {
     );
   }
 
-  /** Returns the names of the other Nodes that report `address`. Finds none if it is outside the BIG-IP's connected networks. */
-  findOtherNodesAt(address: Address, { object }: Pick<Lease, 'object'>): readonly string[] {
+  /** Returns the names of the other Nodes that report `address`, except the node's leftovers. Finds none outside the connected networks. */
+  findOtherNodesAt(
+    address: Address,
+    { object, leftoverNodes }: Pick<Lease, 'object' | 'leftoverNodes'>,
+  ): readonly string[] {
     const key = addressToString(address);
     const nodeNames =
       this.#nodesByStatusAddress.get(key) ?? this.#nodesByFlannelAddress.get(key) ?? [];
-    return nodeNames.filter((name) => name !== object);
+    const isLeftover = (name: string) =>
+      leftoverNodes?.some((leftover) => leftover.object === name);
+    return nodeNames.filter((name) => name !== object && !isLeftover(name));
   }
 }
 

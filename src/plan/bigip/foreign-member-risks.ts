@@ -1,10 +1,12 @@
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
-import type { Risk } from '../../model/risk.ts';
+import type { Risk, RiskId } from '../../model/risk.ts';
 import { formatSubnet } from '../../net/address.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
 import { isOnlyClaimed } from '../../traffic/pool-ownership.ts';
+import { hasOnlyNodeMembers, type Pool } from '../../traffic/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import type { CoveredSubnet } from '../../traffic/wider-routes.ts';
+import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 
 /**
@@ -24,37 +26,48 @@ export function assessDivertedForeignMembers(
   );
   if (untested.length === 0) return [];
 
-  const { name } = traffic.bigip;
-  const risk = { id: 'foreign-members-diverted', place: name } as const;
-  const listSubnets = (entries: readonly CoveredSubnet[]) => [
-    ...new Set(entries.map(({ subnet }) => formatSubnet(subnet))),
-  ];
+  const { name: place } = traffic.bigip;
   if (traffic.cluster.areEndpointsPending) {
     const objects = listSubnets(untested);
-    const message = `The EndpointSlices were not read, so it is unknown whether the pool members in ${truncatedList(objects)} on ${name} are this cluster's pods. If they are not, the new routes would cut them off.`;
-    return [{ ...risk, objects, message, suspicion: { reason: 'not-read', members: [] } }];
+    const message = `The EndpointSlices were not read, so it is unknown whether the pool members in ${truncatedList(objects)} on ${place} are this cluster's pods. If they are not, the new routes would cut them off.`;
+    const suspicion = { reason: 'not-read', members: [] } as const;
+    return [{ id: 'foreign-members-diverted', place, objects, message, suspicion }];
   }
 
-  const foreignPools = new Set(
-    traffic.pools
-      .filter((pool) => (pool.owner === 'foreign' || isOnlyClaimed(pool)) && !pool.isRetired)
-      .map(({ path }) => path),
+  const riskByPool = new Map(
+    traffic.pools.map((pool) => [pool.path, findRiskOfPool(pool, traffic)]),
   );
-  const diverted = untested.filter(
-    ({ member }) => foreignPools.has(member.pool) && !traffic.cluster.isPodOfSubnetOwner(member),
-  );
-  if (diverted.length === 0) return [];
+  const nonPods = untested.filter(({ member }) => !traffic.cluster.isPodOfSubnetOwner(member));
+  const divertedByRisk = groupBy(nonPods, ({ member }) => riskByPool.get(member.pool));
+  return [...divertedByRisk].flatMap(([id, diverted]) => {
+    if (!id) return [];
+    const descriptions = diverted.map(
+      ({ member }) => `${stripRouteDomainAndMask(member.address)} in ${member.pool}`,
+    );
+    const routes = [...new Set(diverted.map(({ route }) => route.path))];
+    const message = `${place} would send the traffic for pool members that are not pods of this cluster to its nodes: ${truncatedList(descriptions)}. These members have no monitor, and are now reached through the route ${truncatedList(routes)}.`;
 
-  const descriptions = diverted.map(
-    ({ member }) => `${stripRouteDomainAndMask(member.address)} in ${member.pool}`,
-  );
-  const routes = [...new Set(diverted.map(({ route }) => route.path))];
-  const message = `${name} would send the traffic for pool members that are not pods of this cluster to its nodes: ${truncatedList(descriptions)}. These members have no monitor, and are now reached through the route ${truncatedList(routes)}.`;
+    // One member behind a route of the site makes a pool this cluster's. Writing that route would end the protection of the other members.
+    const divertedPools = new Set(diverted.map(({ member }) => member.pool));
+    const objects = listSubnets(
+      movedSubnets.filter(({ members }) => members.some(({ pool }) => divertedPools.has(pool))),
+    );
+    return { id, place, objects, message };
+  });
+}
 
-  // One member behind a route of the site makes a pool this cluster's. Writing that route would end the protection of the other members.
-  const divertedPools = new Set(diverted.map(({ member }) => member.pool));
-  const objects = listSubnets(
-    movedSubnets.filter(({ members }) => members.some(({ pool }) => divertedPools.has(pool))),
+/** Returns the risk of diverting a pool's members that are not pods. In a pool of pods there is none, because they are former pods. */
+function findRiskOfPool(pool: Pool, { cluster }: Traffic): RiskId | null {
+  if (pool.isRetired) return null;
+  if (pool.owner === 'foreign' || isOnlyClaimed(pool)) return 'foreign-members-diverted';
+  if (!cluster.areEndpointsCurrent) return null;
+
+  const knownMembers = pool.clusterMembers.filter(
+    (member) => member.kind !== 'pod' || cluster.isPodOfSubnetOwner(member),
   );
-  return [{ ...risk, objects, message }];
+  return hasOnlyNodeMembers(knownMembers) ? 'mixed-pool-diverted' : null;
+}
+
+function listSubnets(entries: readonly CoveredSubnet[]): string[] {
+  return [...new Set(entries.map(({ subnet }) => formatSubnet(subnet)))];
 }

@@ -18,6 +18,7 @@ import { Traffic } from '../../traffic/traffic.ts';
 import { findSubnetsBehindWiderRoutes } from '../../traffic/wider-routes.ts';
 import { viewCluster } from '../nodes/node-reservations.ts';
 import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from '../options.ts';
+import { assessMembersOfLeftoverNodes } from './leftover-node-risks.ts';
 import { addTmshCommandsToFixes } from './manual-steps.ts';
 import { describeMissingObject } from './path-wording.ts';
 import { countReachableNodes } from './reachable-nodes.ts';
@@ -214,6 +215,7 @@ function buildPlanWithRisks(
   const risks = [
     ...assessRisks({ ...context, lost, coveredSubnets, before, after, moves }),
     ...takeovers.risks,
+    ...assessMembersOfLeftoverNodes(traffic, after),
     ...assessUnknownPaths(input, moves),
     ...assessRisksOfUnreadState(input, changes, moves),
   ];

@@ -119,7 +119,7 @@ export function createSameNodePredicate(
 }
 
 /** Returns a pool member's route and the node to which it leads. The result is null unless it is a gateway route other than the default route. */
-function findGatewayRoute(
+export function findGatewayRoute(
   { address }: PoolMember,
   resolver: Resolver,
 ): { readonly route: Named<StaticRoute>; readonly node: string } | null {
@@ -129,7 +129,7 @@ function findGatewayRoute(
   return { route: entry.object, node: resolver.identifyNode(entry.object) };
 }
 
-function chooseMoreSpecificRoute(first: StaticRoute, second: StaticRoute): StaticRoute {
+export function chooseMoreSpecificRoute(first: StaticRoute, second: StaticRoute): StaticRoute {
   const getPrefixLength = ({ network }: StaticRoute) => parseBigipSubnet(network)?.length ?? 0;
   return getPrefixLength(second) > getPrefixLength(first) ? second : first;
 }

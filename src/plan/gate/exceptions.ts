@@ -33,6 +33,8 @@ const UNATTENDED_EXCEPTIONS: readonly Exception[] = [
   { risks: ['unknown-path-in-use'], requires: 'new-on-routed-bigip' },
   // A foreign member in a subnet that had the site's route was not reachable before the route was deleted either.
   { risks: ['foreign-members-diverted'], requires: 'routed-earlier' },
+  // In one of the cluster's own pools, such a member may be a forgotten pod IP, which would leave a node without its route for good.
+  { risks: ['mixed-pool-diverted'], requires: null },
 ];
 
 /** Creates a function that tests whether `watch` may make a change despite a risk, given the destinations of the routes that the change affects. */

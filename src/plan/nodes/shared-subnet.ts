@@ -9,7 +9,9 @@ import {
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Pod } from '../../model/pod.ts';
+import { formatSubnet } from '../../net/address.ts';
 import type { Site } from '../../site/site.ts';
+import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize } from '../../util/wording.ts';
 
@@ -89,4 +91,27 @@ function adviseOnUnusedSubnetAssignments(
     leases.filter(({ object }) => names.includes(object));
   // The node that runs pods in the subnet comes first, because the advice deletes the last Node if all are Ready.
   return adviseOnSharedSubnet(subnet, [...findLeases([owner]), ...findLeases(staleNodes)], site);
+}
+
+/** Warns about each NotReady Node that has the address or a pod subnet of a Ready Node. */
+export function checkLeftoverNodes(leases: readonly Lease[], site: Site): Finding[] {
+  return leases.flatMap((successor) =>
+    (successor.leftoverNodes ?? []).flatMap((leftover) =>
+      checkLeftoverNode(leftover, successor, site),
+    ),
+  );
+}
+
+function checkLeftoverNode(leftover: Lease, successor: Lease, site: Site): Finding[] {
+  const successorSubnets = successor.subnets.map(formatSubnet);
+  const subnet = leftover.subnets.map(formatSubnet).find((cidr) => successorSubnets.includes(cidr));
+  const address = listLeaseNodeIps(leftover).find((ip) => listLeaseNodeIps(successor).includes(ip));
+  if (subnet === undefined && address === undefined) return [];
+
+  const sharedValue = subnet ? `pod subnet ${subnet}` : `IP ${address}`;
+  const message = `Node ${leftover.object} is not Ready, and has the same ${sharedValue} as the Ready Node ${successor.object}. ${leftover.object} is probably left over from a machine that rejoined under a new name.`;
+  const fix = subnet
+    ? adviseOnSharedSubnet(subnet, [successor, leftover], site)
+    : `If Node ${leftover.object} is no longer needed, run:\n  kubectl delete node ${quoteShellWord(leftover.object)}`;
+  return [liveWarning('gateway-shared', subnet ?? leftover.object, message, fix)];
 }

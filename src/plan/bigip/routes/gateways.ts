@@ -1,5 +1,6 @@
 import type { Lease } from '../../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
+import { collectLeftoverNames } from '../../../leases/leftover-nodes.ts';
 import type { Finding } from '../../../model/finding.ts';
 import {
   type Address,
@@ -45,6 +46,7 @@ type GatewayProblem = Pick<Finding, 'rule' | 'message' | 'fix'> &
 /** Chooses the gateway of the static route to each node's pod subnet. */
 export class GatewayFinder {
   readonly #nodeAddresses: NodeAddressIndex;
+  readonly #leftoverNames: ReadonlySet<string>;
 
   constructor(
     leases: readonly Lease[],
@@ -53,6 +55,7 @@ export class GatewayFinder {
     device: ConstructorParameters<typeof NodeAddressIndex>[3],
   ) {
     this.#nodeAddresses = new NodeAddressIndex(leases, bigip, site, device);
+    this.#leftoverNames = collectLeftoverNames(leases);
   }
 
   /**
@@ -76,6 +79,8 @@ export class GatewayFinder {
         ? nodeGateway
         : this.chooseNodeAddress(lease, family, currentGateway);
     if (!('rule' in result)) return result;
+    // The address now belongs to the Ready Node. The leftover Node's routes stay as they are, and `checkLeftoverNodes` reports it.
+    if (result.rule === 'gateway-shared' && this.#leftoverNames.has(object)) return null;
 
     // CNI plugins other than flannel may change a node's subnets, so the fix sets the gateway by Node name. `kubernetes.nodes`
     // holds only one address per Node, so a second address family must be set by subnet.

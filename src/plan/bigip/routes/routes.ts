@@ -43,6 +43,7 @@ import {
 } from '../../../traffic/site-objects.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { checkCniMatchesCluster } from '../../nodes/cluster-checks.ts';
+import { checkLeftoverNodes } from '../../nodes/shared-subnet.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { buildDeleteSteps, type DeviceStep, type StepPlan } from '../step.ts';
 import { GatewayFinder, isGatewayAddress, isOffLinkNode } from './gateways.ts';
@@ -140,6 +141,7 @@ export function planRoutes(input: RoutesInput, receivesRoutesBySync = false): Ro
     findings: [
       ...reportOffLinkNodes(input, desired.offLinkNodes),
       ...desired.findings,
+      ...checkLeftoverNodes(nodes, site),
       ...(cniMismatch ? [cniMismatch] : []),
       ...(partition === undefined ? checkRouteFolderSync(input, folder) : []),
       ...comparison.findings,

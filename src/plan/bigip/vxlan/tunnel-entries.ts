@@ -36,6 +36,7 @@ import {
 } from '../../../traffic/site-objects.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { toValidVxlanLease } from '../../nodes/match-nodes.ts';
+import { checkLeftoverNodes } from '../../nodes/shared-subnet.ts';
 import type { DevicePlanInput, DevicePlanTask } from '../../options.ts';
 import { buildPartitionPath, type DesiredDevice } from '../desired.ts';
 import { checkConflictingRoute, checkRouteFolderSync } from '../routes/route-findings.ts';
@@ -128,9 +129,12 @@ export function planTunnelEntries(
         : []),
     ],
     isWaitingForPeer: routes.isWaitingForPeer,
-    findings: [...fdbFindings, ...findings, ...routes.findings].filter(
-      ({ rule }) => knowsAllNodes || rule !== 'route-without-lease',
-    ),
+    findings: [
+      ...fdbFindings,
+      ...findings,
+      ...routes.findings,
+      ...checkLeftoverNodes(nodes, site),
+    ].filter(({ rule }) => knowsAllNodes || rule !== 'route-without-lease'),
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { COMMAND_EXAMPLES } from './commands.ts';
 import { HEALING_EXAMPLES } from './healing.ts';
+import { LEFTOVER_EXAMPLES } from './leftovers.ts';
 import { SHARED_BIGIP_EXAMPLES } from './shared-bigip.ts';
 import { WATCH_EXAMPLES } from './watch.ts';
 import { WRONG_CLUSTER_EXAMPLES } from './wrong-cluster.ts';
@@ -10,6 +11,7 @@ export const EXAMPLES = {
   ...COMMAND_EXAMPLES,
   ...WATCH_EXAMPLES,
   ...HEALING_EXAMPLES,
+  ...LEFTOVER_EXAMPLES,
   ...SHARED_BIGIP_EXAMPLES,
   ...WRONG_CLUSTER_EXAMPLES,
 };
