@@ -2,6 +2,7 @@
  * Invariant 5: once events stop, `watch` follows the leases within a bounded time, or reports what it withholds. Unlike healing,
  * this also covers pods that are in no pool, and leases that are wrong.
  */
+
 import { getPodSubnet, isSameFamily, listPodAddresses } from '../world/addresses.ts';
 import { findNextHop } from '../world/forwarding.ts';
 import type { Unit } from '../world/unit.ts';
@@ -19,6 +20,7 @@ import {
 } from './drift.ts';
 import type { ExemptionConditions, ExemptionLog } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
+import { servesOtherCluster } from './lookalikes.ts';
 
 export const PRUNE_AFTER_MS = 20_000;
 
@@ -106,6 +108,7 @@ export class ConvergenceCheck {
       'convergence/foreign-server':
         competesWithForeignServer(world, subnet) ||
         (contradicted.length > 1 && hasUnmonitoredForeignServer(world, contradicted)),
+      'convergence/other-cluster-served': servesOtherCluster(world, unit, subnet),
       'convergence/other-path': world.units.some((other) =>
         pods.some((pod) => mayUseOtherPath(other, pod)),
       ),

@@ -12,7 +12,7 @@ export const EXEMPTIONS = {
   'loss/plausible-leases': 'A few wrong or missing leases look like nodes that moved or left.',
   'loss/no-member-at-stake': 'The leases were plainly wrong, but no member was seen to be in use.',
   'loss/twin':
-    "Another cluster had a pod with a member's address and port, and no ID told it apart.",
+    "Another cluster had a member's address and port, or a dead node's address, and no ID told it apart.",
   'loss/wrong-cluster-plausible':
     "Another cluster's leases contradicted too few routes to stand out.",
   'loss/wrong-cluster-no-member':
@@ -69,6 +69,7 @@ export const EXEMPTIONS = {
     'Nothing shows whether the routes or the leases are wrong.',
   'healing/unmonitored-summary-route':
     'Nothing shows whether the summary route reaches the member.',
+  'healing/other-cluster-served': "The repair would cut off another cluster's working members.",
   'healing/new-cluster-id': 'A cluster with a new ID and new nodes looks like a twin.',
   'healing/forgotten-pool':
     "For a while, a forgotten pool looks like another cluster's restarting pods.",
@@ -84,6 +85,8 @@ export const EXEMPTIONS = {
     'The route is reported as withheld, and no route agrees with the leases.',
   'convergence/no-leased-member':
     'The route is reported as withheld, and no member is in a leased subnet.',
+  'convergence/other-cluster-served':
+    "The route is reported as withheld, and another cluster's members are up.",
   'convergence/other-path': 'The route is reported as withheld, and a member may use another path.',
   'convergence/withheld-join':
     "A new node's route is reported as withheld on a BIG-IP with drift or another path.",

@@ -15,7 +15,11 @@ import type { Actor } from './actor.ts';
 import { areLeasesRight, compareRoutes, needsApply } from './drift.ts';
 import type { Exemption } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
-import { hasNewIdAndNewNodes, mayServeRestartingCluster } from './lookalikes.ts';
+import {
+  hasNewIdAndNewNodes,
+  mayServeRestartingCluster,
+  servesOtherCluster,
+} from './lookalikes.ts';
 import { isWiderRouteBypassed } from './wider-routes.ts';
 import { getEntriesAt } from './windows.ts';
 
@@ -61,6 +65,7 @@ function isLostWithoutExcuse(
     'healing/wrong-leases': !areLeasesRight(world),
     'healing/needs-apply': needsApply(world, unit.entries, subnet),
     'healing/foreign-server': competesWithForeignServer(world, subnet),
+    'healing/other-cluster-served': servesOtherCluster(world, unit, subnet),
     'healing/new-cluster-id': hasNewIdAndNewNodes(world, unit, subnet),
     'healing/forgotten-pool': mayServeRestartingCluster(
       world,

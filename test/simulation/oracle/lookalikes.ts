@@ -16,10 +16,39 @@ const LONGEST_RESTART_MS = 300_000;
 export function isTwin(world: World, unit: Unit, view: View): boolean {
   const { workload } = world;
   if (view.source !== 'other-cluster' || world.showsUnexpectedId(view)) return false;
+  if (hasTakenOverNodeAddress(world, unit, view)) return true;
   if (workload.getPodPort('other-cluster') !== workload.getPodPort('truth')) return false;
   return (view.records ?? [])
     .flatMap(({ subnets }) => subnets.flatMap((subnet) => workload.listPods(subnet, view.source)))
     .some((pod) => unit.monitors.members.has(pod));
+}
+
+/** A node that serves its cluster's pool from the address of a dead node of the site looks like the one node that was not replaced. */
+function hasTakenOverNodeAddress({ cluster }: World, unit: Unit, { records }: View): boolean {
+  const servedSubnets = listSubnetsServingOtherCluster(unit);
+  return (records ?? [])
+    .filter(({ address }) => cluster.machines.some(({ record }) => record.address === address))
+    .some(({ subnets }) => subnets.some((subnet) => servedSubnets.includes(subnet)));
+}
+
+/**
+ * Returns whether the other cluster's members are up in a subnet, or behind some of the many routes that contradict the site's cluster.
+ * The two clusters have then changed places. The write that caused this is checked separately.
+ */
+export function servesOtherCluster(world: World, unit: Unit, subnet: string): boolean {
+  const servedSubnets = world.units.flatMap(listSubnetsServingOtherCluster);
+  if (servedSubnets.includes(subnet)) return true;
+  const { confirmed, contradicted } = compareRoutes(unit.entries, world.cluster.records, subnet);
+  return (
+    contradicted.length > confirmed.length &&
+    contradicted.some((other) => servedSubnets.includes(other))
+  );
+}
+
+function listSubnetsServingOtherCluster({ otherClusterMonitors }: Unit): string[] {
+  return [...otherClusterMonitors.members.values()]
+    .filter(({ state }) => state === 'up')
+    .map(({ address }) => getPodSubnet(address));
 }
 
 /** Returns whether the site's own cluster has a new ID and contradicts most routes, exactly as a twin would. */
