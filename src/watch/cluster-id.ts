@@ -1,5 +1,6 @@
 import { getKubernetesProvider } from '../engine/providers.ts';
 import { checkClusterId } from '../leases/cluster-id.ts';
+import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import type { Finding } from '../model/finding.ts';
 import type { Condition } from './log.ts';
 import type { Reconciler, WatchSession } from './session.ts';
@@ -7,8 +8,10 @@ import { SLICE_READ_PATIENCE_MS } from './timing.ts';
 
 /** Reads the ID of the Kubernetes cluster if the site file has one. After a failure, the last known ID remains. etcd's ID comes with its keys. */
 export async function refreshClusterId(session: WatchSession): Promise<void> {
-  const kubernetes = getKubernetesProvider(session.watched.access);
-  if (!kubernetes?.access.needsClusterId || session.observed.nodes.state !== 'read') return;
+  const { site, access } = session.watched;
+  if (site.clusterId === undefined || !storesSubnetsInKubernetes(site)) return;
+  const kubernetes = getKubernetesProvider(access);
+  if (kubernetes === null || session.observed.nodes.state !== 'read') return;
 
   const result = await session.waitForRead(kubernetes.readClusterId(), SLICE_READ_PATIENCE_MS);
   const kubernetesClusterId = result?.kubernetesClusterId;

@@ -149,7 +149,7 @@ export class SourceEvidence {
     ];
     const mayBeOtherOutage =
       !this.isSourceConfirmed || this.listMembersIn(subnets, family).some(isMarkedDown);
-    return mayBeOtherOutage ? this.checkPodsAreMembers(contradictedRoutes) : null;
+    return mayBeOtherOutage ? this.checkPodsAreMembers(contradictedRoutes, family) : null;
   }
 
   /** Returns null if a pool member is cut off in a pod subnet to which the BIG-IP has no path, so that following the leases would repair it. */
@@ -167,9 +167,15 @@ export class SourceEvidence {
   }
 
   /** Checks whether the pools belong to another cluster, whose members may only be restarting. The less the BIG-IP confirms, the more must match. */
-  private checkPodsAreMembers(contradictedRoutes: readonly ComparedRoute[]): Suspicion | null {
+  private checkPodsAreMembers(
+    contradictedRoutes: readonly ComparedRoute[],
+    family: Family,
+  ): Suspicion | null {
     const { site, cluster } = this.input;
-    const confirmingTraces = this.listConfirmingTraces();
+    // The routes of an address family without members may already have followed a wrong source.
+    const confirmingTraces = this.listConfirmingTraces().filter(
+      ({ subnet }) => subnet.family === family,
+    );
     const isFirmlyConfirmed =
       this.hasOutdatedRoute ||
       new Set(confirmingTraces.map(({ lease }) => lease.object)).size > 1 ||

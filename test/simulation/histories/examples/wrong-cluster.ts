@@ -28,6 +28,17 @@ export const WRONG_CLUSTER_EXAMPLES: Readonly<Record<string, History>> = {
     [3, podsRestart],
     [25, apply],
   ),
+  'IPv6 routes without members do not confirm another cluster for IPv4': history(
+    {
+      ...monitored,
+      isDualStack: true,
+      pooledPods: 'ipv4',
+      otherCluster: { sharedPodIps: 'all', podPort: 8080 },
+    },
+    [1, watch],
+    [3, { ...otherCluster, sharedNode: 0 }],
+    [3, podsRestart],
+  ),
   'two restarts of the pods do not add up to a forgotten pool': history(
     withOtherPool,
     [1, watch],

@@ -4,6 +4,7 @@ import type { ObservedState } from '../../../../src/model/state.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
 import { formatMemberKey } from '../../../../src/traffic/member-state.ts';
 import { read } from '../../doctor/observations.ts';
+import { buildObservedEtcd, buildSnapshot, node } from '../../snapshots.ts';
 import {
   memberOf,
   nodeOf,
@@ -81,6 +82,31 @@ describe('Nodes that contradict most routes while the members are down', () => {
     expect(listReasons({ routes, members })).toEqual([]);
     expect(listReasons({ routes, members: withPod('up') })).toEqual([]);
     expect(listReasons({ routes, members: withPod('down') })).toEqual(['pools-without-pods']);
+  });
+});
+
+describe('leases in etcd that contradict all routes while the members are down', () => {
+  function listReasonsWithNodes(hosts: readonly number[]) {
+    const observed = observeCluster(
+      { routes: [siteRoute(11, 31), siteRoute(12, 32)], members: [POD, STRANGER] },
+      {
+        etcd: read(buildObservedEtcd(buildSnapshot({ leases: [node(11), node(12)] }))),
+        nodes: read(hosts.map((host) => nodeOf(host))),
+        serviceSlices: [webSlice({ '10.244.11.5': 11 })],
+      },
+    );
+    const { changes, risks } = planApply(
+      { ...SITE, subnetManager: 'etcd' },
+      observed,
+      (name) => name === 'bigip-1',
+    );
+    expect(changes).not.toEqual([]);
+    return risks.map(({ suspicion }) => suspicion?.reason);
+  }
+
+  it('are checked against the pods only if the Nodes match the leases', () => {
+    expect(listReasonsWithNodes([11, 12])).toEqual(['pools-without-pods']);
+    expect(listReasonsWithNodes([41, 42])).toEqual([]);
   });
 });
 

@@ -56,7 +56,7 @@ describe('the message of a finding', () => {
       'bigips:',
       'url: https://10.1.1.245\nbigips:',
       'Unknown key "url" in the site file',
-      'Use one of these keys: apiVersion, kind, name, subnetManager, cni, etcd, network, bigips, kubernetes, ignorePools, ignore.',
+      'Use one of these keys: apiVersion, kind, name, clusterId, subnetManager, cni, etcd, network, bigips, kubernetes, ignorePools, ignore.',
     ],
     [
       'api: v3',
