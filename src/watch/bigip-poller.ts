@@ -90,7 +90,7 @@ export class BigipPoller implements Reconciler {
     const isReadable = () => getObservedDevice(this.session.observed, this.name) !== null;
     if (!isReadable()) return;
     await this.queueRead(async () => {
-      if (isReadable()) this.publishToSession(await this.readConfiguration());
+      if (isReadable()) this.publishToSession(await this.readConfiguration({ isUrgent: true }));
     });
   }
 
@@ -161,11 +161,14 @@ export class BigipPoller implements Reconciler {
     return this.session.waitForRead(result);
   }
 
-  private async readConfiguration(): Promise<ReadResult<ObservedBigip>> {
+  private async readConfiguration({ isUrgent = false } = {}): Promise<ReadResult<ObservedBigip>> {
     const { session, provider, name } = this;
     const startedAt = session.clock.monotonicMs();
     this.#writesSinceRead = [];
-    const result = await attemptRead({ at: provider.at, read: () => provider.read(false) });
+    const result = await attemptRead({
+      at: provider.at,
+      read: () => provider.readConfiguration(isUrgent),
+    });
     if (session.hasEnded) return result;
 
     this.lastReadAt = startedAt;

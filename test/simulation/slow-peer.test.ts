@@ -67,10 +67,32 @@ it('a standby unit that does not respond at the start delays its peer by at most
 });
 
 it('two equally slow units are still written in order', async () => {
-  const slow = { ...slowUnit, latencyMs: 1_000, seconds: 400 };
+  const slow = { ...slowUnit, latencyMs: 3_000, seconds: 400 };
   const { active, standby } = await timeWrites(
     history(PAIR, [1, watch], [1, slow], [0, { ...slow, unit: 1 }], [10, nodeChangesAddress(0)]),
   );
   expect(standby).toBeGreaterThan(10);
   expect(active).toBeGreaterThan(standby);
 });
+
+it.each([
+  ['standalone', 'active'],
+  ['pair', 'standby'],
+] as const)(
+  "on a %s site, at most four round trips precede the write of a node's new address",
+  async (units, firstRole) => {
+    const oneSecond = { ...slowUnit, latencyMs: 1_000 };
+    const seconds = await timeWrites(
+      history(
+        { units, members: 'monitored', poolSelection: 'default-pool' },
+        [1, watch],
+        [1, oneSecond],
+        [0, { ...oneSecond, unit: 1 }],
+        [10, nodeChangesAddress(0)],
+      ),
+    );
+    // The write itself arrives after half a round trip.
+    const roundTrips = Math.floor(seconds[firstRole]);
+    expect(roundTrips).toBeLessThanOrEqual(4);
+  },
+);

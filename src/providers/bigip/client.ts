@@ -101,6 +101,11 @@ export class DeviceClient {
     );
   }
 
+  /** False before the login, and if every request carries the password. */
+  get hasToken(): boolean {
+    return this.#token !== null;
+  }
+
   /** Says what the BIG-IP is doing, such as `busy with AS3`, for progress messages. Null if there is nothing to add to its name. */
   get task(): string | null {
     if (this.#backgroundTask !== null) return `busy with ${this.#backgroundTask}`;

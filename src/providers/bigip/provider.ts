@@ -37,7 +37,7 @@ import type { MemberStatistics, PoolsToSample } from './member-stats.ts';
 import { PartitionAccessReader } from './partition-access.ts';
 import type { ReadDeviceOptions } from './read-device.ts';
 import type { PolicySource } from './read-pools.ts';
-import { recordReplies, type StateReader } from './recorded-replies.ts';
+import { type ReadRequest, recordReplies, type StateReader } from './recorded-replies.ts';
 import { ONBOARDING_INFO_URL } from './urls.ts';
 
 export interface BigipAccess {
@@ -73,6 +73,8 @@ export class BigipProvider implements Provider<ObservedBigip> {
   #client: DeviceClient | null = null;
   /** The replies that the next `read` reuses. */
   #recordedReplies: StateReader | null = null;
+  /** The requests of the last successful `readConfiguration`. */
+  #configurationRequests: readonly ReadRequest[] = [];
   readonly #partitionAccess = new PartitionAccessReader();
 
   constructor(
@@ -101,14 +103,36 @@ export class BigipProvider implements Provider<ObservedBigip> {
   }
 
   async read(withPools = true): Promise<ObservedBigip> {
-    const { needsMac, needsTunnel = true } = this.access;
-    const { unsavedStateFile } = this;
     const recordedReplies = this.#recordedReplies;
     this.#recordedReplies = null;
     if (recordedReplies === null) this.#client?.clearCache();
 
     const client = await this.connect();
-    const reader = recordedReplies ?? client;
+    return this.readThrough(recordedReplies ?? client, withPools);
+  }
+
+  /** Reads everything but the pools. An urgent read sends its requests in parallel. */
+  async readConfiguration(isUrgent: boolean): Promise<ObservedBigip> {
+    // Parallel requests with an outdated password could lock the user out.
+    const isParallel = isUrgent && this.#client?.hasToken === true;
+    if (!isParallel) this.#client?.clearCache();
+    const client = await this.connect();
+    const reader = recordReplies(client);
+
+    if (isParallel) {
+      const { prefetchReplies } = await import('./prefetch.ts');
+      // With an empty cache, `connect` would have spent a round trip on the version alone.
+      client.clearCache();
+      await prefetchReplies(reader, this.#configurationRequests);
+    }
+    const observed = await this.readThrough(reader, false);
+    this.#configurationRequests = reader.requests;
+    return observed;
+  }
+
+  private async readThrough(reader: StateReader, withPools: boolean): Promise<ObservedBigip> {
+    const { needsMac, needsTunnel = true } = this.access;
+    const { unsavedStateFile } = this;
     const unsaved = unsavedStateFile === null ? null : readUnsavedMarker(unsavedStateFile);
     // An interrupted run may have deleted the tunnel, but not yet its profile.
     const options = { needsMac, withPools, needsTunnel: needsTunnel || unsaved !== null };

@@ -4,13 +4,26 @@ import type { DeviceClient, DeviceReader } from './client.ts';
 export type StateReader = DeviceReader &
   Pick<DeviceClient, 'access' | 'listPartitions' | 'probeHttpStatus'>;
 
+export interface ReadRequest {
+  readonly method: 'get' | 'list' | 'listIfAvailable' | 'probeHttpStatus';
+  readonly url: string;
+}
+
+export interface RecordingReader extends StateReader {
+  /** The requests that were sent, in order. */
+  readonly requests: readonly ReadRequest[];
+}
+
 /** Wraps a client so that each URL is requested only once. A repeated request gets the first reply or error. */
-export function recordReplies(client: DeviceClient): StateReader {
+export function recordReplies(client: DeviceClient): RecordingReader {
+  const requests: ReadRequest[] = [];
   const record = <Reply, Options extends unknown[]>(
+    method: ReadRequest['method'],
     request: (url: string, ...options: Options) => Promise<Reply>,
   ) => {
     const replies = new Map<string, Promise<Reply>>();
     return (url: string, ...options: Options) => {
+      if (!replies.has(url)) requests.push({ method, url });
       const reply = replies.get(url) ?? request(url, ...options);
       replies.set(url, reply);
       return reply;
@@ -18,11 +31,12 @@ export function recordReplies(client: DeviceClient): StateReader {
   };
 
   return {
+    requests,
     access: client.access,
-    get: record(client.get.bind(client)),
-    list: record((url) => client.list(url)),
-    listIfAvailable: record((url) => client.listIfAvailable(url)),
-    probeHttpStatus: record((url) => client.probeHttpStatus(url)),
+    get: record('get', client.get.bind(client)),
+    list: record('list', (url) => client.list(url)),
+    listIfAvailable: record('listIfAvailable', (url) => client.listIfAvailable(url)),
+    probeHttpStatus: record('probeHttpStatus', (url) => client.probeHttpStatus(url)),
     // The client caches these replies itself.
     listPartitions: () => client.listPartitions(),
     version: () => client.version(),
