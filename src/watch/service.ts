@@ -5,6 +5,7 @@ import type { Runtime } from '../output/runtime.ts';
 import type { ProviderFilter } from '../plan/options.ts';
 import type { LoginHistory } from '../providers/bigip/login-history.ts';
 import type { Site } from '../site/site.ts';
+import type { Ledger } from './ledger/ledger.ts';
 import type { ConditionTracker } from './log.ts';
 import type { RestoreHistory } from './restore-history.ts';
 import type { WatchMetrics } from './status/metrics.ts';
@@ -43,6 +44,8 @@ export interface WatchService {
   /** Remembers which credentials a BIG-IP has rejected. SIGHUP clears the rejections. */
   readonly loginHistory: LoginHistory;
   readonly unsavedChanges: UnsavedChanges;
+  /** The ledger of the latest session. Absent before the first one. */
+  lastLedger?: Ledger;
   /** Lists the latest writes for the status page, newest first. */
   recentRestores: readonly RestoredObjects[];
   /** Holds the monotonic time of the last request for the status page. */

@@ -17,6 +17,7 @@ import type { Clock } from '../util/clock.ts';
 import { ChangeExplainer } from './changes/change-explainer.ts';
 import { recordHolders } from './ledger/holders.ts';
 import { Ledger } from './ledger/ledger.ts';
+import { inheritPoolEvidence } from './ledger/reload.ts';
 import type { Condition } from './log.ts';
 import { ClusterSelection } from './nodes/cluster-selection.ts';
 import type { WatchedSite, WatchService } from './service.ts';
@@ -85,6 +86,8 @@ export class WatchSession {
       pods: null,
     };
     this.ledger = new Ledger(watched.site, service.runtime.clock);
+    if (service.lastLedger) inheritPoolEvidence(this.ledger, service.lastLedger);
+    service.lastLedger = this.ledger;
     this.changeExplainer = new ChangeExplainer(this.ledger);
 
     service.conditions.reset();

@@ -19,6 +19,10 @@ export const MAX_CATCH_UP_MS = 300_000;
 
 /** A write waits this long for an HA peer, or for pools that it can do without. That leaves two seconds to finish within ten. */
 export const SLOW_BIGIP_PATIENCE_MS = 8_000;
+/** A subnet without a route at startup may be reached through BGP, which only the pools reveal. Its route waits this long for them. */
+export const STARTUP_POOL_PATIENCE_MS = 30_000;
+/** A failing read is retried for a minute. If routes wait for the pools, `watch` warns once the read takes this much longer than usual. */
+export const LATE_POOLS_WARNING_MS = 2_000;
 /** After reads of the EndpointSlices have failed for this long, the gate decides without them, so that a repair does not wait for ever. */
 export const SLICE_READ_PATIENCE_MS = 10_000;
 /** Node annotations wait this long for the first read of a BIG-IP, so that a silent BIG-IP does not block them. */

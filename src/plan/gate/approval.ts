@@ -26,6 +26,8 @@ type SubnetFactKind =
   | 'routed-earlier'
   /** The subnet appeared after `watch` first read all nodes, and every subnet that existed then has had the site's route. */
   | 'new-on-routed-bigip'
+  /** The subnet appeared in an event, had no members when the pools were last readable, and only the default route can cover it. */
+  | 'new-and-unused'
   /** A wider route covers the subnet, and another subnet under that route has both pool members and the site's route. */
   | 'beside-routed-subnet';
 

@@ -31,6 +31,8 @@ const UNATTENDED_EXCEPTIONS: readonly Exception[] = [
   { risks: ['unknown-path-in-use'], requires: 'routed-earlier' },
   // If all earlier nodes have the site's routes, a new node does not wait until all pools have been read.
   { risks: ['unknown-path-in-use'], requires: 'new-on-routed-bigip' },
+  // Most BIG-IPs have a default route. Without this exception, no new node would get its route while the pools are unreadable.
+  { risks: ['pools-unknown'], requires: 'new-and-unused' },
   // A foreign member in a subnet that had the site's route was not reachable before the route was deleted either.
   { risks: ['foreign-members-diverted'], requires: 'routed-earlier' },
   // In one of the cluster's own pools, such a member may be a forgotten pod IP, which would leave a node without its route for good.

@@ -2,7 +2,7 @@
 // query it, and have no state of their own. The ledger refers to no session or connection.
 
 import type { Lease } from '../../flannel/lease.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
+import type { DeviceState, PoolListing } from '../../model/bigip/device-state.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { Risk } from '../../model/risk.ts';
 import type { LeaseEvents } from '../../model/state.ts';
@@ -49,6 +49,10 @@ interface BigipRecord {
   plannedRelistAt?: number;
   /** The monotonic time of the round in which each subnet appeared. */
   readonly joinedAt: Map<string, number>;
+  /** The result of the last successful read of all pools, however old it is. */
+  lastPools?: PoolListing;
+  /** True once the subnets that existed at startup have waited for the pools in vain. */
+  hasStartupWaitExpired?: boolean;
 }
 
 /** Subnets are in CIDR notation without a route domain, unless a field says otherwise. */

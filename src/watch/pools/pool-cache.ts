@@ -13,7 +13,7 @@ export const POOLS_NOT_REQUESTED = 'watch reads the pools before it makes the ch
  */
 export class PoolCache {
   #readCount = 0;
-  #all: { readId: number; listing: PoolListing } = { readId: 0, listing: { members: [] } };
+  #all: { readId: number; listing: PoolListing } = { readId: -1, listing: { members: [] } };
   #failure = { readId: 0, reason: POOLS_NOT_REQUESTED };
   /** The latest read of each pool that was read individually. */
   readonly #singlePools = new Map<string, { readId: number; members: readonly PoolMember[] }>();
@@ -21,7 +21,8 @@ export class PoolCache {
   /** The pools, or a sentence that explains why they are unknown. After a failure, only a read of all pools makes them known again. */
   get pools(): PoolListing | string {
     const { readId, listing } = this.#all;
-    if (this.#failure.readId >= readId) return this.#failure.reason;
+    // A read that has exceeded its time limit counts as failed until its result arrives.
+    if (this.#failure.readId > readId) return this.#failure.reason;
     if (this.#singlePools.size === 0) return listing;
 
     // The pools keep their order. Otherwise, a message that lists members would change with each poll, and be logged again.
@@ -39,8 +40,13 @@ export class PoolCache {
     return ++this.#readCount;
   }
 
+  /** Returns whether a read of all pools that started later has already succeeded. */
+  isSuperseded(readId: number): boolean {
+    return readId < this.#all.readId;
+  }
+
   recordAll(readId: number, listing: PoolListing): void {
-    if (readId < this.#all.readId) return;
+    if (this.isSuperseded(readId)) return;
     this.#all = { readId, listing };
     for (const [pool, read] of this.#singlePools)
       if (read.readId < readId) this.#singlePools.delete(pool);
@@ -82,6 +88,13 @@ export function addPools(
   return { ...observed, bigips };
 }
 
+/** Returns why a read of a BIG-IP's pools has failed. Null if the state has the pools, or no read was attempted for it. */
+export function getPoolReadFailure(observed: ObservedState, bigipName: string): string | null {
+  const bigip = observed.bigips.get(bigipName);
+  if (bigip?.state !== 'read' || bigip.value.arePoolsPending) return null;
+  return bigip.value.poolsUnknownBecause ?? null;
+}
+
 /** Returns whether pools were listed by an account that is not known to see all partitions. */
 export function mayOmitPartitions(pools: PoolListing | string): boolean {
   return typeof pools === 'object' && pools.partitionAccess !== undefined;
@@ -91,9 +104,13 @@ export function mayOmitPartitions(pools: PoolListing | string): boolean {
 const addressesByMembers = new WeakMap<readonly PoolMember[], readonly (FamilyRange | null)[]>();
 
 /** Returns whether the address of a pool member passes a test. The route domain is ignored. */
-export function hasMemberIn({ members }: PoolListing, overlaps: OverlapTest): boolean {
+export function hasMemberIn(pools: PoolListing, overlaps: OverlapTest): boolean {
+  return parseMemberAddresses(pools).some(overlaps);
+}
+
+export function parseMemberAddresses({ members }: PoolListing): readonly (FamilyRange | null)[] {
   const addresses =
     addressesByMembers.get(members) ?? members.map(({ address }) => parseAddressAsRange(address));
   addressesByMembers.set(members, addresses);
-  return addresses.some(overlaps);
+  return addresses;
 }

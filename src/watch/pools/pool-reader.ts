@@ -6,9 +6,16 @@ import { CliError } from '../../model/errors.ts';
 import { getObservedDevice, type ReadResult } from '../../model/state.ts';
 import type { BigipProvider } from '../../providers/bigip/provider.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { truncatedList } from '../../util/wording.ts';
 import { recordDownMembers } from '../ledger/down-members.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
-import { RESYNC_INTERVAL_MS } from '../timing.ts';
+import {
+  LATE_POOLS_WARNING_MS,
+  RESYNC_INTERVAL_MS,
+  RETRY_INTERVAL_MS,
+  SLOW_BIGIP_PATIENCE_MS,
+  STARTUP_POOL_PATIENCE_MS,
+} from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
 import { POOLS_NOT_REQUESTED, PoolCache } from './pool-cache.ts';
 
@@ -24,6 +31,9 @@ export interface ReadTimes {
   readonly startedAt: number;
   readonly endedAt: number;
 }
+
+/** Ends the wait for a read: a time in milliseconds, or a function that is asked at intervals whether to give up. */
+export type ReadLimit = number | (() => boolean);
 
 interface Poll {
   /** @param previous the previous poll for the same purpose, or else the last read of all pools */
@@ -49,6 +59,12 @@ export class PoolReader {
   #wakeUp = new AbortController();
   /** True while a read continues that has exceeded its time limit. */
   #hasOverdueRead = false;
+  /** The duration of the last successful read of all pools. */
+  #usualDurationMs = 0;
+  /** True from the warning about a late read until a read of all pools succeeds. */
+  #hasWarnedOfDelay = false;
+  /** The wait of `readAllPatiently` that is in progress. A unit that leaves its HA group continues the same wait. */
+  #startupWait: Promise<void> | null = null;
 
   constructor(
     readonly session: WatchSession,
@@ -78,31 +94,56 @@ export class PoolReader {
   }
 
   /** Starts a read of all pools. A failure does not mark the BIG-IP as disconnected, because most changes do not depend on pools. */
-  async readAll(timeLimitMs?: number): Promise<ReadResult<PoolListing>> {
+  async readAll(limit?: ReadLimit): Promise<ReadResult<PoolListing>> {
     const { clock } = this.session;
     const startedAt = clock.monotonicMs();
     const result = await this.read(
       () => this.readListing(),
       (readId, listing) => {
+        if (this.#cache.isSuperseded(readId)) return;
         this.#cache.recordAll(readId, listing);
+        this.#usualDurationMs = clock.monotonicMs() - startedAt;
+        this.#hasWarnedOfDelay = false;
+        this.session.ledger.getBigip(this.provider.name).lastPools = listing;
         recordDownMembers(this.session.ledger, this.provider.name, listing.members);
       },
-      timeLimitMs,
+      limit,
     );
     this.#lastFullRead = { startedAt, endedAt: clock.monotonicMs() };
     return result;
   }
 
+  /** Reads all pools for the subnets that existed at startup, and repeats a failed read while there is time. */
+  readAllPatiently(): Promise<void> {
+    this.#startupWait ??= this.readUntilKnown().finally(() => {
+      this.#startupWait = null;
+    });
+    return this.#startupWait;
+  }
+
+  /** Waits for a read on which the routes to some subnets depend, and logs a warning if the read is late. */
+  async warnIfLate(read: Promise<unknown>, subnets: readonly string[]): Promise<void> {
+    const { clock, service } = this.session;
+    const { name } = this.provider;
+    const cancelWarning = clock.startTimer(this.#usualDurationMs + LATE_POOLS_WARNING_MS, () => {
+      if (this.#hasWarnedOfDelay) return;
+      this.#hasWarnedOfDelay = true;
+      const reason = `Listing the pools is slow or failing, which delays the routes to ${truncatedList(subnets)}.`;
+      service.conditions.log('warn', `Waiting for the pools of ${name}`, { source: name, reason });
+    });
+    await read.finally(cancelWarning);
+  }
+
   /** Starts a read of the pools to which some members belong. */
   readPoolsOf(
     members: readonly PoolMember[],
-    timeLimitMs?: number,
+    limit?: ReadLimit,
   ): Promise<ReadResult<PoolMember[]>> {
     const pools = [...new Set(members.map(({ pool }) => pool))];
     return this.read(
       () => this.provider.readMembersOfPools(pools),
       (readId, current) => this.#cache.recordPools(readId, pools, current),
-      timeLimitMs,
+      limit,
     );
   }
 
@@ -138,6 +179,21 @@ export class PoolReader {
   /** Runs the polls until the session ends. It does not wait for a poll in progress, which would delay the next session's writes. */
   run(): Promise<void> {
     return new Promise((resolve, reject) => this.startPollsWhenDue(reject).then(resolve, reject));
+  }
+
+  private async readUntilKnown(): Promise<void> {
+    const { session, provider } = this;
+    const { clock, ledger, abortController } = session;
+    const deadline = clock.monotonicMs() + STARTUP_POOL_PATIENCE_MS;
+    while (!session.hasEnded && session.isConnected(provider.name)) {
+      await this.readAll(Math.max(deadline - clock.monotonicMs(), 0));
+      if (typeof this.latest !== 'string') return;
+      if (clock.monotonicMs() + RETRY_INTERVAL_MS >= deadline) {
+        ledger.getBigip(provider.name).hasStartupWaitExpired = true;
+        return;
+      }
+      await clock.sleep(RETRY_INTERVAL_MS, abortController.signal);
+    }
   }
 
   private async readListing(): Promise<PoolListing> {
@@ -185,33 +241,48 @@ export class PoolReader {
   private async read<T>(
     read: () => Promise<T>,
     record: (readId: number, value: T) => void,
-    timeLimitMs?: number,
+    limit?: ReadLimit,
   ): Promise<ReadResult<T>> {
     const readId = this.#cache.startRead();
-    const result: ReadResult<T> = (await this.readInTime(read, timeLimitMs)) ?? {
+    const readAndRecord = async () => {
+      const value = await read();
+      record(readId, value);
+      return value;
+    };
+    const result: ReadResult<T> = (await this.readInTime(readAndRecord, limit)) ?? {
       state: 'failed',
       at: this.provider.at,
       why: new CliError(`${this.provider.name} did not list its pools in time.`),
     };
-    if (result.state === 'read') record(readId, result.value);
     if (result.state === 'failed') this.#cache.recordFailure(readId, result.why.message);
     return result;
   }
 
   /** Returns null if the session ends or the time limit passes first. */
-  private async readInTime<T>(read: () => Promise<T>, timeLimitMs?: number) {
+  private async readInTime<T>(read: () => Promise<T>, limit?: ReadLimit) {
     // Each overdue read occupies one of the few connections to the BIG-IP for minutes, so several of them would block the writes.
-    if (this.session.hasEnded || (timeLimitMs !== undefined && this.#hasOverdueRead)) return null;
+    if (this.session.hasEnded || (typeof limit === 'number' && this.#hasOverdueRead)) return null;
 
     const attempt = attemptRead({ at: this.provider.at, read });
-    const result = await this.session.waitForRead(attempt, timeLimitMs);
+    const result = await this.waitWithinLimit(attempt, limit);
     if (result === null) {
       this.#hasOverdueRead = true;
       void Promise.allSettled([attempt]).then(() => {
         this.#hasOverdueRead = false;
+        if (!this.session.hasEnded) this.session.updateObserved({});
       });
     }
     return result;
+  }
+
+  private async waitWithinLimit<T>(read: Promise<T>, limit?: ReadLimit): Promise<T | null> {
+    const { session } = this;
+    if (typeof limit !== 'function') return session.waitForRead(read, limit);
+    for (;;) {
+      const result = await session.waitForRead(read, SLOW_BIGIP_PATIENCE_MS);
+      if (result !== null || session.hasEnded) return result;
+      if (!this.#hasOverdueRead && limit()) return null;
+    }
   }
 }
 

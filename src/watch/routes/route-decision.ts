@@ -19,6 +19,7 @@ import type { Risk, RiskId } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import {
   createOverlapTest,
+  type FamilyRange,
   type OverlapTest,
   parseRange,
   subnetToRange,
@@ -63,9 +64,22 @@ export function areRoutesMaintainedByCis(
   return hasCisRoute && devices.every((device) => listOwnedRoutes(device, site).length === 0);
 }
 
-/** Returns whether a change would stay withheld if the read that it awaits failed. */
-export function requiresSuccessfulRead({ withheld }: WriteDecision): boolean {
-  return withheld.some(({ risk }) => endsOnlyWithSuccessfulRead(risk));
+/**
+ * Returns whether a change on a BIG-IP would stay withheld if the read that it awaits failed.
+ *
+ * @param exemptSubnets the subnets whose routes may be created without the pools
+ */
+export function requiresSuccessfulRead(
+  { withheld }: WriteDecision,
+  bigipName: string,
+  exemptSubnets: ReadonlySet<string>,
+): boolean {
+  const onBigip = withheld.filter(({ risk }) => risk.place === bigipName);
+  return onBigip.some(({ risk, objects }) =>
+    isCausedByUnreadPools(risk)
+      ? objects.some((subnet) => !exemptSubnets.has(subnet))
+      : endsOnlyWithSuccessfulRead(risk),
+  );
 }
 
 function endsOnlyWithSuccessfulRead(risk: Risk): boolean {
@@ -86,14 +100,19 @@ export function mayHavePathBesidesDefaultRoute(
   observed: ObservedState,
   overlapsSubnets: OverlapTest,
 ): boolean {
+  const otherPaths = listOtherPaths(bigip, observed);
+  return otherPaths === 'unknown' || otherPaths.some(overlapsSubnets);
+}
+
+/** Lists the destinations of all routes but the default route. They are unknown if the BIG-IP may run a routing protocol. */
+export function listOtherPaths(bigip: BigIp, observed: ObservedState): FamilyRange[] | 'unknown' {
   const device = getObservedDevice(observed, bigip.name);
-  if (device === null) return true;
+  if (device === null) return 'unknown';
   const { routeDomain } = resolveDeviceNames(resolveRouteDomain(bigip, device));
-  if (mayRunRoutingProtocol(device, routeDomain)) return true;
-  return device.routes.some(({ network }) => {
+  if (mayRunRoutingProtocol(device, routeDomain)) return 'unknown';
+  return device.routes.flatMap(({ network }) => {
     const destination = parseRouteDestination(network);
-    if (destination === null || destination.length === 0) return false;
-    return overlapsSubnets(subnetToRange(destination));
+    return destination === null || destination.length === 0 ? [] : [subnetToRange(destination)];
   });
 }
 

@@ -6,8 +6,9 @@ import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { isUntested, provesPath } from '../../traffic/member-state.ts';
 import { collectLongDownMembers } from '../ledger/down-members.ts';
 import { getTimeSinceJoinMs } from '../ledger/routing.ts';
+import { listNewUnusedSubnets, needsStartupWait } from '../ledger/unread-pools.ts';
 import { addPools, hasMemberIn, mayOmitPartitions } from '../pools/pool-cache.ts';
-import { getPoolReadPeriodMs, type ReadTimes } from '../pools/pool-reader.ts';
+import { getPoolReadPeriodMs, type ReadLimit, type ReadTimes } from '../pools/pool-reader.ts';
 import type { SliceReader } from '../pools/slice-reader.ts';
 import type { WatchSession } from '../session.ts';
 import {
@@ -42,6 +43,8 @@ export class RouteEvidence {
   /** The pod subnets whose route changes are currently withheld because of their pool members. */
   #withheldSubnets: ReadonlySet<string> = new Set();
   #slicesFailSince: number | null = null;
+  /** The new subnets for whose routes the wait for a read was last cut short. */
+  #expeditedSubnets: ReadonlySet<string> = new Set();
 
   constructor(
     readonly session: WatchSession,
@@ -83,9 +86,13 @@ export class RouteEvidence {
     // These reads take the place of the next poll of all pools.
     for (const { pools } of units) pools.schedule('guard-evidence', null);
     const readableUnits = this.selectReadable(units);
-    const timeLimitMs = requiresSuccessfulRead(decision) ? undefined : SLOW_BIGIP_PATIENCE_MS;
+    const limit = this.chooseReadLimit(readableUnits, decision);
     const readAllPools = () =>
-      this.patience.runOnAll(readableUnits, ({ pools }) => pools.readAll(timeLimitMs));
+      this.patience.runOnAll(readableUnits, ({ name, pools }) => {
+        const mustWait = needsStartupWait(this.session.ledger, name, decision);
+        const read = mustWait ? pools.readAllPatiently() : pools.readAll(limit);
+        return pools.warnIfLate(read, subnets);
+      });
     const needsSlices = listSuspicions(decision).length > 0;
     // It is known which pools have members in a subnet only while a change to that subnet is withheld.
     const readsAllPools =
@@ -95,7 +102,7 @@ export class RouteEvidence {
     if (readsAllPools) await readAllPools();
     else
       await this.patience.runOnAll(readableUnits, (unit) =>
-        this.readPoolsInSubnets(unit, subnets, timeLimitMs),
+        this.readPoolsInSubnets(unit, subnets, limit),
       );
     await this.readCisPartitionsIfNeeded(readableUnits);
 
@@ -110,6 +117,26 @@ export class RouteEvidence {
     this.#decidedAt = this.session.clock.monotonicMs();
     this.session.updateObserved({});
     return decision;
+  }
+
+  /**
+   * A change that needs the pools waits for as long as the read takes, unless that holds up a new node that can do without them. Each
+   * node cuts the wait short only once, so that a slow read ends eventually.
+   */
+  private chooseReadLimit(units: readonly RoutedUnit[], decision: WriteDecision): ReadLimit {
+    const { session } = this;
+    const listSubnetsOf = ({ name }: RoutedUnit) =>
+      listNewUnusedSubnets(session.ledger, name, session.observed);
+    const requiresRead = (unit: RoutedUnit) =>
+      requiresSuccessfulRead(decision, unit.name, new Set(listSubnetsOf(unit)));
+    if (!units.some(requiresRead)) return SLOW_BIGIP_PATIENCE_MS;
+
+    const expeditedEarlier = this.#expeditedSubnets;
+    return () => {
+      const subnets = units.flatMap(listSubnetsOf);
+      this.#expeditedSubnets = new Set(subnets);
+      return subnets.some((subnet) => !expeditedEarlier.has(subnet));
+    };
   }
 
   /** The CIS Deployments show whether a restricted account sees the partitions that matter. */
@@ -222,13 +249,13 @@ export class RouteEvidence {
   private async readPoolsInSubnets(
     unit: RoutedUnit,
     subnets: readonly string[],
-    timeLimitMs?: number,
+    limit?: ReadLimit,
   ): Promise<unknown> {
     const { name, pools } = unit;
-    if (typeof pools.latest === 'string') return pools.readAll(timeLimitMs);
+    if (typeof pools.latest === 'string') return pools.readAll(limit);
     const observed = addPools(this.session.observed, [[name, pools.latest]]);
     const members = groupSiteMembersBySubnet(name, this.session.watched.site, observed, subnets);
-    return pools.readPoolsOf([...members.values()].flat(), timeLimitMs);
+    return pools.readPoolsOf([...members.values()].flat(), limit);
   }
 
   private selectReadable(units: readonly RoutedUnit[]): readonly RoutedUnit[] {

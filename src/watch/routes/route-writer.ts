@@ -1,13 +1,17 @@
 import { createRecheck } from '../../engine/recheck.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { EMPTY_PLAN, identifyWrite } from '../../model/change.ts';
+import { advise, citeCommand } from '../../model/advice.ts';
+import { EMPTY_PLAN, filterDeviceChanges, identifyWrite } from '../../model/change.ts';
 import { markOutdated, type ObservedState, type WriteResult } from '../../model/state.ts';
 import { CONDITION_KEYS } from '../../model/watch-status.ts';
 import { decideWrites, type WriteDecision } from '../../plan/gate/gate.ts';
+import { truncatedList } from '../../util/wording.ts';
 import { listFacts } from '../ledger/routing.ts';
 import { recordRisks } from '../ledger/shown-risks.ts';
+import { listFactsFromLastPools } from '../ledger/unread-pools.ts';
 import type { ClusterSupportMonitor } from '../nodes/cluster-support.ts';
 import type { NodeFeed } from '../nodes/node-feed.ts';
+import { getPoolReadFailure } from '../pools/pool-cache.ts';
 import type { WatchSession } from '../session.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import {
@@ -65,7 +69,10 @@ export class RouteWriter {
 
     const needsFacts = plan.risks.length > 0 && plan.changes.length > 0;
     const facts = needsFacts
-      ? bigipNames.flatMap((name) => listFacts(ledger, name, plannedState))
+      ? bigipNames.flatMap((name) => [
+          ...listFacts(ledger, name, plannedState),
+          ...listFactsFromLastPools(ledger, name, observed),
+        ])
       : [];
     const decision = decideWrites(plan, plannedState, { level: 'unattended', facts });
     return { ...planning, ...decision, observed, leaseVersion: this.session.leaseVersion };
@@ -170,6 +177,31 @@ export class RouteWriter {
     const results = await session.writer.write(taskKey, changes, options);
     if (results === null) return [];
     for (const unit of units) unit.recordWrites(decision, results);
+    for (const { name } of units) this.warnOfUncheckedRoutes(name, observed, results);
     return results;
+  }
+
+  private warnOfUncheckedRoutes(
+    bigipName: string,
+    observed: ObservedState,
+    results: readonly WriteResult[],
+  ): void {
+    const failure = getPoolReadFailure(observed, bigipName);
+    if (failure === null) return;
+    const written = results.filter(({ status }) => status === 'done').map(({ change }) => change);
+    const networks = filterDeviceChanges(written, bigipName)
+      .filter(({ target, action }) => target === 'route' && action === 'create')
+      .map(({ after }) => String(after?.['network']));
+    if (networks.length === 0) return;
+
+    this.session.service.conditions.log(
+      'warn',
+      `Could not check the pools of ${bigipName} before adding routes`,
+      {
+        source: bigipName,
+        reason: `The routes to ${truncatedList(networks)} override any other path to pool members in these subnets, such as BGP. ${failure}`,
+        fix: advise`Run ${citeCommand('doctor')} to check the pool members.`,
+      },
+    );
   }
 }

@@ -56,6 +56,7 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
     deployments: [] as object,
   };
   const kubernetes = {
+    access: {},
     readEndpointSlices: () => record('slices', cluster.slices),
     readServices: async () => cluster.services,
     listCisDeployments: () => record('deployments', cluster.deployments),
