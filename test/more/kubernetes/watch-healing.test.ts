@@ -119,7 +119,7 @@ describe('if no route matches a Node', () => {
     await expectRouteWithin10s(watch, device, '10.1.10.163');
   });
 
-  it('lets apply --yes write once the members are down and are pods of the cluster', async () => {
+  it('lets apply --yes write once the members are down and each pool has a pod of the cluster', async () => {
     const { device, site, server } = await createSiteWithMembers('down');
     await replaceNodes(server, ALL_NEW_NODES);
 
@@ -127,6 +127,15 @@ describe('if no route matches a Node', () => {
     expect(await site.run(['apply', '--yes'])).toEndWith(64);
 
     listPods(server, { '10.244.23.5': 'node-161' });
+    const rejected = await site.run(['apply', '--yes']);
+    expect(rejected).toEndWith(64);
+    expect(rejected.stderr).toContain('/Common/pool-61, /Common/pool-77');
+
+    listPods(server, {
+      '10.244.23.5': 'node-161',
+      '10.244.61.5': 'node-162',
+      '10.244.77.5': 'node-163',
+    });
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
     expect(listGateways(device)).toEqual(['10.1.10.161', '10.1.10.162', '10.1.10.163']);
   });
