@@ -11,7 +11,7 @@ import { parseOwnerTag } from '../../traffic/site-objects.ts';
 
 /**
  * Returns whether the risks of a plan may depend on all EndpointSlices, so that a sample is not enough. That is the case if a pool member
- * that is not up lies in a pod subnet whose traffic does not go to the subnet's node.
+ * that is not up lies in a pod subnet whose traffic does not go to the subnet's node, or behind a site's route to a subnet without a node.
  */
 export function mayNeedAllEndpoints(
   observed: Pick<ObservedState, 'etcd' | 'nodes' | 'bigips'>,
@@ -23,8 +23,12 @@ export function mayNeedAllEndpoints(
 
   const etcdLeases: readonly Lease[] =
     observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
+  // Of two Nodes with the same subnet, the lookup finds the later one, which must be the Ready one.
+  const nodes = getKnownNodes(observed.nodes).toSorted(
+    (a, b) => Number(a.isReady) - Number(b.isReady),
+  );
   const findOwner = createLeaseLookupByAddress([
-    ...getKnownNodes(observed.nodes).map((node) => ({
+    ...nodes.map((node) => ({
       subnets: parsePodSubnets(node),
       addresses: [...node.internalIPs, ...node.externalIPs],
     })),
@@ -33,8 +37,10 @@ export function mayNeedAllEndpoints(
   return devices.some((device) => {
     const resolver = new Resolver(device);
     return listMembersToIdentify(device).some(({ address }) => {
-      const target = resolver.resolveAddress(address)?.target ?? '';
-      return findOwner(address)?.addresses.includes(target) === false;
+      const { target, entry } = resolver.resolveAddress(address) ?? {};
+      const owner = findOwner(address);
+      if (owner) return !owner.addresses.includes(target ?? '');
+      return entry?.kind === 'route' && parseOwnerTag(entry.object.description) !== null;
     });
   });
 }

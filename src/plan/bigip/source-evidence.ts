@@ -28,6 +28,7 @@ import { PoolUsage } from '../../traffic/pool-usage.ts';
 import { isReached, type Reachability } from '../../traffic/reachability.ts';
 import { Resolver } from '../../traffic/resolver.ts';
 import { listOwnedFdbRecords, listOwnedRoutes } from '../../traffic/site-objects.ts';
+import { Traffic } from '../../traffic/traffic.ts';
 import type { DevicePlanInput } from '../options.ts';
 import {
   indexListedPods,
@@ -35,6 +36,7 @@ import {
   matchesPodAddress,
   matchesPodAddressAndPort,
 } from './listed-pods.ts';
+import { omitRetiredMembers } from './retired-members.ts';
 import { findPodSubnet } from './routes/route-steps.ts';
 
 type EvidenceInput = Pick<
@@ -132,10 +134,12 @@ export class SourceEvidence {
       ({ status, podSubnet }) => status === 'contradicted' && !this.isExplainedByEvents(podSubnet),
     );
     const findContradictedRoute = createLeaseLookupByAddress(contradictedRoutes);
-    const members = this.listMembers(family).filter(
+    const membersInService = this.listMembers(family).filter(
       (member) =>
         isInService(member) && findContradictedRoute(member.address) && !this.hasMoved(member),
     );
+    const traffic = new Traffic(this.input.bigip, this.input.device, this.input.cluster);
+    const members = omitRetiredMembers(membersInService, traffic, this.isSourceConfirmed);
     if (findUnexpectedClusterId(this.input.site, this.cluster) !== null)
       return { reason: 'other-cluster-id', members };
     if (members.length > 0 && members.every(isUntested) && this.input.cluster.areEndpointsPending)

@@ -20,6 +20,7 @@ import {
 } from './drift.ts';
 import type { ExemptionConditions, ExemptionLog } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
+import { leadsToUnreadyHolder } from './healing.ts';
 import { servesOtherCluster } from './lookalikes.ts';
 
 export const PRUNE_AFTER_MS = 20_000;
@@ -107,7 +108,9 @@ export class ConvergenceCheck {
       'convergence/wrong-leases': !areLeasesRight(world),
       'convergence/foreign-server':
         competesWithForeignServer(world, subnet) ||
-        (contradicted.length > 1 && hasUnmonitoredForeignServer(world, contradicted)),
+        (contradicted.length > 1 && hasUnmonitoredForeignServer(world, contradicted)) ||
+        (hasUnmonitoredForeignServer(world, [subnet]) &&
+          leadsToUnreadyHolder(world, unit.entries, subnet)),
       'convergence/other-cluster-served': servesOtherCluster(world, unit, subnet),
       'convergence/other-path': world.units.some((other) =>
         pods.some((pod) => mayUseOtherPath(other, pod)),

@@ -67,6 +67,8 @@ export const EXEMPTIONS = {
     'An unmonitored server behind contradicted routes looks like a working pod.',
   'healing/unmonitored-leases-in-doubt':
     'Nothing shows whether the routes or the leases are wrong.',
+  'healing/unmonitored-unready-node':
+    'Nothing shows whether a member runs on the Ready Node, or on a NotReady Node with the same subnet.',
   'healing/unmonitored-summary-route':
     'Nothing shows whether the summary route reaches the member.',
   'healing/other-cluster-served': "The repair would cut off another cluster's working members.",

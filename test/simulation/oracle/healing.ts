@@ -7,7 +7,7 @@
  */
 
 import { getPodSubnet, listPodAddresses } from '../world/addresses.ts';
-import { type Entries, findEntry, reachesPod } from '../world/forwarding.ts';
+import { type Entries, findEntry, reachesPod, resolveRoute } from '../world/forwarding.ts';
 import { type Member, MONITOR_DOWN_DELAY_MS } from '../world/monitors.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
@@ -110,8 +110,12 @@ function findUnmonitoredExemption(
   const { monitors } = unit;
   const { confirmed, contradicted } = compareRoutes(entries, world.cluster.records, subnet);
   const contradictsMost = contradicted.length > 1 || confirmed.length === 0;
-  if (contradictsMost && hasUnmonitoredForeignServer(world, contradicted))
+  const mayServerBeInUse = confirmed.length === 0 || !isServerVisiblyRetired(world);
+  if (contradictsMost && mayServerBeInUse && hasUnmonitoredForeignServer(world, contradicted))
     return 'healing/unmonitored-foreign-server';
+
+  if (mayMemberRunOnUnreadyNode(world, entries, subnet, state, mayServerBeInUse))
+    return 'healing/unmonitored-unready-node';
   if (state !== 'unchecked') return null;
 
   const hasMember = (other: string) =>
@@ -128,6 +132,38 @@ function findUnmonitoredExemption(
   return followsSummaryRoute && !isWiderRouteBypassed(unit, watch, subnet)
     ? 'healing/unmonitored-summary-route'
     : null;
+}
+
+/** Returns whether the virtual servers show that the foreign server has no clients, and the EndpointSlices that it is no pod. */
+function isServerVisiblyRetired({ options, canListEndpoints }: World): boolean {
+  return Boolean(options.foreignServer?.isRetired && options.poolSelection) && canListEndpoints;
+}
+
+function mayMemberRunOnUnreadyNode(
+  world: World,
+  entries: Entries,
+  subnet: string,
+  state: Member['state'],
+  mayServerBeInUse: boolean,
+): boolean {
+  const hasUnidentifiedMember =
+    (state === 'unchecked' && !world.canListEndpoints) ||
+    (mayServerBeInUse && hasUnmonitoredForeignServer(world, [subnet]));
+  return hasUnidentifiedMember && leadsToUnreadyHolder(world, entries, subnet);
+}
+
+/** A Node whose kubelet has failed looks like one whose machine is gone, but still runs its pods. */
+export function leadsToUnreadyHolder(
+  { cluster }: World,
+  entries: Entries,
+  subnet: string,
+): boolean {
+  const route = findEntry(entries, 'route', subnet);
+  const hop = route && resolveRoute(entries, route);
+  return cluster.records.some(
+    ({ isReady, subnets, address }) =>
+      !isReady && subnets.includes(subnet) && address === hop?.address,
+  );
 }
 
 /** Returns whether the EndpointSlices show every member in these subnets as a running pod. Any other member may be another cluster's. */

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import { filterDeviceChanges } from '../../../../src/model/change.ts';
+import type { KubeNode } from '../../../../src/model/kube-node.ts';
 import type { ObservedState } from '../../../../src/model/state.ts';
+import { mayNeedAllEndpoints } from '../../../../src/plan/bigip/needed-endpoints.ts';
 import { decideWrites } from '../../../../src/plan/gate/gate.ts';
 import { describeDuplicateNodes } from '../../../../src/watch/routes/duplicate-nodes.ts';
 import { planBigips } from '../../../../src/watch/routes/route-decision.ts';
@@ -121,5 +123,48 @@ describe('a route to an unmonitored virtual machine in a pool of node ports', ()
     expect(decide({ ...device, ...overrides }, { serviceSlices }, 'yes').writes).toContain(
       'create 10.1.10.11',
     );
+  });
+});
+
+describe('a dead IP in an unmonitored pool', () => {
+  const pod = memberOf('10.244.13.5', 'up');
+  const deadIP = memberOf('10.244.11.77', null, { pool: '/old/web' });
+  const device = {
+    routes: [...routes, siteRoute(13)],
+    members: [pod, deadIP],
+    automap: [virtualServer('/apps/web')],
+  };
+  const replacedNodes = [nodeOf(11, 21), nodeOf(12, 22)];
+  const cluster = {
+    nodes: read([...replacedNodes, nodeOf(13)]),
+    serviceSlices: [webSlice({ '10.244.13.5': 13 })],
+  };
+
+  it.each(['yes', 'unattended'] as const)('does not hold back replaced nodes (%s)', (level) => {
+    expect(decide(device, cluster, level).writes).toEqual([
+      'update 10.1.10.21',
+      'update 10.1.10.22',
+    ]);
+  });
+
+  it('does not keep a route on a leftover Node', () => {
+    const nodes = read([leftover, nodeOf(11, 21), nodeOf(12), nodeOf(13)]);
+    expect(decide(device, { ...cluster, nodes }).writes).toEqual(['update 10.1.10.21']);
+  });
+
+  it.each([
+    ['a virtual server uses its pool', { automap: [virtualServer('/old/web')] }],
+    ['no route matches a Node', { routes, members: [memberOf('10.244.13.5'), deadIP] }],
+    ['no pool has pods of the cluster', { members: [deadIP] }],
+  ])('holds back replaced nodes if %s', (_, overrides) => {
+    expect(decide({ ...device, ...overrides }, cluster).risks).toContain('most-routes-redirected');
+  });
+
+  it('makes apply read all EndpointSlices, even if its subnet has no Node or a leftover Node', () => {
+    const needsSlices = (...nodes: KubeNode[]) =>
+      mayNeedAllEndpoints(observeCluster(device, { nodes: read(nodes) }));
+    expect(needsSlices(nodeOf(13))).toBe(true);
+    expect(needsSlices(nodeOf(11, 21), leftover)).toBe(true);
+    expect(needsSlices(nodeOf(11))).toBe(false);
   });
 });
