@@ -89,7 +89,8 @@ export function diffFlannelAnnotations(
   const backendData = annotations[BACKEND_DATA] ?? '';
   // `backend-data` may differ from the desired text, as long as every version of CIS reads the right MAC from it.
   const isBackendDataCorrect =
-    parseVtepMacAsJson(backendData) === mac && parseVtepMacByQuotes(backendData) === mac;
+    backendData === desired[BACKEND_DATA] ||
+    (parseVtepMacAsJson(backendData) === mac && parseVtepMacByQuotes(backendData) === mac);
 
   return MANAGED_ANNOTATIONS.filter((annotation) =>
     annotation === BACKEND_DATA

@@ -83,17 +83,30 @@ export interface DecodedSnapshot {
 export function decodeSnapshot(snapshot: Snapshot, previous?: DecodedSnapshot): DecodedSnapshot {
   const { api, config } = snapshot;
   const folderLength = subnetsFolder(snapshot.prefix).length;
+  const previousLeases = new Map(previous?.leases.map((lease) => [lease.stored.key, lease]));
   return {
     snapshot,
     config: config === null ? null : parseConfigForStore(config.value, api),
-    leases: snapshot.leases.map((stored, index) => {
-      const cached = previous?.leases[index];
-      if (cached?.stored.key === stored.key && cached.stored.value === stored.value) {
+    leases: snapshot.leases.map((stored) => {
+      const cached = previousLeases.get(stored.key);
+      // `watch` recognizes an unchanged lease by its identity.
+      if (cached && hasSameValueAndMetadata(cached.stored, stored)) return cached;
+      if (cached?.stored.value === stored.value) {
         return { ...cached, stored, holder: classifyLeaseHolder(stored) };
       }
       return decodeLease(stored, stored.key.slice(folderLength), api);
     }),
   };
+}
+
+function hasSameValueAndMetadata(a: StoredKey, b: StoredKey): boolean {
+  return (
+    a.value === b.value &&
+    a.revision === b.revision &&
+    a.expires === b.expires &&
+    a.ttl === b.ttl &&
+    a.leaseId === b.leaseId
+  );
 }
 
 function decodeLease(stored: StoredKey, name: string, api: StoreApi): StoredLease {

@@ -44,22 +44,27 @@ export function matchNodesToLeases(
   { bigips, publicIPsByNode, isPartial }: NodeMatchOptions,
 ) {
   const candidates = leases.filter((lease) => findBigipForLease(lease, bigips) === undefined);
-  const usableLeases = new Map(
-    candidates.flatMap((lease) => {
-      const usable = toValidVxlanLease(lease);
-      return usable ? [[lease, usable] as const] : [];
-    }),
-  );
+  const usableLeases = new Map<Lease, ValidVxlanLease>();
+  for (const lease of candidates) {
+    const usable = toValidVxlanLease(lease);
+    if (usable) usableLeases.set(lease, usable);
+  }
 
   const findLeases = createLeaseLookupByNode([...usableLeases.keys()], publicIPsByNode);
   const lookups = nodes.map((node) => ({
     node,
-    matches: findLeases(node).flatMap((lease) => usableLeases.get(lease) ?? []),
+    matches: findLeases(node)
+      .map((lease) => usableLeases.get(lease))
+      .filter((lease) => lease !== undefined),
   }));
-  const matched = lookups.flatMap(({ node, matches }) => {
-    const [lease, ...otherLeases] = matches;
-    return lease && otherLeases.length === 0 ? [{ node, lease }] : [];
-  });
+  const matched: MatchedNode[] = [];
+  const matchedKeys = new Set<string>();
+  for (const { node, matches } of lookups) {
+    for (const lease of matches) {
+      matchedKeys.add(lease.key);
+      if (matches.length === 1) matched.push({ node, lease });
+    }
+  }
 
   // If two Nodes share a lease or MAC, either could be the real holder, so neither counts as matched.
   const sharingLease = findDuplicates(matched, ({ lease }) => lease.key);
@@ -67,7 +72,6 @@ export function matchNodesToLeases(
     group.some(({ lease }) => lease.key !== group[0].lease.key),
   );
   const ambiguous = new Set([...sharingLease, ...sharingMac].flat());
-  const matchedKeys = new Set(lookups.flatMap(({ matches }) => matches.map(({ key }) => key)));
 
   return {
     matched: matched.filter((match) => !ambiguous.has(match)),
@@ -199,9 +203,7 @@ export function createLeaseLookupByNode(
   publicIPsByNode: Readonly<Record<string, string>> = {},
 ): (node: KubeNode) => readonly Lease[] {
   const leasesByIP = groupBy(leases, (lease) => formatLeasePublicIP(lease) ?? '');
-  const leasesByMac = groupBy(leases, ({ value }) =>
-    typeof value === 'string' ? '' : (value.vtepMAC ?? ''),
-  );
+  let leasesByMac: ReadonlyMap<string, readonly Lease[]> | undefined;
 
   return ({ name, internalIPs, externalIPs, annotations }) => {
     const declaredIP = Object.hasOwn(publicIPsByNode, name) ? publicIPsByNode[name] : undefined;
@@ -210,6 +212,9 @@ export function createLeaseLookupByNode(
       if (ipMatches.length > 0) return ipMatches;
     }
 
+    leasesByMac ??= groupBy(leases, ({ value }) =>
+      typeof value === 'string' ? '' : (value.vtepMAC ?? ''),
+    );
     const mac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase();
     const macMatches = (mac && leasesByMac.get(mac)) || [];
     // Cloned machines can share a MAC, so only a unique match counts.

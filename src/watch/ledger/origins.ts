@@ -24,8 +24,9 @@ export function recordLeases(
   oldLeases: readonly Lease[],
   newLeases: readonly Lease[],
 ): void {
-  const before = indexAddressesBySubnet(oldLeases);
-  const after = indexAddressesBySubnet(newLeases);
+  const isAffected = origin === 'list' ? () => true : createAffectedLeaseTest(oldLeases, newLeases);
+  const before = indexAddressesBySubnet(oldLeases.filter(isAffected));
+  const after = indexAddressesBySubnet(newLeases.filter(isAffected));
   if (isDeepStrictEqual(before, after)) return;
   const isUnchanged = (subnet: string) =>
     after.has(subnet) && isDeepStrictEqual(before.get(subnet), after.get(subnet));
@@ -52,6 +53,22 @@ export function recordLeases(
   for (const subnet of after.keys())
     if (!before.has(subnet) && !formerAddresses.has(subnet)) newSubnets.add(subnet);
   ledger.events = { formerAddresses, newSubnets };
+}
+
+/** Selects the leases that an event has added, replaced or removed, and those that may share a subnet with them. Indexing all leases is slow. */
+function createAffectedLeaseTest(
+  oldLeases: readonly Lease[],
+  newLeases: readonly Lease[],
+): (lease: Lease) => boolean {
+  const changedLeases = new Set(oldLeases);
+  for (const lease of newLeases) {
+    if (changedLeases.has(lease)) changedLeases.delete(lease);
+    else changedLeases.add(lease);
+  }
+
+  const changedSubnets = [...changedLeases].flatMap(({ subnets }) => subnets);
+  const baseAddresses = new Set(changedSubnets.map(({ base }) => base));
+  return ({ subnets }) => subnets.some(({ base }) => baseAddresses.has(base));
 }
 
 /** @param knownNodes the Nodes by name, before the event is applied */

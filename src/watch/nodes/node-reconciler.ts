@@ -6,6 +6,7 @@ import type { KubeNode } from '../../model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { planApply } from '../../plan/apply.ts';
 import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../../plan/gate/gate.ts';
+import { isNodeUnchanged } from '../../providers/kubernetes/watch-nodes.ts';
 import { findBigipNode } from '../../site/allocated-subnet.ts';
 import { vxlanBigips } from '../../site/site.ts';
 import { groupBy } from '../../util/group-by.ts';
@@ -30,6 +31,8 @@ export class NodeReconciler implements Reconciler {
   readonly #postponement: Postponement;
   /** The Nodes of the BIG-IPs in the last plan that had nothing to restore. Null if the last plan had changes. */
   #correctBigipNodes: readonly (KubeNode | undefined)[] | null = null;
+  /** The state of the last plan, with its annotations written. Null unless that plan had changes, and all of them succeeded. */
+  #annotatedState: ObservedState | null = null;
   /** The monotonic time of the last lease change that has been copied to the Node annotations. */
   #lastProcessedLeaseChangeAt = 0;
 
@@ -52,15 +55,17 @@ export class NodeReconciler implements Reconciler {
 
     this.session.metrics.nodes.set(nodes.size);
     const observed = { ...session.observed, nodes: feed.toReadResult(nodes) };
-    // While the Nodes of the BIG-IPs stay as they are, the plan would only update the findings.
     const bigipNodes = vxlanBigips(site).map((bigip) =>
       findBigipNode(bigip, getKnownNodes(observed.nodes)),
     );
-    const canWait =
-      storesSubnetsInKubernetes(site) && isDeepStrictEqual(bigipNodes, this.#correctBigipNodes);
+    // A plan can wait if it would only update the findings.
+    const canWait = storesSubnetsInKubernetes(site)
+      ? isDeepStrictEqual(bigipNodes, this.#correctBigipNodes)
+      : this.isUnchangedSinceAnnotating(observed);
     if (canWait && this.#postponement.mustWait()) return { conditions: [], isDone: true };
 
     this.#postponement.recordRun();
+    this.#annotatedState = null;
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.#correctBigipNodes = plan.changes.length === 0 ? bigipNodes : null;
     this.logFindings(plan);
@@ -70,6 +75,21 @@ export class NodeReconciler implements Reconciler {
 
   getTimeUntilNextRoundMs(): number {
     return this.#postponement.remainingMs;
+  }
+
+  /** The guard must see each full list, and the end of each difference that a list has revealed. */
+  private isUnchangedSinceAnnotating(observed: ObservedState): boolean {
+    const { hasNewList, listedVtepKeys } = this.session.ledger;
+    if (hasNewList || listedVtepKeys.size > 0) return false;
+    const annotated = this.#annotatedState;
+    if (observed.etcd !== annotated?.etcd || observed.bigips !== annotated.bigips) return false;
+
+    const annotatedNodes = getKnownNodes(annotated.nodes);
+    const nodes = getKnownNodes(observed.nodes);
+    return (
+      nodes.length === annotatedNodes.length &&
+      nodes.every((node, index) => isNodeUnchanged(annotatedNodes[index], node))
+    );
   }
 
   /** @param nodes the cached Nodes by name, which receive the written annotations */
@@ -100,13 +120,23 @@ export class NodeReconciler implements Reconciler {
 
     // Update the cache immediately, because the watch event for each write arrives later. That event then changes nothing, so the
     // Nodes are also published here.
-    for (const { change } of written) {
-      const node = nodes.get(change.object);
-      if (!node) continue;
-      const annotations = { ...node.annotations, ...(change.after as KubeNode['annotations']) };
-      nodes.set(change.object, { ...node, annotations });
+    const changesByNode = new Map(written.map(({ change }) => [change.object, change]));
+    for (const [name, change] of changesByNode) {
+      const node = nodes.get(name);
+      if (node) nodes.set(name, addAnnotations(node, change));
     }
     if (written.length > 0) session.updateObserved({ nodes: feed.toReadResult(nodes) });
+
+    if (written.length > 0 && written.length === plan.changes.length) {
+      // The cache is no substitute for these Nodes, because it also has the events that arrived during the writes.
+      const annotatedNodes = getKnownNodes(observed.nodes).map((node) =>
+        addAnnotations(node, changesByNode.get(node.name)),
+      );
+      this.#annotatedState = {
+        ...observed,
+        nodes: { state: 'read', at: feed.provider.at, value: annotatedNodes },
+      };
+    }
     return { conditions, isDone: written.length === changes.length };
   }
 
@@ -169,4 +199,10 @@ export class NodeReconciler implements Reconciler {
       if (rule === 'stale-arp-entry') metrics.staleArpEntries.inc();
     }
   }
+}
+
+function addAnnotations(node: KubeNode, change: Change | undefined): KubeNode {
+  if (change === undefined) return node;
+  const annotations = { ...node.annotations, ...(change.after as KubeNode['annotations']) };
+  return { ...node, annotations };
 }

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { decodeSnapshot } from '../../../../src/flannel/snapshot.ts';
 import { Ledger } from '../../../../src/watch/ledger/ledger.ts';
 import { recordLeases } from '../../../../src/watch/ledger/origins.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
@@ -29,6 +30,21 @@ it('counts a subnet as new only when it is leased for the first time', () => {
   recordLeases(ledger, 'event', [], toLeases(moved(21, 121), node(22)));
 
   expect([...ledger.events.newSubnets]).toEqual(['10.244.22.0/24']);
+});
+
+it('does not count a subnet as new if an unchanged lease already has it', () => {
+  const ledger = new Ledger(buildSite(), new FakeClock());
+  const known = toLeases(node(21));
+  recordLeases(ledger, 'event', known, [...known, ...toLeases(moved(21, 121))]);
+
+  expect(ledger.events.newSubnets.size).toBe(0);
+});
+
+it('gets an unchanged lease as the same object, also after an earlier key was deleted', () => {
+  const known = buildSnapshot({ leases: [node(21), node(22)] });
+  const leases = structuredClone(known.snapshot.leases.slice(1));
+
+  expect(decodeSnapshot({ ...known.snapshot, leases }, known).leases[0]).toBe(known.leases[1]);
 });
 
 it('keeps the history if a list shows the known leases', () => {
