@@ -10,7 +10,12 @@ import path from 'node:path';
 import { benchDoctor } from './bench/doctor.mjs';
 import { buildEarlierRelease } from './bench/earlier-release.mjs';
 import { KEY_PREFIX, startEtcd, writeLeases } from './bench/etcd.mjs';
-import { benchJoins, SIMULTANEOUS_JOINS } from './bench/joins.mjs';
+import {
+  benchJoins,
+  benchNodeChanges,
+  SIMULTANEOUS_JOINS,
+  SUSTAINED_JOINS,
+} from './bench/joins.mjs';
 import { startKubernetes } from './bench/kubernetes.mjs';
 import { benchNodeList } from './bench/node-list.mjs';
 import { benchPolling, CLUSTER_POOL_COUNT } from './bench/polling.mjs';
@@ -28,6 +33,7 @@ const POD_COUNT = 150_000;
 const POOL_COUNT = 2_000;
 const SMALL_CLUSTER = { nodeCount: 50, poolCount: 20 };
 const DOCTOR_NODE_COUNT = 500;
+const CURRENT_BUILD = 'this build';
 const EXAMPLE_SITE_FILE = path.join(root, 'examples/site.yaml');
 const EMPTY_NODE_PROGRAM = ['node', '-e', '0'];
 const [selectedBenchmark, checkout = root] = process.argv.slice(2);
@@ -147,6 +153,70 @@ async function printJoinLatency() {
   printResult(`  peak memory, ${POOL_COUNT} pools`, `${megabytes.toFixed(0)} MB`, '256 MB');
 }
 
+/** Returns the command lines of this build and of the releases with which `watch` is compared, by name. */
+async function prepareComparedBuilds() {
+  const builds = new Map([[CURRENT_BUILD, npmBuild]]);
+  for (const version of ['0.7.0', '0.6.0'])
+    builds.set(version, await buildEarlierRelease(version, folder));
+  return builds;
+}
+
+/** Prints one figure of this build, followed by that of each release. */
+function printBesideReleases(title, results, getFigure, unit, limit) {
+  const formatFigure = (name) => `${Number(getFigure(results.get(name), name).toPrecision(3))}`;
+  const versions = [...results.keys()].filter((name) => name !== CURRENT_BUILD);
+  const releases = versions.map((version) => `${version}: ${formatFigure(version)}`).join(', ');
+  printResult(title, `${formatFigure(CURRENT_BUILD)} ${unit} (${releases})`, limit);
+}
+
+async function printAnnotationLatency() {
+  const results = new Map();
+  for (const [name, commandLine] of await prepareComparedBuilds()) {
+    const etcd = await startEtcd(mkdtempSync(path.join(folder, 'annotations-')));
+    try {
+      await writeLeases(etcd.endpoint, 0, NODE_COUNT);
+      results.set(name, await benchWatch(commandLine, etcd.endpoint, folder, NODE_COUNT));
+    } finally {
+      etcd.stop();
+    }
+  }
+
+  const printField = (title, field, unit, limit) =>
+    printBesideReleases(title, results, (result) => result[field], unit, limit);
+  printField(`watch, ${NODE_COUNT} Nodes: lease to annotation`, 'median', 'ms', '1.2 x 0.6.0');
+  printField('  99th percentile', 'p99', 'ms', '1.2 x 0.6.0');
+  printField('  CPU time', 'cpuTime', 'ms');
+  printField('  memory', 'megabytes', 'MB', '150 MB');
+  printField('  peak memory', 'peakMegabytes', 'MB', 'that of 0.7.0');
+}
+
+/** Prints the time from a new Node, and from a Node's new address, to the route. */
+async function printNodeChangeLatency() {
+  const builds = await prepareComparedBuilds();
+  const getMedianJoin = ({ joins }) => median(joins);
+  const getSlowestJoin = ({ joins }) => Math.max(...joins);
+  const measureAndPrint = async (size) => {
+    const results = await benchNodeChanges(builds, folder, size);
+    const print = (title, getFigure, unit, limit) =>
+      printBesideReleases(title, results, getFigure, unit, limit);
+    print(
+      `watch, ${size.nodeCount} Nodes: address change`,
+      (result) => median(result.addressChanges),
+      'ms',
+    );
+    print('  peak memory', (result) => result.peakMegabytes, 'MB', 'that of 0.7.0');
+    print(`  median of ${SUSTAINED_JOINS} joins`, getMedianJoin, 'ms');
+    print('  slowest join', getSlowestJoin, 'ms');
+    return results;
+  };
+
+  const small = await measureAndPrint(SMALL_CLUSTER);
+  const large = await measureAndPrint({ nodeCount: NODE_COUNT, poolCount: POOL_COUNT });
+  const getRatio = (result, name) => getSlowestJoin(result) / getMedianJoin(small.get(name));
+  const title = `  slowest join / median at ${SMALL_CLUSTER.nodeCount} Nodes`;
+  printBesideReleases(title, large, getRatio, 'x', '5 x');
+}
+
 async function printDoctorScaling() {
   const fewPools = POOL_COUNT / 10;
   const measure = (poolCount) =>
@@ -256,10 +326,6 @@ async function printEtcdBenchmarks(endpoint) {
   printSmallListBenchmarks(endpoint);
 
   await writeLeases(endpoint, SMALL_LEASE_COUNT, NODE_COUNT);
-  const { p99, megabytes } = await benchWatch(npmBuild, endpoint, folder, NODE_COUNT);
-  printResult(`watch, ${NODE_COUNT} Nodes: lease to annotation`, `${p99.toFixed(0)} ms (p99)`);
-  printResult(`watch, ${NODE_COUNT} Nodes: memory`, `${megabytes.toFixed(0)} MB`, '150 MB');
-
   const baseline = timeRoutePlanning(endpoint);
   await writeLeases(endpoint, NODE_COUNT, LEASE_COUNT);
   const duration = timeRoutePlanning(endpoint);
@@ -326,6 +392,8 @@ async function printKubernetesBenchmarks(etcdEndpoint) {
 async function printAllBenchmarks() {
   await printRollbackScaling();
   await runIfApiServerIsInstalled(printJoinLatency);
+  await runIfApiServerIsInstalled(printNodeChangeLatency);
+  await printAnnotationLatency();
   await runIfApiServerIsInstalled(printDoctorScaling);
   await runIfApiServerIsInstalled(printPublicationCost);
   await printNodeListCost();
@@ -343,6 +411,8 @@ async function printAllBenchmarks() {
 const BENCHMARKS_BY_NAME = new Map([
   ['rollback', printRollbackScaling],
   ['joins', () => runIfApiServerIsInstalled(printJoinLatency)],
+  ['node-changes', () => runIfApiServerIsInstalled(printNodeChangeLatency)],
+  ['annotations', printAnnotationLatency],
   ['doctor', () => runIfApiServerIsInstalled(printDoctorScaling)],
   ['publications', () => runIfApiServerIsInstalled(printPublicationCost)],
   ['node-list', printNodeListCost],

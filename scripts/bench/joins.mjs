@@ -5,6 +5,7 @@
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { nodeIp } from './etcd.mjs';
 import { createNode } from './kubernetes.mjs';
 import { createWaiter, readCpuSeconds, readMegabytes, startWatch } from './routed-site.mjs';
 import { SELF_IP, startDevice, withCluster } from './served-cluster.mjs';
@@ -13,23 +14,30 @@ const REQUEST_DELAY_MS = 50;
 const PAUSE_BETWEEN_JOINS_MS = 1_500;
 const MEASURED_JOINS = 11;
 export const SIMULTANEOUS_JOINS = 100;
+/** These joins take over a minute, so that they coincide with polls and with the work that `watch` postpones. */
+export const SUSTAINED_JOINS = 50;
+const ADDRESS_CHANGES = 5;
+/** This pause lets the postponed work finish, so that it does not count towards an address change. */
+const PAUSE_BEFORE_ADDRESS_CHANGE_MS = 10_000;
 const TIMEOUT_MS = 300_000;
 
-/** Delays each request to the simulator. Returns a list that receives the time at which each route is created. */
+/** Delays each request to the simulator. Returns lists that receive the times at which routes are created and updated. */
 function delayRequests(device) {
   const routeCreationTimes = [];
+  const routeUpdateTimes = [];
   device.before(async ({ method, path: url }) => {
     await sleep(REQUEST_DELAY_MS);
     if (method === 'POST' && url.endsWith('/net/route')) routeCreationTimes.push(performance.now());
+    if (method === 'PATCH' && url.includes('/net/route/')) routeUpdateTimes.push(performance.now());
   });
-  return routeCreationTimes;
+  return { routeCreationTimes, routeUpdateTimes };
 }
 
-/** Runs `watch` until it is in sync, and then passes the means to add Nodes to `measure`. Deletes the added Nodes at the end. */
+/** Runs `watch` until it is in sync, and then passes the means to add and change Nodes to `measure`. Deletes the added Nodes at the end. */
 async function withWatch(setup, { hasDefaultRoute, flags }, measure) {
   const { commandLine, nodeCount, kubernetes } = setup;
   const device = await startDevice(setup, hasDefaultRoute);
-  const routeCreationTimes = delayRequests(device);
+  const { routeCreationTimes, routeUpdateTimes } = delayRequests(device);
   const site = {
     publicIP: SELF_IP,
     cni: 'pod-cidr',
@@ -54,12 +62,26 @@ async function withWatch(setup, { hasDefaultRoute, flags }, measure) {
     await waitUntil(() => routeCreationTimes.length >= addedNodes.length);
     return routeCreationTimes.at(-1) - startTime;
   };
+  /** Gives an added Node an unused address, and returns the milliseconds until its route follows. */
+  const changeAddress = async (index) => {
+    const node = addedNodes[index];
+    const address = nodeIp(nodeCount + addedNodes.length + index);
+    const status = { ...node.status, addresses: [{ type: 'InternalIP', address }] };
+    const { name } = node.metadata;
+    const update = { ...node, metadata: { name }, status };
+
+    const earlierUpdates = routeUpdateTimes.length;
+    const startTime = performance.now();
+    await kubernetes.cluster.must('admin', 'PUT', `/api/v1/nodes/${name}/status`, update);
+    await waitUntil(() => routeUpdateTimes.length > earlierUpdates);
+    return routeUpdateTimes.at(-1) - startTime;
+  };
   try {
     await waitUntil((log) => /In sync/.test(log));
     // The first join also reads the BIG-IP, whose first read began before the Nodes were listed.
     await join(1);
     await sleep(PAUSE_BETWEEN_JOINS_MS);
-    return await measure({ join, device, pid: watchProcess.pid, waitUntil });
+    return await measure({ join, changeAddress, device, pid: watchProcess.pid, waitUntil });
   } finally {
     watchProcess.kill('SIGKILL');
     await device.stop();
@@ -99,6 +121,34 @@ function measureSimultaneousJoins(setup) {
       writeDuration: SIMULTANEOUS_JOINS * REQUEST_DELAY_MS,
       megabytes: readMegabytes(pid, 'VmHWM'),
     };
+  });
+}
+
+/** Adds Nodes one at a time at the default interval, and then changes the addresses of some. */
+function measureNodeChanges(setup) {
+  return withWatch(setup, { hasDefaultRoute: true }, async ({ join, changeAddress, pid }) => {
+    const joins = [];
+    while (joins.length < SUSTAINED_JOINS) {
+      joins.push(await join(1));
+      await sleep(PAUSE_BETWEEN_JOINS_MS);
+    }
+
+    const addressChanges = [];
+    for (let index = 0; index < ADDRESS_CHANGES; index++) {
+      await sleep(PAUSE_BEFORE_ADDRESS_CHANGE_MS);
+      addressChanges.push(await changeAddress(index));
+    }
+    return { joins, addressChanges, peakMegabytes: readMegabytes(pid, 'VmHWM') };
+  });
+}
+
+/** Measures each of the command lines in the same cluster. Both `builds` and the result are maps by the name of the build. */
+export function benchNodeChanges(builds, folder, size) {
+  return withCluster(folder, size, async (cluster) => {
+    const results = new Map();
+    for (const [name, commandLine] of builds)
+      results.set(name, await measureNodeChanges({ ...cluster, commandLine }));
+    return results;
   });
 }
 

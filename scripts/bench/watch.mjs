@@ -7,7 +7,7 @@ import { Etcd3 } from 'etcd3';
 import { importTypeScript } from '../bundle-typescript.mjs';
 import { root } from '../root.mjs';
 import { createLeaseEntry, nodeIp, nodeVtepMac } from './etcd.mjs';
-import { readMegabytes } from './routed-site.mjs';
+import { readCpuSeconds, readMegabytes } from './routed-site.mjs';
 
 const MEASURED_CHANGES = 200;
 /** The first changes are not measured, because they wait for the initial pass over all Nodes. */
@@ -69,7 +69,7 @@ async function timeLeaseChange(nodeIndex, generation, apiServer, etcdClient) {
   return (await annotationTime) - startTime;
 }
 
-/** Runs `watch` with `nodeCount` Nodes. Returns its 99th percentile latency in milliseconds and its memory use. */
+/** Runs `watch` with `nodeCount` Nodes. Returns the latency and CPU time of a change in milliseconds, and the memory use. */
 export async function benchWatch([command, ...programArgs], etcdEndpoint, folder, nodeCount) {
   const apiServer = await startFakeApiServer(nodeCount);
   const etcdClient = new Etcd3({ hosts: etcdEndpoint });
@@ -83,13 +83,19 @@ export async function benchWatch([command, ...programArgs], etcdEndpoint, folder
   try {
     await waitUntilReady(watchProcess);
     const latencies = [];
+    let cpuSecondsBefore = 0;
     for (let change = 0; change < WARM_UP_CHANGES + MEASURED_CHANGES; change++) {
       const nodeIndex = (change * 7) % nodeCount;
       const latency = await timeLeaseChange(nodeIndex, change + 1, apiServer, etcdClient);
       if (change >= WARM_UP_CHANGES) latencies.push(latency);
+      else cpuSecondsBefore = readCpuSeconds(watchProcess.pid);
     }
+    latencies.sort((a, b) => a - b);
     return {
-      p99: latencies.toSorted((a, b) => a - b)[Math.floor(MEASURED_CHANGES * 0.99)],
+      median: latencies[MEASURED_CHANGES / 2],
+      p99: latencies[Math.floor(MEASURED_CHANGES * 0.99)],
+      cpuTime: ((readCpuSeconds(watchProcess.pid) - cpuSecondsBefore) * 1000) / MEASURED_CHANGES,
+      peakMegabytes: readMegabytes(watchProcess.pid, 'VmHWM'),
       megabytes: readMegabytes(watchProcess.pid, 'VmRSS'),
     };
   } finally {
