@@ -2,11 +2,30 @@ import type { Clock } from '../../util/clock.ts';
 import { DeviceError } from './errors.ts';
 import type { RequestOutcome } from './reply.ts';
 
-const RETRY_INTERVAL_MS = 3_600_000;
+/** When a rejected login is tried again, and the sentence that tells the user. */
+const RETRY_POLICIES = {
+  early: {
+    delayMs: 60_000,
+    notice:
+      'The login has succeeded before, so it is retried in a minute. After that, it is retried every hour.',
+  },
+  hourly: {
+    delayMs: 3_600_000,
+    notice: 'Repeated failures lock the user out, so the login is now retried every hour.',
+  },
+  never: {
+    delayMs: Number.POSITIVE_INFINITY,
+    notice: 'The login is not retried, because repeated failures lock the user out.',
+  },
+} as const;
+
+const RELOAD_ADVICE =
+  '`watch` rereads a password file when the file changes. A changed environment variable needs a restart.';
 
 interface Rejection {
   readonly error: DeviceError;
-  readonly time: number;
+  /** The monotonic time from which the login may be tried again. */
+  readonly retryAt: number;
 }
 
 /**
@@ -21,7 +40,7 @@ export class LoginHistory {
 
   /**
    * @param isService true for the long-running `watch` command. If a login that used to work is rejected, `watch`
-   *   retries it hourly, because a BIG-IP also rejects correct passwords while its TACACS or LDAP server is down.
+   *   retries it, because a BIG-IP also rejects correct passwords while its TACACS or LDAP server is down.
    */
   constructor(
     readonly clock: Clock,
@@ -39,11 +58,13 @@ export class LoginHistory {
   findEarlierRejection(loginKey: string): DeviceError | null {
     const rejection = this.#rejections.get(loginKey);
     if (rejection === undefined) return null;
+    return this.clock.monotonicMs() >= rejection.retryAt ? null : rejection.error;
+  }
 
-    const isRetryDue =
-      this.isRetriedHourly(loginKey) &&
-      this.clock.monotonicMs() - rejection.time >= RETRY_INTERVAL_MS;
-    return isRetryDue ? null : rejection.error;
+  /** Returns the monotonic time from which the login that failed with this error may be tried again. It is infinite for other errors. */
+  getRetryTime(error: DeviceError): number {
+    const rejection = [...this.#rejections.values()].find((candidate) => candidate.error === error);
+    return rejection?.retryAt ?? Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -59,12 +80,10 @@ export class LoginHistory {
     if (outcome.kind !== 'failed' || outcome.error.kind !== 'refused-login') return outcome;
 
     const { kind, message, fix } = outcome.error;
-    const restartAdvice = this.isService ? ' Then restart `watch`.' : '';
-    const retryNotice = this.isRetriedHourly(loginKey)
-      ? ' If you change the credentials, restart `watch`. The login has succeeded before, so it is retried every hour.'
-      : `${restartAdvice} The login is not retried, because repeated failures lock the user out.`;
-    const error = new DeviceError(kind, message, { fix: `${fix}${retryNotice}` });
-    this.#rejections.set(loginKey, { error, time: this.clock.monotonicMs() });
+    const { delayMs, notice } = this.chooseRetryPolicy(loginKey);
+    const sentences = this.isService ? [fix, RELOAD_ADVICE, notice] : [fix, notice];
+    const error = new DeviceError(kind, message, { fix: sentences.join(' ') });
+    this.#rejections.set(loginKey, { error, retryAt: this.clock.monotonicMs() + delayMs });
     return { kind: 'failed', error };
   }
 
@@ -73,7 +92,8 @@ export class LoginHistory {
     this.#rejections.clear();
   }
 
-  private isRetriedHourly(loginKey: string): boolean {
-    return this.isService && this.hasSucceeded(loginKey);
+  private chooseRetryPolicy(loginKey: string) {
+    if (!this.isService || !this.hasSucceeded(loginKey)) return RETRY_POLICIES.never;
+    return this.#rejections.has(loginKey) ? RETRY_POLICIES.hourly : RETRY_POLICIES.early;
   }
 }

@@ -46,19 +46,29 @@ describe('a login that a BIG-IP rejects', () => {
       { version: '11.5.4', noTokens: true },
       { path: '/sys/version', answer: '401-page' },
     ],
-  ])('is retried by watch after an hour if it succeeded before: %s', async (_, options, fault) => {
-    const bigip = await startSimulator(options);
-    const logins = new LoginHistory(clock, true);
-    expect(await tryLogin(bigip, logins)).toBe('ok');
-    bigip.fail(fault);
-    const refused = expect.stringMatching(
-      /If you change the credentials, restart `watch`\. .* so it is retried every hour/,
-    );
-    expect(await tryLogin(bigip, logins)).toEqual(refused);
-    expect(await tryLogin(bigip, logins)).toEqual(refused);
-    advanceMinutes(60);
-    expect(await tryLogin(bigip, logins)).toBe('ok');
-  });
+  ])(
+    'is retried by watch after a minute, then hourly, if it succeeded before: %s',
+    async (_, options, fault) => {
+      const bigip = await startSimulator(options);
+      const logins = new LoginHistory(clock, true);
+      expect(await tryLogin(bigip, logins)).toBe('ok');
+      const tryLoginAfter = (minutes: number) => {
+        advanceMinutes(minutes);
+        return tryLogin(bigip, logins);
+      };
+
+      bigip.fail({ ...fault, times: 2 });
+      expect(await tryLoginAfter(0)).toContain('retried in a minute');
+      expect(await tryLoginAfter(0.5)).toContain('retried in a minute');
+      expect(await tryLoginAfter(0.5)).toContain('now retried every hour');
+      expect(await tryLoginAfter(59)).toContain('now retried every hour');
+      expect(await tryLoginAfter(1)).toBe('ok');
+
+      bigip.fail(fault);
+      expect(await tryLoginAfter(0)).toContain('retried in a minute');
+      expect(await tryLoginAfter(1)).toBe('ok');
+    },
+  );
 
   it('is not retried if it never succeeded, or outside watch', async () => {
     const bigip = await startSimulator();
@@ -66,9 +76,9 @@ describe('a login that a BIG-IP rejects', () => {
     expect(await tryLogin(bigip, command)).toBe('ok');
     bigip.fail({ ...WRONG_PASSWORD, times: 2 });
     const refused = expect.stringContaining('The login is not retried');
-    const restart = expect.stringContaining('Then restart `watch`.');
+    const reload = expect.stringContaining('`watch` rereads a password file');
     expect([await tryLogin(bigip, service), await tryLogin(bigip, command)]).toEqual([
-      restart,
+      reload,
       refused,
     ]);
     advanceMinutes(60);
