@@ -5,6 +5,7 @@ import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
 import type { Diagnosis } from '../doctor/diagnose.ts';
 import { listSkippedTargets } from '../doctor/skipped-targets.ts';
 import type { ObservedState } from '../model/state.ts';
+import { withFullStop } from '../util/wording.ts';
 import type { Diagnoser } from './diagnoser.ts';
 import type { WatchPage } from './page.ts';
 import type { PoolMonitor } from './pools/pool-monitor.ts';
@@ -12,10 +13,15 @@ import { Postponement } from './postponement.ts';
 import type { WatchSession } from './session.ts';
 import { pauseAfterDiagnosis } from './status/check-pause.ts';
 import { RiskMetrics } from './status/risk-metrics.ts';
+import { MIN_RESULT_LIFETIME_MS } from './timing.ts';
+
+const FAILURE_KEY = 'page';
 
 export class DiagnosisLoop {
   readonly #postponement: Postponement;
   readonly #riskMetrics: RiskMetrics;
+  /** The monotonic time since which every diagnosis has failed. Null if the latest diagnosis succeeded. */
+  #failingSince: number | null = null;
 
   constructor(
     readonly session: WatchSession,
@@ -27,19 +33,12 @@ export class DiagnosisLoop {
     this.#riskMetrics = new RiskMetrics(session.metrics.risks);
   }
 
-  /** Runs until the session ends. An error in the checks is a bug, but it must not stop the reconcilers. */
-  async run(): Promise<void> {
-    await this.session
-      .repeat(() => this.runRound())
-      .catch((error: unknown) => {
-        const message = 'The status page and the metrics about traffic are no longer updated';
-        this.session.service.conditions.update('page', [
-          { about: 'page', message, reason: `${error}` },
-        ]);
-      });
+  /** Runs until the session ends. */
+  run(): Promise<void> {
+    return this.session.repeat(() => this.runRound());
   }
 
-  /** @returns false if a write was in progress, so that the round must be repeated soon */
+  /** @returns false if a write was in progress or the diagnosis failed, so that the round must be repeated soon */
   private async runRound(): Promise<boolean> {
     const { session, poolMonitor } = this;
     // The same event also wakes the reconcilers. Yield once, so that they can report their problems first.
@@ -48,7 +47,7 @@ export class DiagnosisLoop {
 
     const startedAt = session.clock.monotonicMs();
     const { readCount } = poolMonitor;
-    const isInSync = this.diagnoseAndPublish();
+    const isInSync = this.attemptDiagnosis();
 
     // A watch event often shows a write before the write is logged. "In sync" must be logged after that record.
     const isIdle = session.writer.writesInProgress === 0;
@@ -61,7 +60,41 @@ export class DiagnosisLoop {
 
     const durationMs = session.clock.monotonicMs() - startedAt;
     await pauseAfterDiagnosis(session, durationMs, () => poolMonitor.readCount > readCount);
-    return isIdle;
+    return isIdle && this.#failingSince === null;
+  }
+
+  /**
+   * An error in the checks is a bug, but it must stop neither the reconcilers nor later diagnoses.
+   *
+   * @returns whether the status page has no problem to show
+   */
+  private attemptDiagnosis(): boolean {
+    try {
+      const isInSync = this.diagnoseAndPublish();
+      this.#failingSince = null;
+      this.session.service.conditions.update(FAILURE_KEY, []);
+      return isInSync;
+    } catch (error) {
+      this.reportFailure(error);
+      return false;
+    }
+  }
+
+  private reportFailure(error: unknown): void {
+    const { clock, service } = this.session;
+    service.conditions.update(FAILURE_KEY, [
+      {
+        about: FAILURE_KEY,
+        message: 'Failed to update the status page and the metrics about traffic',
+        reason: withFullStop(`${error}`),
+        fix: 'Report this as a bug in flannel-bigip. watch keeps reconciling, and repeats the checks.',
+      },
+    ]);
+
+    // A brief failure must not interrupt a firing alert, but old results must not look current.
+    const now = clock.monotonicMs();
+    this.#failingSince ??= now;
+    if (now - this.#failingSince >= MIN_RESULT_LIFETIME_MS) this.#riskMetrics.reset();
   }
 
   /** @returns whether the status page has no problem to show */
@@ -81,7 +114,8 @@ export class DiagnosisLoop {
     if (diagnosisForAlerts) this.publishMetrics(diagnosisForAlerts);
 
     session.service.pause.check();
-    return page.update(diagnosis, session.service.conditions.all);
+    const conditions = session.service.conditions.all.filter(({ about }) => about !== FAILURE_KEY);
+    return page.update(diagnosis, conditions);
   }
 
   private publishMetrics(diagnosis: Diagnosis): void {

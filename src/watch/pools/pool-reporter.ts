@@ -59,9 +59,11 @@ export class PoolReporter {
     session.metrics.lastPoolRead.set({ bigip: this.name }, 0);
   }
 
-  /** The status for the metrics. Null while there is no current reading. */
+  /** The status for the metrics. Null unless a diagnosis has covered a reading that is still valid. */
   get status(): PoolStatus | null {
-    return this.reading && (this.#evaluation?.status ?? null);
+    if (this.reading === null || this.#evaluation === null) return null;
+    const { reading, status } = this.#evaluation;
+    return reading.expiresAt > this.session.clock.monotonicMs() ? status : null;
   }
 
   /** True if a node or pool is known to be down, or if the first read of the pools has not finished. */

@@ -27,7 +27,7 @@ export class RiskMetrics {
     this.publishUnreachableNodes(diagnosis);
   }
 
-  private reset(): void {
+  reset(): void {
     for (const gauge of Object.values(this.gauges)) gauge.reset();
   }
 
