@@ -1,3 +1,4 @@
+import type { Change } from '../model/change.ts';
 import type { Clock } from '../util/clock.ts';
 import { groupBy } from '../util/group-by.ts';
 import { RESTORE_WINDOW_MS } from './timing.ts';
@@ -15,9 +16,21 @@ export class RestoreHistory {
   record(object: string, value: unknown = null): void {
     this.#restores.push({
       object,
-      key: JSON.stringify([object, value]),
+      key: formatKey(object, value),
       at: this.clock.monotonicMs(),
     });
+  }
+
+  /**
+   * Forgets the restores of each object that a plan now deletes or sets to another value. If the earlier value is needed again, for
+   * example because a node returns, that write corrects no other client's change.
+   */
+  forgetSuperseded(changes: readonly Pick<Change, 'object' | 'after'>[]): void {
+    const plannedObjects = new Set(changes.map(({ object }) => object));
+    const plannedKeys = new Set(changes.map(({ object, after }) => formatKey(object, after)));
+    this.#restores = this.#restores.filter(
+      ({ object, key }) => !plannedObjects.has(object) || plannedKeys.has(key),
+    );
   }
 
   /** Lists the objects that were restored three times in ten minutes, because another client keeps changing them. */
@@ -52,4 +65,8 @@ export class RestoreHistory {
     this.#restores = [];
     this.#suspended.clear();
   }
+}
+
+function formatKey(object: string, value: unknown): string {
+  return JSON.stringify([object, value]);
 }

@@ -86,6 +86,7 @@ export class RoutedUnit {
   report({ plan, withheld }: WriteDecision, observed: ObservedState): Condition[] {
     const { name } = this;
     this.pollWhileWaitingForCis(plan);
+    this.#restores.forgetSuperseded(plan.changes.filter(({ place }) => place === name));
 
     const planErrors = describePlanErrors(name, plan);
     const standbyDelay =
