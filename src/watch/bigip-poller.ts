@@ -18,7 +18,7 @@ import type { Condition } from './log.ts';
 import { POOLS_NOT_REQUESTED } from './pools/pool-cache.ts';
 import { PoolReader } from './pools/pool-reader.ts';
 import { attemptRead, type Reconciler, type RoundResult, type WatchSession } from './session.ts';
-import { RETRY_INTERVAL_MS, SAVE_INTERVAL_MS } from './timing.ts';
+import { RETRY_INTERVAL_MS, SAVE_INTERVAL_MS, UNAVAILABLE_POLL_INTERVAL_MS } from './timing.ts';
 
 const MAX_SINGLE_ROUTE_READS = 10;
 
@@ -36,6 +36,8 @@ export class BigipPoller implements Reconciler {
   /** The monotonic time at which the first poll ended. */
   firstPollAt = Number.POSITIVE_INFINITY;
   #pollIntervalMs: number;
+  /** The monotonic time at which a failed read is repeated, unless a regular poll comes first. */
+  #retryAt = Number.POSITIVE_INFINITY;
   #lastSaveAt = Number.NEGATIVE_INFINITY;
   /** The errors from the last attempt to save the BIG-IP's configuration. They are reported until the next attempt. */
   #saveConditions: readonly Condition[] = [];
@@ -133,7 +135,16 @@ export class BigipPoller implements Reconciler {
   }
 
   private getTimeUntilPollMs(): number {
-    return this.lastPollAt + this.#pollIntervalMs - this.session.clock.monotonicMs();
+    const dueAt = Math.min(this.lastPollAt + this.#pollIntervalMs, this.#retryAt);
+    return dueAt - this.session.clock.monotonicMs();
+  }
+
+  /** Returns the monotonic time at which to repeat a failed read. It is infinite if the read can wait for the next regular poll. */
+  private chooseRetryTime(error: DeviceError): number {
+    const { clock, service } = this.session;
+    return error.kind === 'starting'
+      ? clock.monotonicMs() + UNAVAILABLE_POLL_INTERVAL_MS
+      : service.loginHistory.getRetryTime(error);
   }
 
   private getTimeUntilSaveMs(): number {
@@ -174,6 +185,8 @@ export class BigipPoller implements Reconciler {
     this.lastReadAt = startedAt;
     const error = result.state === 'failed' ? result.why : null;
     const errorKind = error instanceof DeviceError ? error.kind : null;
+    this.#retryAt =
+      error instanceof DeviceError ? this.chooseRetryTime(error) : Number.POSITIVE_INFINITY;
     // After a TLS error, close the connection so that the next read reloads the CA file. After other
     // errors, keep the connection and its auth token, because a BIG-IP issues only a few tokens.
     if (errorKind === 'tls-untrusted') await provider.close();

@@ -38,13 +38,15 @@ export const FRESHNESS_MS = 2_000;
 export const READY_CONFIRMATION_MS = 60_000;
 /** Members that were up still count during an outage of this length, such as a restart of the BIG-IP's REST service. */
 export const OUTAGE_TOLERANCE_MS = 60_000;
-/** A read of the pools stays valid for at least this long, so that an alert keeps firing while writes and saves delay the next read. */
+/** A read of the pools or a diagnosis stays valid for at least this long, so that an alert keeps firing while the next one is late or fails. */
 export const MIN_RESULT_LIFETIME_MS = 180_000;
 /** Pods rarely restart for this long. A pool that stays down has probably been forgotten, and no longer suggests a wrong cluster. */
 export const FORGOTTEN_POOL_MS = 300_000;
 
 // Polling
 
+/** A BIG-IP whose REST service is starting or busy is polled again after this delay, so that its routes follow soon after it recovers. */
+export const UNAVAILABLE_POLL_INTERVAL_MS = 5_000;
 /** The pool members that hold back a change are polled this often, so that the change follows within seconds once they are down. */
 export const MEMBER_POLL_INTERVAL_MS = 4_000;
 /** The interval for polling pool members is at least this long for each polled pool, which limits the load on the BIG-IP. */
