@@ -177,7 +177,7 @@ export function describeStaleRoutes(
   };
 }
 
-/** Recommends `apply --confirm` if more than half of a BIG-IP's routes are stale, because `watch` never prunes that many. Otherwise returns null. */
+/** Recommends `apply --confirm` if more than half of a BIG-IP's routes are stale, because `watch` may not prune that many. Otherwise returns null. */
 export function suggestApplyIfMostRoutesAreStale(
   bigipNames: readonly string[],
   { risks }: Plan,
@@ -187,7 +187,7 @@ export function suggestApplyIfMostRoutesAreStale(
     ({ id, place }) => id === 'most-routes-deleted' && bigipNames.includes(place),
   );
   if (!areMostStale) return null;
-  return advise`watch does not delete more than half of the routes. If the nodes were removed permanently, run ${citeApplyWithConfirmFlag(site)}.`;
+  return advise`More than half of the routes are stale, so --prune-after deletes a route only if watch saw its node leave and no pool member is behind it. If the nodes were removed permanently, run ${citeApplyWithConfirmFlag(site)}.`;
 }
 
 function citeApplyWithConfirmFlag({ name }: Site) {

@@ -28,6 +28,8 @@ type SubnetFactKind =
   | 'new-on-routed-bigip'
   /** The subnet appeared in an event, had no members when the pools were last readable, and only the default route can cover it. */
   | 'new-and-unused'
+  /** An event has shown the subnet's node leaving. The route still leads to that node, and no pool member is in the subnet. */
+  | 'left-without-members'
   /** A wider route covers the subnet, and another subnet under that route has both pool members and the site's route. */
   | 'beside-routed-subnet';
 

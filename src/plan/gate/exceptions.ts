@@ -27,6 +27,8 @@ const UNATTENDED_EXCEPTIONS: readonly Exception[] = [
   { risks: ['wider-route-unmonitored'], requires: 'new-or-routed-earlier' },
   // A node that joins while `watch` restarts does not look new. Its neighbours show that the user has accepted direct routes.
   { risks: ['wider-route-unmonitored'], requires: 'beside-routed-subnet' },
+  // An autoscaler may remove most nodes. Without this exception, their stale routes would stop all pruning for good.
+  { risks: ['most-routes-deleted', 'most-fdb-records-deleted'], requires: 'left-without-members' },
   // Members stay up for a moment after their route was deleted.
   { risks: ['unknown-path-in-use'], requires: 'routed-earlier' },
   // If all earlier nodes have the site's routes, a new node does not wait until all pools have been read.

@@ -9,6 +9,7 @@ import { isRiskCoveredBy, type Risk } from '../../model/risk.ts';
 import { getObservedDevice, isStateUnknown, type ObservedState } from '../../model/state.ts';
 import { listObservedHaPeers } from '../../plan/bigip/ha-pair.ts';
 import { findNetworksWithPoolMembers } from '../../plan/bigip/routes/route-steps.ts';
+import type { SubnetFact } from '../../plan/gate/approval.ts';
 import {
   type ApprovedChanges,
   decideWrites,
@@ -16,7 +17,9 @@ import {
   type WriteDecision,
 } from '../../plan/gate/gate.ts';
 import type { Site } from '../../site/site.ts';
+import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
 import { mayCarryTraffic } from '../../traffic/member-state.ts';
+import { Resolver } from '../../traffic/resolver.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { planBigips } from './route-decision.ts';
 import { listRoutesOfDepartedNodes } from './stale-routes.ts';
@@ -44,7 +47,7 @@ export interface PruneDecision {
   readonly objections: readonly PruneObjection[];
 }
 
-/** Selects the stale objects to delete from the BIG-IPs of one HA group. It never selects more than `apply --yes` would delete. */
+/** Selects the stale objects to delete from the BIG-IPs of one HA group. */
 export function decidePruning(bigipNames: readonly string[], input: PruneInput): PruneDecision {
   const { site, observed } = input;
   const applyPlan = planBigips(bigipNames, site, observed);
@@ -66,6 +69,7 @@ export function decidePruning(bigipNames: readonly string[], input: PruneInput):
   );
   const decision = decideWrites({ ...applyPlan, risks }, observed, {
     level: 'unattended',
+    facts: bigipNames.flatMap((name) => listDeparturesWithoutMembers(name, input)),
     subnetsToPrune,
   });
   const objections = bigipNames.flatMap((name) => explainRetainedRoutes(name, decision, input));
@@ -80,6 +84,29 @@ function listRoutesDueForPruning(bigipName: string, { site, observed, dueSubnets
   return listRoutesOfDepartedNodes(bigipName, site, observed).filter((route) =>
     dueSubnets.has(getRouteSubnet(route)),
   );
+}
+
+/**
+ * Finds the routes that are stale because the cluster has shrunk. A full list of the nodes cannot show that, because it may come from
+ * another cluster. Even a member that is down counts, because its pod may be restarting on a node that was deleted by mistake.
+ */
+function listDeparturesWithoutMembers(place: string, input: PruneInput): SubnetFact[] {
+  const { site, observed } = input;
+  const bigip = site.bigips.find(({ name }) => name === place);
+  const device = getObservedDevice(observed, place);
+  if (!bigip || !device || explainHiddenPools(bigip, device, site, observed) !== null) return [];
+
+  const routes = listRoutesDueForPruning(place, input);
+  const networks = new Set(routes.map(({ network }) => network));
+  const networksWithMembers = findNetworksWithPoolMembers(device.members, networks);
+  const resolver = new Resolver(device);
+  const leadsToDepartedNode = (route: StaticRoute) => {
+    const formerAddresses = observed.leaseEvents?.formerAddresses.get(getRouteSubnet(route));
+    return formerAddresses?.has(resolver.identifyNode(route));
+  };
+  return routes
+    .filter((route) => leadsToDepartedNode(route) && !networksWithMembers.has(route.network))
+    .map((route) => ({ kind: 'left-without-members', place, subnet: getRouteSubnet(route) }));
 }
 
 function describeReadFailure(

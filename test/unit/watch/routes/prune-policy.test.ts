@@ -155,6 +155,44 @@ describe('pruning static routes', () => {
   });
 });
 
+describe('pruning after most nodes have left', () => {
+  const subnets = ['10.244.24.0/24'];
+  const observeDeparture = (device: DeviceState, formerAddress = '10.1.10.24'): ObservedState => ({
+    ...observe([21], device),
+    leaseEvents: {
+      formerAddresses: new Map(subnets.map((subnet) => [subnet, new Set([formerAddress])])),
+      newSubnets: new Set(),
+    },
+  });
+
+  it('deletes only the route whose node left in an event', () => {
+    const due = { subnets: ['10.244.23.0/24', ...subnets] };
+    expect(decide(observeDeparture(ROUTED_DEVICE), due)).toEqual({
+      changes: [DELETE_24],
+      objection: expect.stringContaining('3 of its 4 routes'),
+    });
+  });
+
+  it('keeps a route that did not lead to the node that left', () => {
+    expect(decide(observeDeparture(ROUTED_DEVICE, '10.1.10.99')).changes).toEqual([]);
+  });
+
+  it.each(['up', 'down', null] as const)('keeps a route if a monitor reports %s', (monitored) => {
+    expect(decide(observeDeparture(withMember(monitored))).changes).toEqual([]);
+  });
+
+  it('keeps the route if the account may not see the pools of this cluster', () => {
+    const partitionAccess = { isLimited: true, partitions: ['Common'] };
+    expect(decide(observeDeparture({ ...ROUTED_DEVICE, partitionAccess })).changes).toEqual([]);
+  });
+
+  it('keeps the route while the pools are unreadable', () => {
+    const bigip = read({ device: ROUTED_DEVICE, unsaved: null, poolsUnknownBecause: 'Denied.' });
+    const bigips = new Map([['bigip-1', bigip]]);
+    expect(decide({ ...observeDeparture(ROUTED_DEVICE), bigips }).changes).toEqual([]);
+  });
+});
+
 describe('pruning on an HA pair', () => {
   const peer = { ...ROUTED_BIGIP, name: 'bigip-2', publicIP: '10.1.10.246' };
   const site = buildSite({ bigips: [ROUTED_BIGIP, peer] });
