@@ -63,6 +63,8 @@ class Network {
       const response = await this.#toResponse(await rejectOnAbort(exchange, signal), signal);
       // A BIG-IP responds with 404 or 409 if an object is missing or already exists.
       isAnswered = [200, 404, 409].includes(response.statusCode);
+      if (unit && request.path.endsWith('/authn/login'))
+        this.actor.recordLogin(unit, response.statusCode);
       return response;
     } finally {
       this.actor.endRequest();

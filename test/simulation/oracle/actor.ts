@@ -62,6 +62,8 @@ export class Actor {
   readonly rolesRead = new Map<Unit, string>();
   /** The time until which each unit counted as unreadable. It is infinite from a failed read until a later read is complete. */
   readonly unreadableUntil = new Map<Unit, number>();
+  /** For each unit, whether it accepted or refused each login of this actor, oldest first. */
+  readonly #logins = new Map<Unit, readonly ('accepted' | 'refused')[]>();
   /** The times at which the latest successful requests to each unit were sent. */
   readonly #requestTimes = new Map<Unit, number[]>();
   /** The latest period in which each unit had requests of this actor without a pause, and the end of its latest long one. */
@@ -120,6 +122,22 @@ export class Actor {
     const isLongNow =
       period.pending > 0 && this.clock.monotonicMs() - period.since >= PEER_PATIENCE_MS;
     return isLongNow || period.longUntil >= time;
+  }
+
+  recordLogin(unit: Unit, statusCode: number): void {
+    if (statusCode !== 200 && statusCode !== 401) return;
+    const result = statusCode === 200 ? 'accepted' : 'refused';
+    this.#logins.set(unit, [...(this.#logins.get(unit) ?? []), result]);
+  }
+
+  /** Returns whether a unit has refused the first login, or the last two. It would do the same if the password were wrong. */
+  seemsToHaveWrongPassword(unit: Unit): boolean {
+    return (
+      this.#logins
+        .get(unit)
+        ?.slice(-2)
+        .every((result) => result === 'refused') ?? false
+    );
   }
 
   beginUnitRequest(unit: Unit): void {

@@ -22,6 +22,8 @@ import type { ExemptionConditions, ExemptionLog } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
 import { leadsToUnreadyHolder } from './healing.ts';
 import { servesOtherCluster } from './lookalikes.ts';
+import { hasRivalClient } from './rival-client.ts';
+import { isPlainScaleDown } from './scale-down.ts';
 
 export const PRUNE_AFTER_MS = 20_000;
 
@@ -150,20 +152,29 @@ export class ConvergenceCheck {
     return this.exemptions.grant('convergence/pruning-withheld');
   }
 
-  /** Returns whether a stale subnet has no member that may be in use, and is the only thing that is wrong on any unit. */
+  /** Returns whether a stale subnet has no member that may be in use, and no unit gives a reason to doubt that its node is gone. */
   #isPlainlyUnused(subnet: string): boolean {
     const { world } = this;
-    const isUnusedOn = ({ entries, monitors }: Unit) =>
-      compareRoutes(entries, this.#records, subnet).confirmed.length > 0 &&
+    const hasOnlyStaleRoutes = ({ entries }: Unit) =>
       world.cluster.subnets.every(
         (other) =>
           !needsApply(world, entries, other) &&
           compareRoutes(entries, this.#records, other).contradicted.every(
-            (stale) => stale === subnet,
+            (contradicted) => !findLease(this.#records, contradicted),
           ),
-      ) &&
+      );
+    const isDepartureCredible = (unit: Unit) => {
+      const { confirmed, contradicted } = compareRoutes(unit.entries, this.#records, subnet);
+      if (confirmed.length === 0) return false;
+      return (
+        confirmed.length >= contradicted.length || isPlainScaleDown(world, this.watch, unit, subnet)
+      );
+    };
+    const isUnusedOn = (unit: Unit) =>
+      hasOnlyStaleRoutes(unit) &&
+      isDepartureCredible(unit) &&
       listPodAddresses(subnet).every(
-        (pod) => (monitors.members.get(pod)?.state ?? 'down') === 'down',
+        (pod) => (unit.monitors.members.get(pod)?.state ?? 'down') === 'down',
       );
     if (hasUnmonitoredForeignServer(world, [subnet])) return false;
     return world.options.units !== 'undeclared-peer' && world.units.every(isUnusedOn);
@@ -216,7 +227,10 @@ export class ConvergenceCheck {
     if (mayLackLease || leaseSource.records?.length === 0)
       return this.exemptions.grant('readiness/missing-lease');
 
-    const problem = problems.find(({ message }) => !message.startsWith('Another client'));
+    const hasRival = units.some((unit) => hasRivalClient(unit, this.watch));
+    const problem = problems.find(
+      ({ message }) => !hasRival || !message.startsWith('Another client'),
+    );
     return problem
       ? `watch is not ready, although all pods are reachable: ${problem.message}`
       : this.exemptions.grant('readiness/another-client');

@@ -10,6 +10,8 @@ export const EXEMPTIONS = {
   'loss/remove': 'The user disconnected this BIG-IP, and the pod was no working member.',
   'loss/move-between-ready-nodes': 'A false move between Ready Nodes lasted for a minute.',
   'loss/plausible-leases': 'A few wrong or missing leases look like nodes that moved or left.',
+  'loss/deleted-nodes':
+    'Nodes that are deleted while watch runs, and have no pool member, look like a cluster that shrinks.',
   'loss/no-member-at-stake': 'The leases were plainly wrong, but no member was seen to be in use.',
   'loss/twin':
     "Another cluster had a member's address and port, or a dead node's address, and no ID told it apart.",
@@ -75,7 +77,10 @@ export const EXEMPTIONS = {
   'healing/new-cluster-id': 'A cluster with a new ID and new nodes looks like a twin.',
   'healing/forgotten-pool':
     "For a while, a forgotten pool looks like another cluster's restarting pods.",
-  'healing/next-poll': 'Only the next poll reveals that a BIG-IP has changed or returned.',
+  'healing/wrong-password':
+    'The BIG-IP refused the first login or two in a row, so another could lock the account.',
+  'healing/next-poll':
+    'Only the next poll reveals that a BIG-IP has changed, or has recovered from a fault other than HTTP 503.',
 
   // `watch` left something undone.
   'convergence/needs-apply':
@@ -92,15 +97,17 @@ export const EXEMPTIONS = {
   'convergence/other-path': 'The route is reported as withheld, and a member may use another path.',
   'convergence/withheld-join':
     "A new node's route is reported as withheld on a BIG-IP with drift or another path.",
+  'convergence/wrong-password':
+    'watch is not ready, because a BIG-IP refused the first login or two in a row.',
   'convergence/no-backup': 'Pruning and restoring a lease need a backup, which cannot be written.',
   'convergence/pruning-without-leases':
     'An empty or unreadable store is no reason to delete routes.',
   'convergence/pruning-withheld':
-    'The stale route is reported as withheld, and may be in use or is not the only drift.',
+    'The stale route is reported as withheld, and may be in use, or the other routes put the leases in doubt.',
   'convergence/contested-lease': "Another client keeps deleting a BIG-IP's lease.",
   'readiness/missing-lease': "The store is empty, or a BIG-IP's lease cannot be restored.",
   'readiness/another-client':
-    'All pods are reachable, but watch reports a conflict with another client.',
+    'All pods are reachable, but another client has repeatedly changed an entry that watch then corrected.',
 
   // A reboot would lose a write.
   'durability/state-lost':

@@ -63,6 +63,7 @@ function isLostWithoutExcuse(
   const isExempt = watch.exemptions.grantFirst({
     'healing/wrong-cluster': world.leaseSource.view.source === 'other-cluster',
     'healing/wrong-leases': !areLeasesRight(world),
+    'healing/wrong-password': watch.seemsToHaveWrongPassword(unit),
     'healing/needs-apply': needsApply(world, unit.entries, subnet),
     'healing/foreign-server': competesWithForeignServer(world, subnet),
     'healing/other-cluster-served': servesOtherCluster(world, unit, subnet),

@@ -129,6 +129,10 @@ export class Oracle {
   }
 
   checkConvergence(watch: Actor): void {
+    if (this.#isStoppedByPassword(watch)) {
+      watch.exemptions.grant('convergence/wrong-password');
+      return;
+    }
     this.report('convergence', this.#createConvergenceCheck(watch).findProblem());
     this.report('convergence', checkDurability(watch, this.#writes, this.#stateLostAt));
   }
@@ -145,11 +149,20 @@ export class Oracle {
 
   /** Checks that a subnet has its route on a unit, now that the reaction limit has passed since its cause. */
   checkReaction(watch: Actor, { unit, subnet, cause, mayBeWithheld }: ExpectedReaction): void {
+    if (watch.seemsToHaveWrongPassword(unit)) return;
     const check = this.#createConvergenceCheck(watch);
     const problem = check.checkSubnet(unit, subnet, { 'convergence/withheld-join': mayBeWithheld });
     this.report(
       'convergence',
       problem && `${REACTION_LIMIT_MS / 1000} s after ${cause}, ${problem}`,
+    );
+  }
+
+  /** Returns whether another login could lock the account, and `watch` reports that it is not ready. */
+  #isStoppedByPassword(watch: Actor): boolean {
+    return (
+      this.world.units.some((unit) => watch.seemsToHaveWrongPassword(unit)) &&
+      watch.conditions.some(({ isHarmless }) => !isHarmless)
     );
   }
 

@@ -23,6 +23,7 @@ import type { World } from '../world/world.ts';
 import type { EntryWrite } from './actor.ts';
 import { compareRoutes, findLease, listSiteRoutes, type Records } from './drift.ts';
 import { isTwin } from './lookalikes.ts';
+import { looksLikeScaleDown } from './scale-down.ts';
 import { isWiderRouteBypassed } from './wider-routes.ts';
 import { getEntriesAt, getLeaseWindowStart, WATCH_LAG_MS, wasChangedByOthers } from './windows.ts';
 
@@ -156,6 +157,8 @@ function findWrongLeaseEvidence(
     return exemptions.grant(
       isWrongCluster ? 'loss/wrong-cluster-plausible' : 'loss/plausible-leases',
     );
+  if (isStale && looksLikeScaleDown(loss.world, loss.write.actor, loss.write.unit, loss.subnet))
+    return exemptions.grant('loss/deleted-nodes');
   // Deleting and rolling back heal nothing, so they must spare even pods that are in no pool.
   if (isStale || loss.write.actor.name === 'restore') return 'the leases were plainly wrong';
   if (misleadingViews.every((view) => endangersMember(loss, view)))

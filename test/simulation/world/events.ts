@@ -198,9 +198,11 @@ function applyUnitEvent(
       // A unit that responds with 503 is not away, so healing may not wait for the next poll.
       unit.restartRestService(world.beginFault(event.seconds));
       break;
-    case 'requests-fail':
-      unit.failRequests(event, world.beginFault(REQUEST_FAULT_SECONDS, unit));
+    case 'requests-fail': {
+      const absentUnit = event.failure === 'busy' ? undefined : unit;
+      unit.failRequests(event, world.beginFault(REQUEST_FAULT_SECONDS, absentUnit));
       break;
+    }
     case 'route-is-edited':
       editRoute(world, unit, pickItem(world.cluster.subnets, event.subnet), event.edit);
   }
