@@ -7,8 +7,8 @@ for (const event of ['SIGINT', 'SIGTERM', 'SIGHUP', 'disconnect']) {
 }
 
 const { generateHistory, runHistory } = await importSimulation();
-process.on('message', async ({ seed, situations }) => {
-  const { violation, exemptions } = await runHistory(generateHistory(seed, situations));
+process.on('message', async ({ seed }) => {
+  const { violation, exemptions } = await runHistory(generateHistory(seed));
   process.send({ violation, exemptions });
 });
 process.send('ready');

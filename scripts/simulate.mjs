@@ -10,11 +10,8 @@ const PROGRESS_INTERVAL = 1_000;
 const MAX_SERIAL_RUNS = 500;
 /** A history creates many short-lived objects, so a larger young generation saves garbage collections. */
 const WORKER_NODE_OPTIONS = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
-const SITUATION_FLAG = '--situations=';
 
-const args = process.argv.slice(2);
-const situationFlag = args.find((arg) => arg.startsWith(SITUATION_FLAG));
-const numbers = args.filter((arg) => arg !== situationFlag).map(Number);
+const numbers = process.argv.slice(2).map(Number);
 const [runs = 1_000, firstSeed = Date.now() % 1e9, ...extra] = numbers;
 if (
   !Number.isSafeInteger(runs) ||
@@ -22,7 +19,7 @@ if (
   !Number.isSafeInteger(firstSeed) ||
   extra.length > 0
 ) {
-  console.error('Usage: npm run simulate -- [RUNS [SEED]] [--situations=all|NAME,...]');
+  console.error('Usage: npm run simulate -- [RUNS [SEED]]');
   process.exit(64);
 }
 
@@ -31,17 +28,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
   process.on(signal, () => process.exit(128 + constants.signals[signal]));
 }
 
-const { EXEMPTIONS, SITUATION_NAMES, explainFailure } = await importSimulation();
-const selection = situationFlag?.slice(SITUATION_FLAG.length);
-const situations = selection === 'all' ? SITUATION_NAMES : selection?.split(',');
-const unknownName = situations?.find((name) => !SITUATION_NAMES.includes(name));
-if (unknownName !== undefined) {
-  console.error(
-    `Unknown situation "${unknownName}". Use "all", or any of: ${SITUATION_NAMES.join(', ')}`,
-  );
-  process.exit(64);
-}
-
+const { EXEMPTIONS, explainFailure } = await importSimulation();
 console.log(`Simulating the histories of seeds ${firstSeed} to ${firstSeed + runs - 1}.`);
 
 const failures = [];
@@ -71,7 +58,7 @@ async function runWorker() {
 
   while (nextSeed < firstSeed + runs) {
     seed = nextSeed++;
-    worker.send({ seed, situations });
+    worker.send({ seed });
     const [outcome] = await once(worker, 'message');
     recordOutcome(seed, outcome);
   }
@@ -105,7 +92,6 @@ function printExemptions() {
 
 async function explainFirstFailure() {
   const [{ seed, invariant }] = failures.toSorted((a, b) => a.seed - b.seed);
-  console.error(`\n${await explainFailure(seed, invariant, situations)}`);
-  const repeatArgs = situationFlag ? `1 ${seed} ${situationFlag}` : `1 ${seed}`;
-  console.error(`\nTo repeat this history, run: npm run simulate -- ${repeatArgs}`);
+  console.error(`\n${await explainFailure(seed, invariant)}`);
+  console.error(`\nTo repeat this history, run: npm run simulate -- 1 ${seed}`);
 }

@@ -1,17 +1,14 @@
 /** Turns seeds into histories, and shrinks a history that fails. */
 import fc from 'fast-check';
 import { formatHistory } from './histories/format.ts';
-import { generateHistories } from './histories/generate.ts';
+import { anyHistory } from './histories/generate.ts';
 import type { History } from './histories/history.ts';
-import { DEFAULT_SITUATIONS, type SituationName } from './histories/situations.ts';
 import type { Invariant } from './oracle/violation.ts';
 import { type Outcome, runHistory } from './run-history.ts';
 
 export { diagnoseSetup } from './doctor/diagnose-setup.ts';
 export { generateSetup } from './doctor/setups.ts';
 export { EXAMPLES } from './histories/examples/index.ts';
-export { KNOWN_FAULTS } from './histories/examples/known-faults.ts';
-export { SITUATION_NAMES } from './histories/situations.ts';
 export { EXEMPTIONS } from './oracle/exemptions.ts';
 export { runHistory };
 
@@ -20,29 +17,19 @@ function selectHistory(seed: number) {
   return { seed, numRuns: 1, unbiased: true };
 }
 
-export function generateHistory(
-  seed: number,
-  situations: readonly SituationName[] = DEFAULT_SITUATIONS,
-): History {
-  const [history] = fc.sample(generateHistories(situations), selectHistory(seed));
+export function generateHistory(seed: number): History {
+  const [history] = fc.sample(anyHistory, selectHistory(seed));
   if (history === undefined) throw new Error(`Seed ${seed} generated no history.`);
   return history;
 }
 
 /** Shrinks the history of a seed to a short one that violates the same invariant, and describes it. */
-export async function explainFailure(
-  seed: number,
-  invariant: Invariant,
-  situations: readonly SituationName[] = DEFAULT_SITUATIONS,
-): Promise<string> {
+export async function explainFailure(seed: number, invariant: Invariant): Promise<string> {
   const violates = async (history: History) =>
     (await runHistory(history)).violation?.invariant === invariant;
-  const property = fc.asyncProperty(
-    generateHistories(situations),
-    async (history) => !(await violates(history)),
-  );
+  const property = fc.asyncProperty(anyHistory, async (history) => !(await violates(history)));
   const { counterexample } = await fc.check(property, selectHistory(seed));
-  let history = counterexample?.[0] ?? generateHistory(seed, situations);
+  let history = counterexample?.[0] ?? generateHistory(seed);
 
   // fast-check does not remove the steps that outline a mishap.
   for (const step of history.steps.toReversed()) {

@@ -2,15 +2,8 @@ import { build } from 'esbuild';
 import { describe, expect, test } from 'vitest';
 import { importSimulation } from '../../scripts/import-simulation.mjs';
 
-const {
-  EXAMPLES,
-  KNOWN_FAULTS,
-  SITUATION_NAMES,
-  explainFailure,
-  formatOutcome,
-  generateHistory,
-  runHistory,
-} = await importSimulation();
+const { EXAMPLES, explainFailure, formatOutcome, generateHistory, runHistory } =
+  await importSimulation();
 
 const SEED_COUNT = 200;
 const SEEDS_PER_TEST = 10;
@@ -32,22 +25,9 @@ describe('named histories', () => {
   });
 });
 
-describe('known faults', () => {
-  test.each(Object.entries(KNOWN_FAULTS))(
-    'not yet true: %s',
-    async (_title, { history, violation }) => {
-      const outcome = await runHistory(history);
-      const report = formatOutcome(history, outcome);
-      expect(outcome.violation, report).toEqual(violation);
-      expect(outcome.missedTriggers, report).toEqual([]);
-    },
-  );
-});
-
 describe('situations', () => {
   const seeds = Array.from({ length: SEED_COUNT }, (_, index) => 1 + index);
-  const withAll = JSON.stringify(seeds.map((seed) => generateHistory(seed, SITUATION_NAMES)));
-  const withNone = JSON.stringify(seeds.map((seed) => generateHistory(seed, [])));
+  const histories = JSON.stringify(seeds.map((seed) => generateHistory(seed)));
 
   test.each([
     'sharedPodIps',
@@ -56,9 +36,8 @@ describe('situations', () => {
     'pool-list-is-slow',
     'logins-are-refused',
     'rest-service-restarts',
-  ])('random histories contain %s only if the situations are mixed in', (optionOrEvent) => {
-    expect(withAll.includes(optionOrEvent)).toBe(true);
-    expect(withNone.includes(optionOrEvent)).toBe(false);
+  ])('random histories contain %s', (optionOrEvent) => {
+    expect(histories.includes(optionOrEvent)).toBe(true);
   });
 });
 

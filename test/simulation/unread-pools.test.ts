@@ -51,6 +51,12 @@ describe('subnets without a route at startup', () => {
     expect(secondsUntil(WRITE)).toBe(NEVER);
   });
 
+  it('leave BGP only with a warning if the pools stay unreadable', async () => {
+    const secondsUntil = await run(history(BGP, [1, failPools('busy')], [0, watch]));
+    expect(secondsUntil(WRITE)).toBeGreaterThan(27);
+    expect(secondsUntil(UNCHECKED)).toBeLessThan(31);
+  });
+
   it('get their routes as soon as a slow read shows no other path', async () => {
     const secondsUntil = await run(history(UNROUTED, [1, slowPools(10)], [0, watch]));
     expect(secondsUntil(WRITE)).toBeLessThan(11);

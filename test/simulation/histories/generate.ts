@@ -5,7 +5,7 @@ import { MISHAPS, type Mishap } from './mishaps.ts';
 import { NODE_MISHAPS } from './node-mishaps.ts';
 import { anyCommand, anyDelay, anyEvent, anyTrigger, anyWatch } from './random-events.ts';
 import { SHARED_BIGIP_MISHAPS } from './shared-bigip-mishaps.ts';
-import { SITUATIONS, type Situation, type SituationName } from './situations.ts';
+import { SITUATIONS } from './situations.ts';
 
 const anyForeignServer: fc.Arbitrary<ForeignServerOptions> = fc.record({
   kind: fc.constantFrom('virtual-machine', 'virtual-machine', 'pod-of-other-cluster'),
@@ -137,18 +137,16 @@ const anyBasicHistory: fc.Arbitrary<History> = fc.oneof(
   { weight: 1, arbitrary: generateAnyMishap(Object.values(SHARED_BIGIP_MISHAPS)) },
 );
 
-/** A third of the histories outline one of the named situations, and can also contain the events of the other named ones. */
-export function generateHistories(names: readonly SituationName[]): fc.Arbitrary<History> {
-  if (names.length === 0) return anyBasicHistory;
+const anySituationEvent = fc.oneof(
+  ...Object.values(SITUATIONS).map(({ typicalEvent }) => typicalEvent),
+);
 
-  const situations = names.map((name): Situation => SITUATIONS[name]);
-  const event = fc.oneof(...situations.map(({ typicalEvent }) => typicalEvent));
-  const anyUnrelatedStep = fc.oneof(
-    { weight: 4, arbitrary: anyStep },
-    { weight: 1, arbitrary: fc.record({ after: anyTrigger, event }) },
-  );
-  return fc.oneof(
-    { weight: 2, arbitrary: anyBasicHistory },
-    { weight: 1, arbitrary: generateAnyMishap(situations, anyUnrelatedStep) },
-  );
-}
+const anyStepInSituation: fc.Arbitrary<Step> = fc.oneof(
+  { weight: 4, arbitrary: anyStep },
+  { weight: 1, arbitrary: fc.record({ after: anyTrigger, event: anySituationEvent }) },
+);
+
+export const anyHistory: fc.Arbitrary<History> = fc.oneof(
+  { weight: 2, arbitrary: anyBasicHistory },
+  { weight: 1, arbitrary: generateAnyMishap(Object.values(SITUATIONS), anyStepInSituation) },
+);

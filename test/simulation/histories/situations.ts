@@ -1,4 +1,4 @@
-/** A situation is a mishap that the generator mixes in by name, so that it can be simulated before flannel-bigip handles it. */
+/** A situation is a mishap with an event of its own, which the generator also mixes into the other situations. */
 import fc from 'fast-check';
 import type { SiteOptions } from './history.ts';
 import { AT_ONCE, anyApply, anyMove, anyWriter, LATER, type Mishap, SOON } from './mishaps.ts';
@@ -13,12 +13,10 @@ import {
   type RandomEvent,
 } from './random-events.ts';
 
-export interface Situation extends Mishap {
+interface Situation extends Mishap {
   /** This event also occurs at random moments, in this situation and in the others. */
   readonly typicalEvent: RandomEvent;
 }
-
-export type SituationName = keyof typeof SITUATIONS;
 
 const anyRejoin: RandomEvent = fc.record({
   type: oneOf('node-rejoins'),
@@ -64,7 +62,7 @@ const anySiteWithOtherPath = fc.record({
 function outlineWrongCluster(otherCluster: fc.Arbitrary<SiteOptions['otherCluster']>): Situation {
   return {
     typicalEvent: anyOtherCluster,
-    site: workingSite({ otherCluster }),
+    site: workingSite({ otherCluster, hasClusterId: fc.boolean() }),
     steps: [
       [SOON, anyWatch],
       [anyDelay, anyOtherCluster],
@@ -124,8 +122,3 @@ export const SITUATIONS = {
   'refused-login': outlineChangeDuring(anyLoginRefusal),
   'rest-restart': outlineChangeDuring(anyRestRestart),
 } satisfies Record<string, Situation>;
-
-export const SITUATION_NAMES = Object.keys(SITUATIONS) as readonly SituationName[];
-
-/** The tests and `npm run simulate` mix in these situations by default. Changing the list changes the histories of the seeds. */
-export const DEFAULT_SITUATIONS: readonly SituationName[] = [];

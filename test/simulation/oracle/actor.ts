@@ -64,6 +64,8 @@ export class Actor {
   readonly unreadableUntil = new Map<Unit, number>();
   /** For each unit, whether it accepted or refused each login of this actor, oldest first. */
   readonly #logins = new Map<Unit, readonly ('accepted' | 'refused')[]>();
+  /** The units that have listed their pools to this actor at least once. */
+  readonly unitsWithListedPools = new Set<Unit>();
   /** The times at which the latest successful requests to each unit were sent. */
   readonly #requestTimes = new Map<Unit, number[]>();
   /** The latest period in which each unit had requests of this actor without a pause, and the end of its latest long one. */
@@ -160,6 +162,7 @@ export class Actor {
       if (period.until - period.since >= PEER_PATIENCE_MS) period.longUntil = period.until;
     }
 
+    if (isAnswered && request.path.endsWith('/ltm/pool')) this.unitsWithListedPools.add(unit);
     if (!isAnswered) {
       if (!isConfigurationWrite(request)) this.unreadableUntil.set(unit, Number.POSITIVE_INFINITY);
     } else if (request.path === LAST_PATH_OF_A_READ) {

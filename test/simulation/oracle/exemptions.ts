@@ -24,6 +24,8 @@ export const EXEMPTIONS = {
   'wider-route/race': 'Another client changed the BIG-IP after it was read.',
   'wider-route/unlisted-bgp':
     'A member behind an unlisted BGP route looks like one whose route was just deleted.',
+  'wider-route/pools-never-listed':
+    'While a BIG-IP never lists its pools, an unlisted BGP route looks like an outage.',
   'wider-route/no-working-member':
     'The pod was in no pool, was down, or had just changed its state.',
   'wider-route/unmonitored-bgp': 'Only a monitor shows whether BGP has a route to a pod.',

@@ -30,6 +30,9 @@ import { getEntriesAt, getLeaseWindowStart, WATCH_LAG_MS, wasChangedByOthers } f
 /** `watch` follows a move that it learned from a list once both Nodes have been Ready for this long. */
 const READY_PERIOD_MS = 60_000;
 
+/** In a random history, a pool list that is merely slow has arrived after this time. */
+const SLOWEST_POOL_LIST_MS = 25_000;
+
 /** A pod that a write cuts off, or takes off a wider route that works. */
 interface Loss {
   readonly world: World;
@@ -256,6 +259,8 @@ function findWiderRouteEvidence(loss: Loss): string | null {
     return actor.exemptions.grant('wider-route/race');
   if (world.options.widerRoute === 'unlisted-bgp' && resemblesDeletedRoute(loss))
     return actor.exemptions.grant('wider-route/unlisted-bgp');
+  if (world.options.widerRoute === 'unlisted-bgp' && hasWaitedForPoolsInVain(write))
+    return actor.exemptions.grant('wider-route/pools-never-listed');
   if (memberState === 'up') return 'its member was up behind a wider route';
 
   const isExempt = actor.exemptions.grantFirst({
@@ -281,6 +286,11 @@ function resemblesDeletedRoute({ world, write }: Loss): boolean {
       listPodAddresses(match).some((pod) => unit.monitors.members.has(pod)),
     );
   return world.units.some(({ revisions }) => revisions.some(routesMember));
+}
+
+function hasWaitedForPoolsInVain({ actor, unit, at }: EntryWrite): boolean {
+  const hasWaited = at - actor.startedAt > SLOWEST_POOL_LIST_MS;
+  return actor.isWatch && hasWaited && !actor.unitsWithListedPools.has(unit);
 }
 
 /** Exception for `watch`: a subnet that appeared after its first read, or that had the site's route earlier, gets a route. */
