@@ -1,9 +1,12 @@
 import { defineConfig } from 'vitest/config';
+import { QUICK_INTEGRATION_TESTS } from './test/support/vitest/quick-tests.ts';
 import { SlowFirstSequencer } from './test/support/vitest/slow-first-sequencer.ts';
 
-export default defineConfig({
+const QUICK_TESTS = ['test/unit/**/*.test.ts', ...QUICK_INTEGRATION_TESTS];
+
+export default defineConfig(({ mode }) => ({
   test: {
-    include: ['test/**/*.test.ts'],
+    include: mode === 'quick' ? QUICK_TESTS : ['test/**/*.test.ts'],
     globalSetup: ['test/support/vitest/global-setup.ts'],
     setupFiles: ['test/support/vitest/to-end-with.ts'],
     reporters: [
@@ -24,4 +27,4 @@ export default defineConfig({
     server: { deps: { external: [/\/dist\//] } },
     allowOnly: false,
   },
-});
+}));

@@ -1,5 +1,5 @@
 // Measures `doctor --bigip` with a real API server and the BIG-IP simulator, which responds without a delay. To run only this benchmark:
-//   npm run build && node scripts/bench.mjs doctor
+//   npm run build && node scripts/bench/bench.mjs doctor
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { createEnvironment } from './routed-site.mjs';

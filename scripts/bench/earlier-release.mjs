@@ -1,8 +1,8 @@
 // Builds an earlier release from the Git history, so that a benchmark can measure it in the same run as the working tree.
 import { existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
-import { root } from '../root.mjs';
-import { runProgram } from '../run-program.mjs';
+import { root } from '../lib/root.mjs';
+import { runProgram } from '../lib/run-program.mjs';
 
 const COMMITS_BY_VERSION = {
   '0.6.0': '18db3e0e94434ce44a2381d27dc12b428aa2999f',

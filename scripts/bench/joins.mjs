@@ -1,7 +1,7 @@
 // Measures the time from a new Node to its route, with `watch`, a real API server and the BIG-IP
 // simulator. Every request to the simulator is delayed, because on a real BIG-IP the number of
 // requests determines this time. To run only this benchmark, optionally with another built checkout:
-//   npm run build && node scripts/bench.mjs joins [CHECKOUT]
+//   npm run build && node scripts/bench/bench.mjs joins [CHECKOUT]
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

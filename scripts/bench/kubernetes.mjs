@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Etcd3 } from 'etcd3';
-import { importTypeScript } from '../bundle-typescript.mjs';
+import { importTypeScript } from '../lib/bundle-typescript.mjs';
 import { findFreePort, nodeIp, WRITES_PER_TRANSACTION } from './etcd.mjs';
 
 export const PODS_PER_SERVICE = 6;

@@ -1,5 +1,5 @@
 // Measures the CPU time of `doctor --bigip` for a cluster that it reads from a node list. To run only this benchmark:
-//   npm run build && node scripts/bench.mjs node-list
+//   npm run build && node scripts/bench/bench.mjs node-list
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,9 +1,9 @@
 // Measures the requests and bytes that an idle `watch` asks of a BIG-IP at the default interval. It
 // takes a few minutes. To run only this benchmark:
-//   npm run build && node scripts/bench.mjs polling
+//   npm run build && node scripts/bench/bench.mjs polling
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
-import { importTypeScript } from '../bundle-typescript.mjs';
+import { importTypeScript } from '../lib/bundle-typescript.mjs';
 import { addApplication, addRoute, createWaiter, getHostPart, startWatch } from './routed-site.mjs';
 
 export const CLUSTER_POOL_COUNT = 50;

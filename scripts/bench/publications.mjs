@@ -1,9 +1,9 @@
 // Measures what one VirtualServer for each pool adds to `doctor --bigip`. The baseline is the same cluster and BIG-IP, read by a user
 // who may not list VirtualServers. To run only this benchmark:
-//   npm run build && node scripts/bench.mjs publications
+//   npm run build && node scripts/bench/bench.mjs publications
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { importTypeScript } from '../bundle-typescript.mjs';
+import { importTypeScript } from '../lib/bundle-typescript.mjs';
 import {
   createPodEndpoint,
   defineCustomResource,

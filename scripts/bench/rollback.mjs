@@ -1,11 +1,11 @@
 // Measures how the time to roll back an adoption grows with the number of routes. To run only this benchmark:
-//   npm run build && node scripts/bench.mjs rollback
+//   npm run build && node scripts/bench/bench.mjs rollback
 // It times `restore --dry-run`, which reads the BIG-IP and plans every write. Timing the writes would measure the simulator.
 import { execFile } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { importTypeScript } from '../bundle-typescript.mjs';
+import { importTypeScript } from '../lib/bundle-typescript.mjs';
 
 const RUNS = 3;
 const DESCRIPTION = 'flannel-bigip bench';

@@ -1,7 +1,7 @@
 // Starts a cluster on a real API server, and a BIG-IP simulator that serves each of its Services.
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
-import { importTypeScript } from '../bundle-typescript.mjs';
+import { importTypeScript } from '../lib/bundle-typescript.mjs';
 import { nodeIp, startEtcd } from './etcd.mjs';
 import {
   createPodEndpoint,

@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Etcd3 } from 'etcd3';
-import { importTypeScript } from '../bundle-typescript.mjs';
-import { root } from '../root.mjs';
+import { importTypeScript } from '../lib/bundle-typescript.mjs';
+import { root } from '../lib/root.mjs';
 import { createLeaseEntry, nodeIp, nodeVtepMac } from './etcd.mjs';
 import { readCpuSeconds, readMegabytes } from './routed-site.mjs';
 

@@ -1,6 +1,6 @@
 import { cpSync } from 'node:fs';
 import path from 'node:path';
-import { root } from '../root.mjs';
+import { root } from '../lib/root.mjs';
 import { createCommandRunner, printComment } from './terminal.mjs';
 
 /** Runs the README's example, which adds a BIG-IP's lease to flannel's network in etcd. */

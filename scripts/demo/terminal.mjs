@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { styleText } from 'node:util';
-import { root } from '../root.mjs';
+import { root } from '../lib/root.mjs';
 
 const useColour = process.stdout.isTTY && !process.env.NO_COLOR;
 const paint = (style, text) => (useColour ? styleText(style, text) : text);

@@ -1,6 +1,6 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { root } from '../root.mjs';
+import { root } from '../lib/root.mjs';
 import { createCommandRunner, credentialsFor, printCommand, printComment } from './terminal.mjs';
 
 /** Creates the VXLAN tunnel on a simulated BIG-IP, and then the lease that has the tunnel's MAC address. */

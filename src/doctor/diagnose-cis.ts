@@ -1,6 +1,6 @@
 import { CIS_CHECKS, type Observations } from './check.ts';
-import { checkCisIsRunning } from './checks/cis-running.ts';
-import { checkPublications } from './checks/publications.ts';
+import { checkCisIsRunning } from './checks/cis/cis-running.ts';
+import { checkPublications } from './checks/cis/publications.ts';
 import { concludeDiagnosis, type Diagnosis, type DiagnosisOptions } from './diagnose.ts';
 import { Report } from './findings.ts';
 import { evaluateSite } from './site-model.ts';

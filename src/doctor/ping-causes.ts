@@ -5,8 +5,8 @@ import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { getObservedDevice } from '../model/state.ts';
 import type { BigIp } from '../site/site.ts';
 import type { Check, CheckId } from './check.ts';
-import { CHECK_ID_BY_RESOURCE_KIND } from './checks/drift.ts';
-import { describeFault } from './checks/reachability.ts';
+import { CHECK_ID_BY_RESOURCE_KIND } from './checks/bigip/drift.ts';
+import { describeFault } from './checks/routes/reachability.ts';
 import type { Diagnosis } from './diagnose.ts';
 import type { PingDestination } from './ping.ts';
 

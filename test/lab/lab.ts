@@ -32,7 +32,7 @@ export const BIGIP_LEASE_KEY = 'subnets/10.244.100.0-24';
  * A complete site in network namespaces: two nodes with one pod each, a BIG-IP's VTEP, a real etcd,
  * the BIG-IP simulator and a fake Kubernetes API server.
  *
- * scripts/lab.mjs starts the lab in its own namespaces, so everything disappears when it exits.
+ * scripts/test/lab.mjs starts the lab in its own namespaces, so everything disappears when it exits.
  */
 export class EtcdLab extends LabBase {
   readonly nodes: readonly [EtcdLabNode, EtcdLabNode];

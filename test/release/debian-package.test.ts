@@ -14,7 +14,7 @@ import { gunzipSync } from 'node:zlib';
 import { globSync } from 'tinyglobby';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { linksOf, readPage } from '../main/docs/markdown.ts';
+import { linksOf, readPage } from '../docs/markdown.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 
 const UNIT = 'flannel-bigip-watch.service';
@@ -146,7 +146,7 @@ describe('the Debian package', () => {
 
   it('sorts a prerelease version before its release', () => {
     const code = `
-      const { packageVersion } = await import('./scripts/package-texts.mjs');
+      const { packageVersion } = await import('./scripts/release/package-texts.mjs');
       console.log(packageVersion('1.0.0-rc.1'));`;
     const version = execFileSync('node', ['--input-type=module', '--eval', code], {
       encoding: 'utf8',

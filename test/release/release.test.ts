@@ -12,7 +12,7 @@ import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { linksOf, readPage } from '../main/docs/markdown.ts';
+import { linksOf, readPage } from '../docs/markdown.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { plantKubeconfigs } from '../support/stray-kubeconfigs.ts';
 
@@ -152,7 +152,9 @@ describe('a release built in another directory, with restrictive permissions and
   });
 
   it('is reproducible byte for byte', () => {
-    const scripts = ['build', 'package', 'release'].map((name) => `node scripts/${name}.mjs`);
+    const scripts = ['build/build', 'release/package', 'release/release'].map(
+      (name) => `node scripts/${name}.mjs`,
+    );
     const make = `umask 077; ${scripts.join(' && ')}`;
     execFileSync('sh', ['-c', make], { cwd: copy, env, stdio: 'pipe' });
     const listDifferingFiles = (expectedFolder: string, actualFolder: string) => {
@@ -179,7 +181,7 @@ describe('a release built in another directory, with restrictive permissions and
     ['a source tree that is not its own Git clone', '', 'set SOURCE_DATE_EPOCH to it'],
   ])('is refused with %s', (_, SOURCE_DATE_EPOCH, message) => {
     execFileSync('git', ['init', '--quiet'], { cwd: folder });
-    const { status, stderr } = spawnSync('node', ['scripts/release.mjs'], {
+    const { status, stderr } = spawnSync('node', ['scripts/release/release.mjs'], {
       cwd: copy,
       env: { ...env, SOURCE_DATE_EPOCH },
       encoding: 'utf8',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { importSimulation } from '../../scripts/import-simulation.mjs';
+import { importSimulation } from '../../scripts/test/import-simulation.mjs';
 import { testInBatches } from '../support/batches.ts';
 import type { SetupDiagnosis } from './doctor/diagnose-setup.ts';
 import type { Setup } from './doctor/setups.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { importSimulation } from '../../scripts/import-simulation.mjs';
+import { importSimulation } from '../../scripts/test/import-simulation.mjs';
 import { history, nodeJoins, watch } from './histories/examples/shorthand.ts';
 
 const { runHistory } = await importSimulation();

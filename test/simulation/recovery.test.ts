@@ -1,6 +1,6 @@
 /** These histories assert more than the invariants: how soon `watch` recovers, and what it must leave undone. */
 import { describe, expect, it } from 'vitest';
-import { importSimulation } from '../../scripts/import-simulation.mjs';
+import { importSimulation } from '../../scripts/test/import-simulation.mjs';
 import {
   apply,
   editRoute,

@@ -1,6 +1,6 @@
 import { build } from 'esbuild';
 import { describe, expect, test } from 'vitest';
-import { importSimulation } from '../../scripts/import-simulation.mjs';
+import { importSimulation } from '../../scripts/test/import-simulation.mjs';
 
 const { EXAMPLES, explainFailure, formatOutcome, generateHistory, runHistory } =
   await importSimulation();

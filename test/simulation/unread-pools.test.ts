@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { importSimulation } from '../../scripts/import-simulation.mjs';
+import { importSimulation } from '../../scripts/test/import-simulation.mjs';
 import { history, nodeJoins, rejectRequests, watch } from './histories/examples/shorthand.ts';
 import type { History, RequestFailure } from './histories/history.ts';
 

@@ -8,7 +8,7 @@ import {
 import { assignReservationsToNodes } from '../../init/reservation-owners.ts';
 import type { FileFinding } from '../../model/finding.ts';
 import type { Observations } from '../check.ts';
-import { findTakenBigipSubnets } from '../checks/taken-subnet.ts';
+import { findTakenBigipSubnets } from '../checks/etcd/taken-subnet.ts';
 
 /** Adapts a `range-includes-bigip` finding to the leases in etcd. Returns any other finding unchanged. */
 export function adaptRangeFindingToLeases(

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect } from 'vitest';
-import { callsIn } from '../../main/docs/command-lines.ts';
+import { callsIn } from '../../docs/command-lines.ts';
 import { runBuiltCli } from './built-cli.ts';
 import { temporaryFolder } from './process.ts';
 

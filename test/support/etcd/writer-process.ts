@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
-import { withBundle } from '../../../scripts/bundle-typescript.mjs';
+import { withBundle } from '../../../scripts/lib/bundle-typescript.mjs';
 import type { WriterJob } from './writer-script.ts';
 
 /** A process that writes to a file store. */

@@ -2,8 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { TestProject } from 'vitest/node';
-import { addCondaProgramsToPath } from '../../../scripts/conda-programs.mjs';
+import { addCondaProgramsToPath } from '../../../scripts/test/conda-programs.mjs';
 import { tuneChildEnvironment } from './child-environment.ts';
+import { QUICK_INTEGRATION_TESTS } from './quick-tests.ts';
 import { useRunFolder } from './run-folder.ts';
 
 /**
@@ -20,7 +21,9 @@ export default function setup(project: TestProject): void {
   const nonUnitFiles = files.filter((file) => !file.startsWith('unit'));
   if (nonUnitFiles.length === 0) return;
   addCondaProgramsToPath();
-  const checkArgs = ['scripts/test-setup.mjs', '--check', ...nonUnitFiles];
+  const isQuick = (file: string) => QUICK_INTEGRATION_TESTS.includes(`test/${file}`);
+  const selection = nonUnitFiles.map((file) => (isQuick(file) ? 'quick' : file));
+  const checkArgs = ['scripts/test/test-setup.mjs', '--check', ...selection];
   if (spawnSync(process.execPath, checkArgs, { stdio: 'inherit' }).status !== 0) process.exit(1);
   const changedSource = findSourceNewerThanBuild();
   if (changedSource === undefined) return;

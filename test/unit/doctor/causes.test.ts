@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { findFirstFailure } from '../../../src/doctor/check.ts';
 import type { CheckContext } from '../../../src/doctor/check-context.ts';
-import { checkPoolHealth } from '../../../src/doctor/checks/pools.ts';
-import { checkBigipToPods } from '../../../src/doctor/checks/probe-results.ts';
+import { checkPoolHealth } from '../../../src/doctor/checks/connectivity/pools.ts';
+import { checkBigipToPods } from '../../../src/doctor/checks/connectivity/probe-results.ts';
 import { BREAKS_ALL_PATHS } from '../../../src/doctor/findings.ts';
 import { getObservedLeases } from '../../../src/leases/leases.ts';
 import type { BigipPingResults } from '../../../src/model/state.ts';

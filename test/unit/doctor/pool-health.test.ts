@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CheckId } from '../../../src/doctor/check.ts';
-import { checkPoolHealth } from '../../../src/doctor/checks/pools.ts';
+import { checkPoolHealth } from '../../../src/doctor/checks/connectivity/pools.ts';
 import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
 import { BREAKS_ALL_PATHS, breaksPathsTo, type Impact } from '../../../src/doctor/findings.ts';
 import { listDisplaySections } from '../../../src/doctor/sections.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { checkStaticRouteSnat, checkTunnelSnat } from '../../../src/doctor/checks/snat.ts';
+import { checkStaticRouteSnat, checkTunnelSnat } from '../../../src/doctor/checks/bigip/snat.ts';
 import { diagnose } from '../../../src/doctor/diagnose.ts';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../src/model/bigip/objects.ts';

@@ -1,0 +1,429 @@
+// Measures the speed and memory use of flannel-bigip, and prints each result beside its limit.
+// Most times are ratios to a reference command that runs alternately with the measured one, so
+// that they do not depend on the speed of the machine.
+// With the name of a benchmark in `BENCHMARKS_BY_NAME` as its argument, only that benchmark runs.
+// None of them needs the executable. A second argument names another built checkout to measure.
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { root } from '../lib/root.mjs';
+import { addCondaProgramsToPath } from '../test/conda-programs.mjs';
+import { benchDoctor } from './doctor.mjs';
+import { buildEarlierRelease } from './earlier-release.mjs';
+import { KEY_PREFIX, startEtcd, writeLeases } from './etcd.mjs';
+import { benchJoins, benchNodeChanges, SIMULTANEOUS_JOINS, SUSTAINED_JOINS } from './joins.mjs';
+import { startKubernetes } from './kubernetes.mjs';
+import { benchNodeList } from './node-list.mjs';
+import { benchPolling, CLUSTER_POOL_COUNT } from './polling.mjs';
+import { benchPublications } from './publications.mjs';
+import { benchRollback } from './rollback.mjs';
+import { benchWatch } from './watch.mjs';
+
+const DEFAULT_RUNS = 11;
+const SMALL_LEASE_COUNT = 250;
+const NODE_COUNT = 5_000;
+const LEASE_COUNT = 20_000;
+const POD_COUNT = 150_000;
+const POOL_COUNT = 2_000;
+const SMALL_CLUSTER = { nodeCount: 50, poolCount: 20 };
+const DOCTOR_NODE_COUNT = 500;
+const CURRENT_BUILD = 'this build';
+const EXAMPLE_SITE_FILE = path.join(root, 'examples/site.yaml');
+const EMPTY_NODE_PROGRAM = ['node', '-e', '0'];
+const [selectedBenchmark, checkout = root] = process.argv.slice(2);
+const executable = path.join(root, 'dist/flannel-bigip');
+const npmBuild = ['node', path.resolve(checkout, 'bin/flannel-bigip.js')];
+
+const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-bench-'));
+// The simulators write certificates to TMPDIR. This way they are deleted with the folder.
+process.env.TMPDIR = folder;
+
+/** Runs a command once and returns its duration in milliseconds. */
+function timeCommand([command, ...args], expectedExitCodes = [0]) {
+  const startTime = performance.now();
+  const { status, stderr, error } = spawnSync(command, args, {
+    cwd: folder,
+    env: { ...process.env, ETCDCTL_API: '3' },
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  if (!expectedExitCodes.includes(status)) {
+    throw error ?? new Error(`${command} ${args.join(' ')}: ${stderr}`);
+  }
+  return performance.now() - startTime;
+}
+
+const median = (numbers) => numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)];
+
+function printResult(title, measured, limit) {
+  const bound = limit === undefined ? '' : `at most ${limit}`;
+  console.log(`${title.padEnd(40)}  ${measured.padEnd(44)}  ${bound}`.trimEnd());
+}
+
+/** Prints the median duration of `command` as a multiple of the median duration of `reference`. */
+function printDurationRatio(
+  title,
+  command,
+  { reference, limit, referenceName = reference.join(' '), runs = DEFAULT_RUNS },
+) {
+  // `diff` exits with status 2 when it finds changes.
+  const expectedExitCodes = [0, 2];
+  const durations = [];
+  const referenceDurations = [];
+  for (let run = 0; run < runs; run++) {
+    durations.push(timeCommand(command, expectedExitCodes));
+    referenceDurations.push(timeCommand(reference, expectedExitCodes));
+  }
+
+  const duration = median(durations);
+  const ratio = `${(duration / median(referenceDurations)).toFixed(1)} x ${referenceName}`;
+  printResult(title, `${ratio} (${duration.toFixed(0)} ms)`, limit && `${limit} x`);
+}
+
+/** Returns the milliseconds that `diff` takes to plan a route for each lease in etcd. */
+function timeRoutePlanning(endpoint) {
+  const site = path.join(folder, 'routes.yaml');
+  const bigip = '{ name: bigip-1, mode: static-routes, publicIP: 172.16.255.245 }';
+  const network = '{ Network: 10.0.0.0/8, SubnetLen: 24, Backend: { Type: vxlan } }';
+  const text = `apiVersion: flannel-bigip/v1\nkind: Site\nname: bench\nnetwork: ${network}\nbigips: [${bigip}]\n`;
+  writeFileSync(site, text);
+  const diff = [...npmBuild, 'diff', '--tmsh', '-f', site, '--endpoints', endpoint];
+  return median(Array.from({ length: 5 }, () => timeCommand([...diff, '--etcd-api', 'v3'], [2])));
+}
+
+/** Runs a Node.js program once and returns its peak memory use in megabytes. */
+function measurePeakMegabytes([command, ...args]) {
+  const exitHook =
+    'process.on("exit",()=>process.stderr.write("peak "+process.resourceUsage().maxRSS))';
+  const { stderr } = spawnSync(command, ['--import', `data:text/javascript,${exitHook}`, ...args], {
+    cwd: folder,
+    encoding: 'utf8',
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  return Number(/peak (\d+)/.exec(stderr)[1]) / 1024;
+}
+
+function printPeakMemory(title, command) {
+  printResult(title, `${measurePeakMegabytes(command).toFixed(0)} MB`, '250 MB');
+}
+
+async function printRollbackScaling() {
+  const fewRoutes = NODE_COUNT / 10;
+  const baseline = await benchRollback(npmBuild, folder, fewRoutes);
+  const duration = await benchRollback(npmBuild, folder, NODE_COUNT);
+  const measured = `${(duration / baseline).toFixed(1)} x that of ${fewRoutes} (${duration.toFixed(0)} ms)`;
+  printResult(`npm build: restore, ${NODE_COUNT} routes`, measured, '15 x');
+}
+
+/** Prints the median time from a new Node to its route, in a large cluster as a multiple of that in a small one. */
+async function printJoinLatency() {
+  const small = await benchJoins(npmBuild, folder, SMALL_CLUSTER, { withSimultaneousJoins: false });
+  const largeCluster = { nodeCount: NODE_COUNT, poolCount: POOL_COUNT };
+  const large = await benchJoins(npmBuild, folder, largeCluster, { withSimultaneousJoins: true });
+  const formatCost = ({ requests, cpuSeconds }) =>
+    `${requests.toFixed(1)} requests, ${cpuSeconds.toFixed(2)} s of CPU`;
+
+  const scenarios = { withoutDefaultRoute: 'join', withDefaultRoute: 'join, default route' };
+  for (const [scenario, title] of Object.entries(scenarios)) {
+    const baseline = median(small[scenario].durations);
+    const duration = median(large[scenario].durations);
+    const ratio = `${(duration / baseline).toFixed(1)} x that of ${SMALL_CLUSTER.nodeCount}`;
+    printResult(`watch, ${SMALL_CLUSTER.nodeCount} Nodes: ${title}`, `${baseline.toFixed(0)} ms`);
+    printResult('  for each join', formatCost(small[scenario]), '4 requests');
+    printResult(
+      `watch, ${NODE_COUNT} Nodes: ${title}`,
+      `${ratio} (${duration.toFixed(0)} ms)`,
+      '3 x',
+    );
+    printResult('  for each join', formatCost(large[scenario]), '4 requests');
+  }
+
+  const { duration, writeDuration, megabytes } = large.simultaneous;
+  const ratio = `${(duration / writeDuration).toFixed(1)} x their requests alone`;
+  printResult(
+    `watch, ${NODE_COUNT} Nodes: ${SIMULTANEOUS_JOINS} joins at once`,
+    `${ratio} (${duration.toFixed(0)} ms)`,
+    '3 x',
+  );
+  printResult(`  peak memory, ${POOL_COUNT} pools`, `${megabytes.toFixed(0)} MB`, '256 MB');
+}
+
+/** Returns the command lines of this build and of the releases with which `watch` is compared, by name. */
+async function prepareComparedBuilds() {
+  const builds = new Map([[CURRENT_BUILD, npmBuild]]);
+  for (const version of ['0.7.0', '0.6.0'])
+    builds.set(version, await buildEarlierRelease(version, folder));
+  return builds;
+}
+
+/** Prints one figure of this build, followed by that of each release. */
+function printBesideReleases(title, results, getFigure, unit, limit) {
+  const formatFigure = (name) => `${Number(getFigure(results.get(name), name).toPrecision(3))}`;
+  const versions = [...results.keys()].filter((name) => name !== CURRENT_BUILD);
+  const releases = versions.map((version) => `${version}: ${formatFigure(version)}`).join(', ');
+  printResult(title, `${formatFigure(CURRENT_BUILD)} ${unit} (${releases})`, limit);
+}
+
+async function printAnnotationLatency() {
+  const results = new Map();
+  for (const [name, commandLine] of await prepareComparedBuilds()) {
+    const etcd = await startEtcd(mkdtempSync(path.join(folder, 'annotations-')));
+    try {
+      await writeLeases(etcd.endpoint, 0, NODE_COUNT);
+      results.set(name, await benchWatch(commandLine, etcd.endpoint, folder, NODE_COUNT));
+    } finally {
+      etcd.stop();
+    }
+  }
+
+  const printField = (title, field, unit, limit) =>
+    printBesideReleases(title, results, (result) => result[field], unit, limit);
+  printField(`watch, ${NODE_COUNT} Nodes: lease to annotation`, 'median', 'ms', '1.2 x 0.6.0');
+  printField('  99th percentile', 'p99', 'ms', '1.2 x 0.6.0');
+  printField('  CPU time', 'cpuTime', 'ms');
+  printField('  memory', 'megabytes', 'MB', '150 MB');
+  printField('  peak memory', 'peakMegabytes', 'MB', 'that of 0.7.0');
+}
+
+/** Prints the time from a new Node, and from a Node's new address, to the route. */
+async function printNodeChangeLatency() {
+  const builds = await prepareComparedBuilds();
+  const getMedianJoin = ({ joins }) => median(joins);
+  const getSlowestJoin = ({ joins }) => Math.max(...joins);
+  const measureAndPrint = async (size) => {
+    const results = await benchNodeChanges(builds, folder, size);
+    const print = (title, getFigure, unit, limit) =>
+      printBesideReleases(title, results, getFigure, unit, limit);
+    print(
+      `watch, ${size.nodeCount} Nodes: address change`,
+      (result) => median(result.addressChanges),
+      'ms',
+    );
+    print('  peak memory', (result) => result.peakMegabytes, 'MB', 'that of 0.7.0');
+    print(`  median of ${SUSTAINED_JOINS} joins`, getMedianJoin, 'ms');
+    print('  slowest join', getSlowestJoin, 'ms');
+    return results;
+  };
+
+  const small = await measureAndPrint(SMALL_CLUSTER);
+  const large = await measureAndPrint({ nodeCount: NODE_COUNT, poolCount: POOL_COUNT });
+  const getRatio = (result, name) => getSlowestJoin(result) / getMedianJoin(small.get(name));
+  const title = `  slowest join / median at ${SMALL_CLUSTER.nodeCount} Nodes`;
+  printBesideReleases(title, large, getRatio, 'x', '5 x');
+}
+
+async function printDoctorScaling() {
+  const fewPools = POOL_COUNT / 10;
+  const measure = (poolCount) =>
+    benchDoctor(npmBuild, folder, { nodeCount: DOCTOR_NODE_COUNT, poolCount });
+  const few = await measure(fewPools);
+  const many = await measure(POOL_COUNT);
+  const formatRun = ({ durations, requests }) =>
+    `${median(durations).toFixed(0)} ms, ${requests.toFixed(0)} requests`;
+  const ratio = `${(median(many.durations) / median(few.durations)).toFixed(1)} x that of ${fewPools}`;
+  printResult(`doctor --bigip, ${fewPools} pools`, formatRun(few));
+  printResult(`doctor --bigip, ${POOL_COUNT} pools`, `${ratio} (${formatRun(many)})`, '10 x');
+}
+
+async function printNodeListCost() {
+  const version = '0.7.0';
+  const release = await buildEarlierRelease(version, folder);
+  const size = { nodeCount: DOCTOR_NODE_COUNT, poolCount: POOL_COUNT };
+  const { cpuTimes, baselineCpuTimes } = await benchNodeList(npmBuild, release, folder, size);
+
+  const cpuTime = median(cpuTimes);
+  const ratio = `${(cpuTime / median(baselineCpuTimes)).toFixed(2)} x that of ${version}`;
+  printResult(
+    `doctor --node-list, ${POOL_COUNT} pools`,
+    `${ratio} (${cpuTime.toFixed(0)} ms of CPU)`,
+    '0.5 x',
+  );
+}
+
+/** Prints what a publication for each pool adds to `doctor`. On a busy machine, only the CPU time is reliable. */
+async function printPublicationCost() {
+  const size = { nodeCount: DOCTOR_NODE_COUNT, poolCount: POOL_COUNT };
+  const { runs, baselineRuns } = await benchPublications(npmBuild, folder, size);
+  const getMedians = (field) =>
+    [runs, baselineRuns].map((series) => median(series.map((run) => run[field])));
+  const formatRatio = (field) => {
+    const [time, baseline] = getMedians(field);
+    return `${(time / baseline).toFixed(2)} x that without (${time.toFixed(0)} ms)`;
+  };
+  const formatAmount = (field, unit) => {
+    const [amount, baseline] = getMedians(field);
+    return `${amount.toFixed(0)} ${unit} (without: ${baseline.toFixed(0)})`;
+  };
+
+  printResult(`doctor --bigip, ${POOL_COUNT} publications`, formatRatio('duration'), '1.3 x');
+  printResult('  CPU time', formatRatio('cpuTime'), '1.3 x');
+  printResult('  peak memory', formatAmount('megabytes', 'MB'), '256 MB');
+  printResult('  to the BIG-IP', formatAmount('bigipRequests', 'requests'), 'the same');
+  printResult('  to Kubernetes', formatAmount('apiRequests', 'requests'), '1 more for each page');
+}
+
+/** Prints the load that an idle `watch` puts on a shared BIG-IP, and on one that has only the cluster's pools. */
+async function printPollingLoad() {
+  const [shared, dedicated] = await Promise.all(
+    [POOL_COUNT, CLUSTER_POOL_COUNT].map((count) => benchPolling(npmBuild, folder, count)),
+  );
+  const formatLoad = ({ requests, bytes }) =>
+    `${requests.toFixed(0)} requests, ${(bytes / 1e6).toFixed(2)} MB`;
+
+  for (const { poolCount, perMinute, poll, poolRead } of [shared, dedicated]) {
+    printResult(`watch, ${poolCount} pools: per minute`, formatLoad(perMinute));
+    printResult('  one poll of the configuration', formatLoad(poll));
+    printResult('  one read of the pools', formatLoad(poolRead));
+  }
+  for (const unit of ['requests', 'bytes']) {
+    const ratio = shared.perMinute[unit] / dedicated.perMinute[unit];
+    const measured = `${ratio.toFixed(1)} x that of ${CLUSTER_POOL_COUNT} pools`;
+    printResult(`watch, ${POOL_COUNT} pools: ${unit}`, measured);
+  }
+}
+
+function printStartupBenchmarks() {
+  printDurationRatio('executable: --version', [executable, '--version'], {
+    reference: ['etcdctl', 'version'],
+    limit: 3,
+  });
+  printDurationRatio('executable: --help', [executable, '--help'], {
+    reference: ['etcdctl', '--help'],
+  });
+  printDurationRatio('executable: validate', [executable, 'validate', EXAMPLE_SITE_FILE], {
+    reference: EMPTY_NODE_PROGRAM,
+    limit: 1,
+  });
+  printDurationRatio('npm build: --help', [...npmBuild, '--help'], {
+    reference: EMPTY_NODE_PROGRAM,
+    limit: 4,
+  });
+  printDurationRatio('npm build: validate', [...npmBuild, 'validate', EXAMPLE_SITE_FILE], {
+    reference: EMPTY_NODE_PROGRAM,
+    limit: 3,
+  });
+}
+
+/** Compares `list` on a cluster of typical size with etcdctl, which reads the same keys. */
+function printSmallListBenchmarks(endpoint) {
+  const list = ['list', '--etcd-api', 'v3', '--endpoints', endpoint];
+  const etcdctl = {
+    reference: ['etcdctl', '--endpoints', endpoint, 'get', '--prefix', KEY_PREFIX],
+    referenceName: 'etcdctl get --prefix',
+  };
+  const title = `list, ${SMALL_LEASE_COUNT} leases`;
+  printDurationRatio(`executable: ${title}`, [executable, ...list], etcdctl);
+  printDurationRatio(`npm build: ${title}`, [...npmBuild, ...list], etcdctl);
+}
+
+async function printEtcdBenchmarks(endpoint) {
+  await writeLeases(endpoint, 0, SMALL_LEASE_COUNT);
+  printSmallListBenchmarks(endpoint);
+
+  await writeLeases(endpoint, SMALL_LEASE_COUNT, NODE_COUNT);
+  const baseline = timeRoutePlanning(endpoint);
+  await writeLeases(endpoint, NODE_COUNT, LEASE_COUNT);
+  const duration = timeRoutePlanning(endpoint);
+  const ratio = `${(duration / baseline).toFixed(1)} x that of ${NODE_COUNT}`;
+  printResult(
+    `npm build: diff, ${LEASE_COUNT} subnets`,
+    `${ratio} (${duration.toFixed(0)} ms)`,
+    '5 x',
+  );
+
+  const list = [...npmBuild, 'list', '--etcd-api', 'v3', '--endpoints', endpoint];
+  printDurationRatio(`npm build: list, ${LEASE_COUNT} leases`, list, {
+    reference: EMPTY_NODE_PROGRAM,
+    limit: 16,
+  });
+  printPeakMemory(`npm build: list, ${LEASE_COUNT} leases: memory`, list);
+}
+
+/** Runs a benchmark that needs a real API server, unless kube-apiserver is not installed. */
+async function runIfApiServerIsInstalled(printBenchmark) {
+  addCondaProgramsToPath();
+  if (spawnSync('kube-apiserver', ['--version']).status === 0) return printBenchmark();
+  console.log(
+    'kube-apiserver is missing, so no real cluster is measured. Run: npm run test:setup -- --all',
+  );
+}
+
+async function printKubernetesBenchmarks(etcdEndpoint) {
+  const { kubeconfig, siteFiles, stop } = await startKubernetes(
+    folder,
+    etcdEndpoint,
+    NODE_COUNT,
+    POD_COUNT,
+  );
+  try {
+    const list = [...npmBuild, 'list', '-f', siteFiles.podCidr];
+    printDurationRatio(`npm build: list, ${NODE_COUNT} Nodes`, list, {
+      reference: ['kubectl', '--kubeconfig', kubeconfig, 'get', 'nodes'],
+      referenceName: 'kubectl get nodes',
+      limit: 2,
+      runs: 5,
+    });
+    // Unlike kubectl's table, which the server renders, this transfers the same objects as `list`.
+    printDurationRatio(`npm build: list, ${NODE_COUNT} Nodes`, list, {
+      reference: ['kubectl', '--kubeconfig', kubeconfig, 'get', 'nodes', '-o', 'json'],
+      referenceName: 'kubectl get nodes -o json',
+      runs: 3,
+    });
+
+    const diff = [...npmBuild, 'diff', '--tmsh', '-f'];
+    const diffWithPods = [...diff, siteFiles.withPodAccess];
+    printDurationRatio(`npm build: diff, ${POD_COUNT} pods`, diffWithPods, {
+      reference: [...diff, siteFiles.withoutPodAccess],
+      referenceName: 'without pods',
+      limit: 1.5,
+      runs: 5,
+    });
+    printPeakMemory(`npm build: diff, ${POD_COUNT} pods: memory`, diffWithPods);
+  } finally {
+    stop();
+  }
+}
+
+async function printAllBenchmarks() {
+  await printRollbackScaling();
+  await runIfApiServerIsInstalled(printJoinLatency);
+  await runIfApiServerIsInstalled(printNodeChangeLatency);
+  await printAnnotationLatency();
+  await runIfApiServerIsInstalled(printDoctorScaling);
+  await runIfApiServerIsInstalled(printPublicationCost);
+  await printNodeListCost();
+  await printPollingLoad();
+  printStartupBenchmarks();
+  const etcd = await startEtcd(folder);
+  try {
+    await printEtcdBenchmarks(etcd.endpoint);
+    await runIfApiServerIsInstalled(() => printKubernetesBenchmarks(etcd.endpoint));
+  } finally {
+    etcd.stop();
+  }
+}
+
+const BENCHMARKS_BY_NAME = new Map([
+  ['rollback', printRollbackScaling],
+  ['joins', () => runIfApiServerIsInstalled(printJoinLatency)],
+  ['node-changes', () => runIfApiServerIsInstalled(printNodeChangeLatency)],
+  ['annotations', printAnnotationLatency],
+  ['doctor', () => runIfApiServerIsInstalled(printDoctorScaling)],
+  ['publications', () => runIfApiServerIsInstalled(printPublicationCost)],
+  ['node-list', printNodeListCost],
+  ['polling', printPollingLoad],
+]);
+
+try {
+  const printBenchmark =
+    selectedBenchmark === undefined
+      ? printAllBenchmarks
+      : BENCHMARKS_BY_NAME.get(selectedBenchmark);
+  if (printBenchmark === undefined) {
+    const names = [...BENCHMARKS_BY_NAME.keys()].join(', ');
+    throw new Error(`Unknown benchmark ${selectedBenchmark}. Use one of these: ${names}.`);
+  }
+  await printBenchmark();
+} finally {
+  rmSync(folder, { recursive: true, force: true });
+}

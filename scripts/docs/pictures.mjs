@@ -1,0 +1,117 @@
+// Generates the terminal screenshots in docs/pictures. It runs the demo in a pseudo-terminal, and flannel-bigip
+// with the files in examples/quick-start. With `--check` it writes nothing, and fails if a picture is outdated.
+import { spawnSync } from 'node:child_process';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import path from 'node:path';
+import { root } from '../lib/root.mjs';
+import { COLUMNS, renderTerminalSvg } from './terminal-picture.mjs';
+
+const program = path.join(root, 'bin/flannel-bigip.js');
+
+/** Pictures show this path instead of the temporary folder. Both have the same length, so lines wrap alike. */
+const DISPLAYED_FOLDER = '/home/operator';
+const TEMP_FOLDER_PREFIX = '/tmp/fb-';
+
+/** Runs a Node.js script in a pseudo-terminal, and returns its output with the colours. */
+function runScriptInTerminal(folder, script, args = '') {
+  const line = `stty cols ${COLUMNS}; exec "${process.execPath}" "${script}" ${args}`;
+  const { stdout, status, error } = spawnSync('script', ['-qefc', line, '/dev/null'], {
+    cwd: folder,
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'inherit'],
+    env: {
+      PATH: process.env.PATH,
+      SHELL: '/bin/sh',
+      TERM: 'xterm-256color',
+      LC_ALL: 'C.UTF-8',
+      XDG_STATE_HOME: folder,
+    },
+  });
+  // Status 2 (findings or changes) and 3 (invalid input) are results that a picture may show.
+  if (![0, 2, 3].includes(status)) throw error ?? new Error(`${script} ${args}: ${stdout}`);
+  return stdout.replaceAll('\r\n', '\n');
+}
+
+/** Runs a flannel-bigip command. Returns a prompt line followed by the output. */
+function runInTerminal(folder, command) {
+  const output = runScriptInTerminal(folder, program, command).replaceAll(folder, DISPLAYED_FOLDER);
+  return `\u001b[1m$ flannel-bigip ${command}\u001b[0m\n${output}`;
+}
+
+function captureCommands(folder, ...commands) {
+  const title = commands.map((command) => `flannel-bigip ${command}`).join(', ');
+  const transcript = commands.map((command) => runInTerminal(folder, command)).join('\n');
+  return renderTerminalSvg(transcript, title);
+}
+
+/** Runs the demo, and renders the report in which `doctor` finds the broken route. */
+function captureDemo(folder) {
+  const lines = runScriptInTerminal(folder, path.join(root, 'scripts/demo/demo.mjs')).split('\n');
+  const first = lines.findIndex((line) => line.includes('$ flannel-bigip doctor --bigip'));
+  const last = lines.findIndex((line) => line.includes('Traffic is lost'));
+  if (first < 0 || last < first) throw new Error("The demo's doctor did not report lost traffic.");
+
+  // The simulators listen on random ports, which would change the picture in every run.
+  const report = lines
+    .slice(first, last + 1)
+    .join('\n')
+    .replace(/(--bigip https:\/\/127\.0\.0\.1):\d+/g, '$1:8443')
+    .replace(/(\(https:\/\/127\.0\.0\.1):\d+/, '$1:6443');
+
+  return renderTerminalSvg(report, 'flannel-bigip doctor finds a broken route');
+}
+
+/** Returns the pictures as pairs of a file path and its SVG. */
+function capturePictures() {
+  const folder = mkdtempSync(TEMP_FOLDER_PREFIX);
+  try {
+    cpSync(path.join(root, 'examples/quick-start'), folder, { recursive: true });
+
+    const validate = captureCommands(folder, 'validate');
+    runInTerminal(folder, 'validate --fix');
+    const diff = captureCommands(folder, 'diff');
+    runInTerminal(folder, 'apply --yes');
+    const list = captureCommands(folder, 'list', 'list -o map');
+
+    const svgByName = { validate, diff, list, doctor: captureDemo(folder) };
+    return Object.entries(svgByName).map(([name, svg]) => [`docs/pictures/${name}.svg`, svg]);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function listExistingPictures() {
+  return readdirSync(path.join(root, 'docs/pictures'), { withFileTypes: true, recursive: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => path.relative(root, path.join(entry.parentPath, entry.name)));
+}
+
+/** Writes a picture, or deletes the file if `svg` is undefined. */
+function updatePicture(file, svg) {
+  const absolutePath = path.join(root, file);
+  mkdirSync(path.dirname(absolutePath), { recursive: true });
+  if (svg === undefined) rmSync(absolutePath);
+  else writeFileSync(absolutePath, svg);
+}
+
+function checkPicture(file, expectedSvg) {
+  const absolutePath = path.join(root, file);
+  if (existsSync(absolutePath) && readFileSync(absolutePath, 'utf8') === expectedSvg) return;
+  console.error(`${file} is not what the program prints; run: npm run docs`);
+  process.exitCode = 1;
+}
+
+const svgByFile = new Map(capturePictures());
+for (const file of new Set([...listExistingPictures(), ...svgByFile.keys()])) {
+  if (process.argv.includes('--check')) checkPicture(file, svgByFile.get(file));
+  else updatePicture(file, svgByFile.get(file));
+}

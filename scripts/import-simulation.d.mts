@@ -1,1 +1,0 @@
-export function importSimulation(): Promise<typeof import('../test/simulation/explore.ts')>;

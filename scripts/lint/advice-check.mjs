@@ -1,0 +1,107 @@
+// Rejects advice in src/plan that tells the user in prose to delete something. A manual change of a BIG-IP belongs in the
+// finding's `byHand`, so that the planner simulates it before recommending it.
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import ts from 'typescript';
+import { root } from '../lib/root.mjs';
+
+const PLAN_FOLDER = path.join(root, 'src/plan');
+
+/** Functions whose fourth argument is a fix. */
+const FINDING_BUILDERS = new Set(['liveError', 'liveWarning']);
+const COMMAND_BUILDERS = new Set(['citeCommand']);
+
+/** Maps the beginning of an allowed text to the reason why it cannot be simulated. */
+const EXEMPTIONS = {
+  'First remove ... from the site file': 'edits a file',
+  'Remove ... from the site file': 'edits a file',
+  'Before you roll back, stop `watch`': 'edits a file',
+  'Compare the subnet with --cluster-cidr': 'edits a file',
+  'Choose a different selfIP': 'on another VLAN, whose traffic the model does not see',
+  'Delete the self IP first, because it will not be recreated':
+    'only with --replace, which interrupts everything',
+  'A route without a gateway cannot be adopted': 'the model cannot trace a pool or blackhole route',
+  'If there is no such site, delete the route': 'a route to pods of another cluster, or to none',
+  '... Another cluster may own the route': 'a route to pods of another cluster, or to none',
+  'Remove the Services that CIS exposes': 'the whole site is being removed',
+  'Remove these pool members first': 'the whole site is being removed',
+  'First delete the AdminPolicyBasedExternalRoute': 'an object in Kubernetes',
+  'Run ... to see the differences': 'the whole site is being removed',
+  'When the routes on ... are correct': 'needs a ConfigSync, which flannel-bigip never starts',
+  'If the node no longer exists, wait': 'a lease in etcd',
+  'If ... is wrong, delete it': 'a lease in etcd',
+  'Delete the reservation if it is unused': 'a lease in etcd',
+  'Delete the unused lease': 'a lease in etcd',
+};
+
+/** Matches commands that only read, and changes that flannel-bigip plans itself. */
+const SAFE_PHRASES =
+  /--tmsh|tmsh (?:list|show)|its output into tmsh|run \.\.\. to (?:delete|remove)/gi;
+const DESTRUCTIVE_WORD = /\b(?:tmsh|delete|remove)\b/i;
+
+const isCallOf = (node, names) => ts.isCallExpression(node) && names.has(node.expression.getText());
+
+/** Lists the string literals in an expression, with `...` in place of interpolated values. */
+function listTexts(node) {
+  // The arguments of a recommended command are data, not prose.
+  if (isCallOf(node, COMMAND_BUILDERS)) return [];
+  if (ts.isStringLiteralLike(node)) return [node.text];
+  if (ts.isTemplateExpression(node)) {
+    const spans = node.templateSpans.map(({ literal }) => `...${literal.text}`);
+    const nestedTexts = node.templateSpans.flatMap(({ expression }) => listTexts(expression));
+    return [node.head.text + spans.join(''), ...nestedTexts];
+  }
+
+  const texts = [];
+  node.forEachChild((child) => void texts.push(...listTexts(child)));
+  return texts;
+}
+
+/** Lists the advice in a file: variables and properties named `fix`, and the fixes passed to finding builders. */
+function listAdvice(file) {
+  const source = ts.createSourceFile(
+    file,
+    readFileSync(file, 'utf8'),
+    ts.ScriptTarget.Latest,
+    true,
+  );
+  const advice = [];
+  const visit = (node) => {
+    const isNamedValue = ts.isVariableDeclaration(node) || ts.isPropertyAssignment(node);
+    if (isNamedValue && node.name.getText() === 'fix' && node.initializer) {
+      advice.push(...listTexts(node.initializer));
+    }
+    if (isCallOf(node, FINDING_BUILDERS) && node.arguments[3]) {
+      advice.push(...listTexts(node.arguments[3]));
+    }
+    node.forEachChild(visit);
+  };
+  visit(source);
+  return advice;
+}
+
+const files = readdirSync(PLAN_FOLDER, { recursive: true, encoding: 'utf8' })
+  .filter((name) => name.endsWith('.ts'))
+  .map((name) => path.join(PLAN_FOLDER, name));
+const destructiveAdvice = files.flatMap((file) =>
+  listAdvice(file)
+    .filter((text) => DESTRUCTIVE_WORD.test(text.replace(SAFE_PHRASES, '')))
+    .map((text) => ({ file: path.relative(root, file), text })),
+);
+
+const exemptPrefixes = Object.keys(EXEMPTIONS);
+const violations = destructiveAdvice.filter(
+  ({ text }) => !exemptPrefixes.some((prefix) => text.startsWith(prefix)),
+);
+const unusedExemptions = exemptPrefixes.filter(
+  (prefix) => !destructiveAdvice.some(({ text }) => text.startsWith(prefix)),
+);
+
+for (const { file, text } of violations) console.error(`${file}: ${text}`);
+for (const prefix of unusedExemptions) console.error(`Unused exemption: ${prefix}`);
+if (violations.length + unusedExemptions.length > 0) {
+  console.error(
+    'Move these steps into `byHand`, or update the exemptions in scripts/lint/advice-check.mjs.',
+  );
+  process.exit(1);
+}

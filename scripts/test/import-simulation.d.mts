@@ -1,0 +1,1 @@
+export function importSimulation(): Promise<typeof import('../../test/simulation/explore.ts')>;

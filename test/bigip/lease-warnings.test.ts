@@ -1,0 +1,102 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
+import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../support/bigip/site.ts';
+import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { siteFileHeader } from '../support/sites.ts';
+
+const startDevice = useBigipSimulators();
+const [MAC = '', OTHER_MAC = ''] = TUNNEL_MACS;
+const SUBNET = '10.244.100.0/24';
+const WILL_LOSE_PODS = 'bigip-1 will no longer reach any pod';
+const MAY_LOSE_PODS = 'bigip-1 may no longer reach any pod';
+
+/** Creates a site whose lease has the MAC `leaseMac`, and whose tunnel and site file have `MAC`. */
+async function createSite({ leaseMac = MAC, hasRestAccess = true } = {}) {
+  const device = await startDevice();
+  configureVxlanManually(device);
+  const text = bigipSiteYaml([device], { vtepMAC: MAC });
+  return new BigIpSite([device], {
+    'flannel-bigip.yaml': hasRestAccess ? text : text.replace(/ {4}management:.*/s, ''),
+    'store.json': bigipStoreJson({ '10.244.100.0': leaseMac }),
+  });
+}
+
+const readStore = ({ folder }: BigIpSite) => readFileSync(path.join(folder, 'store.json'), 'utf8');
+
+/** Declines a command's prompt, and returns the text between the plan's summary and the question. */
+async function readPrompt(args: readonly string[], { folder }: BigIpSite): Promise<string> {
+  const { screen } = await runWithPromptsInProcess(args, folder, [['Apply these changes?', 'n\r']]);
+  return screen.slice(screen.indexOf('Plan: '), screen.indexOf('Apply these changes?'));
+}
+
+describe("removing a BIG-IP's lease", () => {
+  it.each([[[SUBNET]], [['bigip-1', '--only', 'etcd']]])(
+    'warns in the plan and at the prompt of remove %j, and needs only --yes',
+    async (args) => {
+      const site = await createSite();
+      expect(await readPrompt(['remove', ...args], site)).toContain(WILL_LOSE_PODS);
+      expect(await site.run(['remove', ...args, '--yes'])).toEndWith(0, {
+        stdout: [WILL_LOSE_PODS],
+      });
+      expect(readStore(site)).not.toContain('10.244.100.0');
+    },
+  );
+
+  it('warns about a reservation without a site file', async () => {
+    const cwd = temporaryFolder({ 'store.json': bigipStoreJson({ '10.244.100.0': MAC }) });
+    const args = ['remove', SUBNET, '--endpoints', 'file:store.json', '--yes'];
+    expect(await runCliFast(args, { cwd })).toEndWith(0, {
+      stdout: ['If the lease 10.244.100.0-24 belongs to a BIG-IP'],
+    });
+  });
+
+  it('does not warn if the BIG-IP shows that its tunnel is unused', async () => {
+    const site = await createSite();
+    expect(await site.run(['remove', 'bigip-1', '--yes'])).toEndWith(0, {
+      stdout: [expect.not.stringContaining('bigip-lease-removed')],
+    });
+  });
+});
+
+describe('changing vtepMAC', () => {
+  it('warns in the plan and at the prompt without REST access, and needs only --yes', async () => {
+    const site = await createSite({ leaseMac: OTHER_MAC, hasRestAccess: false });
+    expect(await readPrompt(['apply'], site)).toContain(MAY_LOSE_PODS);
+    expect(await site.run(['apply', '--yes'])).toEndWith(0, {
+      stdout: [MAY_LOSE_PODS, `from the MAC ${OTHER_MAC} to ${MAC}`],
+    });
+    expect(readStore(site)).toContain(MAC);
+  });
+
+  it('does not warn if the tunnel has that MAC', async () => {
+    const site = await createSite({ leaseMac: OTHER_MAC });
+    expect(await site.run(['apply', '--yes'])).toEndWith(0, {
+      stdout: [expect.not.stringContaining('vtep-mac-unverified')],
+    });
+  });
+});
+
+it("gives both warnings for a BIG-IP's Node", async () => {
+  const api = await startApiServer([leaseNode(151, 23)]);
+  onTestFinished(() => api.stop());
+  const run = (mac: string, ...args: readonly string[]) => {
+    const text = `${siteFileHeader('site-b')}subnetManager: kubernetes
+kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }
+network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
+bigips: [{ name: bigip-1, publicIP: 10.1.10.245, subnet: ${SUBNET}, vtepMAC: "${mac}" }]
+`;
+    return runCliFast([...args, '--yes'], { cwd: temporaryFolder({ 'flannel-bigip.yaml': text }) });
+  };
+
+  expect(await run(MAC, 'apply')).toEndWith(0, {
+    stdout: [expect.not.stringContaining('vtep-mac-unverified')],
+  });
+  expect(await run(OTHER_MAC, 'apply')).toEndWith(0, { stdout: [MAY_LOSE_PODS] });
+  expect(await run(OTHER_MAC, 'remove', 'bigip-1')).toEndWith(0, { stdout: [WILL_LOSE_PODS] });
+});

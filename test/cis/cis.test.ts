@@ -1,0 +1,69 @@
+import { afterEach, expect, it } from 'vitest';
+import { buildFlannelAnnotations } from '../../src/flannel/annotations.ts';
+import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
+import {
+  BigIpSite,
+  bigipStoreJson,
+  DEFAULT_TEST_NODES,
+  TUNNEL_MACS,
+} from '../support/bigip/site.ts';
+import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
+import { nodeObject } from '../support/kubernetes/nodes.ts';
+
+const device = useBigipSimulators();
+let api: ApiServer;
+afterEach(() => api.stop());
+
+/** What `doctor` prints about FDB records that CIS has not written, to a user of the API server. */
+async function diagnoseFdbAs(user: string): Promise<{ fix: string[]; advice: string }> {
+  const bigip = await device();
+  configureVxlanManually(bigip, { records: { '02:00:00:00:00:09': '10.1.10.151' } });
+  const nodes = DEFAULT_TEST_NODES.map(({ number, mac }) =>
+    nodeObject(number, { annotations: buildFlannelAnnotations(`10.1.10.${number}`, mac) }),
+  );
+  api = await startApiServer(nodes);
+  api.deployments.push(
+    deployment(
+      'f5',
+      'cis-a',
+      'registry.connect.redhat.com/f5networks/cntr-ingress-svcs',
+      '/Common/fl-tunnel',
+    ),
+    deployment('kube-system', 'cis-b', 'f5networks/k8s-bigip-ctlr:2.16.1', 'other-tunnel'),
+  );
+  const site = new BigIpSite([bigip], {
+    'store.json': bigipStoreJson({ '10.244.100.0': TUNNEL_MACS[0] ?? '' }),
+  });
+  const args = ['doctor', '--kubeconfig', api.kubeconfig(user), '-o', 'json'];
+  const { stdout } = await site.run(args);
+  const { checks } = JSON.parse(stdout);
+  return checks.find(({ id }: { id: string }) => id === 'bigip-fdb');
+}
+
+function deployment(namespace: string, name: string, image: string, tunnel: string) {
+  const args = ['--bigip-partition=k8s', `--flannel-name=${tunnel}`];
+  const template = { spec: { containers: [{ name: 'cis', image, args }] } };
+  return { metadata: { namespace, name }, spec: { selector: {}, template } };
+}
+
+it('suggests restarting the CIS that manages the tunnel, in any namespace and with either image', async () => {
+  const { fix } = await diagnoseFdbAs('admin');
+  expect(fix).toEqual(['kubectl -n f5 rollout restart deployment/cis-a']);
+});
+
+it('reports that no CIS manages the tunnel if the account can read only kube-system', async () => {
+  const { fix, advice } = await diagnoseFdbAs('helper');
+  expect(fix).toEqual([]);
+  expect(advice).toContain(
+    'Run CIS with --flannel-name=/Common/fl-tunnel. This BIG-IP needs that flag, but no CIS Deployment has it.',
+  );
+});
+
+it('prints the command that finds CIS if Deployments cannot be read', async () => {
+  const { fix, advice } = await diagnoseFdbAs('reader');
+  expect(fix).toEqual([]);
+  expect(advice).toContain(
+    "kubectl get deployments -A -o wide | grep -E 'k8s-bigip-ctlr|cntr-ingress-svcs'",
+  );
+});

@@ -1,0 +1,387 @@
+import { cpSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import type { V1ClusterRole } from '@kubernetes/client-node';
+import { describe, expect, it } from 'vitest';
+import { parse, parseAllDocuments, stringify } from 'yaml';
+import { startCli, temporaryFolder } from '../support/cli/process.ts';
+import {
+  CHART,
+  CHART_BIGIP,
+  CHART_SITE,
+  RELEASE,
+  renderText,
+  runHelm,
+  siteWithCni,
+  VALUES,
+} from '../support/kubernetes/helm.ts';
+import { copyReleasedFiles, listReleasesWith } from '../support/released.ts';
+import { requirePrograms } from '../support/vitest/required-programs.ts';
+
+const MONITORING = {
+  podMonitor: { enabled: true, labels: { release: 'prometheus' } },
+  prometheusRule: { enabled: true, labels: { release: 'prometheus' } },
+};
+
+const VXLAN_SITE = { ...CHART_SITE, bigips: [{ ...CHART_BIGIP, mode: 'vxlan' }] };
+
+const readChartFile = (name: string) => readFileSync(path.join(CHART, name), 'utf8');
+const parseObjects = (text: string) => parseAllDocuments(text).flatMap((doc) => doc.toJS() ?? []);
+
+/** Renders the chart, and returns a function that finds the first object of a kind. */
+async function render(overrides: object = {}, ...flags: string[]) {
+  const objects = parseObjects(await renderText(overrides, ...flags));
+  return (kind: string) => objects.find((object) => object.kind === kind);
+}
+
+function defineTemplateTests(): void {
+  it('passes helm lint', async () => {
+    expect(await runHelm(['lint', '--strict', CHART], MONITORING)).toEndWith(0);
+  });
+
+  it.each([
+    ['no image repository', { image: {} }, /image.repository/],
+    ['no Secret', { existingSecret: '' }, /existingSecret/],
+    ['no site', { site: undefined }, /site/],
+    ['an unknown value', { replicas: 2 }, /replicas/],
+    ['a duration without a unit', { pruneAfter: '10' }, /pruneAfter/],
+    ['a duration that watch rejects as too long', { pruneAfter: '99999w' }, /pruneAfter/],
+    ['an interval that watch rejects as too short', { interval: '4s' }, /interval/],
+    ['a file name instead of a CA', { bigipCA: 'ca.pem' }, /bigipCA/],
+    ['a file name instead of a site', { site: 'site.yaml' }, /--set-file site=/],
+    ['leases in etcd', { site: { ...CHART_SITE, subnetManager: undefined } }, /leases in etcd/],
+    ['a tag instead of a digest', { image: { ...VALUES.image, digest: 'v1' } }, /digest/],
+    ['an unnamed existing account', { serviceAccount: { create: false } }, /serviceAccount.name/],
+    ['a variable that the chart sets', { extraEnv: [{ name: 'BIGIP_PASSWORD' }] }, /already sets/],
+    ['a variable that is not a string', { extraEnv: [{ name: 'A', value: 1 }] }, /extraEnv/],
+    ['a volume that the chart has', { extraVolumes: [{ name: 'state' }] }, /already has a volume/],
+    ['a mount without a path', { extraVolumeMounts: [{ name: 'a' }] }, /mountPath/],
+    ['two pause files', { paused: true, extraArgs: ['--pause=/a'] }, /Remove --pause/],
+    [
+      'a runbook URL with a fragment',
+      { prometheusRule: { runbookUrl: 'https://a/b#c' } },
+      /runbookUrl/,
+    ],
+    [
+      'a missing CA',
+      { site: { ...CHART_SITE, bigips: [{ ...CHART_BIGIP, management: { ca: 'bigip-ca.pem' } }] } },
+      /--set-file bigipCA=/,
+    ],
+  ])('rejects values with %s', async (_, overrides, message) => {
+    const result = await runHelm(['template', RELEASE, CHART], overrides);
+    expect(result).toEndWith(1);
+    expect(result.stderr).toMatch(message);
+  });
+
+  it('renders the same site file from YAML and from text, with large integers intact', async () => {
+    const site = {
+      ...CHART_SITE,
+      network: { ...CHART_SITE.network, Backend: { VNI: 16_000_000 } },
+    };
+    for (const value of [site, `# A comment\n---\n${stringify(site)}`]) {
+      const find = await render({ site: value }, '--no-hooks');
+      const text = find('ConfigMap').data['flannel-bigip.yaml'];
+      expect(text).toContain('VNI: 16000000\n');
+      expect(parse(text)).toEqual(site);
+    }
+  });
+
+  it('replaces the paths of another machine in the site file', async () => {
+    const siteWith = (kubernetes: object, ca: string) => ({
+      ...CHART_SITE,
+      kubernetes: { ...kubernetes, ignoreNodes: 'role=edge' },
+      bigips: [{ ...CHART_BIGIP, management: { url: 'https://10.1.1.245', ca } }],
+    });
+    const site = siteWith(
+      { kubeconfig: '/home/ana/admin.conf', nodeList: 'nodes.json' },
+      '../ca.pem',
+    );
+    const bigipCA = '-----BEGIN CERTIFICATE-----\n';
+
+    const { data } = (await render({ site: stringify(site), bigipCA }, '--no-hooks'))('ConfigMap');
+
+    expect(parse(data['flannel-bigip.yaml'])).toEqual(siteWith({}, 'bigip-ca.pem'));
+    expect(data['bigip-ca.pem']).toBe(bigipCA);
+  });
+
+  it('runs one pod of this version, and replaces it when the site file changes', async () => {
+    const { spec } = (await render({ pruneAfter: '4w' }))('Deployment');
+    const changed = (await render({ site: { ...CHART_SITE, name: 'site-c' } }))('Deployment');
+    const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+
+    expect(spec).toMatchObject({ replicas: 1, strategy: { type: 'Recreate' } });
+    expect(spec.template.spec.containers[0].image).toBe(`${VALUES.image.repository}:${version}`);
+    expect(spec.template.spec.containers[0].args).toContain('--prune-after=4w');
+    expect(changed.spec.template.spec.containers[0].args.join()).not.toContain('--prune-after');
+    expect(changed.spec.template.metadata).not.toEqual(spec.template.metadata);
+  });
+
+  it('runs as a monitor without permission to write, with dryRun', async () => {
+    const findObject = await render({ site: VXLAN_SITE, dryRun: true, interval: '30s' });
+
+    const { args } = findObject('Deployment').spec.template.spec.containers[0];
+    expect(args).toEqual(expect.arrayContaining(['--dry-run', '--interval=30s']));
+    expect(JSON.stringify(findObject('ClusterRole'))).not.toMatch(/"(create|patch|delete)"/);
+  });
+
+  it("sets no user, group or SELinux context, as OpenShift's restricted-v2 requires", async () => {
+    expect(await renderText()).not.toMatch(
+      /(runAsUser|runAsGroup|fsGroup|supplementalGroups|seLinuxOptions):/,
+    );
+  });
+
+  it('monitors only the pod of watch, with the shipped alert rules', async () => {
+    const find = await render(MONITORING);
+    const { selector, template } = find('Deployment').spec;
+    const alerts = parse(readFileSync(`${CHART}/files/alerts.yaml`, 'utf8'));
+
+    expect(find('PrometheusRule').spec).toEqual(alerts);
+    expect(find('PrometheusRule').metadata.labels.release).toBe('prometheus');
+    expect(find('PodMonitor').metadata.labels.release).toBe('prometheus');
+    expect(find('PodMonitor').spec).toMatchObject({
+      selector,
+      podMetricsEndpoints: [{ port: template.spec.containers[0].ports[0].name }],
+    });
+    expect(find('Job').spec.template.metadata.labels).not.toMatchObject(selector.matchLabels);
+  });
+
+  it('links each alert to its section of the runbook', async () => {
+    const runbookUrl = 'https://docs.example.com/troubleshooting';
+    const find = await render({ prometheusRule: { enabled: true, runbookUrl } });
+
+    const expected = parse(readChartFile('files/alerts.yaml'));
+    for (const { rules } of expected.groups) {
+      for (const { alert, annotations } of rules) {
+        if (alert) annotations.runbook_url = `${runbookUrl}#${alert.toLowerCase()}`;
+      }
+    }
+    expect(find('PrometheusRule').spec).toEqual(expected);
+  });
+
+  it('leaves the pause file to extraArgs if they name one', async () => {
+    const find = await render({ extraArgs: ['--pause', '/var/lib/state/pause'] });
+    const args: string[] = find('Deployment').spec.template.spec.containers[0].args;
+    expect(args.filter((arg) => arg.startsWith('--pause'))).toEqual(['--pause']);
+  });
+
+  const FLANNEL_RULES = ['configmaps get', 'daemonsets list'];
+  it.each([
+    ['pod-cidr', siteWithCni('pod-cidr'), []],
+    ['calico', siteWithCni('calico'), ['blockaffinities list,watch']],
+    ['cilium', siteWithCni('cilium'), ['ciliumnodes list,watch']],
+    [
+      'ovn-kubernetes',
+      siteWithCni('ovn-kubernetes'),
+      ['adminpolicybasedexternalroutes list', 'namespaces list'],
+    ],
+    ['flannel with static routes', CHART_SITE, FLANNEL_RULES],
+    [
+      'flannel in the default VXLAN mode',
+      { ...CHART_SITE, bigips: [CHART_BIGIP, { name: 'bigip-2', publicIP: '10.1.10.246' }] },
+      [...FLANNEL_RULES, 'nodes create', 'nodes patch,delete bigip-2'],
+    ],
+  ])('grants only the permissions that %s needs', async (_, site, extraRules) => {
+    const { rules = [] }: V1ClusterRole = (await render({ site }))('ClusterRole');
+    const summaries = rules.map(({ resources, verbs, resourceNames = '' }) =>
+      `${resources} ${verbs} ${verbs.includes('patch') ? resourceNames : ''}`.trim(),
+    );
+    const commonRules = [
+      'nodes get,list,watch',
+      'endpointslices list',
+      'services list',
+      'deployments list',
+    ];
+    expect(summaries).toEqual([...commonRules, ...extraRules]);
+  });
+}
+
+function definePodValueTests(): void {
+  it("adds labels and annotations, but does not replace the chart's own", async () => {
+    const find = await render({
+      podLabels: {
+        team: 'network',
+        'app.kubernetes.io/name': 'x',
+        'app.kubernetes.io/component': 'watch',
+      },
+      podAnnotations: { 'linkerd.io/inject': 'enabled', 'checksum/site': 'fixed' },
+    });
+    const { selector, template } = find('Deployment').spec;
+    const hookMetadata = find('Job').spec.template.metadata;
+
+    // A Deployment's selector is immutable, so any other selector would break upgrades.
+    expect(selector.matchLabels).toEqual({
+      'app.kubernetes.io/name': 'flannel-bigip',
+      'app.kubernetes.io/instance': RELEASE,
+      'app.kubernetes.io/component': 'watch',
+    });
+    expect(template.metadata).toEqual({
+      labels: { ...selector.matchLabels, team: 'network' },
+      annotations: {
+        'linkerd.io/inject': 'enabled',
+        'checksum/site': expect.stringMatching(/^[0-9a-f]{64}$/),
+      },
+    });
+    expect(hookMetadata).toEqual({
+      labels: expect.objectContaining({
+        team: 'network',
+        'app.kubernetes.io/component': 'validate',
+      }),
+    });
+  });
+
+  it('gives the hook the image and node affinity, but nothing that an install creates later', async () => {
+    const digest = `sha256:${'ab'.repeat(32)}`;
+    const requireTerms = (terms: object) => ({
+      requiredDuringSchedulingIgnoredDuringExecution: terms,
+    });
+    const matchExpressions = [{ key: 'edge', operator: 'Exists' }];
+    const nodeAffinity = requireTerms({ nodeSelectorTerms: [{ matchExpressions }] });
+    const affinity = { nodeAffinity, podAffinity: requireTerms([{ topologyKey: 'zone' }]) };
+    const extraEnv = [
+      { name: 'NO_PROXY', value: '*' },
+      { name: 'TZ', valueFrom: { configMapKeyRef: { name: 'parent', key: 'zone' } } },
+    ];
+
+    const find = await render({
+      image: { ...VALUES.image, tag: 'v1', digest },
+      affinity,
+      extraEnv,
+    });
+
+    const image = `${VALUES.image.repository}@${digest}`;
+    expect(find('Deployment').spec.template.spec).toMatchObject({
+      affinity,
+      containers: [{ image, env: expect.arrayContaining(extraEnv) }],
+    });
+    const hookPod = find('Job').spec.template.spec;
+    expect(hookPod.affinity).toEqual({ nodeAffinity });
+    expect(hookPod.containers[0].image).toBe(image);
+    expect(hookPod.containers[0]).not.toHaveProperty('env');
+    expect(hookPod).not.toHaveProperty('serviceAccountName');
+  });
+
+  it.each([
+    [{}],
+    [{ runAsUser: 1_000_680_000, fsGroup: 65_532 }],
+    [{ runAsNonRoot: false, seccompProfile: { type: 'Localhost', localhostProfile: 'a.json' } }],
+  ])('gives both pods the podSecurityContext %j on top of the defaults', async (fields) => {
+    const find = await render({ podSecurityContext: fields });
+
+    const expected = { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' }, ...fields };
+    expect(find('Deployment').spec.template.spec.securityContext).toEqual(expected);
+    expect(find('Job').spec.template.spec.securityContext).toEqual(expected);
+  });
+
+  it("adds the README's persistent volume to the pod of watch, but not to the hook", async () => {
+    const [, example = ''] =
+      /```yaml\n(extraVolumes:[^`]*)```/.exec(readChartFile('README.md')) ?? [];
+    const values = parse(example);
+
+    const find = await render(values);
+
+    const { volumes, containers } = find('Deployment').spec.template.spec;
+    expect(volumes.slice(3)).toEqual(values.extraVolumes);
+    expect(containers[0].volumeMounts.slice(3)).toEqual(values.extraVolumeMounts);
+    expect(find('Job').spec.template.spec.volumes).toHaveLength(1);
+  });
+
+  it.each([true, false])(
+    'binds the roles to a named service account (create: %s)',
+    async (create) => {
+      const metadata = { name: 'network', annotations: { owner: 'network-team' } };
+      const find = await render({ site: VXLAN_SITE, serviceAccount: { create, ...metadata } });
+
+      expect(find('ServiceAccount')?.metadata).toEqual(
+        create ? expect.objectContaining(metadata) : undefined,
+      );
+      expect(find('Deployment').spec.template.spec.serviceAccountName).toBe('network');
+      expect(find('ClusterRoleBinding').subjects).toMatchObject([{ name: 'network' }]);
+      expect(find('RoleBinding').subjects).toMatchObject([{ name: 'network' }]);
+    },
+  );
+
+  it.each(listReleasesWith('chart-values.yaml'))(
+    'renders the same objects with the default values of %s, as after --reuse-values',
+    async (release) => {
+      const releasedDefaults = readFileSync(
+        path.join(copyReleasedFiles(release), 'chart-values.yaml'),
+        'utf8',
+      );
+      const chart = temporaryFolder({ 'values.yaml': releasedDefaults });
+      cpSync(CHART, chart, { recursive: true, force: false });
+
+      const values = { site: VXLAN_SITE, ...MONITORING };
+      const result = await runHelm(['template', RELEASE, chart], values);
+
+      expect(result).toEndWith(0);
+      expect(result.stdout).toBe(await renderText(values));
+    },
+  );
+}
+
+function defineSubchartTests(): void {
+  const CONDITION = { condition: 'flannel-bigip.enabled' };
+
+  async function renderParent(dependency: object, values: object) {
+    const dependencies = [{ name: 'flannel-bigip', version: '*', ...dependency }];
+    const parent = temporaryFolder({
+      'Chart.yaml': stringify({
+        apiVersion: 'v2',
+        name: 'platform',
+        version: '1.0.0',
+        dependencies,
+      }),
+      'values.yaml': stringify({ global: { region: 'west' }, 'flannel-bigip': values }),
+    });
+    cpSync(CHART, path.join(parent, 'charts/flannel-bigip'), { recursive: true });
+
+    const options = { command: ['helm'] as const, env: { HOME: parent } };
+    const result = await startCli(['template', RELEASE, parent], options).result;
+    expect(result).toEndWith(0);
+    return parseObjects(result.stdout);
+  }
+
+  it('renders the same objects as on its own', async () => {
+    const objects = await renderParent(CONDITION, { ...VALUES, ...MONITORING, enabled: true });
+    expect(objects).toEqual(parseObjects(await renderText(MONITORING)));
+  });
+
+  it.each([
+    ['with', CONDITION],
+    ['without', {}],
+  ])(
+    'creates nothing and requires no values if disabled, %s a condition',
+    async (_, dependency) => {
+      expect(await renderParent(dependency, { ...MONITORING, enabled: false })).toEqual([]);
+    },
+  );
+}
+
+it('the chart has the version of the package', () => {
+  const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const chart = parse(readFileSync(`${CHART}/Chart.yaml`, 'utf8'));
+  expect(chart).toMatchObject({ version, appVersion: version });
+});
+
+it("the chart's README lists every value with its default", () => {
+  const rows = [
+    ...readChartFile('README.md').matchAll(/^\| `([\w.]+)` \| (?:Required|`(.+?)`) \|/gm),
+  ];
+  const documented = rows.map(([, name, value = '""']) => [name, parse(value)]);
+
+  // values.yaml cannot give the site a default, because the site is either text or a mapping.
+  const values: Record<string, unknown> = { site: '', ...parse(readChartFile('values.yaml')) };
+  const defaults = Object.entries(values).flatMap(([name, value]) => {
+    const fields = typeof value === 'object' ? Object.entries(value ?? {}) : [];
+    return fields.length === 0
+      ? [[name, value]]
+      : fields.map(([key, field]) => [`${name}.${key}`, field]);
+  });
+  const { properties } = JSON.parse(readChartFile('values.schema.json'));
+
+  expect(Object.fromEntries(documented)).toEqual(Object.fromEntries(defaults));
+  expect(Object.keys(properties).toSorted()).toEqual([...Object.keys(values), 'global'].toSorted());
+});
+
+describe('the templates of the Helm chart', requirePrograms('helm'), defineTemplateTests);
+describe('the pod values of the Helm chart', requirePrograms('helm'), definePodValueTests);
+describe('the Helm chart as a subchart', requirePrograms('helm'), defineSubchartTests);

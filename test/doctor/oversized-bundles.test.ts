@@ -1,0 +1,36 @@
+import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { createTar } from 'nanotar';
+import { expect, it } from 'vitest';
+import { MIB } from '../../src/util/input-limits.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+
+const CLI = path.resolve('bin/flannel-bigip.js');
+const REPORT_PEAK_MEMORY =
+  'data:text/javascript,process.on("exit",()=>console.log(process.resourceUsage().maxRSS))';
+
+/** Builds an archive with one file that repeats a text. Concatenated gzip streams unpack as one. */
+function buildArchive(name: string, mebibytes: number, text: string): Buffer {
+  const header = Buffer.from(createTar([{ name, data: '' }])).subarray(0, 512);
+  header.write((mebibytes * MIB).toString(8).padStart(11, '0'), 124);
+  const content = Array(mebibytes).fill(gzipSync(Buffer.alloc(MIB, text)));
+  return Buffer.concat([gzipSync(header), ...content]);
+}
+
+it.each([
+  ['is too large', () => buildArchive('report.txt', 513, ' '), 'is larger than 512 MiB'],
+  ['is too dense', () => buildArchive('readings.json', 80, '0,'), 'more than 5,242,880 values'],
+  ['is too deep', () => buildArchive('readings.json', 200, '['), 'more than 72 levels deep'],
+  ['is too deep and not packed', () => Buffer.alloc(100 * MIB, '['), 'more than 72 levels deep'],
+])('a support bundle that %s is rejected within 256 MB', (_, build, message) => {
+  const file = path.join(temporaryFolder({}), 'bundle');
+  writeFileSync(file, build());
+
+  const args = ['--import', REPORT_PEAK_MEMORY, CLI, 'doctor', '--from', file];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  expect({ status, stderr }).toEqual({ status: 3, stderr: expect.stringContaining(message) });
+  const peakKilobytes = Number.parseInt(stdout, 10);
+  expect(peakKilobytes).toBeLessThan(250_000);
+});

@@ -1,0 +1,142 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import { runCliFast } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import { useWatch } from '../support/cli/watch.ts';
+import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { freePorts } from '../support/network/ports.ts';
+import { requirePrograms, skipWithoutV2Store } from '../support/vitest/required-programs.ts';
+import { waitUntil } from '../support/wait.ts';
+
+const WARNING = 'but the site file has clusterId abc123';
+
+const etcd = useEtcd({ v2: true });
+const startWatch = useWatch();
+
+/** Runs `init`, and returns the ID that it wrote. */
+async function createSite(flags: readonly string[], cwd = temporaryFolder()) {
+  const run = (...args: string[]) => runCliFast(args, { cwd });
+  expect(
+    await run('init', '--yes', '--without-bigip', '--network=10.244.0.0/16', ...flags),
+  ).toEndWith(0);
+  const file = path.join(cwd, 'flannel-bigip.yaml');
+  const text = readFileSync(file, 'utf8');
+  const clusterId: string = parse(text).clusterId;
+  return {
+    cwd,
+    clusterId,
+    run,
+    declareOtherId: () => writeFileSync(file, text.replace(clusterId, 'abc123')),
+    async readOutput(...args: string[]) {
+      const { stdout, stderr } = await run(...args);
+      return `${stdout}${stderr}`.replace(/\s+/g, ' ');
+    },
+  };
+}
+
+async function expectWarningsOnlyAfterMismatch(site: Awaited<ReturnType<typeof createSite>>) {
+  const edit = new RegExp(`Set clusterId: \\W*${site.clusterId}\\W* in the site file`);
+  expect(await site.readOutput('diff', '--save', 'plan.json')).not.toContain('clusterId');
+
+  site.declareOtherId();
+  expect(await site.run('apply', '--plan', 'plan.json', '--yes')).toEndWith(0);
+  for (const args of [['apply', '--yes'], ['diff']]) {
+    expect(await site.readOutput(...args)).toMatch(edit);
+    expect(await site.run(...args)).toEndWith(0);
+  }
+
+  await site.run('doctor', 'bundle', 'bundle.tar.gz');
+  for (const source of [[], ['--from', 'bundle.tar.gz']]) {
+    const { stdout } = await site.run('doctor', '-o', 'json', ...source);
+    const { checks, verdict } = JSON.parse(stdout);
+    expect(checks[0]).toMatchObject({ status: 'warn', rule: 'cluster-id-differs' });
+    expect(JSON.stringify(checks.slice(1))).not.toContain(WARNING);
+    expect(verdict.message).toMatch(/^This may be the wrong cluster/);
+  }
+
+  const watch = startWatch(['watch', '--dry-run'], { cwd: site.cwd });
+  await waitUntil('the warning', () => edit.test(`${watch.stdoutLines()}${watch.stderr()}`));
+}
+
+for (const [api, options] of [
+  ['v2', skipWithoutV2Store()],
+  ['v3', {}],
+] as const) {
+  it(
+    `init records the ID of a real etcd (${api}), and the commands warn about another`,
+    options,
+    async () => {
+      const site = await createSite([
+        `--endpoints=${etcd.endpoints[0]}`,
+        `--etcd-api=${api}`,
+        `--prefix=/${api}`,
+      ]);
+      const status = etcd.etcdctl(3, 'endpoint', 'status', '-w', 'fields');
+      expect(status).toContain(`"ClusterID" : ${BigInt(`0x${site.clusterId}`)}`);
+      await expectWarningsOnlyAfterMismatch(site);
+    },
+  );
+}
+
+it('init and diff find the ID in a node list', async () => {
+  const service = {
+    kind: 'Service',
+    metadata: { namespace: 'default', name: 'kubernetes', uid: 'f00d' },
+  };
+  const nodeList = JSON.stringify({ kind: 'List', items: [leaseNode(151, 1), service] });
+  const site = await createSite(
+    ['--node-list=nodes.json'],
+    temporaryFolder({ 'nodes.json': nodeList }),
+  );
+  expect(site.clusterId).toBe('f00d');
+  site.declareOtherId();
+  expect(await site.readOutput('diff')).toContain(WARNING);
+});
+
+describe('a real API server', requirePrograms('kube-apiserver'), () => {
+  const API_SERVICE = '/api/v1/namespaces/default/services/kubernetes';
+  let cluster: LabCluster;
+
+  beforeAll(async () => {
+    const [port = 0] = await freePorts(1);
+    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', {
+      etcd: etcd.endpoints[0] ?? '',
+      port,
+    });
+    await cluster.serve();
+    await cluster.must('admin', 'POST', '/api/v1/nodes', leaseNode(151, 1));
+    const readNodes = { apiGroups: [''], resources: ['nodes'], verbs: ['get', 'list', 'watch'] };
+    await cluster.allow('node-reader', [readNodes]);
+    await cluster.allow('lister', [
+      readNodes,
+      { apiGroups: [''], resources: ['services'], verbs: ['list'] },
+    ]);
+
+    const canRead = async (user: string, url: string) =>
+      (await cluster.request(user, 'GET', url)).status === 200;
+    await waitUntil('the role', () => canRead('lister', '/api/v1/services'));
+    await waitUntil('the Service', () => canRead('admin', API_SERVICE));
+  }, 120_000);
+  afterAll(() => cluster.stop());
+
+  it('reveals its ID to an account that may list Services, but not get them', async () => {
+    const site = await createSite(['--kubeconfig', cluster.kubeconfig('lister')]);
+    const service = await cluster.request('admin', 'GET', API_SERVICE);
+    expect(JSON.stringify(service)).toContain(site.clusterId);
+    await expectWarningsOnlyAfterMismatch(site);
+  });
+
+  it('is not compared with clusterId if the account may not list Services', async () => {
+    const deniedFlags = ['--kubeconfig', cluster.kubeconfig('node-reader')];
+    expect((await createSite(deniedFlags)).clusterId).toBeUndefined();
+
+    const site = await createSite(['--kubeconfig', cluster.kubeconfig('lister')]);
+    site.declareOtherId();
+    expect(await site.run('diff', ...deniedFlags)).toEndWith(0);
+    expect(await site.readOutput('diff', ...deniedFlags)).not.toContain(WARNING);
+  });
+});

@@ -1,0 +1,48 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { withBundle } from '../../scripts/lib/bundle-typescript.mjs';
+
+const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-ping-'));
+let results: Readonly<Record<string, unknown>>;
+
+beforeAll(async () => {
+  const entryPoints = ['test/lab/ping-scenarios.ts'];
+  const namespaceFlags = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+  const env = { ...process.env, TMPDIR: folder };
+
+  const { stdout } = await withBundle({ entryPoints }, (bundleFolder) => {
+    const script = path.join(bundleFolder, 'ping-scenarios.js');
+    return promisify(execFile)('unshare', [...namespaceFlags, process.execPath, script], { env });
+  });
+  results = JSON.parse(stdout);
+}, 120_000);
+
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+it('accepts a late reply to a single ping', () => {
+  expect(results['singleLate']).toEqual([true]);
+});
+
+it('reports a dropped single ping as lost', () => {
+  expect(results['singleLost']).toEqual([false, true]);
+});
+
+it('waits for the outstanding replies of continuous pings', () => {
+  expect(results['continuousLate']).toBe(0);
+});
+
+it('counts a single dropped packet among continuous pings', () => {
+  expect(results['continuousLost']).toBe(1);
+});
+
+it('counts a missing route as a loss', () => {
+  expect(results['withoutRoute']).toBe(1);
+});
+
+it('gets a reply from the BIG-IP for each packet of a burst', () => {
+  expect(results['burst']).toBe(0);
+});

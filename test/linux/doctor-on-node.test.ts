@@ -1,0 +1,87 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { CLI_COMMAND, runCli } from '../support/cli/process.ts';
+import { type NamespaceHost, startHost } from '../support/network/host.ts';
+import { CONFIG_VALUE, LEASE_VALUE, nodeLease, storeWith } from '../support/sites.ts';
+
+const OWN_MAC = '5a:7d:2e:91:0c:44';
+
+let host: NamespaceHost;
+beforeEach(async () => {
+  host = await startHost({
+    'etcd.json': storeWith(
+      { config: CONFIG_VALUE, 'subnets/10.244.100.0-24': LEASE_VALUE },
+      { 'subnets/10.244.20.0-24': nodeLease('10.1.10.151', OWN_MAC) },
+    ),
+  });
+  host.addFlannelInterface(OWN_MAC);
+  host.ip('addr', 'add', '10.244.20.0/32', 'dev', 'flannel.1');
+  host.ip('link', 'set', 'flannel.1', 'up');
+  host.exec('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward');
+
+  mkdirSync(path.join(host.folder, 'units'));
+  host.exec('mount', '--bind', path.join(host.folder, 'units'), '/etc/systemd/system');
+});
+
+function installFlanneld(options: string): void {
+  const environmentFile = path.join(host.folder, 'flanneld');
+  writeFileSync(environmentFile, `FLANNEL_OPTIONS="--ip-masq \\\n${options}"\n`);
+  writeFileSync(
+    path.join(host.folder, 'units/flanneld.service'),
+    `[Service]\nEnvironmentFile=-${environmentFile}\nExecStart=/opt/kubernetes/bin/flanneld $FLANNEL_OPTIONS\n`,
+  );
+}
+
+/** Runs in a PID namespace, so that doctor does not find the flanneld of another test. */
+function checkHost(...args: string[]) {
+  const isolation = ['unshare', '--pid', '--fork', '--mount-proc'];
+  const command = [...host.commandPrefix, ...isolation, ...CLI_COMMAND] as const;
+  return runCli(['doctor', '--only', 'host', ...args], { cwd: host.folder, command });
+}
+
+describe('doctor --only host without a site file', () => {
+  it("finds etcd in flanneld's unit, and suggests a repair that works as printed", async () => {
+    installFlanneld(`--etcd-endpoints=file:${host.folder}/etcd.json`);
+
+    const broken = await checkHost();
+    expect(broken).toEndWith(2, {
+      stdout: ['10.244.100.0-24', 'flannel-bigip node repair\n'],
+      stderr: "Using flanneld's etcd settings from /etc/systemd/system/flanneld.service.\n",
+    });
+    expect(broken.stdout).not.toContain('--prune');
+
+    expect(await host.run('node', 'repair', '--yes')).toEndWith(0);
+    expect(await checkHost()).toEndWith(0, {
+      stdout: ['This host is node 10.1.10.151', 'Requires a site file'],
+    });
+    expect(await checkHost('-o', 'html')).toEndWith(0, { stdout: ['linux-route'] });
+  });
+
+  it("prefers --endpoints to flanneld's settings", async () => {
+    installFlanneld('--etcd-endpoints=http://127.0.0.1:1 --etcd-prefix=/elsewhere');
+    expect(await checkHost('--endpoints', 'file:etcd.json')).toEndWith(2, {
+      stdout: ['This host is node 10.1.10.151'],
+      stderr: '',
+    });
+  });
+
+  it.each([
+    ['etcd-reachable', () => '--etcd-endpoints=http://127.0.0.1:1'],
+    ['etcd-config', () => `--etcd-endpoints=file:${host.folder}/etcd.json --etcd-prefix=/other`],
+  ])("fails %s if flanneld's settings do not lead to a network config", async (id, options) => {
+    installFlanneld(options());
+    expect(await checkHost()).toEndWith(2, { stdout: [`First failure: ${id}`] });
+  });
+
+  it('names the flags to pass if flanneld is not installed', async () => {
+    expect(await checkHost()).toEndWith(3, { stderr: ['--endpoints or --file'] });
+  });
+
+  it('still requires a site file for other checks', async () => {
+    installFlanneld(`--etcd-endpoints=file:${host.folder}/etcd.json`);
+    expect(await host.run('doctor', '--only', 'host,etcd')).toEndWith(3, {
+      stderr: ['No site file was found'],
+    });
+  });
+});

@@ -1,0 +1,265 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { CLI_COMMAND, runCli, temporaryFolder } from '../support/cli/process.ts';
+import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
+import { clusterStoreJson } from '../support/kubernetes/cluster.ts';
+import { nodeObject } from '../support/kubernetes/nodes.ts';
+
+const PIN = 'flannel-bigip-pin-mac.service';
+const ANNOTATE = 'flannel-bigip-annotate.service';
+const REANNOTATE_UNIT = 'flannel-bigip-annotate-again.service';
+
+let folder: string;
+beforeEach(() => {
+  folder = temporaryFolder();
+});
+
+/** The units that `service print` shows, by name. */
+async function printed(...args: string[]): Promise<Record<string, string>> {
+  const result = await runCli(['node', 'service', 'print', '--unit-dir', folder, ...args]);
+  expect(result).toEndWith(0, { stderr: '' });
+  const parts = result.stdout.split(new RegExp(`^# ${folder}/(\\S+)\n`, 'm')).slice(1);
+  return Object.fromEntries(
+    parts.flatMap((name, i) =>
+      i % 2 === 0 ? [[name, parts[i + 1]?.replace(/\n$/, '') ?? '']] : [],
+    ),
+  );
+}
+
+describe('node service print', () => {
+  it('prints units that pass systemd-analyze verify', async () => {
+    const units = await printed(
+      '--cacert',
+      '/etc/my certs/100%$HOME/"ca".pem',
+      '--endpoints',
+      'https://10.1.10.151:2379,https://10.1.10.152:2379',
+    );
+    for (const [name, text] of Object.entries(units)) writeFileSync(path.join(folder, name), text);
+    const files = Object.keys(units).map((name) => path.join(folder, name));
+    const verified = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' });
+
+    expect(Object.keys(units)).toEqual([PIN, ANNOTATE, REANNOTATE_UNIT]);
+    expect({ status: verified.status, stderr: verified.stderr }).toEqual({ status: 0, stderr: '' });
+    expect(units[ANNOTATE]).toContain(
+      '--endpoints https://10.1.10.151:2379,https://10.1.10.152:2379 --cacert "/etc/my certs/100%%$$HOME/\\"ca\\".pem"',
+    );
+  });
+
+  it('uses absolute paths', async () => {
+    const units = await printed('--cacert', 'ca.pem', '--kubeconfig', 'kubelet.conf');
+
+    expect(units[ANNOTATE]).toMatch(/--kubeconfig \/\S+\/kubelet.conf .*--cacert \/\S+\/ca.pem/);
+  });
+
+  it('prints command lines that flannel-bigip accepts', async () => {
+    const units = await printed('--endpoints', 'http://127.0.0.1:1');
+    const lines = Object.values(units).flatMap((text) => /^ExecStart=(.*)$/m.exec(text)?.[1] ?? []);
+    expect(lines).toHaveLength(3);
+    for (const line of lines) {
+      // Neither flannel nor etcd is there: only what is wrong about the words themselves would end with 64.
+      expect(await runCli([...line.split(' ').slice(CLI_COMMAND.length), '--dry-run'])).toEndWith(
+        1,
+      );
+    }
+  });
+
+  it('orders the units around flanneld and the kubelet, without hard dependencies', async () => {
+    const unitArgs = ['--flanneld-unit', 'flannel.service', '--kubelet-unit', 'k3s.service'];
+    const units = await printed(...unitArgs);
+
+    expect(units[PIN]).toContain('\nBefore=flannel.service\n');
+    expect(units[ANNOTATE]).toContain('\nAfter=network-online.target flannel.service\n');
+    expect(units[ANNOTATE]).toContain('\nBefore=k3s.service\n');
+    expect(units[ANNOTATE]).toContain(`\nOnFailure=${REANNOTATE_UNIT}\n`);
+    expect(units[ANNOTATE]).toMatch(/\nType=oneshot\n[\s\S]*\nTimeoutStartSec=45\n/);
+    expect(units[ANNOTATE]).not.toContain('Restart=');
+    expect(units[REANNOTATE_UNIT]).toContain('\nRestart=on-failure\n');
+    for (const text of Object.values(units)) {
+      expect(text).not.toMatch(/^(Requires|BindsTo|Requisite)=/m);
+      for (const line of [
+        'NoNewPrivileges=yes',
+        'ProtectSystem=strict',
+        'RestrictNamespaces=yes',
+      ]) {
+        expect(text).toContain(`\n${line}\n`);
+      }
+    }
+    expect(units[PIN]).toContain('\nCapabilityBoundingSet=CAP_NET_ADMIN\n');
+    expect(units[ANNOTATE]).toContain('\nCapabilityBoundingSet=CAP_DAC_READ_SEARCH\n');
+  });
+
+  it("takes etcd's address and certificates from flanneld's environment file, and no password", async () => {
+    const file = path.join(folder, 'flanneld');
+    writeFileSync(
+      file,
+      'FLANNELD_ETCD_ENDPOINTS=https://10.1.10.151:2379\nFLANNELD_ETCD_CAFILE=/etc/etcd/ca.pem\nFLANNELD_ETCD_PREFIX=/atomic.io/network\nFLANNELD_ETCD_USERNAME=flannel\nFLANNELD_ETCD_PASSWORD=secret\n',
+    );
+    const { [ANNOTATE]: text = '' } = await printed('--flanneld-env', file);
+
+    expect(text).toContain(
+      '--endpoints https://10.1.10.151:2379 --cacert /etc/etcd/ca.pem --prefix /atomic.io/network --user flannel\n',
+    );
+    expect(text).toContain(`\nEnvironmentFile=-${file}\n`);
+    expect(text).not.toContain('secret');
+  });
+
+  it('omits units with --no-pin and --no-annotate', async () => {
+    expect(Object.keys(await printed('--no-pin'))).toEqual([ANNOTATE, REANNOTATE_UNIT]);
+    expect(Object.keys(await printed('--no-annotate'))).toEqual([PIN]);
+  });
+});
+
+describe('node service on a host', () => {
+  const units = () => readdirSync(path.join(folder, 'units')).sort();
+  const calls = () =>
+    readFileSync(path.join(folder, 'calls'), 'utf8').trim().split('\n').filter(Boolean);
+
+  /** Runs the command as on a systemd host without a network. Its systemctl records how it was called. */
+  function onSystemd(...args: string[]) {
+    return runOnSystemd('-mn', args);
+  }
+
+  function runOnSystemd(namespaces: string, args: readonly string[], variables = {}) {
+    writeFileSync(path.join(folder, 'calls'), '');
+    const script = `mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && exec "$@"`;
+    const command = ['unshare', namespaces, 'sh', '-c', script, 'sh', ...CLI_COMMAND] as const;
+    const env = { ...variables, PATH: `${folder}:${process.env['PATH']}` };
+    return runCli(['node', 'service', ...args, '--unit-dir', `${folder}/units`], { command, env });
+  }
+
+  beforeEach(() => {
+    execFileSync('mkdir', [path.join(folder, 'units')]);
+    writeFileSync(path.join(folder, 'systemctl'), `#!/bin/sh\necho "$@" >> ${folder}/calls\n`, {
+      mode: 0o755,
+    });
+  });
+
+  it('installs, shows, changes and uninstalls', async () => {
+    const noChanges = { stdout: ['No changes.'], stderr: '' };
+    const warnings = {
+      stderr: ['--endpoints', "Pass the kubelet's kubeconfig with --kubeconfig."],
+    };
+    expect(await onSystemd('install', '--yes')).toEndWith(0, warnings);
+    expect(calls()).toEqual(['daemon-reload', `enable ${PIN} ${ANNOTATE}`]);
+    expect(await onSystemd('install', '--yes')).toEndWith(0, { ...noChanges, ...warnings });
+    expect(calls()).toEqual([]);
+    const status = await onSystemd('status', '-o', 'json');
+    expect(status).toEndWith(0, { stderr: '' });
+    expect(JSON.parse(status.stdout)).toMatchObject(Array(3).fill({ installed: true }));
+    expect(await onSystemd('install', '--yes', '--no-annotate')).toEndWith(0, {
+      stdout: [`Removed: ${ANNOTATE}, ${REANNOTATE_UNIT}.\n`],
+      stderr: '',
+    });
+    expect(calls()).toEqual([
+      `disable --now ${ANNOTATE} ${REANNOTATE_UNIT}`,
+      'daemon-reload',
+      `enable ${PIN}`,
+    ]);
+    expect(units()).toEqual([PIN]);
+    expect(await onSystemd('uninstall', '--yes')).toEndWith(0, { stderr: '' });
+    expect(calls()).toEqual([`disable --now ${PIN}`, 'daemon-reload']);
+    expect(await onSystemd('uninstall', '--yes')).toEndWith(0, noChanges);
+    expect(units()).toEqual([]);
+  });
+
+  describe('with flanneld and the kubelet installed as binaries', () => {
+    let api: ApiServer;
+    let kubeconfig: string;
+    beforeEach(async () => {
+      api = await startApiServer([nodeObject(21)]);
+      writeFileSync(path.join(folder, 'etcd.json'), clusterStoreJson([21]));
+      kubeconfig = api.kubeconfig('system:node:node-21');
+      writeService('kubelet', `--v=4 \\\n--kubeconfig=${kubeconfig}`);
+    });
+    afterEach(() => api.stop());
+
+    function writeService(name: string, options: string, variables = ''): void {
+      writeFileSync(path.join(folder, name), `OPTIONS="${options}"\n${variables}`);
+      writeFileSync(
+        path.join(folder, 'units', `${name}.service`),
+        `[Service]\nEnvironmentFile=-${folder}/${name}\nExecStart=/opt/kubernetes/bin/${name} $OPTIONS\n`,
+      );
+    }
+
+    function install(flanneldOptions: string, variables = '', ...args: string[]) {
+      const endpoints = `--etcd-endpoints=file:${folder}/etcd.json`;
+      writeService('flanneld', `${endpoints} \\\n${flanneldOptions}`, variables);
+      // The units do not inherit the shell's variables, so the trial run must ignore this one.
+      return runOnSystemd('-m', ['install', '--yes', ...args], { NODE_NAME: 'another-node' });
+    }
+
+    it('takes the settings from their units, tries them without writing, and prints a summary', async () => {
+      const result = await install('--ip-masq');
+
+      expect(result).toEndWith(0, { stdout: [`--endpoints file:${folder}/etcd.json`], stderr: '' });
+      expect(result.stdout.split('\n').length).toBeLessThan(15);
+      expect(api.requests.map(({ verb, name }) => `${verb} ${name}`)).toEqual(['get node-21']);
+      const unit = readFileSync(path.join(folder, 'units', ANNOTATE), 'utf8');
+      expect(unit).toContain(`--kubeconfig ${kubeconfig} `);
+      expect(unit).toContain(`--endpoints file:${folder}/etcd.json\n`);
+      expect(unit).toContain(`\nEnvironmentFile=-${folder}/flanneld\n`);
+    });
+
+    it.each([
+      ['--prefix', '/elsewhere'],
+      ['--kubeconfig', '/missing/kubelet.conf'],
+      ['--executable', '/missing/flannel-bigip'],
+    ])('warns about a wrong %s, names that flag, and still installs', async (flag, value) => {
+      expect(await install('', '', flag, value)).toEndWith(0, { stderr: ['warning: ', flag] });
+      expect(units()).toContain(ANNOTATE);
+    });
+
+    it("warns that a password in flanneld's arguments is not passed on", async () => {
+      const options = '--etcd-username=flannel --etcd-password=secret';
+      const result = await install(options);
+
+      expect(result).toEndWith(0, { stderr: ['password is not passed on', '--password-file'] });
+      const unit = readFileSync(path.join(folder, 'units', ANNOTATE), 'utf8');
+      expect(unit + result.stdout + result.stderr).not.toContain('secret');
+
+      writeFileSync(path.join(folder, 'password'), 'secret\n');
+      const fixed = await install(options, '', '--password-file', `${folder}/password`);
+      expect(fixed).toEndWith(0, { stderr: '' });
+    });
+
+    it('does not warn about a password that the unit gets from the environment file', async () => {
+      const result = await install('--etcd-username=flannel', 'FLANNELD_ETCD_PASSWORD=secret\n');
+      expect(result).toEndWith(0, { stderr: '' });
+    });
+  });
+
+  it('asks before it installs', async () => {
+    expect(await onSystemd('install')).toEndWith(64, {
+      stderr: ['cannot prompt without a terminal. Pass --yes'],
+    });
+    expect(units()).toEqual([]);
+  });
+
+  it('never changes the unit of another program', async () => {
+    writeFileSync(path.join(folder, 'units', PIN), '[Unit]\nDescription=mine\n');
+    expect(await onSystemd('install', '--yes')).toEndWith(1, {
+      stderr: [`${PIN} was left unchanged, because flannel-bigip did not create it`],
+    });
+    expect(await onSystemd('uninstall', '--yes')).toEndWith(1);
+    expect(calls()).toEqual([]);
+
+    expect(readFileSync(path.join(folder, 'units', PIN), 'utf8')).toContain('Description=mine');
+  });
+
+  it.each([
+    [
+      ['install', '--yes'],
+      1,
+      'This host does not use systemd. Nothing was changed. Run `flannel-bigip node service print`',
+    ],
+    [['instal'], 64, 'Unknown command node service instal. Did you mean install?'],
+    [['print', '--no-pin', '--no-annotate'], 64, 'no unit would remain'],
+  ])('fails without systemd or with invalid arguments: %j', async (args, exit, message) => {
+    const units = ['--unit-dir', path.join(folder, 'units')];
+    expect(await runCli(['node', 'service', ...args, ...units])).toEndWith(exit, {
+      stderr: [message],
+    });
+  });
+});

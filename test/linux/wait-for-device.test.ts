@@ -1,0 +1,33 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, it } from 'vitest';
+import { startHost } from '../support/network/host.ts';
+import { CONFIG_VALUE, nodeLease, storeWith } from '../support/sites.ts';
+
+const MAC = '5a:7d:2e:91:0c:44';
+
+it('node annotate --wait waits for the device and for its lease before it asks the API server', async () => {
+  const host = await startHost();
+  const publish = (mac: string) => {
+    const lease = { 'subnets/10.244.20.0-24': nodeLease('10.1.10.151', mac) };
+    const store = storeWith({ config: CONFIG_VALUE, ...lease });
+    writeFileSync(path.join(host.folder, 'etcd.json'), store);
+  };
+  const annotate = async () => {
+    const args = ['--wait', '400ms', '--kubeconfig', 'none', '--endpoints', 'file:etcd.json'];
+    return (await host.run('node', 'annotate', '--yes', ...args)).stderr;
+  };
+
+  publish('5a:7d:2e:91:0c:55');
+  const withoutDevice = await annotate();
+  host.addFlannelInterface(MAC);
+  const stale = await annotate();
+  publish(MAC);
+  const withDevice = await annotate();
+
+  expect(withoutDevice).toMatch(
+    /^error: Timed out waiting for flanneld\. The VXLAN device flannel\.1 does not exist\. Nothing was changed/,
+  );
+  expect(stale).toContain(`No lease has the IP 10.1.10.151 and the MAC ${MAC} of flannel.1`);
+  expect(withDevice).toMatch(/^error: The kubeconfig \S+ does not exist/);
+});

@@ -1,0 +1,23 @@
+/** The tests that `npm test` runs besides the unit tests. They cover the main jobs, and need only etcd, iproute2 and Git. */
+export const QUICK_INTEGRATION_TESTS: readonly string[] = [
+  'test/cli/bigip-names.test.ts',
+  'test/cli/commands.test.ts',
+  'test/docs/command-lines.test.ts',
+  'test/docs/commands.test.ts',
+  'test/docs/doctor.test.ts',
+  'test/docs/links.test.ts',
+  'test/docs/rules.test.ts',
+  'test/docs/sites.test.ts',
+  'test/docs/translations.test.ts',
+  'test/etcd/etcdctl-users.test.ts',
+  'test/etcd/flanneld.test.ts',
+  'test/etcd/lost-reply.test.ts',
+  'test/etcd/main-job.test.ts',
+  'test/etcd/store-contract.test.ts',
+  'test/etcd/v2-removal.test.ts',
+  'test/etcd/v3-watch.test.ts',
+  'test/package/clock-lint.test.ts',
+  'test/package/deprecated-modules.test.ts',
+  'test/package/lazy-loading.test.ts',
+  'test/released/json.test.ts',
+];
