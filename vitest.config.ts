@@ -4,6 +4,13 @@ import { SlowFirstSequencer } from './test/support/vitest/slow-first-sequencer.t
 
 const QUICK_TESTS = ['test/unit/**/*.test.ts', ...QUICK_INTEGRATION_TESTS];
 
+const WORKER_NODE_OPTIONS = [
+  // The cost of starting a child process grows with the worker's heap, which V8 collects sooner under a limit.
+  '--max-old-space-size=1024',
+  // Most code of a test runs too briefly to repay its optimization. Later releases of Node.js do not have this flag.
+  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=1000000'] : []),
+];
+
 export default defineConfig(({ mode }) => ({
   test: {
     include: mode === 'quick' ? QUICK_TESTS : ['test/**/*.test.ts'],
@@ -21,6 +28,7 @@ export default defineConfig(({ mode }) => ({
     hookTimeout: 60_000,
     // As many as there are cores. `npm test -- --all` takes more, because many of its tests wait for servers.
     maxWorkers: 2,
+    execArgv: WORKER_NODE_OPTIONS,
     // Loading the program again for each file would take half of the time of the unit tests.
     isolate: false,
     // What is built is loaded as it is.
