@@ -22,6 +22,7 @@ const WORK_FOLDER = '/mnt';
 const SAMPLE_FOLDER = 'kept';
 const PREFIX = '/coreos.com/network';
 const MAC = '5a:7d:2e:91:0c:44';
+const CLUSTER_ID = '6f1c2a90-4b7e-4d35-9a08-2c5e7d41b3f6';
 const TOMORROW = new Date(Date.now() + 23 * 3_600_000).toISOString();
 const FAR_FUTURE = '2099-01-01T00:00:00.000Z';
 
@@ -220,6 +221,38 @@ async function recordNewSiteFiles() {
   await cluster.stop();
 }
 
+/** Records a site file with a `clusterId`, and a support bundle in which two resources of CIS ask for the same address. */
+async function recordPublications() {
+  const { startBigIp, serviceOf } = await importSimulators();
+  const { loadAs3Tenants } = await importTypeScript('test/support/bigip/as3.ts');
+  const readCisData = (name) =>
+    JSON.parse(readFileSync(path.join(root, 'test/data/cis', name), 'utf8'));
+  const { objects, acceptedTenants } = readCisData('recordings/later-address-taken.json');
+
+  const apiService = {
+    ...serviceOf('kubernetes'),
+    kind: 'Service',
+    metadata: { namespace: 'default', name: 'kubernetes', uid: CLUSTER_ID },
+  };
+  const items = [...readCisData('common-objects.json'), ...objects, apiService];
+  writeFileSync('cluster.json', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  const device = await startBigIp({ port: 8443, underlay: '192.0.2.5/24' });
+  loadAs3Tenants(device, acceptedTenants);
+  cpSync(device.ca, 'ca.pem');
+
+  const credentials = { BIGIP_USERNAME: device.user, BIGIP_PASSWORD: device.password };
+  const flags = '--node-list cluster.json -f init-cluster-id.yaml';
+  await runCli(
+    0,
+    `init --yes --name site-a --bigip url=${device.url},ca=ca.pem ${flags}`,
+    credentials,
+  );
+  await runCli(0, `apply --confirm site-a ${flags}`, credentials);
+  await runCli(0, `doctor bundle publications.tar.gz ${flags}`, credentials);
+  for (const name of ['init-cluster-id.yaml', 'publications.tar.gz']) saveSample(name);
+  await device.stop();
+}
+
 /** Lists the objects on a simulated BIG-IP in every collection that `apply` writes to. */
 function listDeviceObjects(device) {
   const collections = [
@@ -351,6 +384,7 @@ await recordEtcdFiles();
 await recordNewSiteFiles();
 await recordMigrationState();
 await recordBigipAndNodeFiles();
+await recordPublications();
 await recordCreatedObjects();
 await recordInstalledFiles();
 publishSamples(version, minorVersion, patch);

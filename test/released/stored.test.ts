@@ -7,6 +7,7 @@ import { parseSavedPlan } from '../../src/engine/saved-plans/plan-file.ts';
 import { parseBackupFile } from '../../src/files/backup-document.ts';
 import type { KubeNode } from '../../src/model/kube-node.ts';
 import { planObjectRollback } from '../../src/plan/rollback.ts';
+import { parseDoctorReport } from '../cis/doctor-report.ts';
 import type { BigIpOptions } from '../support/bigip/device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
@@ -254,14 +255,30 @@ describe('BIG-IPs as a release has set them up', () => {
   });
 });
 
-describe.each(['init-kubernetes.yaml', 'init-etcd.yaml'])('the site file %s', (file) => {
-  it.each(listReleasesWith(file))('that init of version %s wrote is valid', async (release) => {
-    const result = await runCliFast(['validate', '--strict', file], {
+describe.each(['init-kubernetes.yaml', 'init-etcd.yaml', 'init-cluster-id.yaml'])(
+  'the site file %s',
+  (file) => {
+    it.each(listReleasesWith(file))('that init of version %s wrote is valid', async (release) => {
+      const result = await runCliFast(['validate', '--strict', file], {
+        cwd: copyReleasedFiles(release),
+      });
+      expect(result).toEndWith(0, { stderr: '' });
+    });
+  },
+);
+
+it.each(listReleasesWith('publications.tar.gz'))(
+  'a support bundle of version %s still shows which resource is not published, and why',
+  async (release) => {
+    const result = await runCliFast(['doctor', '--from', 'publications.tar.gz', '-o', 'json'], {
       cwd: copyReleasedFiles(release),
     });
-    expect(result).toEndWith(0, { stderr: '' });
-  });
-});
+    const { states, causes } = parseDoctorReport(result);
+
+    expect(states).toContain('VirtualServer/shop/basket published');
+    expect(causes).toEqual({ 'VirtualServer/shop/front': 'conflict' });
+  },
+);
 
 it.each(listReleasesWith('site-plan.json'))(
   'a plan for a BIG-IP that version %s saved still opens, with a valid checksum',
