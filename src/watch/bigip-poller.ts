@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import { advise, citeCommand } from '../model/advice.ts';
 import type { Named, StaticRoute } from '../model/bigip/objects.ts';
 import { EMPTY_PLAN } from '../model/change.ts';
@@ -17,6 +16,7 @@ import type { BigipProvider } from '../providers/bigip/provider.ts';
 import type { Condition } from './log.ts';
 import { POOLS_NOT_REQUESTED } from './pools/pool-cache.ts';
 import { PoolReader } from './pools/pool-reader.ts';
+import { isSameConfiguration } from './same-configuration.ts';
 import { attemptRead, type Reconciler, type RoundResult, type WatchSession } from './session.ts';
 import { RETRY_INTERVAL_MS, SAVE_INTERVAL_MS, UNAVAILABLE_POLL_INTERVAL_MS } from './timing.ts';
 
@@ -213,7 +213,7 @@ export class BigipPoller implements Reconciler {
     );
     // Keeping an equal result lets the planner recognize unchanged routes without comparing them.
     const known = session.observed.bigips.get(name);
-    const result = known && isDeepStrictEqual(known, configuration) ? known : configuration;
+    const result = known && isSameConfiguration(known, configuration) ? known : configuration;
     session.updateObserved({ bigips: new Map(session.observed.bigips).set(name, result) });
   }
 
