@@ -1,9 +1,15 @@
 // Some work covers the whole cluster: the checks of the status page, the findings about Nodes, and the report on a BIG-IP's routes. With
 // thousands of nodes it takes seconds, during which no route is written. In a large cluster, it therefore waits while nodes are changing.
+// If they never stop, the kinds of work take turns: each starts right after another change has been written, so that the work interrupts
+// no write, and the next change waits for at most one kind.
 
 import { getKnownNodes } from '../model/state.ts';
 import type { WatchSession } from './session.ts';
-import { MAX_POSTPONEMENT_MS, QUIET_PERIOD_MS } from './timing.ts';
+import {
+  MAX_POSTPONEMENT_MS,
+  POSTPONEMENT_UNTIL_NEXT_WRITE_MS,
+  QUIET_PERIOD_MS,
+} from './timing.ts';
 
 const LARGE_CLUSTER_NODE_COUNT = 250;
 
@@ -11,8 +17,11 @@ const LARGE_CLUSTER_NODE_COUNT = 250;
 export class Postponement {
   #hasRun = false;
   #waitingSince: number | null = null;
+  #wakeUp = new AbortController();
 
-  constructor(readonly session: WatchSession) {}
+  constructor(readonly session: WatchSession) {
+    session.onObservedChange(() => this.#wakeUp.abort());
+  }
 
   /** The time until the work that is waiting may run. It is infinite if none is waiting. */
   get remainingMs(): number {
@@ -25,11 +34,11 @@ export class Postponement {
     return dueAt - clock.monotonicMs();
   }
 
-  /** Returns whether the work must still wait. Ask again after `remainingMs`, and call `recordRun` when the work runs. */
+  /** Returns whether the work must still wait. Ask again after `remainingMs` or a change of the state, and call `recordRun` when the work runs. */
   mustWait(): boolean {
     if (!this.#hasRun || this.countNodes() < LARGE_CLUSTER_NODE_COUNT) return false;
     this.#waitingSince ??= this.session.clock.monotonicMs();
-    return this.remainingMs > 0;
+    return this.remainingMs > 0 && !this.takeTurnAfterWrite(this.#waitingSince);
   }
 
   recordRun(): void {
@@ -40,9 +49,22 @@ export class Postponement {
   /** Resolves when the work may run, or when the session has ended. */
   async waitForTurn(): Promise<void> {
     const { session } = this;
-    while (!session.hasEnded && this.mustWait())
-      await session.clock.sleep(this.remainingMs, session.abortController.signal);
+    while (!session.hasEnded && this.mustWait()) {
+      this.#wakeUp = new AbortController();
+      await session.clock.sleep(this.remainingMs, this.#wakeUp.signal);
+    }
     this.recordRun();
+  }
+
+  private takeTurnAfterWrite(waitingSince: number): boolean {
+    const { session } = this;
+    const { leaseVersion, leaseVersionAt, writer } = session;
+    if (leaseVersionAt < waitingSince + POSTPONEMENT_UNTIL_NEXT_WRITE_MS) return false;
+    const isChangeWritten = writer.writesInProgress === 0 && writer.lastWriteAt >= leaseVersionAt;
+    if (!isChangeWritten || session.leaseVersionOfLastTurn === leaseVersion) return false;
+
+    session.leaseVersionOfLastTurn = leaseVersion;
+    return true;
   }
 
   private countNodes(): number {

@@ -58,6 +58,8 @@ export class WatchSession {
   leaseVersion = 0;
   /** Holds the monotonic time at which etcd or the Nodes last changed. */
   leaseVersionAt = Number.NEGATIVE_INFINITY;
+  /** Holds the `leaseVersion` after whose write postponed work last started, so that other postponed work waits for the next change. */
+  leaseVersionOfLastTurn: number | null = null;
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);
   readonly changeExplainer: ChangeExplainer;

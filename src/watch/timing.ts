@@ -66,6 +66,8 @@ export const SUPPORT_CHECK_INTERVAL_MS = 300_000;
 export const QUIET_PERIOD_MS = 5_000;
 /** The nodes of a large cluster may never stop changing, so the work waits at most this long. */
 export const MAX_POSTPONEMENT_MS = 30_000;
+/** After this wait, the work starts as soon as a change has been written. Each kind of work then gets a turn before the limit above. */
+export const POSTPONEMENT_UNTIL_NEXT_WRITE_MS = 20_000;
 /** The status page counts as being viewed, and is updated more often, for this long after its last request. */
 export const PAGE_VISIT_TIMEOUT_MS = 600_000;
 /** `watch` logs "In sync" only after the checks have run. If the site may have just converged, they wait at most this long. */

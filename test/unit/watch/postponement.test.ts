@@ -8,7 +8,18 @@ import { kubeNode, NOT_READ, read } from '../doctor/observations.ts';
 function start(nodeCount: number) {
   const clock = new FakeClock();
   const nodes = read(Array.from({ length: nodeCount }, () => kubeNode(1)));
-  const session = { clock, observed: { etcd: NOT_READ, nodes }, leaseVersionAt: 0 };
+  const listeners: (() => void)[] = [];
+  const session = {
+    clock,
+    observed: { etcd: NOT_READ, nodes },
+    leaseVersion: 0,
+    leaseVersionAt: 0,
+    writer: { writesInProgress: 0, lastWriteAt: Number.NEGATIVE_INFINITY },
+    onObservedChange: (listener: () => void) => listeners.push(listener),
+    notifyListeners() {
+      for (const listener of listeners) listener();
+    },
+  };
   const postponement = new Postponement(session as unknown as WatchSession);
   expect(postponement.mustWait()).toBe(false);
   postponement.recordRun();
@@ -34,4 +45,26 @@ it('postpones work for at most 30 seconds if the nodes keep changing', async () 
     session.leaseVersionAt = clock.monotonicMs();
   }
   expect(clock.monotonicMs()).toBe(30_000);
+});
+
+it('starts one kind of work after each write, once the work has waited for 20 seconds', async () => {
+  const { clock, session, postponement } = start(250);
+  const otherPostponement = new Postponement(session as unknown as WatchSession);
+  otherPostponement.recordRun();
+  const startTimes = [postponement, otherPostponement].map(async (work) => {
+    await work.waitForTurn();
+    return clock.monotonicMs();
+  });
+
+  while (clock.monotonicMs() < 30_000) {
+    session.leaseVersion++;
+    session.leaseVersionAt = clock.monotonicMs();
+    session.notifyListeners();
+    await clock.advance(100);
+    session.writer.lastWriteAt = clock.monotonicMs();
+    session.notifyListeners();
+    await clock.advance(1_900);
+  }
+
+  expect(await Promise.all(startTimes)).toEqual([20_100, 22_100]);
 });
