@@ -15,7 +15,15 @@ export function findUnexpectedClusterId(site: Site, observed: ClusterIdSources):
   const { etcd, kubernetesClusterId = null } = observed;
   const etcdClusterId = etcd.state === 'read' ? etcd.value.keys.snapshot.clusterId : null;
   const observedId = storesSubnetsInKubernetes(site) ? kubernetesClusterId : etcdClusterId;
-  return observedId?.toLowerCase() === site.clusterId.toLowerCase() ? null : observedId;
+  return observedId === null || isSameClusterId(site.clusterId, observedId) ? null : observedId;
+}
+
+/** etcd logs its ID in hexadecimal, but `etcdctl` prints it in decimal, so the site file may have either form. */
+function isSameClusterId(declaredId: string, observedId: string): boolean {
+  const normalize = (id: string) => id.toLowerCase().replace(/^(0x)?0*/, '');
+  const spellings = [declaredId];
+  if (/^\d+$/.test(declaredId)) spellings.push(BigInt(declaredId).toString(16));
+  return spellings.map(normalize).includes(normalize(observedId));
 }
 
 /** A mismatch is only a warning, because restoring etcd or rebuilding a cluster also changes the ID. */
@@ -24,7 +32,11 @@ export function checkClusterId(site: Site, observed: ClusterIdSources): Finding[
   if (observedId === null) return [];
 
   const [system, settings, harmlessCause] = storesSubnetsInKubernetes(site)
-    ? ['Kubernetes', 'the kubeconfig and its context', 'the cluster was rebuilt']
+    ? [
+        'Kubernetes',
+        'the kubeconfig and its context',
+        'the cluster was rebuilt, or its leases were moved from etcd',
+      ]
     : ['etcd', 'the etcd endpoints', 'etcd was restored or rebuilt'];
   const message = `The ${system} cluster has the ID ${observedId}, but the site file has clusterId ${site.clusterId}. This may be the wrong cluster.`;
   const fix = `Check ${settings}. If ${harmlessCause}, accept the new ID. ${suggestClusterIdEdit(observedId)}`;

@@ -97,7 +97,9 @@ function translateSchemaError(error: ErrorObject, root: SourceNode): FileFinding
     case 'type': {
       const type = String(params['type']);
       const message = `${subject} must be ${TYPE_DESCRIPTIONS[type] ?? type}.`;
-      return fileError('wrong-type', path, message);
+      const needsQuotes = type === 'string' && followPointer(root, path).node.kind === 'number';
+      const fix = needsQuotes ? 'Put the value in quotes.' : undefined;
+      return fileError('wrong-type', path, message, fix);
     }
     case 'const': {
       const allowed = String(params['allowedValue']);

@@ -30,6 +30,8 @@ async function createSite(flags: readonly string[], cwd = temporaryFolder()) {
     cwd,
     clusterId,
     run,
+    declareId: (yamlValue: string) =>
+      writeFileSync(file, text.replace(/^clusterId: .*/m, `clusterId: ${yamlValue}`)),
     declareOtherId: () => writeFileSync(file, text.replace(clusterId, 'abc123')),
     async readOutput(...args: string[]) {
       const { stdout, stderr } = await run(...args);
@@ -81,6 +83,36 @@ for (const [api, options] of [
     },
   );
 }
+
+describe('a manually entered ID of etcd', () => {
+  const createEtcdSite = () =>
+    createSite([`--endpoints=${etcd.endpoints[0]}`, '--etcd-api=v3', '--prefix=/manual']);
+
+  it('may be decimal, as etcdctl prints it, or have leading zeros or 0x', async () => {
+    const site = await createEtcdSite();
+    const decimalId = BigInt(`0x${site.clusterId}`);
+    for (const spelling of [decimalId, `00${site.clusterId}`, `0x${site.clusterId}`]) {
+      site.declareId(`"${spelling}"`);
+      expect(await site.readOutput('diff')).not.toContain('clusterId');
+    }
+
+    site.declareId(`"${decimalId + 1n}"`);
+    expect(await site.readOutput('diff')).toContain('cluster-id-differs');
+  });
+
+  it.each(['14841639068965178418', '1e5', '0123'])('needs quotes if it is %s', async (id) => {
+    const site = await createEtcdSite();
+    site.declareId(id);
+    expect(await site.readOutput('validate')).toContain('Put the value in quotes.');
+  });
+
+  it('makes remove warn about another cluster', async () => {
+    const site = await createEtcdSite();
+    etcd.etcdctl(3, 'put', '/manual/subnets/10.244.7.0-24', '{"PublicIP":"10.1.10.7"}');
+    site.declareOtherId();
+    expect(await site.readOutput('remove', '10.244.7.0/24', '--dry-run')).toContain(WARNING);
+  });
+});
 
 it('init and diff find the ID in a node list', async () => {
   const service = {
