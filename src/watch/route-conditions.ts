@@ -84,7 +84,7 @@ function describeSuspicion(suspicion: Suspicion | undefined): string[] {
     'members-in-use':
       'watch waits until the pool members behind the current routes are down, have left their pools, or are pods on the new nodes.',
     'other-pods':
-      'None of the pods that the cluster lists in its EndpointSlices is a pool member. watch waits until one is.',
+      'None of the pods that the cluster lists in its EndpointSlices is a pool member on a port of its Service. watch waits until one is.',
     'pools-without-pods': `watch waits until each of these pools has a pod of this cluster, or has been down for ${FORGOTTEN_POOL_MS / 60_000} minutes: ${truncatedList(suspicion?.pools ?? [])}.`,
     'other-cluster-id':
       "The cluster's ID differs from clusterId in the site file. watch waits until they match.",

@@ -27,6 +27,7 @@ import {
 import { PoolUsage } from '../../traffic/pool-usage.ts';
 import { isReached, type Reachability } from '../../traffic/reachability.ts';
 import { Resolver } from '../../traffic/resolver.ts';
+import { toCanonicalIP } from '../../traffic/service-index.ts';
 import { listOwnedFdbRecords, listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { Traffic } from '../../traffic/traffic.ts';
 import type { DevicePlanInput } from '../options.ts';
@@ -187,7 +188,7 @@ export class SourceEvidence {
     if (!storesSubnetsInKubernetes(site)) {
       // The pods say something about leases in etcd only if the kubeconfig is for the same cluster.
       const hasNodeOfLease = cluster.leases.some(({ name }) => cluster.hasNode(name));
-      if (isFirmlyConfirmed || !hasNodeOfLease) return null;
+      if (isFirmlyConfirmed || !hasNodeOfLease || this.servesOnlyNodePorts()) return null;
     }
 
     const pods = indexListedPods(this.cluster, site);
@@ -204,6 +205,14 @@ export class SourceEvidence {
       (pool) => !poolsWithPods.has(pool),
     );
     return pools.length > 0 ? { reason: 'pools-without-pods', members: [], pools } : null;
+  }
+
+  /** Such a BIG-IP sends no client through the routes, and would wait for ever for a pod to become a member. */
+  private servesOnlyNodePorts(): boolean {
+    const { cluster } = this.input;
+    const memberIPs = this.scopedDevice.members.map(({ address }) => toCanonicalIP(address));
+    const hasNodeMember = memberIPs.some((ip) => cluster.findNodeByAddress(ip) !== undefined);
+    return hasNodeMember && !memberIPs.some((ip) => cluster.isInClusterCidr(ip));
   }
 
   /** Lists the traces of the pod subnets whose routes agree with the source, and were not written for its own new nodes. */

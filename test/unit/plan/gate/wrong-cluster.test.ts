@@ -86,9 +86,9 @@ describe('Nodes that contradict most routes while the members are down', () => {
 });
 
 describe('leases in etcd that contradict all routes while the members are down', () => {
-  function listReasonsWithNodes(hosts: readonly number[]) {
+  function listReasonsWithNodes(hosts: readonly number[], members = [POD, STRANGER]) {
     const observed = observeCluster(
-      { routes: [siteRoute(11, 31), siteRoute(12, 32)], members: [POD, STRANGER] },
+      { routes: [siteRoute(11, 31), siteRoute(12, 32)], members },
       {
         etcd: read(buildObservedEtcd(buildSnapshot({ leases: [node(11), node(12)] }))),
         nodes: read(hosts.map((host) => nodeOf(host))),
@@ -107,6 +107,15 @@ describe('leases in etcd that contradict all routes while the members are down',
   it('are checked against the pods only if the Nodes match the leases', () => {
     expect(listReasonsWithNodes([11, 12])).toEqual(['pools-without-pods']);
     expect(listReasonsWithNodes([41, 42])).toEqual([]);
+  });
+
+  it('are followed if the pools hold only node ports of this cluster', () => {
+    const nodePort = memberOf('10.1.10.11', 'up', { port: 30080 });
+    expect(listReasonsWithNodes([11, 12], [nodePort])).toEqual([]);
+    expect(listReasonsWithNodes([11, 12], [nodePort, STRANGER])).toEqual(['other-pods']);
+    expect(listReasonsWithNodes([11, 12], [{ ...nodePort, address: '10.1.10.31' }])).toEqual([
+      'other-pods',
+    ]);
   });
 });
 
