@@ -270,7 +270,11 @@ export class PacketTracer {
 
   /** Returns the addresses of all nodes. They are collected on first use, because only a route with a wrong gateway needs them. */
   private listAllNodeAddresses(): ReadonlySet<string> {
-    this.#allNodeAddresses ??= new Set(this.leases.flatMap(listLeaseNodeIps));
+    this.#allNodeAddresses ??= new Set(
+      this.leases
+        .flatMap((lease) => [lease, ...(lease.leftoverNodes ?? [])])
+        .flatMap(listLeaseNodeIps),
+    );
     return this.#allNodeAddresses;
   }
 

@@ -68,7 +68,7 @@ export function checkUnusedSubnetAssignments(
 ): Finding[] {
   return findOwnersOfSharedSubnets(leases, pods).map((claim) => {
     const { subnet, owner, podCount, staleNodes } = claim;
-    const message = `Pod subnet ${subnet} is assigned to several nodes: ${[owner, ...staleNodes].join(', ')}. The route points to ${owner}, which runs ${pluralize(podCount, 'pod')} in this subnet. No such pod runs on ${staleNodes.join(', ')}.`;
+    const message = `Pod subnet ${subnet} is assigned to several nodes: ${[owner, ...staleNodes].join(', ')}. Its route should point to ${owner}, which runs ${pluralize(podCount, 'pod')} in this subnet. No such pod runs on ${staleNodes.join(', ')}.`;
     return liveWarning(
       'gateway-shared',
       subnet,
