@@ -193,7 +193,9 @@ export class NodeReconciler implements Reconciler {
     metrics.findings.reset();
     for (const { rule } of findings) metrics.findings.inc({ rule });
 
-    const newFindings = conditions.selectNew('findings', findings, ({ message }) => message);
+    // A different cluster ID is logged as a condition.
+    const loggedFindings = findings.filter(({ rule }) => rule !== 'cluster-id-differs');
+    const newFindings = conditions.selectNew('findings', loggedFindings, ({ message }) => message);
     for (const { rule, severity, message, fix } of newFindings) {
       conditions.log(severity === 'error' ? 'error' : 'warn', message, { rule, fix });
       if (rule === 'stale-arp-entry') metrics.staleArpEntries.inc();
