@@ -53,6 +53,12 @@ function renderCommandOptions(command) {
   return [...renderOptions(listDescribedBy(command)), ...referenceLines];
 }
 
+/** Renders the examples of `--help`, each below its explanation. */
+function renderExamples({ examples }) {
+  const entries = examples.map(([commandLine, explanation]) => `# ${explanation}\n${commandLine}`);
+  return entries.length > 0 ? ['```sh', entries.join('\n\n'), '```', ''] : [];
+}
+
 function renderCommandSection(command) {
   const { name, usage, describe, arguments: positionals } = command;
   const usageLines = usage === name ? [] : ['```', `flannel-bigip ${usage}`, '```', ''];
@@ -64,6 +70,7 @@ function renderCommandSection(command) {
     ...usageLines,
     ...positionals.flatMap(({ flag, describe }) => [`\`${flag}\`: ${escapeCell(describe)}.`, '']),
     ...renderCommandOptions(command),
+    ...renderExamples(command),
   ];
 }
 
@@ -78,7 +85,7 @@ const markdown = [
   '',
   'Options that many commands share are listed once, at the end: the [common options](#common-options), and those for connecting to',
   '[Kubernetes](#kubernetes-options), [BIG-IPs](#big-ip-options) and [etcd](#etcd-options). `flannel-bigip COMMAND --help --show-hidden` shows',
-  'which of them a command accepts.',
+  'which of them a command accepts. The reference lists the [keys of `--bigip`](reference.md#the-bigip-option).',
   '',
   ...commands.flatMap(renderCommandSection),
   ...renderSharedSection(['Common options', commonOptions]),

@@ -71,7 +71,7 @@ export const BIGIP_FIELD_BY_OPTION = {
 } as const satisfies Readonly<Record<string, BigipField>>;
 
 /** The keys that `--bigip` accepts: those of a BIG-IP entry and those of its `management` section. */
-const BIGIP_OPTION_KEYS = [
+export const BIGIP_OPTION_KEYS: readonly string[] = [
   'mode',
   ...BIGIP_FIELDS,
   'url',

@@ -1,11 +1,22 @@
-import { expect, it } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { putPool, putVirtualServer } from '../support/bigip/applications.ts';
 import { listWriteRequests } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { startRecordedSite } from '../support/cis/recorded-site.ts';
+import { loadRecording, type Recording } from '../support/cis/recordings.ts';
 import { useWatch } from '../support/cli/watch.ts';
-import { ExistingSetup, NODES, PODS, serveFlannelCluster } from '../support/existing-setup.ts';
+import {
+  connectThroughTunnel,
+  ExistingSetup,
+  NODES,
+  PODS,
+  serveFlannelCluster,
+} from '../support/existing-setup.ts';
 import { serviceOf } from '../support/kubernetes/services.ts';
 import { sliceOf } from '../support/kubernetes/slices.ts';
+import { startProxy } from '../support/network/proxy.ts';
 import { waitUntil } from '../support/wait.ts';
 import { callsIn } from './command-lines.ts';
 import { readPage } from './markdown.ts';
@@ -13,11 +24,101 @@ import { readPage } from './markdown.ts';
 const startBigip = useBigipSimulators();
 const startWatch = useWatch();
 
-const COMMANDS = readPage('docs/check-a-setup.md')
-  .flatMap(({ blocks }) => blocks)
-  .flatMap((block) => (block.kind === 'fence' && block.info === 'sh' ? callsIn(block.text) : []));
+/** Lists the flannel-bigip commands in the page's sections with these titles. */
+function listCommands(...titles: string[]): string[][] {
+  return readPage('docs/check-a-setup.md')
+    .filter(({ title }) => titles.includes(title))
+    .flatMap(({ blocks }) => blocks)
+    .flatMap((block) => (block.kind === 'fence' && block.info === 'sh' ? callsIn(block.text) : []));
+}
 
-it('the commands in docs/check-a-setup.md find a missing route, and change nothing', async () => {
+async function startSite(recording: Recording) {
+  const site = await startRecordedSite(recording);
+  onTestFinished(() => site.stop());
+  return site;
+}
+
+it('with only a kubeconfig, the command finds a missing label', async () => {
+  const site = await startSite(loadRecording('bad-no-f5cr-label'));
+  const [command = []] = listCommands('With only a kubeconfig');
+  const env = { KUBECONFIG: site.api.kubeconfig('admin') };
+
+  expect(await new ExistingSetup([]).run(command, { env })).toEndWith(0, {
+    stdout: ['f5cr=true', 'no BIG-IP was checked'],
+  });
+});
+
+it('with an export, the command verifies traffic without a kubeconfig', async () => {
+  const { device, folder } = await startSite(loadRecording('ok-vs-one-path'));
+  const [command = []] = listCommands('With an export');
+  const args = command.map((word) =>
+    word.replace('https://10.1.1.245', `${device.url},ca=${device.ca}`),
+  );
+
+  expect(await new ExistingSetup([device]).run(args, { cwd: folder })).toEndWith(0, {
+    stdout: ['1 resource published', 'Traffic is verified'],
+  });
+});
+
+it('with a dump of etcd instead of an export, doctor verifies traffic', async () => {
+  const device = await startBigip();
+  const store = connectThroughTunnel(device).readFile('store.json');
+  const entries = Object.entries<{ value: string }>(JSON.parse(store).keys);
+  const dump = entries.map(([key, { value }]) => `${key}\n${value}\n`).join('');
+  const setup = new ExistingSetup([device], ['--endpoints', 'file:dump.txt']);
+  writeFileSync(path.join(setup.folder, 'dump.txt'), dump);
+
+  expect(await setup.doctor()).toEndWith(0, { stdout: ['Traffic is verified'] });
+});
+
+describe('through an SSH tunnel', () => {
+  /** Runs the page's command through a forwarded port, against a BIG-IP that has no pools and whose certificate is not for 127.0.0.1. */
+  async function runThroughForwardedPort(cisUrl: string, trust: 'fingerprint' | 'ca') {
+    const device = await startBigip({ certificate: 'misnamed', underlay: '192.0.2.5/24' });
+    const [ownEntry] = device.list('cm/device');
+    device.put('cm/device', {
+      ...ownEntry,
+      name: 'bigip-1.example.com',
+      managementIp: '10.1.1.245',
+    });
+    const forward = await startProxy(device.url);
+    onTestFinished(() => forward.stop());
+
+    const objectsJson = JSON.stringify(loadRecording('ok-vs-one-path').objects);
+    const api = await serveFlannelCluster([]);
+    api.addObjects(JSON.parse(objectsJson.replaceAll('https://127.0.0.1:8443', cisUrl)));
+
+    const [command = []] = listCommands('Through an SSH tunnel');
+    const args = command.map((word) =>
+      word
+        .replace('127.0.0.1:8443', forward.host)
+        .replace('fingerprint=FINGERPRINT', `${trust}=${device[trust]}`),
+    );
+    return new ExistingSetup([device]).run([...args, '--kubeconfig', api.kubeconfig('admin')]);
+  }
+
+  it.each(['https://10.1.1.245', 'https://bigip-1.example.com', 'https://192.0.2.5'])(
+    'the command finds an unpublished resource of the CIS for %s',
+    async (cisUrl) => {
+      expect(await runThroughForwardedPort(cisUrl, 'fingerprint')).toEndWith(0, {
+        stdout: ['Not published: VirtualServer/shop/front'],
+      });
+    },
+  );
+
+  it('the command does not compare the resources of a CIS that uses a DNS alias', async () => {
+    const { stdout } = await runThroughForwardedPort('https://lb.example.com', 'fingerprint');
+    expect(stdout).toContain('Connected to bigip-1');
+    expect(stdout).not.toContain('Not published');
+  });
+
+  it('the CA does not replace the fingerprint', async () => {
+    const result = await runThroughForwardedPort('https://10.1.1.245', 'ca');
+    expect(result).toEndWith(2, { stdout: ['certificate is not valid for this host name'] });
+  });
+});
+
+it('with access to both, the commands find a missing route, and change nothing', async () => {
   const bigip = await startBigip({ isAnswering: (address) => !address.startsWith('10.244.61.') });
   bigip.put('net/route', { name: 'node-151', network: '10.244.23.0/24', gw: '10.1.10.151' });
   putPool(bigip, '/Common/web', [
@@ -28,15 +129,19 @@ it('the commands in docs/check-a-setup.md find a missing route, and change nothi
   const api = await serveFlannelCluster(NODES, [sliceOf('web', PODS)]);
   api.lists.set('/api/v1/services', [serviceOf('web')]);
   const setup = new ExistingSetup([bigip], ['--kubeconfig', api.kubeconfig('admin')]);
-  const [doctor = [], cisOnly = [], trace = [], init = [], watchArgs = []] = COMMANDS.map((args) =>
+  const commands = listCommands(
+    'With access to both',
+    'Tracing one application',
+    'Monitor without writing',
+  );
+  const [doctor = [], trace = [], init = [], watchArgs = []] = commands.map((args) =>
     [...args, ...setup.clusterFlags].map((word) =>
       word
         .replace('https://10.1.1.245', `${bigip.url},fingerprint=${bigip.fingerprint}`)
         .replace(':9100', ':0'),
     ),
   );
-  expect(COMMANDS).toHaveLength(5);
-  expect(await setup.run(cisOnly)).toEndWith(0, { stdout: ['CIS'] });
+  expect(commands).toHaveLength(4);
 
   for (const args of [doctor, trace]) {
     expect(await setup.run(args)).toEndWith(2, {
