@@ -17,8 +17,8 @@ export function getObservedLeases(
   if (site !== null && storesSubnetsInKubernetes(site)) {
     if (nodes.state !== 'read') return null;
     const leases = linkLeftoverNodes(buildLeasesFromNodes(nodes.value, site));
-    // Running pods show whose a subnet is more reliably than the Ready condition does, so they decide first.
-    return dropSubnetsOfSuccessors(dropStaleSubnetAssignments(leases, getKnownPods(pods)));
+    // The pods of a NotReady Node stay listed after its machine is gone, so the Ready condition decides first.
+    return dropStaleSubnetAssignments(dropSubnetsOfSuccessors(leases), getKnownPods(pods));
   }
   return etcd.state === 'read' ? etcd.value.keys.leases : null;
 }

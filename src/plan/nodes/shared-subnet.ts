@@ -2,6 +2,7 @@ import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { storesSubnetsInKubernetes, usesPodCidr } from '../../leases/leases.ts';
+import { dropSubnetsOfSuccessors, linkLeftoverNodes } from '../../leases/leftover-nodes.ts';
 import {
   findOwnersOfSharedSubnets,
   type SharedSubnetOwnership,
@@ -66,7 +67,9 @@ export function checkUnusedSubnetAssignments(
   site: Site,
   pods: readonly Pod[],
 ): Finding[] {
-  return findOwnersOfSharedSubnets(leases, pods).map((claim) => {
+  // `checkLeftoverNodes` reports a subnet that a Ready Node shares with a NotReady one.
+  const withoutLeftovers = dropSubnetsOfSuccessors(linkLeftoverNodes(leases));
+  return findOwnersOfSharedSubnets(withoutLeftovers, pods).map((claim) => {
     const { subnet, owner, podCount, staleNodes } = claim;
     const message = `Pod subnet ${subnet} is assigned to several nodes: ${[owner, ...staleNodes].join(', ')}. Its route should point to ${owner}, which runs ${pluralize(podCount, 'pod')} in this subnet. No such pod runs on ${staleNodes.join(', ')}.`;
     return liveWarning(

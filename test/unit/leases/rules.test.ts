@@ -256,6 +256,7 @@ describe('the rules for leases in etcd', () => {
     const covered: string[] = CASES.map(([rule]) => rule);
     const below = ['key-unreadable', 'value-unreadable', 'lease-expires', 'other-store-in-use'];
     expect(LIVE_RULES.filter((rule) => !covered.includes(rule) && !below.includes(rule))).toEqual([
+      'cluster-id-differs',
       'vtep-mac-unverified',
       'bigip-lease-removed',
       'still-declared',

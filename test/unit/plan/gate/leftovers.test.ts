@@ -76,6 +76,15 @@ describe('a Ready Node with the subnet of a NotReady Node', () => {
     expect(decide({ routes: [siteRoute(12)] }, { nodes }).writes).toEqual(['create 10.1.10.21']);
   });
 
+  it('keeps its route in apply although only the NotReady Node has listed pods', () => {
+    const pods = [5, 6, 7, 8, 9].map((host) => ({ ip: `10.244.11.${host}`, node: 'old' }));
+    const movedRoutes = [{ ...siteRoute(11), gateway: '10.1.10.21' }, siteRoute(12)];
+    const { plan } = decide({ routes: movedRoutes }, { nodes, pods }, 'yes');
+
+    expect(plan.changes).toEqual([]);
+    expect(plan.findings).toMatchObject([{ rule: 'gateway-shared', severity: 'warning' }]);
+  });
+
   it('makes watch name the NotReady Node, and stay ready', () => {
     expect(describeDuplicateNodes('bigip-1', decide({ routes }, { nodes }).plan)).toMatchObject([
       { reason: expect.stringContaining('Node old is not Ready'), isHarmless: true },
