@@ -24,7 +24,7 @@ type SubnetFactKind =
   | 'new-or-routed-earlier'
   /** `watch` has seen the site's route to the subnet. */
   | 'routed-earlier'
-  /** The subnet appeared after `watch` first read all nodes, and every subnet that existed then has had the site's route. */
+  /** The subnet appeared after startup and has no known pool member. Every subnet that existed at startup has had the site's route. */
   | 'new-on-routed-bigip'
   /** The subnet appeared in an event, had no members when the pools were last readable, and only the default route can cover it. */
   | 'new-and-unused'

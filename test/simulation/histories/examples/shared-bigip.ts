@@ -1,5 +1,5 @@
 import type { ForeignServerOptions, History, SiteOptions } from '../history.ts';
-import { apply, history, nodeJoins, watch } from './shorthand.ts';
+import { apply, history, nodeIsDeleted, nodeJoins, nodeReturns, watch } from './shorthand.ts';
 
 const otherCluster = { type: 'store-serves-other-cluster' } as const;
 const snapshot = { type: 'store-serves-snapshot', changesAgo: 2 } as const;
@@ -62,6 +62,13 @@ export const SHARED_BIGIP_EXAMPLES: Readonly<Record<string, History>> = {
       [3, { type: 'store-fails', seconds: 30 }],
       [1, nodeJoins],
     ),
+  'watch does not override unlisted BGP for a new Node whose pod was already a member': history(
+    { ...unlistedBgp, start: 'empty', pooledPods: 'one' },
+    [1, nodeIsDeleted(0)],
+    [1, watch],
+    [25, { type: 'unit-is-away', unit: 0, seconds: 30 }],
+    [1, nodeReturns(0)],
+  ),
 
   'watch heals unmonitored pools after most nodes were replaced while it was down': history(
     { members: 'unmonitored', denied: 'services' },
