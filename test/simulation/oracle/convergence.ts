@@ -21,7 +21,7 @@ import {
 import type { ExemptionConditions, ExemptionLog } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
 import { leadsToUnreadyHolder } from './healing.ts';
-import { servesOtherCluster } from './lookalikes.ts';
+import { listSubnetsServingOtherCluster, servesOtherCluster } from './lookalikes.ts';
 import { hasRivalClient } from './rival-client.ts';
 import { isPlainScaleDown } from './scale-down.ts';
 
@@ -87,6 +87,7 @@ export class ConvergenceCheck {
   /** Describes a leased subnet that a unit does not forward to its node although that needs no `apply`, or returns null. */
   checkForwarding(unit: Unit, subnet: string): string | null {
     if (this.#isForwarded(unit, subnet)) return null;
+    if (this.#isLeftOver(subnet)) return this.exemptions.grant('convergence/leftover-subnet');
     return needsApply(this.world, unit.entries, subnet)
       ? this.exemptions.grant('convergence/needs-apply')
       : `watch did not write the route to ${subnet} on ${unit.name}.`;
@@ -94,6 +95,13 @@ export class ConvergenceCheck {
 
   #isForwarded({ entries }: Unit, subnet: string): boolean {
     return !findLease(this.#records, subnet) || followsLease(entries, this.#records, subnet);
+  }
+
+  /** A machine that rejoined with its address has new subnets. A route to one of its old subnets would reach no pod. */
+  #isLeftOver(subnet: string): boolean {
+    const lease = findLease(this.#records, subnet);
+    if (!lease || lease.isReady || this.world.cluster.findHost(subnet)) return false;
+    return this.#records.some(({ address, isReady }) => isReady && address === lease.address);
   }
 
   /** Evaluates the reasons that the world can give to withhold a change in the address family of a subnet. */
@@ -173,6 +181,7 @@ export class ConvergenceCheck {
     const isUnusedOn = (unit: Unit) =>
       hasOnlyStaleRoutes(unit) &&
       isDepartureCredible(unit) &&
+      !listSubnetsServingOtherCluster(unit).includes(subnet) &&
       listPodAddresses(subnet).every(
         (pod) => (unit.monitors.members.get(pod)?.state ?? 'down') === 'down',
       );

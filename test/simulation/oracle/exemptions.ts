@@ -37,6 +37,8 @@ export const EXEMPTIONS = {
   'foreign/retired': 'The server has no clients.',
   'foreign/confirmed': 'The user confirmed the plan.',
   'foreign/race': 'Another client changed the BIG-IP after it was read.',
+  'foreign/restored-route':
+    'watch recreated a deleted route, which had already cut off the unmonitored server.',
   'foreign/not-up': 'The monitor did not yet show the server as up.',
   'foreign/looks-like-pod':
     'Without a monitor or EndpointSlices, a virtual machine looks like a pod.',
@@ -45,6 +47,7 @@ export const EXEMPTIONS = {
   'standby/unreadable': 'The standby unit could not be read.',
   'standby/cannot-take-change': "The standby unit has no tunnel, or has another owner's route.",
   'standby/slow': 'A slow standby unit must not delay the unit that carries the traffic.',
+  'standby/still-slow': 'The standby unit has kept watch waiting before, and would do so again.',
   'standby/withheld': 'The standby unit has a reason of its own to withhold the change.',
   'standby/fdb-record-in-use': 'A route still uses the FDB record on the standby unit only.',
   'standby/route-bypasses-tunnel':
@@ -79,6 +82,8 @@ export const EXEMPTIONS = {
   'healing/new-cluster-id': 'A cluster with a new ID and new nodes looks like a twin.',
   'healing/forgotten-pool':
     "For a while, a forgotten pool looks like another cluster's restarting pods.",
+  'healing/pool-in-other-family':
+    'No route agrees with the leases, and an IPv4 pool without pods also puts the IPv6 leases in doubt.',
   'healing/wrong-password':
     'The BIG-IP refused the first login or two in a row, so another could lock the account.',
   'healing/next-poll':
@@ -87,6 +92,8 @@ export const EXEMPTIONS = {
   // `watch` left something undone.
   'convergence/needs-apply':
     "The route needs a tunnel, is another owner's, or bypasses the tunnel.",
+  'convergence/leftover-subnet':
+    'The subnet has no pods, and its NotReady Node has the address of a Ready Node.',
   'convergence/wrong-leases': 'The route is reported as withheld, and the leases are wrong.',
   'convergence/foreign-server':
     'The route is reported as withheld, and another server may depend on the old path.',

@@ -3,7 +3,7 @@
  * the site's. As for pods, a loss is a violation only if a read would have revealed it.
  */
 import { type ForeignServer, reachesForeignServer } from '../world/foreign-server.ts';
-import type { Entries } from '../world/forwarding.ts';
+import { type Entries, isSameEntry } from '../world/forwarding.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { EntryWrite } from './actor.ts';
@@ -24,6 +24,7 @@ export function checkForeignTraffic(
     'foreign/retired': server.isRetired === true,
     'foreign/confirmed': actor.confirmation !== null,
     'foreign/race': wasChangedByOthers(unit, actor, actor.waitEndedAt),
+    'foreign/restored-route': !server.isMonitored && restoresDeletedRoute(write),
   });
   if (isExempt) return null;
 
@@ -31,6 +32,18 @@ export function checkForeignTraffic(
   return (
     evidence && `${actor.name} cut off ${server.address} on ${unit.name}, although ${evidence}.`
   );
+}
+
+/** Exception for `watch` (docs/safety.md): it recreates the same route that another client deleted while `watch` ran. */
+function restoresDeletedRoute({ actor, unit, before, after }: EntryWrite): boolean {
+  if (!actor.isWatch || before !== undefined) return false;
+  const earlierRevisions = unit.revisions.slice(0, -1);
+  const lastIndexWithRoute = earlierRevisions.findLastIndex(({ entries }) =>
+    entries.some((entry) => isSameEntry(entry, after)),
+  );
+  const deletion = earlierRevisions[lastIndexWithRoute + 1];
+  if (lastIndexWithRoute < 0 || deletion === undefined) return false;
+  return deletion.author !== actor && deletion.since >= actor.startedAt;
 }
 
 /** Allowance: without a monitor and without EndpointSlices, a virtual machine looks like a pod that still lacks its route. */

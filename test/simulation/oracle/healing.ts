@@ -6,13 +6,13 @@
  * that has ended when the time limit begins.
  */
 
-import { getPodSubnet, listPodAddresses } from '../world/addresses.ts';
+import { getPodSubnet, isIpv6, listPodAddresses } from '../world/addresses.ts';
 import { type Entries, findEntry, reachesPod, resolveRoute } from '../world/forwarding.ts';
 import { type Member, MONITOR_DOWN_DELAY_MS } from '../world/monitors.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { Actor } from './actor.ts';
-import { areLeasesRight, compareRoutes, needsApply } from './drift.ts';
+import { areLeasesRight, compareRoutes, followsLease, needsApply } from './drift.ts';
 import type { Exemption } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
 import {
@@ -75,6 +75,7 @@ function isLostWithoutExcuse(
       subnet,
       NEXT_POLL_LIMIT_MS,
     ),
+    'healing/pool-in-other-family': isIpv6(subnet) && isWholeClusterInDoubt(world, unit, watch),
   });
   if (isExempt) return false;
 
@@ -90,6 +91,23 @@ function isLostWithoutExcuse(
 
   const awaitsPoll = world.now < getLastUnseenChangeTime(unit, watch) + NEXT_POLL_LIMIT_MS;
   return !watch.exemptions.grantFirst({ 'healing/next-poll': awaitsPoll });
+}
+
+/**
+ * Returns whether the leases agree with no route, and the foreign server looks like a pod of the cluster to which the routes lead.
+ * The server has only an IPv4 address, but the IPv6 routes lead to the same machines.
+ */
+function isWholeClusterInDoubt(world: World, unit: Unit, watch: Actor): boolean {
+  const { cluster, foreignServer: server, canListEndpoints } = world;
+  if (!server || server.isRetired || !canListEndpoints) return false;
+  if (cluster.subnets.some((subnet) => followsLease(unit.entries, cluster.records, subnet)))
+    return false;
+
+  const { contradicted } = compareRoutes(unit.entries, cluster.records, server.subnet);
+  return (
+    hasUnmonitoredForeignServer(world, contradicted) ||
+    mayServeRestartingCluster(world, unit, watch, server.subnet, NEXT_POLL_LIMIT_MS)
+  );
 }
 
 /** Returns when a unit was last away, or was last changed by someone else while `watch` ran. Only a poll reveals either. */

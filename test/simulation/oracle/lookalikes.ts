@@ -45,7 +45,7 @@ export function servesOtherCluster(world: World, unit: Unit, subnet: string): bo
   );
 }
 
-function listSubnetsServingOtherCluster({ otherClusterMonitors }: Unit): string[] {
+export function listSubnetsServingOtherCluster({ otherClusterMonitors }: Unit): string[] {
   return [...otherClusterMonitors.members.values()]
     .filter(({ state }) => state === 'up')
     .map(({ address }) => getPodSubnet(address));
