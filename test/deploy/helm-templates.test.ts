@@ -103,6 +103,18 @@ function defineTemplateTests(): void {
     expect(data['bigip-ca.pem']).toBe(bigipCA);
   });
 
+  const DIGEST = `sha256:${'a'.repeat(64)}`;
+  it.each([
+    [{ repository: 'example.com:5000/app:1' }, 'example.com:5000/app:1'],
+    [{ repository: 'example.com:5000/app:1', tag: '2' }, 'example.com:5000/app:2'],
+    [{ repository: 'example.com:5000/app', tag: '2' }, 'example.com:5000/app:2'],
+    [{ repository: `example.com/app@${DIGEST}` }, `example.com/app@${DIGEST}`],
+    [{ repository: 'example.com/app:1', digest: DIGEST }, `example.com/app:1@${DIGEST}`],
+  ])('renders a valid image reference for %j', async (image, expected) => {
+    const { spec } = (await render({ image }))('Deployment');
+    expect(spec.template.spec.containers[0].image).toBe(expected);
+  });
+
   it('runs one pod of this version, and replaces it when the site file changes', async () => {
     const { spec } = (await render({ pruneAfter: '4w' }))('Deployment');
     const changed = (await render({ site: { ...CHART_SITE, name: 'site-c' } }))('Deployment');

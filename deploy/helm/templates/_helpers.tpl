@@ -48,9 +48,18 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: watch
 {{- end }}
 
+{{/* The repository may end with a tag or a digest. A colon before the last slash belongs to the registry's port. */}}
 {{- define "flannel-bigip.image" -}}
 {{- with .Values.image -}}
-{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
+{{- if .digest -}}
+{{ regexReplaceAll "@.*$" .repository "" }}@{{ .digest }}
+{{- else if .tag -}}
+{{ regexReplaceAll "(@[^/]+)?:[^/]+$" .repository "" }}:{{ .tag }}
+{{- else if regexMatch ":[^/]+$" .repository -}}
+{{ .repository }}
+{{- else -}}
+{{ .repository }}:{{ $.Chart.AppVersion }}
+{{- end -}}
 {{- end -}}
 {{- end }}
 
