@@ -299,6 +299,21 @@ describe('a device that is not ready', () => {
     });
   });
 
+  it.each(['404-starting', '503-html', 'reset'] as const)(
+    'is awaited for only --timeout if a list fails with %s',
+    async (answer) => {
+      const bigip = await startSimulator();
+      bigip.fail({ path: '/net/self', answer, times: 1000 });
+      const clock = new FastForwardClock();
+      const site = new BigIpSite([bigip]);
+
+      expect(await site.run([...DIFF_BIGIPS, '--timeout', '3'], { clock })).toEndWith(1);
+      const waitedMs = clock.sleeps.reduce((sum, delayMs) => sum + delayMs, 0);
+      expect(waitedMs).toBeGreaterThan(0);
+      expect(waitedMs).toBeLessThanOrEqual(3_000);
+    },
+  );
+
   it('is reported with its last error once --timeout expires', async () => {
     const messages: Partial<Record<BigIpFault['answer'], string>> = {
       '503-html':

@@ -322,6 +322,7 @@ export class DeviceClient {
     const startedAt = this.access.clock.monotonicMs();
     let deadline = startedAt + timeoutMs;
     let delayMs = INITIAL_RETRY_DELAY_MS;
+    let unavailableSince = Number.POSITIVE_INFINITY;
     for (;;) {
       const remainingMs = deadline - this.access.clock.monotonicMs();
       const outcome = await this.sendOnce(method, path, body, Math.min(remainingMs, timeoutMs));
@@ -336,7 +337,11 @@ export class DeviceClient {
       }
 
       deadline = Math.max(deadline, startedAt + this.chooseTimeout(isSlow, outcome.task));
-      delayMs = await sleepBeforeRetry(delayMs, deadline, outcome.error, this.access.clock);
+      unavailableSince = trackUnavailability(unavailableSince, outcome, this.access.clock);
+      // The longer timeout of a list is for a slow response, and no reason to wait longer for a BIG-IP that is unavailable.
+      const patienceMs = this.chooseTimeout(path === SAVE_CONFIG_URL);
+      const retryDeadline = Math.min(deadline, unavailableSince + patienceMs);
+      delayMs = await sleepBeforeRetry(delayMs, retryDeadline, outcome.error, this.access.clock);
     }
   }
 
@@ -407,6 +412,16 @@ export class DeviceClient {
     if (path === LOGIN_URL) return 'none';
     return this.#token === null ? 'basic' : { token: this.#token };
   }
+}
+
+/** Returns the time since which a BIG-IP has been unavailable. It is infinite if the BIG-IP is only slow, or busy with a task. */
+function trackUnavailability(
+  since: number,
+  { task, error }: TemporaryFailure,
+  clock: Clock,
+): number {
+  const isWorking = task !== null || error.kind === 'timeout';
+  return isWorking ? Number.POSITIVE_INFINITY : Math.min(since, clock.monotonicMs());
 }
 
 /**
