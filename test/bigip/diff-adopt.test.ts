@@ -72,3 +72,10 @@ it('diff --adopt suggests apply --adopt only for routes to the nodes of this clu
   expect(code).toBe(2);
   expect(screen).not.toContain('Next:');
 });
+
+it('diff --tmsh explains temporary routes in a comment, and only if it creates some', async () => {
+  const site = siteWithManualRoutes([await device()]);
+  const adoption = await site.run(['diff', '--adopt', '--tmsh']);
+  expect(adoption.stdout).toMatch(/^# Meanwhile, two temporary .*\n# .*\n.*create net route/m);
+  expect((await site.run(['diff', '--tmsh'])).stdout).not.toContain('temporary');
+});

@@ -1,4 +1,10 @@
-import { EMPTY_PLAN, filterDeviceChanges, isInSync, type Plan } from '../../model/change.ts';
+import {
+  type Change,
+  EMPTY_PLAN,
+  filterDeviceChanges,
+  isInSync,
+  type Plan,
+} from '../../model/change.ts';
 import { EXIT, type ExitCode, formatErrorWithFix } from '../../model/errors.ts';
 import type { Finding } from '../../model/finding.ts';
 import { listRiskMessages } from '../../model/risk.ts';
@@ -10,6 +16,7 @@ import type { BigIp, DeviceNames } from '../../site/site.ts';
 import { addReservedNameAdvice } from '../../site/snippets.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
 import { type Runtime, writeLine } from '../runtime.ts';
+import { computeNetChanges } from './net-changes.ts';
 
 /**
  * Prints a plan as tmsh commands that the user can paste into each BIG-IP. Findings, risks and
@@ -43,6 +50,7 @@ export function writeTmshScript(
     const notes = [
       ...(notesByBigip.get(name) ?? []),
       ...bigipPlan.findings.map(formatFindingWithFix),
+      ...explainTemporaryRoutes(bigipPlan.changes),
     ];
     const rollback = commands.length === 0 ? [] : ['To roll back, run:', ...rollbackCommands];
     return [...toComments([title, ...notes]), ...commands, ...toComments(rollback)];
@@ -67,6 +75,16 @@ function extractProviderPlan({ changes, findings }: Plan, providerName: string) 
     changes: filterDeviceChanges(changes, providerName),
     findings: findings.filter(({ place }) => place === providerName),
   };
+}
+
+function explainTemporaryRoutes(changes: readonly Change[]): string[] {
+  const netChanges = computeNetChanges(changes);
+  if (!netChanges.some(({ replacement }) => replacement?.usesTemporaryRoutes)) return [];
+  return [
+    'A BIG-IP allows one route per prefix and cannot rename a route, so these commands recreate routes.',
+    'Meanwhile, two temporary more-specific routes (two /25s for a /24) carry the traffic of each route.',
+    'Run all commands in this order. They delete the temporary routes once the new routes exist.',
+  ];
 }
 
 function formatFindingWithFix({ message, fix }: Finding): string {
