@@ -3,6 +3,7 @@ import { type DeviceState, findUnreadPart } from '../model/bigip/device-state.ts
 import { getObjectName, getPartition } from '../model/bigip/full-paths.ts';
 import type { VirtualServer } from '../model/bigip/objects.ts';
 import { SNAT_RULE } from '../model/bigip/objects.ts';
+import { groupBy } from '../util/group-by.ts';
 
 /** A virtual server that sends its clients to a pool. */
 export interface PoolFrontend extends Pick<VirtualServer, 'destination' | 'protocol' | 'rules'> {
@@ -18,6 +19,8 @@ export class PoolUsage {
   readonly #namedPools: ReadonlySet<string>;
   /** The partitions in which a virtual server has an iRule. An iRule can select any pool. */
   readonly #partitionsWithRules = new Set<string>();
+  /** The paths of the virtual servers that have no default pool and may select an unknown one, by partition. */
+  readonly #unresolvedPathsByPartition: ReadonlyMap<string, readonly string[]>;
   readonly #canRuleOutUse: boolean;
   readonly #mayHaveHiddenFrontends: boolean;
   /** True if some virtual server has an iRule whose effect is unknown. Such a rule can select a pool in any partition. */
@@ -58,6 +61,15 @@ export class PoolUsage {
         this.addFrontend(poolPath, frontend);
     }
 
+    const knownFrontends = [...this.#frontendsByPool.values()].flat();
+    const resolvedPaths = new Set(
+      knownFrontends.filter(({ rules }) => !rules.some(isCustomRule)).map(({ path }) => path),
+    );
+    const unresolvedPaths = [...automap, ...otherVirtuals]
+      .filter(({ path, pool }) => pool === null && !resolvedPaths.has(path))
+      .map(({ path }) => path);
+    this.#unresolvedPathsByPartition = groupBy(unresolvedPaths, getPartition);
+
     const gatewayPools = routes.flatMap(({ pool }) => pool ?? []);
     this.#namedPools = new Set([...[...poolsByPolicy.values()].flat(), ...gatewayPools]);
     this.hasCustomRule = virtualServers.some(({ server }) => server.rules?.some(isCustomRule));
@@ -73,6 +85,15 @@ export class PoolUsage {
 
   listFrontends(poolPath: string): readonly PoolFrontend[] {
     return this.#frontendsByPool.get(poolPath) ?? [];
+  }
+
+  /**
+   * Lists the virtual servers that select a pool, or may do so. A virtual server whose pools are unknown counts for all pools in its
+   * partition, because CIS and AS3 create it next to its pools.
+   */
+  listPossibleFrontendPaths(poolPath: string): string[] {
+    const unresolvedPaths = this.#unresolvedPathsByPartition.get(getPartition(poolPath)) ?? [];
+    return [...this.listFrontends(poolPath).map(({ path }) => path), ...unresolvedPaths];
   }
 
   /** Returns whether nothing on the BIG-IP can select a pool. */

@@ -53,6 +53,21 @@ it.each([
   },
 );
 
+it.each([
+  ['pods in another partition', '/Common/front', '/k8s/web', 1],
+  ['other servers in the partition of the pods', '/k8s/front', '/k8s/machines', 0],
+])('follows the policy of a virtual server that selects %s', (_what, path, pool, failureCount) => {
+  const state = device({
+    selfIps: [...device().selfIps, OUTSIDE],
+    automap: [{ ...virtual(), path, pool: null, policies: ['/Common/policy'] }],
+    policies: [{ path: '/Common/policy', pools: [pool] }],
+  });
+  const checks = runChecks((report) =>
+    checkStaticRouteSnat('bigip-1', state, '/Common/internal', { site: SITE, report }),
+  );
+  expect(checks.filter(({ status }) => status === 'fail')).toHaveLength(failureCount);
+});
+
 it('suggests a tmsh command for the floating self IP, with a placeholder for its address', () => {
   const selfIps = [...device().selfIps, OUTSIDE];
   const state = device({ selfIps, automap: [virtual()] });

@@ -13,7 +13,6 @@ import {
   stripRouteDomainAndMask,
 } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
-import { getPartition } from '../../../model/bigip/full-paths.ts';
 import {
   isFloating,
   type Named,
@@ -31,6 +30,7 @@ import {
 } from '../../../plan/bigip/vxlan/floating-self-ip.ts';
 import { resolveDeviceNames, scopeToSite } from '../../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../site/site.ts';
+import { PoolUsage } from '../../../traffic/pool-usage.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -46,7 +46,7 @@ interface UnusableSnatAddress {
 
 /** Lists the virtual servers with SNAT automap that appear to send traffic to pods. */
 function listPodVirtualServers(device: DeviceState, site: Site): Named<VirtualServer>[] {
-  return selectVirtualServersOfMembers(device.automap, listPodMembers(device, site));
+  return selectVirtualServersOfMembers(device.automap, listPodMembers(device, site), device);
 }
 
 function listPodMembers({ members }: DeviceState, site: Site): PoolMember[] {
@@ -59,13 +59,12 @@ function listPodMembers({ members }: DeviceState, site: Site): PoolMember[] {
 export function selectVirtualServersOfMembers<V extends Named<Pick<VirtualServer, 'pool'>>>(
   virtuals: readonly V[],
   members: readonly PoolMember[],
+  device: DeviceState,
 ): V[] {
-  const pools = new Set(members.map(({ pool }) => pool));
-  const partitions = new Set([...pools].map((path) => path.split('/')[1]));
-  // A virtual server without a default pool is matched by partition, because CIS and AS3 create it next to its pools.
-  return virtuals.filter(({ path, pool }) =>
-    pool === null ? partitions.has(path.split('/')[1]) : pools.has(pool),
-  );
+  const usage = new PoolUsage(device);
+  const pools = [...new Set(members.map(({ pool }) => pool))];
+  const paths = new Set(pools.flatMap((pool) => usage.listPossibleFrontendPaths(pool)));
+  return virtuals.filter(({ path }) => paths.has(path));
 }
 
 /** Finds a floating self IP that SNAT automap would select although `isUsable` rejects it. */
@@ -102,7 +101,7 @@ export function checkStaticRouteSnat(
   const { line, advice } = suggestFloatingSelfIp(device, nodeVlan, unusable.selfIp.trafficGroup);
   report.problem('bigip-self-ip', {
     ...describeSnatFailure(bigipName, unusable, nodeVlan, 'lost'),
-    impact: breaksClientsOf(unusable.virtuals, listPodMembers(scopedDevice, site)),
+    impact: breaksClientsOf(unusable.virtuals, scopedDevice, site),
     // Each BIG-IP reports only one problem with its self IPs.
     supersededBy: [failureOf(['bigip-self-ip'], bigipName)],
     remediation: createNonDisruptiveFix(line),
@@ -139,9 +138,7 @@ export function checkTunnelSnat(
     unusable.selfIp.vlan !== tunnel.path || isRoutedToStandby(unusable.selfIp, bigip, device);
   report.problem('bigip-self-ip', {
     ...describeSnatFailure(bigip.name, unusable, tunnel.path, isLostNow ? 'lost' : 'at-risk'),
-    impact: isLostNow
-      ? breaksClientsOf(unusable.virtuals, listPodMembers(scopedDevice, site))
-      : BREAKS_LATER,
+    impact: isLostNow ? breaksClientsOf(unusable.virtuals, scopedDevice, site) : BREAKS_LATER,
     remediation: createNonDisruptiveFix(
       ...buildSnatPoolCommands(bigip, site, observed),
       ...buildIruleCommands(device, unusable.virtuals),
@@ -166,18 +163,15 @@ function isRoutedToStandby(
 /** Monitors and pings do not use the SNAT address, so only the clients of the pod members are cut off. */
 function breaksClientsOf(
   virtuals: readonly Named<VirtualServer>[],
-  members: readonly PoolMember[],
+  device: DeviceState,
+  site: Site,
 ): Impact {
-  const pools = new Set(virtuals.map(({ pool }) => pool));
-  const partitions = new Set(
-    virtuals.filter(({ pool }) => pool === null).map(({ path }) => getPartition(path)),
+  const usage = new PoolUsage(device);
+  const virtualPaths = new Set(virtuals.map(({ path }) => path));
+  const members = listPodMembers(device, site).filter(({ pool }) =>
+    usage.listPossibleFrontendPaths(pool).some((path) => virtualPaths.has(path)),
   );
-  return [
-    {
-      what: 'members',
-      members: members.filter(({ pool }) => pools.has(pool) || partitions.has(getPartition(pool))),
-    },
-  ];
+  return [{ what: 'members', members }];
 }
 
 function describeSnatFailure(

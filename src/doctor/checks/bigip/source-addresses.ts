@@ -52,7 +52,7 @@ function findClientSources({ device, clusterMembers }: Traffic): {
   readonly virtualsWithoutSnat: readonly string[];
 } {
   const { otherVirtuals, snatPools } = device;
-  const virtuals = selectVirtualServersOfMembers(otherVirtuals ?? [], clusterMembers);
+  const virtuals = selectVirtualServersOfMembers(otherVirtuals ?? [], clusterMembers, device);
   const usedPaths = new Set(virtuals.map(({ snatPool }) => snatPool));
 
   // An old support bundle does not say which virtual server uses a SNAT pool, so every SNAT pool counts.
