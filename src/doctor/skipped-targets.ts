@@ -1,5 +1,6 @@
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
 import type { OptionalPart } from '../model/bigip/restricted-access.ts';
+import type { SkippedTarget } from '../model/coverage.ts';
 import { getObservedDevice, type ObservedState, type ReadResult } from '../model/state.ts';
 import { type Site, vxlanBigips } from '../site/site.ts';
 
@@ -9,12 +10,6 @@ const COMPARED_PART_NAMES: Partial<Record<OptionalPart, string>> = {
   'tunnel-sync': 'ConfigSync setting for tunnels',
   'tunnel-objects': 'ARP entries or VXLAN profile',
 };
-
-/** A system or value that the site depends on, but that was not read. */
-export interface SkippedTarget {
-  readonly name: string;
-  readonly reason: string;
-}
 
 /** Lists what was not compared with the site file. A system that the site does not need is left out. */
 export function listSkippedTargets(site: Site, observed: ObservedState): SkippedTarget[] {
@@ -28,7 +23,7 @@ export function listSkippedTargets(site: Site, observed: ObservedState): Skipped
   }
 
   const skippedSystems = resultsByName.flatMap(([name, result]) =>
-    result.state === 'skipped' ? { name, reason: result.why } : [],
+    result.state === 'skipped' ? { target: name, reason: result.why } : [],
   );
   return [
     ...skippedSystems,
@@ -42,7 +37,7 @@ function listUnreadTunnelMacs(site: Site, observed: ObservedState): SkippedTarge
     const device = getObservedDevice(observed, name);
     const isUnread = ipv4.vtepMAC === null && device?.tunnel && !device.mac;
     const reason = 'Reading it requires the Administrator role';
-    return isUnread ? { name: `${name}'s tunnel MAC`, reason } : [];
+    return isUnread ? { target: `${name}'s tunnel MAC`, reason } : [];
   });
 }
 
@@ -51,7 +46,7 @@ function listDeniedParts(site: Site, observed: ObservedState): SkippedTarget[] {
     const unreadParts = getObservedDevice(observed, name)?.unreadParts ?? [];
     return Object.entries(COMPARED_PART_NAMES).flatMap(([comparedPart, partName]) => {
       const denial = unreadParts.find(({ part }) => part === comparedPart);
-      return denial ? { name: `${name}'s ${partName}`, reason: denial.reason } : [];
+      return denial ? { target: `${name}'s ${partName}`, reason: denial.reason } : [];
     });
   });
 }

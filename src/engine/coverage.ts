@@ -2,7 +2,7 @@
 // plan's summary then names the omitted targets instead of saying that everything matches.
 
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
-import type { Coverage } from '../model/coverage.ts';
+import type { Coverage, SkippedTarget } from '../model/coverage.ts';
 import { type Site, vxlanBigips } from '../site/site.ts';
 import {
   EXCLUDED_PROVIDER,
@@ -23,7 +23,7 @@ export function assessCoverage(
 ): Coverage {
   const compared: string[] = [];
   const excluded: string[] = [];
-  const skipped: Coverage['skipped'][number][] = [];
+  const skipped: SkippedTarget[] = [];
   for (const target of targets) {
     const slot = findProviderSlot(access, target) ?? EXCLUDED_PROVIDER;
     if (!('skipped' in slot)) {

@@ -4,9 +4,15 @@ export interface Coverage {
   /** The targets that `--only`, or its default value, does not select. */
   readonly excluded: readonly string[];
   /** The targets to which the command has no access. `reason` is a clause that can follow "because". */
-  readonly skipped: readonly { readonly target: string; readonly reason: string }[];
+  readonly skipped: readonly SkippedTarget[];
   /** True if the user did not pass `--only`, and its default value has excluded a target. */
   readonly isLimitedByDefault: boolean;
+}
+
+/** A system or value that the site depends on, but that was not read. */
+export interface SkippedTarget {
+  readonly target: string;
+  readonly reason: string;
 }
 
 export function isCoveragePartial({ excluded, skipped }: Coverage): boolean {

@@ -1,6 +1,6 @@
 /** States how the safety gate and `watch` treat each kind of risk. `plan/gate/exceptions.ts` lists when `watch` may take one. */
 
-import type { RiskId } from './risk.ts';
+import type { Risk, RiskId } from './risk.ts';
 
 interface RiskTraits {
   /** Why the risk exists: pool members use the current path, the leases may be wrong, a read is missing, or a user must decide. */
@@ -99,4 +99,9 @@ export function listRisksWith<Trait extends keyof RiskTraits>(
 ): RiskId[] {
   const riskIds = Object.keys(RISK_TRAITS) as RiskId[];
   return riskIds.filter((id) => RISK_TRAITS[id][trait] === value);
+}
+
+/** Returns whether a risk exists only because the pools are unread, so that a successful read ends it. */
+export function isCausedByUnreadPools({ id }: Risk): boolean {
+  return RISK_TRAITS[id].cause === 'unread-state' && RISK_TRAITS[id].evidence === 'pools';
 }

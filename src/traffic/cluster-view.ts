@@ -129,7 +129,7 @@ export class ClusterView {
     return nodeName === node || ips.some((ip) => this.findNodeByAddress(ip) === node);
   }
 
-  /** Returns whether Kubernetes has a Node for a node, which is named by its Node or by its lease. */
+  /** Returns whether a Node object exists for `node`, which is either the name of a Node or the name of a lease in etcd. */
   hasNode(node: string): boolean {
     return this.#getReadiness().has(node);
   }

@@ -10,17 +10,23 @@ import type { BigIp, Site } from '../site/site.ts';
 import { truncatedList } from '../util/wording.ts';
 import type { ClusterState } from './cluster-view.ts';
 
+export interface HiddenPoolOptions {
+  /** If true, a missing partition suggests hidden pools only if the account is known to be limited. */
+  readonly expectsMissingPartition?: boolean;
+}
+
 /** Explains in a sentence why the pools that CIS creates may be missing from a BIG-IP's listing. Returns null if nothing suggests that. */
 export function explainHiddenPools(
   bigip: BigIp,
   device: DeviceState,
   site: Site,
   state: ClusterState,
+  { expectsMissingPartition = false }: HiddenPoolOptions = {},
 ): string | null {
   if (device.poolsIncompleteBecause !== undefined) return device.poolsIncompleteBecause;
 
   const access = device.partitionAccess;
-  if (access === undefined) return null;
+  if (access === undefined || (expectsMissingPartition && !access.isLimited)) return null;
 
   const { cisDeployments = [], services } = state;
   const certainPartitions = cisDeployments
@@ -36,11 +42,10 @@ export function explainHiddenPools(
 
   // If either the account's limits or the BIG-IP of CIS is uncertain, a visible pool of this cluster settles the doubt.
   const lacksPools = !hasClusterMember(device, site, state);
-  const suspects = access.isLimited
-    ? [...certainPartitions, ...(lacksPools ? possiblePartitions : [])]
-    : lacksPools
-      ? certainPartitions
-      : [];
+  const suspects = [
+    ...(access.isLimited || lacksPools ? certainPartitions : []),
+    ...(access.isLimited && lacksPools ? possiblePartitions : []),
+  ];
   const hidden = [...new Set(suspects.filter(createHiddenPartitionTest(device)))];
   if (hidden.length === 0) {
     const isPartitionUnknown = cisDeployments.length === 0 && possiblePartitions.length === 0;
@@ -49,8 +54,12 @@ export function explainHiddenPools(
       : null;
   }
 
+  return describeHiddenPartitions(hidden, access.isLimited === true);
+}
+
+function describeHiddenPartitions(hidden: readonly string[], isAccountLimited: boolean): string {
   const partitions = `${hidden.length === 1 ? 'partition' : 'partitions'} ${truncatedList(hidden)}, in which CIS creates pools`;
-  return access.isLimited
+  return isAccountLimited
     ? `The account has no access to the ${partitions}.`
     : `The account cannot see the ${partitions}. Either it has no access, or no such partition exists.`;
 }

@@ -1,6 +1,6 @@
 import type { Writable } from 'node:stream';
-import type { SkippedTarget } from '../doctor/skipped-targets.ts';
 import type { Advice } from '../model/advice.ts';
+import type { SkippedTarget } from '../model/coverage.ts';
 import type { ActiveCondition } from '../model/watch-status.ts';
 import type { Clock } from '../util/clock.ts';
 import { escapeUnprintable, escapeUnprintableLines } from '../util/printable.ts';
@@ -109,8 +109,10 @@ export class ConditionTracker {
       this.write('info', 'In sync with the site file');
       return;
     }
-    const names = skippedTargets.map(({ name }) => name).join(', ');
-    const reasons = skippedTargets.map(({ name, reason }) => `${name}: ${withFullStop(reason)}`);
+    const names = skippedTargets.map(({ target }) => target).join(', ');
+    const reasons = skippedTargets.map(
+      ({ target, reason }) => `${target}: ${withFullStop(reason)}`,
+    );
     this.write('info', `In sync as far as checked. Not checked: ${names}`, {
       reason: reasons.join(' '),
     });

@@ -61,7 +61,10 @@ export function tracePools(
     });
 }
 
-/** Unless a resource names the virtual server, only the iRules in the pool's partition count. Almost every BIG-IP has some in `/Common`. */
+/**
+ * Lists the virtual servers that may select a pool through a custom iRule, or through a policy or data group that was not read. If no
+ * resource names a virtual server, the pool's partition is searched. That search ignores iRules in `/Common`, where most BIG-IPs have some.
+ */
 function listPossibleServers(
   pool: Pool,
   requests: readonly TracedRequest[],

@@ -8,6 +8,7 @@ import { type Finding, isBlocking } from '../../model/finding.ts';
 import { getKnownPods } from '../../model/pod.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import type { HiddenPoolOptions } from '../../traffic/hidden-partitions.ts';
 import {
   findLostReachability,
   isReached,
@@ -133,11 +134,12 @@ export function buildDevicePlanInput(
   bigip: BigIp,
   site: Site,
   leases: readonly Lease[] | null,
+  options: HiddenPoolOptions = {},
 ): DevicePlanInput | null {
   const result = observed.bigips.get(bigip.name);
   if (result?.state !== 'read') return null;
   const pods = getKnownPods(observed.pods);
-  return markHiddenPools({
+  const input = {
     ...DEFAULT_APPLY_OPTIONS,
     ...result.value,
     bigip,
@@ -147,7 +149,8 @@ export function buildDevicePlanInput(
     pods,
     canMoveRoutes: false,
     areLeasesUnknown: areLeasesUnknown(observed, site),
-  });
+  };
+  return markHiddenPools(input, options);
 }
 
 /**

@@ -9,14 +9,17 @@ import {
 } from '../../model/bigip/restricted-access.ts';
 import type { Change } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
-import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
+import { explainHiddenPools, type HiddenPoolOptions } from '../../traffic/hidden-partitions.ts';
 import type { DevicePlanInput } from '../options.ts';
 
 /** Sets `poolsUnknownBecause` if the account cannot see the partition of CIS. The visible members remain, so they are still protected. */
-export function markHiddenPools(input: DevicePlanInput): DevicePlanInput {
+export function markHiddenPools(
+  input: DevicePlanInput,
+  options: HiddenPoolOptions = {},
+): DevicePlanInput {
   const { bigip, device, site, cluster, poolsUnknownBecause } = input;
   if (poolsUnknownBecause !== undefined) return input;
-  const reason = explainHiddenPools(bigip, device, site, cluster.state);
+  const reason = explainHiddenPools(bigip, device, site, cluster.state, options);
   return reason === null ? input : { ...input, poolsUnknownBecause: `${reason} ${AUDITOR_ADVICE}` };
 }
 

@@ -6,7 +6,7 @@
 
 import type { Plan } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';
-import { RISK_TRAITS } from '../../model/risk-traits.ts';
+import { isCausedByUnreadPools, RISK_TRAITS } from '../../model/risk-traits.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { listObservedHaPeers } from '../../plan/bigip/ha-pair.ts';
 import type { Ledger } from './ledger.ts';
@@ -61,9 +61,4 @@ function isRetainedWithoutEvidence({ id, place }: Risk, observed: ObservedState)
   const areEndpointsUnreadable =
     typeof observed.serviceSlices === 'string' || observed.nodes.state !== 'read';
   return evidence === 'pools-and-slices' && areEndpointsUnreadable;
-}
-
-/** Returns whether a risk exists only because the pools are unread, so that a successful read ends it. */
-export function isCausedByUnreadPools({ id }: Risk): boolean {
-  return RISK_TRAITS[id].cause === 'unread-state' && RISK_TRAITS[id].evidence === 'pools';
 }

@@ -1,6 +1,7 @@
 import { advise, citeCommand } from '../../model/advice.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { Risk } from '../../model/risk.ts';
+import { isCausedByUnreadPools } from '../../model/risk-traits.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Withholding } from '../../plan/gate/gate.ts';
 import {
@@ -13,7 +14,6 @@ import {
 import type { TunnelBigIp } from '../../site/site.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import { recordVtepChanges } from '../ledger/origins.ts';
-import { isCausedByUnreadPools } from '../ledger/shown-risks.ts';
 import type { Condition } from '../log.ts';
 import type { ReadTimes } from '../pools/pool-reader.ts';
 import { attemptRead, type WatchSession } from '../session.ts';

@@ -16,6 +16,7 @@ import {
 } from '../../model/bigip/objects.ts';
 import { filterDeviceChanges, isDeviceChange, type Plan } from '../../model/change.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';
+import { isCausedByUnreadPools } from '../../model/risk-traits.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import {
   createOverlapTest,
@@ -33,7 +34,6 @@ import { resolveDeviceNames, scopeToSite } from '../../site/route-domain.ts';
 import { type BigIp, routedBigips, type Site } from '../../site/site.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
-import { isCausedByUnreadPools } from '../ledger/shown-risks.ts';
 
 /** Plans the changes for the named BIG-IPs. Unlike `apply`, it does not move routes between folders on an HA pair, or save the configuration. */
 export function planBigips(

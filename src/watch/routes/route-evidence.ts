@@ -146,8 +146,9 @@ export class RouteEvidence {
   }
 
   /**
-   * A subnet that has just appeared and had no pool members at the last poll has no traffic that its new route could divert. If the event
-   * of its Node was delayed, pods may have become members since. That matters if a path leads to them, which the default route rarely does.
+   * Returns whether the routes of new nodes may be created without reading the pools again. A new subnet that had no pool members at the
+   * last poll normally has no traffic to divert. If the Node's event arrived late, however, its pods may have become members since that
+   * poll. The pools are therefore read again if a routing protocol, or any route but the default route, may already reach those pods.
    */
   private areRecentPoolsEnough(
     units: readonly RoutedUnit[],

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Plan } from '../../model/change.ts';
 import { isBlocking } from '../../model/finding.ts';
+import { isCausedByUnreadPools } from '../../model/risk-traits.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
-import { isCausedByUnreadPools } from '../ledger/shown-risks.ts';
 import { planBigips } from './route-decision.ts';
 import { SettledCluster } from './settled-cluster.ts';
 

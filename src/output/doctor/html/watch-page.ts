@@ -69,7 +69,7 @@ export function renderWatchPage(input: WatchPageInput): string {
       age: `Since ${formatTime(since, now)} (${formatElapsed(since, now)})`,
     })),
     bannerNotes: skippedTargets.map(
-      ({ name, reason }) => `${name} not checked: ${withFullStop(reason)}`,
+      ({ target, reason }) => `${target} not checked: ${withFullStop(reason)}`,
     ),
     extraSection: renderRecentChanges(restored, now),
     reloadSeconds: autoReload ? RELOAD_SECONDS : 0,
