@@ -1,3 +1,4 @@
+import { isIPv6 } from 'node:net';
 import type { Options } from 'yargs';
 import { Parser } from 'yargs/helpers';
 import { type Command, getCommandName, type OptionTable } from '../commands/command.ts';
@@ -123,6 +124,12 @@ function createUnexpectedArgumentError(
 ): CliError {
   const takesFile = options['file'] !== undefined && Object.keys(argumentTable).length === 0;
   const isSiteFile = takesFile && /\.(ya?ml|json)$/i.test(word);
+  if (words === 'doctor' && !isSiteFile && looksLikeAddress(word)) {
+    return usageError(
+      `Unexpected argument ${word} after \`${usage}\`.`,
+      `To use it as the BIG-IP's management address, pass ${formatShellOption('bigip', toManagementUrl(word))}.`,
+    );
+  }
   if (subcommands.length > 0 && !isSiteFile) {
     return createMisspelledCommandError(
       `${words} ${word}`,
@@ -134,6 +141,17 @@ function createUnexpectedArgumentError(
     `Unexpected argument ${word} after \`${usage}\`.`,
     isSiteFile ? `To use it as the site file, pass ${formatShellOption('file', word)}.` : helpHint,
   );
+}
+
+/** Returns whether a word is a URL, an IP address or a domain name. The last two may have a port. */
+function looksLikeAddress(word: string): boolean {
+  const hostAndPort = /^([\w-]+(\.[\w-]+)+|\[[\da-f:]+\])(:\d+)?$/i;
+  const isSupportBundle = /\.t?gz$/.test(word);
+  return /^https?:\/\//.test(word) || isIPv6(word) || (hostAndPort.test(word) && !isSupportBundle);
+}
+
+function toManagementUrl(address: string): string {
+  return `https://${isIPv6(address) ? `[${address}]` : address.replace(/^https?:\/\//, '')}`;
 }
 
 export function createUnknownCommandError(word: string | undefined): CliError {

@@ -60,6 +60,7 @@ export interface SupportBundleRecord {
   readonly services?: readonly KubeService[] | string;
   /** Present if the EndpointSlices come from `--node-list`. */
   readonly areSlicesFromExport?: true;
+  readonly areServicesDenied?: true;
   /** Holds the resources that CIS may publish, if they were read. Bundles from flannel-bigip 0.7 and earlier omit this field. */
   readonly cisResources?: CisResources;
   /** Holds the OVN-Kubernetes external gateways, or the reason why they were not read. */
@@ -126,6 +127,7 @@ export function createBundleRecord(
     ...(observed.orphanedPods?.length ? { orphanedPods: observed.orphanedPods } : {}),
     ...(observed.serviceSlices ? { serviceSlices: observed.serviceSlices } : {}),
     ...(observed.areSlicesFromExport ? { areSlicesFromExport: true } : {}),
+    ...(observed.areServicesDenied ? { areServicesDenied: true } : {}),
     ...encodeLabelledObjects(observations),
     ...(observed.waysOut === undefined ? {} : { waysOut: observed.waysOut }),
     ...(observed.flannelConfig ? { flannelConfig: observed.flannelConfig } : {}),
@@ -212,6 +214,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     ...(record.orphanedPods ? { orphanedPods: record.orphanedPods } : {}),
     serviceSlices: record.serviceSlices ?? 'the support bundle does not include them',
     ...(record.areSlicesFromExport ? { areSlicesFromExport: true } : {}),
+    ...(record.areServicesDenied ? { areServicesDenied: true } : {}),
     services: record.services ?? 'the support bundle does not include them',
     ...(waysOut === undefined ? {} : { waysOut }),
     ...(flannelConfig === undefined ? {} : { flannelConfig }),

@@ -181,6 +181,8 @@ export interface Observations extends KnownCis {
   readonly site: Site;
   /** True if `doctor` built the site from the live systems because there is no site file. There is then no desired state to compare with. */
   readonly isSiteDerived?: boolean | undefined;
+  /** True if `watch` is known to be paused. Only `watch` itself and commands in its pod can tell. */
+  readonly isWatchPaused?: boolean | undefined;
   /** The VXLAN settings of a derived site that flannel did not confirm, such as `UDP port 4789`. */
   readonly assumptions?: readonly string[];
   /** Lists the errors and warnings from validating the site file. */

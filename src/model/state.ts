@@ -119,6 +119,8 @@ export interface ObservedState {
   readonly areSlicesFromExport?: true;
   /** All Services. They are read whenever `serviceSlices` are. A string explains why they could not be read. */
   readonly services?: readonly KubeService[] | string;
+  /** True if the account has no permission to list Services. */
+  readonly areServicesDenied?: true;
   /** The cluster's CIS Deployments. Absent if they were not requested or could not be read. */
   readonly cisDeployments?: readonly CisDeployment[];
   /** True if the EndpointSlices could not be read for a reason that may pass, unlike a missing permission or API. */

@@ -96,6 +96,7 @@ export async function diagnoseLive(
       ...pingOutcome,
       findings,
       cisVersion,
+      isWatchPaused: context.isWatchPaused(),
       takenAt: runtime.clock.now().toISOString(),
     };
   };

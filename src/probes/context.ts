@@ -16,6 +16,7 @@ export interface ProbeContext {
   /** Set if `doctor --bigip` built the site from the live systems, without a site file. */
   readonly derivation?: Derivation;
   readonly findings: readonly FileFinding[];
+  isWatchPaused(): boolean;
   /** Loads the function that formats a suggested command line, repeating this run's connection options. */
   loadCommandFormatter(): Promise<(args: string) => string>;
   /** Parses the value of `--only`. Throws a usage error for an unknown name. */

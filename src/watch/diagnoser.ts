@@ -9,7 +9,7 @@ import type { Clock } from '../util/clock.ts';
 /** Runs the checks of `doctor` on the state that `watch` has read. The status page and the metrics for the alerts both show the result. */
 export interface Diagnoser {
   /** Returns null if the checks are left out, as in the simulation of the safety gate. */
-  diagnose(site: Site, observed: ObservedState): Diagnosis | null;
+  diagnose(site: Site, observed: ObservedState, isWatchPaused?: boolean): Diagnosis | null;
   /** Keeps what later diagnoses could no longer see: whose an emptied pool is, its Service, and where its pods ran. */
   remember(diagnosis: Diagnosis): void;
 }
@@ -18,10 +18,11 @@ export interface Diagnoser {
 export function createDiagnoser(formatCommand: (args: string) => string, clock: Clock) {
   const poolMemories = new Map<string, PoolMemory>();
   return {
-    diagnose(site, observed) {
+    diagnose(site, observed, isWatchPaused = false) {
       const observations = {
         site,
         observed,
+        isWatchPaused,
         findings: [],
         pings: new Map(),
         poolMemories: new Map(poolMemories),

@@ -104,7 +104,8 @@ export class DiagnosisLoop {
     const currentState = this.poolMonitor.addPoolReadings(session.getStateForDisplay());
     // No request can find the page empty, because this method does not yield.
     page.releaseDiagnosis();
-    const diagnosis = diagnoser.diagnose(site, currentState);
+    const isPaused = session.service.pause.check();
+    const diagnosis = diagnoser.diagnose(site, currentState, isPaused);
 
     // An alert must keep firing while etcd or the API server is unreachable too.
     const stateWithLastLeases = restoreLastLeases(currentState, session.observed);
@@ -113,7 +114,6 @@ export class DiagnosisLoop {
       : diagnosis;
     if (diagnosisForAlerts) this.publishMetrics(diagnosisForAlerts);
 
-    session.service.pause.check();
     const conditions = session.service.conditions.all.filter(({ about }) => about !== FAILURE_KEY);
     return page.update(diagnosis, conditions);
   }

@@ -2,10 +2,8 @@
 // between a deletion and its replacement could cut off a node. Only then has the pause taken effect, and a rollback can start.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { CHART_PAUSE_FILE_NAME } from '../files/pause-file.ts';
 import type { Condition, ConditionTracker } from './log.ts';
-
-/** The Helm chart's pause file is a key of its ConfigMap, so the user cannot delete it in the pod. */
-const CHART_PAUSE_FILE_NAME = 'paused-by-helm';
 
 type PauseState = 'none' | 'finishing-writes' | 'in-effect';
 

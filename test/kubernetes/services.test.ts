@@ -43,6 +43,7 @@ describe.each(['readServiceSlices', 'readClusterDetails'] as const)('%s', (metho
         orphanedPods: [],
         serviceSlices: [],
         services: expect.stringContaining(reason),
+        ...(status === 403 && { areServicesDenied: true }),
       });
     },
   );

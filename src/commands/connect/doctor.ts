@@ -9,6 +9,7 @@ import {
   requireSupportedCluster,
   withProviders,
 } from '../../engine/providers.ts';
+import { isWatchPausedInPod } from '../../files/pause-file.ts';
 import { CliError, EXIT } from '../../model/errors.ts';
 import type { ProviderFilter } from '../../plan/options.ts';
 import type { ProbeContext } from '../../probes/context.ts';
@@ -84,6 +85,7 @@ export function createProbeContext(
     hasSiteFile: loaded.file !== '',
     findings,
     loadCommandFormatter,
+    isWatchPaused: () => isWatchPausedInPod(loaded.folder, runtime.env['XDG_STATE_HOME']),
     selectChecks: (only) => parseCheckFilter(only, site),
     readNodes() {
       const nodes = openForReading(openNodesAsLeaseSource(flags, loaded, runtime));

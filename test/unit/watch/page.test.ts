@@ -47,3 +47,14 @@ it('does not recommend apply for missing routes that CIS maintains', () => {
   expect(failure).toContain('CIS maintains');
   expect(failure).toContain('kubectl');
 });
+
+it('recommends apply for a missing route, but not during a pause', () => {
+  const { site, observed } = observeCluster({ nodes: [flannelNode(11)], device: { routes: [] } });
+  const listFixCommands = (isPaused: boolean) => {
+    const { checks } = createDiagnoser(String, systemClock).diagnose(site, observed, isPaused);
+    return checks.flatMap(({ remediation }) => remediation?.commands ?? []);
+  };
+
+  expect(listFixCommands(false)).toContain('apply');
+  expect(listFixCommands(true)).toEqual([]);
+});

@@ -21,16 +21,19 @@ export function reportPossiblePools({ bigip, pools }: Traffic, context: CheckCon
   });
 }
 
-/** Only the Services can tie a pool without working members, or a node port that no monitor has confirmed, to this cluster's pods. */
+/**
+ * Only the Services can tie a pool without working members, or a node port that no monitor has confirmed, to this cluster's pods. A missing
+ * permission is reported even while all members are up, so that it can be granted before an outage.
+ */
 export function reportUnreadServices(
   { bigip, pools }: Traffic,
   { observed, report }: CheckContext,
 ): void {
   if (typeof observed.services !== 'string') return;
-  if (!pools.some(needsServices)) return;
+  if (!observed.areServicesDenied && !pools.some(needsServices)) return;
 
   report.skip('bigip-pools', {
-    message: `${bigip.name}: cannot compare the pool members that are not up with their Services. The Services were not read: ${observed.services}`,
+    message: `${bigip.name}: cannot compare the pools with their Services. The Services were not read: ${observed.services}`,
     subjects: [bigip.name],
     isAside: true,
   });
