@@ -88,7 +88,7 @@ export function recommendCisStart(tunnel: string, { cisCalls }: KnownCis): strin
  * @returns commands if the Deployment is known, and otherwise advice on how to find it
  */
 export function recommendCisRestart(tunnel: string, { cisVersion, cisCalls }: KnownCis) {
-  const deployments = typeof cisCalls === 'string' ? [] : cisCalls;
+  const deployments = listCisDeployments(cisCalls);
   const tunnelDeployments = listCisDeploymentsUsingTunnel(tunnel, deployments);
   const [first] = tunnelDeployments;
   if (first === undefined) {
@@ -103,4 +103,9 @@ export function recommendCisRestart(tunnel: string, { cisVersion, cisCalls }: Kn
     ? 'nothing'
     : 'With CIS 2.7.0 and earlier, traffic from the BIG-IP to pods is interrupted for a few seconds.';
   return { remediation: { commands, interrupts } };
+}
+
+/** Returns an empty list if the CIS Deployments could not be read. */
+export function listCisDeployments(cisCalls: KnownCis['cisCalls']): readonly CisDeployment[] {
+  return typeof cisCalls === 'string' ? [] : cisCalls;
 }

@@ -1,3 +1,4 @@
+import { listCisDeployments } from '../cis/releases.ts';
 import { stripUnusedLabels } from '../cis/used-labels.ts';
 import { listNamespaceLabelKeys } from '../cis/watchers.ts';
 import type { CisResources, Labels } from '../model/cis-resource.ts';
@@ -10,7 +11,7 @@ export function encodeLabelledObjects({
   cisCalls,
   cisResources,
 }: Observations): { services?: readonly KubeService[] | string; cisResources?: CisResources } {
-  const deployments = typeof cisCalls === 'string' ? [] : cisCalls;
+  const deployments = listCisDeployments(cisCalls);
   const strip = <T extends { readonly labels?: Labels }>(objects: readonly T[]) =>
     stripUnusedLabels(objects, deployments, cisResources?.resources ?? []);
 

@@ -5,7 +5,7 @@ import type { CisDeployment } from '../model/cis.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 import { oncePerObject } from '../util/once-per-object.ts';
 
-/** Lists the CIS Deployments of a unit, or of an unknown BIG-IP, whose partition no available instance updates. */
+/** Lists the unavailable CIS Deployments that may manage a unit, unless another instance updates the same partition. */
 export function listStoppedCis(traffic: Traffic): CisDeployment[] {
   return filterStoppedCis(listPossibleCis(traffic));
 }

@@ -1,6 +1,7 @@
 // Collects what `doctor` needs to know about Container Ingress Services (CIS): its Deployments, its resources and its log.
 
 import { formatDeploymentName } from '../cis/deployment.ts';
+import { listCisDeployments } from '../cis/releases.ts';
 import { listNamespaceLabelKeys, mayWatchKind } from '../cis/watchers.ts';
 import type { Observations } from '../doctor/check.ts';
 import type { Diagnosis } from '../doctor/diagnose.ts';
@@ -38,7 +39,7 @@ export async function readCisResources(
   const kubernetes = getRequiredProvider(providers.access.nodes);
   if (observed.nodes.state !== 'read' || kubernetes === null) return undefined;
 
-  const deployments = typeof cisCalls === 'string' ? [] : cisCalls;
+  const deployments = listCisDeployments(cisCalls);
   const needsNamespaces = listNamespaceLabelKeys(deployments).length > 0;
   const resources = await providers.waitWithProgress(
     kubernetes,

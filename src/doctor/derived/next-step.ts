@@ -17,7 +17,7 @@ interface NextCommands {
 }
 
 export interface NextStep extends Pick<Diagnosis, 'nextStep'> {
-  /** Set if the next step is to fix the first failure. Lists what `nextStep` says besides that, for a report that shows the fix anyway. */
+  /** The warnings and hints that the abridged report prints below the first failure's fix, instead of `nextStep`. Absent if no check failed. */
   readonly fixNotes?: readonly string[];
 }
 
@@ -49,7 +49,7 @@ function suggestSetup(
   const startsWithInit = firstFailure.remediation?.commands.includes(commands.init);
   if (isReadFailure(firstFailure) || startsWithInit) return undefined;
   if (!unroutable) return suggestInit([firstFailure], commands);
-  // This fix sets up a path to the pods, which exists if any pod responds.
+  // `unroutable.fix` sets up a path to the pods. A BIG-IP that gets a response from a pod already has one.
   return [...trafficByBigip.values()].every(doesAnyPodRespond) ? undefined : unroutable.fix;
 }
 

@@ -3,6 +3,7 @@
  * second.
  */
 
+import { listCisDeployments } from '../../cis/releases.ts';
 import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { appendRouteDomain, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
@@ -94,7 +95,7 @@ function explainWrongCisSubnets(
 }
 
 function adviseOnCisRoutes({ cisCalls }: CheckContext): string {
-  const deployments = typeof cisCalls === 'string' ? [] : cisCalls;
+  const deployments = listCisDeployments(cisCalls);
   const routeWriters = deployments.filter(({ makesRoutes }) => makesRoutes);
   if (deployments.length > 0 && routeWriters.length === 0) {
     return 'CIS created the routes, but no longer updates them. Restart CIS with --static-routing-mode.';

@@ -1,9 +1,10 @@
-// Combines both sides of each publication. The BIG-IP says whether it works, and only if it does not is the cluster searched for a cause.
+// The BIG-IP shows whether a publication works. If it does not work, the cluster's resources are searched for the cause.
 
 import { CauseFinder, type PublicationCause } from '../../cis/causes.ts';
 import { formatDeploymentName } from '../../cis/deployment.ts';
 import { formatResource, type Publication } from '../../cis/publication.ts';
 import { type CisCluster, listPublications } from '../../cis/publications.ts';
+import { listCisDeployments } from '../../cis/releases.ts';
 import type { CisDeployment } from '../../model/cis.ts';
 import type { PublicationMatch } from '../../traffic/publication-match.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
@@ -42,7 +43,7 @@ function viewCisCluster({
   if (cisResources === undefined) return null;
   return {
     resources: cisResources,
-    deployments: typeof cisCalls === 'string' ? [] : cisCalls,
+    deployments: listCisDeployments(cisCalls),
     services: typeof observed.services === 'object' ? observed.services : null,
     logs: cisLogs,
   };

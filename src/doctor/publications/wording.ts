@@ -1,13 +1,12 @@
 import type { Publication } from '../../cis/publication.ts';
-import { appendRouteDomain } from '../../model/bigip/addresses.ts';
+import { appendPort, appendRouteDomain } from '../../model/bigip/addresses.ts';
 import type { PublicationMatch } from '../../traffic/publication-match.ts';
 import { truncatedList } from '../../util/wording.ts';
 
 /** Formats the address and port of a publication in the BIG-IP's notation. Returns null if the address is unknown. */
 export function formatPublishedAddress({ address, routeDomain, port }: Publication): string | null {
   if (address === null) return null;
-  const portSuffix = port === null ? '' : `${address.includes(':') ? '.' : ':'}${port}`;
-  return `${appendRouteDomain(address, routeDomain ?? 0)}${portSuffix}`;
+  return appendPort(appendRouteDomain(address, routeDomain ?? 0), port);
 }
 
 /** Says where clients reach a publication, such as `shop.example.com/cart at 10.2.1.5:443`. */

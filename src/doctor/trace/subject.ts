@@ -29,7 +29,7 @@ export function nameSubject({ kind, names }: TraceSubject): string {
   return `${KIND_PREFIXES[kind]}${truncatedList(names)}`;
 }
 
-/** Every request of such a subject must reach a pool. Other subjects are judged by the pools that they have. */
+/** Returns whether the subject stands for requests, each of which must reach a pool. For other subjects, only the existing pools count. */
 export function startsFromRequests({ kind }: TraceSubject): boolean {
   return kind === 'resource' || kind === 'host' || kind === 'url';
 }

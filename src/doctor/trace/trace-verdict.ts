@@ -34,23 +34,23 @@ export function decideTraceVerdict(
   if (!pools.some(({ traffic }) => traffic.isActive))
     return { ok: false, message: describeMissingActiveUnit(label, pools, units) };
 
-  const fault = findRequestFault(findings) ?? findPoolFault(pools);
-  if (fault !== null) return { ok: false, message: `${label} ${fault}` };
+  const failure = describeRequestFailure(findings) ?? describePoolFailure(pools);
+  if (failure !== null) return { ok: false, message: `${label} ${failure}` };
   return { ok: true, message: describeSuccess(label, pools) };
 }
 
 export function describeStandby(standby: Traffic, findings: TraceFindings): string {
   const pools = findings.pools.filter(({ traffic }) => traffic === standby);
   const requests = findings.requests.filter(({ traffic }) => traffic === standby);
-  const fault =
+  const failure =
     pools.length > 0
-      ? (findRequestFault({ ...findings, requests }) ?? findPoolFault(pools))
+      ? (describeRequestFailure({ ...findings, requests }) ?? describePoolFailure(pools))
       : 'has no pool.';
-  return `After a failover to ${standby.bigip.name}, the application ${fault ?? 'has no broken hop.'}`;
+  return `After a failover to ${standby.bigip.name}, the application ${failure ?? 'has no broken hop.'}`;
 }
 
 /** Says which request fails although the subject has pools, as the rest of a sentence about the application. */
-function findRequestFault({ subject, requests }: TraceFindings): string | null {
+function describeRequestFailure({ subject, requests }: TraceFindings): string | null {
   if (!startsFromRequests(subject)) return null;
 
   const unpublished = findUnpublishedRequest(requests);
@@ -65,23 +65,24 @@ function findUnpublishedRequest(requests: readonly TracedRequest[]): TracedReque
  * Says why the pools fail their clients, as the rest of a sentence about the application. Returns null if they work. A pool without an
  * enabled virtual server does not count against another pool that has one.
  */
-function findPoolFault(allPools: readonly TracedPool[]): string | null {
+function describePoolFailure(allPools: readonly TracedPool[]): string | null {
   const pools = allPools.filter(({ isIdleInSplit }) => !isIdleInSplit);
   if (pools.length === 0) return null;
 
   const exposedPools = pools.filter(isExposed);
-  const faultyPool =
+  const failingPool =
     pools.find(({ application }) => application.loss !== null) ??
     exposedPools.find(({ application }) => application.servingCount === 0);
-  if (faultyPool) {
-    const { application, traffic } = faultyPool;
+  if (failingPool) {
+    const { application, traffic } = failingPool;
     const isPartlyServed = exposedPools.some((pool) => pool.application.servingCount > 0);
     const losingPools = pools.map((pool) => pool.application).filter(({ loss }) => loss !== null);
     const loss = isPartlyServed
       ? (describeLostMembers(losingPools) ?? 'loses some requests')
       : 'loses all requests';
+    const effect = application.loss === null ? 'has no serving member in a pool' : loss;
     const problem = describePoolProblem(application, traffic) ?? 'No member serves';
-    return `${application.loss === null ? 'has no serving member in a pool' : loss}. ${problem}.`;
+    return `${effect}. ${problem}.`;
   }
 
   if (exposedPools.length > 0) return null;

@@ -100,12 +100,8 @@ function applyTarget(request: DeclaredRequest, target: WebTarget): TracedRequest
     host: target.host,
     path: target.path ?? request.path,
   };
-  if (
-    target.path === null ||
-    listener === null ||
-    !selection?.pools.some(({ path }) => pools.includes(path))
-  )
-    return narrowed;
+  const selectsDeclaredPool = selection?.pools.some(({ path }) => pools.includes(path));
+  if (target.path === null || listener === null || !selectsDeclaredPool) return narrowed;
 
   const actual = selectOnBigip(target, traffic, listener);
   return actual.pools.some((pool) => pools.includes(pool)) ? narrowed : actual;

@@ -60,3 +60,10 @@ export function appendRouteDomain(address: string, routeDomain: number): string 
 export function stripMask(address: string): string {
   return address.replace(/\/.*$/, '');
 }
+
+/** Appends a port, if there is one, in the BIG-IP's notation: `10.2.1.5:443` or `fd00::5.443`. */
+export function appendPort(address: string, port: number | null): string {
+  if (port === null) return address;
+  const separator = address.includes(':') ? '.' : ':';
+  return `${address}${separator}${port}`;
+}

@@ -1,4 +1,5 @@
 import type { MemberHop } from '../../doctor/trace/hops.ts';
+import { appendPort } from '../../model/bigip/addresses.ts';
 import type { MemberProblem } from '../../traffic/member-service.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
@@ -56,7 +57,8 @@ export function listMemberHops(members: readonly MemberHop[], style: Style): Hop
       return group.map((member) => describeMember(member, style));
 
     const status = getMemberStatus(first);
-    if (first.problem === null) return [{ status, label: 'Members', text: summarize(group) }];
+    if (first.problem === null)
+      return [{ status, label: 'Members', text: summarizeMembers(group) }];
     const text = `${group.length - 1} more with the same problem${describeNodes(group.slice(1))}`;
     return [describeMember(first, style), { status, label: 'Members', text }];
   });
@@ -76,8 +78,7 @@ function describeMemberProblem({ kind, problem }: MemberHop): string | null {
 
 function describeMember(member: MemberHop, { unicode }: Style): Hop {
   const { address, port, state, path, node, pod } = member;
-  const endpoint =
-    port === null ? address : `${address}${address.includes(':') ? '.' : ':'}${port}`;
+  const endpoint = appendPort(address, port);
   const problem = describeMemberProblem(member);
   const steps = [
     path && `${PATH_LABELS[path.state]}${path.via[0] ? ` via ${path.via[0]}` : ''}`,
@@ -92,7 +93,7 @@ function describeMember(member: MemberHop, { unicode }: Style): Hop {
   };
 }
 
-function summarize(members: readonly MemberHop[]): string {
+function summarizeMembers(members: readonly MemberHop[]): string {
   const states = [...groupBy(members, ({ state }) => state)].map(
     ([state, group]) => `${MEMBER_STATE_LABELS[state]}: ${group.length}`,
   );

@@ -1,7 +1,6 @@
 import type { Diagnosis } from '../../doctor/diagnose.ts';
 import { listResourceProblems, type ResourceProblem } from '../../doctor/trace/request-wording.ts';
 import type { Trace } from '../../doctor/trace/trace.ts';
-import { isVerbatimLine } from '../../model/advice.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapLine } from '../terminal/width.ts';
 import { formatCheckDetails, formatScope } from './text.ts';
@@ -40,12 +39,11 @@ function formatUnservedRequests({ requests, ok }: Trace, style: Style): string[]
     });
 }
 
-function formatResourceProblem({ message, advice }: ResourceProblem, style: Style): string {
-  const { colour } = style;
-  const lines = [message, ...advice.split('\n')]
-    .map(escapeUnprintable)
-    .map((line) => (isVerbatimLine(line) ? `  ${line}` : wrapLine(`  ${line}`, style, 2)));
-  return [`${colour.yellow(colour.bold('Warning'))}: cis-publications`, ...lines].join('\n');
+function formatResourceProblem(problem: ResourceProblem, style: Style): string {
+  return formatCheckDetails(
+    { ...problem, id: 'cis-publications', status: 'warn', subjects: [] },
+    style,
+  );
 }
 
 /** The commands are not wrapped, so that they can be copied. */

@@ -24,10 +24,11 @@ export function checkCisIsRunning(context: CheckContext): void {
   }
 
   const units = [...trafficByBigip.values()];
+  const deploymentsByHost = groupBy(deployments, ({ bigipHost }) => bigipHost);
   const stopped =
     units.length > 0
       ? units.flatMap(listStoppedCis)
-      : [...groupBy(deployments, ({ bigipHost }) => bigipHost).values()].flatMap(filterStoppedCis);
+      : [...deploymentsByHost.values()].flatMap(filterStoppedCis);
   for (const cis of new Set(stopped)) reportStoppedCis(cis, units, context);
 
   const instances = units.length > 0 ? [...new Set(units.flatMap(listPossibleCis))] : deployments;

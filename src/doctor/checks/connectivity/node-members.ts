@@ -10,7 +10,10 @@ import { formatPools } from './pool-members.ts';
 /** The default of kube-apiserver's `--service-node-port-range`. Any other port may be a host port. */
 const NODE_PORT_RANGE = { first: 30000, last: 32767 };
 
-/** Names such members in pools that no monitor has shown to be dead. They may belong to another cluster or a host's process, so nothing fails. */
+/**
+ * Reports the members that match no node or no Service, in pools that still get clients. The result is inconclusive, because such a member
+ * may belong to another cluster or to a process on the host.
+ */
 export function reportUnmatchedNodeMembers(traffic: Traffic, { report }: CheckContext): void {
   const { name } = traffic.bigip;
   const pools = traffic.ownPools.filter(

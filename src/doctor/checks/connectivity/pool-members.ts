@@ -1,9 +1,8 @@
 /** Reports pools whose members differ from the pods of their Service. Differences are normal during a rollout, so this check never fails. */
 
 import { formatDeploymentName, isUnavailable } from '../../../cis/deployment.ts';
-import type { KnownCis } from '../../../cis/releases.ts';
+import { type KnownCis, listCisDeployments } from '../../../cis/releases.ts';
 import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
-import type { CisDeployment } from '../../../model/cis.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { PoolDifference } from '../../../traffic/pool-differences.ts';
 import { hasOnlyNodeMembers } from '../../../traffic/pools.ts';
@@ -149,10 +148,6 @@ function compareLocalNodePorts(
       advice: suggestCisTroubleshooting(cisDeployments),
     },
   ];
-}
-
-function listCisDeployments(cisDeployments: KnownCis['cisCalls']): readonly CisDeployment[] {
-  return typeof cisDeployments === 'string' ? [] : cisDeployments;
 }
 
 export function suggestMovingMembersToRouteDomain(siteDomain: number): string {

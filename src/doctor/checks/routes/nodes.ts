@@ -1,4 +1,8 @@
-import { getCisBehavior, listCisDeploymentsUsingTunnel } from '../../../cis/releases.ts';
+import {
+  getCisBehavior,
+  listCisDeployments,
+  listCisDeploymentsUsingTunnel,
+} from '../../../cis/releases.ts';
 import {
   BACKEND_DATA,
   PUBLIC_IP,
@@ -98,7 +102,7 @@ function isCurrentProblem({ rule }: Finding, context: CheckContext): boolean {
 
 /** Returns whether the site file or a CIS Deployment says that CIS manages a tunnel. Nothing else reads the annotations of the Nodes. */
 function doesCisReadAnnotations({ site, cisCalls, trafficByBigip }: CheckContext): boolean {
-  const deployments = typeof cisCalls === 'string' ? [] : cisCalls;
+  const deployments = listCisDeployments(cisCalls);
   return vxlanBigips(site).some(({ name, cis }) => {
     if (cis) return true;
     const tunnelPath = trafficByBigip.get(name)?.device.tunnel?.path;
