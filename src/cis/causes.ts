@@ -1,4 +1,4 @@
-/** Explains why a publication does not work. This is no validation: only the BIG-IP shows whether a publication works. */
+/** Explains why a publication does not work. Resources are not validated, because only the BIG-IP shows whether a publication works. */
 
 import type { CisDeployment } from '../model/cis.ts';
 import type { CisResource, ResourceKind } from '../model/cis-resource.ts';
@@ -98,11 +98,9 @@ export class CauseFinder {
   }
 
   #listLogLines(watchers: readonly CisDeployment[]): string[] {
-    return [
-      ...new Set(
-        watchers.flatMap((cis) => this.#cluster.logs?.get(formatDeploymentName(cis)) ?? []),
-      ),
-    ];
+    const { logs } = this.#cluster;
+    const lines = watchers.flatMap((cis) => logs?.get(formatDeploymentName(cis)) ?? []);
+    return [...new Set(lines)];
   }
 
   /** Lists the causes that apply, in the order in which they should be fixed. */
@@ -215,7 +213,7 @@ function isEvidentWithoutBigip(cause: PublicationCause, resource: CisResource): 
   return cause.isCertain && !isOnlyOtherRejected;
 }
 
-/** Returns the reason of each CIS instance if there are instances, and `check` excludes all of them. */
+/** Returns the exclusion that `check` finds for each CIS instance. Returns null if some instance has none, or if no instance is known. */
 function collectExclusions(
   deployments: readonly CisDeployment[],
   check: (cis: CisDeployment) => WatchResult,

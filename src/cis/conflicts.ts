@@ -138,10 +138,6 @@ function mayCoexist(first: Publication, second: Publication, over: Conflict['ove
     resource.kind === 'VirtualServer' && resource.rules.some(({ scheme }) => scheme === 'https');
   const isAccepted = ({ resource }: Publication) =>
     resource.statusAddress !== undefined && resource.statusError === undefined;
-  return (
-    over === 'address' &&
-    [first, second].every(
-      (publication) => isTlsVirtualServer(publication) && isAccepted(publication),
-    )
-  );
+  const rivals = [first, second];
+  return over === 'address' && rivals.every(isTlsVirtualServer) && rivals.every(isAccepted);
 }

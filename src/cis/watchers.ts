@@ -71,11 +71,8 @@ export function mayWatchKind(cis: CisDeployment, kind: ResourceKind): boolean {
 
 /** Lists the label keys by which these CIS instances select namespaces. */
 export function listNamespaceLabelKeys(deployments: readonly CisDeployment[]): string[] {
-  return [
-    ...new Set(
-      deployments.flatMap(({ settings }) => listSelectorKeys(settings?.namespaceLabel ?? '')),
-    ),
-  ];
+  const selectors = deployments.map(({ settings }) => settings?.namespaceLabel ?? '');
+  return [...new Set(selectors.flatMap(listSelectorKeys))];
 }
 
 export function checkWatch(

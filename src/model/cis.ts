@@ -1,6 +1,10 @@
 /** The names of the Container Ingress Services (CIS) images that F5 and Red Hat publish. */
 export const CIS_IMAGES = ['k8s-bigip-ctlr', 'cntr-ingress-svcs'] as const;
 
+export function isCisImage(image: string | undefined): boolean {
+  return CIS_IMAGES.some((name) => image?.includes(name));
+}
+
 /** A CIS Deployment, with the command-line arguments that flannel-bigip uses. */
 export interface CisDeployment {
   /** The Deployment's namespace. Absent in support bundles of release 0.2, which searched only kube-system. */

@@ -154,9 +154,10 @@ function listActiveSorryServers(
   if (downMembers.length === 0 || !pods?.some(({ isReady }) => isReady)) return [];
 
   const podIPs = new Set(pods.map(({ ip }) => ip));
+  const isOutsideApplication = ({ kind, address }: Member) =>
+    kind === 'foreign' || (kind === 'pod' && !podIPs.has(toCanonicalIP(address)));
   const isSorryServer = ({ member }: MemberService) =>
-    (member.kind === 'foreign' ||
-      (member.kind === 'pod' && !podIPs.has(toCanonicalIP(member.address)))) &&
+    isOutsideApplication(member) &&
     downMembers.every((downMember) => hasLowerPriority(member, downMember));
   const servingMembers = members.filter(({ isServing }) => isServing);
   return servingMembers.every(isSorryServer) ? servingMembers : [];

@@ -1,9 +1,9 @@
-// Compares an address that the user typed with the destinations of virtual servers.
+// Parses the destinations of virtual servers, and compares them with an address that the user typed.
 
 import { parseRouteDomain } from '../model/bigip/addresses.ts';
 import { addressToString, parseAddress } from '../net/address.ts';
 
-export interface Destination {
+export interface ListenerAddress {
   readonly ip: string;
   /** Undefined if the text has no `%N` suffix. */
   readonly routeDomain: number | undefined;
@@ -16,7 +16,7 @@ const NOTATIONS = [/^([^[\]]+)$/, /^\[(.+)\](?::(\w+))?$/, /^([^:]+):(\w+)$/, /^
 export const WILDCARD_PORTS: readonly (string | undefined)[] = ['0', 'any'];
 
 /** Returns null if the text is not an IP address, with or without a route domain and a port. */
-export function parseDestination(text: string): Destination | null {
+export function parseDestination(text: string): ListenerAddress | null {
   for (const notation of NOTATIONS) {
     const [, host = '', port] = notation.exec(text) ?? [];
     const address = parseAddress(host.replace(/%\d+$/, ''));
@@ -30,7 +30,7 @@ export function parseDestination(text: string): Destination | null {
 /** Selects the virtual servers that listen on an address. As on the BIG-IP, one for the exact port takes precedence over one for any port. */
 export function filterByDestination<Server extends { readonly destination?: string }>(
   servers: readonly Server[],
-  wanted: Destination,
+  wanted: ListenerAddress,
 ): Server[] {
   const listeners = servers.flatMap((server) => {
     const { ip, routeDomain = 0, port } = parseDestination(server.destination ?? '') ?? {};

@@ -35,7 +35,7 @@ export interface Evidence {
   readonly caveat?: 'udp-monitor' | 'unknown-responder';
 }
 
-/** What the configuration holds against weak evidence. `dropped`: the packets have no path. `unknown-host`: the next hop is no node. */
+/** Why a UDP monitor or a ping may mislead. `dropped`: the packets have no path. `unknown-host`: the next hop is not a node. */
 export type RouteDoubt = 'dropped' | 'unknown-host';
 
 /** Returns whether something responds at a destination's addresses, even if it may belong to another cluster. */

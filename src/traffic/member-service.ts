@@ -138,10 +138,9 @@ export class MemberEvaluator {
     const { cluster } = this.traffic;
     const unreadyPods = pods?.filter(({ isReady }) => !isReady) ?? [];
     if (unreadyPods.length === 0) return false;
-    if (
-      unreadyPods.some(({ isTerminating, node = '' }) => isTerminating && cluster.isNodeReady(node))
-    )
-      return true;
+    const isTerminatingOnReadyNode = ({ isTerminating, node = '' }: ServicePod) =>
+      isTerminating && cluster.isNodeReady(node);
+    if (unreadyPods.some(isTerminatingOnReadyNode)) return true;
 
     const outdatedMembers = pool.clusterMembers
       .filter(isSelectable)
@@ -181,12 +180,11 @@ export class MemberEvaluator {
   private inferAbsenceFromNode(member: Member, pool: Pool): MemberProblem | null {
     const { cluster } = this.traffic;
     const ip = toCanonicalIP(member.address);
-    if (!cluster.isPodNetworkAddress(ip))
-      return isMarkedDown(member) &&
-        !cluster.isEndpoint(ip) &&
-        !cluster.getEndpoints()?.hasEndpointWithoutPod(ip)
-        ? 'stale'
-        : null;
+    if (!cluster.isPodNetworkAddress(ip)) {
+      if (!isMarkedDown(member)) return null;
+      const isInUse = cluster.isEndpoint(ip) || cluster.getEndpoints()?.hasEndpointWithoutPod(ip);
+      return isInUse ? null : 'stale';
+    }
     if (cluster.isNodeReady(member.node ?? '') !== false || this.findPingReply(member)) return null;
     const losesClients = isSelectable(member) && this.findBreakage(member, pool) !== null;
     return losesClients ? null : 'node-not-ready';

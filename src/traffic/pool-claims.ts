@@ -1,4 +1,4 @@
-// An outage removes the members that show whose a pool is. For a pool in which no member responds, the cluster's declarations decide
+// An outage removes the members that show who owns a pool. For a pool in which no member responds, the cluster's declarations decide
 // instead. They say nothing about a pool that serves clients, because a standby cluster can have the same manifests.
 
 import { collectCisPartitions, doesCisTarget } from '../cis/partitions.ts';

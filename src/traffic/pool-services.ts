@@ -13,7 +13,7 @@ interface ServiceHints {
   readonly formerService: string | undefined;
 }
 
-/** @returns the Service that reports name, and all Services of the pool. A Service that does not exist is left out. */
+/** Returns all Services of a pool, and the one to show in reports. A Service that does not exist is left out. */
 export function findPoolServices(
   poolPath: string,
   members: readonly PoolMember[],
@@ -28,7 +28,7 @@ export function findPoolServices(
   const published = publications.flatMap(({ service }) => service ?? []).filter(exists);
   const declared = [...new Set([...published, ...directory.listLabelledServices(poolPath)])];
   const inferred = directory.findServiceOfPool(poolPath, members, isNodeAddress);
-  // A name also tells which port of the Service the pool is for.
+  // The inferred Service is preferred, because a pool's name also identifies the Service's port.
   if (inferred && inferred.foundBy !== 'members' && declared.includes(inferred.name))
     return { service: inferred, services: declared };
 

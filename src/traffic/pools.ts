@@ -56,7 +56,7 @@ export type Pool = PoolOwnership & {
   readonly mayBeRetired: boolean;
   /** True if an iRule may select the pool, so that even a retired pool may have clients. */
   readonly mayBeSelectedByRule: boolean;
-  /** True if no member of a pool that is not ours is up, and a weak sign ties the pool to this cluster. */
+  /** True if the pool is not known to be ours, but has no member that is up, and a weak sign ties it to this cluster. */
   readonly mayBeOurs: boolean;
   /** True if the pool balances the API server or another service of the control plane, which says nothing about applications. */
   readonly isControlPlane: boolean;
@@ -184,10 +184,10 @@ function findPodState(ip: string, port: number | undefined, cluster: ClusterView
   const endpoints = cluster.getEndpoints();
   if (endpoints === null) return 'unknown';
   const isReady = endpoints.isPodReady(ip);
-  if (isReady === null)
-    return cluster.areEndpointsCurrent && !endpoints.hasEndpointWithoutPod(ip)
-      ? 'stale'
-      : 'unknown';
+  if (isReady === null) {
+    const isStale = cluster.areEndpointsCurrent && !endpoints.hasEndpointWithoutPod(ip);
+    return isStale ? 'stale' : 'unknown';
+  }
   if (!isReady) return 'not-ready';
   return endpoints.isWrongPort(ip, port) ? 'wrong-port' : 'ready';
 }

@@ -13,7 +13,12 @@ import type { ClusterView } from './cluster-view.ts';
 import { parseDestination } from './destination.ts';
 import { createHiddenPartitionTest } from './hidden-partitions.ts';
 import { PoolUsage } from './pool-usage.ts';
-import type { Listener, PoolSelector, Selection } from './selection.ts';
+import {
+  type Listener,
+  type PoolSelector,
+  type Selection,
+  selectDefaultPool,
+} from './selection.ts';
 
 /** The first hop that a publication is missing on the BIG-IP. */
 type PublicationGap =
@@ -27,7 +32,7 @@ type PublicationGap =
 
 export interface PublicationMatch {
   readonly publication: Publication;
-  /** `published` says only that requests reach the right pool. Whether its members serve is a matter of the pool. */
+  /** `published` says only that requests reach the right pool. It does not say that the pool's members serve them. */
   readonly state: 'published' | 'unpublished' | 'not-checked';
   readonly gap: PublicationGap | null;
   readonly listener: Listener | null;
@@ -159,13 +164,7 @@ export class PublicationMatcher {
   private select(publication: Publication, listener: Listener): Selection {
     if (!publication.isDefaultBackend || listener.pool === null)
       return this.selector.select(listener, publication);
-    return {
-      by: 'default-pool',
-      object: null,
-      pools: [{ path: listener.pool }],
-      isSplit: false,
-      doubt: null,
-    };
+    return selectDefaultPool(listener);
   }
 
   /** Prefers the pools that are known to belong to the Service. Without one, a pool that belongs to no known Service will do. */

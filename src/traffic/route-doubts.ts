@@ -17,8 +17,8 @@ export function selectTracesToUnknownHosts(traces: readonly Reachability[]): Rea
 }
 
 /**
- * Selects the traces that follow the default route only on the word of UDP monitors, while other subnets do not follow it. Their own routes
- * are then missing. If the default route serves every subnet, that may be the design.
+ * Selects the traces through the default route if only UDP monitors suggest that it works. The routes to those subnets are probably
+ * missing. Selects none if every subnet of the address family uses the default route, because that may be intended.
  */
 export function selectUnprovenDefaultTraces(
   traces: readonly Reachability[],

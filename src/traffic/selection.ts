@@ -10,7 +10,7 @@ import { getPartition } from '../model/bigip/full-paths.ts';
 import { type SelectedPool, SNAT_RULE } from '../model/bigip/objects.ts';
 import { groupBy } from '../util/group-by.ts';
 import { once } from '../util/once.ts';
-import { type Destination, parseDestination, WILDCARD_PORTS } from './destination.ts';
+import { type ListenerAddress, parseDestination, WILDCARD_PORTS } from './destination.ts';
 import { listLeadingSegments, listRuleHosts, PolicyIndex } from './policy-index.ts';
 import { type ClientRequest, listHostKeys, listRequestKeys } from './request-keys.ts';
 
@@ -48,7 +48,7 @@ export class PoolSelector {
   /** False if a virtual server may exist that `findListeners` cannot find. */
   readonly areListenersKnown: boolean;
   readonly #listeners: readonly Listener[];
-  readonly #destinations: ReadonlyMap<string, Destination | null>;
+  readonly #destinations: ReadonlyMap<string, ListenerAddress | null>;
   readonly #listenersByAddress: ReadonlyMap<string, readonly Listener[]>;
   readonly #policies: ReadonlyMap<string, PolicyIndex>;
   /** For each data group, the pools by the record's key. */
@@ -79,11 +79,10 @@ export class PoolSelector {
       unplacedPolicies.map(({ path }) => getPartition(path)),
     );
 
-    for (const { path, records } of dataGroups)
-      this.#dataGroups.set(
-        path,
-        new Map(records.map(({ key, pools }) => [key.replace(/\/$/, ''), pools])),
-      );
+    for (const { path, records } of dataGroups) {
+      const poolsByKey = new Map(records.map(({ key, pools }) => [key.replace(/\/$/, ''), pools]));
+      this.#dataGroups.set(path, poolsByKey);
+    }
   }
 
   findListeners({ address, routeDomain, port, protocol }: WantedListener): readonly Listener[] {
@@ -99,7 +98,7 @@ export class PoolSelector {
   /** Finds the virtual servers with a policy rule or data group record for a host, or else for the closest wildcard. */
   findListenersByHost(host: string, port: number | null): readonly Listener[] {
     for (const key of listHostKeys(host)) {
-      const listeners = this.filterByPort([...(this.indexListenersByHost().get(key) ?? [])], port);
+      const listeners = this.filterByPort([...(this.#getListenersByHost().get(key) ?? [])], port);
       if (listeners.length > 0) return listeners;
     }
     return [];
@@ -139,8 +138,7 @@ export class PoolSelector {
 
     const match = split ?? policy;
     if (match) return match.selection;
-    if (listener.pool === null) return NO_SELECTION;
-    return { ...NO_SELECTION, by: 'default-pool', pools: [{ path: listener.pool }] };
+    return selectDefaultPool(listener);
   }
 
   private matchRecord(dataGroups: readonly string[], request: ClientRequest): Match | null {
@@ -211,7 +209,7 @@ export class PoolSelector {
     return this.#destinations.get(path)?.port;
   }
 
-  private readonly indexListenersByHost = once(() => {
+  readonly #getListenersByHost = once(() => {
     const rulesByPolicy = new Map(this.device.policies?.map(({ path, rules }) => [path, rules]));
     const listenersByHost = new Map<string, Set<Listener>>();
     for (const listener of this.#listeners) {
@@ -224,6 +222,11 @@ export class PoolSelector {
     }
     return listenersByHost;
   });
+}
+
+export function selectDefaultPool({ pool }: Listener): Selection {
+  if (pool === null) return NO_SELECTION;
+  return { ...NO_SELECTION, by: 'default-pool', pools: [{ path: pool }] };
 }
 
 function acceptsProtocol({ protocol = 'any' }: Listener, wanted: string | null): boolean {

@@ -211,7 +211,7 @@ export class Traffic {
 
   readonly #getSelector = once(() => new PoolSelector(this.device));
 
-  /** The matches help to decide whose a pool is, so they are made without knowing the owners. */
+  /** The matches help to decide who owns a pool, so they are made without knowing the owners. */
   readonly #getMatches = once(() => {
     const { publications = [] } = this.options;
     if (publications.length === 0) return [];

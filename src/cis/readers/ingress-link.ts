@@ -26,7 +26,7 @@ export function listSelectedServices(
   );
 }
 
-/** Returns one rule for each port of the selected Service. If several Services match, the choice of CIS is left open. */
+/** Returns one rule for each port of the selected Service. Unless exactly one Service matches, the rules name no Service. */
 export function listIngressLinkRules(
   resource: CisResource,
   namespaceServices: readonly KubeService[],

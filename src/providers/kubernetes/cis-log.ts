@@ -1,6 +1,6 @@
 import type { V1Pod, V1PodList } from '@kubernetes/client-node';
 import { selectErrorLines } from '../../cis/log.ts';
-import { CIS_IMAGES, type CisDeployment } from '../../model/cis.ts';
+import { type CisDeployment, isCisImage } from '../../model/cis.ts';
 import { readBoundedReply, readBoundedText } from '../../util/bounded-reply.ts';
 import { MIB } from '../../util/input-limits.ts';
 import type { KubernetesClient } from './client.ts';
@@ -41,7 +41,7 @@ export async function readCisErrorLines(
 function listCisContainers({ metadata, spec }: V1Pod): { pod: string; container: string }[] {
   if (metadata?.deletionTimestamp) return [];
   return (spec?.containers ?? [])
-    .filter(({ image }) => CIS_IMAGES.some((name) => image?.includes(name)))
+    .filter(({ image }) => isCisImage(image))
     .map(({ name }) => ({ pod: metadata?.name ?? '', container: name }));
 }
 

@@ -78,7 +78,7 @@ function readNamespace(object: unknown): [name: string, labels: Labels] {
   return [readText(object, 'metadata', 'name') ?? '', readLabels(object, 'metadata', 'labels')];
 }
 
-/** Extracts the same data from the items of a `kubectl get` export. */
+/** Extracts the resources, IngressClasses and namespace labels from the items of a `kubectl get` export. */
 export function extractCisResources(
   items: readonly { readonly kind?: unknown }[],
   sourceName: string,
@@ -92,7 +92,7 @@ export function extractCisResources(
   const namespaces = selectKind('Namespace').map(readNamespace);
 
   // An export does not say which kinds were requested. One with Namespaces and Deployments is taken to come from the command in the
-  // manual, which requests all kinds. Only then does a missing kind mean that the cluster has no such objects.
+  // manual, which requests all kinds. In other exports, the kinds count as read only if at least one resource is present.
   const isComplete = namespaces.length > 0 && selectKind('Deployment').length > 0;
   const unreadKinds = isComplete || resources.length > 0 ? [] : LISTED_KINDS;
   return {

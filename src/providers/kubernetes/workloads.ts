@@ -1,6 +1,6 @@
 import type { V1ConfigMap, V1DaemonSet, V1Deployment, V1PodList } from '@kubernetes/client-node';
 import { readCisArguments } from '../../cis/arguments.ts';
-import { CIS_IMAGES, type CisDeployment } from '../../model/cis.ts';
+import { type CisDeployment, isCisImage } from '../../model/cis.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 
 /** Selects the static pods of kube-controller-manager, which allocates the Nodes' pod CIDRs. */
@@ -56,7 +56,7 @@ export function extractCisDeployments(deployment: V1Deployment): CisDeployment[]
   const { metadata, spec } = deployment;
   const containers = spec?.template.spec?.containers ?? [];
   return containers
-    .filter(({ image }) => CIS_IMAGES.some((name) => image?.includes(name)))
+    .filter(({ image }) => isCisImage(image))
     .map((container) => ({
       namespace: metadata?.namespace ?? 'default',
       name: metadata?.name ?? '',
@@ -74,14 +74,13 @@ function readReplicas({ spec, status }: V1Deployment): Pick<CisDeployment, 'repl
     (condition) => condition.type === 'Available' && condition.status === 'False',
   );
   const outageStart = new Date(outage?.lastTransitionTime ?? Number.NaN);
+  const isOutageStartKnown = !Number.isNaN(outageStart.getTime());
   return {
     replicas: {
       desired: spec?.replicas ?? 1,
       // Kubernetes omits a count of zero.
       available: status.availableReplicas ?? 0,
-      ...(Number.isNaN(outageStart.getTime())
-        ? {}
-        : { unavailableSince: outageStart.toISOString() }),
+      ...(isOutageStartKnown && { unavailableSince: outageStart.toISOString() }),
     },
   };
 }
