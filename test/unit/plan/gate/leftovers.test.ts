@@ -77,7 +77,11 @@ describe('a Ready Node with the subnet of a NotReady Node', () => {
   });
 
   it('keeps its route in apply although only the NotReady Node has listed pods', () => {
-    const pods = [5, 6, 7, 8, 9].map((host) => ({ ip: `10.244.11.${host}`, node: 'old' }));
+    const pods = [5, 6, 7, 8, 9].map((host) => ({
+      ip: `10.244.11.${host}`,
+      node: 'old',
+      service: 'shop/web',
+    }));
     const movedRoutes = [{ ...siteRoute(11), gateway: '10.1.10.21' }, siteRoute(12)];
     const { plan } = decide({ routes: movedRoutes }, { nodes, pods }, 'yes');
 
