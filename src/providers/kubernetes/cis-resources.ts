@@ -92,9 +92,10 @@ export function extractCisResources(
   const namespaces = selectKind('Namespace').map(readNamespace);
 
   // An export does not say which kinds were requested. One with Namespaces and Deployments is taken to come from the command in the
-  // manual, which requests all kinds. In other exports, the kinds count as read only if at least one resource is present.
+  // manual, which requests all kinds. In other exports, only the kinds that are present count as read.
   const isComplete = namespaces.length > 0 && selectKind('Deployment').length > 0;
-  const unreadKinds = isComplete || resources.length > 0 ? [] : LISTED_KINDS;
+  const presentKinds = new Set(resources.map(({ kind }) => kind));
+  const unreadKinds = isComplete ? [] : LISTED_KINDS.filter(({ kind }) => !presentKinds.has(kind));
   return {
     resources,
     unread: unreadKinds.map(({ kind }) => ({ kind, reason: `${sourceName} contains none` })),
