@@ -327,7 +327,16 @@ function assignNextHops(
   const sharingGroups = bigip.cis ? [] : groupVtepsSharingMac(vteps);
   const sharingVteps = new Set(sharingGroups.flat());
   const uniqueVteps = vteps.filter((vtep) => !sharingVteps.has(vtep));
-  for (const { network } of uniqueVteps) tryAssign(network, gatewayByNetwork.get(network ?? ''));
+  // If two routes have the same next hop, the node to which that next hop leads keeps it.
+  const macByAddress = new Map(
+    ownedEntries.map(({ ipAddress, macAddress }) => [ipAddress, macAddress]),
+  );
+  const reachedVteps = uniqueVteps.filter(({ network, mac }) => {
+    const gateway = gatewayByNetwork.get(network ?? '');
+    return macByAddress.get(gateway ?? '') === mac;
+  });
+  for (const { network } of [...reachedVteps, ...uniqueVteps])
+    tryAssign(network, gatewayByNetwork.get(network ?? ''));
   const recordedNextHops = sharingGroups.flatMap((group) => [
     ...findRecordedNextHops(group, device, site),
   ]);

@@ -1,5 +1,5 @@
 import type { History, KeptOnRejoin } from '../history.ts';
-import { apply, history, watch } from './shorthand.ts';
+import { apply, editRoute, history, nodeLeaves, watch } from './shorthand.ts';
 
 const rejoin = (keeps: KeptOnRejoin, seconds = 45) =>
   ({ type: 'node-rejoins', node: 0, keeps, seconds }) as const;
@@ -46,4 +46,14 @@ export const LEFTOVER_EXAMPLES: Readonly<Record<string, History>> = {
     [1, watch],
     [70, apply],
   ),
+
+  'a restored Node does not take the next hop that its stale route shares with another node':
+    history(
+      { mode: 'vxlan' },
+      [1, editRoute(0, 'redirected')],
+      [0, editRoute(1, 'redirected')],
+      [1, nodeLeaves(0)],
+      [1, watch],
+      [12, { type: 'store-serves-snapshot', changesAgo: 1, seconds: 30 }],
+    ),
 };
