@@ -129,7 +129,8 @@ export class SourceEvidence {
 
   /** Returns the reason to distrust the leases of an address family, or null if following them has nothing to lose. */
   findSuspicion(family: Family): Suspicion | null {
-    if (this.input.poolsUnknownBecause !== undefined) return NOT_READ;
+    const hasOtherId = findUnexpectedClusterId(this.input.site, this.cluster) !== null;
+    if (this.input.poolsUnknownBecause !== undefined && !hasOtherId) return NOT_READ;
 
     const contradictedRoutes = this.routes.filter(
       ({ status, podSubnet }) => status === 'contradicted' && !this.isExplainedByEvents(podSubnet),
@@ -141,8 +142,7 @@ export class SourceEvidence {
     );
     const traffic = new Traffic(this.input.bigip, this.input.device, this.input.cluster);
     const members = omitRetiredMembers(membersInService, traffic, this.isSourceConfirmed);
-    if (findUnexpectedClusterId(this.input.site, this.cluster) !== null)
-      return { reason: 'other-cluster-id', members };
+    if (hasOtherId) return { reason: 'other-cluster-id', members };
     if (members.length > 0 && members.every(isUntested) && this.input.cluster.areEndpointsPending)
       return NOT_READ;
     if (members.length > 0) return { reason: 'members-in-use', members };

@@ -45,7 +45,10 @@ const UNATTENDED_EXCEPTIONS: readonly Exception[] = [
 export function createRiskExceptionPredicate(facts: readonly SubnetFact[]) {
   const knownFacts = new Set(facts.map(({ kind, place, subnet }) => `${kind} ${place} ${subnet}`));
   const podSubnets = new Set(facts.map(({ subnet }) => subnet));
-  return ({ id, place }: Risk, networks: readonly string[]): boolean => {
+  return ({ id, place, suspicion }: Risk, networks: readonly string[]): boolean => {
+    // The facts come from the connected cluster, so they cannot show that it is the right one.
+    if (suspicion?.reason === 'other-cluster-id') return false;
+
     const hasFact = (network: string) => {
       const subnet = findPodSubnet(network, podSubnets);
       return UNATTENDED_EXCEPTIONS.some(

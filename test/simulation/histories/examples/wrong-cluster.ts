@@ -120,4 +120,11 @@ export const WRONG_CLUSTER_EXAMPLES: Readonly<Record<string, History>> = {
     [1, newId],
     [20, watch],
   ),
+  'Ready Nodes with another ID do not swap most routes': history(
+    withId,
+    [1, watch],
+    [3, { type: 'power-cut-swaps-addresses', seconds: 20 }],
+    [90, newId],
+    [0, { type: 'store-serves-snapshot', changesAgo: 9, seconds: 150 }],
+  ),
 };
