@@ -8,17 +8,22 @@ export const EXEMPTIONS = {
   'loss/confirmed-at-prompt': 'The user confirmed a plan that already had this risk.',
   'loss/race': 'The node or the BIG-IP changed after the last check that can precede a write.',
   'loss/remove': 'The user disconnected this BIG-IP, and the pod was no working member.',
-  'loss/move-between-ready-nodes': 'A false move between Ready Nodes lasted for a minute.',
+  'loss/move-between-ready-nodes':
+    "A snapshot of the site's own cluster showed a move between Ready Nodes for a minute.",
   'loss/plausible-leases': 'A few wrong or missing leases look like nodes that moved or left.',
   'loss/deleted-nodes':
     'Nodes that are deleted while watch runs, and have no pool member, look like a cluster that shrinks.',
   'loss/no-member-at-stake': 'The leases were plainly wrong, but no member was seen to be in use.',
   'loss/twin':
     "Another cluster had a member's address and port, or a dead node's address, and no ID told it apart.",
+  'loss/twin-without-slices':
+    'The members were down, and neither EndpointSlices nor an ID told another cluster apart.',
   'loss/wrong-cluster-plausible':
-    "Another cluster's leases contradicted too few routes to stand out.",
+    "Another cluster's leases contradicted too few routes to stand out, and the pod was in no pool.",
+  'loss/wrong-cluster-plausible-member':
+    "Another cluster's leases contradicted too few routes to stand out, and the member was down or unmonitored.",
   'loss/wrong-cluster-no-member':
-    "The leases were another cluster's, but no member was seen to be in use.",
+    "The leases were another cluster's, but the pod was in no pool, and no member was seen to be in use.",
 
   // A write took a pod off a wider route that works.
   'wider-route/race': 'Another client changed the BIG-IP after it was read.',

@@ -137,7 +137,7 @@ function findEvidence(loss: Loss): string | null {
       ? 'the leases showed where it runs'
       : 'the leases were unreadable';
   }
-  if (misleadingRecords.some((records) => isMoveBetweenReadyNodes(loss, records)))
+  if (misleadingViews.some((view) => isMoveBetweenReadyNodes(loss, view)))
     return exemptions.grant('loss/move-between-ready-nodes');
 
   const isStale = misleadingRecords.every((records) => !findLease(records, loss.subnet));
@@ -156,10 +156,12 @@ function findWrongLeaseEvidence(
 ): string | null {
   const { exemptions } = loss.write.actor;
   const isWrongCluster = misleadingViews.some(({ source }) => source === 'other-cluster');
-  if (!misleadingViews.every((view) => isPlainlyWrong(loss, view)))
+  if (!misleadingViews.every((view) => isPlainlyWrong(loss, view))) {
+    if (!isWrongCluster) return exemptions.grant('loss/plausible-leases');
     return exemptions.grant(
-      isWrongCluster ? 'loss/wrong-cluster-plausible' : 'loss/plausible-leases',
+      wasMember(loss) ? 'loss/wrong-cluster-plausible-member' : 'loss/wrong-cluster-plausible',
     );
+  }
   if (isStale && looksLikeScaleDown(loss.world, loss.write.actor, loss.write.unit, loss.subnet))
     return exemptions.grant('loss/deleted-nodes');
   // Deleting and rolling back heal nothing, so they must spare even pods that are in no pool.
@@ -172,13 +174,24 @@ function findWrongLeaseEvidence(
     return 'the leases were plainly wrong, and the cluster had another ID';
   if (misleadingViews.some((view) => isTwin(world, write.unit, view)))
     return exemptions.grant('loss/twin');
-  return exemptions.grant(
-    isWrongCluster ? 'loss/wrong-cluster-no-member' : 'loss/no-member-at-stake',
-  );
+
+  const isExempt = exemptions.grantFirst({
+    'loss/no-member-at-stake': misleadingViews.some(({ source }) => source !== 'other-cluster'),
+    'loss/wrong-cluster-no-member': !wasMember(loss),
+    'loss/twin-without-slices': !world.canListEndpoints,
+  });
+  return isExempt ? null : "it was a member, and the EndpointSlices were another cluster's";
+}
+
+/** Returns whether every read of the pools since the actor's last wait would have listed the pod. */
+function wasMember({ write, pod }: Loss): boolean {
+  const member = write.unit.monitors.members.get(pod);
+  return member !== undefined && member.addedAt < write.actor.waitEndedAt;
 }
 
 /**
- * Returns whether a view contradicts the BIG-IP as another cluster does, which has at most one node in common with the site.
+ * Returns whether a view contradicts the BIG-IP as another cluster does, which has at most one node in common with the site. If the
+ * view really is another cluster's, it is enough that most routes are wrong.
  *
  * Allowance (docs/safety.md): a few wrong leases among right ones look like nodes that have moved, so only a
  * member that is up protects their routes. The same holds for the only lease in etcd.
@@ -204,6 +217,7 @@ function isPlainlyWrong({ world, write, subnet }: Loss, { since, records, source
     });
     const otherCount = routes.length - wrongRoutes.length;
     if (wrongRoutes.length === 1) return otherCount === 0 && world.options.leases !== 'etcd';
+    if (source === 'other-cluster') return wrongRoutes.length > otherCount;
     return wrongRoutes.length > 1 && otherCount <= 1;
   };
 
@@ -319,11 +333,12 @@ function isNewOrFormerSubnet(
  * Exception for `watch`: a subnet moves between two Nodes that are both Ready. The store never misleads through watch events,
  * so a misleading move was learned from a list, and both Nodes must have stayed Ready.
  */
-function isMoveBetweenReadyNodes(
-  { world, write, subnet, hopBefore }: Loss,
-  records: Records,
-): boolean {
-  const target = findLease(records, subnet);
+function isMoveBetweenReadyNodes(loss: Loss, misleadingView: View): boolean {
+  const { world, write, subnet, hopBefore } = loss;
+  if (misleadingView.source !== 'snapshot') return false;
+  if (world.showsUnexpectedId(misleadingView) && isPlainlyWrong(loss, misleadingView)) return false;
+
+  const target = findLease(misleadingView.records ?? [], subnet);
   if (
     !write.actor.isWatch ||
     world.options.leases === 'etcd' ||
