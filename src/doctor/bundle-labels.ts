@@ -1,4 +1,4 @@
-import { listCisDeployments } from '../cis/releases.ts';
+import { listCisDeployments } from '../cis/known-deployments.ts';
 import { stripUnusedLabels } from '../cis/used-labels.ts';
 import { listNamespaceLabelKeys } from '../cis/watchers.ts';
 import type { CisResources, Labels } from '../model/cis-resource.ts';

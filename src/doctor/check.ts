@@ -1,4 +1,4 @@
-import type { KnownCis } from '../cis/releases.ts';
+import type { KnownCis } from '../cis/known-deployments.ts';
 import type { CisLogs, CisResources } from '../model/cis-resource.ts';
 import type { FileFinding, RuleId } from '../model/finding.ts';
 import type { PingResult } from '../model/host.ts';

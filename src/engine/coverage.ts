@@ -27,7 +27,8 @@ export function assessCoverage(
   for (const target of targets) {
     const slot = findProviderSlot(access, target) ?? EXCLUDED_PROVIDER;
     if (!('skipped' in slot)) {
-      (slot.role === 'write' ? compared : excluded).push(target);
+      if (slot.role === 'write') compared.push(target);
+      else excluded.push(target);
     } else if (slot === EXCLUDED_PROVIDER) {
       excluded.push(target);
     } else {

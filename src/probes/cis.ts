@@ -1,7 +1,7 @@
 // Collects what `doctor` needs to know about Container Ingress Services (CIS): its Deployments, its resources and its log.
 
 import { formatDeploymentName } from '../cis/deployment.ts';
-import { listCisDeployments } from '../cis/releases.ts';
+import { listCisDeployments } from '../cis/known-deployments.ts';
 import { listNamespaceLabelKeys, mayWatchKind } from '../cis/watchers.ts';
 import type { Observations } from '../doctor/check.ts';
 import type { Diagnosis } from '../doctor/diagnose.ts';

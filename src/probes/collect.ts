@@ -82,7 +82,7 @@ export async function diagnoseLive(
       ...(kubeContext ? { kubeContext } : {}),
     };
 
-    // The resources also show whose a pool is. `doctor ping`, which passes its own targets, does not judge pools.
+    // The resources also show who owns a pool. `doctor ping`, which passes its own targets, does not check pools.
     const needsResources = checksCis || (hasReadBigip(observed) && !pingOptions.targets);
     const cisCalls = await readCisDeployments(providers, observed);
     const cisResources = needsResources

@@ -97,6 +97,13 @@ export class ClusterView {
     return this.getEndpoints()?.hasPod(ip) === true || this.findPod(ip) !== undefined;
   }
 
+  /** Returns whether some Service lists the address, with or without a reference to a Pod. */
+  isListedByService(ip: string): boolean {
+    return this.isEndpoint(ip) || this.getEndpoints()?.hasEndpointWithoutPod(ip) === true;
+  }
+
+  readonly isNodeAddress = (ip: string): boolean => this.findNodeByAddress(ip) !== undefined;
+
   isInClusterCidr(ip: string): boolean {
     return this.site.network.pods.some((cidr) => isAddressInSubnet(ip, cidr));
   }

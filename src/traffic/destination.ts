@@ -13,7 +13,7 @@ export interface ListenerAddress {
 /** An address alone, with a port as in a URL, and with a port as the BIG-IP writes it for IPv6: `fd00::5%2.443`. */
 const NOTATIONS = [/^([^[\]]+)$/, /^\[(.+)\](?::(\w+))?$/, /^([^:]+):(\w+)$/, /^(.*:.*)\.(\w+)$/];
 
-export const WILDCARD_PORTS: readonly (string | undefined)[] = ['0', 'any'];
+const WILDCARD_PORTS: readonly (string | undefined)[] = ['0', 'any'];
 
 /** Returns null if the text is not an IP address, with or without a route domain and a port. */
 export function parseDestination(text: string): ListenerAddress | null {
@@ -27,7 +27,7 @@ export function parseDestination(text: string): ListenerAddress | null {
   return null;
 }
 
-/** Selects the virtual servers that listen on an address. As on the BIG-IP, one for the exact port takes precedence over one for any port. */
+/** Selects the virtual servers that listen on an address. */
 export function filterByDestination<Server extends { readonly destination?: string }>(
   servers: readonly Server[],
   wanted: ListenerAddress,
@@ -37,7 +37,17 @@ export function filterByDestination<Server extends { readonly destination?: stri
     const isSameAddress = ip === wanted.ip && routeDomain === (wanted.routeDomain ?? routeDomain);
     return isSameAddress ? { server, port } : [];
   });
-  const exact = listeners.filter(({ port }) => wanted.port === undefined || port === wanted.port);
-  const wildcards = listeners.filter(({ port }) => WILDCARD_PORTS.includes(port));
-  return (exact.length > 0 ? exact : wildcards).map(({ server }) => server);
+  return selectByPort(listeners, wanted.port, ({ port }) => port).map(({ server }) => server);
+}
+
+/** As on the BIG-IP, a virtual server for the exact port takes precedence over one for any port. Without a wanted port, all match. */
+export function selectByPort<Server>(
+  servers: readonly Server[],
+  wantedPort: string | undefined,
+  getPort: (server: Server) => string | undefined,
+): readonly Server[] {
+  if (wantedPort === undefined) return servers;
+  const exact = servers.filter((server) => getPort(server) === wantedPort);
+  if (exact.length > 0) return exact;
+  return servers.filter((server) => WILDCARD_PORTS.includes(getPort(server)));
 }

@@ -182,7 +182,7 @@ export class MemberEvaluator {
     const ip = toCanonicalIP(member.address);
     if (!cluster.isPodNetworkAddress(ip)) {
       if (!isMarkedDown(member)) return null;
-      const isInUse = cluster.isEndpoint(ip) || cluster.getEndpoints()?.hasEndpointWithoutPod(ip);
+      const isInUse = cluster.isListedByService(ip);
       return isInUse ? null : 'stale';
     }
     if (cluster.isNodeReady(member.node ?? '') !== false || this.findPingReply(member)) return null;

@@ -143,7 +143,7 @@ export class PoolOwnershipRules {
   isVacantPodAddress(member: PoolMember): boolean {
     const { cluster } = this;
     const ip = toCanonicalIP(member.address);
-    const isInUse = cluster.isEndpoint(ip) || cluster.getEndpoints()?.hasEndpointWithoutPod(ip);
+    const isInUse = cluster.isListedByService(ip);
     return cluster.areEndpointsCurrent && !isInUse && this.isFormerPodAddress(member);
   }
 

@@ -23,11 +23,10 @@ export function findPoolServices(
   const directory = cluster.getServiceDirectory();
   const exists = (name: string) =>
     directory.get(name) !== undefined || Boolean(cluster.getEndpoints()?.listPods(name).length);
-  const isNodeAddress = (ip: string) => cluster.findNodeByAddress(ip) !== undefined;
 
   const published = publications.flatMap(({ service }) => service ?? []).filter(exists);
   const declared = [...new Set([...published, ...directory.listLabelledServices(poolPath)])];
-  const inferred = directory.findServiceOfPool(poolPath, members, isNodeAddress);
+  const inferred = directory.findServiceOfPool(poolPath, members, cluster.isNodeAddress);
   // The inferred Service is preferred, because a pool's name also identifies the Service's port.
   if (inferred && inferred.foundBy !== 'members' && declared.includes(inferred.name))
     return { service: inferred, services: declared };

@@ -227,12 +227,11 @@ export class PublicationMatcher {
   /** Lists the Services to which a pool's labels, name or members tie it. */
   private listServices(pool: string): ReadonlySet<string> {
     const { cluster } = this;
-    const isNodeAddress = (ip: string) => cluster.findNodeByAddress(ip) !== undefined;
     const services =
       this.#servicesByPool.get(pool) ??
       cluster
         .getServiceDirectory()
-        .listPossibleServices(pool, this.#membersByPool.get(pool) ?? [], isNodeAddress);
+        .listPossibleServices(pool, this.#membersByPool.get(pool) ?? [], cluster.isNodeAddress);
     this.#servicesByPool.set(pool, services);
     return services;
   }

@@ -10,7 +10,7 @@ import { getPartition } from '../model/bigip/full-paths.ts';
 import { type SelectedPool, SNAT_RULE } from '../model/bigip/objects.ts';
 import { groupBy } from '../util/group-by.ts';
 import { once } from '../util/once.ts';
-import { type ListenerAddress, parseDestination, WILDCARD_PORTS } from './destination.ts';
+import { type ListenerAddress, parseDestination, selectByPort } from './destination.ts';
 import { listLeadingSegments, listRuleHosts, PolicyIndex } from './policy-index.ts';
 import { type ClientRequest, listHostKeys, listRequestKeys } from './request-keys.ts';
 
@@ -196,13 +196,8 @@ export class PoolSelector {
     return this.#listeners.length === 0 || this.#listeners.some(({ destination }) => destination);
   }
 
-  /** As on the BIG-IP, a virtual server for the exact port takes precedence over one for any port. */
   private filterByPort(listeners: readonly Listener[], port: number | null): readonly Listener[] {
-    if (port === null) return listeners;
-    const portText = String(port);
-    const exact = listeners.filter((listener) => this.getPort(listener) === portText);
-    if (exact.length > 0) return exact;
-    return listeners.filter((listener) => WILDCARD_PORTS.includes(this.getPort(listener)));
+    return selectByPort(listeners, port?.toString(), (listener) => this.getPort(listener));
   }
 
   private getPort({ path }: Listener): string | undefined {

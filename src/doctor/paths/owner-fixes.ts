@@ -3,7 +3,7 @@
  * second.
  */
 
-import { listCisDeployments } from '../../cis/releases.ts';
+import { listCisDeployments } from '../../cis/known-deployments.ts';
 import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { appendRouteDomain, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';

@@ -1,6 +1,6 @@
 /** Compares a BIG-IP's planned changes with its paths to pods, so that `doctor` can tell drift that loses packets from harmless drift. */
 
-import { listCisDeploymentsUsingTunnel } from '../../cis/releases.ts';
+import { listCisDeploymentsUsingTunnel } from '../../cis/known-deployments.ts';
 import type { DeviceChange, Plan } from '../../model/change.ts';
 import { type Finding, isBlocking } from '../../model/finding.ts';
 import { formatSubnet } from '../../net/address.ts';

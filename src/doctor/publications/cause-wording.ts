@@ -1,8 +1,8 @@
+import { FIND_CIS_COMMAND } from '../../cis/advice.ts';
 import type { PublicationCause } from '../../cis/causes.ts';
 import type { Conflict } from '../../cis/conflicts.ts';
 import { formatDeploymentName } from '../../cis/deployment.ts';
 import { extractNamespace, formatResource, type Publication } from '../../cis/publication.ts';
-import { FIND_CIS_COMMAND } from '../../cis/releases.ts';
 import type { CisDeployment } from '../../model/cis.ts';
 import type { CisResource, ResourceKind } from '../../model/cis-resource.ts';
 import { escapeUnprintable } from '../../util/printable.ts';

@@ -2,9 +2,9 @@
 
 import { CauseFinder, type PublicationCause } from '../../cis/causes.ts';
 import { formatDeploymentName } from '../../cis/deployment.ts';
+import { listCisDeployments } from '../../cis/known-deployments.ts';
 import { formatResource, type Publication } from '../../cis/publication.ts';
 import { type CisCluster, listPublications } from '../../cis/publications.ts';
-import { listCisDeployments } from '../../cis/releases.ts';
 import type { CisDeployment } from '../../model/cis.ts';
 import type { PublicationMatch } from '../../traffic/publication-match.ts';
 import type { Traffic } from '../../traffic/traffic.ts';

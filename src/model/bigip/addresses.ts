@@ -62,7 +62,7 @@ export function stripMask(address: string): string {
 }
 
 /** Appends a port, if there is one, in the BIG-IP's notation: `10.2.1.5:443` or `fd00::5.443`. */
-export function appendPort(address: string, port: number | null): string {
+export function appendPort(address: string, port: number | string | null): string {
   if (port === null) return address;
   const separator = address.includes(':') ? '.' : ':';
   return `${address}${separator}${port}`;

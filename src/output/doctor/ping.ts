@@ -3,7 +3,7 @@ import type { PacketCounters, PingResult } from '../../model/host.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapLine } from '../terminal/width.ts';
 import { checkToJson } from './json.ts';
-import { formatChecks } from './text.ts';
+import { formatChecks } from './text-full.ts';
 
 const NOT_TESTED_LINE =
   '  Not tested. Neither this host nor a BIG-IP could send a ping to this address.';

@@ -1,7 +1,7 @@
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { displayWidth, wrapAfterLabel } from '../terminal/width.ts';
 import type { DisplayedStatus } from './displayed-status.ts';
-import { formatStatusMarker } from './text.ts';
+import { formatStatusMarker } from './text-parts.ts';
 
 /** One step in the output of `doctor trace`. */
 export interface Hop {

@@ -3,7 +3,8 @@ import { listResourceProblems, type ResourceProblem } from '../../doctor/trace/r
 import type { Trace } from '../../doctor/trace/trace.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapLine } from '../terminal/width.ts';
-import { formatCheckDetails, formatScope } from './text.ts';
+import { formatScope } from './text.ts';
+import { formatCheckDetails } from './text-full.ts';
 import { formatHops } from './trace-hop.ts';
 import { formatTracedPool } from './trace-pool.ts';
 import { listUnservedHops } from './trace-requests.ts';

@@ -7,7 +7,9 @@ export function formatCoverageNote(coverage: Coverage): string {
   const { compared, excluded, skipped } = coverage;
   const skipSentences = [...groupBy(skipped, ({ reason }) => reason)].map(([reason, group]) => {
     const targets = formatProviderList(group.map(({ target }) => target));
-    return `Skipped ${targets}, because ${reason.charAt(0).toLowerCase()}${reason.slice(1)}.`;
+    // A name in capitals, such as BIG-IP, keeps its first letter.
+    const clause = reason.replace(/^[A-Z](?![A-Z])/, (letter) => letter.toLowerCase());
+    return `Skipped ${targets}, because ${clause}.`;
   });
   return [
     ...(compared.length > 0 ? [`Compared only ${formatProviderList(compared)}.`] : []),

@@ -3,7 +3,7 @@
  * not write them when it stores its leases in etcd.
  */
 
-import { RESTART_CIS_HINT } from '../../cis/releases.ts';
+import { RESTART_CIS_HINT } from '../../cis/advice.ts';
 import {
   BACKEND_DATA,
   diffFlannelAnnotations,

@@ -1,4 +1,4 @@
-import { appendRouteDomain } from '../../model/bigip/addresses.ts';
+import { appendPort, appendRouteDomain } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getObjectName, getPartition } from '../../model/bigip/full-paths.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP, SNAT_RULE } from '../../model/bigip/objects.ts';
@@ -117,14 +117,13 @@ function parseVirtualServer(
     appendRouteDomain(getObjectName(addressPath), impliedRouteDomains?.get(addressPath) ?? 0);
   // Without the virtual addresses, the traffic group is unknown, and must not match that of a self IP.
   const defaultTrafficGroup = addressByPath === null ? '' : DEFAULT_FLOATING_TRAFFIC_GROUP;
-  const portSeparator = address.includes(':') ? '.' : ':';
 
   return {
     path,
     trafficGroup: virtualAddress?.trafficGroup || defaultTrafficGroup,
     rules: getStringListField(body, 'rules'),
     pool: getStringField(body, 'pool') || null,
-    ...(port === undefined ? {} : { destination: `${address}${portSeparator}${port}` }),
+    ...(port === undefined ? {} : { destination: appendPort(address, port) }),
     ...(protocol === '' ? {} : { protocol }),
     ...(policies.length > 0 ? { policies } : {}),
     ...(body['disabled'] === true ? { isDisabled: true as const } : {}),

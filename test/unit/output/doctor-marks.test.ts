@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { renderDoctorPage } from '../../../src/output/doctor/html/page.ts';
 import { checkToJson } from '../../../src/output/doctor/json.ts';
 import { formatDoctorJunit } from '../../../src/output/doctor/junit.ts';
-import { formatChecks } from '../../../src/output/doctor/text.ts';
+import { formatChecks } from '../../../src/output/doctor/text-full.ts';
 import { diagnoseSite, host, NOT_READ, type Parts, read, trace } from '../doctor/observations.ts';
 import { buildSnapshot } from '../snapshots.ts';
 import { PLAIN } from './plain.ts';

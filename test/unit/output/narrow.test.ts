@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import type { Check } from '../../../src/doctor/check.ts';
-import { formatChecks } from '../../../src/output/doctor/text.ts';
+import { formatChecks } from '../../../src/output/doctor/text-full.ts';
 import { formatCutover } from '../../../src/output/migrate/cutover.ts';
 import { formatFindingLines } from '../../../src/output/plan/plan-text.ts';
 import { writeWrapped } from '../../../src/output/terminal/write-wrapped.ts';

@@ -1,7 +1,7 @@
 /** Reports pools whose members differ from the pods of their Service. Differences are normal during a rollout, so this check never fails. */
 
 import { formatDeploymentName, isUnavailable } from '../../../cis/deployment.ts';
-import { type KnownCis, listCisDeployments } from '../../../cis/releases.ts';
+import { type KnownCis, listCisDeployments } from '../../../cis/known-deployments.ts';
 import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { PoolDifference } from '../../../traffic/pool-differences.ts';

@@ -1,5 +1,6 @@
 import { usesNodesAsMembers } from '../../../cis/deployment.ts';
-import { getCisBehavior, listCisDeploymentsUsingTunnel } from '../../../cis/releases.ts';
+import { listCisDeploymentsUsingTunnel } from '../../../cis/known-deployments.ts';
+import { getCisBehavior } from '../../../cis/releases.ts';
 import type { CisDeployment } from '../../../model/cis.ts';
 import type { TunnelBigIp } from '../../../site/site.ts';
 import { findCniTunnel } from '../../../traffic/untested-paths.ts';

@@ -1,8 +1,8 @@
 import {
-  getCisBehavior,
   listCisDeployments,
   listCisDeploymentsUsingTunnel,
-} from '../../../cis/releases.ts';
+} from '../../../cis/known-deployments.ts';
+import { getCisBehavior } from '../../../cis/releases.ts';
 import {
   BACKEND_DATA,
   PUBLIC_IP,

@@ -1,6 +1,6 @@
 /** Reports the nodes that a BIG-IP does not reach. The suggested fix depends on who maintains the routes. */
 
-import { recommendCisRestart, recommendCisStart } from '../../../cis/releases.ts';
+import { recommendCisRestart, recommendCisStart } from '../../../cis/advice.ts';
 import type { Lease } from '../../../flannel/lease.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
