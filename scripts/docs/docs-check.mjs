@@ -7,6 +7,7 @@ const CHECKS = [
   ['node', 'scripts/build/build.mjs'],
   ['node', 'scripts/docs/command-docs.mjs', '--check'],
   ['node', 'scripts/docs/pictures.mjs', '--check'],
+  ['node', 'scripts/docs/output-blocks.mjs', '--check'],
   ['npx', 'vitest', 'run', '--mode=quick', 'test/docs', '--exclude', '**/commands.test.ts'],
 ];
 

@@ -1,19 +1,9 @@
 // The output of doctor and doctor trace in the guides to checking a setup, tracing, publications and permissions.
-import { BIGIP_URL, runInShop, WORKER_1_ROUTE } from '../recorded-shop.mjs';
+import { excerpt, matchCheckLine, matchParagraph, VERDICT } from '../excerpt.mjs';
+import { BIGIP_URL, runInShop, WORKER_1_ROUTE, WORKER_3 } from '../recorded-shop.mjs';
 
 const DOCTOR = `doctor --bigip ${BIGIP_URL}`;
 const TRACE = `doctor trace http://shop.example.test --bigip ${BIGIP_URL}`;
-
-const WORKER_3 = {
-  apiVersion: 'v1',
-  kind: 'Node',
-  metadata: { name: 'worker-3' },
-  spec: { podCIDR: '10.244.3.0/24' },
-  status: {
-    addresses: [{ type: 'InternalIP', address: '192.0.2.13' }],
-    conditions: [{ type: 'Ready', status: 'True' }],
-  },
-};
 
 const HEALTHY = { monitors: { '10.244.1.10': 'up', '10.244.2.10': 'up' } };
 const MISSING_LABEL = { recording: 'bad-no-f5cr-label' };
@@ -25,20 +15,6 @@ const NEW_NODE = { ...HEALTHY, extraObjects: [WORKER_3] };
 const ROUTER = { ...HEALTHY, routes: [{ name: 'default', network: 'default', gw: '192.0.2.1' }] };
 const HIDDEN_PARTITION = { ...HEALTHY, restrictions: { partitions: ['Common'] } };
 const DENIED_VIRTUAL_SERVERS = { ...HEALTHY, restrictions: { deniedPaths: ['ltm/virtual'] } };
-
-const VERDICT = /^Traffic is .*/m;
-const matchCheckLine = (id) => new RegExp(`^  . ${id} .*`, 'm');
-const matchParagraph = (start) => new RegExp(`^${start}(\\n?.)*`, 'm');
-
-/** Returns the parts of the output that the patterns match, with `...` between them. */
-function excerpt(output, ...patterns) {
-  const parts = patterns.map((pattern) => {
-    const match = pattern.exec(output);
-    if (match === null) throw new Error(`${pattern} does not match this output:\n${output}`);
-    return match[0];
-  });
-  return parts.join('\n...\n');
-}
 
 export async function captureExamples() {
   const missingLabel = await runInShop('doctor --only cis', 0, MISSING_LABEL);
