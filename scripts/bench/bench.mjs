@@ -12,7 +12,7 @@ import { addCondaProgramsToPath } from '../test/conda-programs.mjs';
 import { benchDoctor } from './doctor.mjs';
 import { buildEarlierRelease } from './earlier-release.mjs';
 import { KEY_PREFIX, startEtcd, writeLeases } from './etcd.mjs';
-import { benchJoins, benchNodeChanges, SIMULTANEOUS_JOINS, SUSTAINED_JOINS } from './joins.mjs';
+import { benchJoins, benchNodeChanges, SIMULTANEOUS_JOINS } from './joins.mjs';
 import { startKubernetes } from './kubernetes.mjs';
 import { benchNodeList } from './node-list.mjs';
 import { benchPolling, CLUSTER_POOL_COUNT } from './polling.mjs';
@@ -200,7 +200,8 @@ async function printNodeChangeLatency() {
       'ms',
     );
     print('  peak memory', (result) => result.peakMegabytes, 'MB', 'that of 0.7.0');
-    print(`  median of ${SUSTAINED_JOINS} joins`, getMedianJoin, 'ms');
+    print('  measured', (result) => result.joins.length, 'joins');
+    print('  median join', getMedianJoin, 'ms');
     print('  slowest join', getSlowestJoin, 'ms');
     return results;
   };

@@ -15,10 +15,13 @@ const PAUSE_BETWEEN_JOINS_MS = 1_500;
 const MEASURED_JOINS = 11;
 export const SIMULTANEOUS_JOINS = 100;
 /** These joins take over a minute, so that they coincide with polls and with the work that `watch` postpones. */
-export const SUSTAINED_JOINS = 50;
-const ADDRESS_CHANGES = 5;
+const SUSTAINED_JOINS = 50;
+const ADDRESS_CHANGES = 3;
 /** This pause lets the postponed work finish, so that it does not count towards an address change. */
 const PAUSE_BEFORE_ADDRESS_CHANGE_MS = 10_000;
+/** Release 0.6.0 needs many seconds for each change in a large cluster, so a series ends early after these times. */
+const MAX_JOIN_SERIES_MS = 120_000;
+const MAX_ADDRESS_SERIES_MS = 40_000;
 const TIMEOUT_MS = 300_000;
 
 /** Delays each request to the simulator. Returns lists that receive the times at which routes are created and updated. */
@@ -128,15 +131,17 @@ function measureSimultaneousJoins(setup) {
 function measureNodeChanges(setup) {
   return withWatch(setup, { hasDefaultRoute: true }, async ({ join, changeAddress, pid }) => {
     const joins = [];
-    while (joins.length < SUSTAINED_JOINS) {
+    const joinDeadline = performance.now() + MAX_JOIN_SERIES_MS;
+    while (joins.length < SUSTAINED_JOINS && performance.now() < joinDeadline) {
       joins.push(await join(1));
       await sleep(PAUSE_BETWEEN_JOINS_MS);
     }
 
     const addressChanges = [];
-    for (let index = 0; index < ADDRESS_CHANGES; index++) {
+    const addressDeadline = performance.now() + MAX_ADDRESS_SERIES_MS;
+    while (addressChanges.length < ADDRESS_CHANGES && performance.now() < addressDeadline) {
       await sleep(PAUSE_BEFORE_ADDRESS_CHANGE_MS);
-      addressChanges.push(await changeAddress(index));
+      addressChanges.push(await changeAddress(addressChanges.length));
     }
     return { joins, addressChanges, peakMegabytes: readMegabytes(pid, 'VmHWM') };
   });
