@@ -9,7 +9,11 @@ import { Postponement } from '../postponement.ts';
 import { describeWithheldChanges } from '../route-conditions.ts';
 import type { Reconciler, RoundResult, WatchSession } from '../session.ts';
 import { MAX_CATCH_UP_MS } from '../timing.ts';
-import { areRoutesMaintainedByCis, listUnchangedRoutesInSubnets } from './route-decision.ts';
+import {
+  areRoutesMaintainedByCis,
+  listSubnetsAwaitingPoolRead,
+  listUnchangedRoutesInSubnets,
+} from './route-decision.ts';
 import { RouteEvidence } from './route-evidence.ts';
 import { RoutePlanner } from './route-planner.ts';
 import { type RouteDecision, RouteWriter } from './route-writer.ts';
@@ -53,6 +57,7 @@ export class RouteReconciler implements Reconciler {
   }
 
   async runRound(): Promise<RoundResult> {
+    this.regroupAfterLeaseChange();
     if (this.unit.isCatchingUp)
       this.#rejoinAt ??= this.session.clock.monotonicMs() + MAX_CATCH_UP_MS;
     else this.#rejoinAt = null;
@@ -72,6 +77,7 @@ export class RouteReconciler implements Reconciler {
       if (!(error instanceof SlowUnitsError)) throw error;
       for (const unit of error.units) {
         unit.isCatchingUp = true;
+        unit.caughtUpLeaseVersion = null;
         logSlowUnit(this.session, unit.name);
       }
       this.#writer.backoff.reset();
@@ -176,8 +182,22 @@ export class RouteReconciler implements Reconciler {
     };
   }
 
+  /**
+   * A unit that has only withheld changes left stays on its own, because the reads for those changes would hold up its peer again. It
+   * returns to its group when the leases change, so that the standby unit gets the new writes first.
+   */
+  private regroupAfterLeaseChange(): void {
+    for (const unit of this.allUnits) {
+      const { caughtUpLeaseVersion } = unit;
+      if (caughtUpLeaseVersion !== null && caughtUpLeaseVersion < this.session.leaseVersion)
+        unit.isCatchingUp = false;
+    }
+  }
+
   private rejoinGroupIfDue(decision: RouteDecision): void {
     if (this.#rejoinAt === null) return;
+    const hasWork = decision.changes.length > 0 || listSubnetsAwaitingPoolRead(decision).length > 0;
+    this.unit.caughtUpLeaseVersion = hasWork ? null : decision.leaseVersion;
     if (!isIdle(decision) && this.session.clock.monotonicMs() < this.#rejoinAt) return;
 
     this.#rejoinAt = null;

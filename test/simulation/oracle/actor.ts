@@ -126,13 +126,6 @@ export class Actor {
     return isLongNow || period.longUntil >= time;
   }
 
-  /** Returns whether a unit has kept this actor waiting for long, and a list of its pools would do so again. */
-  wouldBeKeptWaitingAgainBy(unit: Unit): boolean {
-    return (
-      this.wasKeptWaitingBy(unit, this.startedAt) && unit.poolListLatencyMs >= PEER_PATIENCE_MS
-    );
-  }
-
   recordLogin(unit: Unit, statusCode: number): void {
     if (statusCode !== 200 && statusCode !== 401) return;
     const result = statusCode === 200 ? 'accepted' : 'refused';

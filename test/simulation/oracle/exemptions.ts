@@ -52,7 +52,6 @@ export const EXEMPTIONS = {
   'standby/unreadable': 'The standby unit could not be read.',
   'standby/cannot-take-change': "The standby unit has no tunnel, or has another owner's route.",
   'standby/slow': 'A slow standby unit must not delay the unit that carries the traffic.',
-  'standby/still-slow': 'The standby unit has kept watch waiting before, and would do so again.',
   'standby/withheld': 'The standby unit has a reason of its own to withhold the change.',
   'standby/fdb-record-in-use': 'A route still uses the FDB record on the standby unit only.',
   'standby/route-bypasses-tunnel':

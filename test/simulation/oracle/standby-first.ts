@@ -71,7 +71,6 @@ function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): bo
     'standby/route-bypasses-tunnel': isLeftoverOnStandby(world, standby, write),
     'standby/members-up': isKeptForMembers(standby, write),
     'standby/race': wasChangedByOthers(standby, actor, actor.waitEndedAt),
-    'standby/still-slow': actor.isWatch && actor.wouldBeKeptWaitingAgainBy(standby),
   });
 }
 

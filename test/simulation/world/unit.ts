@@ -113,11 +113,7 @@ export class Unit {
     return this.revisions.at(-1)?.entries ?? [];
   }
 
-  get poolListLatencyMs(): number {
-    return this.getLatencyMs({ path: POOL_LIST_PATH });
-  }
-
-  getLatencyMs({ path }: Pick<ServerRequest, 'path'>): number {
+  getLatencyMs({ path }: ServerRequest): number {
     const now = this.clock.monotonicMs();
     const isSlowPoolList = path === POOL_LIST_PATH && now < this.#poolListSlowness.until;
     const { latencyMs, until } = isSlowPoolList ? this.#poolListSlowness : this.#slowness;

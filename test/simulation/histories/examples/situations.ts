@@ -54,4 +54,11 @@ export const SITUATION_EXAMPLES: Readonly<Record<string, History>> = {
     [50, { type: 'rest-service-restarts', unit: 0, seconds: 20 }],
     [1, nodeJoins],
   ),
+  'a unit that was slow returns to the write order although routes are withheld': history(
+    { ...reachedThroughBgp, units: 'pair', pooledPods: 'one' },
+    [1, { type: 'pool-list-is-slow', unit: 0, latencyMs: 20_000, seconds: 30 }],
+    [0, watch],
+    [40, { type: 'pool-list-is-slow', unit: 1, latencyMs: 2_000, seconds: 30 }],
+    [10, nodeJoins],
+  ),
 };
