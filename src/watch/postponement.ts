@@ -17,6 +17,7 @@ const LARGE_CLUSTER_NODE_COUNT = 250;
 export class Postponement {
   #hasRun = false;
   #waitingSince: number | null = null;
+  #extraDelayMs = 0;
   #wakeUp = new AbortController();
 
   constructor(readonly session: WatchSession) {
@@ -29,16 +30,21 @@ export class Postponement {
     const { leaseVersionAt, clock } = this.session;
     const dueAt = Math.min(
       leaseVersionAt + QUIET_PERIOD_MS,
-      this.#waitingSince + MAX_POSTPONEMENT_MS,
+      this.#waitingSince + this.#extraDelayMs + MAX_POSTPONEMENT_MS,
     );
     return dueAt - clock.monotonicMs();
   }
 
-  /** Returns whether the work must still wait. Ask again after `remainingMs` or a change of the state, and call `recordRun` when the work runs. */
-  mustWait(): boolean {
+  /**
+   * Returns whether the work must still wait. Ask again after `remainingMs` or a change of the state, and call `recordRun` when the work runs.
+   *
+   * @param extraDelayMs extends the longest wait while the nodes keep changing
+   */
+  mustWait(extraDelayMs = 0): boolean {
+    this.#extraDelayMs = extraDelayMs;
     if (!this.#hasRun || this.countNodes() < LARGE_CLUSTER_NODE_COUNT) return false;
     this.#waitingSince ??= this.session.clock.monotonicMs();
-    return this.remainingMs > 0 && !this.takeTurnAfterWrite(this.#waitingSince);
+    return this.remainingMs > 0 && !this.takeTurnAfterWrite(this.#waitingSince + extraDelayMs);
   }
 
   recordRun(): void {

@@ -34,6 +34,8 @@ export const OPTIONAL_READ_PATIENCE_MS = 1_000;
 
 /** A read or an event counts as current for this long, which saves repeating the read, for example for the HA peer. */
 export const FRESHNESS_MS = 2_000;
+/** A poll starts after `--interval` and takes a while. The old pools count for this much longer, so that a new node need not wait for it. */
+export const POLL_GRACE_MS = 15_000;
 /** Kubernetes marks an unresponsive Node as NotReady within 50 seconds. Until then, a dead Node from a restored etcd snapshot looks Ready. */
 export const READY_CONFIRMATION_MS = 60_000;
 /** Members that were up still count during an outage of this length, such as a restart of the BIG-IP's REST service. */
@@ -68,6 +70,8 @@ export const QUIET_PERIOD_MS = 5_000;
 export const MAX_POSTPONEMENT_MS = 30_000;
 /** After this wait, the work starts as soon as a change has been written. Each kind of work then gets a turn before the limit above. */
 export const POSTPONEMENT_UNTIL_NEXT_WRITE_MS = 20_000;
+/** A report that is expected to stay the same may wait this much longer, because a node that joins during the work is delayed by it. */
+export const UNCHANGED_REPORT_DELAY_MS = 270_000;
 /** The status page counts as being viewed, and is updated more often, for this long after its last request. */
 export const PAGE_VISIT_TIMEOUT_MS = 600_000;
 /** `watch` logs "In sync" only after the checks have run. If the site may have just converged, they wait at most this long. */

@@ -106,6 +106,42 @@ describe('with a default route', () => {
     expect(await join(161, 81)).toEqual([[CREATE_ROUTE]]);
   });
 
+  it('does not wait for a poll of the pools that has just begun', async () => {
+    const device = await startDeviceWithDefaultRoute();
+    const { watch, join } = await startSettledWatch([device]);
+    const heldReads: (() => void)[] = [];
+    device.before(async ({ path }) => {
+      if (path.endsWith('/ltm/pool')) await new Promise<void>((release) => heldReads.push(release));
+    });
+    watch.clock.advance(3_600_001);
+    await waitUntil('the poll', () => heldReads.length > 0);
+
+    await join(161, 81);
+    device.before(null);
+    for (const release of heldReads) release();
+    expect(heldReads).toHaveLength(1);
+  });
+
+  it('reads the pools in the background if a node joins while their poll is late', async () => {
+    const device = await startDeviceWithDefaultRoute();
+    const { watch, join } = await startSettledWatch([device]);
+    const heldPaths: string[] = [];
+    const releases: (() => void)[] = [];
+    device.before(async ({ method, path }) => {
+      if (method !== 'GET' || !/\/(net\/route|ltm\/pool)$/.test(path)) return;
+      heldPaths.push(path);
+      await new Promise<void>((release) => releases.push(release));
+    });
+    watch.clock.advance(3_600_001);
+    await waitUntil('the poll of the configuration', () => heldPaths.length > 0);
+
+    await join(161, 81);
+    await waitUntil('the read of the pools', () => heldPaths.length > 1);
+    device.before(null);
+    for (const release of releases) release();
+    expect(heldPaths).toEqual(['/mgmt/tm/net/route', '/mgmt/tm/ltm/pool']);
+  });
+
   it('reads the pools again for a subnet that had a member', async () => {
     const device = await startDeviceWithDefaultRoute();
     setMemberState(device, 81, 'unchecked');

@@ -11,6 +11,7 @@ import { recordDownMembers } from '../ledger/down-members.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import {
   LATE_POOLS_WARNING_MS,
+  POLL_GRACE_MS,
   RESYNC_INTERVAL_MS,
   RETRY_INTERVAL_MS,
   SLOW_BIGIP_PATIENCE_MS,
@@ -24,7 +25,13 @@ const PERIOD_PER_READ_DURATION = 20;
 
 /** Each purpose has at most one poll scheduled. Polls for different purposes never wait for each other. */
 type Purpose =
-  'monitor' | 'annotations' | 'routes' | 'guard-members' | 'guard-evidence' | 'foreign-members';
+  | 'monitor'
+  | 'annotations'
+  | 'routes'
+  | 'guard-members'
+  | 'guard-evidence'
+  | 'foreign-members'
+  | 'new-nodes';
 
 /** The monotonic times of a read. */
 export interface ReadTimes {
@@ -85,12 +92,22 @@ export class PoolReader {
     return this.#cache.pools;
   }
 
-  /** The pools as last read, if all of them were read within the last `--interval`. */
+  /** The pools as last read, unless the next poll of all pools should have finished by now. */
   get recent(): PoolListing | null {
     const { clock, service } = this.session;
-    const isRecent = clock.monotonicMs() - this.#lastFullRead.endedAt <= service.intervalMs;
+    const ageMs = clock.monotonicMs() - this.#lastFullRead.endedAt;
+    const isRecent = ageMs <= service.intervalMs + POLL_GRACE_MS;
     const pools = this.latest;
     return isRecent && typeof pools !== 'string' ? pools : null;
+  }
+
+  /** Polls all pools if `recent` is about to expire, so that the next new node need not wait. Slow reads make the regular polls too rare for that. */
+  renewRecent(): void {
+    const { clock, service } = this.session;
+    const now = clock.monotonicMs();
+    const isPolling = [...this.#schedule.values()].some(({ previous }) => previous === 'running');
+    if (isPolling || now - this.#lastFullRead.endedAt <= service.intervalMs) return;
+    this.schedule('new-nodes', { getDueAt: () => now, read: () => this.readAll() });
   }
 
   /** Starts a read of all pools. A failure does not mark the BIG-IP as disconnected, because most changes do not depend on pools. */

@@ -75,6 +75,7 @@ export class RouteEvidence {
     if (subnets.length === 0) return decision;
 
     if (this.areRecentPoolsEnough(units, decision, subnets)) {
+      for (const { pools } of units) pools.renewRecent();
       await this.readCisPartitionsIfNeeded(units);
       this.#needs = 'pools';
       const decisionOnRecentPools = decide(this.getState(units));

@@ -8,7 +8,7 @@ import type { SliceReader } from '../pools/slice-reader.ts';
 import { Postponement } from '../postponement.ts';
 import { describeWithheldChanges } from '../route-conditions.ts';
 import type { Reconciler, RoundResult, WatchSession } from '../session.ts';
-import { MAX_CATCH_UP_MS } from '../timing.ts';
+import { MAX_CATCH_UP_MS, UNCHANGED_REPORT_DELAY_MS } from '../timing.ts';
 import {
   areRoutesMaintainedByCis,
   listSubnetsAwaitingPoolRead,
@@ -125,7 +125,12 @@ export class RouteReconciler implements Reconciler {
     await this.rereadRoutesOfNewSubnets(units, newSubnets, decision);
     if (!decision.isPartial) return this.report(units, decision);
 
-    if ((didWrite || isIdle(decision)) && this.#wholePlanPostponement.mustWait())
+    // The whole plan only updates the report, to which a node that has got its route adds nothing.
+    const hasNewProblem = didWrite
+      ? results.some(({ status }) => status !== 'done')
+      : decision.plan.findings.length > 0;
+    const extraDelayMs = hasNewProblem ? 0 : UNCHANGED_REPORT_DELAY_MS;
+    if ((didWrite || isIdle(decision)) && this.#wholePlanPostponement.mustWait(extraDelayMs))
       return { conditions: this.#conditions, isDone: true };
     this.#planner.requireWholePlan();
     return this.reconcile(units);

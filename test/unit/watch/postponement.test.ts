@@ -47,6 +47,16 @@ it('postpones work for at most 30 seconds if the nodes keep changing', async () 
   expect(clock.monotonicMs()).toBe(30_000);
 });
 
+it('waits longer only for as long as the work allows an extra delay', async () => {
+  const { clock, session, postponement } = start(250);
+  postponement.mustWait(60_000);
+  await clock.advance(40_000);
+  session.leaseVersionAt = clock.monotonicMs();
+
+  expect([postponement.mustWait(60_000), postponement.remainingMs]).toEqual([true, 5_000]);
+  expect(postponement.mustWait()).toBe(false);
+});
+
 it('starts one kind of work after each write, once the work has waited for 20 seconds', async () => {
   const { clock, session, postponement } = start(250);
   const otherPostponement = new Postponement(session as unknown as WatchSession);
