@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { LATE_OPTIMIZATION_OPTIONS } from './test/support/node-options.ts';
 import { QUICK_INTEGRATION_TESTS } from './test/support/vitest/quick-tests.ts';
 import { SlowFirstSequencer } from './test/support/vitest/slow-first-sequencer.ts';
 
@@ -7,8 +8,7 @@ const QUICK_TESTS = ['test/unit/**/*.test.ts', ...QUICK_INTEGRATION_TESTS];
 const WORKER_NODE_OPTIONS = [
   // The cost of starting a child process grows with the worker's heap, which V8 collects sooner under a limit.
   '--max-old-space-size=1024',
-  // Most code of a test runs too briefly to repay its optimization. Later releases of Node.js do not have this flag.
-  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=1000000'] : []),
+  ...LATE_OPTIMIZATION_OPTIONS,
 ];
 
 export default defineConfig(({ mode }) => ({

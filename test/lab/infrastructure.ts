@@ -2,6 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
+import { SHORT_PROCESS_OPTIONS } from '../support/node-options.ts';
 import { pingOnce } from './ping.ts';
 import { runInNamespaceOrThrow } from './shell.ts';
 import { BIGIP_NAMESPACE, LabVtep } from './vtep.ts';
@@ -51,7 +52,7 @@ function writeShims(root: string, folder: string, flanneld: string | null): void
   const bin = path.join(folder, 'bin');
   mkdirSync(bin);
   const shims = {
-    'flannel-bigip': `exec ${process.execPath} ${root}/bin/flannel-bigip.js "$@"`,
+    'flannel-bigip': `exec ${process.execPath} ${SHORT_PROCESS_OPTIONS.join(' ')} ${root}/bin/flannel-bigip.js "$@"`,
     systemctl: `[ "$2" = flanneld ] && echo "$1" > "$LAB/systemctl-$LAB_NODE"; exit 0`,
     journalctl: `tail -n 3 "$LAB/$LAB_NODE.log" 2>/dev/null; exit 0`,
     // A node is recognised by a process named flanneld. This one runs until the lab closes its

@@ -3,6 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { cleanEnvironment } from '../etcd/server.ts';
+import { SHORT_PROCESS_OPTIONS } from '../node-options.ts';
 
 /** The CLI's entry point, which the installed `flannel-bigip` symlink points to. */
 export const EXECUTABLE = path.resolve('bin/flannel-bigip.js');
@@ -12,6 +13,9 @@ export const CLI_COMMAND: readonly [string, ...string[]] = [process.execPath, EX
 
 /** The command that starts the CLI, quoted for a shell. */
 export const QUOTED_CLI_COMMAND = CLI_COMMAND.map((word) => `"${word}"`).join(' ');
+
+/** Like `CLI_COMMAND`, with the options that make a short run cheaper. */
+export const TUNED_CLI_COMMAND = [process.execPath, ...SHORT_PROCESS_OPTIONS, EXECUTABLE] as const;
 
 export interface CliResult {
   readonly code: number | null;
@@ -41,7 +45,7 @@ export interface CliProcess {
 /** Starts the CLI with a clean environment, by default in a new temporary folder. */
 export function startCli(args: readonly string[], options: CliRunOptions = {}): CliProcess {
   const cwd = options.cwd ?? temporaryFolder();
-  const [program, ...programArgs] = options.command ?? CLI_COMMAND;
+  const [program, ...programArgs] = options.command ?? TUNED_CLI_COMMAND;
   const child = spawn(program, [...programArgs, ...args], {
     cwd,
     env: { ...cleanEnvironment(), XDG_STATE_HOME: path.join(cwd, 'state'), ...options.env },

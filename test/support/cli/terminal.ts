@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
 import { cleanEnvironment } from '../etcd/server.ts';
 import { waitUntil } from '../wait.ts';
-import { CLI_COMMAND } from './process.ts';
+import { TUNED_CLI_COMMAND } from './process.ts';
 
 /** A command that runs in a pseudo-terminal, as it does for an interactive user. */
 export interface Terminal {
@@ -30,7 +30,7 @@ export function openTerminal(
   cwd: string,
   options: TerminalOptions = {},
 ): Terminal {
-  return openTerminalWithCommand([...CLI_COMMAND, ...args], cwd, options);
+  return openTerminalWithCommand([...TUNED_CLI_COMMAND, ...args], cwd, options);
 }
 
 /** Starts any command in a pseudo-terminal, using `script` from util-linux. */

@@ -2,10 +2,10 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { onTestFinished, type TestOptions } from 'vitest';
 import {
-  CLI_COMMAND,
   type CliProcess,
   type CliResult,
   startCli,
+  TUNED_CLI_COMMAND,
   temporaryFolder,
 } from '../cli/process.ts';
 
@@ -87,7 +87,7 @@ export async function startHost(
     });
   const ip = (...args: string[]) => execInHost('ip', ...args);
   const startCliInHost = (...args: string[]) =>
-    startCli(args, { cwd: folder, command: [...commandPrefix, ...CLI_COMMAND] });
+    startCli(args, { cwd: folder, command: [...commandPrefix, ...TUNED_CLI_COMMAND] });
   return {
     folder,
     commandPrefix,
