@@ -26,6 +26,7 @@ const EXEMPTIONS = {
   'Remove the Services that CIS exposes': 'the whole site is being removed',
   'Remove these pool members first': 'the whole site is being removed',
   'First delete the AdminPolicyBasedExternalRoute': 'an object in Kubernetes',
+  'If Node ... is no longer needed': 'an object in Kubernetes',
   'Run ... to see the differences': 'the whole site is being removed',
   'When the routes on ... are correct': 'needs a ConfigSync, which flannel-bigip never starts',
   'If the node no longer exists, wait': 'a lease in etcd',
