@@ -436,6 +436,14 @@ describe('a certificate', () => {
     });
   });
 
+  it('can be trusted by fingerprint if it is for another name, as the error suggests', async () => {
+    const misnamed = { certificate: 'misnamed' } as const;
+    expect((await diffWithTrust(misnamed, 'ca: CA')).stderr).toContain(
+      'fingerprint= instead of ca=',
+    );
+    expect(await diffWithTrust(misnamed, 'fingerprint: "PRINT"')).toEndWith(EXIT_DRIFT);
+  });
+
   it('needs no CA if its fingerprint is configured, and must match that fingerprint', async () => {
     expect(await diffWithTrust({ selfSigned: true }, 'fingerprint: "PRINT"')).toEndWith(EXIT_DRIFT);
     expect(

@@ -36,6 +36,9 @@ export class DeviceError extends CliError {
   }
 }
 
+const USE_FINGERPRINT_FIX =
+  'If you connect through an SSH tunnel or another address, set management.fingerprint instead of management.ca. With --bigip, use fingerprint= instead of ca=.';
+
 /** Converts a low-level connection error into a `DeviceError` that states the cause and a fix. */
 export function explainDeviceConnectionError(url: string, error: unknown): DeviceError {
   if (error instanceof DeviceError) return error;
@@ -55,7 +58,8 @@ export function explainDeviceConnectionError(url: string, error: unknown): Devic
     clientCertificateFix: 'Configure the BIG-IP to accept clients without a certificate.',
   };
   const { message, fix } = describeConnectionFailure(server, failure);
-  return new DeviceError(failure.kind, message, { fix, cause: error });
+  const fullFix = failure.kind === 'tls-name' ? `${fix} ${USE_FINGERPRINT_FIX}` : fix;
+  return new DeviceError(failure.kind, message, { fix: fullFix, cause: error });
 }
 
 /** Returns whether an error means that the BIG-IP denied the request to this user, or withheld a part of the result. */
