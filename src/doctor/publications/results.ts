@@ -124,7 +124,7 @@ function findStatusError({ resource, watchers }: Publication): PublicationCause 
   return resource.statusError === undefined ? null : { id: 'status', watchers, lines: [] };
 }
 
-function isMeantForCis({ watchers, resource }: Publication): boolean {
+export function isMeantForCis({ watchers, resource }: Publication): boolean {
   return watchers.length > 0 || resource.hasF5Sign;
 }
 

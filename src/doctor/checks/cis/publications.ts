@@ -5,7 +5,11 @@ import { groupBy } from '../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { describeCause } from '../../publications/cause-wording.ts';
-import { listResourceNames, type PublicationResult } from '../../publications/results.ts';
+import {
+  isMeantForCis,
+  listResourceNames,
+  type PublicationResult,
+} from '../../publications/results.ts';
 import { describeGap } from '../../publications/wording.ts';
 
 const CHECK_ID = 'cis-publications';
@@ -97,11 +101,11 @@ function reportUncheckedResults(
 
 function reportRemainingResults(
   results: readonly PublicationResult[],
-  { cisCalls, report }: CheckContext,
+  { cisCalls, publications, report }: CheckContext,
 ): void {
   const published = results.filter(({ match }) => match?.state === 'published');
   if (results.length === 0) {
-    report.skip(CHECK_ID, 'Found no resource to check. AS3 ConfigMaps are not read');
+    report.skip(CHECK_ID, explainWhyNothingWasChecked(publications));
   } else if (published.length > 0) {
     const count = pluralize(listResourceNames(published).length, 'resource');
     report.pass(CHECK_ID, `${count} published on ${listBigipNames(published).join(', ')}`);
@@ -112,6 +116,16 @@ function reportRemainingResults(
       report.pass(CHECK_ID, `The cluster shows no problem with ${count}. No BIG-IP was compared`);
     else report.skipIfNoResult(CHECK_ID, `Cannot tell whether a CIS watches ${count}`);
   }
+}
+
+function explainWhyNothingWasChecked(results: readonly PublicationResult[]): string {
+  const omitted = results.filter(
+    ({ isForOtherBigip, publication }) => isForOtherBigip && isMeantForCis(publication),
+  );
+  if (omitted.length === 0) return 'Found no resource to check. AS3 ConfigMaps are not read';
+
+  const count = pluralize(listResourceNames(omitted).length, 'resource');
+  return `Left out ${count} whose CIS names another host in --bigip-url. A DNS alias is recognized only after CIS has created a pool of this cluster`;
 }
 
 function listBigipNames(results: readonly PublicationResult[]): string[] {

@@ -122,6 +122,16 @@ describe('a publication', () => {
     expect([rows, verdict.unpublished]).toEqual([[], 0]);
   });
 
+  it('counts as left out if its CIS uses an alias and has no pool yet, unless it is for another controller', () => {
+    const parts = { cis: { bigipHost: 'lb.example.com' }, device: { automap: [], members: [] } };
+    const getMessage = (declared: CisResource) =>
+      run(parts, [declared]).checks.find(({ id }) => id === 'cis-publications')?.message;
+
+    expect(getMessage(resource())).toContain('Left out 1 resource whose CIS names another host');
+    const foreignIngress = resource('web', { kind: 'Ingress', hasF5Sign: false });
+    expect(getMessage(foreignIngress)).toContain('Found no resource to check');
+  });
+
   it('is reported if its CIS reaches this BIG-IP through an alias', () => {
     const cis = { bigipHost: 'lb.example.com', partition: 'shop' };
     expect(run({ cis }, [resource('web', { address: '10.2.1.9' })]).verdict.unpublished).toBe(1);
