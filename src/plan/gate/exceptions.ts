@@ -37,7 +37,7 @@ const UNATTENDED_EXCEPTIONS: readonly Exception[] = [
   { risks: ['pools-unknown'], requires: 'new-and-unused' },
   // A foreign member in a subnet that had the site's route was not reachable before the route was deleted either.
   { risks: ['foreign-members-diverted'], requires: 'routed-earlier' },
-  // In one of the cluster's own pools, such a member may be a forgotten pod IP, which would leave a node without its route for good.
+  // In one of the cluster's own pools, an unmonitored member that is no pod may be a forgotten pod IP, which would leave a node without its route for good.
   { risks: ['mixed-pool-diverted'], requires: null },
 ];
 

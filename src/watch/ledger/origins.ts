@@ -84,6 +84,9 @@ export function recordNodes(
   if (event.kind === 'all') {
     ledger.hasNewList = true;
     for (const node of event.nodes) recordListedNode(ledger, knownNodes.get(node.name), node);
+    const listedNames = new Set(event.nodes.map(({ name }) => name));
+    for (const name of ledger.formerAddressesByNode.keys())
+      if (!listedNames.has(name)) ledger.formerAddressesByNode.delete(name);
     recordLeases(ledger, 'list', toLeases([...knownNodes.values()]), toLeases(event.nodes));
     return;
   }
