@@ -102,7 +102,7 @@ export class DiagnosisLoop {
     const { session, diagnoser, page } = this;
     const { site } = session.watched;
     const currentState = this.poolMonitor.addPoolReadings(session.getStateForDisplay());
-    // No request can find the page empty, because this method does not yield.
+    // This method does not yield, so a request finds the page without a diagnosis only after the checks have thrown an error.
     page.releaseDiagnosis();
     const isPaused = session.service.pause.check();
     const diagnosis = diagnoser.diagnose(site, currentState, isPaused);

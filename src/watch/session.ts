@@ -58,7 +58,7 @@ export class WatchSession {
   leaseVersion = 0;
   /** Holds the monotonic time at which etcd or the Nodes last changed. */
   leaseVersionAt = Number.NEGATIVE_INFINITY;
-  /** Holds the `leaseVersion` after whose write postponed work last started, so that other postponed work waits for the next change. */
+  /** Holds the `leaseVersion` at which postponed work last took a turn. Only one kind of work gets a turn for each version. */
   leaseVersionOfLastTurn: number | null = null;
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);

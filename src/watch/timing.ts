@@ -17,13 +17,13 @@ export const MAX_CATCH_UP_MS = 300_000;
 
 // Waiting for reads
 
-/** A write waits this long for an HA peer, or for pools that it can do without. That leaves two seconds to finish within ten. */
+/** A write waits this long for an HA peer, or for an optional read of the pools, so that the route is still written within ten seconds. */
 export const SLOW_BIGIP_PATIENCE_MS = 8_000;
 /** A subnet without a route at startup may be reached through BGP, which only the pools reveal. Its route waits this long for them. */
 export const STARTUP_POOL_PATIENCE_MS = 30_000;
-/** A failing read is retried for a minute. If routes wait for the pools, `watch` warns once the read takes this much longer than usual. */
+/** If routes wait for the pools, `watch` warns once the read takes this much longer than usual. The read may take a minute to fail. */
 export const LATE_POOLS_WARNING_MS = 2_000;
-/** After reads of the EndpointSlices have failed for this long, the gate decides without them, so that a repair does not wait for ever. */
+/** The gate waits this long for the EndpointSlices or the cluster's ID. It then decides without them, so that a repair does not wait for ever. */
 export const SLICE_READ_PATIENCE_MS = 10_000;
 /** Node annotations wait this long for the first read of a BIG-IP, so that a silent BIG-IP does not block them. */
 export const FIRST_READ_TIMEOUT_MS = 5_000;
@@ -66,7 +66,7 @@ export const SUPPORT_CHECK_INTERVAL_MS = 300_000;
 
 /** A burst of changes counts as finished after this long without one. */
 export const QUIET_PERIOD_MS = 5_000;
-/** The nodes of a large cluster may never stop changing, so the work waits at most this long. */
+/** The nodes of a large cluster may never stop changing, so the work waits at most this long, apart from the extra delay below. */
 export const MAX_POSTPONEMENT_MS = 30_000;
 /** After this wait, the work starts as soon as a change has been written. Each kind of work then gets a turn before the limit above. */
 export const POSTPONEMENT_UNTIL_NEXT_WRITE_MS = 20_000;

@@ -171,7 +171,10 @@ export class SourceEvidence {
     return isUntested(member) && this.input.cluster.isPodOfSubnetOwner(member);
   }
 
-  /** Checks whether the pools belong to another cluster, whose members may only be restarting. The less the BIG-IP confirms, the more must match. */
+  /**
+   * Checks whether the pools belong to another cluster, whose members may only be restarting. If few routes or FDB records agree with the
+   * leases, a member must also match a pod's port, and each affected pool needs such a member.
+   */
   private checkPodsAreMembers(
     contradictedRoutes: readonly ComparedRoute[],
     family: Family,
@@ -207,7 +210,7 @@ export class SourceEvidence {
     return pools.length > 0 ? { reason: 'pools-without-pods', members: [], pools } : null;
   }
 
-  /** Such a BIG-IP sends no client through the routes, and would wait for ever for a pod to become a member. */
+  /** Returns whether the pools contain nodes but no pod addresses. `watch` would then wait for ever for a pod to become a member. */
   private servesOnlyNodePorts(): boolean {
     const { cluster } = this.input;
     const memberIPs = this.scopedDevice.members.map(({ address }) => toCanonicalIP(address));

@@ -21,7 +21,7 @@ import type { Site } from '../../site/site.ts';
 import { Resolver } from '../../traffic/resolver.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { findSubnetsBehindWiderRoutes } from '../../traffic/wider-routes.ts';
-import { hasMemberIn } from '../pools/pool-cache.ts';
+import { omitSubnetsWithMembers } from '../pools/pool-cache.ts';
 import type { RoutePlanning } from '../routes/route-planner.ts';
 import { listNodeAddresses } from '../routes/stale-routes.ts';
 import { READY_CONFIRMATION_MS } from '../timing.ts';
@@ -95,8 +95,7 @@ export function listFacts(ledger: Ledger, place: string, observed: ObservedState
   const newOrRouted = [...podSubnets].filter((subnet) => !unroutedSinceStart.has(subnet));
   const newSubnets = newOrRouted.filter((subnet) => !routedEarlier.has(subnet));
   const wereAllRouted = routedNetworks.size > 0 && unroutedSinceStart.size === 0;
-  const hadNoMembers = (subnet: string) =>
-    !lastPools || !hasMemberIn(lastPools, createOverlapTest([parseRange(subnet)]));
+  const unusedSubnets = lastPools ? omitSubnetsWithMembers(newSubnets, lastPools) : newSubnets;
   const besideRouted =
     unroutedSinceStart.size > 0 ? findSubnetsBesideRoutedOnes(ledger, place, observed) : [];
 
@@ -105,7 +104,7 @@ export function listFacts(ledger: Ledger, place: string, observed: ObservedState
   return [
     ...createFacts('new-or-routed-earlier', newOrRouted),
     ...createFacts('routed-earlier', routedEarlier),
-    ...(wereAllRouted ? createFacts('new-on-routed-bigip', newSubnets.filter(hadNoMembers)) : []),
+    ...(wereAllRouted ? createFacts('new-on-routed-bigip', unusedSubnets) : []),
     ...createFacts('beside-routed-subnet', besideRouted),
     ...explainOutdatedRoutes(ledger, place, observed),
   ];

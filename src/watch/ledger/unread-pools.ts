@@ -6,7 +6,7 @@ import { createOverlapTest, parseRange } from '../../net/overlap.ts';
 import type { SubnetFact } from '../../plan/gate/approval.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
-import { getPoolReadFailure, parseMemberAddresses } from '../pools/pool-cache.ts';
+import { getPoolReadFailure, omitSubnetsWithMembers } from '../pools/pool-cache.ts';
 import { listOtherPaths } from '../routes/route-decision.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -55,10 +55,7 @@ export function listNewUnusedSubnets(
       (subnet) => !unroutedSinceStart?.has(subnet) && ledger.listCurrentHolders(subnet).length > 0,
     )
     .filter((subnet) => !overlapsOtherPath(parseRange(subnet)));
-  if (unrouted.length === 0) return [];
-
-  const containsMember = createOverlapTest(parseMemberAddresses(lastPools));
-  return unrouted.filter((subnet) => !containsMember(parseRange(subnet)));
+  return omitSubnetsWithMembers(unrouted, lastPools);
 }
 
 /** An old read of the pools counts only after a new one has failed. */

@@ -77,7 +77,7 @@ export class NodeReconciler implements Reconciler {
     return this.#postponement.remainingMs;
   }
 
-  /** The guard must see each full list, and the end of each difference that a list has revealed. */
+  /** Returns whether only the annotations that `watch` wrote have changed. It is false while the guard still has to assess a full list. */
   private isUnchangedSinceAnnotating(observed: ObservedState): boolean {
     const { hasNewList, listedVtepKeys } = this.session.ledger;
     if (hasNewList || listedVtepKeys.size > 0) return false;
@@ -128,7 +128,7 @@ export class NodeReconciler implements Reconciler {
     if (written.length > 0) session.updateObserved({ nodes: feed.toReadResult(nodes) });
 
     if (written.length > 0 && written.length === plan.changes.length) {
-      // The cache is no substitute for these Nodes, because it also has the events that arrived during the writes.
+      // Start from the planned Nodes. The cache also has the events that arrived during the writes, and those still need a plan.
       const annotatedNodes = getKnownNodes(observed.nodes).map((node) =>
         addAnnotations(node, changesByNode.get(node.name)),
       );

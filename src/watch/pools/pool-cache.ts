@@ -2,7 +2,12 @@ import { parseAddressAsRange } from '../../model/bigip/addresses.ts';
 import type { PoolListing } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import type { ObservedState } from '../../model/state.ts';
-import type { FamilyRange, OverlapTest } from '../../net/overlap.ts';
+import {
+  createOverlapTest,
+  type FamilyRange,
+  type OverlapTest,
+  parseRange,
+} from '../../net/overlap.ts';
 import { groupBy } from '../../util/group-by.ts';
 
 export const POOLS_NOT_REQUESTED = 'watch reads the pools before it makes the change.';
@@ -108,7 +113,14 @@ export function hasMemberIn(pools: PoolListing, overlaps: OverlapTest): boolean 
   return parseMemberAddresses(pools).some(overlaps);
 }
 
-export function parseMemberAddresses({ members }: PoolListing): readonly (FamilyRange | null)[] {
+export function omitSubnetsWithMembers(subnets: readonly string[], pools: PoolListing): string[] {
+  if (subnets.length === 0) return [];
+  const overlapsSubnet = createOverlapTest(subnets.map(parseRange));
+  const containsMember = createOverlapTest(parseMemberAddresses(pools).filter(overlapsSubnet));
+  return subnets.filter((subnet) => !containsMember(parseRange(subnet)));
+}
+
+function parseMemberAddresses({ members }: PoolListing): readonly (FamilyRange | null)[] {
   const addresses =
     addressesByMembers.get(members) ?? members.map(({ address }) => parseAddressAsRange(address));
   addressesByMembers.set(members, addresses);

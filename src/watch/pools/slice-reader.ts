@@ -72,7 +72,7 @@ export class SliceReader {
       kubernetes.readEndpointSlices(getKnownNodes(observed.nodes)),
       this.#services.refresh(() => kubernetes.readServices()),
       deploymentsWait,
-      // Pods can end a suspicion, so the cluster's ID must be as recent as they are.
+      // Matching pods can end the suspicion of a wrong cluster, so the cluster's ID is read together with the pods.
       refreshClusterId(this.session),
     ]);
     const deployments = this.#deployments.latest;

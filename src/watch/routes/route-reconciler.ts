@@ -125,7 +125,7 @@ export class RouteReconciler implements Reconciler {
     await this.rereadRoutesOfNewSubnets(units, newSubnets, decision);
     if (!decision.isPartial) return this.report(units, decision);
 
-    // The whole plan only updates the report, to which a node that has got its route adds nothing.
+    // The whole plan updates the report and marks the new nodes as settled. Without a new problem, that can wait longer.
     const hasNewProblem = didWrite
       ? results.some(({ status }) => status !== 'done')
       : decision.plan.findings.length > 0;
@@ -193,9 +193,12 @@ export class RouteReconciler implements Reconciler {
    */
   private regroupAfterLeaseChange(): void {
     for (const unit of this.allUnits) {
-      const { caughtUpLeaseVersion } = unit;
-      if (caughtUpLeaseVersion !== null && caughtUpLeaseVersion < this.session.leaseVersion)
-        unit.isCatchingUp = false;
+      const { isCatchingUp, caughtUpLeaseVersion } = unit;
+      if (!isCatchingUp || caughtUpLeaseVersion === null) continue;
+      if (caughtUpLeaseVersion === this.session.leaseVersion) continue;
+      unit.isCatchingUp = false;
+      // The group's reconciler may already have handled this change of the leases without the unit.
+      this.session.updateObserved({});
     }
   }
 
