@@ -103,12 +103,20 @@ describe.each(['rejected', 'busy', 'hang'] as const)(
     it.each(['kubernetes', 'etcd'] as const)(
       'a node that joins in %s behind the default route gets its route, with a warning',
       async (leases) => {
-        const secondsUntil = await joinDuringFault({ ...DEFAULT_ROUTE, leases });
+        // The node joins after the last successful read has stopped counting as recent.
+        const secondsUntil = await run(
+          history({ ...DEFAULT_ROUTE, leases }, [1, watch], [58, fault], [20, nodeJoins]),
+        );
         expect(secondsUntil(WARNING)).toBeLessThan(4);
         expect(secondsUntil(WRITE)).toBeLessThan(10);
         expect(secondsUntil(UNCHECKED)).toBeLessThan(10);
       },
     );
+
+    it('a node that joins just after the first failing poll gets its route', async () => {
+      const secondsUntil = await joinDuringFault(DEFAULT_ROUTE);
+      expect(secondsUntil(WRITE)).toBeLessThan(10);
+    });
 
     it('a redirection waits for the pools, and does not hold up a new node', async () => {
       const replacement = { type: 'node-is-replaced', node: 0 } as const;
