@@ -14,7 +14,7 @@ import {
   type PoolMember,
   type StaticRoute,
 } from '../../model/bigip/objects.ts';
-import { filterDeviceChanges, isDeviceChange, type Plan } from '../../model/change.ts';
+import { type Change, filterDeviceChanges, isDeviceChange, type Plan } from '../../model/change.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';
 import { isCausedByUnreadPools } from '../../model/risk-traits.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
@@ -34,6 +34,7 @@ import { resolveDeviceNames, scopeToSite } from '../../site/route-domain.ts';
 import { type BigIp, routedBigips, type Site } from '../../site/site.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
+import { oncePerObject } from '../../util/once-per-object.ts';
 
 /** Plans the changes for the named BIG-IPs. Unlike `apply`, it does not move routes between folders on an HA pair, or save the configuration. */
 export function planBigips(
@@ -110,11 +111,14 @@ export function listOtherPaths(bigip: BigIp, observed: ObservedState): FamilyRan
   if (device === null) return 'unknown';
   const { routeDomain } = resolveDeviceNames(resolveRouteDomain(bigip, device));
   if (mayRunRoutingProtocol(device, routeDomain)) return 'unknown';
-  return device.routes.flatMap(({ network }) => {
-    const destination = parseRouteDestination(network);
-    return destination === null || destination.length === 0 ? [] : [subnetToRange(destination)];
-  });
+  return device.routes.flatMap(parseUnlessDefaultRoute);
 }
+
+/** Every new node is compared with all routes, of which there may be thousands. */
+const parseUnlessDefaultRoute = oncePerObject(({ network }: StaticRoute) => {
+  const destination = parseRouteDestination(network);
+  return destination === null || destination.length === 0 ? [] : [subnetToRange(destination)];
+});
 
 /** Lists the suspicions of the risks that withhold changes, each with its risk and BIG-IP. */
 export function listSuspicions({ withheld }: WriteDecision) {
@@ -208,4 +212,11 @@ export function listUnchangedRoutesInSubnets(
       candidates.has(findPodSubnet(route.network, candidates)) &&
       currentRoutes.includes(route),
   );
+}
+
+/** Lists the destinations of the routes that the changes create on a BIG-IP, in BIG-IP notation. */
+export function listCreatedRouteNetworks(changes: readonly Change[], bigipName: string): string[] {
+  return filterDeviceChanges(changes, bigipName)
+    .filter(({ target, action }) => target === 'route' && action === 'create')
+    .map(({ after }) => String(after?.['network']));
 }

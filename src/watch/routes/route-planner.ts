@@ -1,11 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
+import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import type { Plan } from '../../model/change.ts';
 import { isBlocking } from '../../model/finding.ts';
 import { isCausedByUnreadPools } from '../../model/risk-traits.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { createOverlapTest, parseRange } from '../../net/overlap.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
-import { planBigips } from './route-decision.ts';
+import { hasMemberIn } from '../pools/pool-cache.ts';
+import { listCreatedRouteNetworks, planBigips } from './route-decision.ts';
 import { SettledCluster } from './settled-cluster.ts';
 
 export interface RoutePlanning {
@@ -21,8 +24,8 @@ export class RoutePlanner {
   #wholePlan: { readonly bigipNames: readonly string[]; readonly planning: RoutePlanning } | null =
     null;
   #settled: SettledCluster | null = null;
-  #partialPlan: { readonly observed: ObservedState; readonly planning: RoutePlanning } | null =
-    null;
+  /** The last two partial plans, newest first. The reconciler alternates between the same state with and without pools. */
+  #partialPlans: readonly { observed: ObservedState; planning: RoutePlanning }[] = [];
 
   constructor(readonly site: Site) {}
 
@@ -38,7 +41,7 @@ export class RoutePlanner {
 
     // Release the previous plan first, because a large one takes much memory.
     this.#wholePlan = null;
-    this.#partialPlan = null;
+    this.#partialPlans = [];
     this.#settled = null;
     const plan = planBigips(bigipNames, this.site, observed);
     this.#wholePlan = { bigipNames, planning: { plan, plannedState: observed, isPartial: false } };
@@ -65,8 +68,8 @@ export class RoutePlanner {
     observed: ObservedState,
   ): RoutePlanning | null {
     if (this.#settled === null) return null;
-    if (this.#partialPlan && isDeepStrictEqual(this.#partialPlan.observed, observed))
-      return this.#partialPlan.planning;
+    const known = this.#partialPlans.find((entry) => isDeepStrictEqual(entry.observed, observed));
+    if (known) return known.planning;
     const plannedState = this.#settled.omitFrom(observed);
     if (plannedState === null) return null;
 
@@ -75,9 +78,10 @@ export class RoutePlanner {
       plan.changes.every(({ action }) => action === 'create') &&
       plan.findings.every(({ severity }) => severity !== 'error') &&
       plan.risks.every((risk) => isCausedByUnreadPools(risk) || risk.awaitsPoolRead);
-    if (!onlyAddsRoutes) return null;
-    this.#partialPlan = { observed, planning: { plan, plannedState, isPartial: true } };
-    return this.#partialPlan.planning;
+    if (!onlyAddsRoutes || hasMemberBehindNewRoute(plan, bigipNames, observed)) return null;
+    const planning = { plan, plannedState, isPartial: true };
+    this.#partialPlans = [{ observed, planning }, ...this.#partialPlans.slice(0, 1)];
+    return planning;
   }
 
   /** Through a tunnel, a node's next hop depends on those of all other nodes. The BIG-IP's own subnet limits their number anyway. */
@@ -87,6 +91,21 @@ export class RoutePlanner {
       (name) => routedNames.includes(name) && getObservedDevice(observed, name)?.tunnel === null,
     );
   }
+}
+
+/** A member behind a new route is evidence, which can only be weighed together with the rest of its pool and of the cluster. */
+function hasMemberBehindNewRoute(
+  { changes }: Plan,
+  bigipNames: readonly string[],
+  observed: ObservedState,
+): boolean {
+  const networks = bigipNames.flatMap((name) => listCreatedRouteNetworks(changes, name));
+  if (networks.length === 0) return false;
+  const overlapsNewRoute = createOverlapTest(networks.map(stripRouteDomain).map(parseRange));
+  return bigipNames.some((name) => {
+    const device = getObservedDevice(observed, name);
+    return device !== null && hasMemberIn(device, overlapsNewRoute);
+  });
 }
 
 /** Returns whether nothing is left to write, and nothing is known that would withhold the route of any new node. */

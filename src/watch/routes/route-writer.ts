@@ -1,7 +1,7 @@
 import { createRecheck } from '../../engine/recheck.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
-import { EMPTY_PLAN, filterDeviceChanges, identifyWrite } from '../../model/change.ts';
+import { EMPTY_PLAN, identifyWrite } from '../../model/change.ts';
 import { markOutdated, type ObservedState, type WriteResult } from '../../model/state.ts';
 import { CONDITION_KEYS } from '../../model/watch-status.ts';
 import { decideWrites, type WriteDecision } from '../../plan/gate/gate.ts';
@@ -15,6 +15,7 @@ import { getPoolReadFailure } from '../pools/pool-cache.ts';
 import type { WatchSession } from '../session.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import {
+  listCreatedRouteNetworks,
   listSubnetsAwaitingPoolRead,
   listSubnetsWithAlteredObjects,
   onlyAddsSameRoutesToEachBigip,
@@ -189,9 +190,7 @@ export class RouteWriter {
     const failure = getPoolReadFailure(observed, bigipName);
     if (failure === null) return;
     const written = results.filter(({ status }) => status === 'done').map(({ change }) => change);
-    const networks = filterDeviceChanges(written, bigipName)
-      .filter(({ target, action }) => target === 'route' && action === 'create')
-      .map(({ after }) => String(after?.['network']));
+    const networks = listCreatedRouteNetworks(written, bigipName);
     if (networks.length === 0) return;
 
     this.session.service.conditions.log(

@@ -23,7 +23,6 @@ import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
 import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
-import { hasMemberIn } from '../pools/pool-cache.ts';
 
 interface NodeRanges {
   /** The name of the Node, or the key of the lease in etcd. */
@@ -88,11 +87,7 @@ export class SettledCluster {
       this.#nodes.some(
         ({ key, addresses }) => addresses.some(overlapsNode) && !changedKeys.has(key),
       ) || this.#routes.some(({ gateway }) => overlapsSubnet(gateway));
-    // A member in a changed subnet is evidence, which can only be weighed together with the rest of its pool.
-    const hasMembers = this.listDevices(observed).some((device) =>
-      hasMemberIn(device, overlapsSubnet),
-    );
-    if (mayAffectOthers || hasMembers || this.hasHiddenPools(observed)) return null;
+    if (mayAffectOthers || this.hasHiddenPools(observed)) return null;
 
     const affectedRoutes = new Set<StaticRoute>(
       this.#routes.filter(({ network }) => overlapsNode(network)).map(({ route }) => route),

@@ -92,6 +92,22 @@ it('plans a new node together with only one of the settled nodes', () => {
   expect(plan.changes.map(({ object }) => object)).toEqual(['/Common/pods-site-a-10.244.30.0-24']);
 });
 
+it('plans a new node by itself although the node that joined before it has pool members', () => {
+  const device = buildDevice();
+  const planner = startPlanner(buildState(NODES, device));
+  const routes = [...device.routes, buildOwnRoute('10.244.30.0/24', '10.1.10.30')];
+  const nodes = [...NODES, NEW_NODE, buildNode('node-31', '10.1.10.31', ['10.244.31.0/24'])];
+  const member = { pool: '/Common/web', address: '10.244.30.7', monitored: 'up' } as const;
+
+  const { plan, isPartial } = planner.plan(
+    NAMES,
+    buildState(nodes, { ...device, routes }, [member]),
+  );
+
+  expect(isPartial).toBe(true);
+  expect(plan.changes.map(({ object }) => object)).toEqual(['/Common/pods-site-a-10.244.31.0-24']);
+});
+
 it('plans a new node by itself although a departed node has left a stale route via the same IP', () => {
   const device = buildDevice([buildOwnRoute('10.244.29.0/24', '10.1.10.30')]);
   const planner = startPlanner(buildState(NODES, device, null));
@@ -197,6 +213,7 @@ describe('with random nodes, routes and pool members', () => {
       maxLength: 2,
       selector: ({ name }) => name,
     }),
+    isFirstNodeRouted: fc.boolean(),
     members: fc.option(fc.array(anyMember, { maxLength: 3 })),
   });
 
@@ -210,7 +227,7 @@ describe('with random nodes, routes and pool members', () => {
       checkCoverage: (hadPartialWrites) =>
         expect(hadPartialWrites.filter(Boolean).length).toBeGreaterThan(50),
     },
-    ({ folder, routes, changedNodes, members }) => {
+    ({ folder, routes, changedNodes, isFirstNodeRouted, members }) => {
       const hasOwnRoute = (network: string) => NODES.some(({ podCIDR }) => podCIDR === network);
       const device = buildDevice(
         routes.filter(({ network }) => !hasOwnRoute(network)),
@@ -218,7 +235,14 @@ describe('with random nodes, routes and pool members', () => {
       );
       const planner = startPlanner(buildState(NODES, device, null));
       const nodes = new Map([...NODES, ...changedNodes].map((node) => [node.name, node]));
-      const state = buildState([...nodes.values()], device, members);
+      const gainedRoutes = changedNodes
+        .slice(0, isFirstNodeRouted ? 1 : 0)
+        .flatMap(({ podCIDRs, internalIPs }) =>
+          podCIDRs.map((subnet) => buildOwnRoute(subnet, internalIPs.join(), folder)),
+        )
+        .filter((route) => !device.routes.some(({ network }) => network === route.network));
+      const currentDevice = { ...device, routes: [...device.routes, ...gainedRoutes] };
+      const state = buildState([...nodes.values()], currentDevice, members);
 
       const { plan, plannedState, isPartial } = planner.plan(NAMES, state);
       if (!isPartial) return false;
