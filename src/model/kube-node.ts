@@ -1,5 +1,6 @@
 import type { SiteDocument } from '../generated/documents.ts';
 import { clearHostBits, findByFamily, parseSubnet, type Subnet } from '../net/address.ts';
+import { oncePerObject } from '../util/once-per-object.ts';
 
 /**
  * The name of a CNI plugin, as in the site file's `cni` key. `pod-cidr` stands for any plugin that uses the Nodes'
@@ -46,9 +47,14 @@ export function inferCniFromNodes(nodes: readonly Pick<KubeNode, 'network'>[]): 
 
 /** Parses a Node's pod subnets and sorts IPv4 first. With flannel, a Node has one subnet for each address family. */
 export function parsePodSubnets({ podCIDRs }: Pick<KubeNode, 'podCIDRs'>): readonly Subnet[] {
-  const subnets = podCIDRs.flatMap((cidr) => parseSubnet(cidr) ?? []).map(clearHostBits);
-  return subnets.toSorted((a, b) => a.family - b.family);
+  return parseSortedSubnets(podCIDRs);
 }
+
+/** One plan needs the subnets of each Node several times, and `watch` plans the same Nodes again and again. */
+const parseSortedSubnets = oncePerObject((cidrs: readonly string[]) => {
+  const subnets = cidrs.flatMap((cidr) => parseSubnet(cidr) ?? []).map(clearHostBits);
+  return subnets.toSorted((a, b) => a.family - b.family);
+});
 
 /** Parses a Node's IPv4 pod subnet, which a VXLAN tunnel requires. Returns null if the Node has none. */
 export function parseIpv4PodSubnet(node: Pick<KubeNode, 'podCIDRs'>): Subnet | null {

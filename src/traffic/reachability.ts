@@ -93,6 +93,7 @@ export function findLostReachability(
   before: readonly Reachability[],
   after: readonly Reachability[],
 ): readonly Reachability[] {
+  if (before === after) return [];
   const afterByKey = new Map(after.map((trace) => [buildTraceKey(trace), trace]));
   return before.filter((oldTrace) => {
     const newTrace = afterByKey.get(buildTraceKey(oldTrace));

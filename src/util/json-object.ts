@@ -1,5 +1,7 @@
 /** Parses a JSON object. Returns null if the text is invalid JSON or holds another kind of value. */
 export function parseJsonObject(text: string): JsonObject | null {
+  // Thousands of Nodes may lack an annotation, and an exception for each of them is slow.
+  if (text === '') return null;
   try {
     const value: unknown = JSON.parse(text);
     return isObject(value) ? value : null;

@@ -5,7 +5,9 @@ const NAMED_NETWORK = /(?<=^|\/)[^/]*[.:][\da-f]*(%\d+)?\/\d+$/i;
 
 /** Returns the name in a full path. A name can contain a slash: `/Common/10.244.100.3/16` has the name `10.244.100.3/16`. */
 export function getObjectName(path: string): string {
-  return NAMED_NETWORK.exec(path)?.[0] ?? path.slice(path.lastIndexOf('/') + 1);
+  const lastSegment = path.slice(path.lastIndexOf('/') + 1);
+  const mayBePrefixLength = /^\d+$/.test(lastSegment);
+  return mayBePrefixLength ? (NAMED_NETWORK.exec(path)?.[0] ?? lastSegment) : lastSegment;
 }
 
 /** Returns the folder in a full path, such as `/Common` for `/Common/fl-tunnel`. */

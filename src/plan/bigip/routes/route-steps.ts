@@ -1,6 +1,7 @@
 // Turns the current and the desired routes into ordered steps. BIG-IP allows one route per network, so a route that changes its
 // name or folder is deleted and created again. Two temporary more-specific routes carry its traffic in between.
 
+import { dequal as isDeepEqual } from 'dequal';
 import {
   parseBigipSubnet,
   parseRouteDomain,
@@ -109,20 +110,26 @@ export function planRouteSteps(
   const isRecreated = ({ whole: [current] }: NetworkRoutes, { whole: [desired] }: NetworkRoutes) =>
     current !== undefined && desired !== undefined && mustRecreateRoute(current, desired);
 
-  const mainSteps = networks.flatMap(({ now: current, next: desired }) =>
+  const changingNetworks = networks.filter(({ now, next }) => !isDeepEqual(now, next));
+  const mainSteps = changingNetworks.flatMap(({ now: current, next: desired }) =>
     isRecreated(current, desired)
       ? [...diffRoutes(current.whole, []), ...diffRoutes([], desired.whole)]
       : diffRoutes(current.whole, desired.whole),
   );
-  const temporarySteps = networks.flatMap(({ wanted: template, now: current, next: desired }) => {
-    const newParts = desired.parts.filter(({ path }) =>
-      current.parts.every((part) => part.path !== path),
-    );
-    const interimParts = isRecreated(current, desired)
-      ? buildTemporaryRoutes(template, [...current.parts, ...newParts], options)
-      : desired.parts;
-    return [...diffRoutes(current.parts, interimParts), ...diffRoutes(interimParts, desired.parts)];
-  });
+  const temporarySteps = changingNetworks.flatMap(
+    ({ wanted: template, now: current, next: desired }) => {
+      const newParts = desired.parts.filter(({ path }) =>
+        current.parts.every((part) => part.path !== path),
+      );
+      const interimParts = isRecreated(current, desired)
+        ? buildTemporaryRoutes(template, [...current.parts, ...newParts], options)
+        : desired.parts;
+      return [
+        ...diffRoutes(current.parts, interimParts),
+        ...diffRoutes(interimParts, desired.parts),
+      ];
+    },
+  );
 
   return [
     ...temporarySteps.filter(({ action }) => action !== 'delete'),
