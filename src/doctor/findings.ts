@@ -107,7 +107,7 @@ export class Report {
   readonly #add: (finding: CheckFinding) => void;
 
   /** @param formatCommand expands arguments such as `apply --rewrite` to a flannel-bigip command line for the same site and etcd */
-  private constructor(
+  constructor(
     readonly formatCommand: (args: string) => string,
     add: (finding: CheckFinding) => void,
   ) {

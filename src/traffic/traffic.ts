@@ -12,6 +12,7 @@ import { clearHostBits, formatSubnet, parseSubnet } from '../net/address.ts';
 import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp } from '../site/site.ts';
 import { once } from '../util/once.ts';
+import type { Steps } from '../util/steps.ts';
 import { type AddressPath, evaluateAddressPaths } from './address-paths.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { EvidenceScale } from './evidence.ts';
@@ -136,6 +137,15 @@ export class Traffic {
   /** The paths to each node's pods, by the name of its lease, or of its Node if it has no lease. */
   get nodes(): ReadonlyMap<string, NodePaths> {
     return this.#getNodes();
+  }
+
+  /** Computes the slowest parts of the model ahead of their first use, so that no single step of a diagnosis has to compute them all. */
+  *evaluateInSteps(): Steps<void> {
+    const parts = [this.#getWitnesses, () => this.trace('cluster'), this.#getPaths, this.#getNodes];
+    for (const computePart of parts) {
+      computePart();
+      yield;
+    }
   }
 
   /** Returns the path to the subnet that contains a pod address. */

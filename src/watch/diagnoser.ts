@@ -1,15 +1,16 @@
-import { type Diagnosis, diagnose } from '../doctor/diagnose.ts';
+import { type Diagnosis, diagnoseInSteps } from '../doctor/diagnose.ts';
 import { arePoolsKnown } from '../doctor/impact.ts';
 import type { ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import { listFormerPodNodes } from '../traffic/applications.ts';
 import type { PoolMemory } from '../traffic/pool-memory.ts';
 import type { Clock } from '../util/clock.ts';
+import type { Steps } from '../util/steps.ts';
 
 /** Runs the checks of `doctor` on the state that `watch` has read. The status page and the metrics for the alerts both show the result. */
 export interface Diagnoser {
-  /** Returns null if the checks are left out, as in the simulation of the safety gate. */
-  diagnose(site: Site, observed: ObservedState, isWatchPaused?: boolean): Diagnosis | null;
+  /** The result is null if the checks are left out, as in the simulation of the safety gate. */
+  diagnose(site: Site, observed: ObservedState, isWatchPaused?: boolean): Steps<Diagnosis | null>;
   /** Keeps what later diagnoses could no longer see: whose an emptied pool is, its Service, and where its pods ran. */
   remember(diagnosis: Diagnosis): void;
 }
@@ -34,7 +35,7 @@ export function createDiagnoser(formatCommand: (args: string) => string, clock: 
       // The host checks are omitted, because `watch` does not read the host on which it runs.
       const providerNames = ['etcd', 'nodes', ...site.bigips.map(({ name }) => name)];
       const isSelected = (name: string) => providerNames.includes(name);
-      return diagnose(observations, formatCommand, { isSelected });
+      return diagnoseInSteps(observations, formatCommand, { isSelected });
     },
 
     remember({ trafficByBigip, applications, observed }) {

@@ -2,13 +2,13 @@
 // and the metrics, so that an alert cannot disagree with the page.
 
 import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
-import type { Diagnosis } from '../doctor/diagnose.ts';
 import { listSkippedTargets } from '../doctor/skipped-targets.ts';
 import type { ObservedState } from '../model/state.ts';
+import type { Steps } from '../util/steps.ts';
 import { withFullStop } from '../util/wording.ts';
 import type { Diagnoser } from './diagnoser.ts';
 import type { WatchPage } from './page.ts';
-import type { PoolMonitor } from './pools/pool-monitor.ts';
+import { addPoolReadings, type PoolMonitor } from './pools/pool-monitor.ts';
 import { Postponement } from './postponement.ts';
 import type { WatchSession } from './session.ts';
 import { pauseAfterDiagnosis } from './status/check-pause.ts';
@@ -45,20 +45,22 @@ export class DiagnosisLoop {
     await nextEventLoopTurn();
     await this.#postponement.waitForTurn();
 
-    const startedAt = session.clock.monotonicMs();
+    const { leaseVersion } = session;
     const { readCount } = poolMonitor;
-    const isInSync = this.attemptDiagnosis();
+    const run = this.#postponement.runInterruptibly(this.attemptDiagnosis());
+    session.service.lastDiagnosisEnded = run;
+    const { result: isInSync, durationMs } = await run;
 
     // A watch event often shows a write before the write is logged. "In sync" must be logged after that record.
     const isIdle = session.writer.writesInProgress === 0;
-    if (isIdle) {
+    const isOutdated = session.leaseVersion !== leaseVersion;
+    if (isIdle && !(isInSync && isOutdated)) {
       session.service.conditions.reportSyncStatus(
         isInSync && !poolMonitor.mayHaveOutage,
         listSkippedTargets(session.watched.site, session.observed),
       );
     }
 
-    const durationMs = session.clock.monotonicMs() - startedAt;
     await pauseAfterDiagnosis(session, durationMs, () => poolMonitor.readCount > readCount);
     return isIdle && this.#failingSince === null;
   }
@@ -68,9 +70,9 @@ export class DiagnosisLoop {
    *
    * @returns whether the status page has no problem to show
    */
-  private attemptDiagnosis(): boolean {
+  private *attemptDiagnosis(): Steps<boolean> {
     try {
-      const isInSync = this.diagnoseAndPublish();
+      const isInSync = yield* this.diagnoseAndPublish();
       this.#failingSince = null;
       this.session.service.conditions.update(FAILURE_KEY, []);
       return isInSync;
@@ -98,30 +100,29 @@ export class DiagnosisLoop {
   }
 
   /** @returns whether the status page has no problem to show */
-  private diagnoseAndPublish(): boolean {
-    const { session, diagnoser, page } = this;
+  private *diagnoseAndPublish(): Steps<boolean> {
+    const { session, diagnoser, page, poolMonitor } = this;
     const { site } = session.watched;
-    const currentState = this.poolMonitor.addPoolReadings(session.getStateForDisplay());
-    // This method does not yield, so a request finds the page without a diagnosis only after the checks have thrown an error.
-    page.releaseDiagnosis();
-    const isPaused = session.service.pause.check();
-    const diagnosis = diagnoser.diagnose(site, currentState, isPaused);
-
+    const { readings } = poolMonitor;
+    const currentState = addPoolReadings(session.getStateForDisplay(), readings);
     // An alert must keep firing while etcd or the API server is unreachable too.
     const stateWithLastLeases = restoreLastLeases(currentState, session.observed);
+
+    // A request for the page waits for this diagnosis, so it finds none only after the checks have thrown an error.
+    page.releaseDiagnosis();
+    const isPaused = session.service.pause.check();
+    const diagnosis = yield* diagnoser.diagnose(site, currentState, isPaused);
     const diagnosisForAlerts = stateWithLastLeases
-      ? diagnoser.diagnose(site, stateWithLastLeases)
+      ? yield* diagnoser.diagnose(site, stateWithLastLeases)
       : diagnosis;
-    if (diagnosisForAlerts) this.publishMetrics(diagnosisForAlerts);
+    if (diagnosisForAlerts) {
+      diagnoser.remember(diagnosisForAlerts);
+      poolMonitor.evaluate(diagnosisForAlerts, readings);
+      this.#riskMetrics.publish(diagnosisForAlerts);
+    }
 
     const conditions = session.service.conditions.all.filter(({ about }) => about !== FAILURE_KEY);
     return page.update(diagnosis, conditions);
-  }
-
-  private publishMetrics(diagnosis: Diagnosis): void {
-    this.diagnoser.remember(diagnosis);
-    this.poolMonitor.evaluate(diagnosis);
-    this.#riskMetrics.publish(diagnosis);
   }
 }
 

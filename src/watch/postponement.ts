@@ -1,12 +1,15 @@
 // Some work covers the whole cluster: the checks of the status page, the findings about Nodes, and the report on a BIG-IP's routes. With
 // thousands of nodes it takes seconds, during which no route is written. In a large cluster, it therefore waits while nodes are changing.
 // If they never stop, the kinds of work take turns: each starts right after another change has been written, so that the work interrupts
-// no write, and the next change waits for at most one kind.
+// no write, and the next change waits for at most one kind. The diagnosis is the longest kind, and also pauses between its steps.
 
+import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
 import { getKnownNodes } from '../model/state.ts';
+import type { Steps } from '../util/steps.ts';
 import type { WatchSession } from './session.ts';
 import {
   MAX_POSTPONEMENT_MS,
+  PAUSE_FOR_CHANGE_MS,
   POSTPONEMENT_UNTIL_NEXT_WRITE_MS,
   QUIET_PERIOD_MS,
 } from './timing.ts';
@@ -42,7 +45,7 @@ export class Postponement {
    */
   mustWait(extraDelayMs = 0): boolean {
     this.#extraDelayMs = extraDelayMs;
-    if (!this.#hasRun || this.countNodes() < LARGE_CLUSTER_NODE_COUNT) return false;
+    if (!this.#hasRun || !this.isClusterLarge()) return false;
     this.#waitingSince ??= this.session.clock.monotonicMs();
     return this.remainingMs > 0 && !this.takeTurnAfterWrite(this.#waitingSince + extraDelayMs);
   }
@@ -62,6 +65,31 @@ export class Postponement {
     this.recordRun();
   }
 
+  /** Runs work step by step. In a large cluster, a change of the nodes is handled before the next step. The duration excludes the pauses. */
+  async runInterruptibly<Result>(
+    steps: Steps<Result>,
+  ): Promise<{ result: Result; durationMs: number }> {
+    const { clock } = this.session;
+    let durationMs = 0;
+    while (true) {
+      const startedAt = clock.monotonicMs();
+      const step = steps.next();
+      durationMs += clock.monotonicMs() - startedAt;
+      if (step.done) return { result: step.value, durationMs };
+      if (this.isClusterLarge()) await this.giveWayToChanges();
+    }
+  }
+
+  private async giveWayToChanges(): Promise<void> {
+    const { session } = this;
+    const { leaseVersion } = session;
+    // Node.js reads its sockets between two turns, but not necessarily before the first one.
+    await nextEventLoopTurn();
+    await nextEventLoopTurn();
+    if (session.leaseVersion !== leaseVersion)
+      await session.clock.sleep(PAUSE_FOR_CHANGE_MS, session.abortController.signal);
+  }
+
   private takeTurnAfterWrite(waitingSince: number): boolean {
     const { session } = this;
     const { leaseVersion, leaseVersionAt, writer } = session;
@@ -73,9 +101,9 @@ export class Postponement {
     return true;
   }
 
-  private countNodes(): number {
+  private isClusterLarge(): boolean {
     const { nodes, etcd } = this.session.observed;
     const leaseCount = etcd.state === 'read' ? etcd.value.keys.leases.length : 0;
-    return Math.max(getKnownNodes(nodes).length, leaseCount);
+    return Math.max(getKnownNodes(nodes).length, leaseCount) >= LARGE_CLUSTER_NODE_COUNT;
   }
 }

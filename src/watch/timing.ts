@@ -70,6 +70,8 @@ export const QUIET_PERIOD_MS = 5_000;
 export const MAX_POSTPONEMENT_MS = 30_000;
 /** After this wait, the work starts as soon as a change has been written. Each kind of work then gets a turn before the limit above. */
 export const POSTPONEMENT_UNTIL_NEXT_WRITE_MS = 20_000;
+/** A change of the nodes interrupts a diagnosis for this long. That is enough for a write, and a slow BIG-IP cannot hold up the alerts. */
+export const PAUSE_FOR_CHANGE_MS = 500;
 /** A report that is expected to stay the same may wait this much longer, because a node that joins during the work is delayed by it. */
 export const UNCHANGED_REPORT_DELAY_MS = 270_000;
 /** The status page counts as being viewed, and is updated more often, for this long after its last request. */

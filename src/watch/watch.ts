@@ -130,8 +130,13 @@ function getReadiness(service: WatchService, hasStarted: boolean) {
 }
 
 /** Records a request for the status page, and returns its HTML. */
-function handlePageVisit(service: WatchService, page: WatchPage, autoReload: boolean): string {
+async function handlePageVisit(
+  service: WatchService,
+  page: WatchPage,
+  autoReload: boolean,
+): Promise<string> {
   service.lastPageVisitAt = service.runtime.clock.monotonicMs();
+  await service.lastDiagnosisEnded;
   return page.render(listCurrentConditions(service), service.recentRestores, autoReload);
 }
 

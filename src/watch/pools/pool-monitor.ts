@@ -5,12 +5,15 @@ import type { BigipPoller } from '../bigip-poller.ts';
 import type { WatchSession } from '../session.ts';
 import { addPools } from './pool-cache.ts';
 import { publishPoolMetrics } from './pool-metrics.ts';
-import { PoolReporter } from './pool-reporter.ts';
+import { type PoolReading, PoolReporter } from './pool-reporter.ts';
 import type { PoolStatus } from './pool-status.ts';
 import type { SliceReader } from './slice-reader.ts';
 
 /** These checks of `doctor` cannot pass without the pool members. */
 const CHECKS_NEEDING_POOLS = ['bigip-pools', 'bigip-pool-members', 'bigip-self-ip'];
+
+/** The valid periodic reads of the pools, by BIG-IP name. */
+export type PoolReadings = ReadonlyMap<string, PoolReading>;
 
 export class PoolMonitor {
   readonly #reporters: readonly PoolReporter[];
@@ -35,9 +38,18 @@ export class PoolMonitor {
     return this.#reporters.reduce((sum, { readCount }) => sum + readCount, 0);
   }
 
-  /** Updates the log and the metrics from a diagnosis of the latest readings. */
-  evaluate(diagnosis: Diagnosis): void {
-    for (const reporter of this.#reporters) reporter.evaluate(diagnosis);
+  get readings(): PoolReadings {
+    return new Map(
+      this.#reporters.flatMap(({ name, reading }) => (reading ? [[name, reading]] : [])),
+    );
+  }
+
+  /** Updates the log and the metrics from a diagnosis of these readings. Newer ones may have arrived during the diagnosis. */
+  evaluate(diagnosis: Diagnosis, readings: PoolReadings): void {
+    for (const reporter of this.#reporters) {
+      const reading = readings.get(reporter.name);
+      if (reading) reporter.evaluate(diagnosis, reading);
+    }
     this.expireAndPublishReadings();
   }
 
@@ -48,23 +60,6 @@ export class PoolMonitor {
       return this.expireAndPublishReadings();
     };
     return this.session.repeat(round, () => this.getTimeUntilExpiryMs());
-  }
-
-  /** Returns a copy of the observed state for a diagnosis, with the pools of the periodic reads, and the newest EndpointSlices. */
-  addPoolReadings(observed: ObservedState): ObservedState {
-    const readings = this.#reporters
-      .flatMap(({ name, reading }) => (reading ? { name, ...reading } : []))
-      .toSorted((a, b) => b.endedAt - a.endedAt);
-    const listings = new Map(readings.map(({ name, listing }) => [name, listing]));
-    const hasUnreadPools = [...observed.bigips].some(
-      ([name, { state }]) => state === 'read' && !listings.has(name),
-    );
-    return {
-      ...addPools(observed, listings),
-      serviceSlices: 'no BIG-IP has a pool',
-      ...readings.map(({ slices, fallbackSlices }) => fallbackSlices ?? slices).find(Boolean),
-      unread: hasUnreadPools ? CHECKS_NEEDING_POOLS : [],
-    };
   }
 
   private getTimeUntilExpiryMs(): number {
@@ -92,4 +87,19 @@ export class PoolMonitor {
     publishPoolMetrics(session.metrics.pools, this.#publishedStatuses);
     return true;
   }
+}
+
+/** Returns a copy of the observed state for a diagnosis, with the pools of the periodic reads, and the newest EndpointSlices. */
+export function addPoolReadings(observed: ObservedState, readings: PoolReadings): ObservedState {
+  const listings = [...readings].map(([name, { listing }]) => [name, listing] as const);
+  const newestFirst = [...readings.values()].toSorted((a, b) => b.endedAt - a.endedAt);
+  const hasUnreadPools = [...observed.bigips].some(
+    ([name, { state }]) => state === 'read' && !readings.has(name),
+  );
+  return {
+    ...addPools(observed, listings),
+    serviceSlices: 'no BIG-IP has a pool',
+    ...newestFirst.map(({ slices, fallbackSlices }) => fallbackSlices ?? slices).find(Boolean),
+    unread: hasUnreadPools ? CHECKS_NEEDING_POOLS : [],
+  };
 }

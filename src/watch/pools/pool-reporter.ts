@@ -19,7 +19,7 @@ import { NOT_CONNECTED, type SliceReader, type SliceState } from './slice-reader
 const PERIODS_UNTIL_OUTDATED = 3;
 
 /** The result of one successful periodic read of a BIG-IP's pools. */
-interface PoolReading {
+export interface PoolReading {
   readonly listing: PoolListing;
   /** Null if the BIG-IP is known to have no pool. */
   readonly slices: SliceState | null;
@@ -77,11 +77,11 @@ export class PoolReporter {
     return hasFailure || status.downNodes.size > 0;
   }
 
-  /** Summarizes the latest reading and logs its outages, unless an earlier diagnosis has covered it. */
-  evaluate({ trafficByBigip, applications }: Diagnosis): void {
-    const { session, name, reading } = this;
+  /** Summarizes the reading that was diagnosed and logs its outages, unless an earlier diagnosis has covered it. */
+  evaluate({ trafficByBigip, applications }: Diagnosis, reading: PoolReading): void {
+    const { session, name } = this;
     const traffic = trafficByBigip.get(name);
-    if (reading === null || reading === this.#evaluation?.reading || traffic === undefined) return;
+    if (reading === this.#evaluation?.reading || traffic === undefined) return;
 
     const previous = this.#evaluation?.status ?? null;
     const status = summarizePools(traffic, applications.get(name) ?? [], previous);
@@ -93,7 +93,8 @@ export class PoolReporter {
     if (reading.succeededAt)
       session.metrics.lastPoolRead.set({ bigip: name }, reading.succeededAt.getTime() / 1000);
 
-    this.#needsConfirmation = needsConfirmation(status);
+    // A read that has ended during the diagnosis already confirms or refutes the outage.
+    this.#needsConfirmation = reading === this.reading && needsConfirmation(status);
     if (this.#needsConfirmation) this.scheduleRead();
   }
 

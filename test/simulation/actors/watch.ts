@@ -37,7 +37,7 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
     render: () => '',
   };
   const options = {
-    diagnoser: { diagnose: () => null, remember: () => undefined },
+    diagnoser: { diagnose: skipDiagnosis, remember: () => undefined },
     page,
     listen: undefined,
     dryRun: false,
@@ -54,6 +54,12 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
     },
   );
   return actor;
+}
+
+/** Has one empty step, so that `watch` runs it like a real diagnosis. */
+function* skipDiagnosis() {
+  yield;
+  return null;
 }
 
 async function openSite(runtime: Runtime) {

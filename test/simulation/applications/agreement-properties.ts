@@ -7,6 +7,7 @@ import { traceApplication } from '../../../src/doctor/trace/trace.ts';
 import { listLeases } from '../../../src/list/lease-list.ts';
 import { addRoutesToRows } from '../../../src/list/node-routes.ts';
 import type { Clock } from '../../../src/util/clock.ts';
+import { runAllSteps } from '../../../src/util/steps.ts';
 import { createDiagnoser } from '../../../src/watch/diagnoser.ts';
 import { createWatchPage } from '../../../src/watch/page.ts';
 import { formatCommand } from './observe.ts';
@@ -46,7 +47,10 @@ export function checkTrace(world: World, diagnosis: Diagnosis): string[] {
 /** @param diagnosis the result of `doctor` without pings, which `watch` does not send */
 export function checkStatusPage({ site, observed }: Observations, diagnosis: Diagnosis): string[] {
   const page = createWatchPage(CLOCK);
-  const isInSync = page.update(createDiagnoser(formatCommand, CLOCK).diagnose(site, observed), []);
+  const isInSync = page.update(
+    runAllSteps(createDiagnoser(formatCommand, CLOCK).diagnose(site, observed)),
+    [],
+  );
   const html = page.render([], [], false);
   const text = html.replaceAll(/<[^>]*>/g, '').replaceAll(/&#(39|x27);|&apos;/g, "'");
 

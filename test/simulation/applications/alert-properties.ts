@@ -1,5 +1,6 @@
 /** Compares the alerts for a world with what the oracle's clients experience. */
 
+import { runAllSteps } from '../../../src/util/steps.ts';
 import { createDiagnoser } from '../../../src/watch/diagnoser.ts';
 import { publishPoolMetrics } from '../../../src/watch/pools/pool-metrics.ts';
 import { summarizePools } from '../../../src/watch/pools/pool-status.ts';
@@ -25,7 +26,7 @@ export function scrapeDryRun(world: World): Promise<string> {
   const { site, observed } = observeWorld(world);
   // `watch` reads neither a sample of the pods nor flannel's ConfigMap.
   const { flannelConfig: _, ...watchedState } = { ...observed, pods: null };
-  const diagnosis = createDiagnoser(formatCommand, CLOCK).diagnose(site, watchedState);
+  const diagnosis = runAllSteps(createDiagnoser(formatCommand, CLOCK).diagnose(site, watchedState));
 
   const statuses = [...diagnosis.trafficByBigip].map(([name, traffic]) => {
     const applications = diagnosis.applications.get(name) ?? [];

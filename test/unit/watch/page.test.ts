@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import { systemClock } from '../../../src/system-clock.ts';
+import { runAllSteps } from '../../../src/util/steps.ts';
 import { createDiagnoser } from '../../../src/watch/diagnoser.ts';
 import { createWatchPage } from '../../../src/watch/page.ts';
 import { flannelNode, member, observeCluster, routeTo } from '../doctor/node-cluster.ts';
@@ -14,7 +15,7 @@ function renderAfter(...devices: Partial<DeviceState>[]): string {
       device: { routes: [routeTo(11)], ...device },
       observed: { serviceSlices: [] },
     });
-    const diagnosis = diagnoser.diagnose(site, observed);
+    const diagnosis = runAllSteps(diagnoser.diagnose(site, observed));
     diagnoser.remember(diagnosis);
     page.update(diagnosis, []);
   }
@@ -41,7 +42,7 @@ it('does not recommend apply for missing routes that CIS maintains', () => {
     device: { routes: [], members: [member('10.244.11.5', 'down')] },
     observed: { cisDeployments: [cis] },
   });
-  const { checks } = createDiagnoser(String, systemClock).diagnose(site, observed);
+  const { checks } = runAllSteps(createDiagnoser(String, systemClock).diagnose(site, observed));
 
   const failure = JSON.stringify(checks.find(({ id }) => id === 'bigip-routes'));
   expect(failure).toContain('CIS maintains');
@@ -51,7 +52,9 @@ it('does not recommend apply for missing routes that CIS maintains', () => {
 it('recommends apply for a missing route, but not during a pause', () => {
   const { site, observed } = observeCluster({ nodes: [flannelNode(11)], device: { routes: [] } });
   const listFixCommands = (isPaused: boolean) => {
-    const { checks } = createDiagnoser(String, systemClock).diagnose(site, observed, isPaused);
+    const { checks } = runAllSteps(
+      createDiagnoser(String, systemClock).diagnose(site, observed, isPaused),
+    );
     return checks.flatMap(({ remediation }) => remediation?.commands ?? []);
   };
 

@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
+import { describe, expect, it } from 'vitest';
 import { Postponement } from '../../../src/watch/postponement.ts';
 import type { WatchSession } from '../../../src/watch/session.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
@@ -12,6 +13,7 @@ function start(nodeCount: number) {
   const session = {
     clock,
     observed: { etcd: NOT_READ, nodes },
+    abortController: new AbortController(),
     leaseVersion: 0,
     leaseVersionAt: 0,
     writer: { writesInProgress: 0, lastWriteAt: Number.NEGATIVE_INFINITY },
@@ -77,4 +79,34 @@ it('starts one kind of work after each write, once the work has waited for 20 se
   }
 
   expect(await Promise.all(startTimes)).toEqual([20_100, 22_100]);
+});
+
+describe('work in steps', () => {
+  /** Runs three steps. A change of the Nodes arrives during the first one, and is seen in the next turn of the event loop. */
+  async function runWithChange(nodeCount: number) {
+    const { clock, session, postponement } = start(nodeCount);
+    const stepTimes: number[] = [];
+    function* work() {
+      setImmediate(() => session.leaseVersion++);
+      while (stepTimes.push(clock.monotonicMs()) < 3) yield;
+      return 'done';
+    }
+
+    const run = postponement.runInterruptibly(work());
+    for (let turn = 0; turn < 10; turn++) await nextEventLoopTurn();
+    await clock.advance(500);
+    return { ...(await run), stepTimes };
+  }
+
+  it('pauses once for a change in a large cluster, and does not count the pause', async () => {
+    expect(await runWithChange(250)).toEqual({
+      result: 'done',
+      durationMs: 0,
+      stepTimes: [0, 500, 500],
+    });
+  });
+
+  it('does not pause in a small cluster', async () => {
+    expect((await runWithChange(249)).stepTimes).toEqual([0, 0, 0]);
+  });
 });

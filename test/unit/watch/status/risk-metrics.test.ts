@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { systemClock } from '../../../../src/system-clock.ts';
+import { runAllSteps } from '../../../../src/util/steps.ts';
 import { createDiagnoser } from '../../../../src/watch/diagnoser.ts';
 import { createWatchMetrics } from '../../../../src/watch/status/metrics.ts';
 import { RiskMetrics } from '../../../../src/watch/status/risk-metrics.ts';
@@ -15,7 +16,7 @@ it('names at most ten unreachable nodes, and keeps naming the same ones while mo
       nodes: NUMBERS.map((number) => flannelNode(number)),
       device: { routes: routedNumbers.map((number) => routeTo(number)) },
     });
-    riskMetrics.publish(createDiagnoser(String, systemClock).diagnose(site, observed));
+    riskMetrics.publish(runAllSteps(createDiagnoser(String, systemClock).diagnose(site, observed)));
     const { values } = await risks.isNodeUnreachable.get();
     const [count] = (await risks.unreachableNodeCount.get()).values;
     return { nodes: values.map(({ labels }) => labels.node), count: count?.value };
