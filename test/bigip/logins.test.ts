@@ -140,3 +140,18 @@ it.each([
     expect(bigip.tokens.size).toBe(remainingTokens);
   },
 );
+
+it('retries after a minute if concurrent requests with basic authentication were rejected', async () => {
+  const bigip = await startSimulator({ version: '11.5.4', noTokens: true });
+  const logins = new LoginHistory(clock, true);
+  const client = createClient(bigip, logins);
+  await client.open();
+  const paths = ['net/self', 'net/route', 'net/arp'];
+  bigip.fail({ path: '/tm/net/', answer: '401-page', times: paths.length });
+  await Promise.allSettled(paths.map((path) => client.get(`/mgmt/tm/${path}`)));
+  await client.close();
+
+  expect(await tryLogin(bigip, logins)).toContain('retried in a minute');
+  advanceMinutes(1);
+  expect(await tryLogin(bigip, logins)).toBe('ok');
+});

@@ -79,6 +79,10 @@ export class LoginHistory {
     }
     if (outcome.kind !== 'failed' || outcome.error.kind !== 'refused-login') return outcome;
 
+    // With basic authentication, concurrent requests are all rejected. They count as one attempt, so that the early retry remains.
+    const concurrentRejection = this.findEarlierRejection(loginKey);
+    if (concurrentRejection !== null) return { kind: 'failed', error: concurrentRejection };
+
     const { kind, message, fix } = outcome.error;
     const { delayMs, notice } = this.chooseRetryPolicy(loginKey);
     const sentences = this.isService ? [fix, RELOAD_ADVICE, notice] : [fix, notice];
