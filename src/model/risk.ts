@@ -67,6 +67,8 @@ export interface Suspicion {
     | 'other-pods'
     /** A pool in use has members behind the routes that the leases contradict, but none of the cluster's pods. */
     | 'pools-without-pods'
+    /** No Node has a lease in etcd, and the routes that the leases contradict lead to Ready Nodes. */
+    | 'other-nodes'
     /** The cluster's ID differs from the site's `clusterId`. */
     | 'other-cluster-id'
     /** No route matches a Node, and no pool member is down for lack of a path. */

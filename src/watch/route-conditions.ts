@@ -86,6 +86,8 @@ function describeSuspicion(suspicion: Suspicion | undefined): string[] {
     'other-pods':
       'None of the pods that the cluster lists in its EndpointSlices is a pool member on a port of its Service. watch waits until one is.',
     'pools-without-pods': `watch waits until each of these pools has a pod of this cluster, or has been down for ${FORGOTTEN_POOL_MS / 60_000} minutes: ${truncatedList(suspicion?.pools ?? [])}.`,
+    'other-nodes':
+      'The current routes lead to Ready Nodes, and no lease in etcd has the IP of a Node. watch waits until a lease does, or those Nodes are not Ready.',
     'other-cluster-id':
       "The cluster's ID differs from clusterId in the site file. watch waits until they match.",
     'nothing-to-repair':

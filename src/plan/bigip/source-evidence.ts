@@ -63,6 +63,8 @@ interface ComparedRoute {
   /** The route's destination, as its only element. */
   readonly subnets: readonly Subnet[];
   readonly isLeased: boolean;
+  /** The address of the node to which the route leads. Null if the route leads nowhere. */
+  readonly target: string | null;
   /**
    * `agrees`: the route leads to the node that has the subnet. `outdated`: it leads to a node that had the subnet before an event.
    * `contradicted`: the leases give the subnet to another node or to none. `dead`: the route leads nowhere.
@@ -71,6 +73,7 @@ interface ComparedRoute {
 }
 
 const NOT_READ: Suspicion = { reason: 'not-read', members: [] };
+const OTHER_NODES: Suspicion = { reason: 'other-nodes', members: [] };
 const OTHER_PODS: Suspicion = { reason: 'other-pods', members: [] };
 
 /** The evidence about the source of the leases, for one BIG-IP. It is evaluated on first use, because most plans do not need it. */
@@ -189,9 +192,11 @@ export class SourceEvidence {
       new Set(confirmingTraces.map(({ lease }) => lease.object)).size > 1 ||
       this.hasConfirmingFdbRecord();
     if (!storesSubnetsInKubernetes(site)) {
+      if (isFirmlyConfirmed) return null;
       // The pods say something about leases in etcd only if the kubeconfig is for the same cluster.
       const hasNodeOfLease = cluster.leases.some(({ name }) => cluster.hasNode(name));
-      if (isFirmlyConfirmed || !hasNodeOfLease || this.servesOnlyNodePorts()) return null;
+      if (!hasNodeOfLease) return this.checkNodesBehind(contradictedRoutes);
+      if (this.servesOnlyNodePorts()) return null;
     }
 
     const pods = indexListedPods(this.cluster, site);
@@ -202,12 +207,23 @@ export class SourceEvidence {
     const podMembers = this.scopedDevice.members.filter((member) => matchesPod(member, pods));
     if (pods.size > 0 && podMembers.length === 0) return OTHER_PODS;
     if (isFirmlyConfirmed || this.isConfirmedBySingleNode(confirmingTraces, pods)) return null;
+    return this.checkEachPoolHasPod(contradictedRoutes, podMembers);
+  }
 
+  private checkEachPoolHasPod(
+    routes: readonly ComparedRoute[],
+    podMembers: readonly PoolMember[],
+  ): Suspicion | null {
     const poolsWithPods = new Set(podMembers.map(({ pool }) => pool));
-    const pools = this.listPoolsInUseBehind(contradictedRoutes).filter(
-      (pool) => !poolsWithPods.has(pool),
-    );
+    const pools = this.listPoolsInUseBehind(routes).filter((pool) => !poolsWithPods.has(pool));
     return pools.length > 0 ? { reason: 'pools-without-pods', members: [], pools } : null;
+  }
+
+  /** A route that leads to a Ready Node shows that Kubernetes agrees with the BIG-IP, rather than with etcd. */
+  private checkNodesBehind(routes: readonly ComparedRoute[]): Suspicion | null {
+    const { cluster } = this.input;
+    const nodeNames = routes.flatMap(({ target }) => cluster.findNodeByAddress(target ?? '') ?? []);
+    return nodeNames.some((name) => cluster.isNodeReady(name)) ? OTHER_NODES : null;
   }
 
   /** Returns whether the pools contain nodes but no pod addresses. `watch` would then wait for ever for a pod to become a member. */
@@ -321,7 +337,7 @@ export class SourceEvidence {
       const podSubnet = findPodSubnet(route.network, knownSubnets);
       const { target, vtepMac: mac } = resolver.resolveRoute(route);
       const trace = traceBySubnet.get(podSubnet);
-      const compared = { podSubnet, subnets: [destination], isLeased: trace !== undefined };
+      const compared = { podSubnet, subnets: [destination], isLeased: trace !== undefined, target };
       if (target === null) return [{ ...compared, status: 'dead' }];
 
       const differingAddresses = this.listAddressesNotLeased(target, mac, trace);

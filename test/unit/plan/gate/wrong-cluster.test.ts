@@ -86,12 +86,16 @@ describe('Nodes that contradict most routes while the members are down', () => {
 });
 
 describe('leases in etcd that contradict all routes while the members are down', () => {
-  function listReasonsWithNodes(hosts: readonly number[], members = [POD, STRANGER]) {
+  function listReasonsWithNodes(
+    hosts: readonly number[],
+    members = [POD, STRANGER],
+    isReady = true,
+  ) {
     const observed = observeCluster(
       { routes: [siteRoute(11, 31), siteRoute(12, 32)], members },
       {
         etcd: read(buildObservedEtcd(buildSnapshot({ leases: [node(11), node(12)] }))),
-        nodes: read(hosts.map((host) => nodeOf(host))),
+        nodes: read(hosts.map((host) => ({ ...nodeOf(host), kubelet: 'v1.34.3', isReady }))),
         serviceSlices: [webSlice({ '10.244.11.5': 11 })],
       },
     );
@@ -107,6 +111,12 @@ describe('leases in etcd that contradict all routes while the members are down',
   it('are checked against the pods only if the Nodes match the leases', () => {
     expect(listReasonsWithNodes([11, 12])).toEqual(['pools-without-pods']);
     expect(listReasonsWithNodes([41, 42])).toEqual([]);
+  });
+
+  it('are not followed while the routes lead to Ready Nodes, and no Node has a lease', () => {
+    expect(listReasonsWithNodes([31, 32], [POD])).toEqual(['other-nodes']);
+    expect(listReasonsWithNodes([31, 32], [POD], false)).toEqual([]);
+    expect(listReasonsWithNodes([31, 32, 11, 12], [POD])).toEqual([]);
   });
 
   it('are followed if the pools hold only node ports of this cluster', () => {
