@@ -95,7 +95,8 @@ describe.each(['v2', 'v3'] as const)('the %s store with users', (api) => {
         ['list', ...connectionArgs, '--user', 'reader'],
         temporaryFolder(),
         [
-          [question, 'wrong\r'],
+          [question, '\r'],
+          ['Enter the password', 'wrong\r'],
           ['Try again', ''],
           [question, `${ETCD_READER_USER.password}\r`],
         ],

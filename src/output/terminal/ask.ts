@@ -101,8 +101,11 @@ export async function promptForPassword(
     `Provide the password with ${alternatives}.`,
   );
   const message = `Password for ${escapeUnprintable(user)} on ${escapeUnprintable(target)}:`;
+  // A login with an empty password would count towards the lockout of the account.
+  const validate = (input: string) =>
+    input !== '' || 'Enter the password, or press Ctrl-C to stop.';
   return runPrompt(runtime, ({ password }, context, theme) =>
-    password({ message, mask: true, theme }, context),
+    password({ message, mask: true, theme, validate }, context),
   );
 }
 
