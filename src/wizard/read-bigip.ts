@@ -159,7 +159,9 @@ export class BigipDiscovery {
 
   /** Prompts for a BIG-IP password. Empty input and `<` (go back) are never sent, because failed attempts can lock the account. */
   private async promptForPassword(user: string, url: string): Promise<string> {
-    const password = await promptForPassword(this.runtime, user, url, 'BIGIP_PASSWORD');
+    const password = await promptForPassword(this.runtime, user, url, 'BIGIP_PASSWORD', {
+      canBeSkipped: true,
+    });
     if (password !== '' && password !== GO_BACK) return password;
     throw new DeviceError('refused-login', 'No password was entered.');
   }

@@ -83,10 +83,12 @@ function throwIfCannotPrompt(runtime: Runtime, reason: string, fix: string): voi
 }
 
 /**
- * Prompts for a password, masking the input.
+ * Prompts for a password, masking the input. It asks again after empty input, because a login with
+ * an empty password would count towards the lockout of the account.
  *
  * @param target the system that requires the password
  * @param alternatives the flags or environment variables that supply the password non-interactively
+ * @param canBeSkipped returns empty input to a caller that can continue without logging in
  * @throws CliError (exit status 64) if there is no terminal
  */
 export async function promptForPassword(
@@ -94,6 +96,7 @@ export async function promptForPassword(
   user: string,
   target: string,
   alternatives: string,
+  { canBeSkipped = false }: { readonly canBeSkipped?: boolean } = {},
 ): Promise<string> {
   throwIfCannotPrompt(
     runtime,
@@ -101,9 +104,8 @@ export async function promptForPassword(
     `Provide the password with ${alternatives}.`,
   );
   const message = `Password for ${escapeUnprintable(user)} on ${escapeUnprintable(target)}:`;
-  // A login with an empty password would count towards the lockout of the account.
   const validate = (input: string) =>
-    input !== '' || 'Enter the password, or press Ctrl-C to stop.';
+    input !== '' || canBeSkipped || 'Enter the password, or press Ctrl-C to stop.';
   return runPrompt(runtime, ({ password }, context, theme) =>
     password({ message, mask: true, theme, validate }, context),
   );
