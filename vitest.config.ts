@@ -23,9 +23,9 @@ export default defineConfig(({ mode }) => ({
       './test/support/vitest/duration-recorder.ts',
     ],
     sequence: { sequencer: SlowFirstSequencer },
-    // This only ends a test that hangs. With four workers on two cores, some tests need nearly 30 seconds.
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
+    // This only ends a test that hangs. With four workers on two busy cores, a test of 10 seconds can take a minute.
+    testTimeout: 180_000,
+    hookTimeout: 180_000,
     // As many as there are cores. `npm test -- --all` takes more, because many of its tests wait for servers.
     maxWorkers: 2,
     execArgv: WORKER_NODE_OPTIONS,

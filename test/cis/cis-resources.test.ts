@@ -103,7 +103,7 @@ describe(
           create(VIRTUAL_SERVERS, createVirtualServer(index)),
         ),
       );
-    }, 120_000);
+    });
     afterAll(() => cluster.stop());
 
     const listResourcesAs = (user: string) =>

@@ -113,7 +113,7 @@ describe('in the pod of the kustomization', requirePrograms('kube-apiserver'), (
     });
     const isServed = async () => (await cluster.request('admin', 'GET', POLICIES)).status === 200;
     await waitUntil('external gateway policies to be served', isServed);
-  }, 90_000);
+  });
   afterAll(() => cluster.stop());
 
   /** Runs a command with the container's files, environment and working directory. */
@@ -156,7 +156,6 @@ describe('in the pod of the kustomization', requirePrograms('kube-apiserver'), (
     ['ovn-kubernetes', ovnNode(151, '10.244.23.0/24')],
   ])(
     'apply makes a backup, and doctor sees as much as an administrator, with %s',
-    { timeout: 60_000 },
     async (cni, node) => {
       await cluster.deleteNode('node-151');
       await create('/api/v1/nodes', node);

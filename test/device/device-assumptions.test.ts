@@ -20,7 +20,7 @@ const ALWAYS = Number.POSITIVE_INFINITY;
 const runOnly = (device: BigIpSimulator, ...ids: string[]) =>
   runSuite(device, {}, { args: ['--only', ids.join(',')] });
 
-describe('an endpoint that fails', { timeout: 60_000 }, () => {
+describe('an endpoint that fails', () => {
   it.each<[BigIpFault['answer'], string]>([
     ['404-starting', 'The endpoint of POST /mgmt/tm/util/ping6 is unknown or unavailable.'],
     ['500-timeout', 'timed out while processing POST /mgmt/tm/util/ping6'],
@@ -175,7 +175,7 @@ describe('save-has-finished', () => {
   });
 });
 
-describe('read-only-role', { timeout: 60_000 }, () => {
+describe('read-only-role', () => {
   /** Returns the distinct endpoints that were read, without the names of objects. */
   const listEndpoints = (requests: BigIpSimulator['requests']) => [
     ...new Set(

@@ -38,8 +38,7 @@ function startWithNpm(variables: Variables, npmFlags: string[] = []) {
   return startCli(['run', 'device', ...npmFlags], { command: ['npm'], cwd, env });
 }
 
-// A full run starts the CLI eleven times, which is slow on a busy machine.
-describe('without the opt-in', { timeout: 60_000 }, () => {
+describe('without the opt-in', () => {
   it('runs against the simulator, and does not contact BIGIP_URL', async () => {
     const device = await startLabDevice();
     const { code, stdout, stderr } = await startScript({
@@ -81,7 +80,7 @@ describe('without the opt-in', { timeout: 60_000 }, () => {
   });
 });
 
-describe('--help and --list', { timeout: 90_000 }, () => {
+describe('--help and --list', () => {
   it.each([
     ['--help', 'Usage: npm run test:device'],
     ['--list', '  net route-domain /flannel-test/test\n'],
@@ -140,7 +139,7 @@ describe('--help and --list', { timeout: 90_000 }, () => {
   });
 });
 
-describe('before the first write', { timeout: 60_000 }, () => {
+describe('before the first write', () => {
   const existingObjects = [
     ['auth/partition', { name: 'flannel-test' }],
     ['net/route-domain', { name: 'other', id: 65000 }],
@@ -221,7 +220,7 @@ describe('before the first write', { timeout: 60_000 }, () => {
   });
 });
 
-describe('the cleanup', { timeout: 60_000 }, () => {
+describe('the cleanup', () => {
   it.each([
     ['the partition', 'sys/folder', 1],
     // The test is repeated, so the lost reply refutes nothing.
@@ -332,7 +331,7 @@ describe('the cleanup', { timeout: 60_000 }, () => {
   });
 });
 
-describe('a run on a lab device', { timeout: 60_000 }, () => {
+describe('a run on a lab device', () => {
   it('reports refuted and untestable assumptions, and changes only its own objects', async () => {
     const device = await startLabDevice({ disableBash: true, showsMac: true });
     const expectRestored = rememberConfiguration(device);

@@ -49,7 +49,7 @@ it('the page fits a phone screen', async () => {
     overflowing: [],
     tiny: [],
   });
-}, 60_000);
+});
 
 it.each([
   ['a failed check', PARTS],

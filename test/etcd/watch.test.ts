@@ -120,7 +120,7 @@ describe.each(APIS)('a watch of etcd %s', (api) => {
   });
 });
 
-describe.each(APIS)('a watch of a cluster, etcd %s', { timeout: 60_000 }, (api) => {
+describe.each(APIS)('a watch of a cluster, etcd %s', (api) => {
   let cluster: Etcd;
   beforeEach(async () => {
     cluster = await startEtcd({ members: 3, v2: api === 'v2' });

@@ -152,7 +152,7 @@ describe('a real API server', requirePrograms('kube-apiserver'), () => {
       (await cluster.request(user, 'GET', url)).status === 200;
     await waitUntil('the role', () => canRead('lister', '/api/v1/services'));
     await waitUntil('the Service', () => canRead('admin', API_SERVICE));
-  }, 120_000);
+  });
   afterAll(() => cluster.stop());
 
   it('reveals its ID to an account that may list Services, but not get them', async () => {

@@ -333,7 +333,7 @@ describe('blocks of Calico in a real Kubernetes', requirePrograms('kube-apiserve
     ]);
     const slices = '/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices';
     await create(slices, sliceOf('web', Object.fromEntries(pods)));
-  }, 60_000);
+  });
 
   afterAll(() => cluster.stop());
 

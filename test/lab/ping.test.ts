@@ -19,7 +19,7 @@ beforeAll(async () => {
     return promisify(execFile)('unshare', [...namespaceFlags, process.execPath, script], { env });
   });
   results = JSON.parse(stdout);
-}, 120_000);
+});
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

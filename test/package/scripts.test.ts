@@ -38,7 +38,7 @@ describe('npm run demo', () => {
       const result = await runWithOnlyNode('scripts/demo/demo.mjs', ['--all']);
       expect(result).toEndWith(0);
       output = result.stdout.replaceAll(/127\.0\.0\.1:\d+/g, 'HOST');
-    }, 60_000);
+    });
 
     it('writes a lease, then repairs a broken route, and then creates a tunnel', () => {
       expect(output.split('\n').filter((line) => line.startsWith('$ '))).toEqual([

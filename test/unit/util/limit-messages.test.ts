@@ -29,7 +29,7 @@ it('an oversized support bundle is reported with the size limit', async () => {
 
   truncateSync(file, 513 * MIB);
   await expect(readSupportBundle('big.tar.gz', folder)).rejects.toThrow(limit);
-}, 60_000);
+});
 
 describe('a value in etcd that exceeds a limit', () => {
   const keys = buildSnapshot({ leases: [node(20, DEEP_JSON)] });
