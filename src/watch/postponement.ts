@@ -12,6 +12,7 @@ import {
   PAUSE_FOR_CHANGE_MS,
   POSTPONEMENT_UNTIL_NEXT_WRITE_MS,
   QUIET_PERIOD_MS,
+  REEVALUATION_INTERVAL_MS,
 } from './timing.ts';
 
 const LARGE_CLUSTER_NODE_COUNT = 250;
@@ -62,7 +63,16 @@ export class Postponement {
       this.#wakeUp = new AbortController();
       await session.clock.sleep(this.remainingMs, this.#wakeUp.signal);
     }
+    while (!session.hasEnded && this.mustWaitForRouteAttempt())
+      await session.clock.sleep(REEVALUATION_INTERVAL_MS, session.abortController.signal);
     this.recordRun();
+  }
+
+  /** With thousands of nodes, checking the update of a route can take longer than the quiet period. */
+  private mustWaitForRouteAttempt(): boolean {
+    const { clock, routeAttemptsInProgress } = this.session;
+    if (this.#waitingSince === null || routeAttemptsInProgress === 0) return false;
+    return clock.monotonicMs() < this.#waitingSince + MAX_POSTPONEMENT_MS;
   }
 
   /** Runs work step by step. In a large cluster, a change of the nodes is handled before the next step. The duration excludes the pauses. */

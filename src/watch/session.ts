@@ -60,6 +60,8 @@ export class WatchSession {
   leaseVersionAt = Number.NEGATIVE_INFINITY;
   /** Holds the `leaseVersion` at which postponed work last took a turn. Only one kind of work gets a turn for each version. */
   leaseVersionOfLastTurn: number | null = null;
+  /** Counts the HA groups whose route changes are being checked against fresh reads, or written. */
+  routeAttemptsInProgress = 0;
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);
   readonly changeExplainer: ChangeExplainer;

@@ -78,5 +78,5 @@ export const UNCHANGED_REPORT_DELAY_MS = 270_000;
 export const PAGE_VISIT_TIMEOUT_MS = 600_000;
 /** `watch` logs "In sync" only after the checks have run. If the site may have just converged, they wait at most this long. */
 export const MAX_PAUSE_UNTIL_IN_SYNC_MS = 5_000;
-/** The pause after a diagnosis is recalculated this often, because a visit to the status page shortens it without an event. */
+/** The wait for the next diagnosis is recalculated this often. A visit to the status page, or the end of a route attempt, is not an event. */
 export const REEVALUATION_INTERVAL_MS = 250;

@@ -92,11 +92,16 @@ export class RouteWriter {
     }
 
     if (work !== '' && this.backoff.isDue(work)) {
-      const attempt = (await this.mayWriteRoutes())
-        ? await this.decideAndWrite(units, cachedDecision)
-        : withoutWrites;
-      this.backoff.recordAttempt(work);
-      return attempt;
+      this.session.routeAttemptsInProgress++;
+      try {
+        const attempt = (await this.mayWriteRoutes())
+          ? await this.decideAndWrite(units, cachedDecision)
+          : withoutWrites;
+        this.backoff.recordAttempt(work);
+        return attempt;
+      } finally {
+        this.session.routeAttemptsInProgress--;
+      }
     }
     if (!this.session.writer.areWritesDisabled) return withoutWrites;
 

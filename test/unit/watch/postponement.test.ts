@@ -16,6 +16,7 @@ function start(nodeCount: number) {
     abortController: new AbortController(),
     leaseVersion: 0,
     leaseVersionAt: 0,
+    routeAttemptsInProgress: 0,
     writer: { writesInProgress: 0, lastWriteAt: Number.NEGATIVE_INFINITY },
     onObservedChange: (listener: () => void) => listeners.push(listener),
     notifyListeners() {
@@ -80,6 +81,25 @@ it('starts one kind of work after each write, once the work has waited for 20 se
 
   expect(await Promise.all(startTimes)).toEqual([20_100, 22_100]);
 });
+
+it.each([
+  { nodeCount: 250, attemptMs: 8_000, expectedStartMs: 8_250 },
+  { nodeCount: 250, attemptMs: 60_000, expectedStartMs: 30_000 },
+  { nodeCount: 249, attemptMs: 8_000, expectedStartMs: 0 },
+])(
+  'starts work after $expectedStartMs ms if a route attempt takes $attemptMs ms with $nodeCount nodes',
+  async ({ nodeCount, attemptMs, expectedStartMs }) => {
+    const { clock, session, postponement } = start(nodeCount);
+    session.routeAttemptsInProgress = 1;
+    const startTime = postponement.waitForTurn().then(() => clock.monotonicMs());
+
+    await clock.advance(attemptMs);
+    session.routeAttemptsInProgress = 0;
+    await clock.advance(1_000);
+
+    expect(await startTime).toBe(expectedStartMs);
+  },
+);
 
 describe('work in steps', () => {
   /** Runs three steps. A change of the Nodes arrives during the first one, and is seen in the next turn of the event loop. */
