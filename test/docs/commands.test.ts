@@ -6,13 +6,9 @@ import { readPage, spansOf } from './markdown.ts';
 it.each([
   ['docs/commands.md is what the table of commands says', 'scripts/docs/command-docs.mjs'],
   ['docs/pictures are what the program prints', 'scripts/docs/pictures.mjs'],
-])(
-  '%s',
-  (_, script) => {
-    expect(execFileSync('node', [script, '--check'], { encoding: 'utf8' })).toBe('');
-  },
-  60_000,
-);
+])('%s', (_, script) => {
+  expect(execFileSync('node', [script, '--check'], { encoding: 'utf8' })).toBe('');
+});
 
 it('docs/commands.md has the options that help shows of a command without any of its own', async () => {
   const { stdout } = await runInProcess(['completion', '--help']);
