@@ -51,19 +51,18 @@ export function matchNodesToLeases(
   }
 
   const findLeases = createLeaseLookupByNode([...usableLeases.keys()], publicIPsByNode);
-  const lookups = nodes.map((node) => ({
-    node,
-    matches: findLeases(node)
-      .map((lease) => usableLeases.get(lease))
-      .filter((lease) => lease !== undefined),
-  }));
   const matched: MatchedNode[] = [];
   const matchedKeys = new Set<string>();
-  for (const { node, matches } of lookups) {
-    for (const lease of matches) {
-      matchedKeys.add(lease.key);
-      if (matches.length === 1) matched.push({ node, lease });
-    }
+  const unmatchedNodeFindings: Finding[] = [];
+  for (const node of nodes) {
+    const matches = findLeases(node)
+      .map((lease) => usableLeases.get(lease))
+      .filter((lease) => lease !== undefined);
+    for (const { key } of matches) matchedKeys.add(key);
+
+    const [lease] = matches;
+    if (lease && matches.length === 1) matched.push({ node, lease });
+    else unmatchedNodeFindings.push(reportNoUniqueLease(node, matches));
   }
 
   // If two Nodes share a lease or MAC, either could be the real holder, so neither counts as matched.
@@ -76,7 +75,7 @@ export function matchNodesToLeases(
   return {
     matched: matched.filter((match) => !ambiguous.has(match)),
     findings: [
-      ...lookups.flatMap(({ node, matches }) => checkExactlyOneLease(node, matches)),
+      ...unmatchedNodeFindings,
       ...sharingLease.map(reportSharedLease),
       ...sharingMac.map(reportSharedMac),
       ...(isPartial ? [] : checkLeasesWithoutNode(candidates, matchedKeys)),
@@ -94,31 +93,33 @@ export function toValidVxlanLease(lease: Lease): ValidVxlanLease | null {
   return { key: object, name, publicIP, mac };
 }
 
-function checkExactlyOneLease(
+function reportNoUniqueLease(
   { name: node }: KubeNode,
   leases: readonly ValidVxlanLease[],
-): Finding[] {
-  if (leases.length === 1) return [];
+): Finding {
   if (leases.length === 0) {
     const message = `Node ${node} has no flannel lease, so it cannot be annotated. If a pod that CIS exposes runs on this Node, CIS stops writing ARP entries for all nodes.`;
     const fix =
       'Check that flanneld is running on the node. If its lease has a different IP address, add that address under kubernetes.nodes. If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes.';
     // CIS 1.4 to 2.20 needs annotations on every Node that runs a pool member (`vxlanMgr.go`).
-    return [liveError('node-without-lease', node, message, fix)];
+    return liveError('node-without-lease', node, message, fix);
   }
 
   const names = leases.map((lease) => lease.name).join(' and ');
   const message = `The IP addresses of Node ${node} match ${leases.length} leases: ${names}. Its flanneld uses only one of them.`;
   const fix = 'Delete the unused lease, or wait until it expires.';
-  return [
-    { ...liveError('node-ambiguous', node, message, fix), nodes: leases.map(({ name }) => name) },
-  ];
+  return {
+    ...liveError('node-ambiguous', node, message, fix),
+    nodes: leases.map(({ name }) => name),
+  };
 }
 
 function findDuplicates(
   matched: readonly MatchedNode[],
   getKey: (match: MatchedNode) => string,
 ): readonly DuplicateGroup[] {
+  const hasDuplicates = new Set(matched.map(getKey)).size < matched.length;
+  if (!hasDuplicates) return [];
   const groups = [...groupBy(matched, getKey).values()];
   return groups.filter((group): group is [MatchedNode, ...MatchedNode[]] => group.length > 1);
 }
@@ -205,10 +206,20 @@ export function createLeaseLookupByNode(
   const leasesByIP = groupBy(leases, (lease) => formatLeasePublicIP(lease) ?? '');
   let leasesByMac: ReadonlyMap<string, readonly Lease[]> | undefined;
 
+  // `watch` looks up every Node after each change of a lease, and `flatMap` is several times slower than this loop.
+  const findLeasesWithIPs = (addresses: readonly (string | undefined)[]) => {
+    const matches: Lease[] = [];
+    for (const ip of addresses) {
+      const leasesWithIP = ip ? leasesByIP.get(ip) : undefined;
+      if (leasesWithIP) matches.push(...leasesWithIP);
+    }
+    return matches;
+  };
+
   return ({ name, internalIPs, externalIPs, annotations }) => {
     const declaredIP = Object.hasOwn(publicIPsByNode, name) ? publicIPsByNode[name] : undefined;
     for (const addresses of [internalIPs, externalIPs, [annotations[PUBLIC_IP]], [declaredIP]]) {
-      const ipMatches = addresses.flatMap((ip) => (ip && leasesByIP.get(ip)) || []);
+      const ipMatches = findLeasesWithIPs(addresses);
       if (ipMatches.length > 0) return ipMatches;
     }
 

@@ -436,9 +436,8 @@ function reportRuleViolations(
   if (firstFinding === undefined) return;
   const { rule, message } = firstFinding;
 
-  const leases = keys.leases.filter(({ stored }) =>
-    findings.some(({ object }) => object === stored.key),
-  );
+  const reportedKeys = new Set(findings.map(({ object }) => object));
+  const leases = keys.leases.filter(({ stored }) => reportedKeys.has(stored.key));
   const removalFix = suggestLeaseRemovalAndFlanneldRestart(firstFinding, leases, keys, report);
   const isFixedByPruning = rule === 'undeclared-reservation' || LEASE_CONFLICT_RULES.includes(rule);
   let fix: Partial<CheckDetails> = {};
