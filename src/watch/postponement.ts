@@ -12,7 +12,6 @@ import {
   PAUSE_FOR_CHANGE_MS,
   POSTPONEMENT_UNTIL_NEXT_WRITE_MS,
   QUIET_PERIOD_MS,
-  REEVALUATION_INTERVAL_MS,
 } from './timing.ts';
 
 const LARGE_CLUSTER_NODE_COUNT = 250;
@@ -31,12 +30,15 @@ export class Postponement {
   /** The time until the work that is waiting may run. It is infinite if none is waiting. */
   get remainingMs(): number {
     if (this.#waitingSince === null) return Number.POSITIVE_INFINITY;
-    const { leaseVersionAt, clock } = this.session;
+    const { leaseVersionAt, routeAttemptsInProgress, clock } = this.session;
+    const now = clock.monotonicMs();
+    // With thousands of nodes, checking the update of a route can take longer than the quiet period.
+    const lastActivityAt = routeAttemptsInProgress > 0 ? now : leaseVersionAt;
     const dueAt = Math.min(
-      leaseVersionAt + QUIET_PERIOD_MS,
+      lastActivityAt + QUIET_PERIOD_MS,
       this.#waitingSince + this.#extraDelayMs + MAX_POSTPONEMENT_MS,
     );
-    return dueAt - clock.monotonicMs();
+    return dueAt - now;
   }
 
   /**
@@ -63,16 +65,7 @@ export class Postponement {
       this.#wakeUp = new AbortController();
       await session.clock.sleep(this.remainingMs, this.#wakeUp.signal);
     }
-    while (!session.hasEnded && this.mustWaitForRouteAttempt())
-      await session.clock.sleep(REEVALUATION_INTERVAL_MS, session.abortController.signal);
     this.recordRun();
-  }
-
-  /** With thousands of nodes, checking the update of a route can take longer than the quiet period. */
-  private mustWaitForRouteAttempt(): boolean {
-    const { clock, routeAttemptsInProgress } = this.session;
-    if (this.#waitingSince === null || routeAttemptsInProgress === 0) return false;
-    return clock.monotonicMs() < this.#waitingSince + MAX_POSTPONEMENT_MS;
   }
 
   /** Runs work step by step. In a large cluster, a change of the nodes is handled before the next step. The duration excludes the pauses. */
@@ -102,9 +95,10 @@ export class Postponement {
 
   private takeTurnAfterWrite(waitingSince: number): boolean {
     const { session } = this;
-    const { leaseVersion, leaseVersionAt, writer } = session;
+    const { leaseVersion, leaseVersionAt, routeAttemptsInProgress, writer } = session;
     if (leaseVersionAt < waitingSince + POSTPONEMENT_UNTIL_NEXT_WRITE_MS) return false;
-    const isChangeWritten = writer.writesInProgress === 0 && writer.lastWriteAt >= leaseVersionAt;
+    const isIdle = writer.writesInProgress === 0 && routeAttemptsInProgress === 0;
+    const isChangeWritten = isIdle && writer.lastWriteAt >= leaseVersionAt;
     if (!isChangeWritten || session.leaseVersionOfLastTurn === leaseVersion) return false;
 
     session.leaseVersionOfLastTurn = leaseVersion;

@@ -83,7 +83,7 @@ it('starts one kind of work after each write, once the work has waited for 20 se
 });
 
 it.each([
-  { nodeCount: 250, attemptMs: 8_000, expectedStartMs: 8_250 },
+  { nodeCount: 250, attemptMs: 8_000, expectedStartMs: 8_000 },
   { nodeCount: 250, attemptMs: 60_000, expectedStartMs: 30_000 },
   { nodeCount: 249, attemptMs: 8_000, expectedStartMs: 0 },
 ])(
@@ -95,11 +95,37 @@ it.each([
 
     await clock.advance(attemptMs);
     session.routeAttemptsInProgress = 0;
+    session.notifyListeners();
     await clock.advance(1_000);
 
     expect(await startTime).toBe(expectedStartMs);
   },
 );
+
+it('starts work within five seconds of a route attempt that changed nothing', async () => {
+  const { clock, session, postponement } = start(250);
+  session.routeAttemptsInProgress = 1;
+  const startTime = postponement.waitForTurn().then(() => clock.monotonicMs());
+
+  await clock.advance(8_000);
+  session.routeAttemptsInProgress = 0;
+  await clock.advance(5_000);
+
+  expect(await startTime).toBe(10_000);
+});
+
+it('takes no turn after a write while another route attempt is in progress', async () => {
+  const { clock, session, postponement } = start(250);
+  postponement.mustWait();
+  await clock.advance(20_000);
+  session.leaseVersionAt = clock.monotonicMs();
+  session.writer.lastWriteAt = clock.monotonicMs();
+
+  session.routeAttemptsInProgress = 1;
+  expect(postponement.mustWait()).toBe(true);
+  session.routeAttemptsInProgress = 0;
+  expect(postponement.mustWait()).toBe(false);
+});
 
 describe('work in steps', () => {
   /** Runs three steps. A change of the Nodes arrives during the first one, and is seen in the next turn of the event loop. */
