@@ -4,15 +4,16 @@
 import type { ProviderFilter } from '../plan/options.ts';
 import type { BigIp } from '../site/site.ts';
 import { type Application, addObstructions } from '../traffic/applications.ts';
-import type { Member } from '../traffic/pools.ts';
+import type { Member } from '../traffic/pools/pools.ts';
 import { groupBy } from '../util/group-by.ts';
 import { withFullStop } from '../util/wording.ts';
-import { concernsBigip, type Failure, findCause } from './causes.ts';
+import { concernsBigip, type Failure, findCause } from './causes/causes.ts';
 import type { Check } from './check.ts';
 import { CHECKS, type CheckStatus, type Effect } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import { filterSelectedChecks } from './check-selection.ts';
 import { BREAKS_NOTHING, type CheckFinding, type Problem } from './findings.ts';
+import type { FixRenderer } from './fixes/render-fix.ts';
 import {
   affectsOnlyNodesInMaintenance,
   arePoolsKnown,
@@ -21,8 +22,7 @@ import {
   explainWhyPathIsUnused,
   type ImpactContext,
 } from './impact.ts';
-import type { FixRenderer } from './render-fix.ts';
-import { reachVerdict, type Verdict } from './verdict.ts';
+import { reachVerdict, type Verdict } from './verdict/verdict.ts';
 
 export interface Assessment {
   /** The selected results, in report order. */

@@ -4,7 +4,7 @@ import type { FileFinding, RuleId } from '../model/finding.ts';
 import type { PingResult } from '../model/host.ts';
 import type { BigipPingResults, ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
-import type { PoolMemory } from '../traffic/pool-memory.ts';
+import type { PoolMemory } from '../traffic/pools/pool-memory.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 
 /** The groups of checks, in report order. JUnit output uses them as suite names, so do not rename them. `sections.ts` has the report headings. */

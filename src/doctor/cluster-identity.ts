@@ -4,10 +4,10 @@
 import { doesCisTarget } from '../cis/partitions.ts';
 import { isBigipLease } from '../leases/bigip-lease.ts';
 import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
-import { listLeaseNodeIps } from '../traffic/connected-networks.ts';
-import type { SubnetPath } from '../traffic/paths.ts';
-import type { Pool } from '../traffic/pools.ts';
-import { isReached } from '../traffic/reachability.ts';
+import type { SubnetPath } from '../traffic/paths/paths.ts';
+import type { Pool } from '../traffic/pools/pools.ts';
+import { listLeaseNodeIps } from '../traffic/routing/connected-networks.ts';
+import { isReached } from '../traffic/routing/reachability.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 import type { CheckContext } from './check-context.ts';
 import { arePoolsKnown } from './impact.ts';

@@ -3,8 +3,8 @@ import type { DeviceState } from '../model/bigip/device-state.ts';
 import { parseAddress } from '../net/address.ts';
 import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { RoutedBigIp, Site } from '../site/site.ts';
-import { findPublicIpVlan } from '../traffic/connected-networks.ts';
-import { ForwardingTable } from '../traffic/forwarding-table.ts';
+import { findPublicIpVlan } from '../traffic/routing/connected-networks.ts';
+import { ForwardingTable } from '../traffic/routing/forwarding-table.ts';
 import { listOwnedRoutes } from '../traffic/site-objects.ts';
 
 /** Lists the VLANs through which a BIG-IP in static-routes mode reaches nodes. The VLAN of the self IP in the site file comes first. */

@@ -7,7 +7,7 @@ import {
   type UnreadPart,
 } from '../model/bigip/restricted-access.ts';
 import type { ObservedBigip } from '../model/state.ts';
-import { explainHiddenPools } from '../traffic/hidden-partitions.ts';
+import { explainHiddenPools } from '../traffic/pools/hidden-partitions.ts';
 import { truncatedList } from '../util/wording.ts';
 import type { CheckId, Observations } from './check.ts';
 import { BREAKS_CHECKS, BREAKS_NOTHING, type CheckFinding, failureOf } from './findings.ts';

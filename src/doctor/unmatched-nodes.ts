@@ -10,7 +10,7 @@ import { ownValue } from '../util/json-object.ts';
 import { truncatedList } from '../util/wording.ts';
 import type { Report } from './findings.ts';
 import { breaksPathsTo } from './findings.ts';
-import { createFlanneldRestartFix } from './remediation.ts';
+import { createFlanneldRestartFix } from './fixes/remediation.ts';
 import { assessImpactOnNodes, hasHealthyPodMember, type SiteTraffic } from './site-traffic.ts';
 
 /** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. */

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import { createTar } from 'nanotar';
-import type { SupportBundleRecord } from '../doctor/bundle.ts';
-import { parseBundleRecord } from '../doctor/parse-bundle.ts';
+import type { SupportBundleRecord } from '../doctor/bundle/bundle.ts';
+import { parseBundleRecord } from '../doctor/bundle/parse-bundle.ts';
 import { CliError } from '../model/errors.ts';
 import { invalidBundleError, READINGS_FILE, readReadingsText } from './bundle-readings.ts';
 

@@ -32,7 +32,7 @@ import { parseFingerprint, parseManagementUrl } from '../site/read-management.ts
 import { buildFlannelNetworkSettings } from '../site/read-network.ts';
 import { DEFAULT_DEVICE_NAMES, type DeviceNames, selectsCluster } from '../site/site.ts';
 import { assessAllocationRange } from './assess-range.ts';
-import { importNetworkConfig, importReservations } from './import-live.ts';
+import { importNetworkConfig, importReservations } from './existing/import-live.ts';
 import {
   type FlannelDocument,
   type KubernetesDocument,

@@ -7,7 +7,7 @@ import type { AllocationRange } from '../flannel/network-config.ts';
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
 import { findByFamily, type Subnet, sameSubnet } from '../net/address.ts';
 import type { RangeEnds } from '../site/rules/bigip-range.ts';
-import { proposeAllocationRange } from './suggest-subnets.ts';
+import { proposeAllocationRange } from './questions/suggest-subnets.ts';
 
 interface RangeAssessment {
   /** The BIG-IP subnets that the range includes. */

@@ -5,9 +5,9 @@ import type { ObservedBigip, ObservedState, ReadResult } from '../model/state.ts
 import { assessConfigRisks } from '../plan/etcd/risks.ts';
 import { parseManagementUrl } from '../site/read-management.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from './answers.ts';
-import { keepRangeAroundEnclosedSubnets } from './enclosed-subnets.ts';
-import { keepReservedTunnelNames } from './existing-tunnels.ts';
-import { buildImportNotes } from './import-live.ts';
+import { keepRangeAroundEnclosedSubnets } from './existing/enclosed-subnets.ts';
+import { keepReservedTunnelNames } from './existing/existing-tunnels.ts';
+import { buildImportNotes } from './existing/import-live.ts';
 import type { InitOptions } from './options.ts';
 import type { SiteNotes } from './render-site.ts';
 import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';

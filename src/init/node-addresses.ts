@@ -4,7 +4,7 @@ import type { Lease } from '../flannel/lease.ts';
 import { filterNodeLeases } from '../leases/bigip-lease.ts';
 import { buildLeasesFromNodes } from '../leases/from-nodes.ts';
 import type { Site } from '../site/site.ts';
-import { listLeaseNodeAddresses } from '../traffic/connected-networks.ts';
+import { listLeaseNodeAddresses } from '../traffic/routing/connected-networks.ts';
 import { oncePerObject } from '../util/once-per-object.ts';
 import type { DiscoveredCluster, InitFacts } from './answers.ts';
 import { validateDraft } from './site-draft.ts';

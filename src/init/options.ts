@@ -5,7 +5,7 @@ import { CliError, EXIT } from '../model/errors.ts';
 import { DEFAULT_DEVICE_NAMES } from '../site/site.ts';
 import { didYouMean } from '../util/suggest.ts';
 import { BIGIP_FIELDS, type BigipField } from './answers.ts';
-import type { Question } from './question.ts';
+import type { Question } from './questions/question.ts';
 
 /**
  * The flags of `init`. The object also holds the flags in `NETWORK_OPTIONS` and

@@ -2,11 +2,11 @@ import { describeFullRange, listFullRanges, suggestMoreSubnets } from '../leases
 import { isCisRoute } from '../model/bigip/objects.ts';
 import { managesNetworkConfig, selectsCluster } from '../site/site.ts';
 import type { Answers, InitFacts } from './answers.ts';
-import { listPodRoutesViaNodes } from './existing-path.ts';
-import { findUnmanageableTunnelWarning } from './existing-tunnels.ts';
+import { listPodRoutesViaNodes } from './existing/existing-path.ts';
+import { findUnmanageableTunnelWarning } from './existing/existing-tunnels.ts';
 import { listNodeLeases } from './node-addresses.ts';
 import type { InitOptions } from './options.ts';
-import { isVxlanPortUnknown } from './questions.ts';
+import { isVxlanPortUnknown } from './questions/questions.ts';
 import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
 import { listUnusedOptionWarnings } from './unused-options.ts';
 

@@ -10,8 +10,8 @@ import { GatewayFinder, isGatewayAddress } from '../plan/bigip/routes/gateways.t
 import { viewCluster } from '../plan/nodes/node-reservations.ts';
 import { type RoutedBigIp, routedBigips, type Site } from '../site/site.ts';
 import type { ClusterView } from '../traffic/cluster-view.ts';
-import type { PathState } from '../traffic/path-state.ts';
-import { isReached } from '../traffic/reachability.ts';
+import type { PathState } from '../traffic/paths/path-state.ts';
+import { isReached } from '../traffic/routing/reachability.ts';
 import { Traffic } from '../traffic/traffic.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { ListedLease } from './lease-list.ts';

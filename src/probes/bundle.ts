@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { createBundleRecord } from '../doctor/bundle.ts';
+import { createBundleRecord } from '../doctor/bundle/bundle.ts';
 import type { Derivation } from '../doctor/derived/derivation.ts';
 import type { Diagnosis } from '../doctor/diagnose.ts';
 import { JS_RUNTIME_VERSION } from '../files/runtime.ts';

@@ -1,3 +1,4 @@
+import { findCausesOfLoss } from '../doctor/causes/ping-causes.ts';
 import { type Check, hasNoPacketLoss } from '../doctor/check.ts';
 import type { Diagnosis } from '../doctor/diagnose.ts';
 import {
@@ -5,7 +6,6 @@ import {
   type PingDestination,
   resolvePingDestinations,
 } from '../doctor/ping.ts';
-import { findCausesOfLoss } from '../doctor/ping-causes.ts';
 import type { PingedAddress, SentPing } from '../output/doctor/ping.ts';
 import { DEFAULT_PING_BYTES } from '../providers/host/trace.ts';
 import { diagnoseLive, resolveBigipSubnets } from './collect.ts';

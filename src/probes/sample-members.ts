@@ -6,7 +6,7 @@ import type { BigipPingResults, MemberKey } from '../model/state.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
 import { getRouteDomain } from '../site/route-domain.ts';
 import { formatMemberKey, isMarkedDown, mayCarryTraffic } from '../traffic/member-state.ts';
-import type { PoolFrontend } from '../traffic/pool-usage.ts';
+import type { PoolFrontend } from '../traffic/pools/pool-usage.ts';
 import type { Traffic } from '../traffic/traffic.ts';
 
 const MAX_POOLS_FOR_TRAFFIC = 20;

@@ -2,6 +2,7 @@
 // and its Service.
 
 import type { ClusterView } from './cluster-view.ts';
+import { isMarkedDown, isSelectable } from './member-state.ts';
 import {
   hasLowerPriority,
   hasOnlyDisabledVirtualServers,
@@ -9,12 +10,11 @@ import {
   type MemberProblem,
   type MemberService,
   type PoolBackend,
-} from './member-service.ts';
-import { isMarkedDown, isSelectable } from './member-state.ts';
-import type { PodNode } from './pool-memory.ts';
-import type { Member } from './pools.ts';
-import type { ServicePod } from './service-index.ts';
-import { toCanonicalIP } from './service-index.ts';
+} from './pools/member-service.ts';
+import type { PodNode } from './pools/pool-memory.ts';
+import type { Member } from './pools/pools.ts';
+import type { ServicePod } from './pools/service-index.ts';
+import { toCanonicalIP } from './pools/service-index.ts';
 import type { Traffic } from './traffic.ts';
 
 /** What is wrong with a whole pool. If only members have a problem, the pool has that of its worst member. */

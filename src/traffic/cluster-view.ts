@@ -11,9 +11,9 @@ import type { Site } from '../site/site.ts';
 import { ownValue } from '../util/json-object.ts';
 import { once } from '../util/once.ts';
 import { oncePerObject } from '../util/once-per-object.ts';
-import { listLeaseNodeIps } from './connected-networks.ts';
-import { ServiceDirectory } from './service-directory.ts';
-import { ServiceIndex, toCanonicalIP } from './service-index.ts';
+import { ServiceDirectory } from './pools/service-directory.ts';
+import { ServiceIndex, toCanonicalIP } from './pools/service-index.ts';
+import { listLeaseNodeIps } from './routing/connected-networks.ts';
 
 export type ClusterState = Pick<
   ObservedState,

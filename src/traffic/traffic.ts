@@ -13,12 +13,11 @@ import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp } from '../site/site.ts';
 import { once } from '../util/once.ts';
 import type { Steps } from '../util/steps.ts';
-import { type AddressPath, evaluateAddressPaths } from './address-paths.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { EvidenceScale } from './evidence.ts';
-import { findIndirectPaths } from './indirect-paths.ts';
 import { hasAnsweredMonitor, isMarkedDown, provesPath } from './member-state.ts';
-import { PacketTracer } from './packet-tracer.ts';
+import { type AddressPath, evaluateAddressPaths } from './paths/address-paths.ts';
+import { EvidenceScale } from './paths/evidence.ts';
+import { findIndirectPaths } from './paths/indirect-paths.ts';
 import {
   evaluateNodePaths,
   evaluateSubnetPaths,
@@ -27,23 +26,24 @@ import {
   type PathInput,
   type SubnetPath,
   type TrafficOptions,
-} from './paths.ts';
-import { listPoolDifferences, type PoolDifference } from './pool-differences.ts';
-import { evaluatePools, hasOnlyNodeMembers, type Member, type Pool } from './pools.ts';
+} from './paths/paths.ts';
+import { listPoolDifferences, type PoolDifference } from './pools/pool-differences.ts';
+import { evaluatePools, hasOnlyNodeMembers, type Member, type Pool } from './pools/pools.ts';
+import { toCanonicalIP } from './pools/service-index.ts';
 import {
   indexPublicationsByPool,
   type PublicationMatch,
   PublicationMatcher,
   rejectForeignPools,
-} from './publication-match.ts';
+} from './requests/publication-match.ts';
+import { PoolSelector } from './requests/selection.ts';
+import { PacketTracer } from './routing/packet-tracer.ts';
 import {
   type IndirectPath,
   isReached,
   type Reachability,
   selectServedFamilies,
-} from './reachability.ts';
-import { PoolSelector } from './selection.ts';
-import { toCanonicalIP } from './service-index.ts';
+} from './routing/reachability.ts';
 
 export class Traffic {
   /**

@@ -3,7 +3,7 @@ import { arePoolsKnown } from '../doctor/impact.ts';
 import type { ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import { listFormerPodNodes } from '../traffic/applications.ts';
-import type { PoolMemory } from '../traffic/pool-memory.ts';
+import type { PoolMemory } from '../traffic/pools/pool-memory.ts';
 import type { Clock } from '../util/clock.ts';
 import type { Steps } from '../util/steps.ts';
 

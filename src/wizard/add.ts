@@ -3,7 +3,7 @@ import { replaceFileIfUnchanged } from '../files/replace-file.ts';
 import { addBigipsToSiteText } from '../init/add-bigips.ts';
 import type { NewSite } from '../init/new-site.ts';
 import type { InitOptions } from '../init/options.ts';
-import type { Question } from '../init/question.ts';
+import type { Question } from '../init/questions/question.ts';
 import { CliError, EXIT, type ExitCode } from '../model/errors.ts';
 import { formatUnifiedDiff } from '../output/formats/unified-diff.ts';
 import { reviewNewSiteFile, suggestDiff } from '../output/init/new-site-file.ts';

@@ -16,7 +16,7 @@ import {
 import type { EtcdDocument } from '../generated/documents.ts';
 import type { Answers, InitFacts } from '../init/answers.ts';
 import type { InitOptions } from '../init/options.ts';
-import type { Question } from '../init/question.ts';
+import type { Question } from '../init/questions/question.ts';
 import { CliError, formatErrorWithFix } from '../model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { StoreError } from '../providers/etcd/errors.ts';

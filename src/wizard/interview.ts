@@ -1,7 +1,7 @@
 import type { Answers } from '../init/answers.ts';
-import { findPlaceholderError } from '../init/placeholders.ts';
-import type { Question } from '../init/question.ts';
-import { validateChoice } from '../init/validate-answer.ts';
+import { findPlaceholderError } from '../init/questions/placeholders.ts';
+import type { Question } from '../init/questions/question.ts';
+import { validateChoice } from '../init/questions/validate-answer.ts';
 import { CliError, EXIT } from '../model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { askChoice, askConfirmation, askText } from '../output/terminal/ask.ts';

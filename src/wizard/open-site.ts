@@ -4,12 +4,12 @@ import { findDefaultSiteFile } from '../files/site-file.ts';
 import { readTextInput, VERBATIM_CONFIG_FILE } from '../files/text-file.ts';
 import { convertSiteDocumentToDraft } from '../init/add-bigips.ts';
 import type { Answers, InitFacts } from '../init/answers.ts';
+import { assignReservationsToNodes } from '../init/existing/reservation-owners.ts';
 import {
   convertFlagsToAnswers,
   doFlagsRequestNewSiteFile,
   type InitOptions,
 } from '../init/options.ts';
-import { assignReservationsToNodes } from '../init/reservation-owners.ts';
 import type { SiteDraft } from '../init/site-draft.ts';
 import { CliError, formatErrorWithFix } from '../model/errors.ts';
 import type { ObservedState } from '../model/state.ts';

@@ -3,13 +3,12 @@
 
 import path from 'node:path';
 import { isNodeLease } from '../flannel/lease.ts';
-import {
-  acceptDefaultForLiveImport,
-  addInferredNetworkWarning,
-  skipAddBigipPromptIfFlagsListBigips,
-} from '../init/adjust-question.ts';
 import type { Answers, InitFacts } from '../init/answers.ts';
-import { addTunnelCommandsPreview, suggestHostnameAsName } from '../init/hints.ts';
+import {
+  assignReservationsToNodes,
+  flagAmbiguousReservation,
+  validateSelectedReservations,
+} from '../init/existing/reservation-owners.ts';
 import { buildNewSite, describeNetworkChangeRisks, type NewSite } from '../init/new-site.ts';
 import {
   convertFlagsToAnswers,
@@ -18,14 +17,15 @@ import {
   type InitOptions,
   shiftBigipIndex,
 } from '../init/options.ts';
-import type { Question } from '../init/question.ts';
-import { findNextSiteQuestion } from '../init/questions.ts';
 import {
-  assignReservationsToNodes,
-  flagAmbiguousReservation,
-  validateSelectedReservations,
-} from '../init/reservation-owners.ts';
-import { findUnlikelyPublicIPWarning, validateAnswer } from '../init/validate-answer.ts';
+  acceptDefaultForLiveImport,
+  addInferredNetworkWarning,
+  skipAddBigipPromptIfFlagsListBigips,
+} from '../init/questions/adjust-question.ts';
+import { addTunnelCommandsPreview, suggestHostnameAsName } from '../init/questions/hints.ts';
+import type { Question } from '../init/questions/question.ts';
+import { findNextSiteQuestion } from '../init/questions/questions.ts';
+import { findUnlikelyPublicIPWarning, validateAnswer } from '../init/questions/validate-answer.ts';
 import type { Runtime } from '../output/runtime.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
 import { excludeNodesUnusedByCis, predictNodesUnusedByCis } from './cis-node-exclusion.ts';

@@ -4,8 +4,8 @@ import { SNAT_RULE } from '../../src/model/bigip/objects.ts';
 import { DeviceClient } from '../../src/providers/bigip/client.ts';
 import { readDevice } from '../../src/providers/bigip/read-device.ts';
 import { systemClock } from '../../src/system-clock.ts';
-import { PoolUsage } from '../../src/traffic/pool-usage.ts';
-import { PoolSelector } from '../../src/traffic/selection.ts';
+import { PoolUsage } from '../../src/traffic/pools/pool-usage.ts';
+import { PoolSelector } from '../../src/traffic/requests/selection.ts';
 import {
   buildForwardingRule,
   putDataGroup,

@@ -7,7 +7,7 @@ import {
   decodeSnapshot,
   type StoredKey,
 } from '../../src/flannel/snapshot.ts';
-import { importNetworkConfig, importReservations } from '../../src/init/import-live.ts';
+import { importNetworkConfig, importReservations } from '../../src/init/existing/import-live.ts';
 import { planMigration, planStoreRetirement } from '../../src/plan/etcd/migrate.ts';
 import { planEtcdRestore } from '../../src/plan/etcd/restore.ts';
 import {

@@ -5,7 +5,7 @@ import { isHealthy } from '../../doctor/check.ts';
 import type { Derivation } from '../../doctor/derived/derivation.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
 import { EXCLUDED_PROVIDER } from '../../engine/providers.ts';
-import { deriveSiteFromLiveState, type ExistingSetup } from '../../init/describe-setup.ts';
+import { deriveSiteFromLiveState, type ExistingSetup } from '../../init/existing/describe-setup.ts';
 import { renderSiteFile } from '../../init/render-site.ts';
 import { CliError, EXIT } from '../../model/errors.ts';
 import type { Runtime } from '../../output/runtime.ts';

@@ -1,6 +1,6 @@
+import { diagnoseSupportBundle } from '../../doctor/bundle/diagnose-bundle.ts';
 import { selectsOnlyCisChecks } from '../../doctor/check-selection.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
-import { diagnoseSupportBundle } from '../../doctor/diagnose-bundle.ts';
 import { findDefaultSiteFile } from '../../files/site-file.ts';
 import { readSupportBundle } from '../../files/support-bundle.ts';
 import { diagnoseLive } from '../../probes/collect.ts';

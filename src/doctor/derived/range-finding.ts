@@ -1,11 +1,11 @@
 // The fix for a derived site starts with `init`, so `doctor --bigip` reports what `init` would do with the allocation range.
 
+import { assignReservationsToNodes } from '../../init/existing/reservation-owners.ts';
 import {
   assessRangeFinding,
   describeEnclosedSubnets,
   MOVE_SUBNET_ADVICE,
 } from '../../init/range-advice.ts';
-import { assignReservationsToNodes } from '../../init/reservation-owners.ts';
 import type { FileFinding } from '../../model/finding.ts';
 import type { Observations } from '../check.ts';
 import { findTakenBigipSubnets } from '../checks/etcd/taken-subnet.ts';

@@ -20,15 +20,15 @@ import {
 import { renderTmshShellCommands } from '../../plan/bigip/tmsh.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { canRunWatch, type RoutedBigIp, type Site } from '../../site/site.ts';
-import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
-import type { PathMaintainer } from '../../traffic/path-maintainer.ts';
-import type { SubnetPath } from '../../traffic/paths.ts';
+import type { PathMaintainer } from '../../traffic/paths/path-maintainer.ts';
+import type { SubnetPath } from '../../traffic/paths/paths.ts';
+import { listLeaseNodeAddresses } from '../../traffic/routing/connected-networks.ts';
 import { formatRouteNetwork, isAdoptableRoute } from '../../traffic/site-objects.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
-import { createNonDisruptiveFix, formatCisLogsCommand } from '../remediation.ts';
+import { createNonDisruptiveFix, formatCisLogsCommand } from '../fixes/remediation.ts';
 
 type OtherOwner = Exclude<PathMaintainer, 'flannel-bigip'>;
 type Fix = Pick<CheckDetails, 'remediation' | 'advice'>;

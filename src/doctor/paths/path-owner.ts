@@ -3,7 +3,7 @@
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import type { PathMaintainer } from '../../traffic/path-maintainer.ts';
+import type { PathMaintainer } from '../../traffic/paths/path-maintainer.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';

@@ -2,8 +2,8 @@
 
 import type { BigipPingResults } from '../../model/state.ts';
 import { isSelectable, isUntested } from '../../traffic/member-state.ts';
-import type { Member } from '../../traffic/pools.ts';
-import { toCanonicalIP } from '../../traffic/service-index.ts';
+import type { Member } from '../../traffic/pools/pools.ts';
+import { toCanonicalIP } from '../../traffic/pools/service-index.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import type { ProbeTarget } from './probe-targets.ts';
 import { MAX_PODS_PER_NODE } from './probe-targets.ts';

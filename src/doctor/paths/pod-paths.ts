@@ -2,7 +2,7 @@
 
 import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';
 import { addressToString, formatSubnet } from '../../net/address.ts';
-import { isInMaintenance, isPathMissing, type SubnetPath } from '../../traffic/paths.ts';
+import { isInMaintenance, isPathMissing, type SubnetPath } from '../../traffic/paths/paths.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';

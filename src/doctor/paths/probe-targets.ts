@@ -13,10 +13,10 @@ import {
 import { listIsolatedPods } from '../../plan/nodes/isolated-namespaces.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
 import { hasPodRoutes } from '../../site/site.ts';
-import { type Evidence, findFlannelInterfaces } from '../../traffic/evidence.ts';
 import { isSelectable, isUntested, mayCarryTraffic } from '../../traffic/member-state.ts';
-import { isInMaintenance } from '../../traffic/paths.ts';
-import type { Member } from '../../traffic/pools.ts';
+import { type Evidence, findFlannelInterfaces } from '../../traffic/paths/evidence.ts';
+import { isInMaintenance } from '../../traffic/paths/paths.ts';
+import type { Member } from '../../traffic/pools/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { once } from '../../util/once.ts';

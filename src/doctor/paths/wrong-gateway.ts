@@ -1,7 +1,7 @@
 import { addressToString } from '../../net/address.ts';
 import { GatewayFinder, isGatewayAddress } from '../../plan/bigip/routes/gateways.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import type { Reachability } from '../../traffic/reachability.ts';
+import type { Reachability } from '../../traffic/routing/reachability.ts';
 import { formatRouteNetwork } from '../../traffic/site-objects.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';

@@ -6,7 +6,7 @@ import { listCisDeployments } from '../../cis/known-deployments.ts';
 import { formatResource, type Publication } from '../../cis/publication.ts';
 import { type CisCluster, listPublications } from '../../cis/publications.ts';
 import type { CisDeployment } from '../../model/cis.ts';
-import type { PublicationMatch } from '../../traffic/publication-match.ts';
+import type { PublicationMatch } from '../../traffic/requests/publication-match.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import type { Observations } from '../check.ts';
 import { listPossibleCis } from '../cis-availability.ts';

@@ -1,6 +1,6 @@
 import type { PublicationCause } from '../../cis/causes.ts';
 import { formatResource, type Publication } from '../../cis/publication.ts';
-import type { PublicationMatch } from '../../traffic/publication-match.ts';
+import type { PublicationMatch } from '../../traffic/requests/publication-match.ts';
 import { describeCause } from './cause-wording.ts';
 import type { PublicationResult } from './results.ts';
 import { describeGap } from './wording.ts';

@@ -1,6 +1,6 @@
 import type { Publication } from '../../cis/publication.ts';
 import { appendPort, appendRouteDomain } from '../../model/bigip/addresses.ts';
-import type { PublicationMatch } from '../../traffic/publication-match.ts';
+import type { PublicationMatch } from '../../traffic/requests/publication-match.ts';
 import { truncatedList } from '../../util/wording.ts';
 
 /** Formats the address and port of a publication in the BIG-IP's notation. Returns null if the address is unknown. */

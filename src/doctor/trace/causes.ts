@@ -1,7 +1,7 @@
 // Selects the results of `doctor` that explain why one application does not work.
 
 import type { Application } from '../../traffic/applications.ts';
-import type { MemberProblem } from '../../traffic/member-service.ts';
+import type { MemberProblem } from '../../traffic/pools/member-service.ts';
 import { type Check, POOL_CHECKS } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
 

@@ -1,6 +1,6 @@
 // Builds the commands with which the user can send the requests that a trace only follows.
 
-import { parseDestination } from '../../traffic/destination.ts';
+import { parseDestination } from '../../traffic/requests/destination.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import type { TracedRequest } from './requests.ts';
 import { DEFAULT_PORTS, formatWebTarget } from './web-target.ts';

@@ -1,14 +1,14 @@
 // Describes the hops of a traced pool. The JSON output of `doctor trace` has these fields, so they must not be renamed.
 
-import type { MemberProblem, MemberService } from '../../traffic/member-service.ts';
 import type { MemberState } from '../../traffic/member-state.ts';
-import type { PathState } from '../../traffic/path-state.ts';
-import type { MemberKind } from '../../traffic/pool-ownership.ts';
-import type { PoolFrontend } from '../../traffic/pool-usage.ts';
-import type { Member } from '../../traffic/pools.ts';
-import { toCanonicalIP } from '../../traffic/service-index.ts';
+import type { PathState } from '../../traffic/paths/path-state.ts';
+import type { MemberProblem, MemberService } from '../../traffic/pools/member-service.ts';
+import type { MemberKind } from '../../traffic/pools/pool-ownership.ts';
+import type { PoolFrontend } from '../../traffic/pools/pool-usage.ts';
+import type { Member } from '../../traffic/pools/pools.ts';
+import { toCanonicalIP } from '../../traffic/pools/service-index.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
-import { describePoolProblem, nameNodeOfMember } from '../application-wording.ts';
+import { describePoolProblem, nameNodeOfMember } from '../report/application-wording.ts';
 import type { TracedPool } from './traced-pools.ts';
 
 export interface PoolHops {

@@ -1,6 +1,6 @@
 // Says what a trace did not cover.
 
-import type { Pool } from '../../traffic/pools.ts';
+import type { Pool } from '../../traffic/pools/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList, withFullStop } from '../../util/wording.ts';
 import { isReadFailure } from '../check.ts';

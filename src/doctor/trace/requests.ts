@@ -1,7 +1,7 @@
 // A traced request is the first part of a trace: which virtual server of one BIG-IP would accept a client, and which pools it would
 // select. No request is ever sent.
 
-import type { Listener, Selection } from '../../traffic/selection.ts';
+import type { Listener, Selection } from '../../traffic/requests/selection.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import type { PublicationResult } from '../publications/results.ts';

@@ -1,4 +1,4 @@
-import type { Pool } from '../../traffic/pools.ts';
+import type { Pool } from '../../traffic/pools/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { TracedRequest } from './requests.ts';

@@ -3,8 +3,8 @@
 import { formatResource } from '../../cis/publication.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
 import { CliError, EXIT, usageError } from '../../model/errors.ts';
-import { filterByDestination, parseDestination } from '../../traffic/destination.ts';
-import type { Pool } from '../../traffic/pools.ts';
+import type { Pool } from '../../traffic/pools/pools.ts';
+import { filterByDestination, parseDestination } from '../../traffic/requests/destination.ts';
 import { findClosestWord } from '../../util/suggest.ts';
 import { truncatedList } from '../../util/wording.ts';
 import type { Diagnosis } from '../diagnose.ts';

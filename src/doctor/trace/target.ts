@@ -2,8 +2,8 @@
 
 import { formatResource } from '../../cis/publication.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
-import { filterByDestination, parseDestination } from '../../traffic/destination.ts';
-import type { Pool } from '../../traffic/pools.ts';
+import type { Pool } from '../../traffic/pools/pools.ts';
+import { filterByDestination, parseDestination } from '../../traffic/requests/destination.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import {

@@ -2,7 +2,7 @@
 
 import type { Traffic } from '../../traffic/traffic.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
-import { describeLostMembers, describePoolProblem } from '../application-wording.ts';
+import { describeLostMembers, describePoolProblem } from '../report/application-wording.ts';
 import { describeUnservedRequest } from './request-wording.ts';
 import { isMissingOnBigip, type TracedRequest } from './requests.ts';
 import { nameSubject, startsFromRequests, type TraceSubject } from './subject.ts';

@@ -4,9 +4,9 @@ import { findUnreadPart, listAllVirtualServers } from '../../model/bigip/device-
 import { getPartition } from '../../model/bigip/full-paths.ts';
 import type { Application } from '../../traffic/applications.ts';
 import { isSelectable } from '../../traffic/member-state.ts';
-import type { PoolFrontend } from '../../traffic/pool-usage.ts';
-import type { Pool } from '../../traffic/pools.ts';
-import type { Listener } from '../../traffic/selection.ts';
+import type { PoolFrontend } from '../../traffic/pools/pool-usage.ts';
+import type { Pool } from '../../traffic/pools/pools.ts';
+import type { Listener } from '../../traffic/requests/selection.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import type { TracedRequest } from './requests.ts';

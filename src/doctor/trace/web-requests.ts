@@ -2,8 +2,8 @@
 // what is missing. The BIG-IP's policies and data groups cover the hosts, ports and paths that no resource declares.
 
 import type { Publication } from '../../cis/publication.ts';
-import { parseDestination } from '../../traffic/destination.ts';
-import type { Listener } from '../../traffic/selection.ts';
+import { parseDestination } from '../../traffic/requests/destination.ts';
+import type { Listener } from '../../traffic/requests/selection.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { DeclaredRequest, TracedRequest } from './requests.ts';

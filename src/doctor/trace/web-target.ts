@@ -1,6 +1,6 @@
 // Parses a host name or a URL that the user passes to `doctor trace`.
 
-import { parseDestination } from '../../traffic/destination.ts';
+import { parseDestination } from '../../traffic/requests/destination.ts';
 
 /** A part that the user left out is null, and matches any value. */
 export interface WebTarget {

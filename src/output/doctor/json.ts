@@ -1,8 +1,8 @@
 import { type Check, isHealthy } from '../../doctor/check.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
-import { listPoolRows } from '../../doctor/pool-table.ts';
 import { toPublicationRow } from '../../doctor/publications/rows.ts';
-import { describeScope } from '../../doctor/scope-summary.ts';
+import { listPoolRows } from '../../doctor/report/pool-table.ts';
+import { describeScope } from '../../doctor/report/scope-summary.ts';
 
 /** Builds the output of `doctor -o json`. */
 export function doctorReportToJson(diagnosis: Diagnosis): Record<string, unknown> {

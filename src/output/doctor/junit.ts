@@ -1,7 +1,7 @@
 import { CHECK_SECTIONS, type Check, listSectionCheckIds } from '../../doctor/check.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
-import { describeImpact } from '../../doctor/remediation.ts';
-import { describeScope, formatScopeLines } from '../../doctor/scope-summary.ts';
+import { describeImpact } from '../../doctor/fixes/remediation.ts';
+import { describeScope, formatScopeLines } from '../../doctor/report/scope-summary.ts';
 import { formatTestSuiteAttributes } from '../formats/junit.ts';
 import { escapeXml, formatXmlAttributes } from '../formats/xml.ts';
 import { escapeUnprintable } from '../terminal/style.ts';

@@ -2,7 +2,7 @@
 
 import type { NextStep } from '../../doctor/derived/next-step.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
-import { groupChecksForDisplay } from '../../doctor/sections.ts';
+import { groupChecksForDisplay } from '../../doctor/report/sections.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapLine } from '../terminal/width.ts';
 import { listBriefLines } from './brief-checks.ts';

@@ -1,7 +1,7 @@
 /** Formats the checks of the full report. */
 
 import { type Check, type CheckStatus, isSkippedWithoutCause } from '../../doctor/check.ts';
-import { groupChecksForDisplay } from '../../doctor/sections.ts';
+import { groupChecksForDisplay } from '../../doctor/report/sections.ts';
 import type { BigIp } from '../../site/site.ts';
 import { pluralize, withoutFullStop } from '../../util/wording.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';

@@ -1,7 +1,7 @@
 /** Formats the parts that the full report and the abridged report share. */
 
 import { type Check, findFirstFailure } from '../../doctor/check.ts';
-import { describeImpact, formatFixHeading } from '../../doctor/remediation.ts';
+import { describeImpact, formatFixHeading } from '../../doctor/fixes/remediation.ts';
 import { isVerbatimLine } from '../../model/advice.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapAfterLabel, wrapLine } from '../terminal/width.ts';

@@ -1,7 +1,7 @@
 import type { NextStep } from '../../doctor/derived/next-step.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
-import { buildPoolTable, POOL_TABLE_HEADER } from '../../doctor/pool-table.ts';
-import { describeScope, formatScopeLines } from '../../doctor/scope-summary.ts';
+import { buildPoolTable, POOL_TABLE_HEADER } from '../../doctor/report/pool-table.ts';
+import { describeScope, formatScopeLines } from '../../doctor/report/scope-summary.ts';
 import { pluralize } from '../../util/wording.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { formatTable } from '../terminal/table.ts';

@@ -1,6 +1,6 @@
 import type { Diagnosis } from '../../doctor/diagnose.ts';
 import { toPublicationRow } from '../../doctor/publications/rows.ts';
-import { describeScope } from '../../doctor/scope-summary.ts';
+import { describeScope } from '../../doctor/report/scope-summary.ts';
 import { describeHops } from '../../doctor/trace/hops.ts';
 import type { Trace } from '../../doctor/trace/trace.ts';
 import { checkToJson } from './json.ts';

@@ -1,6 +1,6 @@
 import type { MemberHop } from '../../doctor/trace/hops.ts';
 import { appendPort } from '../../model/bigip/addresses.ts';
-import type { MemberProblem } from '../../traffic/member-service.ts';
+import type { MemberProblem } from '../../traffic/pools/member-service.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { Style } from '../terminal/style.ts';

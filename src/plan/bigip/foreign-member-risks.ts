@@ -2,10 +2,10 @@ import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';
 import { formatSubnet } from '../../net/address.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
-import { isOnlyClaimed } from '../../traffic/pool-ownership.ts';
-import { hasOnlyNodeMembers, type Pool } from '../../traffic/pools.ts';
+import type { CoveredSubnet } from '../../traffic/paths/wider-routes.ts';
+import { isOnlyClaimed } from '../../traffic/pools/pool-ownership.ts';
+import { hasOnlyNodeMembers, type Pool } from '../../traffic/pools/pools.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
-import type { CoveredSubnet } from '../../traffic/wider-routes.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 

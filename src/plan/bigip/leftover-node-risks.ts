@@ -3,9 +3,9 @@ import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-s
 import type { Risk } from '../../model/risk.ts';
 import { formatSubnet } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
-import { Resolver } from '../../traffic/resolver.ts';
+import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
+import { Resolver } from '../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { truncatedList } from '../../util/wording.ts';

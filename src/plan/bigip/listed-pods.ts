@@ -3,7 +3,7 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import { getKnownPods, omitCustomSlices } from '../../model/pod.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
-import { toCanonicalIP } from '../../traffic/service-index.ts';
+import { toCanonicalIP } from '../../traffic/pools/service-index.ts';
 
 /** The ports of the pods behind Services, by pod IP. A pod's list is empty if its ports are unknown. */
 export type ListedPods = ReadonlyMap<string, readonly number[]>;

@@ -10,7 +10,7 @@ import {
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { isFloating, type Named, type SelfIp } from '../../model/bigip/objects.ts';
 import type { Finding, ManualStep } from '../../model/finding.ts';
-import type { Reachability } from '../../traffic/reachability.ts';
+import type { Reachability } from '../../traffic/routing/reachability.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { simulateChanges } from './simulate.ts';

@@ -4,9 +4,9 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import { parsePodSubnets } from '../../model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
 import { isMarkedDown, isUntested } from '../../traffic/member-state.ts';
-import { Resolver } from '../../traffic/resolver.ts';
+import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
+import { Resolver } from '../../traffic/routing/resolver.ts';
 import { parseOwnerTag } from '../../traffic/site-objects.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
 import { clearHostBits, formatSubnet } from '../../net/address.ts';
-import type { Reachability } from '../../traffic/reachability.ts';
+import type { Reachability } from '../../traffic/routing/reachability.ts';
 import { truncatedList } from '../../util/wording.ts';
 
 /** Names the object that keeps packets from a pod subnet, as a noun phrase that completes the sentence "The BIG-IP is missing ...". */

@@ -8,15 +8,15 @@ import { type Finding, isBlocking } from '../../model/finding.ts';
 import { getKnownPods } from '../../model/pod.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
-import type { HiddenPoolOptions } from '../../traffic/hidden-partitions.ts';
+import { findSubnetsBehindWiderRoutes } from '../../traffic/paths/wider-routes.ts';
+import type { HiddenPoolOptions } from '../../traffic/pools/hidden-partitions.ts';
 import {
   findLostReachability,
   isReached,
   type Reachability,
   selectServedFamilies,
-} from '../../traffic/reachability.ts';
+} from '../../traffic/routing/reachability.ts';
 import { Traffic } from '../../traffic/traffic.ts';
-import { findSubnetsBehindWiderRoutes } from '../../traffic/wider-routes.ts';
 import { viewCluster } from '../nodes/node-reservations.ts';
 import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from '../options.ts';
 import { assessMembersOfLeftoverNodes } from './leftover-node-risks.ts';

@@ -3,8 +3,8 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import type { BigIp, Site } from '../../site/site.ts';
-import type { Reachability } from '../../traffic/reachability.ts';
-import type { CoveredSubnet } from '../../traffic/wider-routes.ts';
+import type { CoveredSubnet } from '../../traffic/paths/wider-routes.ts';
+import type { Reachability } from '../../traffic/routing/reachability.ts';
 import type { RouteMove } from './route-moves.ts';
 import type { SourceEvidence } from './source-evidence.ts';
 

@@ -3,8 +3,12 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { ReachabilityCount } from '../../model/change.ts';
 import { type Finding, isBlocking } from '../../model/finding.ts';
 import type { BigIp } from '../../site/site.ts';
-import type { SubnetPath } from '../../traffic/paths.ts';
-import { isReached, type Reachability, selectServedFamilies } from '../../traffic/reachability.ts';
+import type { SubnetPath } from '../../traffic/paths/paths.ts';
+import {
+  isReached,
+  type Reachability,
+  selectServedFamilies,
+} from '../../traffic/routing/reachability.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { findNodesWithUnreachablePods } from '../nodes/pods.ts';
 import type { DevicePlanInput } from '../options.ts';

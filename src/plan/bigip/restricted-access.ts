@@ -9,7 +9,10 @@ import {
 } from '../../model/bigip/restricted-access.ts';
 import type { Change } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
-import { explainHiddenPools, type HiddenPoolOptions } from '../../traffic/hidden-partitions.ts';
+import {
+  explainHiddenPools,
+  type HiddenPoolOptions,
+} from '../../traffic/pools/hidden-partitions.ts';
 import type { DevicePlanInput } from '../options.ts';
 
 /** Sets `poolsUnknownBecause` if the account cannot see the partition of CIS. The visible members remain, so they are still protected. */

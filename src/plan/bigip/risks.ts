@@ -9,9 +9,9 @@ import type { Risk } from '../../model/risk.ts';
 import { formatSubnet, parseAddress } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { hasAddressFamily } from '../../site/site.ts';
-import { ForwardingTable } from '../../traffic/forwarding-table.ts';
 import { mayCarryTraffic } from '../../traffic/member-state.ts';
-import type { Reachability } from '../../traffic/reachability.ts';
+import { ForwardingTable } from '../../traffic/routing/forwarding-table.ts';
+import type { Reachability } from '../../traffic/routing/reachability.ts';
 import {
   collectLeasedNetworks,
   isRouteTaggedFor,

@@ -4,7 +4,7 @@
 import { parseBigipSubnet } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
-import { Resolver } from '../../traffic/resolver.ts';
+import { Resolver } from '../../traffic/routing/resolver.ts';
 
 /** A change in where a network's traffic goes: its route is created or deleted, or gets another node or VTEP MAC as its target. */
 export interface RouteMove {

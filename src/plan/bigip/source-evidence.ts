@@ -17,17 +17,17 @@ import type { Suspicion } from '../../model/risk.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { addressToString, type Family, formatSubnet, type Subnet } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
 import {
   formatMemberKey,
   isInService,
   isMarkedDown,
   isUntested,
 } from '../../traffic/member-state.ts';
-import { PoolUsage } from '../../traffic/pool-usage.ts';
-import { isReached, type Reachability } from '../../traffic/reachability.ts';
-import { Resolver } from '../../traffic/resolver.ts';
-import { toCanonicalIP } from '../../traffic/service-index.ts';
+import { PoolUsage } from '../../traffic/pools/pool-usage.ts';
+import { toCanonicalIP } from '../../traffic/pools/service-index.ts';
+import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
+import { isReached, type Reachability } from '../../traffic/routing/reachability.ts';
+import { Resolver } from '../../traffic/routing/resolver.ts';
 import { listOwnedFdbRecords, listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { Traffic } from '../../traffic/traffic.ts';
 import type { DevicePlanInput } from '../options.ts';

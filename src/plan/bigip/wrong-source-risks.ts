@@ -10,8 +10,8 @@ import {
 import type { FdbRecord, StaticRoute } from '../../model/bigip/objects.ts';
 import type { Suspicion } from '../../model/risk.ts';
 import { addressToString, type Family, formatSubnet } from '../../net/address.ts';
-import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
-import { Resolver } from '../../traffic/resolver.ts';
+import { listLeaseNodeAddresses } from '../../traffic/routing/connected-networks.ts';
+import { Resolver } from '../../traffic/routing/resolver.ts';
 import {
   listOwnedFdbRecords,
   listOwnedRoutes,

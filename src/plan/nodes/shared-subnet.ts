@@ -12,7 +12,7 @@ import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Pod } from '../../model/pod.ts';
 import { formatSubnet } from '../../net/address.ts';
 import type { Site } from '../../site/site.ts';
-import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
+import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize } from '../../util/wording.ts';
 

@@ -13,7 +13,7 @@ import type { Subnet } from '../../net/address.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { provesPath } from '../../traffic/member-state.ts';
-import { Resolver } from '../../traffic/resolver.ts';
+import { Resolver } from '../../traffic/routing/resolver.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { matchManagedNodesToLeases } from './annotations.ts';
 

@@ -5,7 +5,7 @@ import { buildLeasesFromNodes } from '../../leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { formatSubnet } from '../../net/address.ts';
-import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
+import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { Ledger, SubnetHolder } from './ledger.ts';
 

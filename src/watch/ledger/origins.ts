@@ -10,7 +10,7 @@ import { type KubeNode, parsePodSubnets } from '../../model/kube-node.ts';
 import { formatSubnet } from '../../net/address.ts';
 import type { VtepChange } from '../../plan/nodes/vtep-changes.ts';
 import type { NodeWatchEvent } from '../../providers/kubernetes/watch-nodes.ts';
-import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
+import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
 import { listNodeAddresses } from '../routes/stale-routes.ts';
 import type { Ledger } from './ledger.ts';
 

@@ -18,9 +18,9 @@ import { findNetworksWithPoolMembers, findPodSubnet } from '../../plan/bigip/rou
 import type { SubnetFact } from '../../plan/gate/approval.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
 import type { Site } from '../../site/site.ts';
-import { Resolver } from '../../traffic/resolver.ts';
+import { findSubnetsBehindWiderRoutes } from '../../traffic/paths/wider-routes.ts';
+import { Resolver } from '../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
-import { findSubnetsBehindWiderRoutes } from '../../traffic/wider-routes.ts';
 import { omitSubnetsWithMembers } from '../pools/pool-cache.ts';
 import type { RoutePlanning } from '../routes/route-planner.ts';
 import { listNodeAddresses } from '../routes/stale-routes.ts';

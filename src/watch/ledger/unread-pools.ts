@@ -5,7 +5,7 @@ import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { createOverlapTest, parseRange } from '../../net/overlap.ts';
 import type { SubnetFact } from '../../plan/gate/approval.ts';
 import type { WriteDecision } from '../../plan/gate/gate.ts';
-import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
+import { explainHiddenPools } from '../../traffic/pools/hidden-partitions.ts';
 import { getPoolReadFailure, omitSubnetsWithMembers } from '../pools/pool-cache.ts';
 import { listOtherPaths } from '../routes/route-decision.ts';
 import type { Ledger } from './ledger.ts';

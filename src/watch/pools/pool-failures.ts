@@ -1,7 +1,7 @@
 // Lists the pools that serve no client or lose some traffic. A single read can mistake a rollout for either, because CIS and the monitors
 // follow the pods with a delay. A failure is therefore confirmed only as far as the previous read has shown it too.
 
-import { describePoolProblem } from '../../doctor/application-wording.ts';
+import { describePoolProblem } from '../../doctor/report/application-wording.ts';
 import type { Application, PoolProblem } from '../../traffic/applications.ts';
 import { formatMemberKey } from '../../traffic/member-state.ts';
 import type { Traffic } from '../../traffic/traffic.ts';

@@ -1,4 +1,4 @@
-import type { PoolRow } from '../../doctor/pool-table.ts';
+import type { PoolRow } from '../../doctor/report/pool-table.ts';
 import { getMonitorState, type MonitorState } from '../../traffic/member-state.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { WatchMetrics } from '../status/metrics.ts';

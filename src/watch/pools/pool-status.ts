@@ -4,8 +4,8 @@ import { findUnreadPart } from '../../model/bigip/device-state.ts';
 import { createNodeNamer } from '../../plan/nodes/node-names.ts';
 import type { Application } from '../../traffic/applications.ts';
 import { formatMemberKey, isMarkedDown } from '../../traffic/member-state.ts';
-import type { PoolDifference } from '../../traffic/pool-differences.ts';
-import type { Member, Pool } from '../../traffic/pools.ts';
+import type { PoolDifference } from '../../traffic/pools/pool-differences.ts';
+import type { Member, Pool } from '../../traffic/pools/pools.ts';
 import { listDownNodes, type Traffic } from '../../traffic/traffic.ts';
 import { groupBy } from '../../util/group-by.ts';
 import {

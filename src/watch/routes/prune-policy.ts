@@ -17,9 +17,9 @@ import {
   type WriteDecision,
 } from '../../plan/gate/gate.ts';
 import type { Site } from '../../site/site.ts';
-import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
 import { mayCarryTraffic } from '../../traffic/member-state.ts';
-import { Resolver } from '../../traffic/resolver.ts';
+import { explainHiddenPools } from '../../traffic/pools/hidden-partitions.ts';
+import { Resolver } from '../../traffic/routing/resolver.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { planBigips } from './route-decision.ts';
 import { listRoutesOfDepartedNodes } from './stale-routes.ts';

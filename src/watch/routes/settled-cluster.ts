@@ -19,8 +19,8 @@ import {
   subnetToRange,
 } from '../../net/overlap.ts';
 import type { Site } from '../../site/site.ts';
-import { listLeaseNodeAddresses } from '../../traffic/connected-networks.ts';
-import { explainHiddenPools } from '../../traffic/hidden-partitions.ts';
+import { explainHiddenPools } from '../../traffic/pools/hidden-partitions.ts';
+import { listLeaseNodeAddresses } from '../../traffic/routing/connected-networks.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { groupBy } from '../../util/group-by.ts';
 

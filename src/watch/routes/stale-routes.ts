@@ -10,8 +10,8 @@ import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { findEnclosingNetwork } from '../../plan/bigip/routes/route-steps.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { Site } from '../../site/site.ts';
-import { listLeaseNodeIps } from '../../traffic/connected-networks.ts';
-import { Resolver } from '../../traffic/resolver.ts';
+import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
+import { Resolver } from '../../traffic/routing/resolver.ts';
 import { collectLeasedNetworks, listOwnedRoutes } from '../../traffic/site-objects.ts';
 
 /** Lists the site's routes on a BIG-IP whose subnet has no lease. Returns null if the BIG-IP or the leases were not read. */

@@ -6,7 +6,7 @@ import { listStoppedCis } from '../../doctor/cis-availability.ts';
 import type { Diagnosis } from '../../doctor/diagnose.ts';
 import { arePoolsKnown } from '../../doctor/impact.ts';
 import { createNodeNamer } from '../../plan/nodes/node-names.ts';
-import { listNodesWithoutPath } from '../../traffic/untested-paths.ts';
+import { listNodesWithoutPath } from '../../traffic/paths/untested-paths.ts';
 import type { WatchMetrics } from './metrics.ts';
 
 /** If thousands of nodes lose their routes, only this many get a series and an alert. */

@@ -2,7 +2,7 @@
 
 import { isHealthy, type Observations } from '../../../src/doctor/check.ts';
 import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
-import { buildPoolTable, listPoolRows } from '../../../src/doctor/pool-table.ts';
+import { buildPoolTable, listPoolRows } from '../../../src/doctor/report/pool-table.ts';
 import { traceApplication } from '../../../src/doctor/trace/trace.ts';
 import { listLeases } from '../../../src/list/lease-list.ts';
 import { addRoutesToRows } from '../../../src/list/node-routes.ts';

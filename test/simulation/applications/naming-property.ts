@@ -6,7 +6,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
-import { buildPoolTable } from '../../../src/doctor/pool-table.ts';
+import { buildPoolTable } from '../../../src/doctor/report/pool-table.ts';
 import { findExemption } from './exemptions.ts';
 import { observeWorld, probeWorld, runDoctor } from './observe.ts';
 import { DENIALS } from './observe-cluster.ts';

@@ -2,7 +2,7 @@
 
 import { isHealthy } from '../../../src/doctor/check.ts';
 import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
-import { listPoolRows, type PoolRow } from '../../../src/doctor/pool-table.ts';
+import { listPoolRows, type PoolRow } from '../../../src/doctor/report/pool-table.ts';
 import { type Failure, listCutOffNodes, type Outcome, sendClientRequests } from './oracle.ts';
 import { runMonitor } from './requests.ts';
 import {

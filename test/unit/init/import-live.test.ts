@@ -5,7 +5,7 @@ import {
   generateBigipName,
   importNetworkConfig,
   importReservations,
-} from '../../../src/init/import-live.ts';
+} from '../../../src/init/existing/import-live.ts';
 import { renderSiteFile } from '../../../src/init/render-site.ts';
 import type { SiteDraft } from '../../../src/init/site-draft.ts';
 import { isInSync } from '../../../src/model/change.ts';

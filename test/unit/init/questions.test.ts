@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
 import { buildSiteDraft } from '../../../src/init/answers.ts';
-import { findNextSiteQuestion } from '../../../src/init/questions.ts';
-import { findUnlikelyPublicIPWarning, validateAnswer } from '../../../src/init/validate-answer.ts';
+import { findNextSiteQuestion } from '../../../src/init/questions/questions.ts';
+import {
+  findUnlikelyPublicIPWarning,
+  validateAnswer,
+} from '../../../src/init/questions/validate-answer.ts';
 import { BIGIP_KEY, buildSnapshot, node, RESERVATION, reservation } from '../snapshots.ts';
 
 const URL = 'https://10.1.1.245';

@@ -6,7 +6,7 @@ import {
   proposeAllocationRange,
   proposeBigipSubnet,
   proposeSelfIP,
-} from '../../../src/init/suggest-subnets.ts';
+} from '../../../src/init/questions/suggest-subnets.ts';
 import {
   formatAddress,
   formatSubnet,

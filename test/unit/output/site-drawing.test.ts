@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
 import { diagnose } from '../../../src/doctor/diagnose.ts';
-import { listPoolRows } from '../../../src/doctor/pool-table.ts';
-import { buildTopology } from '../../../src/doctor/topology.ts';
+import { listPoolRows } from '../../../src/doctor/report/pool-table.ts';
+import { buildTopology } from '../../../src/doctor/report/topology.ts';
 import { drawAddressMaps } from '../../../src/output/doctor/html/map-drawing.ts';
 import { drawSite } from '../../../src/output/doctor/html/site-drawing.ts';
 import {

@@ -3,7 +3,7 @@ import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../src/model/bigip/objects.ts';
 import type { KubeService } from '../../../src/model/service.ts';
 import type { ObservedState } from '../../../src/model/state.ts';
-import { isReached } from '../../../src/traffic/reachability.ts';
+import { isReached } from '../../../src/traffic/routing/reachability.ts';
 import {
   DEFAULT_ROUTE,
   memberOf,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Resolver } from '../../../src/traffic/resolver.ts';
+import { Resolver } from '../../../src/traffic/routing/resolver.ts';
 import { buildManualRoute, IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
 
 const TUNNEL = IN_SYNC_DEVICE.tunnel?.path ?? '';

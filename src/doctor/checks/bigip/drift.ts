@@ -14,16 +14,16 @@ import {
 } from '../../../model/change.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { findArpAndFdbDeletionsOfRoutes } from '../../../plan/bigip/vxlan/entries-only.ts';
-import { isInMaintenance, isPathMissing } from '../../../traffic/paths.ts';
-import { Resolver } from '../../../traffic/resolver.ts';
+import { isInMaintenance, isPathMissing } from '../../../traffic/paths/paths.ts';
+import { Resolver } from '../../../traffic/routing/resolver.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { CheckId } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
 import { BREAKS_ALL_PATHS, BREAKS_LATER, failureOf } from '../../findings.ts';
+import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
-import { formatExpectedAndFound, suggestApply } from '../../remediation.ts';
 
 /** Maps each kind of BIG-IP object to the check that reports its drift. Null means `bigip-tunnel` in VXLAN mode, and otherwise `bigip-routes`. */
 export const CHECK_ID_BY_RESOURCE_KIND: Readonly<Record<ResourceKind, CheckId | null>> = {

@@ -3,20 +3,20 @@
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { isCisRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, isBlocking, type RuleId } from '../../../model/finding.ts';
-import type { SubnetPath } from '../../../traffic/paths.ts';
-import { isReached } from '../../../traffic/reachability.ts';
+import type { SubnetPath } from '../../../traffic/paths/paths.ts';
+import { findCniTunnel } from '../../../traffic/paths/untested-paths.ts';
+import { isReached } from '../../../traffic/routing/reachability.ts';
 import { parseOwnerTag } from '../../../traffic/site-objects.ts';
-import { findCniTunnel } from '../../../traffic/untested-paths.ts';
 import { pluralize } from '../../../util/wording.ts';
 import type { CheckId } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_LATER, type Impact, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
+import { LIST_FLANNEL_PODS_COMMAND } from '../../fixes/remediation.ts';
 import {
   createLookupOfPathsBrokenByFinding,
   type PathAnalysis,
 } from '../../paths/path-analysis.ts';
 import { listPathNodes } from '../../paths/pod-paths.ts';
-import { LIST_FLANNEL_PODS_COMMAND } from '../../remediation.ts';
 
 /** Findings of these rules are omitted here. `reportStaleRoutes` covers stale routes, and routes outside the cluster CIDR do not affect pods. */
 const OMITTED_ROUTE_RULES: readonly RuleId[] = [

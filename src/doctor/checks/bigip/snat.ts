@@ -30,13 +30,13 @@ import {
 } from '../../../plan/bigip/vxlan/floating-self-ip.ts';
 import { resolveDeviceNames, scopeToSite } from '../../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../site/site.ts';
-import { PoolUsage } from '../../../traffic/pool-usage.ts';
+import { PoolUsage } from '../../../traffic/pools/pool-usage.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
 import { BREAKS_LATER, failureOf, type Impact } from '../../findings.ts';
-import { createNonDisruptiveFix } from '../../remediation.ts';
+import { createNonDisruptiveFix } from '../../fixes/remediation.ts';
 
 /** A floating self IP at which replies from pods do not arrive, and the virtual servers that use it for SNAT. */
 interface UnusableSnatAddress {

@@ -2,8 +2,8 @@ import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import { parseAddress } from '../../../net/address.ts';
 import { createSourceAddressLookup } from '../../../plan/bigip/takeovers.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
+import { findCniTunnel } from '../../../traffic/paths/untested-paths.ts';
 import type { Traffic } from '../../../traffic/traffic.ts';
-import { findCniTunnel } from '../../../traffic/untested-paths.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { selectVirtualServersOfMembers } from './snat.ts';
 

@@ -2,9 +2,9 @@ import { isAddressInSubnet, parseBigipSubnet } from '../../../model/bigip/addres
 import { scopeToRouteDomain } from '../../../model/bigip/device-state.ts';
 import { addressToString } from '../../../net/address.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
-import type { AddressPath } from '../../../traffic/address-paths.ts';
-import { isDefaultEntry } from '../../../traffic/forwarding-table.ts';
-import { isInMaintenance, type NodePaths } from '../../../traffic/paths.ts';
+import type { AddressPath } from '../../../traffic/paths/address-paths.ts';
+import { isInMaintenance, type NodePaths } from '../../../traffic/paths/paths.ts';
+import { isDefaultEntry } from '../../../traffic/routing/forwarding-table.ts';
 import type { Traffic } from '../../../traffic/traffic.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { breaksPathsTo, type Report } from '../../findings.ts';

@@ -9,7 +9,7 @@ import { truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { filterStoppedCis, listPossibleCis, listStoppedCis } from '../../cis-availability.ts';
 import { BREAKS_LATER, BREAKS_NOTHING, failureOf } from '../../findings.ts';
-import { formatCisLogsCommand } from '../../remediation.ts';
+import { formatCisLogsCommand } from '../../fixes/remediation.ts';
 
 const CHECK_ID = 'cis-running';
 

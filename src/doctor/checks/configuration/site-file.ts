@@ -8,7 +8,7 @@ import { parseJsonObject } from '../../../util/json-object.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { adaptRangeFindingToLeases } from '../../derived/range-finding.ts';
 import { BREAKS_CHECKS } from '../../findings.ts';
-import { createNonDisruptiveFix, suggestApply } from '../../remediation.ts';
+import { createNonDisruptiveFix, suggestApply } from '../../fixes/remediation.ts';
 
 /**
  * Reports errors and warnings in the site file. If `validate --fix` can correct one, the result

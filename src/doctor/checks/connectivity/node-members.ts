@@ -1,7 +1,7 @@
 /** Explains the members of node-port pools that match no node or no Service of this cluster. */
 
 import { hasAnsweredMonitor, isSelectable } from '../../../traffic/member-state.ts';
-import type { Member, Pool } from '../../../traffic/pools.ts';
+import type { Member, Pool } from '../../../traffic/pools/pools.ts';
 import type { Traffic } from '../../../traffic/traffic.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';

@@ -6,6 +6,14 @@ import { addressToString } from '../../../net/address.ts';
 import { describeAssumedPort } from '../../../plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../../plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../../site/site.ts';
+import {
+  checkStrictRpFilter,
+  type DropCause,
+  explainInputDrop,
+  explainLocalDrop,
+  explainRpFilterDrop,
+  explainWrongRoute,
+} from '../../causes/packet-drops.ts';
 import { hasNoPacketLoss, listSectionCheckIds } from '../../check.ts';
 import type { CheckContextWithLeases } from '../../check-context.ts';
 import {
@@ -18,14 +26,6 @@ import {
   packetLossOn,
   type Report,
 } from '../../findings.ts';
-import {
-  checkStrictRpFilter,
-  type DropCause,
-  explainInputDrop,
-  explainLocalDrop,
-  explainRpFilterDrop,
-  explainWrongRoute,
-} from '../../packet-drops.ts';
 
 const REQUIRES_ROOT = {
   message: 'Requires root to send test packets from a pod',

@@ -2,13 +2,13 @@
 
 import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import type { DownReason } from '../../../model/state.ts';
-import { hasWrongPort } from '../../../traffic/member-service.ts';
 import { formatMemberKey, isMarkedDown, provesPath } from '../../../traffic/member-state.ts';
-import type { Member, Pool } from '../../../traffic/pools.ts';
+import { hasWrongPort } from '../../../traffic/pools/member-service.ts';
+import type { Member, Pool } from '../../../traffic/pools/pools.ts';
 import type { Traffic } from '../../../traffic/traffic.ts';
 import { truncatedList } from '../../../util/wording.ts';
+import { adviseOnSilence, type Silence } from '../../causes/silence-causes.ts';
 import type { CheckContext } from '../../check-context.ts';
-import { adviseOnSilence, type Silence } from '../../silence-causes.ts';
 import { describeUnusedNodePorts, selectUnusedNodePorts } from './node-members.ts';
 import { suggestCisTroubleshooting, WRONG_PORT_ADVICE } from './pool-members.ts';
 

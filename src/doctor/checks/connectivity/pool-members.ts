@@ -4,15 +4,15 @@ import { formatDeploymentName, isUnavailable } from '../../../cis/deployment.ts'
 import { type KnownCis, listCisDeployments } from '../../../cis/known-deployments.ts';
 import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
-import type { PoolDifference } from '../../../traffic/pool-differences.ts';
-import { hasOnlyNodeMembers } from '../../../traffic/pools.ts';
+import type { PoolDifference } from '../../../traffic/pools/pool-differences.ts';
+import { hasOnlyNodeMembers } from '../../../traffic/pools/pools.ts';
 import type { Traffic } from '../../../traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { failureOf } from '../../findings.ts';
+import { formatCisLogsCommand } from '../../fixes/remediation.ts';
 import { isUnpublished } from '../../publications/results.ts';
-import { formatCisLogsCommand } from '../../remediation.ts';
 
 const CHECK_ID = 'bigip-pool-members';
 const MAX_DESCRIBED_DIFFERENCES = 5;

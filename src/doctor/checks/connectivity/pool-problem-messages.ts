@@ -5,15 +5,15 @@ import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import { AUDITOR_ADVICE } from '../../../model/bigip/restricted-access.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { Application, PoolProblem } from '../../../traffic/applications.ts';
-import { usesSnat } from '../../../traffic/member-service.ts';
 import { isMarkedDown } from '../../../traffic/member-state.ts';
-import type { Member } from '../../../traffic/pools.ts';
+import { usesSnat } from '../../../traffic/pools/member-service.ts';
+import type { Member } from '../../../traffic/pools/pools.ts';
 import type { Traffic } from '../../../traffic/traffic.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { nameApplication } from '../../application-wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
 import { describeCause } from '../../publications/cause-wording.ts';
+import { nameApplication } from '../../report/application-wording.ts';
 import { describeMembersWithoutNode } from './node-members.ts';
 import { adviseOnWrongPorts, suggestFixForDownMembers } from './pool-advice.ts';
 import {

@@ -3,7 +3,7 @@
 import { CNI_DRIVERS } from '../../../cni/registry.ts';
 import type { Application, PoolProblem } from '../../../traffic/applications.ts';
 import { isInService, isMarkedDown } from '../../../traffic/member-state.ts';
-import type { Member } from '../../../traffic/pools.ts';
+import type { Member } from '../../../traffic/pools/pools.ts';
 import { listDownNodes, type Traffic } from '../../../traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';

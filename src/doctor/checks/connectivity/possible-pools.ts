@@ -1,6 +1,6 @@
 import { suggestIgnorePoolsEdit } from '../../../site/snippets.ts';
 import { provesPath } from '../../../traffic/member-state.ts';
-import type { Pool } from '../../../traffic/pools.ts';
+import type { Pool } from '../../../traffic/pools/pools.ts';
 import type { Traffic } from '../../../traffic/traffic.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { formatPools } from './pool-members.ts';

@@ -5,18 +5,18 @@ import type { BigipPingResults, ObservedState } from '../../../model/state.ts';
 import { describeAssumedPort } from '../../../plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../../plan/host/host-node.ts';
 import { routedBigips, type Site, vxlanBigips } from '../../../site/site.ts';
-import { hasAnyResponse, PROOFS } from '../../../traffic/evidence.ts';
+import { hasAnyResponse, PROOFS } from '../../../traffic/paths/evidence.ts';
 import type { Traffic } from '../../../traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
+import { explainForwardDrop } from '../../causes/packet-drops.ts';
+import { adviseOnSilence, describeDistantEndpoints } from '../../causes/silence-causes.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { Report } from '../../findings.ts';
 import { failureOf, MAY_BREAK_LOCAL_NODE, packetLossOn } from '../../findings.ts';
 import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
-import { explainForwardDrop } from '../../packet-drops.ts';
 import type { ProbeTarget } from '../../paths/probe-targets.ts';
 import { selectProbeTargets } from '../../paths/probe-targets.ts';
-import { adviseOnSilence, describeDistantEndpoints } from '../../silence-causes.ts';
 
 /** Empty ping results for the status page of `watch`, which never sends pings. */
 const NO_PINGS: BigipPingResults = {

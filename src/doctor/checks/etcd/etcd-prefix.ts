@@ -15,7 +15,7 @@ import type { Remediation } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { Report } from '../../findings.ts';
 import { failureOf, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
-import { createNonDisruptiveFix } from '../../remediation.ts';
+import { createNonDisruptiveFix } from '../../fixes/remediation.ts';
 
 export const ETCD_STORE_BY_FLANNEL_VERSION =
   'flannel v0.17 and earlier use etcd v2, and later releases use v3.';

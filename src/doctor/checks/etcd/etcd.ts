@@ -46,14 +46,14 @@ import {
   MAY_BREAK_ALL_PATHS,
   type ProblemDetails,
 } from '../../findings.ts';
-import { reachesEveryNode } from '../../paths/pod-paths.ts';
 import {
   createFlanneldRestartFix,
   createNonDisruptiveFix,
   formatExpectedAndFound,
   selectNodesForRestart,
   suggestApply,
-} from '../../remediation.ts';
+} from '../../fixes/remediation.ts';
+import { reachesEveryNode } from '../../paths/pod-paths.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 import {
   ETCD_STORE_BY_FLANNEL_VERSION,

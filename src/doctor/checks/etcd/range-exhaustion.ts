@@ -11,7 +11,7 @@ import { formatLeasePublicIP } from '../../../plan/nodes/match-nodes.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_LATER } from '../../findings.ts';
-import { createFlanneldRestartFix } from '../../remediation.ts';
+import { createFlanneldRestartFix } from '../../fixes/remediation.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 
 /** Fails if flannel's allocation range is full. If Nodes are waiting for a subnet, it suggests removing orphaned leases. */

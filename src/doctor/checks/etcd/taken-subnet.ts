@@ -7,7 +7,7 @@ import { type Site, type TunnelBigIp, vxlanBigips } from '../../../site/site.ts'
 import { truncatedList } from '../../../util/wording.ts';
 import type { Report } from '../../findings.ts';
 import { failureOf, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
-import { createFlanneldRestartFix, formatExpectedAndFound } from '../../remediation.ts';
+import { createFlanneldRestartFix, formatExpectedAndFound } from '../../fixes/remediation.ts';
 
 /** Finds the BIG-IPs whose subnet flannel has allocated to a node, and the leases of those nodes. */
 export function findTakenBigipSubnets(leases: readonly StoredLease[], site: Site) {

@@ -1,9 +1,9 @@
 import { getObservedDevice } from '../../../model/state.ts';
 import type { TunnelBigIp } from '../../../site/site.ts';
+import { describeMacComparison } from '../../causes/silence-causes.ts';
 import type { CheckId } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
-import { describeMacComparison } from '../../silence-causes.ts';
 
 /** Reports that the lease or Node object of some BIG-IPs is correct. That is inconclusive if the MAC of a tunnel was not read. */
 export function reportMatchingBigipLease(

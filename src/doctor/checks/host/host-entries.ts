@@ -14,7 +14,7 @@ import {
   createFlanneldRestartFix,
   createFlanneldStartupFix,
   createNonDisruptiveFix,
-} from '../../remediation.ts';
+} from '../../fixes/remediation.ts';
 import { findVxlanDeviceProblems } from './vxlan-device.ts';
 
 const KERNEL_TABLES = [

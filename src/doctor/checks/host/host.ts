@@ -23,7 +23,7 @@ import {
   createFlanneldStartupFix,
   createNonDisruptiveFix,
   LIST_FLANNEL_PODS_COMMAND,
-} from '../../remediation.ts';
+} from '../../fixes/remediation.ts';
 
 /** Checks the local node: the flanneld process, its lease, `subnet.env`, the pod bridge and IP forwarding. */
 export function checkHost(node: HostNode, { site, leases, report }: CheckContextWithLeases): void {

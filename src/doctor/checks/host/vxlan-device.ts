@@ -7,7 +7,7 @@ import { quoteShellWord } from '../../../util/shell-quote.ts';
 import type { Remediation } from '../../check.ts';
 import type { Report } from '../../findings.ts';
 import { type CheckDetails, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
-import { createFlanneldStartupFix, createNonDisruptiveFix } from '../../remediation.ts';
+import { createFlanneldStartupFix, createNonDisruptiveFix } from '../../fixes/remediation.ts';
 
 /** VXLAN over IPv4 adds this many bytes to each packet (RFC 7348). */
 const VXLAN_OVERHEAD_BYTES = 50;

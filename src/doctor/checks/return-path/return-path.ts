@@ -9,7 +9,7 @@ import { getKnownPods } from '../../../model/pod.ts';
 import { getObservedDevice } from '../../../model/state.ts';
 import { assessReturnPath, type ReturnPathFailure } from '../../../plan/nodes/ovn-return-path.ts';
 import { provesPath } from '../../../traffic/member-state.ts';
-import type { Pool } from '../../../traffic/pools.ts';
+import type { Pool } from '../../../traffic/pools/pools.ts';
 import { CHECKS } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { failureOf, type Impact, MAY_BREAK_ALL_PATHS, packetLossOn } from '../../findings.ts';

@@ -5,7 +5,7 @@ import type { Change, Plan } from '../../../model/change.ts';
 import { vxlanBigips } from '../../../site/site.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
-import { formatExpectedAndFound, suggestApply } from '../../remediation.ts';
+import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
 import { reportMatchingBigipLease } from '../etcd/unread-mac.ts';
 
 /** Checks the Node object that represents each VXLAN-mode BIG-IP when flannel stores its leases in Kubernetes. */

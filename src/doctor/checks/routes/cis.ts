@@ -3,7 +3,7 @@ import { listCisDeploymentsUsingTunnel } from '../../../cis/known-deployments.ts
 import { getCisBehavior } from '../../../cis/releases.ts';
 import type { CisDeployment } from '../../../model/cis.ts';
 import type { TunnelBigIp } from '../../../site/site.ts';
-import { findCniTunnel } from '../../../traffic/untested-paths.ts';
+import { findCniTunnel } from '../../../traffic/paths/untested-paths.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { Report } from '../../findings.ts';

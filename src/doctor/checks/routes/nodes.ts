@@ -21,7 +21,7 @@ import { truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails, Report } from '../../findings.ts';
 import { BREAKS_NOTHING, failureOf, type Impact, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
-import { createFlanneldRestartFix, suggestApply } from '../../remediation.ts';
+import { createFlanneldRestartFix, suggestApply } from '../../fixes/remediation.ts';
 import { assessImpactOnNodes } from '../../site-traffic.ts';
 import {
   reportAddressMismatch,

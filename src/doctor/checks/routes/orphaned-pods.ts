@@ -1,4 +1,4 @@
-import { toCanonicalIP } from '../../../traffic/service-index.ts';
+import { toCanonicalIP } from '../../../traffic/pools/service-index.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';

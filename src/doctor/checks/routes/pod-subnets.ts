@@ -15,7 +15,7 @@ import { pluralize, truncatedList } from '../../../util/wording.ts';
 import type { CheckContextWithLeases } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
 import { breaksPathsTo, type Impact, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
-import { LIST_FLANNEL_PODS_COMMAND } from '../../remediation.ts';
+import { LIST_FLANNEL_PODS_COMMAND } from '../../fixes/remediation.ts';
 import {
   assessImpactOnNodes,
   hasHealthyPodMember,

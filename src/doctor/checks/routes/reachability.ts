@@ -13,15 +13,15 @@ import { describeLostPodEntries, describeMissingObject } from '../../../plan/big
 import type { BigIp } from '../../../site/site.ts';
 import { canRunWatch, selectsCluster } from '../../../site/site.ts';
 import { suggestSiteEdit } from '../../../site/snippets.ts';
-import type { SubnetPath } from '../../../traffic/paths.ts';
-import { isInMaintenance } from '../../../traffic/paths.ts';
-import { isReached } from '../../../traffic/reachability.ts';
-import type { Traffic } from '../../../traffic/traffic.ts';
+import type { SubnetPath } from '../../../traffic/paths/paths.ts';
+import { isInMaintenance } from '../../../traffic/paths/paths.ts';
 import {
   createUntestedCarrierLookup,
   findCniTunnel,
   type UntestedCarrier,
-} from '../../../traffic/untested-paths.ts';
+} from '../../../traffic/paths/untested-paths.ts';
+import { isReached } from '../../../traffic/routing/reachability.ts';
+import type { Traffic } from '../../../traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { capitalizeSentence, truncatedList } from '../../../util/wording.ts';
 import type { CheckId } from '../../check.ts';
@@ -37,6 +37,7 @@ import {
   packetLossOn,
   type Report,
 } from '../../findings.ts';
+import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
 import { describeRouteTakeover, suggestOwnerFix } from '../../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import {
@@ -45,7 +46,6 @@ import {
   listPathNodes,
 } from '../../paths/pod-paths.ts';
 import { describeWrongGateway } from '../../paths/wrong-gateway.ts';
-import { formatExpectedAndFound, suggestApply } from '../../remediation.ts';
 import { CHECK_ID_BY_RESOURCE_KIND, listDriftChanges } from '../bigip/drift.ts';
 
 const RUN_WATCH_ADVICE =

@@ -1,7 +1,7 @@
 /** Reports who maintains a BIG-IP's routes to pods, if all pods are reachable. */
 
 import { formatRouteWithNextHop } from '../../../plan/bigip/path-wording.ts';
-import { isInMaintenance, isPathMissing } from '../../../traffic/paths.ts';
+import { isInMaintenance, isPathMissing } from '../../../traffic/paths/paths.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { describeRouteTakeover } from '../../paths/owner-fixes.ts';

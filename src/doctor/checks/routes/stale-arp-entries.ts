@@ -2,7 +2,7 @@ import { createSubnetLookup } from '../../../leases/pod-placement.ts';
 import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import { scopeToRouteDomain } from '../../../model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
-import { isReached } from '../../../traffic/reachability.ts';
+import { isReached } from '../../../traffic/routing/reachability.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';

@@ -2,9 +2,9 @@
 
 import type { Check, CheckStatus } from '../../../doctor/check.ts';
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
-import { listPoolRows, type PoolRow } from '../../../doctor/pool-table.ts';
-import type { Topology, TopologyNode } from '../../../doctor/topology.ts';
-import type { Verdict } from '../../../doctor/verdict.ts';
+import { listPoolRows, type PoolRow } from '../../../doctor/report/pool-table.ts';
+import type { Topology, TopologyNode } from '../../../doctor/report/topology.ts';
+import type { Verdict } from '../../../doctor/verdict/verdict.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { pluralize } from '../../../util/wording.ts';
 import { formatInconclusiveAndSymptomCounts, listChecksNotRun } from '../displayed-status.ts';

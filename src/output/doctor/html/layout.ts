@@ -4,8 +4,8 @@
  */
 
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
-import { listDisplaySections } from '../../../doctor/sections.ts';
-import { buildTopology } from '../../../doctor/topology.ts';
+import { listDisplaySections } from '../../../doctor/report/sections.ts';
+import { buildTopology } from '../../../doctor/report/topology.ts';
 import { buildBannerSummary, renderBanner } from './banner.ts';
 import { type Problem, renderOtherChecks, renderProblems } from './check-lists.ts';
 import { htmlElement, Markup, plainElement } from './element.ts';

@@ -1,6 +1,6 @@
 /** The labels and symbols for the paths between BIG-IPs and nodes in the HTML diagram. They make each state recognizable without colour. */
 
-import type { LinkEvidence, LinkState, TopologyBigip } from '../../../doctor/topology.ts';
+import type { LinkEvidence, LinkState, TopologyBigip } from '../../../doctor/report/topology.ts';
 import { truncatedList } from '../../../util/wording.ts';
 
 export const STATES_WORST_FIRST: readonly LinkState[] = [

@@ -1,6 +1,6 @@
 /** Renders the report of `doctor -o html`. */
 import type { Diagnosis } from '../../../doctor/diagnose.ts';
-import { listDisplaySections } from '../../../doctor/sections.ts';
+import { listDisplaySections } from '../../../doctor/report/sections.ts';
 import { listProblemChecks } from './check-lists.ts';
 import { renderPage, renderSection } from './layout.ts';
 import { renderAdviceHtml, renderNote } from './prose.ts';

@@ -3,8 +3,8 @@ import {
   buildPoolTable,
   POOL_TABLE_HEADER,
   type PoolTableRow,
-} from '../../../doctor/pool-table.ts';
-import { describeScope, formatScopeLines } from '../../../doctor/scope-summary.ts';
+} from '../../../doctor/report/pool-table.ts';
+import { describeScope, formatScopeLines } from '../../../doctor/report/scope-summary.ts';
 import { pluralize } from '../../../util/wording.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';
 import { renderNote } from './prose.ts';

@@ -1,6 +1,6 @@
 /** Renders messages, advice and commands as HTML. All text is escaped, so names from a cluster or a BIG-IP cannot add markup. */
 import type { Remediation } from '../../../doctor/check.ts';
-import { describeImpact, formatFixHeading } from '../../../doctor/remediation.ts';
+import { describeImpact, formatFixHeading } from '../../../doctor/fixes/remediation.ts';
 import { isVerbatimLine } from '../../../model/advice.ts';
 import { htmlElement, Markup, plainElement } from './element.ts';
 

@@ -8,7 +8,7 @@ import {
   type Topology,
   type TopologyBigip,
   type TopologyNode,
-} from '../../../doctor/topology.ts';
+} from '../../../doctor/report/topology.ts';
 import { hasReservationKey } from '../../../leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../leases/leases.ts';
 import { getObservedDevice } from '../../../model/state.ts';

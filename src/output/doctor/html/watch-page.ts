@@ -9,7 +9,7 @@ import {
   getProblemStartTime,
   type ProblemStartTimes,
 } from '../../../doctor/problem-start-times.ts';
-import { groupChecksForDisplay } from '../../../doctor/sections.ts';
+import { groupChecksForDisplay } from '../../../doctor/report/sections.ts';
 import { listSkippedTargets } from '../../../doctor/skipped-targets.ts';
 import {
   type ActiveCondition,

@@ -7,7 +7,7 @@ import type { Change, Plan } from '../../../model/change.ts';
 import type { Finding } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
-import { Resolver } from '../../../traffic/resolver.ts';
+import { Resolver } from '../../../traffic/routing/resolver.ts';
 import {
   collectLeasedNetworks,
   isAdoptableRoute,

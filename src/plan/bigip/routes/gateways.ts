@@ -20,7 +20,7 @@ import {
   NODE_NETWORK_PREFIX_LENGTHS,
   NodeAddressIndex,
   selectAddressesInNetworks,
-} from '../../../traffic/connected-networks.ts';
+} from '../../../traffic/routing/connected-networks.ts';
 import { ownValue } from '../../../util/json-object.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { OffLinkNode } from './off-link-nodes.ts';

@@ -10,9 +10,9 @@ import type { ObservedState } from '../../../model/state.ts';
 import { addressToString, parseAddress } from '../../../net/address.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { Site } from '../../../site/site.ts';
-import { listLeaseNodeAddresses } from '../../../traffic/connected-networks.ts';
 import { provesPath } from '../../../traffic/member-state.ts';
-import { Resolver } from '../../../traffic/resolver.ts';
+import { listLeaseNodeAddresses } from '../../../traffic/routing/connected-networks.ts';
+import { Resolver } from '../../../traffic/routing/resolver.ts';
 import {
   collectLeasedNetworks,
   findRouteSite,

@@ -28,7 +28,7 @@ import { suggestRouteDomainEdit, suggestSiteEdit } from '../../../site/snippets.
 import {
   listLeaseNodeAddresses,
   NODE_NETWORK_PREFIX_LENGTHS,
-} from '../../../traffic/connected-networks.ts';
+} from '../../../traffic/routing/connected-networks.ts';
 import { Traffic } from '../../../traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';

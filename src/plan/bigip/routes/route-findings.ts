@@ -24,7 +24,7 @@ import { addressToString, type Subnet } from '../../../net/address.ts';
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { canRunWatch } from '../../../site/site.ts';
 import { suggestCniEdit } from '../../../site/snippets.ts';
-import { Resolver } from '../../../traffic/resolver.ts';
+import { Resolver } from '../../../traffic/routing/resolver.ts';
 import { findRouteSite, formatOwnerTag } from '../../../traffic/site-objects.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';

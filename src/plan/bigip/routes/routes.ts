@@ -30,7 +30,7 @@ import { hasAddressFamily, type RoutedBigIp, type Site } from '../../../site/sit
 import {
   listConnectedNetworks,
   listLeaseNodeAddresses,
-} from '../../../traffic/connected-networks.ts';
+} from '../../../traffic/routing/connected-networks.ts';
 import {
   buildOwnedObjectName,
   collectLeasedNetworks,

@@ -6,7 +6,7 @@ import type { CisResource } from '../../../../src/model/cis-resource.ts';
 import { getKnownNodes } from '../../../../src/model/state.ts';
 import { viewCluster } from '../../../../src/plan/nodes/node-reservations.ts';
 import { extractServiceSlice } from '../../../../src/providers/kubernetes/endpoint-slices.ts';
-import { ServiceIndex } from '../../../../src/traffic/service-index.ts';
+import { ServiceIndex } from '../../../../src/traffic/pools/service-index.ts';
 import { sliceOf } from '../../../support/kubernetes/slices.ts';
 import { members, observeApplications, WEB_PODS } from '../application-site.ts';
 

@@ -3,7 +3,7 @@ import type { CheckId } from '../../../../src/doctor/check.ts';
 import { checkPoolHealth } from '../../../../src/doctor/checks/connectivity/pools.ts';
 import type { Diagnosis } from '../../../../src/doctor/diagnose.ts';
 import { BREAKS_ALL_PATHS, breaksPathsTo, type Impact } from '../../../../src/doctor/findings.ts';
-import { listDisplaySections } from '../../../../src/doctor/sections.ts';
+import { listDisplaySections } from '../../../../src/doctor/report/sections.ts';
 import { getObservedLeases } from '../../../../src/leases/leases.ts';
 import type { PoolMember } from '../../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../../src/model/pod.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkPoolMembers } from '../../../../src/doctor/checks/connectivity/pool-members.ts';
-import { listPoolRows } from '../../../../src/doctor/pool-table.ts';
+import { listPoolRows } from '../../../../src/doctor/report/pool-table.ts';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../src/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../../src/model/pod.ts';

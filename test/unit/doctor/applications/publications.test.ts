@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../../src/doctor/diagnose.ts';
-import { listPoolRows } from '../../../../src/doctor/pool-table.ts';
 import { toPublicationRow } from '../../../../src/doctor/publications/rows.ts';
+import { listPoolRows } from '../../../../src/doctor/report/pool-table.ts';
 import type { CisResource } from '../../../../src/model/cis-resource.ts';
 import {
   type ApplicationParts,

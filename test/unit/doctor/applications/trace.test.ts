@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Diagnosis } from '../../../../src/doctor/diagnose.ts';
-import { listPoolRows } from '../../../../src/doctor/pool-table.ts';
+import { listPoolRows } from '../../../../src/doctor/report/pool-table.ts';
 import { traceApplication } from '../../../../src/doctor/trace/trace.ts';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../src/model/bigip/objects.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { diagnoseDerivedSite } from '../../../../src/doctor/derived/diagnose-derived.ts';
 import { diagnose } from '../../../../src/doctor/diagnose.ts';
-import { buildPoolTable } from '../../../../src/doctor/pool-table.ts';
+import { buildPoolTable } from '../../../../src/doctor/report/pool-table.ts';
 import { UNCONFIGURED_DEVICE } from '../../plan/bigip/states.ts';
 import { BIGIP, buildSite, buildSnapshot, RESERVATION, reservation } from '../../snapshots.ts';
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createBundleRecord, decodeObservedState } from '../../../../src/doctor/bundle.ts';
+import { createBundleRecord, decodeObservedState } from '../../../../src/doctor/bundle/bundle.ts';
 import { findFirstFailure } from '../../../../src/doctor/check.ts';
 import { ignoreNodesLeftOutByCis } from '../../../../src/doctor/cis-node-selector.ts';
 import { diagnose } from '../../../../src/doctor/diagnose.ts';

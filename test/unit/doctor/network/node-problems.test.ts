@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { findCausesOfLoss } from '../../../../src/doctor/causes/ping-causes.ts';
 import { findFirstFailure } from '../../../../src/doctor/check.ts';
-import { findCausesOfLoss } from '../../../../src/doctor/ping-causes.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
 import {
   BIGIP,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { SILENCE_CAUSES } from '../../../../src/doctor/causes/silence-causes.ts';
 import { diagnose } from '../../../../src/doctor/diagnose.ts';
-import { SILENCE_CAUSES } from '../../../../src/doctor/silence-causes.ts';
 import { planApply } from '../../../../src/plan/apply.ts';
 import {
   CIS_ROUTES,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { createBundleRecord, decodeObservedState } from '../../../../src/doctor/bundle.ts';
+import { createBundleRecord, decodeObservedState } from '../../../../src/doctor/bundle/bundle.ts';
+import { parseBundleRecord } from '../../../../src/doctor/bundle/parse-bundle.ts';
 import { diagnose } from '../../../../src/doctor/diagnose.ts';
-import { parseBundleRecord } from '../../../../src/doctor/parse-bundle.ts';
 import type { DeviceState } from '../../../../src/model/bigip/device-state.ts';
 import { unwrapReadResult } from '../../../../src/model/state.ts';
 import { device, diagnoseSite, failed, host, kubeNode, read } from '../observations.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findCause } from '../../../../src/doctor/causes.ts';
+import { findCause } from '../../../../src/doctor/causes/causes.ts';
 import { BREAKS_ALL_PATHS, Report } from '../../../../src/doctor/findings.ts';
 import { liveError } from '../../../../src/model/finding.ts';
 

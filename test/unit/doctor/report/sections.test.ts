@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { CHECKS, type Check, listSectionCheckIds } from '../../../../src/doctor/check.ts';
-import { groupChecksForDisplay, listDisplaySections } from '../../../../src/doctor/sections.ts';
+import {
+  groupChecksForDisplay,
+  listDisplaySections,
+} from '../../../../src/doctor/report/sections.ts';
 import { doctorReportToJson } from '../../../../src/output/doctor/json.ts';
 import { formatDoctorJunit } from '../../../../src/output/doctor/junit.ts';
 import { formatChecks } from '../../../../src/output/doctor/text-full.ts';

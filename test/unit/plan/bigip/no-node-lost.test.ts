@@ -15,7 +15,7 @@ import { renderTmshCommands } from '../../../../src/plan/bigip/tmsh.ts';
 import { previewWriteOrder } from '../../../../src/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../src/plan/options.ts';
 import { ClusterView } from '../../../../src/traffic/cluster-view.ts';
-import { isReached } from '../../../../src/traffic/reachability.ts';
+import { isReached } from '../../../../src/traffic/routing/reachability.ts';
 import { Traffic } from '../../../../src/traffic/traffic.ts';
 import { testPropertyInBatches } from '../../../support/batches.ts';
 import { diagnoseSite, read } from '../../doctor/observations.ts';

@@ -5,7 +5,7 @@ import type { PoolMember } from '../../../../src/model/bigip/objects.ts';
 import { filterDeviceChanges } from '../../../../src/model/change.ts';
 import { simulateChanges } from '../../../../src/plan/bigip/simulate.ts';
 import { decideWrites } from '../../../../src/plan/gate/gate.ts';
-import { Resolver } from '../../../../src/traffic/resolver.ts';
+import { Resolver } from '../../../../src/traffic/routing/resolver.ts';
 import { planBigips } from '../../../../src/watch/routes/route-decision.ts';
 import { read } from '../../doctor/observations.ts';
 import { BIGIP, buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../snapshots.ts';

@@ -1,0 +1,366 @@
+// Decides whether one pool member serves clients, and what is wrong with it otherwise.
+
+import { parseRouteDomain, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import { type DeviceState, mayRunRoutingProtocol } from '../../model/bigip/device-state.ts';
+import {
+  formatMemberKey,
+  hasAnsweredMonitor,
+  isMarkedDown,
+  isSelectable,
+  provesPath,
+} from '../member-state.ts';
+import type { AddressPath } from '../paths/address-paths.ts';
+import { createUntestedCarrierLookup } from '../paths/untested-paths.ts';
+import { Resolver } from '../routing/resolver.ts';
+import type { Traffic } from '../traffic.ts';
+import { listDownNodes } from '../traffic.ts';
+import type { PoolFrontend } from './pool-usage.ts';
+import type { Member, Pool } from './pools.ts';
+import { type ServicePod, toCanonicalIP } from './service-index.ts';
+
+export type MemberProblem =
+  /** The BIG-IP has no path to the member. */
+  | 'no-path'
+  /** The path exists, but nothing on the member's node responds. */
+  | 'node-silent'
+  /** A fault that the BIG-IP's routes do not show, such as a missing return path, keeps clients from the member. */
+  | 'obstructed'
+  /** Client packets leave for the member without SNAT or from a SNAT pool, and no reply returns to the BIG-IP. */
+  | 'one-way'
+  | 'misplaced'
+  | 'monitor-down'
+  /** No pod of a Service has the member's address. */
+  | 'stale'
+  | 'other-service'
+  /** The Service does not use the member's port, or uses it for another pool. */
+  | 'wrong-port'
+  | 'not-ready'
+  /** The member is on a NotReady node. It is a node port, or a pod whose readiness is unknown. */
+  | 'node-not-ready'
+  /** The node port is closed, because the Service has no ready pod, or with `externalTrafficPolicy: Local` none on the node. */
+  | 'closed-node-port'
+  | 'disabled';
+
+export interface MemberService {
+  readonly member: Member;
+  readonly problem: MemberProblem | null;
+  /** True if new clients are sent to the member, and nothing shows that they fail. */
+  readonly isServing: boolean;
+  /** True if the path to a ready member is broken, or if the BIG-IP selects a dead member outside a rollout. */
+  readonly losesTraffic: boolean;
+}
+
+/** A rollout gives members these problems until CIS has updated the pool. */
+const OUTDATED_MEMBER_PROBLEMS: readonly MemberProblem[] = ['stale', 'other-service'];
+
+/** What is known about the Service behind a pool. */
+export interface PoolBackend {
+  readonly pool: Pool;
+  /** Null if the Service is unknown or has endpoints that are not pods, or if the EndpointSlices were not read. */
+  readonly pods: readonly ServicePod[] | null;
+}
+
+export class MemberEvaluator {
+  readonly #findUntestedCarrier: ReturnType<typeof createUntestedCarrierLookup>;
+  readonly #addressPaths: ReadonlyMap<string, AddressPath>;
+  readonly #silentNodes: ReadonlySet<string>;
+  readonly #poolsWithMemberUp: ReadonlySet<string>;
+  readonly #oneWayMembers: ReadonlySet<string>;
+  readonly #poolsOnClosedPort: ReadonlySet<string>;
+  readonly #resolver: Resolver;
+
+  constructor(readonly traffic: Traffic) {
+    this.#findUntestedCarrier = createUntestedCarrierLookup(traffic);
+    this.#addressPaths = new Map(traffic.addressPaths.map((path) => [path.address, path]));
+    this.#oneWayMembers = new Set(traffic.options.pings?.oneWayMembers?.map(formatMemberKey));
+    this.#poolsWithMemberUp = new Set(
+      traffic.clusterMembers.filter(hasAnsweredMonitor).map(({ pool }) => pool),
+    );
+    this.#poolsOnClosedPort = new Set(
+      traffic.clusterPools.filter((pool) => usesClosedPort(pool, traffic)).map(({ path }) => path),
+    );
+    this.#resolver = new Resolver(traffic.device);
+
+    // A single member that is down does not condemn its node, because the pod itself may be broken.
+    const downNodes = listDownNodes(traffic).filter(({ evidence }) => evidence.members.length > 1);
+    const unansweredNodes = [...traffic.nodes.values()].filter(
+      ({ evidence, cause }) => evidence.unansweredPing === 'lost' || cause === 'no-reply',
+    );
+    this.#silentNodes = new Set([...downNodes, ...unansweredNodes].map(({ node }) => node));
+  }
+
+  evaluate(member: Member, backend: PoolBackend): MemberService {
+    const isSelected = isSelectable(member);
+    if (member.kind === 'foreign')
+      return { member, problem: null, isServing: isSelected, losesTraffic: false };
+    if (member.isDisabled || member.isForcedOffline)
+      return { member, problem: 'disabled', isServing: false, losesTraffic: false };
+    if (member.kind === 'misplaced') {
+      const isCutOff = !isSelected || this.#resolver.resolveAddress(member.address) === null;
+      return { member, problem: 'misplaced', isServing: !isCutOff, losesTraffic: isCutOff };
+    }
+
+    const absence = this.findWhyPodIsAbsent(member, backend);
+    if (absence !== null) {
+      const isDead = isSelected && this.isCertainlyDead(member, absence, backend);
+      const isRollout =
+        isDead && OUTDATED_MEMBER_PROBLEMS.includes(absence) && this.isRollingOut(backend);
+      const isServing = isSelected && absence === 'stale' && !isDead;
+      const losesTraffic = isDead && !isRollout && !hasOnlyDisabledVirtualServers(backend.pool);
+      return { member, problem: absence, isServing, losesTraffic };
+    }
+
+    const breakage = this.findBreakage(member, backend.pool);
+    if (breakage !== null)
+      return { member, problem: breakage, isServing: false, losesTraffic: true };
+
+    return this.evaluateReachableMember(member, backend);
+  }
+
+  private evaluateReachableMember(member: Member, backend: PoolBackend): MemberService {
+    const isSelected = isSelectable(member);
+    if (isSelected && this.#poolsOnClosedPort.has(backend.pool.path)) {
+      const losesTraffic = !hasOnlyDisabledVirtualServers(backend.pool);
+      return { member, problem: 'wrong-port', isServing: false, losesTraffic };
+    }
+
+    const portProblem = hasWrongPort(member, backend.pool, this.traffic) ? 'wrong-port' : null;
+    return {
+      member,
+      problem: portProblem ?? (isSelected ? null : this.explainDownMember(member)),
+      isServing: isSelected,
+      losesTraffic: false,
+    };
+  }
+
+  /** One pod that never becomes ready must not excuse any number of stale members, nor must a pod that is stuck on a lost node. */
+  private isRollingOut({ pool, pods }: PoolBackend): boolean {
+    const { cluster } = this.traffic;
+    const unreadyPods = pods?.filter(({ isReady }) => !isReady) ?? [];
+    if (unreadyPods.length === 0) return false;
+    const isTerminatingOnReadyNode = ({ isTerminating, node = '' }: ServicePod) =>
+      isTerminating && cluster.isNodeReady(node);
+    if (unreadyPods.some(isTerminatingOnReadyNode)) return true;
+
+    const outdatedMembers = pool.clusterMembers
+      .filter(isSelectable)
+      .filter((member) => member.endpoint === 'stale' || this.belongsToOtherService(member, pool));
+    return outdatedMembers.length <= unreadyPods.length;
+  }
+
+  /** A firewall may drop pings to all nodes, so a missing reply counts only if another node replies. */
+  private isNodeSilent(member: Member): boolean {
+    if (member.kind !== 'node' || this.findPingReply(member) !== false) return false;
+    const { cluster, options } = this.traffic;
+    return Object.entries(options.pings?.answers ?? {}).some(
+      ([ip, hasReplied]) => hasReplied && cluster.findNodeByAddress(ip) !== undefined,
+    );
+  }
+
+  /** Without the Services, a node port that is down cannot be told from one that is closed on purpose. */
+  private explainDownMember({ kind, endpoint }: Member): MemberProblem {
+    const isNodePort = kind === 'node' && endpoint === 'unknown';
+    const areServicesKnown = typeof this.traffic.cluster.state.services === 'object';
+    return isNodePort && !areServicesKnown ? 'closed-node-port' : 'monitor-down';
+  }
+
+  /** Finds the reason why no ready pod of the pool's Service is behind a member. A member that responds is taken at its word. */
+  private findWhyPodIsAbsent(member: Member, backend: PoolBackend): MemberProblem | null {
+    if (this.belongsToOtherService(member, backend.pool)) return 'other-service';
+    if (hasAnsweredMonitor(member)) return null;
+    if (member.endpoint === 'not-ready') return 'not-ready';
+    if (member.endpoint === 'stale') return this.findPingReply(member) ? null : 'stale';
+    if (member.kind === 'node') return this.findWhyNodePortIsClosed(member, backend);
+    return member.kind === 'pod' && member.endpoint === 'unknown'
+      ? this.inferAbsenceFromNode(member, backend.pool)
+      : null;
+  }
+
+  /** Without the EndpointSlices, the Nodes still show that a pod's node is NotReady, or was removed. */
+  private inferAbsenceFromNode(member: Member, pool: Pool): MemberProblem | null {
+    const { cluster } = this.traffic;
+    const ip = toCanonicalIP(member.address);
+    if (!cluster.isPodNetworkAddress(ip)) {
+      if (!isMarkedDown(member)) return null;
+      const isInUse = cluster.isListedByService(ip);
+      return isInUse ? null : 'stale';
+    }
+    if (cluster.isNodeReady(member.node ?? '') !== false || this.findPingReply(member)) return null;
+    const losesClients = isSelectable(member) && this.findBreakage(member, pool) !== null;
+    return losesClients ? null : 'node-not-ready';
+  }
+
+  private findWhyNodePortIsClosed(
+    { node, endpoint }: Member,
+    { pool, pods }: PoolBackend,
+  ): MemberProblem | null {
+    const { cluster } = this.traffic;
+    if (endpoint !== 'unknown' || node === null) return null;
+    if (cluster.isNodeReady(node) === false) return 'node-not-ready';
+
+    const service = pool.service && cluster.getServiceDirectory().get(pool.service.name);
+    if (!service || pods === null) return null;
+    const mayServeNode = (pod: ServicePod) =>
+      !service.isTrafficPolicyLocal || pod.node === undefined || cluster.isSameNode(pod.node, node);
+    return pods.some((pod) => pod.isReady && mayServeNode(pod)) ? null : 'closed-node-port';
+  }
+
+  private belongsToOtherService(member: Member, pool: Pool): boolean {
+    const { kind, address } = member;
+    const { service } = pool;
+    if (!this.traffic.cluster.areEndpointsCurrent) return false;
+    if (kind !== 'pod' || service === null || service.foundBy === 'members') return false;
+    const services =
+      this.traffic.cluster.getEndpoints()?.listServicesOfPod(toCanonicalIP(address)) ?? [];
+    if (services.length === 0 || services.some((name) => pool.services.includes(name)))
+      return false;
+    // A sorry server is in the pool on purpose.
+    return !pool.members.some((other) => hasLowerPriority(member, other));
+  }
+
+  /** A stale member of a pool without a Service may be a pod that no Service selects. A pod that is not ready may still respond. */
+  private isCertainlyDead(member: Member, absence: MemberProblem, backend: PoolBackend): boolean {
+    const { pool, pods } = backend;
+    if (absence === 'node-not-ready') return !member.isChecking && this.isNodeSilent(member);
+    if (this.traffic.cluster.state.areSlicesFromExport) return false;
+    // If the Service has no ready pod at all, the pool is not at fault.
+    if (absence === 'closed-node-port')
+      return !member.isChecking && (pods?.some(({ isReady }) => isReady) ?? false);
+    if (absence !== 'stale') return absence === 'other-service';
+    const hasPod =
+      this.traffic.cluster.findLease(member.address) !== undefined &&
+      this.findPingReply(member) !== false;
+    return pool.service !== null || !hasPod || !this.hasPath(member);
+  }
+
+  private findBreakage(member: Member, pool: Pool): MemberProblem | null {
+    if (!this.hasPath(member)) return 'no-path';
+    if (this.isOnSilentNode(member)) return 'node-silent';
+    return this.losesReplies(member, pool) ? 'one-way' : null;
+  }
+
+  /** All members see the same addresses of a SNAT pool, so one that replies shows that those addresses have a return path. */
+  private losesReplies(member: Member, pool: Pool): boolean {
+    if (!this.#oneWayMembers.has(formatMemberKey(member)) || this.mayNeverReply(pool)) return false;
+    if (usesSnat(pool, 'none')) return true;
+
+    const { replyingPools = [], activeMembers = [] } = this.traffic.options.pings ?? {};
+    const hasReplied = (other: Member) =>
+      !this.#oneWayMembers.has(formatMemberKey(other)) &&
+      activeMembers.includes(toCanonicalIP(other.address));
+    return (
+      usesSnat(pool, 'pool') && !replyingPools.includes(pool.path) && !pool.members.some(hasReplied)
+    );
+  }
+
+  private isOnSilentNode(member: Member): boolean {
+    const node = member.node ?? '';
+    const evidence = this.traffic.nodes.get(node)?.evidence;
+    if (member.kind !== 'pod' || !evidence || !this.#silentNodes.has(node)) return false;
+    if (isMarkedDown(member)) return true;
+
+    // A pool that is down on every node may be broken itself, so it says nothing about a neighbour without a monitor.
+    const isNodeAtFault =
+      evidence.unansweredPing !== null ||
+      evidence.members.some(({ pool }) => this.#poolsWithMemberUp.has(pool));
+    return evidence.proof === null && isNodeAtFault;
+  }
+
+  /** A UDP application, such as syslog, may never reply. The Service decides only if the virtual servers do not name their protocol. */
+  private mayNeverReply({ path, service, virtualServers }: Pool): boolean {
+    const protocols = virtualServers
+      .filter(({ isEnabled }) => isEnabled)
+      .map(({ protocol }) => protocol);
+    if (protocols.includes('udp')) return true;
+    if (protocols.every((protocol) => protocol === 'tcp')) return false;
+
+    const ports = service
+      ? this.traffic.cluster.getServiceDirectory().listPortsNamedByPool(path, service)
+      : [];
+    return ports.length > 0 && ports.every(({ protocol }) => protocol === 'UDP');
+  }
+
+  private hasPath(member: Member): boolean {
+    const { traffic } = this;
+    const ip = toCanonicalIP(member.address);
+    if (member.kind === 'node') return this.#addressPaths.get(ip)?.cause !== 'no-path';
+
+    const path = traffic.findPath(ip);
+    if (path === undefined)
+      return (
+        hasAnsweredMonitor(member) || !isUnroutable(member.address, this.#resolver, traffic.device)
+      );
+    if (path.cause !== 'no-path') return true;
+
+    // A single neighbour that is down may be broken itself, so it does not test a path that only monitors can show.
+    const downMembers = path.members.filter(isMarkedDown);
+    const witnesses = downMembers.length > 1 ? downMembers : [member];
+    if (this.#findUntestedCarrier({ ...path, members: witnesses }) !== null) return true;
+    return (
+      path.reaches === 'some' &&
+      (hasAnsweredMonitor(member) || (!isMarkedDown(member) && traffic.reachesAddress(path, ip)))
+    );
+  }
+
+  private findPingReply({ address }: Member): boolean | undefined {
+    return this.traffic.options.pings?.answers[stripRouteDomainAndMask(address)];
+  }
+}
+
+/**
+ * Returns whether all members of a pool are pods of its Service, on a port that no EndpointSlice lists. A pod can listen on such a port, so
+ * one member that responds, or a Service that only the members suggest, leaves the question open.
+ */
+function usesClosedPort(
+  { service, services, members }: Pool,
+  { cluster, options }: Traffic,
+): boolean {
+  if (service === null || service.foundBy === 'members') return false;
+  const endpoints = cluster.getEndpoints();
+  return members.every((member) => {
+    if (member.kind !== 'pod' || member.endpoint === 'ready') return false;
+    const ip = toCanonicalIP(member.address);
+    const isPodOfService = endpoints?.listServicesOfPod(ip).some((name) => services.includes(name));
+    const responds = provesPath(member) || options.pings?.activeMembers?.includes(ip);
+    return isPodOfService && endpoints?.isWrongPort(ip, member.port) && !responds;
+  });
+}
+
+/** Returns whether a member's port is not the one that its pool needs to reach the Service. */
+export function hasWrongPort(
+  { kind, endpoint, port }: Member,
+  { path, service, services }: Pool,
+  { cluster }: Traffic,
+): boolean {
+  if (endpoint === 'wrong-port') return true;
+  if (port === undefined || service === null || services.length > 1) return false;
+
+  const ports = cluster.getServiceDirectory().listPortsNamedByPool(path, service);
+  const isNodePort = kind === 'node' && endpoint === 'unknown';
+  const expectedPorts = ports.map((servicePort) =>
+    isNodePort ? servicePort.nodePort : servicePort.targetPort,
+  );
+  // The number of a named target port differs between pods, and a Service without node ports may be reached through host ports.
+  const areKnown =
+    expectedPorts.length > 0 && expectedPorts.every((expected) => typeof expected === 'number');
+  return kind !== 'load-balancer' && areKnown && !expectedPorts.includes(port);
+}
+
+export function hasLowerPriority(member: Member, other: Member): boolean {
+  return (member.priorityGroup ?? 0) < (other.priorityGroup ?? 0);
+}
+
+export function hasOnlyDisabledVirtualServers({ virtualServers }: Pool): boolean {
+  return virtualServers.length > 0 && virtualServers.every(({ isEnabled }) => !isEnabled);
+}
+
+/** Returns whether no route and no self IP takes packets to an address, and no routing protocol can have supplied a route. */
+function isUnroutable(address: string, resolver: Resolver, device: DeviceState): boolean {
+  const egress = resolver.resolveAddress(address);
+  if (egress !== null) return egress.target === null && !egress.isInTunnel;
+  return !mayRunRoutingProtocol(device, parseRouteDomain(address));
+}
+
+export function usesSnat({ virtualServers }: Pool, kind: PoolFrontend['snat']): boolean {
+  return virtualServers.some(({ snat, isEnabled }) => isEnabled && snat === kind);
+}
