@@ -3,22 +3,26 @@
  * path to the other Nodes. This file finds those Nodes, and the value of `kubernetes.ignoreNodes` that excludes them.
  */
 
+import { type KnownCis, listCisDeployments } from '../cis/known-deployments.ts';
 import { filterManagedNodes, isMachineNode } from '../leases/from-nodes.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { advise } from '../model/advice.ts';
 import type { Plan } from '../model/change.ts';
 import type { KubeNode } from '../model/kube-node.ts';
-import { getKnownNodes } from '../model/state.ts';
+import { getKnownNodes, getObservedDevice, type ObservedState } from '../model/state.ts';
 import { listNegatedRequirements, parseLabelSelector } from '../site/label-selector.ts';
 import type { Site } from '../site/site.ts';
 import { suggestSiteEdit } from '../site/snippets.ts';
+import { ClusterView } from '../traffic/cluster-view.ts';
+import { Traffic } from '../traffic/traffic.ts';
 import { truncatedList } from '../util/wording.ts';
-import type { Observations } from './check.ts';
-import { listClusterMembers, modelSiteTraffic } from './site-traffic.ts';
 
 export const HOSTNAME_LABEL = 'kubernetes.io/hostname';
 
-type SelectorInput = Pick<Observations, 'site' | 'observed' | 'cisCalls'>;
+interface SelectorInput extends Pick<KnownCis, 'cisCalls'> {
+  readonly site: Site;
+  readonly observed: ObservedState;
+}
 
 interface NodeExclusion {
   /** The names of the Nodes that CIS's node selector excludes, and that `kubernetes.ignoreNodes` does not exclude yet. */
@@ -28,7 +32,7 @@ interface NodeExclusion {
 }
 
 /** Lists the node selectors of the CIS Deployments. The list is empty if any Deployment uses every Node, or if none is known. */
-export function listCisNodeSelectors(deployments: Observations['cisCalls']): readonly string[] {
+export function listCisNodeSelectors(deployments: KnownCis['cisCalls']): readonly string[] {
   if (typeof deployments === 'string') return [];
   const selectors = deployments.flatMap(({ nodeSelector }) => nodeSelector ?? []);
   return selectors.length === deployments.length ? [...new Set(selectors)] : [];
@@ -38,11 +42,8 @@ export function listCisNodeSelectors(deployments: Observations['cisCalls']): rea
  * Finds the Nodes that no CIS Deployment selects and that run no pool member. Returns null if there are none, or if no label selector
  * matches exactly those Nodes.
  */
-export function findNodesUnusedByCis({
-  site,
-  observed,
-  cisCalls,
-}: SelectorInput): NodeExclusion | null {
+export function findNodesUnusedByCis(input: SelectorInput): NodeExclusion | null {
+  const { site, observed, cisCalls } = input;
   const cisSelectors = listCisNodeSelectors(cisCalls);
   // `ignoreNodes` would not help if the leases are in etcd, because an ignored Node's lease still gets a route.
   if (cisSelectors.length === 0 || !storesSubnetsInKubernetes(site)) return null;
@@ -50,12 +51,7 @@ export function findNodesUnusedByCis({
   const matchers = cisSelectors.map(parseLabelSelector);
   const isUsedByCis = ({ labels }: KubeNode) =>
     matchers.some((matches) => matches?.(labels) ?? true);
-  const members = listClusterMembers(
-    modelSiteTraffic({ site, observed, cisCalls }, getObservedLeases(observed, site)),
-  );
-  const nodesWithPodMembers = new Set(
-    members.filter(({ kind }) => kind === 'pod').map(({ node }) => node),
-  );
+  const nodesWithPodMembers = findNodesWithPodMembers(input);
 
   const machines = getKnownNodes(observed.nodes).filter(isMachineNode);
   const managedMachines = filterManagedNodes(machines, site);
@@ -70,6 +66,17 @@ export function findNodesUnusedByCis({
 
   const ignoreNodes = chooseIgnoreNodesSelector(cisSelectors, machines, neededMachines);
   return ignoreNodes === undefined ? null : { nodeNames, ignoreNodes };
+}
+
+/** Returns the names of the nodes that run a pod which is a pool member on one of the site's BIG-IPs. */
+function findNodesWithPodMembers({ site, observed, cisCalls }: SelectorInput): ReadonlySet<string> {
+  const state = { cisDeployments: listCisDeployments(cisCalls), ...observed };
+  const cluster = new ClusterView(site, getObservedLeases(observed, site) ?? [], state);
+  const members = site.bigips.flatMap((bigip) => {
+    const device = getObservedDevice(observed, bigip.name);
+    return device === null ? [] : new Traffic(bigip, device, cluster).clusterMembers;
+  });
+  return new Set(members.flatMap(({ kind, node }) => (kind === 'pod' && node ? [node] : [])));
 }
 
 /**
