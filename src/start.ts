@@ -1,7 +1,7 @@
 import { main } from './cli/main.ts';
-import { optimizeForLowMemory, optimizeForShortRun } from './files/runtime.ts';
-import { EXIT } from './model/errors.ts';
-import { clearProgress } from './output/terminal/progress.ts';
+import { EXIT } from './core/model/errors.ts';
+import { optimizeForLowMemory, optimizeForShortRun } from './io/files/runtime.ts';
+import { clearProgress } from './io/output/terminal/progress.ts';
 import { systemClock } from './system-clock.ts';
 
 // Tests import `main` from the bundle to run commands inside the test process.

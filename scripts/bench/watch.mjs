@@ -18,7 +18,7 @@ const BACKEND_DATA_ANNOTATION = 'flannel.alpha.coreos.com/backend-data';
 async function startFakeApiServer(nodeCount) {
   const { startApiServer, buildFlannelAnnotations } = await importTypeScript(
     'test/support/kubernetes/api-server.ts',
-    'src/flannel/annotations.ts',
+    'src/core/flannel/annotations.ts',
   );
   const nodes = Array.from({ length: nodeCount }, (_, index) => ({
     apiVersion: 'v1',

@@ -23,7 +23,7 @@ export function renderRuleTextsModule(rulesFile, docsUrl) {
   return [
     '/* Generated from docs/rules.md by scripts/build/generate.mjs. */',
     '',
-    "import type { RuleId, Severity } from '../model/finding.ts';",
+    "import type { RuleId, Severity } from '../core/model/finding.ts';",
     '',
     'interface RuleText {',
     '  readonly level: Severity;',

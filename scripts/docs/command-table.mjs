@@ -43,8 +43,8 @@ function flattenCommands(commands, definitions, parentWords = []) {
 export async function loadCommandTable() {
   const definitions = await importTypeScript(
     'src/commands/index.ts',
-    'src/commands/command.ts',
-    'src/commands/options.ts',
+    'src/io/command-line/define-command.ts',
+    'src/io/command-line/options.ts',
   );
   const { timeout, ...etcdOptions } = definitions.ETCD_OPTIONS;
   return {

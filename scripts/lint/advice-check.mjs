@@ -1,11 +1,11 @@
-// Rejects advice in src/plan that tells the user in prose to delete something. A manual change of a BIG-IP belongs in the
+// Rejects advice in src/core/plan that tells the user in prose to delete something. A manual change of a BIG-IP belongs in the
 // finding's `byHand`, so that the planner simulates it before recommending it.
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
 import { root } from '../lib/root.mjs';
 
-const PLAN_FOLDER = path.join(root, 'src/plan');
+const PLAN_FOLDER = path.join(root, 'src/core/plan');
 
 /** Functions whose fourth argument is a fix. */
 const FINDING_BUILDERS = new Set(['liveError', 'liveWarning']);

@@ -1,9 +1,9 @@
 import type { FallbackCompletionFunction } from 'yargs';
-import { expandHome } from '../files/home-folder.ts';
-import { tryReadSiteFile } from '../files/read-site-file.ts';
-import { findDefaultSiteFile } from '../files/site-file.ts';
-import type { Runtime } from '../output/runtime.ts';
-import { escapeUnprintable } from '../output/terminal/style.ts';
+import { expandHome } from '../io/files/home-folder.ts';
+import { tryReadSiteFile } from '../io/files/read-site-file.ts';
+import { findDefaultSiteFile } from '../io/files/site-file.ts';
+import type { Runtime } from '../io/output/runtime.ts';
+import { escapeUnprintable } from '../io/output/terminal/style.ts';
 
 /** Creates a yargs completion function that also suggests the site's name and its BIG-IP names. */
 export function createNameCompleter(

@@ -1,10 +1,10 @@
 import type { Argv } from 'yargs';
 import { COMPLETION_FLAG } from '../commands/completion.ts';
 import { COMMAND_LOADERS, loadCommands, loadCommandsToParse } from '../commands/index.ts';
-import { expandHomeInFlags } from '../files/home-folder.ts';
-import { CliError, EXIT, type ExitCode } from '../model/errors.ts';
-import { type Runtime, writeLine } from '../output/runtime.ts';
-import { writeWrapped } from '../output/terminal/write-wrapped.ts';
+import { CliError, EXIT, type ExitCode } from '../core/model/errors.ts';
+import { expandHomeInFlags } from '../io/files/home-folder.ts';
+import { type Runtime, writeLine } from '../io/output/runtime.ts';
+import { writeWrapped } from '../io/output/terminal/write-wrapped.ts';
 import { PROGRAM } from '../util/project.ts';
 import { formatLegacyCompletions, translateLegacyCompletionRequest } from './legacy/completion.ts';
 import { createArgumentParser, type MatchedCommand } from './parser.ts';

@@ -1,9 +1,13 @@
 import yargs, { type Argv, type Options } from 'yargs';
-import { type Command, getCommandName, type OptionTable } from '../commands/command.ts';
 import { COMPLETION_FLAG } from '../commands/completion.ts';
-import { GLOBAL_OPTIONS, sortOptionsByGroup } from '../commands/options.ts';
-import { JS_RUNTIME_VERSION } from '../files/runtime.ts';
-import type { Runtime } from '../output/runtime.ts';
+import {
+  type Command,
+  getCommandName,
+  type OptionTable,
+} from '../io/command-line/define-command.ts';
+import { GLOBAL_OPTIONS, sortOptionsByGroup } from '../io/command-line/options.ts';
+import { JS_RUNTIME_VERSION } from '../io/files/runtime.ts';
+import type { Runtime } from '../io/output/runtime.ts';
 import { PROGRAM, START_PAGE_URL, VERSION } from '../util/project.ts';
 
 declare module 'yargs' {

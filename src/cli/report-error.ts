@@ -1,12 +1,12 @@
 import { Parser } from 'yargs/helpers';
-import { CliError, type ExitCode, formatErrorWithFix } from '../model/errors.ts';
-import { type Runtime, writeLine } from '../output/runtime.ts';
+import { CliError, type ExitCode, formatErrorWithFix } from '../core/model/errors.ts';
+import { type Runtime, writeLine } from '../io/output/runtime.ts';
 import {
   detectStyle,
   escapeUnprintable,
   escapeUnprintableLines,
-} from '../output/terminal/style.ts';
-import { wrapLine } from '../output/terminal/width.ts';
+} from '../io/output/terminal/style.ts';
+import { wrapLine } from '../io/output/terminal/width.ts';
 import { PROGRAM } from '../util/project.ts';
 
 /** Prints an error and returns its exit code. Every error that ends a command passes through here. */
@@ -19,7 +19,7 @@ export async function reportError(
   const stack = argv.includes('--verbose') ? formatCauseChain(thrown) : undefined;
 
   if (usesJsonLog(argv)) {
-    const { createWatchLogger } = await import('../watch/log.ts');
+    const { createWatchLogger } = await import('../commands/watch/log.ts');
     const log = createWatchLogger(runtime.stderr, 'json', runtime.clock);
     log('error', error.message, { fix: error.fix, exitCode: error.exit, stack });
   } else {

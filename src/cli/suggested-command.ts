@@ -1,6 +1,6 @@
 import { Parser } from 'yargs/helpers';
-import { type Command, getCommandName } from '../commands/command.ts';
-import { CONNECTION_OPTIONS, SITE_FILE_OPTION } from '../commands/options.ts';
+import { type Command, getCommandName } from '../io/command-line/define-command.ts';
+import { CONNECTION_OPTIONS, SITE_FILE_OPTION } from '../io/command-line/options.ts';
 import { PROGRAM } from '../util/project.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 

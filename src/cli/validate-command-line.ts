@@ -1,11 +1,15 @@
 import { isIPv6 } from 'node:net';
 import type { Options } from 'yargs';
 import { Parser } from 'yargs/helpers';
-import { type Command, getCommandName, type OptionTable } from '../commands/command.ts';
 import { COMMAND_LOADERS } from '../commands/index.ts';
-import { GLOBAL_OPTIONS } from '../commands/options.ts';
-import type { CliError } from '../model/errors.ts';
-import { usageError } from '../model/errors.ts';
+import type { CliError } from '../core/model/errors.ts';
+import { usageError } from '../core/model/errors.ts';
+import {
+  type Command,
+  getCommandName,
+  type OptionTable,
+} from '../io/command-line/define-command.ts';
+import { GLOBAL_OPTIONS } from '../io/command-line/options.ts';
 import { ownValue } from '../util/json-object.ts';
 import { PROGRAM } from '../util/project.ts';
 import { formatShellOption } from '../util/shell-quote.ts';

@@ -1,5 +1,5 @@
+import { defineCommand } from '../io/command-line/define-command.ts';
 import { PROGRAM } from '../util/project.ts';
-import { defineCommand } from './command.ts';
 import { COMMAND_DESCRIPTIONS } from './descriptions.ts';
 
 /** The flag with which completion scripts request suggestions. The words that the user has typed follow this flag. */

@@ -1,22 +1,22 @@
-import { type Command, defineCommand } from './command.ts';
+import { type Command, defineCommand } from '../io/command-line/define-command.ts';
 import { COMMAND_DESCRIPTIONS } from './descriptions.ts';
 
 type CommandName = keyof typeof COMMAND_DESCRIPTIONS;
 
 /** The top-level commands, in the order of the manual. Each is imported on demand, which keeps startup fast. */
 export const COMMAND_LOADERS: Readonly<Record<CommandName, () => Promise<Command>>> = {
-  init: async () => (await import('./init/init.ts')).initCommand,
-  validate: async () => (await import('./validate.ts')).validateCommand,
-  diff: async () => (await import('./diff.ts')).diffCommand,
-  apply: async () => (await import('./apply.ts')).applyCommand,
-  watch: async () => (await import('./watch.ts')).watchCommand,
-  doctor: async () => (await import('./doctor/doctor.ts')).doctorCommand,
-  list: async () => (await import('./list.ts')).listLeasesCommand,
-  remove: async () => (await import('./remove.ts')).removeCommand,
-  backup: async () => (await import('./backup.ts')).backupCommand,
-  restore: async () => (await import('./restore.ts')).restoreCommand,
-  migrate: async () => (await import('./migrate.ts')).migrateCommand,
-  node: async () => (await import('./node/node.ts')).nodeCommand,
+  init: async () => (await import('./init/command.ts')).initCommand,
+  validate: async () => (await import('./validate/command.ts')).validateCommand,
+  diff: async () => (await import('./diff/command.ts')).diffCommand,
+  apply: async () => (await import('./apply/command.ts')).applyCommand,
+  watch: async () => (await import('./watch/command.ts')).watchCommand,
+  doctor: async () => (await import('./doctor/command.ts')).doctorCommand,
+  list: async () => (await import('./list/command.ts')).listLeasesCommand,
+  remove: async () => (await import('./remove/command.ts')).removeCommand,
+  backup: async () => (await import('./backup/command.ts')).backupCommand,
+  restore: async () => (await import('./restore/command.ts')).restoreCommand,
+  migrate: async () => (await import('./migrate/command.ts')).migrateCommand,
+  node: async () => (await import('./node/command.ts')).nodeCommand,
   completion: async () => (await import('./completion.ts')).completionCommand,
 };
 

@@ -1,9 +1,9 @@
-import { CliError, EXIT } from '../model/errors.ts';
-import { listRiskMessages, type Risk } from '../model/risk.ts';
-import { formatRiskSentence } from '../output/plan/plan-text.ts';
-import type { Runtime } from '../output/runtime.ts';
-import { askConfirmation, askTypedConfirmation } from '../output/terminal/ask.ts';
-import type { Approval } from '../plan/gate/approval.ts';
+import { CliError, EXIT } from '../core/model/errors.ts';
+import { listRiskMessages, type Risk } from '../core/model/risk.ts';
+import type { Approval } from '../core/plan/gate/approval.ts';
+import { formatRiskSentence } from '../io/output/plan/plan-text.ts';
+import type { Runtime } from '../io/output/runtime.ts';
+import { askConfirmation, askTypedConfirmation } from '../io/output/terminal/ask.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 
 export interface ApprovalFlags {

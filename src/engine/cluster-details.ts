@@ -1,13 +1,13 @@
-import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
-import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
-import { CliError } from '../model/errors.ts';
-import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
-import type { ObservedState } from '../model/state.ts';
-import { getObservedDevice } from '../model/state.ts';
-import { mayNeedAllEndpoints } from '../plan/bigip/needed-endpoints.ts';
+import { createLeaseLookupByAddress } from '../core/leases/pod-placement.ts';
+import { stripRouteDomainAndMask } from '../core/model/bigip/addresses.ts';
+import { CliError } from '../core/model/errors.ts';
+import { type KubeNode, parsePodSubnets } from '../core/model/kube-node.ts';
+import type { ObservedState } from '../core/model/state.ts';
+import { getObservedDevice } from '../core/model/state.ts';
+import { mayNeedAllEndpoints } from '../core/plan/bigip/needed-endpoints.ts';
+import { isMarkedDown } from '../core/traffic/member-state.ts';
 import type { NodeListProvider } from '../providers/kubernetes/node-list.ts';
 import type { ClusterDetails, KubernetesProvider } from '../providers/kubernetes/provider.ts';
-import { isMarkedDown } from '../traffic/member-state.ts';
 
 /** Reads what a plan needs from Kubernetes besides the Nodes. How much that is depends on the BIG-IPs' pool members. */
 export async function readClusterDetails(

@@ -2,14 +2,17 @@
  * Detects clusters for which per-node routes are unnecessary or cannot work. The read of their Nodes is marked as failed, so that
  * no routes are planned and every command reports the same explanation as `init`.
  */
-import { filterNodeLeases } from '../leases/bigip-lease.ts';
-import { addClusterWarning } from '../leases/cluster-verdict.ts';
-import type { CniEvidence } from '../leases/cni-evidence.ts';
-import { findUnsupportedCluster, mayBeUnsupportedCluster } from '../leases/unsupported-clusters.ts';
-import { CliError } from '../model/errors.ts';
-import type { CniName } from '../model/kube-node.ts';
-import { getKnownPods } from '../model/pod.ts';
-import type { ObservedState } from '../model/state.ts';
+import { filterNodeLeases } from '../core/leases/bigip-lease.ts';
+import { addClusterWarning } from '../core/leases/cluster-verdict.ts';
+import type { CniEvidence } from '../core/leases/cni-evidence.ts';
+import {
+  findUnsupportedCluster,
+  mayBeUnsupportedCluster,
+} from '../core/leases/unsupported-clusters.ts';
+import { CliError } from '../core/model/errors.ts';
+import type { CniName } from '../core/model/kube-node.ts';
+import { getKnownPods } from '../core/model/pod.ts';
+import type { ObservedState } from '../core/model/state.ts';
 import type { KubeApiError } from '../providers/kubernetes/errors.ts';
 import type { NodeListProvider } from '../providers/kubernetes/node-list.ts';
 import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';

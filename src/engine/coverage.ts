@@ -1,9 +1,9 @@
 // A command may claim only what it has compared. A job that can omit some of its targets therefore reports its coverage, and the
 // plan's summary then names the omitted targets instead of saying that everything matches.
 
-import { storesSubnetsInKubernetes } from '../leases/leases.ts';
-import type { Coverage, SkippedTarget } from '../model/coverage.ts';
-import { type Site, vxlanBigips } from '../site/site.ts';
+import { storesSubnetsInKubernetes } from '../core/leases/leases.ts';
+import type { Coverage, SkippedTarget } from '../core/model/coverage.ts';
+import { type Site, vxlanBigips } from '../core/site/site.ts';
 import {
   EXCLUDED_PROVIDER,
   findProviderSlot,

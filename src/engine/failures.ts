@@ -1,15 +1,19 @@
 // Builds the errors that end a run: rejected plans, providers that could not be read, failed
 // writes, and writes that did not take effect.
 
-import { type Change, isDeviceChange, type Plan } from '../model/change.ts';
-import { CliError, EXIT } from '../model/errors.ts';
-import { isBlocking, leavesPlanIncomplete, type RuleId } from '../model/finding.ts';
-import { listActiveReadResults, type ObservedState, type WriteResult } from '../model/state.ts';
+import { type Change, isDeviceChange, type Plan } from '../core/model/change.ts';
+import { CliError, EXIT } from '../core/model/errors.ts';
+import { isBlocking, leavesPlanIncomplete, type RuleId } from '../core/model/finding.ts';
+import {
+  listActiveReadResults,
+  type ObservedState,
+  type WriteResult,
+} from '../core/model/state.ts';
 import {
   describeReadError,
   formatProviderNames,
   listDistinctReadErrors,
-} from '../output/plan/read-errors.ts';
+} from '../io/output/plan/read-errors.ts';
 import { ownValue } from '../util/json-object.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import type { Job } from './job.ts';

@@ -1,17 +1,17 @@
 import path from 'node:path';
-import { listBackups, resolveBackupFolder } from '../files/backup.ts';
-import { hasUnsavedMarkerFolder } from '../files/unsaved-device.ts';
-import type { BackupFileRef, RollbackRecord } from '../model/backup.ts';
-import type { Plan } from '../model/change.ts';
-import { CliError } from '../model/errors.ts';
-import type { ObservedState } from '../model/state.ts';
-import type { Runtime } from '../output/runtime.ts';
-import { findHaPeers } from '../plan/bigip/ha-pair.ts';
+import type { BackupFileRef, RollbackRecord } from '../core/model/backup.ts';
+import type { Plan } from '../core/model/change.ts';
+import { CliError } from '../core/model/errors.ts';
+import type { ObservedState } from '../core/model/state.ts';
+import { findHaPeers } from '../core/plan/bigip/ha-pair.ts';
 import {
   type BackupHistory,
   mayContinueEarlierRun,
   selectBackupsOfInterruptedRuns,
-} from '../plan/bigip/rollback/continued-runs.ts';
+} from '../core/plan/bigip/rollback/continued-runs.ts';
+import { listBackups, resolveBackupFolder } from '../io/files/backup.ts';
+import { hasUnsavedMarkerFolder } from '../io/files/unsaved-device.ts';
+import type { Runtime } from '../io/output/runtime.ts';
 import { groupBy } from '../util/group-by.ts';
 import type { WriteOutcome } from './write.ts';
 

@@ -1,7 +1,7 @@
-import type { Plan } from '../model/change.ts';
-import type { Coverage } from '../model/coverage.ts';
-import type { ExitCode } from '../model/errors.ts';
-import type { ObservedState, WriteResult } from '../model/state.ts';
+import type { Plan } from '../core/model/change.ts';
+import type { Coverage } from '../core/model/coverage.ts';
+import type { ExitCode } from '../core/model/errors.ts';
+import type { ObservedState, WriteResult } from '../core/model/state.ts';
 
 /** Defines how one command plans its changes and words its result. `executeJob` and `showPlan` do the reading, prompting and writing. */
 export interface Job {

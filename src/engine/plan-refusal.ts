@@ -1,8 +1,8 @@
 // A printed plan already contains its errors and their fixes. If the user sees the plan next to the error that ends
 // the run, that error only refers to the plan. Otherwise, as with `-o json` or `> plan.txt`, it gives the reasons.
 
-import type { Plan } from '../model/change.ts';
-import { CliError } from '../model/errors.ts';
+import type { Plan } from '../core/model/change.ts';
+import { CliError } from '../core/model/errors.ts';
 import {
   combineRejectionsAndReadError,
   findIncompletePlanError,

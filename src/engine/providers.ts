@@ -1,9 +1,9 @@
-import { filterNodeLeases } from '../leases/bigip-lease.ts';
-import { CliError, EXIT } from '../model/errors.ts';
-import type { CniName } from '../model/kube-node.ts';
-import type { ObservedState, Provider, ReadResult } from '../model/state.ts';
-import type { Runtime } from '../output/runtime.ts';
-import { showWhileWaiting } from '../output/terminal/progress.ts';
+import { filterNodeLeases } from '../core/leases/bigip-lease.ts';
+import { CliError, EXIT } from '../core/model/errors.ts';
+import type { CniName } from '../core/model/kube-node.ts';
+import type { ObservedState, Provider, ReadResult } from '../core/model/state.ts';
+import type { Runtime } from '../io/output/runtime.ts';
+import { showWhileWaiting } from '../io/output/terminal/progress.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
 import type { EtcdProvider } from '../providers/etcd/provider.ts';
 import type { HostProvider } from '../providers/host/provider.ts';

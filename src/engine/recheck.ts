@@ -1,10 +1,10 @@
 // Writing to a slow BIG-IP can take minutes, and a node may rejoin or change its address in that time. Each update or deletion of
 // a route, ARP entry or FDB record is therefore checked against the current leases just before it is written.
 
-import { RESOURCE_KINDS } from '../model/bigip/kinds.ts';
-import { type Change, identifyWrite } from '../model/change.ts';
-import { CliError } from '../model/errors.ts';
-import type { ObservedState } from '../model/state.ts';
+import { RESOURCE_KINDS } from '../core/model/bigip/kinds.ts';
+import { type Change, identifyWrite } from '../core/model/change.ts';
+import { CliError } from '../core/model/errors.ts';
+import type { ObservedState } from '../core/model/state.ts';
 import type { ProviderSet } from './providers.ts';
 
 /** The maximum age of the leases at a write. Older leases are read again before a route, ARP entry or FDB record is changed. */

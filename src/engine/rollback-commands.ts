@@ -1,6 +1,6 @@
-import { isNodeLease, isReadableLease } from '../flannel/lease.ts';
-import type { Change } from '../model/change.ts';
-import type { ObservedState } from '../model/state.ts';
+import { isNodeLease, isReadableLease } from '../core/flannel/lease.ts';
+import type { Change } from '../core/model/change.ts';
+import type { ObservedState } from '../core/model/state.ts';
 import { quoteShellWord } from '../util/shell-quote.ts';
 import type { WriteOutcome } from './write.ts';
 

@@ -1,3 +1,8 @@
+import type { Backup, BackupFileRef, BackupOrigin, RecordedOrigin } from '../core/model/backup.ts';
+import type { Change } from '../core/model/change.ts';
+import { CliError } from '../core/model/errors.ts';
+import type { ObservedState, Provider, WriteResult } from '../core/model/state.ts';
+import { isContainedInEarlierBackup } from '../core/plan/backup-retention.ts';
 import {
   assignRunId,
   backupPath,
@@ -5,13 +10,8 @@ import {
   findPreviousBackup,
   resolveBackupFolder,
   writeBackup,
-} from '../files/backup.ts';
-import type { Backup, BackupFileRef, BackupOrigin, RecordedOrigin } from '../model/backup.ts';
-import type { Change } from '../model/change.ts';
-import { CliError } from '../model/errors.ts';
-import type { ObservedState, Provider, WriteResult } from '../model/state.ts';
-import type { Runtime } from '../output/runtime.ts';
-import { isContainedInEarlierBackup } from '../plan/backup-retention.ts';
+} from '../io/files/backup.ts';
+import type { Runtime } from '../io/output/runtime.ts';
 
 export interface BackupOptions {
   /** The folder for backups. Undefined selects the default folder, and null disables backups. */

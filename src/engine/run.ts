@@ -1,23 +1,37 @@
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { type Change, EMPTY_PLAN, identifyWrite, isInSync, type Plan } from '../model/change.ts';
-import { CliError, EXIT, type ExitCode } from '../model/errors.ts';
-import { isRiskCoveredBy } from '../model/risk.ts';
-import { listActiveReadResults, type ObservedState, type WriteResult } from '../model/state.ts';
-import { writeDocument } from '../output/formats/json-yaml.ts';
-import { computeNetChanges } from '../output/plan/net-changes.ts';
-import { type RunReport, runReportToJson } from '../output/plan/plan-json.ts';
-import { formatPlan, formatPlanHeading, type PlanTextOptions } from '../output/plan/plan-text.ts';
-import { printToleratedErrors } from '../output/plan/tolerated-errors.ts';
-import { canPrompt, type Runtime, writeLine } from '../output/runtime.ts';
-import { doStdoutAndStderrShareDestination } from '../output/shared-destination.ts';
-import { reportDeclined } from '../output/terminal/ask.ts';
-import { detectStyle } from '../output/terminal/style.ts';
-import { writeWrapped } from '../output/terminal/write-wrapped.ts';
-import { describeRequiredRestarts } from '../plan/etcd/restart.ts';
-import type { Approval } from '../plan/gate/approval.ts';
-import { decideWrites, previewWriteOrder, type WriteDecision } from '../plan/gate/gate.ts';
-import { listPromptWarnings } from '../plan/lease-warnings.ts';
+import {
+  type Change,
+  EMPTY_PLAN,
+  identifyWrite,
+  isInSync,
+  type Plan,
+} from '../core/model/change.ts';
+import { CliError, EXIT, type ExitCode } from '../core/model/errors.ts';
+import { isRiskCoveredBy } from '../core/model/risk.ts';
+import {
+  listActiveReadResults,
+  type ObservedState,
+  type WriteResult,
+} from '../core/model/state.ts';
+import { describeRequiredRestarts } from '../core/plan/etcd/restart.ts';
+import type { Approval } from '../core/plan/gate/approval.ts';
+import { decideWrites, previewWriteOrder, type WriteDecision } from '../core/plan/gate/gate.ts';
+import { listPromptWarnings } from '../core/plan/lease-warnings.ts';
+import { writeDocument } from '../io/output/formats/json-yaml.ts';
+import { computeNetChanges } from '../io/output/plan/net-changes.ts';
+import { type RunReport, runReportToJson } from '../io/output/plan/plan-json.ts';
+import {
+  formatPlan,
+  formatPlanHeading,
+  type PlanTextOptions,
+} from '../io/output/plan/plan-text.ts';
+import { printToleratedErrors } from '../io/output/plan/tolerated-errors.ts';
+import { canPrompt, type Runtime, writeLine } from '../io/output/runtime.ts';
+import { doStdoutAndStderrShareDestination } from '../io/output/shared-destination.ts';
+import { reportDeclined } from '../io/output/terminal/ask.ts';
+import { detectStyle } from '../io/output/terminal/style.ts';
+import { writeWrapped } from '../io/output/terminal/write-wrapped.ts';
 import { pluralize } from '../util/wording.ts';
 import {
   type ApprovalFlags,

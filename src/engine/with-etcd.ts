@@ -1,4 +1,4 @@
-import type { Runtime } from '../output/runtime.ts';
+import type { Runtime } from '../io/output/runtime.ts';
 import { EtcdProvider, type EtcdProviderOptions } from '../providers/etcd/provider.ts';
 import { NO_PROVIDERS, openForWriting, type ProviderSet, withProviders } from './providers.ts';
 

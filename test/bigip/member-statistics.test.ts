@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readSupportBundle } from '../../src/files/support-bundle.ts';
+import { readSupportBundle } from '../../src/commands/doctor/files/support-bundle.ts';
 import { putPool, putVirtualServer } from '../support/bigip/applications.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { serveCluster } from '../support/existing-setup.ts';

@@ -1,11 +1,14 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type DeviceState, listAllVirtualServers } from '../../src/model/bigip/device-state.ts';
-import { SNAT_RULE } from '../../src/model/bigip/objects.ts';
+import {
+  type DeviceState,
+  listAllVirtualServers,
+} from '../../src/core/model/bigip/device-state.ts';
+import { SNAT_RULE } from '../../src/core/model/bigip/objects.ts';
+import { PoolUsage } from '../../src/core/traffic/pools/pool-usage.ts';
+import { PoolSelector } from '../../src/core/traffic/requests/selection.ts';
 import { DeviceClient } from '../../src/providers/bigip/client.ts';
 import { readDevice } from '../../src/providers/bigip/read-device.ts';
 import { systemClock } from '../../src/system-clock.ts';
-import { PoolUsage } from '../../src/traffic/pools/pool-usage.ts';
-import { PoolSelector } from '../../src/traffic/requests/selection.ts';
 import {
   buildForwardingRule,
   putDataGroup,

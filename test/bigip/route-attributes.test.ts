@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import type { Attributes } from '../../src/model/bigip/attributes.ts';
-import { buildDeviceStep, stepToChange } from '../../src/plan/bigip/step.ts';
+import type { Attributes } from '../../src/core/model/bigip/attributes.ts';
+import { buildDeviceStep, stepToChange } from '../../src/core/plan/bigip/step.ts';
 import { applyDeviceChange } from '../../src/providers/bigip/apply-change.ts';
 import { DeviceClient } from '../../src/providers/bigip/client.ts';
 import { systemClock } from '../../src/system-clock.ts';

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { RollbackRecord } from '../../src/model/backup.ts';
+import type { RollbackRecord } from '../../src/core/model/backup.ts';
 import type { BigIpOptions, BigIpSimulator } from '../support/bigip/device.ts';
 import { BigIpSite, bigipSiteYaml, listWriteRequests } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import type { DeviceChange } from '../../src/core/model/change.ts';
 import { fingerprintValue } from '../../src/engine/saved-plans/fingerprint.ts';
-import type { DeviceChange } from '../../src/model/change.ts';
 import type { BigIpOptions, BigIpSimulator } from '../support/bigip/device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import {

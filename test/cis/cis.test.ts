@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest';
-import { buildFlannelAnnotations } from '../../src/flannel/annotations.ts';
+import { buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import {
   BigIpSite,

@@ -1,5 +1,5 @@
 /** The right diagnosis of each recording. It follows from what was done to the cluster, and from what the BIG-IP accepted. */
-import type { PublicationCause } from '../../src/cis/causes.ts';
+import type { PublicationCause } from '../../src/core/cis/causes.ts';
 
 /** The cause for each resource, by `KIND/NAMESPACE/NAME`. */
 export type Causes = Readonly<Record<string, PublicationCause['id']>>;

@@ -1,6 +1,6 @@
 /** The suite's options, and the output of `--help` and `--list`. Nothing here contacts a BIG-IP. */
 import { parseArgs } from 'node:util';
-import { CliError } from '../../src/model/errors.ts';
+import { CliError } from '../../src/core/model/errors.ts';
 import type { Assumption } from './assumption.ts';
 import { ASSUMPTIONS } from './assumptions.ts';
 import { UNDERLAY_OBJECTS } from './network.ts';

@@ -3,7 +3,7 @@
  * requests are sent only to an HA pair, or only if the device has a SNAT pool, a custom monitor, an LTM policy or an iRule of CIS. The simulator
  * gets the same test objects as the lab BIG-IP, so the recorded URLs are valid on both.
  */
-import { CliError, EXIT } from '../../src/model/errors.ts';
+import { CliError, EXIT } from '../../src/core/model/errors.ts';
 import { putPolicy } from '../support/bigip/applications.ts';
 import type { TestContext } from './assumption.ts';
 import { SuiteClient } from './client.ts';

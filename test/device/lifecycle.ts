@@ -2,8 +2,8 @@
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { buildVlanEntryPath } from '../../src/model/bigip/route-domain-vlans.ts';
-import { CliError, EXIT } from '../../src/model/errors.ts';
+import { buildVlanEntryPath } from '../../src/core/model/bigip/route-domain-vlans.ts';
+import { CliError, EXIT } from '../../src/core/model/errors.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
 import {
   type Assumption,

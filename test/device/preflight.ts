@@ -1,5 +1,5 @@
 /** The read-only checks that a BIG-IP must pass before the suite writes to it. */
-import { CliError } from '../../src/model/errors.ts';
+import { CliError } from '../../src/core/model/errors.ts';
 import type { DeviceClient } from '../../src/providers/bigip/client.ts';
 import { getStringField } from '../../src/providers/bigip/objects.ts';
 import { DEVICES_URL, objectUrl, TM_URL } from '../../src/providers/bigip/urls.ts';

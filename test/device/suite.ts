@@ -3,7 +3,7 @@
  * tests each assumption in a partition of its own, cleans up, saves, and prints the results. The
  * simulator and a real device go through the same code.
  */
-import { CliError, EXIT, type ExitCode, formatErrorWithFix } from '../../src/model/errors.ts';
+import { CliError, EXIT, type ExitCode, formatErrorWithFix } from '../../src/core/model/errors.ts';
 import { DeviceError, isDeviceRejection } from '../../src/providers/bigip/errors.ts';
 import { systemClock } from '../../src/system-clock.ts';
 import type { Clock } from '../../src/util/clock.ts';

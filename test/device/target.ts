@@ -1,8 +1,8 @@
 /** Decides from the environment whether the suite runs against a real BIG-IP, and against which. */
 import path from 'node:path';
-import { CliError } from '../../src/model/errors.ts';
+import { CliError } from '../../src/core/model/errors.ts';
+import { parseFingerprint } from '../../src/core/site/read-management.ts';
 import type { DeviceAccess } from '../../src/providers/bigip/connection.ts';
-import { parseFingerprint } from '../../src/site/read-management.ts';
 import type { Clock } from '../../src/util/clock.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { BIGIP_OPTION_KEYS } from '../../src/init/options.ts';
+import { BIGIP_OPTION_KEYS } from '../../src/commands/init/pure/options.ts';
 
 it('docs/reference.md lists every key of --bigip', () => {
   const sections = readFileSync('docs/reference.md', 'utf8').split(/^## /m);

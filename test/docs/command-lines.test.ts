@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { type Command, getCommandName } from '../../src/commands/command.ts';
 import { loadCommands } from '../../src/commands/index.ts';
-import { GLOBAL_OPTIONS } from '../../src/commands/options.ts';
-import { EXIT } from '../../src/model/errors.ts';
+import { EXIT } from '../../src/core/model/errors.ts';
+import { type Command, getCommandName } from '../../src/io/command-line/define-command.ts';
+import { GLOBAL_OPTIONS } from '../../src/io/command-line/options.ts';
 import { runInProcess } from '../support/cli/in-process.ts';
 import { callsIn, readings } from './command-lines.ts';
 import { pages, readPage, type Section, spansOf } from './markdown.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { CHECKS } from '../../src/doctor/check.ts';
+import { CHECKS } from '../../src/commands/doctor/pure/check.ts';
 
 /** Lists the code in the first cells of the tables under a page's heading "Checks". */
 function firstCells(page: string): string[] {

@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
+import { checkDocument } from '../../src/core/validate/document.ts';
 import { ENDPOINT_SLICES_PATH } from '../../src/providers/kubernetes/endpoint-slices.ts';
 import {
   EXTERNAL_ROUTE_POLICIES_PATH,
   NAMESPACES_PATH,
 } from '../../src/providers/kubernetes/ovn-gateways.ts';
-import { checkDocument } from '../../src/validate/document.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import type { RuleId, Severity } from '../../src/core/model/finding.ts';
+import { checkDocument } from '../../src/core/validate/document.ts';
 import { FILE_RULES } from '../../src/generated/rule-ids.ts';
 import { RULE_TEXTS } from '../../src/generated/rule-texts.ts';
-import type { RuleId, Severity } from '../../src/model/finding.ts';
-import { checkDocument } from '../../src/validate/document.ts';
 import { runInProcess } from '../support/cli/in-process.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { readPage, type Section } from './markdown.ts';

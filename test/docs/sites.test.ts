@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { checkDocument } from '../../src/validate/document.ts';
+import { checkDocument } from '../../src/core/validate/document.ts';
 import { pages, readPage } from './markdown.ts';
 
 const YAML = pages().flatMap((page) =>

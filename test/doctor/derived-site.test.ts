@@ -1,8 +1,8 @@
 import { execFileSync, spawn } from 'node:child_process';
 import path from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { readSupportBundle } from '../../src/files/support-bundle.ts';
-import { buildFlannelAnnotations } from '../../src/flannel/annotations.ts';
+import { readSupportBundle } from '../../src/commands/doctor/files/support-bundle.ts';
+import { buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { bigipStoreJson, DEFAULT_TEST_NODES, TUNNEL_MACS } from '../support/bigip/site.ts';

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { renderDoctorPage } from '../../src/output/doctor/html/page.ts';
+import { renderDoctorPage } from '../../src/commands/doctor/output/html/page.ts';
 import { measurePage } from '../support/browser.ts';
 import {
   diagnoseSite,
@@ -8,7 +8,7 @@ import {
   kubeNode,
   PARTS_WITH_MARKUP,
   read,
-} from '../unit/doctor/observations.ts';
+} from '../unit/commands/doctor/pure/observations.ts';
 
 /** A page with a fault, a warning, and names that are too long for their boxes. */
 const PARTS = {

@@ -1,9 +1,9 @@
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { WIZARD_PROVIDERS } from '../../src/commands/connect/wizard.ts';
-import type { InitOptions } from '../../src/init/options.ts';
+import { discoverCluster } from '../../src/commands/doctor/discover-cluster.ts';
+import { WIZARD_PROVIDERS } from '../../src/commands/init/connect.ts';
+import type { InitOptions } from '../../src/commands/init/pure/options.ts';
 import { systemClock } from '../../src/system-clock.ts';
-import { discoverCluster } from '../../src/wizard/discover-cluster.ts';
 import { createTestRuntime } from '../support/cli/in-process.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { enableV3Auth, FAST_BCRYPT_FLAG } from '../support/etcd/auth.ts';

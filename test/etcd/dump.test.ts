@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { Snapshot } from '../../src/flannel/snapshot.ts';
-import type { KeyStore } from '../../src/model/key-store.ts';
+import type { Snapshot } from '../../src/core/flannel/snapshot.ts';
+import type { KeyStore } from '../../src/core/model/key-store.ts';
 import { FileStore } from '../../src/providers/etcd/file-store.ts';
 import { openStore } from '../../src/providers/etcd/open-store.ts';
 import { systemClock } from '../../src/system-clock.ts';

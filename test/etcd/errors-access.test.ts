@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import http from 'node:http';
 import http2 from 'node:http2';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { GuardedWrite } from '../../src/model/key-store.ts';
+import type { GuardedWrite } from '../../src/core/model/key-store.ts';
 import type { EtcdConnection } from '../../src/providers/etcd/connection.ts';
 import { openStore } from '../../src/providers/etcd/open-store.ts';
 import { V2Store } from '../../src/providers/etcd/v2/store.ts';

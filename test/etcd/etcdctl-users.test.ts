@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parseCommandLine } from '../../src/cli/main.ts';
-import type { Runtime } from '../../src/output/runtime.ts';
+import type { Runtime } from '../../src/io/output/runtime.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { CONFIG_VALUE } from '../support/sites.ts';

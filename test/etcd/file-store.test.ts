@@ -2,7 +2,7 @@ import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
 import { aroundAll, describe, expect, it } from 'vitest';
-import type { GuardedWrite } from '../../src/model/key-store.ts';
+import type { GuardedWrite } from '../../src/core/model/key-store.ts';
 import { FileStore } from '../../src/providers/etcd/file-store.ts';
 import { systemClock } from '../../src/system-clock.ts';
 import { temporaryFolder } from '../support/cli/process.ts';

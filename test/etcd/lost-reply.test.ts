@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../src/model/key-store.ts';
+import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../src/core/model/key-store.ts';
 import { V2Store } from '../../src/providers/etcd/v2/store.ts';
 import { V3Store } from '../../src/providers/etcd/v3/store.ts';
 import { createEtcdTestConnection } from '../support/etcd/connection.ts';

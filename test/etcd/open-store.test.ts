@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import https from 'node:https';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { CliError } from '../../src/model/errors.ts';
+import { CliError } from '../../src/core/model/errors.ts';
 import { openStore } from '../../src/providers/etcd/open-store.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { createEtcdTestConnection, trustedTls } from '../support/etcd/connection.ts';

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { configKey, subnetsFolder } from '../../src/flannel/snapshot.ts';
-import type { KeyStore } from '../../src/model/key-store.ts';
+import { configKey, subnetsFolder } from '../../src/core/flannel/snapshot.ts';
+import type { KeyStore } from '../../src/core/model/key-store.ts';
 import { STORE_FIXTURES, type StoreFixture } from '../support/etcd/store-fixtures.ts';
 import type { ExternalStoreClient, KeyspaceWithRevisions } from '../support/etcd/test-client.ts';
 

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { GuardedWrite } from '../../src/model/key-store.ts';
+import type { GuardedWrite } from '../../src/core/model/key-store.ts';
 import { V2Store } from '../../src/providers/etcd/v2/store.ts';
 import { createEtcdTestConnection } from '../support/etcd/connection.ts';
 import { V2TestClient, type V2TestResponse } from '../support/etcd/test-client.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { GuardedWrite } from '../../src/model/key-store.ts';
+import type { GuardedWrite } from '../../src/core/model/key-store.ts';
 import { V3Store } from '../../src/providers/etcd/v3/store.ts';
 import { createEtcdTestConnection } from '../support/etcd/connection.ts';
 import { watchV3 } from '../support/etcd/events.ts';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { KeyStore } from '../../src/model/key-store.ts';
+import type { KeyStore } from '../../src/core/model/key-store.ts';
 import type { EtcdConnection } from '../../src/providers/etcd/connection.ts';
 import { V2Store } from '../../src/providers/etcd/v2/store.ts';
 import { V3Store } from '../../src/providers/etcd/v3/store.ts';

@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CONFIG_FIELDS } from '../../src/flannel/config-fields.ts';
-import { evaluateNetworkConfig } from '../../src/flannel/network-config.ts';
-import { formatUnifiedDiff } from '../../src/output/formats/unified-diff.ts';
-import { parseJsonText } from '../../src/syntax/json.ts';
+import { CONFIG_FIELDS } from '../../src/core/flannel/config-fields.ts';
+import { evaluateNetworkConfig } from '../../src/core/flannel/network-config.ts';
 import {
   applyAutomaticFixes,
   type CheckedDocument,
   checkDocument,
-} from '../../src/validate/document.ts';
-import { PLAIN } from '../unit/output/plain.ts';
-import { DUAL, PAIR, SITE, STANDALONE_CONFIG } from '../unit/site/rules/sites.ts';
+} from '../../src/core/validate/document.ts';
+import { formatUnifiedDiff } from '../../src/io/output/formats/unified-diff.ts';
+import { parseJsonText } from '../../src/util/syntax/json.ts';
+import { DUAL, PAIR, SITE, STANDALONE_CONFIG } from '../unit/core/site/rules/sites.ts';
+import { PLAIN } from '../unit/io/output/plain.ts';
 import { hostileJson, hostileText, jsonText } from './hostile.ts';
 import { malformed } from './malformed.ts';
 import { expectPrintable, printReports } from './printed.ts';

@@ -1,15 +1,18 @@
 import fc from 'fast-check';
 import { describe, expect } from 'vitest';
-import { parseLeaseValue } from '../../src/flannel/lease.ts';
-import { formatLeaseKey, parseLeaseKey } from '../../src/flannel/lease-key.ts';
+import {
+  importNetworkConfig,
+  importReservations,
+} from '../../src/commands/init/pure/existing/import-live.ts';
+import { parseLeaseValue } from '../../src/core/flannel/lease.ts';
+import { formatLeaseKey, parseLeaseKey } from '../../src/core/flannel/lease-key.ts';
 import {
   type DecodedSnapshot,
   decodeSnapshot,
   type StoredKey,
-} from '../../src/flannel/snapshot.ts';
-import { importNetworkConfig, importReservations } from '../../src/init/existing/import-live.ts';
-import { planMigration, planStoreRetirement } from '../../src/plan/etcd/migrate.ts';
-import { planEtcdRestore } from '../../src/plan/etcd/restore.ts';
+} from '../../src/core/flannel/snapshot.ts';
+import { planMigration, planStoreRetirement } from '../../src/core/plan/etcd/migrate.ts';
+import { planEtcdRestore } from '../../src/core/plan/etcd/restore.ts';
 import {
   buildObservedEtcd,
   buildSite,

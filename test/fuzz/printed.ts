@@ -1,18 +1,21 @@
 import { expect } from 'vitest';
-import type { DecodedSnapshot } from '../../src/flannel/snapshot.ts';
-import { diffLeaseListings } from '../../src/list/list-changes.ts';
-import type { Plan } from '../../src/model/change.ts';
-import { formatJson } from '../../src/output/formats/json-yaml.ts';
-import { formatYaml } from '../../src/output/formats/yaml.ts';
-import { explainMissingMap, formatAddressMaps } from '../../src/output/list/address-map.ts';
-import { formatListChangesAsJsonLines } from '../../src/output/list/lease-events.ts';
-import { formatLeaseList, leaseListToJson } from '../../src/output/list/leases.ts';
-import { runReportToJson } from '../../src/output/plan/plan-json.ts';
-import { formatPlan } from '../../src/output/plan/plan-text.ts';
-import { REPORT_FORMATTERS } from '../../src/output/reports/index.ts';
-import { detectStyle } from '../../src/output/terminal/style.ts';
-import type { Site } from '../../src/site/site.ts';
-import type { checkDocument } from '../../src/validate/document.ts';
+import {
+  explainMissingMap,
+  formatAddressMaps,
+} from '../../src/commands/list/output/address-map.ts';
+import { formatListChangesAsJsonLines } from '../../src/commands/list/output/lease-events.ts';
+import { formatLeaseList, leaseListToJson } from '../../src/commands/list/output/leases.ts';
+import { diffLeaseListings } from '../../src/commands/list/pure/list-changes.ts';
+import { REPORT_FORMATTERS } from '../../src/commands/validate/output/index.ts';
+import type { DecodedSnapshot } from '../../src/core/flannel/snapshot.ts';
+import type { Plan } from '../../src/core/model/change.ts';
+import type { Site } from '../../src/core/site/site.ts';
+import type { checkDocument } from '../../src/core/validate/document.ts';
+import { formatJson } from '../../src/io/output/formats/json-yaml.ts';
+import { formatYaml } from '../../src/io/output/formats/yaml.ts';
+import { runReportToJson } from '../../src/io/output/plan/plan-json.ts';
+import { formatPlan } from '../../src/io/output/plan/plan-text.ts';
+import { detectStyle } from '../../src/io/output/terminal/style.ts';
 import { buildEtcdOnlyState, listEtcdLeases } from '../unit/snapshots.ts';
 
 /** Without colour: every control character in the output comes from outside. */

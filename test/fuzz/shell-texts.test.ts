@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect } from 'vitest';
-import { readFlanneldEnvironment } from '../../src/flannel/flanneld-environment.ts';
+import { readFlanneldEnvironment } from '../../src/core/flannel/flanneld-environment.ts';
 import { quoteShellWord } from '../../src/util/shell-quote.ts';
 import { malformed } from './malformed.ts';
 import { fuzz } from './runs.ts';

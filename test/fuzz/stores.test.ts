@@ -2,22 +2,22 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { assert, describe, expect } from 'vitest';
+import { formatBackupList, formatBackupResult } from '../../src/commands/backup/output/backups.ts';
+import { decodeSnapshot } from '../../src/core/flannel/snapshot.ts';
+import { CliError, EXIT } from '../../src/core/model/errors.ts';
+import { toSavedRisks } from '../../src/core/model/risk.ts';
+import { planEtcdRestore } from '../../src/core/plan/etcd/restore.ts';
+import { decodeEtcdBackup } from '../../src/core/plan/restore.ts';
 import {
   buildEtcdPlanDocument,
   planRemainingChanges,
 } from '../../src/engine/saved-plans/etcd-plan.ts';
 import { parseSavedPlan } from '../../src/engine/saved-plans/plan-file.ts';
-import { createEtcdBackup, parseEtcdBackup } from '../../src/files/backup-document.ts';
-import { decodeSnapshot } from '../../src/flannel/snapshot.ts';
-import { CliError, EXIT } from '../../src/model/errors.ts';
-import { toSavedRisks } from '../../src/model/risk.ts';
-import { formatBackupList, formatBackupResult } from '../../src/output/backup/backups.ts';
-import { planEtcdRestore } from '../../src/plan/etcd/restore.ts';
-import { decodeEtcdBackup } from '../../src/plan/restore.ts';
+import { createEtcdBackup, parseEtcdBackup } from '../../src/io/files/backup-document.ts';
 import { FileStore } from '../../src/providers/etcd/file-store.ts';
 import { systemClock } from '../../src/system-clock.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
-import { PLAIN } from '../unit/output/plain.ts';
+import { PLAIN } from '../unit/io/output/plain.ts';
 import {
   buildObservedEtcd,
   buildSite,

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { BACKEND_DATA, PUBLIC_IP } from '../../src/flannel/annotations.ts';
+import { BACKEND_DATA, PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
 import type { BigIpOptions, BigIpSimulator } from '../support/bigip/device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { listWriteRequests } from '../support/bigip/site.ts';

@@ -1,11 +1,11 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { WIZARD_PROVIDERS } from '../../src/commands/connect/wizard.ts';
-import type { DecodedSnapshot } from '../../src/flannel/snapshot.ts';
-import type { Runtime } from '../../src/output/runtime.ts';
+import { WIZARD_PROVIDERS } from '../../src/commands/init/connect.ts';
+import { ClusterReader } from '../../src/commands/init/wizard/read-cluster.ts';
+import type { DecodedSnapshot } from '../../src/core/flannel/snapshot.ts';
+import type { Runtime } from '../../src/io/output/runtime.ts';
 import { systemClock } from '../../src/system-clock.ts';
-import { ClusterReader } from '../../src/wizard/read-cluster.ts';
 import { BigIpSite } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';

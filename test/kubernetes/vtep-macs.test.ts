@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { BACKEND_DATA, buildFlannelAnnotations } from '../../src/flannel/annotations.ts';
+import { BACKEND_DATA, buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';

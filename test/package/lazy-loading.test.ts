@@ -17,7 +17,7 @@ function findLoadedModules(entry: string): readonly string[] {
   return [...modules];
 }
 
-test.each(['src/start.ts', 'src/commands/list.ts'])(
+test.each(['src/start.ts', 'src/commands/list/command.ts'])(
   '%s loads neither the YAML library nor a schema validator',
   (entry) => {
     const modules = findLoadedModules(entry);

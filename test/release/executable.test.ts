@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { unsavedMarkerPath } from '../../src/files/unsaved-device.ts';
+import { unsavedMarkerPath } from '../../src/io/files/unsaved-device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';

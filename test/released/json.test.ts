@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { diffLeaseListings } from '../../src/list/list-changes.ts';
-import { formatListChangesAsJsonLines } from '../../src/output/list/lease-events.ts';
-import { cutoverToJson } from '../../src/output/migrate/cutover.ts';
-import { pinResultsToJson } from '../../src/output/node/pin.ts';
-import { createWatchMetrics } from '../../src/watch/status/metrics.ts';
+import { formatListChangesAsJsonLines } from '../../src/commands/list/output/lease-events.ts';
+import { diffLeaseListings } from '../../src/commands/list/pure/list-changes.ts';
+import { cutoverToJson } from '../../src/commands/migrate/output/cutover.ts';
+import { pinResultsToJson } from '../../src/commands/node/output/pin.ts';
+import { createWatchMetrics } from '../../src/commands/watch/status/metrics.ts';
 import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
 import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';

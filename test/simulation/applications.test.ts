@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { isHealthy } from '../../src/doctor/check.ts';
-import type { Diagnosis } from '../../src/doctor/diagnose.ts';
-import { listPoolRows } from '../../src/doctor/report/pool-table.ts';
+import { isHealthy } from '../../src/commands/doctor/pure/check.ts';
+import type { Diagnosis } from '../../src/commands/doctor/pure/diagnose.ts';
+import { listPoolRows } from '../../src/commands/doctor/pure/report/pool-table.ts';
 import { testInBatches } from '../support/batches.ts';
 import { listFiringAlerts } from '../support/promtool.ts';
 import { ADDITIONS, withAdditions } from './applications/additions.ts';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { readSupportBundle } from '../../src/files/support-bundle.ts';
+import { readSupportBundle } from '../../src/commands/doctor/files/support-bundle.ts';
 import type { BigIpSimulator } from './bigip/device.ts';
 import { configureVxlanManually } from './bigip/manual-setup.ts';
 import { bigipStoreJson, DEFAULT_TEST_NODES, TUNNEL_MACS } from './bigip/site.ts';

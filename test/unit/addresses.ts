@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { Family, Subnet } from '../../src/net/address.ts';
+import type { Family, Subnet } from '../../src/util/net/address.ts';
 
 /** Arbitrary values that several property tests draw from. */
 export const ipv4Value = fc.bigInt({ min: 0n, max: 2n ** 32n - 1n });

@@ -1,19 +1,19 @@
+import { type LeaseListing, listLeases } from '../../src/commands/list/pure/lease-list.ts';
 import {
   type DecodedSnapshot,
   decodeSnapshot,
   type Snapshot,
   type StoreApi,
   type StoredKey,
-} from '../../src/flannel/snapshot.ts';
-import { type LeaseListing, listLeases } from '../../src/list/lease-list.ts';
-import type { ObservedEtcd, ObservedState } from '../../src/model/state.ts';
+} from '../../src/core/flannel/snapshot.ts';
+import type { ObservedEtcd, ObservedState } from '../../src/core/model/state.ts';
 import {
   type EtcdPlanOptions,
   planConfigAndReservations,
-} from '../../src/plan/etcd/declared-keys.ts';
-import { DEFAULT_APPLY_OPTIONS } from '../../src/plan/options.ts';
-import type { Site } from '../../src/site/site.ts';
-import { checkDocument } from '../../src/validate/document.ts';
+} from '../../src/core/plan/etcd/declared-keys.ts';
+import { DEFAULT_APPLY_OPTIONS } from '../../src/core/plan/options.ts';
+import type { Site } from '../../src/core/site/site.ts';
+import { checkDocument } from '../../src/core/validate/document.ts';
 
 /** The site and the live state that tests of plans, lists and live rules start from. */
 export const PREFIX = '/coreos.com/network';

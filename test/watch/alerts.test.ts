@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { createWatchMetrics } from '../../src/watch/status/metrics.ts';
+import { createWatchMetrics } from '../../src/commands/watch/status/metrics.ts';
 import {
   ALERT_RULE_FILE,
   type AlertScenario,

@@ -1,10 +1,10 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openSiteProviders } from '../../src/commands/connect/providers.ts';
-import { loadSite } from '../../src/commands/connect/site-file.ts';
-import { createDiagnoser, type Diagnoser } from '../../src/watch/diagnoser.ts';
-import { createWatchPage } from '../../src/watch/page.ts';
-import { watchSite } from '../../src/watch/watch.ts';
+import { createDiagnoser, type Diagnoser } from '../../src/commands/watch/diagnoser.ts';
+import { createWatchPage } from '../../src/commands/watch/page.ts';
+import { watchSite } from '../../src/commands/watch/watch.ts';
+import { openSiteProviders } from '../../src/engine/connect/providers.ts';
+import { loadSite } from '../../src/engine/connect/site-file.ts';
 import type { BigIpSite } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { buildEnvironment } from '../support/cli/built-cli.ts';

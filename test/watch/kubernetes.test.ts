@@ -3,7 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { buildFlannelAnnotations } from '../../src/flannel/annotations.ts';
+import { buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { type CliProcess, startCli, temporaryFolder } from '../support/cli/process.ts';
 import { type RunningWatch, startWatch } from '../support/cli/watch.ts';

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { CniName } from '../../src/model/kube-node.ts';
+import type { CniName } from '../../src/core/model/kube-node.ts';
 import { KubernetesClient } from '../../src/providers/kubernetes/client.ts';
 import { watchNodes } from '../../src/providers/kubernetes/watch-nodes.ts';
 import { FakeClock } from '../support/fake-clock.ts';

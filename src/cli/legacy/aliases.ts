@@ -1,10 +1,10 @@
 // Maps the command lines of release 0.1 to current commands, so that existing scripts keep working.
 // Help, completion and the manual show only the current commands.
 
-import { createNoManagementUrlError, USE_TMSH_DIFF } from '../../commands/connect/bigips.ts';
-import { CONNECTION_OPTIONS, SITE_FILE_OPTION, YES_OPTION } from '../../commands/options.ts';
-import { usageError } from '../../model/errors.ts';
-import type { Site } from '../../site/site.ts';
+import { usageError } from '../../core/model/errors.ts';
+import type { Site } from '../../core/site/site.ts';
+import { createNoManagementUrlError, USE_TMSH_DIFF } from '../../engine/connect/bigips.ts';
+import { CONNECTION_OPTIONS, SITE_FILE_OPTION, YES_OPTION } from '../../io/command-line/options.ts';
 
 /** Flag values, keyed by the flag's name without the leading dashes. */
 export type LegacyFlags = Readonly<

@@ -1,12 +1,12 @@
-import { resolveUserPath } from '../../files/home-folder.ts';
-import { readFileText } from '../../files/text-file.ts';
-import { CliError, EXIT } from '../../model/errors.ts';
-import { writeSupportBundle } from '../../probes/bundle.ts';
-import { diagnoseLive } from '../../probes/collect.ts';
-import { defineCommand } from '../command.ts';
-import { createProbeContext } from '../connect/doctor.ts';
-import { type LoadedSite, loadSiteDraft } from '../connect/site-file.ts';
+import { CliError, EXIT } from '../../core/model/errors.ts';
+import { type LoadedSite, loadSiteDraft } from '../../engine/connect/site-file.ts';
+import { defineCommand } from '../../io/command-line/define-command.ts';
+import { resolveUserPath } from '../../io/files/home-folder.ts';
+import { readFileText } from '../../io/files/text-file.ts';
+import { createProbeContext } from './connect.ts';
 import { DIAGNOSIS_OPTIONS } from './options.ts';
+import { writeSupportBundle } from './probes/bundle.ts';
+import { diagnoseLive } from './probes/collect.ts';
 
 export const doctorBundleCommand = defineCommand({
   usage: 'bundle <archive>',

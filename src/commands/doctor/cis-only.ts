@@ -1,13 +1,13 @@
-import type { Diagnosis } from '../../doctor/diagnose.ts';
-import { diagnoseCisOnly } from '../../doctor/diagnose-cis.ts';
+import { openClusterWithoutSite } from '../../engine/connect/nodes.ts';
+import { loadPlaceholderSite } from '../../engine/connect/site-file.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
-import { observeCisOnly } from '../../probes/cis-only.ts';
-import { diagnoseUntilHealthy } from '../../probes/recheck.ts';
-import type { CommandContext } from '../command.ts';
-import { parseCheckFilter } from '../connect/doctor.ts';
-import { openClusterWithoutSite } from '../connect/nodes.ts';
-import { loadPlaceholderSite } from '../connect/site-file.ts';
+import type { CommandContext } from '../../io/command-line/define-command.ts';
+import { parseCheckFilter } from './connect.ts';
 import type { DiagnosisFlags } from './options.ts';
+import { observeCisOnly } from './probes/cis-only.ts';
+import { diagnoseUntilHealthy } from './probes/recheck.ts';
+import type { Diagnosis } from './pure/diagnose.ts';
+import { diagnoseCisOnly } from './pure/diagnose-cis.ts';
 
 /** Implements `doctor --only cis` for a user who has neither a site file nor access to a BIG-IP. */
 export async function diagnoseCisWithoutSite(

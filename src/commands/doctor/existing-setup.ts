@@ -1,28 +1,28 @@
 // Implements `doctor --bigip`, which needs no site file. It generates one in memory (the derived site) from the cluster and
 // the BIG-IPs.
 
-import { isHealthy } from '../../doctor/check.ts';
-import type { Derivation } from '../../doctor/derived/derivation.ts';
-import type { Diagnosis } from '../../doctor/diagnose.ts';
+import { CliError, EXIT } from '../../core/model/errors.ts';
+import { checkDocument } from '../../core/validate/document.ts';
+import { resolveEtcdConnection } from '../../engine/connect/etcd-connection.ts';
+import type { ConnectionFlags } from '../../engine/connect/providers.ts';
+import type { LoadedSiteDraft } from '../../engine/connect/site-file.ts';
 import { EXCLUDED_PROVIDER } from '../../engine/providers.ts';
-import { deriveSiteFromLiveState, type ExistingSetup } from '../../init/existing/describe-setup.ts';
-import { renderSiteFile } from '../../init/render-site.ts';
-import { CliError, EXIT } from '../../model/errors.ts';
-import type { Runtime } from '../../output/runtime.ts';
-import { diagnoseLive } from '../../probes/collect.ts';
-import type { ProbeContext } from '../../probes/context.ts';
+import type { CommandContext } from '../../io/command-line/define-command.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
-import { checkDocument } from '../../validate/document.ts';
-import type { WizardProviders } from '../../wizard/context.ts';
-import { discoverCluster } from '../../wizard/discover-cluster.ts';
-import type { CommandContext } from '../command.ts';
-import { createProbeContext } from '../connect/doctor.ts';
-import { resolveEtcdConnection } from '../connect/etcd-connection.ts';
-import { ExistingBigips, requireTrustedCertificates } from '../connect/existing-bigips.ts';
-import type { ConnectionFlags } from '../connect/providers.ts';
-import type { LoadedSiteDraft } from '../connect/site-file.ts';
-import { WIZARD_PROVIDERS } from '../connect/wizard.ts';
+import { WIZARD_PROVIDERS } from '../init/connect.ts';
+import { renderSiteFile } from '../init/pure/render-site.ts';
+import type { WizardProviders } from '../init/wizard/context.ts';
+import { createProbeContext } from './connect.ts';
+import { discoverCluster } from './discover-cluster.ts';
+import { ExistingBigips, requireTrustedCertificates } from './existing-bigips.ts';
 import type { DiagnosisFlags } from './options.ts';
+import { diagnoseLive } from './probes/collect.ts';
+import type { ProbeContext } from './probes/context.ts';
+import { isHealthy } from './pure/check.ts';
+import type { Derivation } from './pure/derived/derivation.ts';
+import { deriveSiteFromLiveState, type ExistingSetup } from './pure/derived/describe-setup.ts';
+import type { Diagnosis } from './pure/diagnose.ts';
 
 /** How often `doctor --bigip --wait` regenerates its in-memory site file, in case a tunnel was created or a BIG-IP has started. */
 const DERIVATION_INTERVAL_MS = 15_000;

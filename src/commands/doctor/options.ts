@@ -1,5 +1,10 @@
-import type { ParsedFlags } from '../command.ts';
-import { ADVANCED, CONNECTION_OPTIONS, joinCommaList, SITE_FILE_OPTION } from '../options.ts';
+import type { ParsedFlags } from '../../io/command-line/define-command.ts';
+import {
+  ADVANCED,
+  CONNECTION_OPTIONS,
+  joinCommaList,
+  SITE_FILE_OPTION,
+} from '../../io/command-line/options.ts';
 
 export const BIGIP_OPTION = {
   bigip: {

@@ -1,16 +1,20 @@
-import { hasNoPacketLoss } from '../../doctor/check.ts';
-import { EXIT, usageError } from '../../model/errors.ts';
-import { formatPingReport, pingReportToJson } from '../../output/doctor/ping.ts';
-import { writeDocument } from '../../output/formats/json-yaml.ts';
-import { writeLine } from '../../output/runtime.ts';
-import { detectStyle } from '../../output/terminal/style.ts';
-import type { ProbeContext } from '../../probes/context.ts';
-import { pingDestinations } from '../../probes/ping.ts';
-import { type CommandContext, defineCommand } from '../command.ts';
-import { createProbeContext } from '../connect/doctor.ts';
-import { loadSiteDraft } from '../connect/site-file.ts';
-import { CONNECTION_OPTIONS, defineOutputOption, SITE_FILE_OPTION } from '../options.ts';
+import { EXIT, usageError } from '../../core/model/errors.ts';
+import { loadSiteDraft } from '../../engine/connect/site-file.ts';
+import { type CommandContext, defineCommand } from '../../io/command-line/define-command.ts';
+import {
+  CONNECTION_OPTIONS,
+  defineOutputOption,
+  SITE_FILE_OPTION,
+} from '../../io/command-line/options.ts';
+import { writeDocument } from '../../io/output/formats/json-yaml.ts';
+import { writeLine } from '../../io/output/runtime.ts';
+import { detectStyle } from '../../io/output/terminal/style.ts';
+import { createProbeContext } from './connect.ts';
 import { BIGIP_OPTION, type DiagnosisFlags } from './options.ts';
+import { formatPingReport, pingReportToJson } from './output/ping.ts';
+import type { ProbeContext } from './probes/context.ts';
+import { pingDestinations } from './probes/ping.ts';
+import { hasNoPacketLoss } from './pure/check.ts';
 
 export const doctorPingCommand = defineCommand({
   usage: 'ping [to..]',

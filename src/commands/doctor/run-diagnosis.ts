@@ -1,13 +1,13 @@
-import { diagnoseSupportBundle } from '../../doctor/bundle/diagnose-bundle.ts';
-import { selectsOnlyCisChecks } from '../../doctor/check-selection.ts';
-import type { Diagnosis } from '../../doctor/diagnose.ts';
-import { findDefaultSiteFile } from '../../files/site-file.ts';
-import { readSupportBundle } from '../../files/support-bundle.ts';
-import { diagnoseLive } from '../../probes/collect.ts';
-import type { CommandContext } from '../command.ts';
-import { loadProbeContext, parseCheckFilter } from '../connect/doctor.ts';
-import { parseBundledSiteDraft } from '../connect/site-file.ts';
+import { parseBundledSiteDraft } from '../../engine/connect/site-file.ts';
+import type { CommandContext } from '../../io/command-line/define-command.ts';
+import { findDefaultSiteFile } from '../../io/files/site-file.ts';
+import { loadProbeContext, parseCheckFilter } from './connect.ts';
+import { readSupportBundle } from './files/support-bundle.ts';
 import type { DiagnosisFlags } from './options.ts';
+import { diagnoseLive } from './probes/collect.ts';
+import { diagnoseSupportBundle } from './pure/bundle/diagnose-bundle.ts';
+import { selectsOnlyCisChecks } from './pure/check-selection.ts';
+import type { Diagnosis } from './pure/diagnose.ts';
 
 /**
  * Runs the checks on a support bundle, on the BIG-IPs in `--bigip`, on the systems in the site file, or on CIS alone.

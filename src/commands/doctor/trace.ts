@@ -1,13 +1,17 @@
-import { traceApplication } from '../../doctor/trace/trace.ts';
-import { EXIT, usageError } from '../../model/errors.ts';
-import { formatTrace } from '../../output/doctor/trace.ts';
-import { traceToJson } from '../../output/doctor/trace-json.ts';
-import { writeDocument } from '../../output/formats/json-yaml.ts';
-import { writeLine } from '../../output/runtime.ts';
-import { detectStyle } from '../../output/terminal/style.ts';
-import { defineCommand } from '../command.ts';
-import { CONNECTION_OPTIONS, defineOutputOption, SITE_FILE_OPTION } from '../options.ts';
+import { EXIT, usageError } from '../../core/model/errors.ts';
+import { defineCommand } from '../../io/command-line/define-command.ts';
+import {
+  CONNECTION_OPTIONS,
+  defineOutputOption,
+  SITE_FILE_OPTION,
+} from '../../io/command-line/options.ts';
+import { writeDocument } from '../../io/output/formats/json-yaml.ts';
+import { writeLine } from '../../io/output/runtime.ts';
+import { detectStyle } from '../../io/output/terminal/style.ts';
 import { BIGIP_OPTION } from './options.ts';
+import { formatTrace } from './output/trace.ts';
+import { traceToJson } from './output/trace-json.ts';
+import { traceApplication } from './pure/trace/trace.ts';
 import { runDiagnosis } from './run-diagnosis.ts';
 
 export const doctorTraceCommand = defineCommand({

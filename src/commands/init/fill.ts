@@ -1,16 +1,16 @@
-import { findDefaultSiteFile } from '../../files/site-file.ts';
-import { usageError } from '../../model/errors.ts';
-import { fillSiteFile } from '../../wizard/fill.ts';
-import { defineCommand } from '../command.ts';
-import { throwMissingSiteFile } from '../connect/site-file.ts';
-import { createFillProviders } from '../connect/wizard.ts';
+import { usageError } from '../../core/model/errors.ts';
+import { throwMissingSiteFile } from '../../engine/connect/site-file.ts';
+import { defineCommand } from '../../io/command-line/define-command.ts';
 import {
   BIGIP_OPTIONS,
   defineOutputOption,
   ETCD_OPTIONS,
   SITE_FILE_OPTION,
   YES_OPTION,
-} from '../options.ts';
+} from '../../io/command-line/options.ts';
+import { findDefaultSiteFile } from '../../io/files/site-file.ts';
+import { createFillProviders } from './connect.ts';
+import { fillSiteFile } from './wizard/fill.ts';
 
 const OPTIONS = {
   file: {

@@ -1,6 +1,5 @@
 import type { Options } from 'yargs';
-import type { BIGIP_FIELD_BY_OPTION, NetworkOption } from '../../init/options.ts';
-import type { OptionTable } from '../command.ts';
+import type { OptionTable } from '../../io/command-line/define-command.ts';
 import {
   ADVANCED,
   BIGIP_OPTIONS,
@@ -8,7 +7,8 @@ import {
   KUBERNETES_OPTIONS,
   NODE_LIST_OPTION,
   YES_OPTION,
-} from '../options.ts';
+} from '../../io/command-line/options.ts';
+import type { BIGIP_FIELD_BY_OPTION, NetworkOption } from './pure/options.ts';
 
 const stringOption = { type: 'string', requiresArg: true } as const;
 const networkOption = { ...stringOption, group: 'Network:' } as const;

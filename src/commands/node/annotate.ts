@@ -1,13 +1,9 @@
 import path from 'node:path';
-import { annotateLocalNode } from '../../engine/jobs/node-annotate.ts';
-import type { Runtime } from '../../output/runtime.ts';
-import { EtcdProvider } from '../../providers/etcd/provider.ts';
-import { KubernetesProvider } from '../../providers/kubernetes/provider.ts';
-import { defineCommand } from '../command.ts';
-import { parseDuration } from '../connect/duration.ts';
-import { createCredentialPluginContext, isRunningInPod } from '../connect/nodes.ts';
-import { resolveEtcdAccess } from '../connect/providers.ts';
-import { loadOptionalSite } from '../connect/site-file.ts';
+import { createCredentialPluginContext, isRunningInPod } from '../../engine/connect/nodes.ts';
+import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
+import { loadOptionalSite } from '../../engine/connect/site-file.ts';
+import { defineCommand } from '../../io/command-line/define-command.ts';
+import { parseDuration } from '../../io/command-line/duration.ts';
 import {
   DRY_RUN_OPTION,
   defineOutputOption,
@@ -17,7 +13,11 @@ import {
   SITE_FILE_OPTION,
   WRITE_OPTIONS,
   YES_OPTION,
-} from '../options.ts';
+} from '../../io/command-line/options.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
+import { EtcdProvider } from '../../providers/etcd/provider.ts';
+import { KubernetesProvider } from '../../providers/kubernetes/provider.ts';
+import { annotateLocalNode } from './jobs/annotate.ts';
 
 /** The path at which kubeadm stores the kubelet's kubeconfig. */
 export const KUBELET_KUBECONFIG = '/etc/kubernetes/kubelet.conf';

@@ -1,20 +1,20 @@
 import { isIP } from 'node:net';
 import path from 'node:path';
-import { pinMacs } from '../../engine/jobs/node-pin-mac.ts';
-import { pinnedStatePath, readPinnedState } from '../../files/pinned-state.ts';
-import { MAX_VNI } from '../../flannel/backends.ts';
-import { usageError } from '../../model/errors.ts';
-import { isAssignableMac, parseMac } from '../../net/mac.ts';
-import type { PinFlags } from '../../plan/host/pinned-device.ts';
-import { defineCommand, type ParsedFlags } from '../command.ts';
-import { parseDuration } from '../connect/duration.ts';
+import { MAX_VNI } from '../../core/flannel/backends.ts';
+import { usageError } from '../../core/model/errors.ts';
+import type { PinFlags } from '../../core/plan/host/pinned-device.ts';
+import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
+import { parseDuration } from '../../io/command-line/duration.ts';
 import {
   DRY_RUN_OPTION,
   defineOutputOption,
   ETCD_OPTIONS,
   SITE_FILE_OPTION,
   YES_OPTION,
-} from '../options.ts';
+} from '../../io/command-line/options.ts';
+import { isAssignableMac, parseMac } from '../../util/net/mac.ts';
+import { pinnedStatePath, readPinnedState } from './files/pinned-state.ts';
+import { pinMacs } from './jobs/pin-mac.ts';
 import { tryReadNetworkForMacPinning } from './pin-network.ts';
 
 export const STATE_DIR_OPTION = {

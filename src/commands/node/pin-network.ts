@@ -1,12 +1,12 @@
-import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { CliError } from '../../model/errors.ts';
-import type { Runtime } from '../../output/runtime.ts';
-import { extractPinMacSettings, type PinNetwork } from '../../plan/host/pin-network.ts';
+import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import { CliError } from '../../core/model/errors.ts';
+import { extractPinMacSettings, type PinNetwork } from '../../core/plan/host/pin-network.ts';
+import { isEtcdSettingOverridden } from '../../engine/connect/etcd-connection.ts';
+import { createLeasesNotInEtcdError, resolveEtcdAccess } from '../../engine/connect/providers.ts';
+import { loadOptionalSite, type SiteFlags } from '../../engine/connect/site-file.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
-import { isEtcdSettingOverridden } from '../connect/etcd-connection.ts';
-import { createLeasesNotInEtcdError, resolveEtcdAccess } from '../connect/providers.ts';
-import { loadOptionalSite, type SiteFlags } from '../connect/site-file.ts';
 
 /**
  * Reads flannel's network config and leases from etcd for `node pin-mac`. Returns null if etcd is

@@ -1,16 +1,16 @@
-import { repairHost } from '../../engine/jobs/node-repair.ts';
-import { EtcdProvider } from '../../providers/etcd/provider.ts';
-import { defineCommand } from '../command.ts';
-import { inheritFlanneldEtcdSettings } from '../connect/local-flanneld.ts';
-import { resolveEtcdAccess } from '../connect/providers.ts';
-import { loadOptionalSite } from '../connect/site-file.ts';
+import { inheritFlanneldEtcdSettings } from '../../engine/connect/local-flanneld.ts';
+import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
+import { loadOptionalSite } from '../../engine/connect/site-file.ts';
+import { defineCommand } from '../../io/command-line/define-command.ts';
 import {
   DRY_RUN_OPTION,
   defineOutputOption,
   ETCD_OPTIONS,
   SITE_FILE_OPTION,
   YES_OPTION,
-} from '../options.ts';
+} from '../../io/command-line/options.ts';
+import { EtcdProvider } from '../../providers/etcd/provider.ts';
+import { repairHost } from './jobs/repair.ts';
 
 export const nodeRepairCommand = defineCommand({
   usage: 'repair',

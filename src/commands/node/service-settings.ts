@@ -1,21 +1,21 @@
 import path from 'node:path';
 import { Parser } from 'yargs/helpers';
+import type { FlanneldSettings } from '../../core/flannel/flanneld-environment.ts';
+import { usageError } from '../../core/model/errors.ts';
+import type { SystemdUnitSettings } from '../../core/plan/host/systemd-units.ts';
+import type { EtcdFlags } from '../../engine/connect/etcd-connection.ts';
+import type { ParsedFlags } from '../../io/command-line/define-command.ts';
+import { ETCD_OPTIONS } from '../../io/command-line/options.ts';
 import {
   DEFAULT_FLANNELD_UNIT,
   findLocalFlanneld,
   readLocalFlanneld,
-} from '../../files/flanneld-environment.ts';
-import { findKubeletKubeconfig } from '../../files/kubelet-unit.ts';
-import { currentExecutableCommand } from '../../files/runtime.ts';
-import { SYSTEMD_UNIT_FOLDERS } from '../../files/service-units.ts';
-import type { FlanneldSettings } from '../../flannel/flanneld-environment.ts';
-import { usageError } from '../../model/errors.ts';
-import type { Runtime } from '../../output/runtime.ts';
-import type { SystemdUnitSettings } from '../../plan/host/systemd-units.ts';
-import type { ParsedFlags } from '../command.ts';
-import type { EtcdFlags } from '../connect/etcd-connection.ts';
-import { ETCD_OPTIONS } from '../options.ts';
+} from '../../io/files/flanneld-environment.ts';
+import { currentExecutableCommand } from '../../io/files/runtime.ts';
+import { SYSTEMD_UNIT_FOLDERS } from '../../io/files/service-units.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
 import { KUBELET_KUBECONFIG } from './annotate.ts';
+import { findKubeletKubeconfig } from './files/kubelet-unit.ts';
 import { STATE_DIR_OPTION } from './pin-mac.ts';
 
 /**

@@ -1,17 +1,17 @@
 /** Does a read-only trial of `node annotate` with the settings of its systemd unit, so that a wrong setting shows before the next boot. */
 
 import { existsSync } from 'node:fs';
+import { CliError, EXIT } from '../../core/model/errors.ts';
+import type { ObservedState } from '../../core/model/state.ts';
+import { ANNOTATE_TIMEOUT } from '../../core/plan/host/systemd-units.ts';
+import { planLocalNodeAnnotations } from '../../core/plan/nodes/local-node.ts';
+import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
-import { CliError, EXIT } from '../../model/errors.ts';
-import type { ObservedState } from '../../model/state.ts';
-import type { UnitProblem } from '../../output/node/units.ts';
-import type { Runtime } from '../../output/runtime.ts';
-import { ANNOTATE_TIMEOUT } from '../../plan/host/systemd-units.ts';
-import { planLocalNodeAnnotations } from '../../plan/nodes/local-node.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
 import { StoreError } from '../../providers/etcd/errors.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
-import { resolveEtcdAccess } from '../connect/providers.ts';
 import { openLocalNode } from './annotate.ts';
+import type { UnitProblem } from './output/units.ts';
 import type { ResolvedUnitSettings } from './service-settings.ts';
 
 const ENDPOINTS_FIX =

@@ -1,15 +1,10 @@
-import {
-  installUnits,
-  readUnitStatuses,
-  requireSystemd,
-  uninstallUnits,
-} from '../../engine/jobs/node-service.ts';
-import { EXIT } from '../../model/errors.ts';
-import { writeDocument } from '../../output/formats/json-yaml.ts';
-import { printUnitFiles, writeUnitProblems, writeUnitStatuses } from '../../output/node/units.ts';
-import { buildSystemdUnits } from '../../plan/host/systemd-units.ts';
-import { defineCommand } from '../command.ts';
-import { defineOutputOption, YES_OPTION } from '../options.ts';
+import { EXIT } from '../../core/model/errors.ts';
+import { buildSystemdUnits } from '../../core/plan/host/systemd-units.ts';
+import { defineCommand } from '../../io/command-line/define-command.ts';
+import { defineOutputOption, YES_OPTION } from '../../io/command-line/options.ts';
+import { writeDocument } from '../../io/output/formats/json-yaml.ts';
+import { installUnits, readUnitStatuses, requireSystemd, uninstallUnits } from './jobs/service.ts';
+import { printUnitFiles, writeUnitProblems, writeUnitStatuses } from './output/units.ts';
 import { resolveUnitSettings, SYSTEMD_UNIT_OPTIONS } from './service-settings.ts';
 import { findUnitProblems } from './service-trial.ts';
 

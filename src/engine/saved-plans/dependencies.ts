@@ -1,11 +1,11 @@
 // The values that a saved plan depends on, apart from the objects that it changes.
 
-import type { Lease } from '../../flannel/lease.ts';
-import { filterPodLeases } from '../../leases/bigip-lease.ts';
-import { getObservedLeases } from '../../leases/leases.ts';
-import type { Change } from '../../model/change.ts';
-import { getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { managesNetworkConfig, type Site } from '../../site/site.ts';
+import type { Lease } from '../../core/flannel/lease.ts';
+import { filterPodLeases } from '../../core/leases/bigip-lease.ts';
+import { getObservedLeases } from '../../core/leases/leases.ts';
+import type { Change } from '../../core/model/change.ts';
+import { getObservedDevice, type ObservedState } from '../../core/model/state.ts';
+import { managesNetworkConfig, type Site } from '../../core/site/site.ts';
 import { fingerprintValue } from './fingerprint.ts';
 import { formatValueId, type ValuesById } from './value-ids.ts';
 

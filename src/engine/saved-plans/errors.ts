@@ -1,4 +1,4 @@
-import { CliError } from '../../model/errors.ts';
+import { CliError } from '../../core/model/errors.ts';
 import { truncatedList } from '../../util/wording.ts';
 
 const NEW_PLAN_FIX = 'Create a new plan with `flannel-bigip diff --save FILE`.';

@@ -7,12 +7,12 @@ import {
   describeOriginMismatch,
   type Snapshot,
   type StoredKey,
-} from '../../flannel/snapshot.ts';
+} from '../../core/flannel/snapshot.ts';
+import type { EtcdChange, Plan } from '../../core/model/change.ts';
+import { CliError } from '../../core/model/errors.ts';
+import { isBlocking, renderFindingFix } from '../../core/model/finding.ts';
+import { listRiskMessages, toSavedRisks } from '../../core/model/risk.ts';
 import type { EtcdPlanDocument } from '../../generated/documents.ts';
-import type { EtcdChange, Plan } from '../../model/change.ts';
-import { CliError } from '../../model/errors.ts';
-import { isBlocking, renderFindingFix } from '../../model/finding.ts';
-import { listRiskMessages, toSavedRisks } from '../../model/risk.ts';
 import { createValuesChangedError } from './errors.ts';
 import { summarizePlan } from './summary.ts';
 

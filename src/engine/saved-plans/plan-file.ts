@@ -2,16 +2,16 @@
 
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { readFileIfExists } from '../../files/private-file.ts';
-import { parseStoredJson } from '../../files/stored-json.ts';
-import { BACKUP_OR_PLAN_FILE, readTextInput } from '../../files/text-file.ts';
-import { configKey, isKeyInFolder, subnetsFolder } from '../../flannel/snapshot.ts';
+import { configKey, isKeyInFolder, subnetsFolder } from '../../core/flannel/snapshot.ts';
+import { CliError, EXIT } from '../../core/model/errors.ts';
 import type { PlanDocument } from '../../generated/documents.ts';
 import { validatePlan } from '../../generated/plan-validator.js';
-import { CliError, EXIT } from '../../model/errors.ts';
-import type { Runtime } from '../../output/runtime.ts';
-import { describeSchemaError } from '../../syntax/json.ts';
+import { readFileIfExists } from '../../io/files/private-file.ts';
+import { parseStoredJson } from '../../io/files/stored-json.ts';
+import { BACKUP_OR_PLAN_FILE, readTextInput } from '../../io/files/text-file.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
 import { isObject, type JsonObject } from '../../util/json-object.ts';
+import { describeSchemaError } from '../../util/syntax/json.ts';
 import { hasValidChecksum } from './site-plan.ts';
 import { upgradeLegacyKeys } from './value-ids.ts';
 

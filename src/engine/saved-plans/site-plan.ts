@@ -1,12 +1,12 @@
 // The format of saved plans that change BIG-IPs or Nodes, or depend on a BIG-IP.
 
+import type { Change, Plan } from '../../core/model/change.ts';
+import { CliError } from '../../core/model/errors.ts';
+import { isBlocking, renderFindingFix } from '../../core/model/finding.ts';
+import { listRiskMessages } from '../../core/model/risk.ts';
+import type { ObservedState } from '../../core/model/state.ts';
+import type { Site } from '../../core/site/site.ts';
 import type { SitePlanDocument } from '../../generated/documents.ts';
-import type { Change, Plan } from '../../model/change.ts';
-import { CliError } from '../../model/errors.ts';
-import { isBlocking, renderFindingFix } from '../../model/finding.ts';
-import { listRiskMessages } from '../../model/risk.ts';
-import type { ObservedState } from '../../model/state.ts';
-import type { Site } from '../../site/site.ts';
 import { fingerprintInputs, fingerprintSite, recordTargetIdentities } from './dependencies.ts';
 import { fingerprintValue } from './fingerprint.ts';
 import { summarizePlan } from './summary.ts';

@@ -1,6 +1,6 @@
+import { type Change, isInSync, type Plan } from '../../core/model/change.ts';
+import { listRiskMessages } from '../../core/model/risk.ts';
 import type { PlanSummary } from '../../generated/documents.ts';
-import { type Change, isInSync, type Plan } from '../../model/change.ts';
-import { listRiskMessages } from '../../model/risk.ts';
 
 /** An applied plan says nothing about the rest of the site, which may have drifted since the plan was saved. */
 export const NOTHING_LEFT_TO_APPLY = 'The saved plan has nothing left to apply.';

@@ -1,10 +1,17 @@
-import { type Attributes, qualifyAddressesForPartition } from '../../model/bigip/attributes.ts';
-import { compareWithChange, getFdbRecords, isFdbRestore } from '../../model/bigip/change-state.ts';
-import { getPartition } from '../../model/bigip/full-paths.ts';
-import type { ResourceKind } from '../../model/bigip/kinds.ts';
-import { getAttributeDefinitions, getExternalAttributeName } from '../../model/bigip/kinds.ts';
-import { type FdbRecord, mergeFdbRecords } from '../../model/bigip/objects.ts';
-import type { DeviceChange } from '../../model/change.ts';
+import {
+  type Attributes,
+  qualifyAddressesForPartition,
+} from '../../core/model/bigip/attributes.ts';
+import {
+  compareWithChange,
+  getFdbRecords,
+  isFdbRestore,
+} from '../../core/model/bigip/change-state.ts';
+import { getPartition } from '../../core/model/bigip/full-paths.ts';
+import type { ResourceKind } from '../../core/model/bigip/kinds.ts';
+import { getAttributeDefinitions, getExternalAttributeName } from '../../core/model/bigip/kinds.ts';
+import { type FdbRecord, mergeFdbRecords } from '../../core/model/bigip/objects.ts';
+import type { DeviceChange } from '../../core/model/change.ts';
 import type { DeviceClient } from './client.ts';
 import { DeviceError, isVlanNotReady } from './errors.ts';
 import {

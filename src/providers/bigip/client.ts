@@ -1,5 +1,5 @@
-import { isOlderRelease } from '../../model/bigip/release.ts';
-import { EXIT } from '../../model/errors.ts';
+import { isOlderRelease } from '../../core/model/bigip/release.ts';
+import { EXIT } from '../../core/model/errors.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { DeviceAccess } from './connection.ts';
 import { DeviceError, explainDeviceConnectionError } from './errors.ts';

@@ -2,9 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { connect, rootCertificates, type TLSSocket } from 'node:tls';
 import { Agent, buildConnector } from 'undici';
-import { readFileText } from '../../files/text-file.ts';
-import { fileAccessError } from '../../model/errors.ts';
-import type { Transport } from '../../model/transport.ts';
+import { fileAccessError } from '../../core/model/errors.ts';
+import type { Transport } from '../../core/model/transport.ts';
+import { readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
 import { DeviceError } from './errors.ts';
 

@@ -1,11 +1,11 @@
-import { CliError, type CliErrorOptions } from '../../model/errors.ts';
+import { CliError, type CliErrorOptions } from '../../core/model/errors.ts';
+import { REPLY_LIMIT_FIX, ReplyLimitError } from '../../util/bounded-reply.ts';
 import {
   classifyConnectionError,
   describeConnectionFailure,
   type NetworkFailureKind,
   UNKNOWN_CONNECTION_FAILURE,
-} from '../../net/errors.ts';
-import { REPLY_LIMIT_FIX, ReplyLimitError } from '../../util/bounded-reply.ts';
+} from '../../util/net/errors.ts';
 
 export type DeviceErrorKind =
   | NetworkFailureKind

@@ -4,8 +4,8 @@
  * both directions between two samples show that a member responds now.
  */
 
-import { getPartition } from '../../model/bigip/full-paths.ts';
-import type { DownReason, MemberKey } from '../../model/state.ts';
+import { getPartition } from '../../core/model/bigip/full-paths.ts';
+import type { DownReason, MemberKey } from '../../core/model/state.ts';
 import type { DeviceClient } from './client.ts';
 import { DeviceError } from './errors.ts';
 import { parseRestAddress } from './objects.ts';

@@ -15,8 +15,8 @@ import type {
   StaticRoute,
   Tunnel,
   VxlanProfile,
-} from '../../model/bigip/objects.ts';
-import { parseMac } from '../../net/mac.ts';
+} from '../../core/model/bigip/objects.ts';
+import { parseMac } from '../../util/net/mac.ts';
 import type { RestObject } from './reply.ts';
 
 /** Returns the objects of an iControl REST collection. An empty collection may omit `items`. */

@@ -1,4 +1,4 @@
-import type { OptionalPart, UnreadPart } from '../../model/bigip/restricted-access.ts';
+import type { OptionalPart, UnreadPart } from '../../core/model/bigip/restricted-access.ts';
 import type { DeviceReader } from './client.ts';
 import { isDeviceRejection } from './errors.ts';
 import type { RestObject } from './reply.ts';

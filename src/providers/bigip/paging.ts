@@ -5,7 +5,7 @@
  * been skipped, so the page is discarded, and reading resumes at an earlier position.
  */
 
-import { EXIT } from '../../model/errors.ts';
+import { EXIT } from '../../core/model/errors.ts';
 import { MAX_PAGES, TooManyPagesError } from '../../util/bounded-reply.ts';
 import type { Clock } from '../../util/clock.ts';
 import { DeviceError, explainDeviceConnectionError } from './errors.ts';

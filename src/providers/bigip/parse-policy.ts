@@ -1,5 +1,5 @@
-import { getObjectName } from '../../model/bigip/full-paths.ts';
-import type { Named, Policy, PolicyCondition, PolicyRule } from '../../model/bigip/objects.ts';
+import { getObjectName } from '../../core/model/bigip/full-paths.ts';
+import type { Named, Policy, PolicyCondition, PolicyRule } from '../../core/model/bigip/objects.ts';
 import { getStringField, getStringListField, getSubcollectionItems } from './objects.ts';
 import type { RestObject } from './reply.ts';
 

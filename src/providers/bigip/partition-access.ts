@@ -3,9 +3,9 @@
  * for the partitions that the account is known to see.
  */
 
-import type { PoolListing } from '../../model/bigip/device-state.ts';
-import { getPartition } from '../../model/bigip/full-paths.ts';
-import type { PartitionAccess } from '../../model/bigip/restricted-access.ts';
+import type { PoolListing } from '../../core/model/bigip/device-state.ts';
+import { getPartition } from '../../core/model/bigip/full-paths.ts';
+import type { PartitionAccess } from '../../core/model/bigip/restricted-access.ts';
 import type { DeviceClient } from './client.ts';
 import { getStringField } from './objects.ts';
 import { getIfPermitted } from './optional-reads.ts';

@@ -1,6 +1,6 @@
-import { appendRouteDomain } from '../../model/bigip/addresses.ts';
-import type { BigipPingResults } from '../../model/state.ts';
-import { parseAddress } from '../../net/address.ts';
+import { appendRouteDomain } from '../../core/model/bigip/addresses.ts';
+import type { BigipPingResults } from '../../core/model/state.ts';
+import { parseAddress } from '../../util/net/address.ts';
 import { withoutFullStop } from '../../util/wording.ts';
 import type { DeviceClient } from './client.ts';
 import { MAX_DEVICE_CONNECTIONS } from './connection.ts';

@@ -1,33 +1,33 @@
-import {
-  clearUnsavedMarker,
-  readUnsavedMarker,
-  writeUnsavedMarker,
-} from '../../files/unsaved-device.ts';
-import { buildRollbackRecord, type RollbackRecord } from '../../model/backup.ts';
+import { buildRollbackRecord, type RollbackRecord } from '../../core/model/backup.ts';
 import {
   type DeviceState,
   findUnreadPart,
   listTunnelSelfIps,
   type PoolListing,
-} from '../../model/bigip/device-state.ts';
-import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
+} from '../../core/model/bigip/device-state.ts';
+import { RESOURCE_KINDS } from '../../core/model/bigip/kinds.ts';
 import {
   mergeFdbRecords,
   type Named,
   type PoolDataGroup,
   type PoolMember,
   type StaticRoute,
-} from '../../model/bigip/objects.ts';
-import { type Change, type DeviceChange, isDeviceChange } from '../../model/change.ts';
-import { CliError } from '../../model/errors.ts';
+} from '../../core/model/bigip/objects.ts';
+import { type Change, type DeviceChange, isDeviceChange } from '../../core/model/change.ts';
+import { CliError } from '../../core/model/errors.ts';
 import type {
   BigipPingResults,
   ObservedBigip,
   ObservedState,
   Provider,
   WriteResult,
-} from '../../model/state.ts';
-import type { DeviceNames } from '../../site/site.ts';
+} from '../../core/model/state.ts';
+import type { DeviceNames } from '../../core/site/site.ts';
+import {
+  clearUnsavedMarker,
+  readUnsavedMarker,
+  writeUnsavedMarker,
+} from '../../io/files/unsaved-device.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { DeviceClient } from './client.ts';
 import type { DeviceAccess } from './connection.ts';

@@ -3,10 +3,10 @@
  * are never requested. iControl REST filters a list only by partition, which is why the names are listed first.
  */
 
-import { isCisDataGroup } from '../../cis/irules.ts';
-import { getParentFolder, getPartition } from '../../model/bigip/full-paths.ts';
-import type { Named, PoolDataGroup, SelectedPool } from '../../model/bigip/objects.ts';
-import { EXIT } from '../../model/errors.ts';
+import { isCisDataGroup } from '../../core/cis/irules.ts';
+import { getParentFolder, getPartition } from '../../core/model/bigip/full-paths.ts';
+import type { Named, PoolDataGroup, SelectedPool } from '../../core/model/bigip/objects.ts';
+import { EXIT } from '../../core/model/errors.ts';
 import { groupBy } from '../../util/group-by.ts';
 import type { DeviceReader } from './client.ts';
 import { DeviceError } from './errors.ts';

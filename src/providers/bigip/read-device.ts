@@ -1,12 +1,12 @@
-import { listPoolDataGroupPaths } from '../../cis/irules.ts';
-import { parseRouteDomain } from '../../model/bigip/addresses.ts';
+import { listPoolDataGroupPaths } from '../../core/cis/irules.ts';
+import { parseRouteDomain } from '../../core/model/bigip/addresses.ts';
 import {
   type DeviceState,
   listAllVirtualServers,
   type PoolListing,
   type RouteDomains,
-} from '../../model/bigip/device-state.ts';
-import { getObjectName, getPartition } from '../../model/bigip/full-paths.ts';
+} from '../../core/model/bigip/device-state.ts';
+import { getObjectName, getPartition } from '../../core/model/bigip/full-paths.ts';
 import {
   type FdbRecord,
   type Folder,
@@ -15,9 +15,9 @@ import {
   TUNNEL_CONFIGSYNC_VARIABLE,
   type Tunnel,
   type VxlanProfile,
-} from '../../model/bigip/objects.ts';
-import { isOlderRelease } from '../../model/bigip/release.ts';
-import type { DeviceNames } from '../../site/site.ts';
+} from '../../core/model/bigip/objects.ts';
+import { isOlderRelease } from '../../core/model/bigip/release.ts';
+import type { DeviceNames } from '../../core/site/site.ts';
 import type { DeviceReader } from './client.ts';
 import { isDeviceRejection } from './errors.ts';
 import { LtmAddresses } from './ltm-addresses.ts';

@@ -1,6 +1,6 @@
-import { type Advice, advise, citeCommand } from '../../model/advice.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
-import { parseMac } from '../../net/mac.ts';
+import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
+import type { DeviceState } from '../../core/model/bigip/device-state.ts';
+import { parseMac } from '../../util/net/mac.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import type { DeviceReader } from './client.ts';
 import { DeviceError, isDeviceRejection } from './errors.ts';

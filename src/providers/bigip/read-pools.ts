@@ -1,6 +1,6 @@
-import type { PoolListing } from '../../model/bigip/device-state.ts';
-import { getPartition } from '../../model/bigip/full-paths.ts';
-import type { Named, Policy, PoolMember } from '../../model/bigip/objects.ts';
+import type { PoolListing } from '../../core/model/bigip/device-state.ts';
+import { getPartition } from '../../core/model/bigip/full-paths.ts';
+import type { Named, Policy, PoolMember } from '../../core/model/bigip/objects.ts';
 import type { DeviceReader } from './client.ts';
 import { getStringField, getSubcollectionItems, parseRestAddress } from './objects.ts';
 import { TruncatedListError } from './paging.ts';

@@ -1,8 +1,8 @@
-import { appendPort, appendRouteDomain } from '../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
-import { getObjectName, getPartition } from '../../model/bigip/full-paths.ts';
-import { DEFAULT_FLOATING_TRAFFIC_GROUP, SNAT_RULE } from '../../model/bigip/objects.ts';
-import { parseAddress } from '../../net/address.ts';
+import { appendPort, appendRouteDomain } from '../../core/model/bigip/addresses.ts';
+import type { DeviceState } from '../../core/model/bigip/device-state.ts';
+import { getObjectName, getPartition } from '../../core/model/bigip/full-paths.ts';
+import { DEFAULT_FLOATING_TRAFFIC_GROUP, SNAT_RULE } from '../../core/model/bigip/objects.ts';
+import { parseAddress } from '../../util/net/address.ts';
 import type { DeviceReader } from './client.ts';
 import type { LtmAddresses, VirtualAddress } from './ltm-addresses.ts';
 import { getStringField, getStringListField, getSubcollectionItems } from './objects.ts';

@@ -1,8 +1,11 @@
-import type { Attributes } from '../../model/bigip/attributes.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
-import type { Named, RouteDomain } from '../../model/bigip/objects.ts';
-import { setTunnelInVlanList, splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
-import type { DeviceChange } from '../../model/change.ts';
+import type { Attributes } from '../../core/model/bigip/attributes.ts';
+import type { DeviceState } from '../../core/model/bigip/device-state.ts';
+import type { Named, RouteDomain } from '../../core/model/bigip/objects.ts';
+import {
+  setTunnelInVlanList,
+  splitVlanEntryPath,
+} from '../../core/model/bigip/route-domain-vlans.ts';
+import type { DeviceChange } from '../../core/model/change.ts';
 import type { DeviceClient, DeviceReader } from './client.ts';
 import { DeviceError } from './errors.ts';
 import { parseRestRouteDomain } from './objects.ts';

@@ -1,6 +1,6 @@
 // A UDP monitor without a receive string is assumed to fail only on an ICMP error, so it can stay up while nothing replies.
 
-import { getObjectName } from '../../model/bigip/full-paths.ts';
+import { getObjectName } from '../../core/model/bigip/full-paths.ts';
 import type { DeviceReader } from './client.ts';
 import { getStringField } from './objects.ts';
 import type { RestObject } from './reply.ts';

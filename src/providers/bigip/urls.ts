@@ -3,7 +3,7 @@
  * omits the partition from a reply if the request omits it.
  */
 
-import { RESOURCE_KINDS, type ResourceKind } from '../../model/bigip/kinds.ts';
+import { RESOURCE_KINDS, type ResourceKind } from '../../core/model/bigip/kinds.ts';
 
 type CollectionKind = Exclude<ResourceKind, 'fdb-record' | 'saved-config'>;
 

@@ -1,5 +1,5 @@
-import { getPartition } from '../../model/bigip/full-paths.ts';
-import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
+import { getPartition } from '../../core/model/bigip/full-paths.ts';
+import type { Named, StaticRoute } from '../../core/model/bigip/objects.ts';
 import type { DeviceClient } from './client.ts';
 import { DeviceError } from './errors.ts';
 import { parseRestRoute } from './objects.ts';

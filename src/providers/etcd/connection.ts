@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { NotTextError, readFileText } from '../../files/text-file.ts';
-import type { Transport } from '../../model/transport.ts';
+import type { Transport } from '../../core/model/transport.ts';
+import { NotTextError, readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
 import { StoreError } from './errors.ts';
 

@@ -3,7 +3,7 @@
  * connecting to etcd.
  */
 
-import type { StoredKey } from '../../flannel/snapshot.ts';
+import type { StoredKey } from '../../core/flannel/snapshot.ts';
 import { extractCommandOutput } from '../../util/pasted-text.ts';
 
 /** The keys parsed from an etcd dump or a backup. */

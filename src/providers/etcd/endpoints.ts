@@ -1,5 +1,5 @@
-import { extractHostAndPort } from '../../net/errors.ts';
 import type { Clock } from '../../util/clock.ts';
+import { extractHostAndPort } from '../../util/net/errors.ts';
 import type { EtcdConnection, HttpProxy, TlsFiles, TlsMaterial } from './connection.ts';
 import { etcdTimeoutError, StoreError } from './errors.ts';
 import { diagnoseClosedConnection } from './probe.ts';

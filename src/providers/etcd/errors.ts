@@ -1,4 +1,5 @@
-import { CliError, type CliErrorOptions } from '../../model/errors.ts';
+import { CliError, type CliErrorOptions } from '../../core/model/errors.ts';
+import { MIB } from '../../util/input-limits.ts';
 import {
   type ConnectionFailure,
   classifyConnectionError,
@@ -7,8 +8,7 @@ import {
   type NetworkFailureKind,
   TIMEOUT_FAILURE,
   TLS_MISMATCH_FAILURE,
-} from '../../net/errors.ts';
-import { MIB } from '../../util/input-limits.ts';
+} from '../../util/net/errors.ts';
 
 export type StoreFailure =
   | NetworkFailureKind

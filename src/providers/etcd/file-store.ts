@@ -1,16 +1,21 @@
 import { existsSync, realpathSync } from 'node:fs';
 import path from 'node:path';
-import { writeAtomic } from '../../files/atomic-file.ts';
-import { ensureFolder } from '../../files/state-folder.ts';
-import { FileTooLargeError, NotTextError, readFileText } from '../../files/text-file.ts';
-import { configKey, type Snapshot, type StoredKey, subnetsFolder } from '../../flannel/snapshot.ts';
-import { CliError } from '../../model/errors.ts';
-import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../model/key-store.ts';
-import { parseJsonValues } from '../../syntax/json.ts';
+import {
+  configKey,
+  type Snapshot,
+  type StoredKey,
+  subnetsFolder,
+} from '../../core/flannel/snapshot.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../core/model/key-store.ts';
+import { writeAtomic } from '../../io/files/atomic-file.ts';
+import { ensureFolder } from '../../io/files/state-folder.ts';
+import { FileTooLargeError, NotTextError, readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
 import { checkJsonData, findExceededLineLimit } from '../../util/input-limits.ts';
 import { isObject } from '../../util/json-object.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
+import { parseJsonValues } from '../../util/syntax/json.ts';
 import { type EtcdDump, extractDumpText, findFolderWithOmittedLeases, NOT_A_DUMP } from './dump.ts';
 import { StoreError } from './errors.ts';
 import { withFileLock } from './file-lock.ts';

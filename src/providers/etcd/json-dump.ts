@@ -1,4 +1,4 @@
-import type { StoredKey } from '../../flannel/snapshot.ts';
+import type { StoredKey } from '../../core/flannel/snapshot.ts';
 import { validateBackup } from '../../generated/backup-validator.js';
 import { isObject, type JsonObject } from '../../util/json-object.ts';
 import {

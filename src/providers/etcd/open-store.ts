@@ -9,9 +9,9 @@ import {
   hasFlannelKeys,
   type Snapshot,
   type StoreApi,
-} from '../../flannel/snapshot.ts';
-import { CliError } from '../../model/errors.ts';
-import type { KeyStore } from '../../model/key-store.ts';
+} from '../../core/flannel/snapshot.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type { KeyStore } from '../../core/model/key-store.ts';
 import type { EtcdConnection } from './connection.ts';
 import { StoreError } from './errors.ts';
 

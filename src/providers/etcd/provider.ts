@@ -1,18 +1,17 @@
-import { describeLimitExceededByValue } from '../../flannel/exceeded-limits.ts';
-import { isNodeLease, parseLeaseValue } from '../../flannel/lease.ts';
-import { isSubnetKey } from '../../flannel/lease-key.ts';
+import { describeLimitExceededByValue } from '../../core/flannel/exceeded-limits.ts';
+import { isNodeLease, parseLeaseValue } from '../../core/flannel/lease.ts';
+import { isSubnetKey } from '../../core/flannel/lease-key.ts';
 import {
   type DecodedSnapshot,
   decodeSnapshot,
   type EtcdApi,
   formatEtcdPrefix,
   subnetsFolder,
-} from '../../flannel/snapshot.ts';
-import type { BackupDocument } from '../../generated/documents.ts';
-import type { Advice } from '../../model/advice.ts';
-import type { Change, EtcdChange } from '../../model/change.ts';
-import { CliError } from '../../model/errors.ts';
-import type { KeyStore } from '../../model/key-store.ts';
+} from '../../core/flannel/snapshot.ts';
+import type { Advice } from '../../core/model/advice.ts';
+import type { Change, EtcdChange } from '../../core/model/change.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type { KeyStore } from '../../core/model/key-store.ts';
 import type {
   NetworkConfigLocation,
   ObservedEtcd,
@@ -20,7 +19,8 @@ import type {
   Provider,
   ReadResult,
   WriteResult,
-} from '../../model/state.ts';
+} from '../../core/model/state.ts';
+import type { BackupDocument } from '../../generated/documents.ts';
 import type { EtcdConnection } from './connection.ts';
 import { StoreError, V2UnavailableError } from './errors.ts';
 import { type OpenStore, openOtherStore, openStore } from './open-store.ts';
@@ -194,7 +194,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     now: Date,
   ): Promise<BackupDocument | null> {
     if (etcd.state !== 'read' || changes.every(({ before }) => before === null)) return null;
-    const { createEtcdBackup } = await import('../../files/backup-document.ts');
+    const { createEtcdBackup } = await import('../../io/files/backup-document.ts');
     return createEtcdBackup(etcd.value.keys.snapshot, etcd.at, now);
   }
 

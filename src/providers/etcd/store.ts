@@ -1,4 +1,4 @@
-import { decodeSnapshot, type StoreApi, type StoredKey } from '../../flannel/snapshot.ts';
+import { decodeSnapshot, type StoreApi, type StoredKey } from '../../core/flannel/snapshot.ts';
 
 /**
  * Returns whether an etcd key may hold a flannel network config, based on its name. The pattern is broad, so that a config under

@@ -1,5 +1,5 @@
-import { parseLeaseValue } from '../../flannel/lease.ts';
-import type { StoredKey } from '../../flannel/snapshot.ts';
+import { parseLeaseValue } from '../../core/flannel/lease.ts';
+import type { StoredKey } from '../../core/flannel/snapshot.ts';
 import {
   DUMP_OF_KUBERNETES_OBJECTS,
   DUMP_WITHOUT_KEYS,

@@ -1,5 +1,5 @@
-import type { Snapshot, StoredKey } from '../../flannel/snapshot.ts';
-import type { KeyStore } from '../../model/key-store.ts';
+import type { Snapshot, StoredKey } from '../../core/flannel/snapshot.ts';
+import type { KeyStore } from '../../core/model/key-store.ts';
 import { StoreError } from './errors.ts';
 
 /** The interval at which a watched store is read if it reports no changes. */

@@ -1,4 +1,4 @@
-import { CliError } from '../../model/errors.ts';
+import { CliError } from '../../core/model/errors.ts';
 import { withFullStop } from '../../util/wording.ts';
 import { runHostProgram } from './run.ts';
 

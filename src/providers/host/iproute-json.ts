@@ -1,5 +1,5 @@
-import type { FdbEntry, KernelRoute, Link, LinkAddress, Neighbour } from '../../model/host.ts';
-import { parseMac } from '../../net/mac.ts';
+import type { FdbEntry, KernelRoute, Link, LinkAddress, Neighbour } from '../../core/model/host.ts';
+import { parseMac } from '../../util/net/mac.ts';
 
 /** One entry in the output of `ip -j -d addr show`. */
 export interface LinkJson {

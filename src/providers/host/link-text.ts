@@ -2,8 +2,9 @@
  * Parses the plain-text output of `ip`. That format has hardly changed in ten years, whereas the
  * JSON output is missing or broken before iproute2 5.0 and has changed since.
  */
-import { parseMac } from '../../net/mac.ts';
-import type { VxlanDevice } from '../../plan/host/pinned-device.ts';
+
+import type { VxlanDevice } from '../../core/plan/host/pinned-device.ts';
+import { parseMac } from '../../util/net/mac.ts';
 
 /** Parses `ip -d link show`. Returns null unless it shows a VXLAN device with `local` and `dev` set. */
 export function parseVxlanLink(text: string): (VxlanDevice & { readonly mtu: number }) | null {

@@ -2,7 +2,7 @@
  * Finds the firewall rule that drops a probe's packets, by comparing the iptables counters before
  * and after the probe.
  */
-import type { ChainPosition, DropRule, NftChain, PacketDrops } from '../../model/host.ts';
+import type { ChainPosition, DropRule, NftChain, PacketDrops } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
 import { groupBy } from '../../util/group-by.ts';
 import { runHostProgram } from './run.ts';

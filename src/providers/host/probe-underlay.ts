@@ -1,5 +1,5 @@
 import { createSocket } from 'node:dgram';
-import type { UnderlayProbe } from '../../model/host.ts';
+import type { UnderlayProbe } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
 import { runHostProgram } from './run.ts';
 

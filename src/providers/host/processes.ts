@@ -1,5 +1,5 @@
 import { readFile, readlink } from 'node:fs/promises';
-import type { FlanneldProcess, HostState } from '../../model/host.ts';
+import type { FlanneldProcess, HostState } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
 import { runHostProgram } from './run.ts';
 import { isSystemdHost } from './systemd.ts';

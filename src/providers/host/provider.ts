@@ -1,7 +1,7 @@
-import type { Change, HostChange } from '../../model/change.ts';
-import { CliError } from '../../model/errors.ts';
-import type { HostState } from '../../model/host.ts';
-import type { Provider, WriteResult } from '../../model/state.ts';
+import type { Change, HostChange } from '../../core/model/change.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type { HostState } from '../../core/model/host.ts';
+import type { Provider, WriteResult } from '../../core/model/state.ts';
 import type { Clock } from '../../util/clock.ts';
 import { runIprouteCommand } from './ip.ts';
 import { readHost } from './read-host.ts';

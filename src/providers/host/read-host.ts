@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { hostname, release } from 'node:os';
-import { CliError } from '../../model/errors.ts';
-import { type HostState, UnreadableNodeError } from '../../model/host.ts';
+import { CliError } from '../../core/model/errors.ts';
+import { type HostState, UnreadableNodeError } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
 import { parseIprouteJson, runBridge, runIp } from './ip.ts';
 import {

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { CliError } from '../../model/errors.ts';
+import { CliError } from '../../core/model/errors.ts';
 import { withFullStop } from '../../util/wording.ts';
 import { runHostProgram } from './run.ts';
 

@@ -3,11 +3,22 @@
  * and the kernel's counters before and after show where any packets were lost.
  */
 import { readFile } from 'node:fs/promises';
-import { isAddressInSubnet } from '../../model/bigip/addresses.ts';
-import { CliError } from '../../model/errors.ts';
-import type { HostState, Link, PacketCounters, PacketTrace, PingResult } from '../../model/host.ts';
-import { addressToString, clearHostBits, parseAddress, type Subnet } from '../../net/address.ts';
+import { isAddressInSubnet } from '../../core/model/bigip/addresses.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type {
+  HostState,
+  Link,
+  PacketCounters,
+  PacketTrace,
+  PingResult,
+} from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
+import {
+  addressToString,
+  clearHostBits,
+  parseAddress,
+  type Subnet,
+} from '../../util/net/address.ts';
 import { parseIprouteJson } from './ip.ts';
 import { type LinkJson, parseLinkJson, parseRouteJson, type RouteJson } from './iproute-json.ts';
 import { measureFilterDrops } from './packet-filter.ts';

@@ -1,5 +1,5 @@
-import { CliError } from '../../model/errors.ts';
-import type { FamilyName, VxlanDevice } from '../../plan/host/pinned-device.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type { FamilyName, VxlanDevice } from '../../core/plan/host/pinned-device.ts';
 import { runIp, runIprouteCommand } from './ip.ts';
 import { parseFlannelVnis, parseLinkAddresses, parseLinkMtu, parseVxlanLink } from './link-text.ts';
 

@@ -1,6 +1,6 @@
-import type { NodeChange } from '../../model/change.ts';
-import { CliError } from '../../model/errors.ts';
-import type { WriteResult } from '../../model/state.ts';
+import type { NodeChange } from '../../core/model/change.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type { WriteResult } from '../../core/model/state.ts';
 import type { KubernetesClient } from './client.ts';
 import { KubeApiError } from './errors.ts';
 

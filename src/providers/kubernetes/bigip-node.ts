@@ -3,9 +3,9 @@
  * Node. Its annotations give every flanneld the BIG-IP's VTEP address and MAC.
  */
 import type { V1Node } from '@kubernetes/client-node';
-import type { NodeChange } from '../../model/change.ts';
-import { CliError } from '../../model/errors.ts';
-import type { WriteResult } from '../../model/state.ts';
+import type { NodeChange } from '../../core/model/change.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type { WriteResult } from '../../core/model/state.ts';
 import type { KubernetesClient } from './client.ts';
 import { KubeApiError } from './errors.ts';
 

@@ -1,6 +1,6 @@
 import type { V1Pod, V1PodList } from '@kubernetes/client-node';
-import { selectErrorLines } from '../../cis/log.ts';
-import { type CisDeployment, isCisImage } from '../../model/cis.ts';
+import { selectErrorLines } from '../../core/cis/log.ts';
+import { type CisDeployment, isCisImage } from '../../core/model/cis.ts';
 import { readBoundedReply, readBoundedText } from '../../util/bounded-reply.ts';
 import { MIB } from '../../util/input-limits.ts';
 import type { KubernetesClient } from './client.ts';

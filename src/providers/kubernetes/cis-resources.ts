@@ -1,10 +1,10 @@
 // Reads the resources that ask Container Ingress Services (CIS) to publish Services, from the API server or from an export. Only `doctor`
 // needs them, and every read is optional.
 
-import { readLabels, readText } from '../../cis/fields.ts';
-import { readIngressClass } from '../../cis/ingress-class.ts';
-import { findResourceKind, LISTED_KINDS, readCisResource } from '../../cis/registry.ts';
-import type { CisResources, Labels, ResourceKind } from '../../model/cis-resource.ts';
+import { readLabels, readText } from '../../core/cis/fields.ts';
+import { readIngressClass } from '../../core/cis/ingress-class.ts';
+import { findResourceKind, LISTED_KINDS, readCisResource } from '../../core/cis/registry.ts';
+import type { CisResources, Labels, ResourceKind } from '../../core/model/cis-resource.ts';
 import { withoutFullStop } from '../../util/wording.ts';
 import type { KubernetesClient } from './client.ts';
 import { KubeApiError } from './errors.ts';

@@ -1,6 +1,6 @@
 /** Reads the objects that show whether a cluster uses a network that flannel-bigip does not support, such as OpenShift SDN. */
-import type { CniEvidence } from '../../leases/cni-evidence.ts';
-import { mayUseOpenShiftSdn } from '../../leases/unsupported-clusters.ts';
+import type { CniEvidence } from '../../core/leases/cni-evidence.ts';
+import { mayUseOpenShiftSdn } from '../../core/leases/unsupported-clusters.ts';
 import { type KubernetesClient, NODES_PATH, parseKubeNode } from './client.ts';
 import { KubeApiError } from './errors.ts';
 import { buildCniEvidence } from './evidence.ts';

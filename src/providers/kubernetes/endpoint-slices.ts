@@ -1,5 +1,5 @@
-import type { KubeNode } from '../../model/kube-node.ts';
-import type { Pod, ServiceSlice } from '../../model/pod.ts';
+import type { KubeNode } from '../../core/model/kube-node.ts';
+import type { Pod, ServiceSlice } from '../../core/model/pod.ts';
 
 export const ENDPOINT_SLICES_PATH = '/apis/discovery.k8s.io/v1/endpointslices';
 

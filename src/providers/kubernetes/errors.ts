@@ -1,12 +1,12 @@
-import { CliError, type CliErrorOptions } from '../../model/errors.ts';
+import { CliError, type CliErrorOptions } from '../../core/model/errors.ts';
+import { REPLY_LIMIT_FIX, ReplyLimitError } from '../../util/bounded-reply.ts';
+import { parseJsonObject } from '../../util/json-object.ts';
 import {
   classifyConnectionError,
   describeConnectionFailure,
   extractHostAndPort,
   UNKNOWN_CONNECTION_FAILURE,
-} from '../../net/errors.ts';
-import { REPLY_LIMIT_FIX, ReplyLimitError } from '../../util/bounded-reply.ts';
-import { parseJsonObject } from '../../util/json-object.ts';
+} from '../../util/net/errors.ts';
 import { withFullStop } from '../../util/wording.ts';
 import type { LoadedKubeconfig } from './kubeconfig.ts';
 import {

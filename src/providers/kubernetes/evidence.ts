@@ -1,8 +1,8 @@
-import { findCommonCloudIpam } from '../../cni/cilium.ts';
-import { CNI_NAMES } from '../../cni/registry.ts';
-import { type CniEvidence, detectClusterCni } from '../../leases/detect-cni.ts';
-import { CliError } from '../../model/errors.ts';
-import type { CniName, KubeNode } from '../../model/kube-node.ts';
+import { findCommonCloudIpam } from '../../core/cni/cilium.ts';
+import { CNI_NAMES } from '../../core/cni/registry.ts';
+import { type CniEvidence, detectClusterCni } from '../../core/leases/detect-cni.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type { CniName, KubeNode } from '../../core/model/kube-node.ts';
 import {
   applyCniSubnetsAndAddresses,
   findSubnetSource,

@@ -1,6 +1,6 @@
 // Explains why `JSON.parse` rejected a node list. The errors of `JSON.parse` differ between runtimes, so they are not used.
 
-import { findFirstJsonError } from '../../syntax/json.ts';
+import { findFirstJsonError } from '../../util/syntax/json.ts';
 
 /**
  * Describes the syntax error in a saved Node list as a phrase that follows the file name, such as "is truncated".

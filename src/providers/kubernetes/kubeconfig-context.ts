@@ -1,4 +1,4 @@
-import { CliError, EXIT } from '../../model/errors.ts';
+import { CliError, EXIT } from '../../core/model/errors.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 
 export interface ContextSelection {

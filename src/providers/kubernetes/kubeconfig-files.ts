@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
-import { readFileText } from '../../files/text-file.ts';
-import { CliError, EXIT } from '../../model/errors.ts';
+import { CliError, EXIT } from '../../core/model/errors.ts';
+import { readFileText } from '../../io/files/text-file.ts';
 import { findSpecialSpaceInYamlSyntax } from '../../util/typographic.ts';
 import {
   findExecPluginConfig,

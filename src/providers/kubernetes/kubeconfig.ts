@@ -2,9 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { accessSync, constants, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { KubeConfig, type User } from '@kubernetes/client-node';
-import { readFileText } from '../../files/text-file.ts';
-import { CliError, EXIT } from '../../model/errors.ts';
-import { findEnvironmentProxy } from '../../net/proxy-env.ts';
+import { CliError, EXIT } from '../../core/model/errors.ts';
+import { readFileText } from '../../io/files/text-file.ts';
+import { findEnvironmentProxy } from '../../util/net/proxy-env.ts';
 import { type CredentialPluginRuntime, PluginCredentials } from './credential-plugin.ts';
 import {
   type ContextSelection,

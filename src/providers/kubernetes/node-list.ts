@@ -1,11 +1,11 @@
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { type FileReadRuntime, readTextInput } from '../../files/text-file.ts';
-import type { CisDeployment } from '../../model/cis.ts';
-import type { CisResources } from '../../model/cis-resource.ts';
-import { CliError } from '../../model/errors.ts';
-import type { CniName, KubeNode } from '../../model/kube-node.ts';
-import type { ObservedState, Provider } from '../../model/state.ts';
+import type { CisDeployment } from '../../core/model/cis.ts';
+import type { CisResources } from '../../core/model/cis-resource.ts';
+import { CliError } from '../../core/model/errors.ts';
+import type { CniName, KubeNode } from '../../core/model/kube-node.ts';
+import type { ObservedState, Provider } from '../../core/model/state.ts';
+import { type FileReadRuntime, readTextInput } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
 import { formatTimeAgo } from '../../util/wording.ts';
 import type { NodeListContents } from './parse-node-list.ts';

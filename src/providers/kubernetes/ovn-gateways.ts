@@ -2,8 +2,8 @@
  * With OVN-Kubernetes, pods reply through a BIG-IP only if it is an external gateway of their
  * namespace. Gateways are set by an AdminPolicyBasedExternalRoute or by a namespace annotation.
  */
-import type { ExternalGateway, ExternalGateways } from '../../model/pod.ts';
-import { type LabelSelector, parseLabelSelector } from '../../site/label-selector.ts';
+import type { ExternalGateway, ExternalGateways } from '../../core/model/pod.ts';
+import { type LabelSelector, parseLabelSelector } from '../../core/site/label-selector.ts';
 
 export const NAMESPACES_PATH = '/api/v1/namespaces';
 export const EXTERNAL_ROUTE_POLICIES_PATH = '/apis/k8s.ovn.org/v1/adminpolicybasedexternalroutes';

@@ -1,7 +1,7 @@
 import type { V1Service, V1ServicePort } from '@kubernetes/client-node';
-import { readCisResource } from '../../cis/registry.ts';
-import type { KubeService, KubeServicePort } from '../../model/service.ts';
-import type { ObservedState } from '../../model/state.ts';
+import { readCisResource } from '../../core/cis/registry.ts';
+import type { KubeService, KubeServicePort } from '../../core/model/service.ts';
+import type { ObservedState } from '../../core/model/state.ts';
 
 export const SERVICES_PATH = '/api/v1/services';
 

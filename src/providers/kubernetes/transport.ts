@@ -1,6 +1,6 @@
 import type { RequestOptions } from 'node:https';
 import { type Dispatcher, request } from 'undici';
-import type { HttpResponse, Transport } from '../../model/transport.ts';
+import type { HttpResponse, Transport } from '../../core/model/transport.ts';
 import { readBoundedReply } from '../../util/bounded-reply.ts';
 import type { LoadedKubeconfig } from './kubeconfig.ts';
 import { createKubeDispatcher } from './proxy.ts';

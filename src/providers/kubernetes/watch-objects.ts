@@ -1,5 +1,5 @@
-import { extractHostAndPort } from '../../net/errors.ts';
 import { readBoundedLines } from '../../util/bounded-reply.ts';
+import { extractHostAndPort } from '../../util/net/errors.ts';
 import { withFullStop } from '../../util/wording.ts';
 import { type KubernetesClient, toRbacResourceName } from './client.ts';
 import { explainKubeRequestError, KubeApiError } from './errors.ts';

@@ -1,7 +1,7 @@
 import type { V1ConfigMap, V1DaemonSet, V1Deployment, V1PodList } from '@kubernetes/client-node';
-import { readCisArguments } from '../../cis/arguments.ts';
-import { type CisDeployment, isCisImage } from '../../model/cis.ts';
-import type { KubeNode } from '../../model/kube-node.ts';
+import { readCisArguments } from '../../core/cis/arguments.ts';
+import { type CisDeployment, isCisImage } from '../../core/model/cis.ts';
+import type { KubeNode } from '../../core/model/kube-node.ts';
 
 /** Selects the static pods of kube-controller-manager, which allocates the Nodes' pod CIDRs. */
 export const CONTROLLER_MANAGER_PODS_PATH =

@@ -1,4 +1,4 @@
-import type { CheckId } from '../../../src/doctor/check.ts';
+import type { CheckId } from '../../../src/commands/doctor/pure/check.ts';
 import type { Flows } from '../base.ts';
 import { BIGIP_LEASE_KEY, type EtcdLab } from '../lab.ts';
 import { runInNamespaceOrThrow } from '../shell.ts';

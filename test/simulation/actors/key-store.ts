@@ -1,5 +1,5 @@
-import type { Snapshot } from '../../../src/flannel/snapshot.ts';
-import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../src/model/key-store.ts';
+import type { Snapshot } from '../../../src/core/flannel/snapshot.ts';
+import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../src/core/model/key-store.ts';
 import { StoreError } from '../../../src/providers/etcd/errors.ts';
 import type { Clock } from '../../../src/util/clock.ts';
 import { ETCD_CONFIG_KEY, type EtcdKeys } from '../world/etcd-keys.ts';

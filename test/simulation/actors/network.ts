@@ -1,7 +1,7 @@
 /** Connects one process to the servers of the world, and shows the oracle every request. */
 import { PassThrough } from 'node:stream';
-import type { KeyStore } from '../../../src/model/key-store.ts';
-import type { HttpRequest, HttpResponse, Transport } from '../../../src/model/transport.ts';
+import type { KeyStore } from '../../../src/core/model/key-store.ts';
+import type { HttpRequest, HttpResponse, Transport } from '../../../src/core/model/transport.ts';
 import type { Actor } from '../oracle/actor.ts';
 import type { Oracle } from '../oracle/oracle.ts';
 import type { Schedule } from '../schedule.ts';

@@ -3,8 +3,8 @@
  * is killed, so none of its code runs again: no cleanup, no `finally` block and no further request.
  */
 import { Readable, Writable } from 'node:stream';
-import type { Transport } from '../../../src/model/transport.ts';
-import type { Runtime } from '../../../src/output/runtime.ts';
+import type { Transport } from '../../../src/core/model/transport.ts';
+import type { Runtime } from '../../../src/io/output/runtime.ts';
 import { DEFAULT_SIMULATOR_SETTINGS } from '../../support/bigip/device.ts';
 import { createTestRuntime } from '../../support/cli/in-process.ts';
 import { FakeClock } from '../../support/fake-clock.ts';

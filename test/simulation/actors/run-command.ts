@@ -1,7 +1,7 @@
 /** Does what `main` does, but parses each command line only once. Parsing would otherwise take an eighth of the simulation's time. */
 import { parseCommandLine } from '../../../src/cli/main.ts';
 import { reportError } from '../../../src/cli/report-error.ts';
-import type { Runtime } from '../../../src/output/runtime.ts';
+import type { Runtime } from '../../../src/io/output/runtime.ts';
 
 const parsedCommandLines = new Map<string, ReturnType<typeof parseCommandLine>>();
 

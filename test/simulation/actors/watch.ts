@@ -1,11 +1,12 @@
 /** Runs `watch`. It makes no diagnosis, which would take most of the time, and its status page only records the conditions. */
-import { openSiteProviders, parseProviderFilter } from '../../../src/commands/connect/providers.ts';
-import { loadSite } from '../../../src/commands/connect/site-file.ts';
-import type { Runtime } from '../../../src/output/runtime.ts';
-import { createSiteFileCheck } from '../../../src/watch/file-changes.ts';
-import type { WatchLogger } from '../../../src/watch/log.ts';
-import type { WatchPage } from '../../../src/watch/page.ts';
-import { watchSite } from '../../../src/watch/watch.ts';
+
+import { createSiteFileCheck } from '../../../src/commands/watch/file-changes.ts';
+import type { WatchLogger } from '../../../src/commands/watch/log.ts';
+import type { WatchPage } from '../../../src/commands/watch/page.ts';
+import { watchSite } from '../../../src/commands/watch/watch.ts';
+import { openSiteProviders, parseProviderFilter } from '../../../src/engine/connect/providers.ts';
+import { loadSite } from '../../../src/engine/connect/site-file.ts';
+import type { Runtime } from '../../../src/io/output/runtime.ts';
 import { Actor } from '../oracle/actor.ts';
 import { PRUNE_AFTER_MS } from '../oracle/convergence.ts';
 import { POLL_INTERVAL_MS } from '../oracle/healing.ts';

@@ -1,15 +1,18 @@
 /** Checks that the views of one set of observations agree, and that bystanders change nothing. Each function returns its violations. */
 
-import { isHealthy, type Observations } from '../../../src/doctor/check.ts';
-import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
-import { buildPoolTable, listPoolRows } from '../../../src/doctor/report/pool-table.ts';
-import { traceApplication } from '../../../src/doctor/trace/trace.ts';
-import { listLeases } from '../../../src/list/lease-list.ts';
-import { addRoutesToRows } from '../../../src/list/node-routes.ts';
+import { isHealthy, type Observations } from '../../../src/commands/doctor/pure/check.ts';
+import type { Diagnosis } from '../../../src/commands/doctor/pure/diagnose.ts';
+import {
+  buildPoolTable,
+  listPoolRows,
+} from '../../../src/commands/doctor/pure/report/pool-table.ts';
+import { traceApplication } from '../../../src/commands/doctor/pure/trace/trace.ts';
+import { listLeases } from '../../../src/commands/list/pure/lease-list.ts';
+import { addRoutesToRows } from '../../../src/commands/list/pure/node-routes.ts';
+import { createDiagnoser } from '../../../src/commands/watch/diagnoser.ts';
+import { createWatchPage } from '../../../src/commands/watch/page.ts';
 import type { Clock } from '../../../src/util/clock.ts';
 import { runAllSteps } from '../../../src/util/steps.ts';
-import { createDiagnoser } from '../../../src/watch/diagnoser.ts';
-import { createWatchPage } from '../../../src/watch/page.ts';
 import { formatCommand } from './observe.ts';
 import { listOutcomes } from './verdict-properties.ts';
 import { findNodeOfAddress, type Unit, usesTunnel, type World } from './world.ts';

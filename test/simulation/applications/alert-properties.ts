@@ -1,11 +1,11 @@
 /** Compares the alerts for a world with what the oracle's clients experience. */
 
+import { createDiagnoser } from '../../../src/commands/watch/diagnoser.ts';
+import { publishPoolMetrics } from '../../../src/commands/watch/pools/pool-metrics.ts';
+import { summarizePools } from '../../../src/commands/watch/pools/pool-status.ts';
+import { createWatchMetrics, renderMetrics } from '../../../src/commands/watch/status/metrics.ts';
+import { RiskMetrics } from '../../../src/commands/watch/status/risk-metrics.ts';
 import { runAllSteps } from '../../../src/util/steps.ts';
-import { createDiagnoser } from '../../../src/watch/diagnoser.ts';
-import { publishPoolMetrics } from '../../../src/watch/pools/pool-metrics.ts';
-import { summarizePools } from '../../../src/watch/pools/pool-status.ts';
-import { createWatchMetrics, renderMetrics } from '../../../src/watch/status/metrics.ts';
-import { RiskMetrics } from '../../../src/watch/status/risk-metrics.ts';
 import type { Alert } from '../../support/promtool.ts';
 import { CLOCK } from './agreement-properties.ts';
 import { formatCommand, observeWorld } from './observe.ts';

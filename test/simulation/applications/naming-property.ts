@@ -5,8 +5,8 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
-import { buildPoolTable } from '../../../src/doctor/report/pool-table.ts';
+import type { Diagnosis } from '../../../src/commands/doctor/pure/diagnose.ts';
+import { buildPoolTable } from '../../../src/commands/doctor/pure/report/pool-table.ts';
 import { findExemption } from './exemptions.ts';
 import { observeWorld, probeWorld, runDoctor } from './observe.ts';
 import { DENIALS } from './observe-cluster.ts';

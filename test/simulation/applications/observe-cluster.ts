@@ -1,9 +1,9 @@
 /** Derives what Kubernetes reports about the applications, and about Container Ingress Services (CIS). */
 
-import { readCisResource } from '../../../src/cis/registry.ts';
-import type { CisDeployment } from '../../../src/model/cis.ts';
-import type { CisResources } from '../../../src/model/cis-resource.ts';
-import type { ObservedState } from '../../../src/model/state.ts';
+import { readCisResource } from '../../../src/core/cis/registry.ts';
+import type { CisDeployment } from '../../../src/core/model/cis.ts';
+import type { CisResources } from '../../../src/core/model/cis-resource.ts';
+import type { ObservedState } from '../../../src/core/model/state.ts';
 import { TUNNEL } from './observe-device.ts';
 import {
   formatNodeName,

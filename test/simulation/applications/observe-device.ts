@@ -1,8 +1,8 @@
 /** Derives what a BIG-IP reports about itself. */
 
-import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
-import { macOf } from '../../unit/doctor/observations.ts';
-import { UNCONFIGURED_DEVICE } from '../../unit/plan/bigip/states.ts';
+import type { DeviceState } from '../../../src/core/model/bigip/device-state.ts';
+import { macOf } from '../../unit/commands/doctor/pure/observations.ts';
+import { UNCONFIGURED_DEVICE } from '../../unit/core/plan/bigip/states.ts';
 import { observePools } from './observe-pools.ts';
 import {
   findDetourNode,

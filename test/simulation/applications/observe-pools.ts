@@ -1,7 +1,7 @@
 /** Derives the pools and virtual servers that a BIG-IP shows to an account. */
 
-import type { DeviceState } from '../../../src/model/bigip/device-state.ts';
-import type { PoolMember } from '../../../src/model/bigip/objects.ts';
+import type { DeviceState } from '../../../src/core/model/bigip/device-state.ts';
+import type { PoolMember } from '../../../src/core/model/bigip/objects.ts';
 import { runMonitor } from './requests.ts';
 import {
   type Bystander,

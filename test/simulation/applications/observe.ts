@@ -1,17 +1,17 @@
 /** Derives what flannel-bigip reads of a world. The real code of `doctor` selects the pings and the counters. */
 
-import type { Observations } from '../../../src/doctor/check.ts';
-import { diagnoseDerivedSite } from '../../../src/doctor/derived/diagnose-derived.ts';
-import { type Diagnosis, diagnose } from '../../../src/doctor/diagnose.ts';
+import { pingPodsFromBigips } from '../../../src/commands/doctor/probes/ping-pods.ts';
+import type { Observations } from '../../../src/commands/doctor/pure/check.ts';
+import { diagnoseDerivedSite } from '../../../src/commands/doctor/pure/derived/diagnose-derived.ts';
+import { type Diagnosis, diagnose } from '../../../src/commands/doctor/pure/diagnose.ts';
+import { buildFlannelAnnotations } from '../../../src/core/flannel/annotations.ts';
+import type { KubeNode } from '../../../src/core/model/kube-node.ts';
+import type { ObservedState } from '../../../src/core/model/state.ts';
+import type { Site } from '../../../src/core/site/site.ts';
 import type { ProviderSet } from '../../../src/engine/providers.ts';
-import { buildFlannelAnnotations } from '../../../src/flannel/annotations.ts';
-import type { KubeNode } from '../../../src/model/kube-node.ts';
-import type { ObservedState } from '../../../src/model/state.ts';
-import { pingPodsFromBigips } from '../../../src/probes/ping-pods.ts';
 import type { BigipProvider } from '../../../src/providers/bigip/provider.ts';
-import type { Site } from '../../../src/site/site.ts';
-import { flannelNode } from '../../unit/doctor/node-cluster.ts';
-import { kubeNode, NOT_READ, read } from '../../unit/doctor/observations.ts';
+import { flannelNode } from '../../unit/commands/doctor/pure/node-cluster.ts';
+import { kubeNode, NOT_READ, read } from '../../unit/commands/doctor/pure/observations.ts';
 import {
   node as buildNodeLease,
   buildObservedEtcd,

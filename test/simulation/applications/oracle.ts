@@ -5,7 +5,7 @@
  * data, never of the product's thresholds.
  */
 
-import type { BigipPingResults } from '../../../src/model/state.ts';
+import type { BigipPingResults } from '../../../src/core/model/state.ts';
 import {
   hasPathToPods,
   type RequestError,

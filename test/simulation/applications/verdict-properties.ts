@@ -1,8 +1,8 @@
 /** Compares a diagnosis with what the oracle's clients experience. Each function returns the violations that it finds. */
 
-import { isHealthy } from '../../../src/doctor/check.ts';
-import type { Diagnosis } from '../../../src/doctor/diagnose.ts';
-import { listPoolRows, type PoolRow } from '../../../src/doctor/report/pool-table.ts';
+import { isHealthy } from '../../../src/commands/doctor/pure/check.ts';
+import type { Diagnosis } from '../../../src/commands/doctor/pure/diagnose.ts';
+import { listPoolRows, type PoolRow } from '../../../src/commands/doctor/pure/report/pool-table.ts';
 import { type Failure, listCutOffNodes, type Outcome, sendClientRequests } from './oracle.ts';
 import { runMonitor } from './requests.ts';
 import {

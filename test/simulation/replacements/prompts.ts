@@ -1,4 +1,4 @@
-/** Replaces src/output/terminal/prompts.ts, because the prompt library uses real timers. */
+/** Replaces src/io/output/terminal/prompts.ts, because the prompt library uses real timers. */
 
 /** The standard input of a simulated process has these methods, through which the simulated user responds. */
 export interface SimulatedUser {

@@ -1,6 +1,6 @@
 import { Readable, Writable } from 'node:stream';
 import type { main } from '../../../src/cli/main.ts';
-import type { Runtime } from '../../../src/output/runtime.ts';
+import type { Runtime } from '../../../src/io/output/runtime.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 
 const CLOCK_AT_1970: Runtime['clock'] = { ...systemClock, now: () => new Date(0) };

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { TestOptions } from 'vitest';
-import type { StoreApi } from '../../../src/flannel/snapshot.ts';
-import type { KeyStore } from '../../../src/model/key-store.ts';
+import type { StoreApi } from '../../../src/core/flannel/snapshot.ts';
+import type { KeyStore } from '../../../src/core/model/key-store.ts';
 import { FileStore } from '../../../src/providers/etcd/file-store.ts';
 import { V2Store } from '../../../src/providers/etcd/v2/store.ts';
 import { V3Store } from '../../../src/providers/etcd/v3/store.ts';

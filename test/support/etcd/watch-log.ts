@@ -1,4 +1,4 @@
-import type { KeyStore } from '../../../src/model/key-store.ts';
+import type { KeyStore } from '../../../src/core/model/key-store.ts';
 import { watchStore } from '../../../src/providers/etcd/watch.ts';
 import { waitUntil } from '../wait.ts';
 

@@ -1,4 +1,4 @@
-import { buildFlannelAnnotations } from '../../../src/flannel/annotations.ts';
+import { buildFlannelAnnotations } from '../../../src/core/flannel/annotations.ts';
 import { type FastCliOptions, runCliFast } from '../cli/built-cli.ts';
 import { type CliResult, temporaryFolder } from '../cli/process.ts';
 import { DEFAULT_SITE_YAML, LEASE_VALUE, nodeLease, storeWith } from '../sites.ts';

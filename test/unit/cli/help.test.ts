@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { parseCommandLine } from '../../../src/cli/main.ts';
 import { formatSuggestedCommand } from '../../../src/cli/suggested-command.ts';
-import { getCommandName } from '../../../src/commands/command.ts';
 import { COMMAND_LOADERS, loadCommands } from '../../../src/commands/index.ts';
-import type { Runtime } from '../../../src/output/runtime.ts';
+import { getCommandName } from '../../../src/io/command-line/define-command.ts';
+import type { Runtime } from '../../../src/io/output/runtime.ts';
 
 const runtime = { cwd: '/', env: {}, stdout: process.stdout } as unknown as Runtime;
 

@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { reportError } from '../../../src/cli/report-error.ts';
-import { CliError } from '../../../src/model/errors.ts';
-import type { Runtime } from '../../../src/output/runtime.ts';
+import { CliError } from '../../../src/core/model/errors.ts';
+import type { Runtime } from '../../../src/io/output/runtime.ts';
 import { runInProcess } from '../../support/cli/in-process.ts';
 import { temporaryFolder } from '../../support/cli/process.ts';
 import { FakeClock } from '../../support/fake-clock.ts';

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
+import type { Change } from '../../../src/core/model/change.ts';
+import { CliError, EXIT, formatErrorWithFix } from '../../../src/core/model/errors.ts';
+import type { ObservedState } from '../../../src/core/model/state.ts';
+import { buildLeaseRemoval } from '../../../src/core/plan/etcd/key-changes.ts';
 import {
   combineRejectionsAndReadError,
   summarizeReadFailures,
   summarizeWriteFailures,
 } from '../../../src/engine/failures.ts';
 import type { ProviderAccess } from '../../../src/engine/providers.ts';
-import type { Change } from '../../../src/model/change.ts';
-import { CliError, EXIT, formatErrorWithFix } from '../../../src/model/errors.ts';
-import type { ObservedState } from '../../../src/model/state.ts';
-import { buildLeaseRemoval } from '../../../src/plan/etcd/key-changes.ts';
 import { buildSnapshot, node, PREFIX } from '../snapshots.ts';
 
 const refusals = (count: number) =>

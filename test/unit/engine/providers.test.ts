@@ -1,16 +1,16 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { openSiteProviders, parseProviderFilter } from '../../../src/commands/connect/providers.ts';
+import { EMPTY_PLAN } from '../../../src/core/model/change.ts';
+import { CliError, EXIT, formatErrorWithFix } from '../../../src/core/model/errors.ts';
+import type { Provider } from '../../../src/core/model/state.ts';
+import type { Site } from '../../../src/core/site/site.ts';
+import { openSiteProviders, parseProviderFilter } from '../../../src/engine/connect/providers.ts';
 import { withProviders } from '../../../src/engine/providers.ts';
 import { showPlan } from '../../../src/engine/run.ts';
-import { EMPTY_PLAN } from '../../../src/model/change.ts';
-import { CliError, EXIT, formatErrorWithFix } from '../../../src/model/errors.ts';
-import type { Provider } from '../../../src/model/state.ts';
 import { BigipProvider } from '../../../src/providers/bigip/provider.ts';
 import { EtcdProvider } from '../../../src/providers/etcd/provider.ts';
 import { KubernetesProvider } from '../../../src/providers/kubernetes/provider.ts';
-import type { Site } from '../../../src/site/site.ts';
 import { runInProcess } from '../../support/cli/in-process.ts';
-import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
+import { UNCONFIGURED_DEVICE } from '../core/plan/bigip/states.ts';
 import { buildObservedEtcd, buildSite, buildSnapshot, node } from '../snapshots.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import type { Change } from '../../../src/core/model/change.ts';
+import { buildLeaseRemoval } from '../../../src/core/plan/etcd/key-changes.ts';
+import { planEtcdRestore } from '../../../src/core/plan/etcd/restore.ts';
 import { buildRollbackCommands } from '../../../src/engine/rollback-commands.ts';
-import type { Change } from '../../../src/model/change.ts';
-import { buildLeaseRemoval } from '../../../src/plan/etcd/key-changes.ts';
-import { planEtcdRestore } from '../../../src/plan/etcd/restore.ts';
 import {
   BIGIP_KEY,
   buildEtcdOnlyState,

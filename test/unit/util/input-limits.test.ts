@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { parseTmshListing } from '../../../src/providers/bigip/tmsh/parse.ts';
 import { parseNodeList } from '../../../src/providers/kubernetes/parse-node-list.ts';
 import { splitYamlList } from '../../../src/providers/kubernetes/yaml-list.ts';
-import { TOO_MANY_VALUES } from '../../../src/syntax/ast.ts';
-import { parseJsonText, parseJsonValues } from '../../../src/syntax/json.ts';
-import { parseYamlDocuments } from '../../../src/syntax/yaml.ts';
 import { readBoundedLines, readBoundedReply } from '../../../src/util/bounded-reply.ts';
 import { checkJsonData, MIB } from '../../../src/util/input-limits.ts';
 import { extractCommandOutput } from '../../../src/util/pasted-text.ts';
+import { TOO_MANY_VALUES } from '../../../src/util/syntax/ast.ts';
+import { parseJsonText, parseJsonValues } from '../../../src/util/syntax/json.ts';
+import { parseYamlDocuments } from '../../../src/util/syntax/yaml.ts';
 
 /** CPU time does not depend on the load of the machine. */
 function measureCpuSeconds(action: () => void): number {

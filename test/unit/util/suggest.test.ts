@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { COMMAND_LOADERS } from '../../../src/commands/index.ts';
-import { ALL_BACKEND_KEYS } from '../../../src/flannel/backends.ts';
-import { CONFIG_FIELDS } from '../../../src/flannel/config-fields.ts';
+import { ALL_BACKEND_KEYS } from '../../../src/core/flannel/backends.ts';
+import { CONFIG_FIELDS } from '../../../src/core/flannel/config-fields.ts';
 import { didYouMean, findClosestWord } from '../../../src/util/suggest.ts';
 
 const COMMAND_NAMES = Object.keys(COMMAND_LOADERS);

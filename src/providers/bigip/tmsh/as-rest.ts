@@ -1,4 +1,4 @@
-import { getObjectName, getPartition } from '../../../model/bigip/full-paths.ts';
+import { getObjectName, getPartition } from '../../../core/model/bigip/full-paths.ts';
 import { ownValue } from '../../../util/json-object.ts';
 import type { DeviceReader } from '../client.ts';
 import { DeviceError } from '../errors.ts';

@@ -2,8 +2,8 @@
  * Finds the HA peers of a BIG-IP in tmsh output or in a configuration file. A user may paste the device groups without the
  * devices, or the reverse, so either is enough.
  */
-import { UNIDENTIFIED_PEER } from '../../../model/bigip/device-state.ts';
-import { getObjectName } from '../../../model/bigip/full-paths.ts';
+import { UNIDENTIFIED_PEER } from '../../../core/model/bigip/device-state.ts';
+import { getObjectName } from '../../../core/model/bigip/full-paths.ts';
 import { getStringField } from '../objects.ts';
 import type { RestObject } from '../reply.ts';
 import type { ListedObject, TmshListing } from './parse.ts';

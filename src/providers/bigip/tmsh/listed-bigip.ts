@@ -1,20 +1,20 @@
-import type { NetworkConfig } from '../../../flannel/network-config.ts';
-import { resolveRouteDomain } from '../../../leases/resolve-site.ts';
-import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../../model/bigip/device-state.ts';
-import { getObjectName } from '../../../model/bigip/full-paths.ts';
-import { CliError, EXIT } from '../../../model/errors.ts';
+import type { NetworkConfig } from '../../../core/flannel/network-config.ts';
+import { resolveRouteDomain } from '../../../core/leases/resolve-site.ts';
+import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
+import { getObjectName } from '../../../core/model/bigip/full-paths.ts';
+import { CliError, EXIT } from '../../../core/model/errors.ts';
 import {
   buildDesiredDevice,
   deriveNamesFromTunnel,
   describeUnmanageableTunnel,
   formatNameOverrides,
   hasSameKeyAndLocalAddress,
-} from '../../../plan/bigip/desired.ts';
-import { resolveDeviceNames } from '../../../site/route-domain.ts';
-import { isReservedTunnelName } from '../../../site/rules/management.ts';
-import type { BigIp, DeviceNames } from '../../../site/site.ts';
-import { addReservedNameAdvice } from '../../../site/snippets.ts';
+} from '../../../core/plan/bigip/desired.ts';
+import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
+import { isReservedTunnelName } from '../../../core/site/rules/management.ts';
+import type { BigIp, DeviceNames } from '../../../core/site/site.ts';
+import { addReservedNameAdvice } from '../../../core/site/snippets.ts';
 import { readDevice } from '../read-device.ts';
 import { createListingClient } from './as-rest.ts';
 import { EMPTY_LISTING, parseTmshListing, type TmshListing } from './parse.ts';

@@ -2,12 +2,12 @@
  * Without REST access, the user runs `tmsh list` on the BIG-IP and passes in the output. This file
  * builds that command, and checks that the output covers what a plan depends on.
  */
-import { getParentFolder } from '../../../model/bigip/full-paths.ts';
-import { RESOURCE_KINDS } from '../../../model/bigip/kinds.ts';
-import type { DeviceChange } from '../../../model/change.ts';
-import { CliError, EXIT } from '../../../model/errors.ts';
-import { resolveDeviceNames } from '../../../site/route-domain.ts';
-import { type BigIp, hasPodRoutes, type Site } from '../../../site/site.ts';
+import { getParentFolder } from '../../../core/model/bigip/full-paths.ts';
+import { RESOURCE_KINDS } from '../../../core/model/bigip/kinds.ts';
+import type { DeviceChange } from '../../../core/model/change.ts';
+import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
+import { type BigIp, hasPodRoutes, type Site } from '../../../core/site/site.ts';
 import { InvalidListingError, ListingLimitError } from './object.ts';
 import { parseTmshListing, type TmshListing } from './parse.ts';
 

@@ -1,4 +1,4 @@
-import { MAX_NESTING_DEPTH } from '../../../syntax/ast.ts';
+import { MAX_NESTING_DEPTH } from '../../../util/syntax/ast.ts';
 
 /** The content between a pair of braces in tmsh output: words, quoted strings and nested blocks. */
 export type TmshBlock = readonly (string | TmshBlock)[];

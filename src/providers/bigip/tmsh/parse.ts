@@ -2,7 +2,7 @@
  * Parses `tmsh list` output that was copied from a terminal. The parser rejects any text that it
  * does not understand, because an overlooked object would be reported as missing on the BIG-IP.
  */
-import { getObjectName } from '../../../model/bigip/full-paths.ts';
+import { getObjectName } from '../../../core/model/bigip/full-paths.ts';
 import { formatLimit } from '../../../util/input-limits.ts';
 import { ownValue } from '../../../util/json-object.ts';
 import { stripPasteMarkup } from '../../../util/pasted-text.ts';

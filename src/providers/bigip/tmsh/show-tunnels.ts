@@ -1,4 +1,4 @@
-import { parseMac } from '../../../net/mac.ts';
+import { parseMac } from '../../../util/net/mac.ts';
 
 interface ShownTunnel {
   /** Null if the tunnel's heading was not pasted. */

@@ -1,6 +1,6 @@
-import type { StoredKey } from '../../../flannel/snapshot.ts';
-import { MAX_NESTING_DEPTH } from '../../../syntax/ast.ts';
+import type { StoredKey } from '../../../core/flannel/snapshot.ts';
 import { isObject } from '../../../util/json-object.ts';
+import { MAX_NESTING_DEPTH } from '../../../util/syntax/ast.ts';
 
 /** A key or folder in etcd's v2 store, as the HTTP API returns it. */
 export interface V2Node {

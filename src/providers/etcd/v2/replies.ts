@@ -1,6 +1,6 @@
 import type { Dispatcher } from 'undici';
-import { extractHostAndPort } from '../../../net/errors.ts';
 import { ReplyLimitError } from '../../../util/bounded-reply.ts';
+import { extractHostAndPort } from '../../../util/net/errors.ts';
 import {
   etcdBusyError,
   etcdReplyLimitError,

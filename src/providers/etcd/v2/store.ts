@@ -1,5 +1,5 @@
-import { configKey, type Snapshot, subnetsFolder } from '../../../flannel/snapshot.ts';
-import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../model/key-store.ts';
+import { configKey, type Snapshot, subnetsFolder } from '../../../core/flannel/snapshot.ts';
+import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../core/model/key-store.ts';
 import type { Clock } from '../../../util/clock.ts';
 import type { EtcdConnection } from '../connection.ts';
 import { StoreError } from '../errors.ts';

@@ -1,5 +1,5 @@
-import { extractHostAndPort } from '../../../net/errors.ts';
 import { MIB } from '../../../util/input-limits.ts';
+import { extractHostAndPort } from '../../../util/net/errors.ts';
 import {
   etcdBusyError,
   etcdReplyLimitError,

@@ -1,4 +1,4 @@
-import type { StoredKey } from '../../../flannel/snapshot.ts';
+import type { StoredKey } from '../../../core/flannel/snapshot.ts';
 
 interface V3KeyValue {
   readonly key: Buffer;

@@ -4,8 +4,8 @@ import {
   type Snapshot,
   type StoredKey,
   subnetsFolder,
-} from '../../../flannel/snapshot.ts';
-import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../model/key-store.ts';
+} from '../../../core/flannel/snapshot.ts';
+import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../core/model/key-store.ts';
 import type { Clock } from '../../../util/clock.ts';
 import { type EtcdConnection, readTlsFiles } from '../connection.ts';
 import { EndpointPool } from '../endpoints.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { HttpRequest, Transport } from '../../../../src/model/transport.ts';
+import type { HttpRequest, Transport } from '../../../../src/core/model/transport.ts';
 import { DeviceClient } from '../../../../src/providers/bigip/client.ts';
 import { collectionUrl, POLICIES_URL, POOLS_URL } from '../../../../src/providers/bigip/urls.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Snapshot } from '../../../../src/flannel/snapshot.ts';
-import type { KeyStore } from '../../../../src/model/key-store.ts';
+import type { Snapshot } from '../../../../src/core/flannel/snapshot.ts';
+import type { KeyStore } from '../../../../src/core/model/key-store.ts';
 import { StoreError } from '../../../../src/providers/etcd/errors.ts';
 import { watchStore } from '../../../../src/providers/etcd/watch.ts';
 import { FastForwardClock } from '../../../support/fast-forward-clock.ts';

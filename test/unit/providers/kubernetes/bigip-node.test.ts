@@ -1,6 +1,6 @@
 import type { V1Node } from '@kubernetes/client-node';
 import { expect, it } from 'vitest';
-import type { NodeChange } from '../../../../src/model/change.ts';
+import type { NodeChange } from '../../../../src/core/model/change.ts';
 import { writeBigipNode } from '../../../../src/providers/kubernetes/bigip-node.ts';
 import type { KubernetesClient } from '../../../../src/providers/kubernetes/client.ts';
 

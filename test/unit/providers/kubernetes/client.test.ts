@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import type { SubnetSource } from '../../../../src/cni/driver.ts';
+import type { SubnetSource } from '../../../../src/core/cni/driver.ts';
 import { KubernetesClient } from '../../../../src/providers/kubernetes/client.ts';
 import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/kubeconfig.ts';
 import { findSubnetSource } from '../../../../src/providers/kubernetes/pod-subnets.ts';

@@ -4,7 +4,7 @@ import {
   findClusterCidrInNodeArgs,
   findClusterCidrInPodArgs,
 } from '../../../../src/providers/kubernetes/workloads.ts';
-import { kubeNode } from '../../doctor/observations.ts';
+import { kubeNode } from '../../commands/doctor/pure/observations.ts';
 
 it('finds --cluster-cidr where k3s, RKE2, static pods and kubeadm write it', () => {
   const both = '10.42.0.0/16,fd00:42::/56';

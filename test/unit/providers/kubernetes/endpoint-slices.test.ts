@@ -4,7 +4,7 @@ import {
   selectPodNetworkPods,
 } from '../../../../src/providers/kubernetes/endpoint-slices.ts';
 import { sliceOf } from '../../../support/kubernetes/slices.ts';
-import { kubeNode } from '../../doctor/observations.ts';
+import { kubeNode } from '../../commands/doctor/pure/observations.ts';
 
 it('finds each pod of the pod network once', () => {
   const slices = [

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { CniName } from '../../../../src/model/kube-node.ts';
+import type { CniName } from '../../../../src/core/model/kube-node.ts';
 import { getNodesWithCniSubnets } from '../../../../src/providers/kubernetes/evidence.ts';
 import { parseNodeList } from '../../../../src/providers/kubernetes/parse-node-list.ts';
 import { SubnetAssignmentIndex } from '../../../../src/providers/kubernetes/pod-subnets.ts';

@@ -1,0 +1,88 @@
+import { getLeaseProviderName } from '../../core/leases/leases.ts';
+import { EXIT, type ExitCode } from '../../core/model/errors.ts';
+import { planApply } from '../../core/plan/apply.ts';
+import { restrictPlanToPerNodeObjects } from '../../core/plan/bigip/vxlan/entries-only.ts';
+import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
+import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
+import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
+import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
+import type { Site } from '../../core/site/site.ts';
+import { assessCoverage, listSiteTargets } from '../../engine/coverage.ts';
+import type { Job } from '../../engine/job.ts';
+import type { JobContext } from '../../engine/job-context.ts';
+import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
+import { executeJob } from '../../engine/run.ts';
+import { printNextStep, shouldShowNextStep } from '../../io/output/next-step.ts';
+import {
+  chooseStepAfterApply,
+  printSiteRenameReminder,
+  warnAboutStaleMacs,
+} from './output/next-step.ts';
+
+interface ApplyRequest {
+  readonly site: Site;
+  readonly only: ProviderFilter;
+  readonly planOptions: ApplyOptions;
+  /** If true, only FDB records, ARP entries and routes are written. */
+  readonly entries: boolean;
+  /** If true, FDB records, ARP entries and routes are written even if another program, such as CIS, also manages them. */
+  readonly force: boolean;
+  /** For `apply --plan`, restricts the job to the changes of the saved plan. */
+  readonly restrictToSavedPlan?: (job: Job) => Job;
+}
+
+/** Changes the selected providers to match the site file, and suggests the next step. */
+export async function applySite(
+  { site, only, planOptions, entries, force, restrictToSavedPlan }: ApplyRequest,
+  access: ProviderAccess,
+  { runtime, options, loadCommandFormatter, qualifyAdvice }: JobContext,
+): Promise<ExitCode> {
+  const changedBigips = new Set<string | null>();
+  const bigipsWithNewTunnel = new Set<string>();
+  /** The BIG-IPs whose lease has a different MAC address than their tunnel, as of the latest read. */
+  let bigipsWithStaleMac: readonly string[] = [];
+  const job = {
+    siteName: site.name,
+    summaryVerb: 'Applied',
+    ...(entries
+      ? { noChangesMessage: 'Only FDB records, ARP entries and routes were compared.' }
+      : { coverage: assessCoverage(listSiteTargets(site, access), access) }),
+    loadCommandFormatter,
+    plan(observed) {
+      bigipsWithStaleMac = findBigipsWithStaleLeaseMac(observed, site);
+      const fullPlan = planApply(site, observed, only, planOptions);
+      const plan = entries ? restrictPlanToPerNodeObjects(fullPlan, force) : fullPlan;
+      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
+    },
+    onChangeWritten: ({ change }) => {
+      changedBigips.add(change.about);
+      if (includesTunnelCreation({ changes: [change] })) bigipsWithNewTunnel.add(change.place);
+    },
+    async finish() {
+      const leaseProviderName = getLeaseProviderName(site);
+      const leasesToUpdate = bigipsWithStaleMac.filter((name) => bigipsWithNewTunnel.has(name));
+      if (leasesToUpdate.length > 0 && !only(leaseProviderName)) {
+        warnAboutStaleMacs(
+          leasesToUpdate,
+          leaseProviderName,
+          await loadCommandFormatter(),
+          runtime,
+        );
+        return EXIT.found;
+      }
+      if (options.dryRun) return EXIT.done;
+
+      if (planOptions.adopt && changedBigips.size > 0) {
+        printSiteRenameReminder(planOptions.adopt, runtime);
+      }
+      if (shouldShowNextStep(runtime, options.output)) {
+        const [words, reason] = chooseStepAfterApply(site, changedBigips);
+        printNextStep(runtime, options.output, (await loadCommandFormatter())(words), reason);
+      }
+      return EXIT.done;
+    },
+  } as const satisfies Job;
+  return withProviders(access, runtime, (providers) =>
+    executeJob(restrictToSavedPlan?.(job) ?? job, providers, options),
+  );
+}

@@ -1,0 +1,50 @@
+import type { Site } from '../../../core/site/site.ts';
+import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
+import { escapeUnprintable } from '../../../util/printable.ts';
+
+/**
+ * Warns that the leases of these BIG-IPs still contain the MAC address of their previous tunnel.
+ *
+ * @param buildCommand expands a subcommand to a full command line
+ */
+export function warnAboutStaleMacs(
+  bigipNames: readonly string[],
+  leaseProvider: string,
+  buildCommand: (subcommand: string) => string,
+  { stderr }: Runtime,
+): void {
+  const message = `warning: The tunnel on ${bigipNames.join(' and ')} has a new MAC address, but nodes still send to the old one.`;
+  const command = buildCommand(`apply --only ${[leaseProvider, ...bigipNames].join(',')}`);
+  writeLine(stderr, escapeUnprintable(`${message} Run \`${command}\` to update the nodes.`));
+}
+
+/**
+ * Reminds the user to rename the site in other copies of the site file. Otherwise a running `watch`
+ * would recreate the objects under the former name.
+ */
+export function printSiteRenameReminder(formerName: string, { stderr }: Runtime): void {
+  const reminder = `If \`flannel-bigip watch\` is running, also change the site name ${formerName} in its copy of the site file: /etc/flannel-bigip/site.yaml, or the ConfigMap of its Deployment.`;
+  writeLine(stderr, escapeUnprintable(reminder));
+}
+
+/**
+ * Chooses the subcommand to suggest after `apply` has written changes.
+ *
+ * @param changedBigips the names of the BIG-IPs that the changes affect; null stands for any other change
+ */
+export function chooseStepAfterApply(
+  { bigips }: Site,
+  changedBigips: ReadonlySet<string | null>,
+): [subcommand: string, purpose: string] {
+  // A BIG-IP without `management.url` must be configured manually. In VXLAN mode, a change of its lease suggests that it needs a new tunnel.
+  // With static routes, any change may require new routes.
+  const bigipsWithManualSteps = bigips
+    .filter(({ management }) => management === null)
+    .filter(({ name, mode }) =>
+      mode === 'vxlan' ? changedBigips.has(name) : changedBigips.size > 0,
+    )
+    .map(({ name }) => name);
+  return bigipsWithManualSteps.length === 0
+    ? ['doctor', 'verify connectivity']
+    : ['diff --tmsh', `print the remaining commands for ${bigipsWithManualSteps.join(', ')}`];
+}

@@ -1,0 +1,42 @@
+import type { ExitCode } from '../../../core/model/errors.ts';
+import { unwrapReadResult } from '../../../core/model/state.ts';
+import type { Site } from '../../../core/site/site.ts';
+import type { Job } from '../../../engine/job.ts';
+import type { JobContext } from '../../../engine/job-context.ts';
+import { executeJob, type RunOptions } from '../../../engine/run.ts';
+import { planRemainingChanges } from '../../../engine/saved-plans/etcd-plan.ts';
+import { NOTHING_LEFT_TO_APPLY } from '../../../engine/saved-plans/summary.ts';
+import { withEtcd } from '../../../engine/with-etcd.ts';
+import type { PlanDocument } from '../../../generated/documents.ts';
+import type { EtcdProviderOptions } from '../../../providers/etcd/provider.ts';
+import { resumeWithEtcdAlone } from './etcd-only-site-plan.ts';
+import { requireUnchangedSiteFile } from './resume.ts';
+
+/**
+ * Applies the remaining changes of a saved plan that changes only etcd, and reads nothing else.
+ *
+ * @throws CliError (exit 1) if the plan is a `SitePlan`, and was not created from the given site file
+ */
+export function applyEtcdPlan(
+  saved: PlanDocument,
+  site: Site | null,
+  access: EtcdProviderOptions,
+  options: RunOptions,
+  { runtime, loadCommandFormatter }: Pick<JobContext, 'runtime' | 'loadCommandFormatter'>,
+): Promise<ExitCode> {
+  if (saved.kind === 'SitePlan' && site !== null) requireUnchangedSiteFile(saved, site);
+  const job: Job = {
+    siteName: saved.site,
+    summaryVerb: 'Applied',
+    isReviewed: true,
+    noChangesMessage: NOTHING_LEFT_TO_APPLY,
+    loadCommandFormatter,
+    plan(observed) {
+      const { snapshot } = unwrapReadResult(observed.etcd).keys;
+      return saved.kind === 'Plan'
+        ? planRemainingChanges(saved, snapshot)
+        : resumeWithEtcdAlone(saved, site, observed);
+    },
+  };
+  return withEtcd(access, runtime, (providers) => executeJob(job, providers, options));
+}

@@ -1,0 +1,51 @@
+import { CliError } from '../../../core/model/errors.ts';
+import { listActiveReadResults, type ObservedState } from '../../../core/model/state.ts';
+import type { Site } from '../../../core/site/site.ts';
+import type { Job } from '../../../engine/job.ts';
+import { getSavedChanges } from '../../../engine/saved-plans/site-plan.ts';
+import { NOTHING_LEFT_TO_APPLY } from '../../../engine/saved-plans/summary.ts';
+import type { SitePlanDocument } from '../../../generated/documents.ts';
+import { describeReadError, listDistinctReadErrors } from '../../../io/output/plan/read-errors.ts';
+import { measureSavedPlanProgress } from './progress.ts';
+import { requireUnchangedSiteFile, resumeSitePlan } from './resume.ts';
+
+/**
+ * Returns a function that restricts the job of `apply` to the remaining changes of a saved plan.
+ *
+ * @throws CliError (exit 1) if the plan was not created from this site file
+ */
+export function createJobRestrictionToSavedPlan(
+  saved: SitePlanDocument,
+  site: Site,
+): (applyJob: Job) => Job {
+  requireUnchangedSiteFile(saved, site);
+  return ({ coverage: _, ...applyJob }) => ({
+    ...applyJob,
+    isReviewed: true,
+    noChangesMessage: NOTHING_LEFT_TO_APPLY,
+    plan(observed) {
+      requireSuccessfulReads(observed);
+      return resumeSitePlan(saved, applyJob.plan(observed), site, observed);
+    },
+    planWhileWriting(observed) {
+      requireSuccessfulReads(observed);
+      return resumeSitePlan(saved, applyJob.plan(observed), site, observed, true);
+    },
+    planAfterWriting(observed) {
+      // The result is not needed. The call gives `applyJob` the latest state, on which its final warnings are based.
+      applyJob.plan(observed);
+      return { changes: measureSavedPlanProgress(getSavedChanges(saved), observed).remaining };
+    },
+  });
+}
+
+/** Throws if any provider could not be read. A saved plan is then not applied at all, whereas `apply` writes to the other providers. */
+function requireSuccessfulReads(observed: ObservedState): void {
+  const [firstError] = listActiveReadResults(observed).flatMap(([, result]) =>
+    result.state === 'failed' ? [result.why] : [],
+  );
+  if (firstError === undefined) return;
+
+  const reasons = listDistinctReadErrors(observed).map(describeReadError).join(' ');
+  throw new CliError(`${reasons} Nothing was written.`, { fix: firstError.fix, cause: firstError });
+}

@@ -1,0 +1,133 @@
+import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import { usageError } from '../../core/model/errors.ts';
+import { DEFAULT_APPLY_OPTIONS } from '../../core/plan/options.ts';
+import { requireConnectableTarget } from '../../engine/connect/bigips.ts';
+import { prepareNodesOnlyJob } from '../../engine/connect/nodes-only-job.ts';
+import { openSiteProviders, parseProviderFilter } from '../../engine/connect/providers.ts';
+import { createAdviceFlagAppender } from '../../engine/connect/qualify-advice.ts';
+import { loadSite } from '../../engine/connect/site-file.ts';
+import {
+  type ProviderSet,
+  requireSupportedCluster,
+  withProviders,
+} from '../../engine/providers.ts';
+import { showPlan } from '../../engine/run.ts';
+import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
+import {
+  ADOPT_OPTION_TYPE,
+  CONNECTION_OPTIONS,
+  defineOnlyOption,
+  defineOutputOption,
+  LEGACY_UNCHANGED_OPTION,
+  SITE_FILE_OPTION,
+} from '../../io/command-line/options.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
+import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
+import { diffSite } from './job.ts';
+
+const OPTIONS = {
+  ...SITE_FILE_OPTION,
+  ...defineOnlyOption('Compare'),
+  prune: { type: 'boolean', describe: 'Also show what apply --prune would delete' },
+  adopt: {
+    ...ADOPT_OPTION_TYPE,
+    describe: 'Also show what apply --adopt or apply --adopt=NAME would take ownership of',
+  },
+  'disable-configsync': {
+    type: 'boolean',
+    describe: 'Also show what apply --disable-configsync would change',
+  },
+  tmsh: {
+    type: 'boolean',
+    describe: 'Print the BIG-IP changes and their rollback as tmsh commands',
+  },
+  save: {
+    type: 'string',
+    describe:
+      'Save the plan to this file, for apply --plan. If leases are in etcd, the plan covers only etcd unless you pass --only',
+  },
+  ...defineOutputOption('table', 'json', 'yaml'),
+  ...CONNECTION_OPTIONS,
+  // `--from-nothing` prints the tmsh commands for an empty BIG-IP, as `bigip apply --tmsh` did in release 0.1.
+  'from-nothing': { type: 'boolean' },
+  ...LEGACY_UNCHANGED_OPTION,
+} as const;
+
+export const diffCommand = defineCommand({
+  usage: 'diff',
+  describe: COMMAND_DESCRIPTIONS.diff,
+  options: OPTIONS,
+  examples: [
+    ['flannel-bigip diff', 'Compare the live state with the site file'],
+    ['flannel-bigip diff --save plan.json', 'Save the plan for review, and for apply --plan'],
+    [
+      'tmsh list net route | flannel-bigip diff --tmsh',
+      'Print tmsh commands for a BIG-IP that has no management URL',
+    ],
+    [
+      'flannel-bigip diff -f site.yaml --only etcd --endpoints file:dump.json',
+      'Compare the site file with an etcd dump',
+    ],
+  ],
+  async run(flags, { runtime, loadCommandFormatter }) {
+    await validateSaveFlag(flags, runtime);
+
+    const needsSiteFile = flags.tmsh || flags.save !== undefined;
+    const nodesOnly = needsSiteFile ? null : await prepareNodesOnlyJob(flags, runtime);
+    if (nodesOnly) {
+      const show = (providers: ProviderSet) => showPlan(nodesOnly.job, providers, flags);
+      return (await withProviders(nodesOnly.access, runtime, show)).code;
+    }
+
+    const loaded = await loadSite(flags, runtime);
+    const { site } = loaded;
+    const defaultScope = flags.save && !storesSubnetsInKubernetes(site) ? 'etcd' : undefined;
+    const only = parseProviderFilter(flags.only ?? defaultScope, site.bigips);
+    const { prune = false, disableConfigsync = false, adopt = null } = flags;
+    const planOptions = { ...DEFAULT_APPLY_OPTIONS, prune, disableConfigsync, adopt };
+    const qualifyAdvice = await createAdviceFlagAppender(flags, { loadCommandFormatter });
+
+    if (flags.tmsh || flags.fromNothing) {
+      const { runTmshDiff } = await import('./tmsh.ts');
+      return runTmshDiff(flags, loaded, only, planOptions, qualifyAdvice, runtime);
+    }
+
+    requireConnectableTarget(site, only);
+    const access = await openSiteProviders(flags, loaded, only, runtime);
+    const request = { site, only, planOptions, flags };
+    return diffSite(request, requireSupportedCluster(access, site.cni), {
+      runtime,
+      options: flags,
+      loadCommandFormatter,
+      qualifyAdvice,
+    });
+  },
+});
+
+/**
+ * Validates `--save` before the command connects to any system.
+ *
+ * @throws CliError if it conflicts with another flag, or would overwrite a file that is not a
+ *   plan
+ */
+async function validateSaveFlag(
+  { save, tmsh, fromNothing }: ParsedFlags<typeof OPTIONS>,
+  runtime: Runtime,
+): Promise<void> {
+  if (save === undefined) return;
+  if (save === '-') {
+    throw usageError(
+      '--save cannot write to standard output.',
+      'Pass a file name, such as --save plan.json.',
+    );
+  }
+  if (tmsh || fromNothing) {
+    throw usageError(
+      '--save cannot be used with --tmsh.',
+      'To save the tmsh commands, redirect the output with `> FILE`.',
+    );
+  }
+
+  const { requireOverwritablePlanFile } = await import('../../engine/saved-plans/plan-file.ts');
+  requireOverwritablePlanFile(save, runtime);
+}

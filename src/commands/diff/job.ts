@@ -1,0 +1,51 @@
+import type { ExitCode } from '../../core/model/errors.ts';
+import { planApply } from '../../core/plan/apply.ts';
+import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
+import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
+import type { Site } from '../../core/site/site.ts';
+import { assessCoverage, listSiteTargets } from '../../engine/coverage.ts';
+import type { Job } from '../../engine/job.ts';
+import type { JobContext } from '../../engine/job-context.ts';
+import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
+import { showPlan } from '../../engine/run.ts';
+import { shouldShowNextStep } from '../../io/output/next-step.ts';
+import { type DiffFlags, printApplySuggestion } from './output/next-step.ts';
+
+interface DiffRequest {
+  readonly site: Site;
+  readonly only: ProviderFilter;
+  readonly planOptions: ApplyOptions;
+  readonly flags: DiffFlags;
+}
+
+/** Shows what `apply` would change, and saves the plan if `--save` is set. */
+export function diffSite(
+  { site, only, planOptions, flags }: DiffRequest,
+  access: ProviderAccess,
+  { runtime, options, loadCommandFormatter, qualifyAdvice }: JobContext,
+): Promise<ExitCode> {
+  const { save } = flags;
+  const job = {
+    siteName: site.name,
+    summaryVerb: 'Applied',
+    coverage: assessCoverage(listSiteTargets(site, access), access, flags.only !== undefined),
+    plan(observed) {
+      const plan = planApply(site, observed, only, planOptions);
+      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
+    },
+  } as const satisfies Job;
+
+  return withProviders(access, runtime, async (providers) => {
+    const { code, plan, observed } = await showPlan(job, providers, options);
+    if (save !== undefined) {
+      const { savePlan } = await import('./save-plan.ts');
+      const { prune, adopt, disableConfigsync } = planOptions;
+      const savedFlags = { only: flags.only ?? null, prune, adopt, disableConfigsync };
+      await savePlan(plan, { site, observed, flags: savedFlags }, save, runtime);
+    }
+    if (shouldShowNextStep(runtime, options.output)) {
+      await printApplySuggestion(plan, flags, loadCommandFormatter, runtime);
+    }
+    return code;
+  });
+}

@@ -1,0 +1,115 @@
+import { CliError, EXIT } from '../../core/model/errors.ts';
+import type { ProviderFilter } from '../../core/plan/options.ts';
+import type { Site } from '../../core/site/site.ts';
+import { canGetBigipCredentials, NO_CREDENTIALS_REASON } from '../../engine/connect/bigips.ts';
+import { isEtcdSettingOverridden } from '../../engine/connect/etcd-connection.ts';
+import { inheritFlanneldEtcdSettings } from '../../engine/connect/local-flanneld.ts';
+import { openNodesAsLeaseSource } from '../../engine/connect/nodes.ts';
+import {
+  type ConnectionFlags,
+  openSiteProviders,
+  parseProviderFilter,
+} from '../../engine/connect/providers.ts';
+import {
+  type LoadedSiteDraft,
+  loadOptionalSiteDraft,
+  loadPlaceholderSite,
+  type SiteFlags,
+  throwMissingSiteFile,
+} from '../../engine/connect/site-file.ts';
+import {
+  NO_PROVIDERS,
+  openForReading,
+  requireSupportedCluster,
+  withProviders,
+} from '../../engine/providers.ts';
+import type { CommandContext } from '../../io/command-line/define-command.ts';
+import { isWatchPausedInPod } from '../../io/files/pause-file.ts';
+import type { ProbeContext } from './probes/context.ts';
+import {
+  DOCTOR_SELECTORS,
+  expandAbbreviatedCheckIds,
+  isSiteFileOptional,
+} from './pure/check-selection.ts';
+
+/**
+ * Loads the site file and creates the context for `doctor`. If `--only` selects only checks of this
+ * host, the site file is optional, because the etcd settings can be taken from this host's flanneld.
+ *
+ * @throws CliError (exit 3) if there is no site file, and the checks cannot run without one
+ */
+export async function loadProbeContext(
+  flags: ConnectionFlags & SiteFlags,
+  context: CommandContext,
+): Promise<ProbeContext> {
+  const { runtime } = context;
+  const loaded = await loadOptionalSiteDraft(flags, runtime);
+  if (!isSiteFileOptional(flags.only)) {
+    if (loaded === null) throwMissingSiteFile(runtime, await suggestFormsWithoutSiteFile(context));
+    return createProbeContext(flags, loaded, context);
+  }
+
+  const flanneldRuntime = inheritFlanneldEtcdSettings(flags, loaded?.site ?? null, runtime);
+  if (!loaded && !flanneldRuntime && !isEtcdSettingOverridden('endpoints', flags, runtime)) {
+    throw new CliError(
+      `No site file was found in ${runtime.cwd}, and flanneld's etcd settings were not found on this host.`,
+      {
+        exit: EXIT.invalid,
+        fix: 'Run the command as root on a node, or pass --endpoints or --file.',
+      },
+    );
+  }
+
+  const draft = loaded ?? { ...(await loadPlaceholderSite('etcd', flags, runtime)), findings: [] };
+  return createProbeContext(flags, draft, { ...context, runtime: flanneldRuntime ?? runtime });
+}
+
+async function suggestFormsWithoutSiteFile({
+  loadCommandFormatter,
+}: CommandContext): Promise<string[]> {
+  const formatCommand = await loadCommandFormatter();
+  return [
+    'To check a BIG-IP and its cluster without a site file, run:',
+    `  ${formatCommand('doctor --bigip https://BIGIP-ADDRESS')}`,
+    'To check Container Ingress Services (CIS) and its resources with only a kubeconfig, run:',
+    `  ${formatCommand('doctor --only cis')}`,
+  ];
+}
+
+/** Creates the functions through which `doctor` connects to and reads the etcd, Nodes and BIG-IPs of a site. */
+export function createProbeContext(
+  flags: ConnectionFlags,
+  loaded: LoadedSiteDraft,
+  { runtime, loadCommandFormatter }: CommandContext,
+): ProbeContext {
+  const { site, findings } = loaded;
+  return {
+    runtime,
+    site,
+    hasSiteFile: loaded.file !== '',
+    findings,
+    loadCommandFormatter,
+    isWatchPaused: () => isWatchPausedInPod(loaded.folder, runtime.env['XDG_STATE_HOME']),
+    selectChecks: (only) => parseCheckFilter(only, site),
+    readNodes() {
+      const nodes = openForReading(openNodesAsLeaseSource(flags, loaded, runtime));
+      return withProviders({ ...NO_PROVIDERS, nodes }, runtime, (providers) => providers.read());
+    },
+    async openProviders(only, filter, reads) {
+      const opened = await openSiteProviders({ ...flags, only }, loaded, filter, runtime, reads);
+      const access = requireSupportedCluster(opened, site.cni);
+      if (canGetBigipCredentials(flags, runtime)) return access;
+
+      const bigips = [...access.bigips].map(
+        ([name, bigip]) =>
+          [name, bigip.provider ? { skipped: NO_CREDENTIALS_REASON } : bigip] as const,
+      );
+      return { ...access, bigips: new Map(bigips) };
+    },
+  };
+}
+
+/** Parses the value of `doctor --only`. Throws a usage error for an unknown name. */
+export function parseCheckFilter(only: string | undefined, site: Site): ProviderFilter {
+  return parseProviderFilter(expandAbbreviatedCheckIds(only, site), site.bigips, DOCTOR_SELECTORS);
+}

@@ -1,0 +1,51 @@
+import { writeFile } from 'node:fs/promises';
+import { gzipSync } from 'node:zlib';
+import { createTar } from 'nanotar';
+import { CliError } from '../../../core/model/errors.ts';
+import type { SupportBundleRecord } from '../pure/bundle/bundle.ts';
+import { parseBundleRecord } from '../pure/bundle/parse-bundle.ts';
+import { invalidBundleError, READINGS_FILE, readReadingsText } from './bundle-readings.ts';
+
+/**
+ * Writes a support bundle as a gzipped tar archive that only its owner can read.
+ *
+ * @param record the observed state, which is stored as `readings.json`
+ * @param files the text of additional files, by file name
+ * @throws CliError (exit 1) if the archive already exists or cannot be written
+ */
+export async function writeBundleArchive(
+  file: string,
+  record: SupportBundleRecord,
+  files: Readonly<Record<string, string>>,
+): Promise<void> {
+  const textByName = { ...files, [READINGS_FILE]: `${JSON.stringify(record, null, 2)}\n` };
+  const mtime = Date.parse(record.takenAt);
+  const entries = Object.entries(textByName).map(([name, data]) => ({
+    name: `doctor/${name}`,
+    data,
+  }));
+  const tar = createTar(entries, { attrs: { mtime, mode: '600', uid: 0, gid: 0 } });
+  try {
+    await writeFile(file, gzipSync(tar), { mode: 0o600, flag: 'wx' });
+  } catch (cause) {
+    const alreadyExists = (cause as NodeJS.ErrnoException).code === 'EEXIST';
+    const reason = alreadyExists ? 'the file already exists' : (cause as Error).message;
+    throw new CliError(`Cannot write ${file}: ${reason}.`, {
+      fix: alreadyExists
+        ? 'Choose another file name, or delete the existing file.'
+        : 'Check that the folder exists and is writable.',
+      cause,
+    });
+  }
+}
+
+/**
+ * Reads a support bundle, either as an archive or as its extracted `readings.json`.
+ *
+ * @throws CliError with exit 1 if the file cannot be read, or exit 3 if it is not a support bundle or exceeds an input limit
+ */
+export async function readSupportBundle(file: string, cwd: string): Promise<SupportBundleRecord> {
+  const record = parseBundleRecord(await readReadingsText(file, cwd));
+  if (typeof record === 'string') throw invalidBundleError(file, record);
+  return record;
+}

@@ -1,0 +1,39 @@
+/** Formats the checks of the abridged report, which a terminal shows by default. */
+
+import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
+import { wrapLine } from '../../../io/output/terminal/width.ts';
+import type { NextStep } from '../pure/derived/next-step.ts';
+import type { Diagnosis } from '../pure/diagnose.ts';
+import { groupChecksForDisplay } from '../pure/report/sections.ts';
+import { listBriefLines } from './brief-checks.ts';
+import type { DisplayedStatus } from './displayed-status.ts';
+import {
+  formatFix,
+  formatNextStep,
+  formatStatusMarker,
+  formatValues,
+  selectChecksToExplain,
+} from './text-parts.ts';
+
+export function formatBriefChecks(diagnosis: Diagnosis & NextStep, style: Style): string {
+  const { site, nextStep, fixNotes } = diagnosis;
+  const checks = groupChecksForDisplay(diagnosis.checks, site.bigips).flatMap(
+    (section) => section.checks,
+  );
+  const explainedChecks = selectChecksToExplain(checks);
+
+  const formatLine = (status: DisplayedStatus, text: string) =>
+    wrapLine(`${formatStatusMarker(status, style)} ${text}`, style, 2);
+  const explanations = explainedChecks.flatMap((check) => [
+    formatLine(check.status, `${style.colour.bold(check.id)}: ${escapeUnprintable(check.message)}`),
+    ...formatValues(check, style),
+    ...formatFix(check, style),
+  ]);
+  const otherLines = listBriefLines(checks, explainedChecks).map(({ status, text, isMinor }) => {
+    const line = formatLine(status, escapeUnprintable(text));
+    return isMinor ? style.colour.dim(line) : line;
+  });
+  const noteLines = fixNotes?.flatMap((advice) => formatFix({ advice }, style)) ?? [];
+  const nextStepLines = nextStep && !fixNotes ? [formatNextStep(nextStep, style)] : [];
+  return [...explanations, ...noteLines, ...otherLines, ...nextStepLines].join('\n');
+}

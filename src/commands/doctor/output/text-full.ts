@@ -1,0 +1,135 @@
+/** Formats the checks of the full report. */
+
+import type { BigIp } from '../../../core/site/site.ts';
+import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
+import { wrapAfterLabel, wrapLine } from '../../../io/output/terminal/width.ts';
+import { pluralize, withoutFullStop } from '../../../util/wording.ts';
+import { type Check, type CheckStatus, isSkippedWithoutCause } from '../pure/check.ts';
+import { groupChecksForDisplay } from '../pure/report/sections.ts';
+import {
+  formatInconclusiveAndSymptomCounts,
+  getDisplayedStatus,
+  listChecksNotRun,
+} from './displayed-status.ts';
+import {
+  formatFix,
+  formatNextStep,
+  formatStatusMarker,
+  formatValues,
+  selectChecksToExplain,
+} from './text-parts.ts';
+
+const ID_COLUMN_WIDTH = 'linux-packet-filter'.length;
+
+/**
+ * Formats a line for each check, details of the first failure, and a summary. If no check failed, the
+ * details cover the warnings that have a fix.
+ */
+export function formatChecks(
+  allChecks: readonly Check[],
+  style: Style,
+  bigips: readonly BigIp[] = [],
+  nextStep?: string,
+): string {
+  const displaySections = groupChecksForDisplay(allChecks, bigips);
+  const checks = displaySections.flatMap((section) => section.checks);
+  const sections = displaySections.map((section) =>
+    [style.colour.bold(section.title), ...formatCheckLines(section.checks, style)].join('\n'),
+  );
+
+  const details = selectChecksToExplain(checks).map((check) => formatCheckDetails(check, style));
+
+  if (nextStep !== undefined) details.push(formatNextStep(nextStep, style));
+
+  return [...sections, ...details, formatSummary(checks, style)].join('\n\n');
+}
+
+/** Formats a line for each check. Consecutive checks that were skipped for the same reason share a line. */
+function formatCheckLines(checks: readonly Check[], style: Style): string[] {
+  return checks.flatMap((check, index) => {
+    const reason = getSkipReason(check);
+    if (reason === null) return [formatCheckLine(check, check.id, style)];
+
+    const previous = checks[index - 1];
+    if (previous && getSkipReason(previous) === reason) return [];
+
+    const end = checks.findIndex(
+      (other, otherIndex) => otherIndex > index && getSkipReason(other) !== reason,
+    );
+    const count = (end < 0 ? checks.length : end) - index;
+    return [formatCheckLine(check, count > 1 ? `${count} checks` : check.id, style)];
+  });
+}
+
+function getSkipReason({ status, outcome, message, because }: Check): string | null {
+  return status === 'skip' ? `${outcome} ${message} ${because}` : null;
+}
+
+function formatCheckLine(check: Check, name: string, style: Style): string {
+  const { message, because } = check;
+  const status = getDisplayedStatus(check);
+  const label = `  ${formatStatusMarker(status, style)} ${name.padEnd(ID_COLUMN_WIDTH)} `;
+  const text = because ? `${withoutFullStop(message)} (caused by ${because})` : message;
+  const line = wrapAfterLabel(label, escapeUnprintable(text), style);
+  // Checks that only show a symptom of another failure are dimmed too, so that the root cause stands out.
+  return status === 'skip' || because ? style.colour.dim(line) : line;
+}
+
+/** Formats a failure or warning with its expected value, its actual value and its fix. */
+export function formatCheckDetails(
+  check: Check,
+  style: Style,
+  failureTitle = 'First failure',
+): string {
+  const { colour } = style;
+  const { id, status, message, remediation } = check;
+  const heading =
+    status === 'fail'
+      ? colour.red(colour.bold(failureTitle))
+      : colour.yellow(colour.bold('Warning'));
+  const asksToRunAgain = remediation && status === 'fail';
+  return [
+    `${heading}: ${id}`,
+    wrapLine(`  ${escapeUnprintable(message)}`, style, 2),
+    ...formatValues(check, style),
+    ...(remediation ? [''] : []),
+    ...formatFix(check, style),
+    ...(asksToRunAgain ? ['  Then run doctor again to check for remaining problems.'] : []),
+  ].join('\n');
+}
+
+function formatSummary(checks: readonly Check[], style: Style): string {
+  const count = (status: CheckStatus) => checks.filter((check) => check.status === status).length;
+  const failureCount = count('fail');
+  const skippedChecks = listChecksNotRun(checks);
+  const counts = [
+    pluralize(failureCount, 'failure'),
+    pluralize(count('warn'), 'warning'),
+    `${count('pass')} passed`,
+    ...formatInconclusiveAndSymptomCounts(checks),
+    ...(skippedChecks.length > 0 ? [describeSkippedChecks(skippedChecks, checks)] : []),
+  ];
+
+  const line = wrapLine(counts.join(', '), style, 2);
+  if (failureCount > 0) return style.colour.red(line);
+  return count('skip') > 0 ? style.colour.yellow(line) : style.colour.green(line);
+}
+
+function describeSkippedChecks(skipped: readonly Check[], checks: readonly Check[]): string {
+  const nodeOnlyCount = skipped.filter((check) =>
+    wasSkippedForLackOfRootOnNode(check, checks),
+  ).length;
+  const partialHint =
+    nodeOnlyCount > 0 ? ` (${nodeOnlyCount} of them can run only as root on a node)` : '';
+  const hint = nodeOnlyCount === skipped.length ? ' (run doctor as root on a node)' : partialHint;
+  return `${skipped.length} not checked${hint}`;
+}
+
+/** Returns whether a check was skipped only because `doctor` did not run as root on a node. */
+function wasSkippedForLackOfRootOnNode(check: Check, checks: readonly Check[]): boolean {
+  if (!isSkippedWithoutCause(check) || !/^(linux-|packets)/.test(check.id)) return false;
+
+  // On a node, a check can also be skipped for other reasons, such as a missing site file.
+  const isOnNode = checks.some(({ id, status }) => id.startsWith('linux-') && status !== 'skip');
+  return !isOnNode || check.requiresRoot === true;
+}

@@ -1,0 +1,61 @@
+import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
+import { formatTable } from '../../../io/output/terminal/table.ts';
+import { wrapAfterLabel, wrapLine } from '../../../io/output/terminal/width.ts';
+import { pluralize } from '../../../util/wording.ts';
+import type { NextStep } from '../pure/derived/next-step.ts';
+import type { Diagnosis } from '../pure/diagnose.ts';
+import { buildPoolTable, POOL_TABLE_HEADER } from '../pure/report/pool-table.ts';
+import { describeScope, formatScopeLines } from '../pure/report/scope-summary.ts';
+import { formatBriefChecks } from './text-brief.ts';
+import { formatChecks } from './text-full.ts';
+
+const MAX_POOL_ROWS = 30;
+
+/**
+ * Formats the text output of `doctor`: what was checked, the pools, the checks, and the verdict on the last line. In a terminal, the checks
+ * are abridged unless `isVerbose` is set.
+ */
+export function formatDoctorReport(
+  diagnosis: Diagnosis & NextStep,
+  style: Style,
+  isVerbose = false,
+): string {
+  const { checks, site, nextStep, verdict } = diagnosis;
+  const isBrief = style.width !== null && !isVerbose;
+  const { colour } = style;
+  const paint = {
+    verified: verdict.atRisk ? colour.yellow : colour.green,
+    lost: colour.red,
+    'not-verified': colour.yellow,
+  }[verdict.traffic];
+  const verdictLine = paint(wrapLine(escapeUnprintable(verdict.message), style, 2));
+  const parts = [
+    formatScope(diagnosis, style),
+    formatPoolTable(diagnosis, style),
+    isBrief
+      ? formatBriefChecks(diagnosis, style)
+      : formatChecks(checks, style, site.bigips, nextStep),
+  ];
+  const body = parts.filter((part) => part !== '').join('\n\n');
+  return [body, verdictLine].join(isBrief ? '\n\n' : '\n');
+}
+
+/** Names the cluster and the BIG-IPs, so that a wrong context is noticed first. */
+export function formatScope(diagnosis: Diagnosis, style: Style): string {
+  const lines = formatScopeLines(describeScope(diagnosis));
+  return lines
+    .map(([label, text]) => wrapAfterLabel(`${label}: `.padEnd(9), escapeUnprintable(text), style))
+    .join('\n');
+}
+
+function formatPoolTable(diagnosis: Diagnosis, style: Style): string {
+  const { rows, notes } = buildPoolTable(diagnosis);
+  const shownRows = rows.slice(0, MAX_POOL_ROWS).map(({ cells }) => cells);
+  const priorities = { keys: ['POOL', 'PROBLEM'], spare: ['VIRTUAL SERVER'] };
+  const omittedNote = `${pluralize(rows.length - shownRows.length, 'more pool')} with a problem. Use -o json to list all pools.`;
+  const sentences = rows.length > shownRows.length ? [omittedNote, ...notes] : notes;
+  return [
+    ...(rows.length > 0 ? [formatTable(POOL_TABLE_HEADER, shownRows, style, priorities)] : []),
+    ...sentences.map((note) => wrapLine(escapeUnprintable(note), style, 2)),
+  ].join('\n');
+}

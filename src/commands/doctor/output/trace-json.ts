@@ -1,0 +1,23 @@
+import type { Diagnosis } from '../pure/diagnose.ts';
+import { toPublicationRow } from '../pure/publications/rows.ts';
+import { describeScope } from '../pure/report/scope-summary.ts';
+import { describeHops } from '../pure/trace/hops.ts';
+import type { Trace } from '../pure/trace/trace.ts';
+import { checkToJson } from './json.ts';
+
+/** Builds the output of `doctor trace -o json`. */
+export function traceToJson(trace: Trace, diagnosis: Diagnosis): Record<string, unknown> {
+  const { subject, ok, message, notes, requests, pools, causes, curlCommands } = trace;
+  const results = new Set(requests.flatMap(({ result }) => result ?? []));
+  return {
+    ...describeScope(diagnosis),
+    target: subject,
+    ok,
+    message,
+    notes,
+    curl: curlCommands,
+    publications: [...results].map((result) => toPublicationRow(result)),
+    pools: pools.map(describeHops),
+    checks: causes.map(checkToJson),
+  };
+}

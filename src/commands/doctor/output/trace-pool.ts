@@ -1,0 +1,101 @@
+import type { Style } from '../../../io/output/terminal/style.ts';
+import { groupBy } from '../../../util/group-by.ts';
+import { truncatedList } from '../../../util/wording.ts';
+import { describeHops, type PoolHops, type VirtualServerHop } from '../pure/trace/hops.ts';
+import type { TracedPool } from '../pure/trace/traced-pools.ts';
+import { formatHops, type Hop } from './trace-hop.ts';
+import { listMemberHops } from './trace-members.ts';
+import { listResourceHops, listRuleHops, listSelectionHops } from './trace-requests.ts';
+
+const SNAT_LABELS = { automap: 'Automap', pool: 'SNAT pool', none: 'None' };
+
+/** Formats the hops of one pool, from its resources to its Services. */
+export function formatTracedPool(tracedPool: TracedPool, isTraceOk: boolean, style: Style): string {
+  const pool = describeHops(tracedPool);
+  const hops = [
+    ...listResourceHops(tracedPool.requests),
+    ...listVirtualServerHops(pool, isTraceOk),
+    ...listRuleHops(pool.iRules),
+    ...listSelectionHops(tracedPool),
+    ...listSnatHops(pool),
+    tracedPool.isIdleInSplit ? describeIdlePool(pool) : describePool(pool, isTraceOk),
+    ...listMemberHops(pool.members, style),
+    describeService(pool),
+  ];
+  return formatHops(`${pool.service ?? pool.pool} on ${pool.bigip}`, hops, style);
+}
+
+/** A missing or disabled virtual server is only a warning if clients reach the application through another one. */
+function listVirtualServerHops(
+  { virtualServers, possibleVirtualServers }: PoolHops,
+  isTraceOk: boolean,
+): Hop[] {
+  const label = 'Virtual server';
+  if (possibleVirtualServers.length > 0) {
+    const text = `Not checked: ${truncatedList(possibleVirtualServers)} may select this pool`;
+    return [{ status: 'skip', label, text }];
+  }
+
+  const isHarmless = isTraceOk || virtualServers.some(({ enabled }) => enabled);
+  const closedStatus = isHarmless ? 'warn' : 'fail';
+  if (virtualServers.length === 0)
+    return [{ status: closedStatus, label, text: 'None is known to use this pool' }];
+
+  return virtualServers.map((server) => ({
+    status: server.enabled ? 'pass' : closedStatus,
+    label,
+    text: `${nameVirtualServer(server)}${server.enabled ? '' : ' is disabled'}`,
+  }));
+}
+
+function nameVirtualServer({ name, destination }: VirtualServerHop): string {
+  return destination === null ? name : `${name} (${destination})`;
+}
+
+function listSnatHops({ virtualServers, members }: PoolHops): Hop[] {
+  const isOneWay = members.some(({ problem }) => problem === 'one-way');
+  const serversBySnat = groupBy(virtualServers, ({ snat }) => snat);
+  return [...serversBySnat].map(([snat, servers]) => {
+    const names = truncatedList(servers.map(({ name }) => name));
+    const text = `${SNAT_LABELS[snat]}${serversBySnat.size > 1 ? ` on ${names}` : ''}`;
+    if (snat === 'pool' && isOneWay)
+      return {
+        status: 'fail',
+        label: 'SNAT',
+        text: `${text}. Replies to its addresses do not return`,
+      };
+    if (snat !== 'none') return { status: 'pass', label: 'SNAT', text };
+    return {
+      status: isOneWay ? 'fail' : 'skip',
+      label: 'SNAT',
+      text: `${text}. The nodes must route replies to clients through the BIG-IP`,
+    };
+  });
+}
+
+function describePool(
+  { pool, serving, members, loss, message }: PoolHops,
+  isTraceOk: boolean,
+): Hop {
+  const isBroken = loss !== null || (serving === 0 && !isTraceOk);
+  const harmlessStatus = message === null ? 'pass' : 'warn';
+  return {
+    status: isBroken ? 'fail' : harmlessStatus,
+    label: 'Pool',
+    text: `${pool}, ${serving}/${members.length} serving${message === null ? '' : `. ${message}`}`,
+  };
+}
+
+function describeIdlePool({ pool, serving, members }: PoolHops): Hop {
+  const text = `${pool}, ${serving}/${members.length} serving. Another pool of the A/B split gets the requests`;
+  return { status: 'skip', label: 'Pool', text };
+}
+
+function describeService({ services, pods }: PoolHops): Hop {
+  const label = 'Service';
+  const names = truncatedList(services);
+  if (services.length === 0) return { status: 'skip', label, text: 'Unknown' };
+  if (pods === null) return { status: 'skip', label, text: `${names}. Its pods were not read` };
+  const text = `${names}, ${pods.ready}/${pods.total} pods ready`;
+  return { status: pods.ready > 0 ? 'pass' : 'warn', label, text };
+}

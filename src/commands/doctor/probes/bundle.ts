@@ -1,0 +1,69 @@
+import path from 'node:path';
+import { JS_RUNTIME_VERSION } from '../../../io/files/runtime.ts';
+import { readFileText } from '../../../io/files/text-file.ts';
+import { formatJson } from '../../../io/output/formats/json-yaml.ts';
+import { printNextStep } from '../../../io/output/next-step.ts';
+import type { Runtime } from '../../../io/output/runtime.ts';
+import { detectStyle } from '../../../io/output/terminal/style.ts';
+import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { readHostVersions } from '../../../providers/host/versions.ts';
+import { VERSION } from '../../../util/project.ts';
+import { redactSecrets, redactText } from '../../../util/redact.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
+import { writeBundleArchive } from '../files/support-bundle.ts';
+import { doctorReportToJson } from '../output/json.ts';
+import { formatDoctorReport } from '../output/text.ts';
+import { createBundleRecord } from '../pure/bundle/bundle.ts';
+import type { Derivation } from '../pure/derived/derivation.ts';
+import type { Diagnosis } from '../pure/diagnose.ts';
+
+interface BundleOptions {
+  readonly archive: string;
+  readonly derivation?: Derivation | undefined;
+  readonly etcdPassword?: string | undefined;
+  readonly passwordFile?: string | undefined;
+  readonly bigipPasswordFile?: string | undefined;
+}
+
+/** Writes the site file, the observations and the check results to an archive with secrets removed, and prints how to use it. */
+export async function writeSupportBundle(
+  options: BundleOptions,
+  siteText: string,
+  diagnosis: Diagnosis,
+  runtime: Runtime,
+): Promise<void> {
+  const { archive } = options;
+  const secrets = collectSecrets(options, runtime);
+  const record = createBundleRecord(siteText, diagnosis, secrets, options.derivation);
+  const versions = {
+    'flannel-bigip': VERSION,
+    runtime: JS_RUNTIME_VERSION,
+    ...(await readHostVersions()),
+  };
+  await writeBundleArchive(path.resolve(runtime.cwd, archive), record, {
+    'site.yaml': record.site,
+    'doctor.txt': redactText(`${formatDoctorReport(diagnosis, detectStyle({}, {}))}\n`, secrets),
+    'doctor.json': `${formatJson(redactSecrets(doctorReportToJson(diagnosis), secrets), 2)}\n`,
+    'versions.json': `${formatJson(redactSecrets(versions, secrets), 2)}\n`,
+  });
+
+  const hint =
+    'Passwords, tokens and keys were removed. Review the contents before you share the file.';
+  writeWrapped(runtime.stdout, `Wrote ${archive}. ${hint}`, runtime.env);
+  const command = `flannel-bigip doctor ${formatShellOption('from', archive)}`;
+  printNextStep(runtime, 'table', command, 'show the results on any machine');
+}
+
+/** Collects the secrets in environment variables and password files, which must not appear in the archive. */
+function collectSecrets(
+  { etcdPassword, passwordFile, bigipPasswordFile }: BundleOptions,
+  { env, cwd }: Runtime,
+): string[] {
+  const fromEnvironment = Object.entries(env).flatMap(([name, value]) =>
+    /PASSWORD|TOKEN|SECRET/i.test(name) && value?.trim() ? [value.trimEnd()] : [],
+  );
+  const fromFiles = [passwordFile, bigipPasswordFile].flatMap((file) =>
+    file === undefined ? [] : (readFileText(file, cwd).match(/^.*\S/) ?? []),
+  );
+  return [...fromEnvironment, ...fromFiles, ...(etcdPassword ? [etcdPassword] : [])];
+}

@@ -1,0 +1,70 @@
+// Collects what `doctor` needs to know about Container Ingress Services (CIS): its Deployments, its resources and its log.
+
+import { formatDeploymentName } from '../../../core/cis/deployment.ts';
+import { listCisDeployments } from '../../../core/cis/known-deployments.ts';
+import { listNamespaceLabelKeys, mayWatchKind } from '../../../core/cis/watchers.ts';
+import type { CisLogs, CisResources } from '../../../core/model/cis-resource.ts';
+import type { ObservedState } from '../../../core/model/state.ts';
+import {
+  getKubernetesProvider,
+  getRequiredProvider,
+  type ProviderSet,
+} from '../../../engine/providers.ts';
+import { explainListError } from '../../../providers/kubernetes/provider.ts';
+import type { Observations } from '../pure/check.ts';
+import type { Diagnosis } from '../pure/diagnose.ts';
+import { listCisLogsToRead } from '../pure/publications/results.ts';
+
+/** Reads the CIS Deployments from the cluster. If that is not possible, it returns the reason as a phrase that follows a colon. */
+export async function readCisDeployments(
+  providers: ProviderSet,
+  observed: ObservedState,
+): Promise<Observations['cisCalls']> {
+  const kubernetes = getRequiredProvider(providers.access.nodes);
+  if (observed.nodes.state !== 'read' || kubernetes === null) return [];
+  if (observed.cisDeployments !== undefined) return observed.cisDeployments;
+
+  try {
+    return await providers.waitWithProgress(kubernetes, kubernetes.listCisDeployments());
+  } catch (error) {
+    return explainListError('deployments', error);
+  }
+}
+
+export async function readCisResources(
+  providers: ProviderSet,
+  observed: ObservedState,
+  cisCalls: Observations['cisCalls'],
+): Promise<CisResources | undefined> {
+  const kubernetes = getRequiredProvider(providers.access.nodes);
+  if (observed.nodes.state !== 'read' || kubernetes === null) return undefined;
+
+  const deployments = listCisDeployments(cisCalls);
+  const needsNamespaces = listNamespaceLabelKeys(deployments).length > 0;
+  const resources = await providers.waitWithProgress(
+    kubernetes,
+    kubernetes.listCisResources(needsNamespaces),
+  );
+  if (deployments.length === 0) return resources;
+
+  // Users are not asked for access to a kind that no CIS watches.
+  const unread = resources.unread.filter(({ kind }) =>
+    deployments.some((cis) => mayWatchKind(cis, kind)),
+  );
+  return { ...resources, unread };
+}
+
+/** Reads the logs that may explain what a diagnosis could not. Returns null if no log is needed, or none shows an error. */
+export async function readNeededCisLogs(
+  providers: ProviderSet,
+  { publications }: Diagnosis,
+): Promise<CisLogs | null> {
+  const kubernetes = getKubernetesProvider(providers.access);
+  if (kubernetes === null) return null;
+
+  const reads = listCisLogsToRead(publications).map(
+    async (cis) => [formatDeploymentName(cis), await kubernetes.readCisErrorLines(cis)] as const,
+  );
+  const logs = await providers.waitWithProgress(kubernetes, Promise.all(reads));
+  return logs.some(([, lines]) => lines.length > 0) ? new Map(logs) : null;
+}

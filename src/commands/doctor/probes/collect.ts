@@ -1,0 +1,190 @@
+import path from 'node:path';
+import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
+import { treatPodIpsAsNodeSubnets } from '../../../core/leases/pod-addresses.ts';
+import { usageError } from '../../../core/model/errors.ts';
+import type { ObservedState } from '../../../core/model/state.ts';
+import type { ProviderFilter } from '../../../core/plan/options.ts';
+import {
+  isUnallocatedSubnet,
+  resolveAllocatedSubnets,
+} from '../../../core/site/allocated-subnet.ts';
+import { type BigIp, type Site, vxlanBigips } from '../../../core/site/site.ts';
+import {
+  EXCLUDED_PROVIDER,
+  getKubernetesProvider,
+  getRequiredProvider,
+  openForReading,
+  type ProviderAccess,
+  type ProviderSet,
+  withProviders,
+} from '../../../engine/providers.ts';
+import { HostProvider } from '../../../providers/host/provider.ts';
+import type { TraceTarget } from '../../../providers/host/trace.ts';
+import { addressToString } from '../../../util/net/address.ts';
+import type { Observations } from '../pure/check.ts';
+import {
+  isProviderNeededForChecks,
+  selectsCisChecks,
+  selectsHostChecks,
+} from '../pure/check-selection.ts';
+import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
+import { type Diagnosis, diagnose, diagnoseWithoutSiteFile } from '../pure/diagnose.ts';
+import { areExpectedLeasesMissing, skipHostUnlessNode } from '../pure/scope.ts';
+import { readCisDeployments, readCisResources } from './cis.ts';
+import type { ProbeContext } from './context.ts';
+import { pingPodsFromBigips } from './ping-pods.ts';
+import { diagnoseUntilHealthy } from './recheck.ts';
+
+interface DoctorFlags {
+  /** The value of `--only`: a comma-separated list of systems (such as `etcd`), BIG-IP names and check ids. */
+  readonly only?: string | undefined;
+  readonly cisVersion?: string | undefined;
+  readonly subnetFile?: string | undefined;
+  /** True if this host is a flannel node. By default, that is inferred from `--only` and from the state of the host. */
+  readonly onNode?: boolean | undefined;
+  /** The support bundle to create. It stores the report, so the logs of CIS are then not read. */
+  readonly archive?: string | undefined;
+}
+
+interface ProbeOptions {
+  /** Sets how long to repeat the checks while any of them fails, in milliseconds. */
+  readonly limit?: number;
+  /** Replaces the default ping destinations, which are the BIG-IPs in VXLAN mode. The BIG-IPs also ping any pods in this list. */
+  readonly targets?: readonly TraceTarget[];
+  /** Sets the number of packets in each ping. */
+  readonly count?: number;
+}
+
+/** Reads the site's systems, sends test pings, and runs the checks of `doctor`. With a time limit, it retries until no check fails. */
+export async function diagnoseLive(
+  flags: DoctorFlags,
+  context: ProbeContext,
+  { limit: timeLimitMs = 0, ...pingOptions }: ProbeOptions = {},
+): Promise<Diagnosis> {
+  const { site, findings, derivation, runtime, loadCommandFormatter } = context;
+  const isSelected = context.selectChecks(flags.only);
+  const isNodeAccordingToUser =
+    flags.onNode ?? selectsHostChecks(flags.only?.split(',') ?? [], site);
+  if (isNodeAccordingToUser && site.cni !== 'flannel') {
+    throw usageError(
+      `The host checks support only flannel nodes, but site ${site.name} uses ${site.cni}.`,
+    );
+  }
+
+  const cisVersion = flags.cisVersion ?? site.kubernetes.cisVersion ?? null;
+  const access = await openDoctorProviders(context, isSelected, flags, pingOptions);
+  const formatCommand = await loadCommandFormatter();
+  const checksCis = selectsCisChecks(isSelected);
+
+  const observe = async (providers: ProviderSet): Promise<Observations> => {
+    const state = await addServicesAndSlices(providers, await providers.read(), checksCis);
+    const placedState = derivation?.unroutable ? treatPodIpsAsNodeSubnets(state) : state;
+    const kubeContext = getKubernetesProvider(providers.access)?.context;
+    const observed = {
+      ...skipHostUnlessNode(placedState, site, isNodeAccordingToUser),
+      ...(kubeContext ? { kubeContext } : {}),
+    };
+
+    // The resources also show who owns a pool. `doctor ping`, which passes its own targets, does not check pools.
+    const needsResources = checksCis || (hasReadBigip(observed) && !pingOptions.targets);
+    const cisCalls = await readCisDeployments(providers, observed);
+    const cisResources = needsResources
+      ? await readCisResources(providers, observed, cisCalls)
+      : undefined;
+
+    const readings = { site, observed, cisCalls, cisResources };
+    const pingOutcome = await pingPodsFromBigips(providers, readings, pingOptions.targets);
+    return {
+      ...readings,
+      ...pingOutcome,
+      findings,
+      cisVersion,
+      isWatchPaused: context.isWatchPaused(),
+      takenAt: runtime.clock.now().toISOString(),
+    };
+  };
+
+  const diagnoseSite = context.hasSiteFile ? diagnose : diagnoseWithoutSiteFile;
+  const runChecks = (observations: Observations) =>
+    derivation
+      ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
+      : diagnoseSite(observations, formatCommand, { isSelected });
+  return withProviders(access, runtime, (providers) =>
+    diagnoseUntilHealthy(providers, {
+      observe: () => observe(providers),
+      runChecks,
+      timeLimitMs,
+      mayReadCisLogs: checksCis && flags.archive === undefined,
+    }),
+  );
+}
+
+function hasReadBigip({ bigips }: ObservedState): boolean {
+  return [...bigips.values()].some(({ state }) => state === 'read');
+}
+
+/** Adds the Services and EndpointSlices if they were not read along with the Nodes, as on a site with leases in etcd. */
+async function addServicesAndSlices(
+  providers: ProviderSet,
+  observed: ObservedState,
+  checksCis: boolean,
+): Promise<ObservedState> {
+  const kubernetes = getRequiredProvider(providers.access.nodes);
+  if (observed.serviceSlices || observed.nodes.state !== 'read' || kubernetes === null)
+    return observed;
+  if (kubernetes.isFile) return { ...observed, ...(await kubernetes.readExportedSlices()) };
+
+  const hasPoolsToCompare = hasReadBigip(observed);
+  if (!hasPoolsToCompare && !checksCis) return observed;
+  const read = hasPoolsToCompare
+    ? kubernetes.readServiceSlices(observed.nodes.value)
+    : kubernetes.readServices();
+  return { ...observed, ...(await providers.waitWithProgress(kubernetes, read)) };
+}
+
+/**
+ * Returns the site with the subnets that Kubernetes has allocated to its BIG-IPs, so that their self
+ * IPs are known and can be pinged. BIG-IPs that have no subnet yet are omitted.
+ */
+export async function resolveBigipSubnets({ site, readNodes }: ProbeContext): Promise<Site> {
+  const hasNoSubnet = (bigip: BigIp) =>
+    bigip.mode === 'vxlan' && isUnallocatedSubnet(bigip.ipv4.subnet);
+  if (!site.bigips.some(hasNoSubnet)) return site;
+
+  const resolvedSite = resolveAllocatedSubnets(site, await readNodes());
+  return { ...resolvedSite, bigips: resolvedSite.bigips.filter((bigip) => !hasNoSubnet(bigip)) };
+}
+
+async function openDoctorProviders(
+  context: ProbeContext,
+  isSelected: ProviderFilter,
+  flags: DoctorFlags,
+  pingOptions: Pick<ProbeOptions, 'targets' | 'count'>,
+): Promise<ProviderAccess> {
+  // The default ping targets are the BIG-IPs' self IPs, which depend on their subnets. A caller that passes targets has looked those up already.
+  const site = pingOptions.targets ? context.site : await resolveBigipSubnets(context);
+  const { config } = site.network;
+  const traceOptions = {
+    targets: vxlanBigips(site).flatMap(({ ipv4: { selfIP, publicIP } }) =>
+      selfIP ? [{ selfIP: addressToString(selfIP), publicIP: addressToString(publicIP) }] : [],
+    ),
+    port: effectiveVxlanPort(config),
+    vni: config.vxlan.vni,
+    subnetLength: config.ipv4?.subnetLen ?? 0,
+    ...pingOptions,
+  };
+  const subnetFile = flags.subnetFile && path.resolve(context.runtime.cwd, flags.subnetFile);
+  const host = openForReading(new HostProvider(context.runtime.clock, traceOptions, subnetFile));
+
+  const isNeeded = (providerName: string) => isProviderNeededForChecks(providerName, isSelected);
+  return context.openProviders(flags.only, isNeeded, {
+    etcd: {
+      readOtherStore: (keys) => areExpectedLeasesMissing(keys, context.site),
+      readTtls: false,
+      isInspectOnly: true,
+    },
+    host: isNeeded('host') ? host : EXCLUDED_PROVIDER,
+    pods: 'all',
+    isMacOptional: true,
+  });
+}

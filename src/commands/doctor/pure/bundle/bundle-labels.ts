@@ -1,0 +1,41 @@
+import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
+import { stripUnusedLabels } from '../../../../core/cis/used-labels.ts';
+import { listNamespaceLabelKeys } from '../../../../core/cis/watchers.ts';
+import type { CisResources, Labels } from '../../../../core/model/cis-resource.ts';
+import type { KubeService } from '../../../../core/model/service.ts';
+import type { Observations } from '../check.ts';
+
+/** Returns the Services and the resources of CIS for a support bundle, with only the labels that a check uses. */
+export function encodeLabelledObjects({
+  observed: { services },
+  cisCalls,
+  cisResources,
+}: Observations): { services?: readonly KubeService[] | string; cisResources?: CisResources } {
+  const deployments = listCisDeployments(cisCalls);
+  const strip = <T extends { readonly labels?: Labels }>(objects: readonly T[]) =>
+    stripUnusedLabels(objects, deployments, cisResources?.resources ?? []);
+
+  const storedResources = cisResources && {
+    ...stripNamespaceLabels(cisResources, listNamespaceLabelKeys(deployments)),
+    resources: strip(cisResources.resources),
+  };
+  return {
+    ...(services ? { services: typeof services === 'string' ? services : strip(services) } : {}),
+    ...(storedResources ? { cisResources: storedResources } : {}),
+  };
+}
+
+function stripNamespaceLabels(
+  { namespaceLabels, ...otherFields }: CisResources,
+  usedKeys: readonly string[],
+): CisResources {
+  if (namespaceLabels === undefined || usedKeys.length === 0) return otherFields;
+
+  const selectUsedLabels = (labels: Labels) =>
+    Object.fromEntries(Object.entries(labels).filter(([key]) => usedKeys.includes(key)));
+  const namespaces = Object.entries(namespaceLabels).map(([name, labels]) => [
+    name,
+    selectUsedLabels(labels),
+  ]);
+  return { ...otherFields, namespaceLabels: Object.fromEntries(namespaces) };
+}

@@ -1,0 +1,45 @@
+import { CliError, EXIT } from '../../../../core/model/errors.ts';
+import type { ProviderFilter } from '../../../../core/plan/options.ts';
+import type { Observations } from '../check.ts';
+import { diagnoseDerivedSite } from '../derived/diagnose-derived.ts';
+import { type Diagnosis, diagnose } from '../diagnose.ts';
+import { decodeObservedState, type SupportBundleRecord } from './bundle.ts';
+
+/**
+ * Runs the checks of `doctor` on the observations in a support bundle.
+ *
+ * @param formatCommand expands arguments to a flannel-bigip command line for suggested fixes
+ * @throws CliError with exit status 3 if the record is corrupt
+ */
+export function diagnoseSupportBundle(
+  archivePath: string,
+  record: SupportBundleRecord,
+  { site, findings }: Pick<Observations, 'site' | 'findings'>,
+  isSelected: ProviderFilter,
+  formatCommand: (args: string) => string,
+): Diagnosis {
+  const { takenAt, cisVersion, cisCalls, cisResources, derivation } = record;
+  try {
+    const pings = new Map(record.pings);
+    const observed = decodeObservedState(record);
+    const observations = {
+      site,
+      findings,
+      observed,
+      pings,
+      takenAt,
+      cisVersion,
+      cisCalls,
+      cisResources,
+    };
+    return derivation
+      ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
+      : diagnose(observations, formatCommand, { isSelected });
+  } catch (cause) {
+    throw new CliError(`${archivePath} is not a valid support bundle: the content is corrupt.`, {
+      exit: EXIT.invalid,
+      fix: 'Pass an unmodified file that was created by `flannel-bigip doctor bundle`.',
+      cause,
+    });
+  }
+}

@@ -1,0 +1,99 @@
+import { filterPodLeases } from '../../../../core/leases/bigip-lease.ts';
+import { getObservedLeases } from '../../../../core/leases/leases.ts';
+import { createLeaseLookupByAddress } from '../../../../core/leases/pod-placement.ts';
+import { isAddressInSubnet } from '../../../../core/model/bigip/addresses.ts';
+import { getObservedDevice } from '../../../../core/model/state.ts';
+import type { BigIp } from '../../../../core/site/site.ts';
+import type { Check, CheckId } from '../check.ts';
+import { CHECK_ID_BY_RESOURCE_KIND } from '../checks/bigip/drift.ts';
+import { describeFault } from '../checks/routes/reachability.ts';
+import type { Diagnosis } from '../diagnose.ts';
+import type { PingDestination } from '../ping.ts';
+
+/** These checks test end to end whether packets arrive. */
+const CONNECTIVITY_CHECKS: readonly CheckId[] = ['packets', 'bigip-to-pods'];
+
+/**
+ * Returns the failed checks that explain why packets were lost.
+ *
+ * @param endpoints the names of the senders and destinations of the pings that lost packets
+ */
+export function findCausesOfLoss(
+  destinations: readonly PingDestination[],
+  endpoints: ReadonlySet<string>,
+  diagnosis: Diagnosis,
+): readonly Check[] {
+  const { site, pings, checks } = diagnosis;
+  const tracedCauses = site.bigips.flatMap((bigip) =>
+    destinations
+      .filter(({ selfIP }) => pings.get(bigip.name)?.answers[selfIP] === false)
+      .flatMap(({ selfIP }) => explainLostPing(bigip, selfIP, diagnosis) ?? []),
+  );
+  const isReplaced = ({ id, subjects }: Check) =>
+    tracedCauses.some(
+      (cause) =>
+        (cause.id === id || id === 'bigip-to-pods') &&
+        subjects.some((name) => cause.subjects.includes(name)),
+    );
+
+  const concernsEndpoint = ({ subjects }: Check) => subjects.some((name) => endpoints.has(name));
+  const connectivityChecks = checks.filter(
+    (check) => CONNECTIVITY_CHECKS.includes(check.id) && concernsEndpoint(check),
+  );
+  const causeIds = new Set(connectivityChecks.map(({ id, because }) => because ?? id));
+  const generalCauses = checks
+    .filter(({ id, status }) => status === 'fail' && causeIds.has(id))
+    .filter((check) => check.subjects.length === 0 || concernsEndpoint(check))
+    .filter((check) => !isReplaced(check));
+  return [...new Set([...generalCauses, ...tracedCauses])];
+}
+
+/**
+ * Explains a BIG-IP's lost ping to one pod from its routes, ARP entries and FDB records. The regular checks evaluate whole nodes, so they
+ * may pass although this address is unreachable. Returns null if the configuration does not explain the loss.
+ */
+function explainLostPing(
+  bigip: BigIp,
+  address: string,
+  { site, observed, checks, trafficByBigip }: Diagnosis,
+): Check | null {
+  const { name } = bigip;
+  const device = getObservedDevice(observed, name);
+  const leases = getObservedLeases(observed, site);
+  if (device === null || leases === null) return null;
+
+  const lease = createLeaseLookupByAddress(filterPodLeases(leases, site))(address);
+  const failure = { status: 'fail', subjects: [name] } as const;
+  if (lease === undefined) {
+    return {
+      ...failure,
+      id: 'bigip-routes',
+      message: `${name} cannot reach ${address}, because that address is outside the pod subnets of all nodes.`,
+      advice:
+        'Check the address with `kubectl get pods -A -o wide`. If a pod has it, recreate that pod, because the address is from a former subnet of its node.',
+    };
+  }
+
+  const traffic = trafficByBigip.get(name);
+  const trace = traffic?.paths.find(
+    (path) => path.lease.name === lease.name && isAddressInSubnet(address, path.subnet),
+  );
+  // If only some pods are unreachable, the trace does not show whether this pod is one of them.
+  if (!traffic || trace?.reaches !== 'none' || trace.missing === null) return null;
+
+  const lacksTunnel = bigip.mode === 'vxlan' && device.tunnel === null;
+  const id = lacksTunnel
+    ? 'bigip-tunnel'
+    : (CHECK_ID_BY_RESOURCE_KIND[trace.missing.target] ?? 'bigip-routes');
+  const report = checks.filter((check) => check.id === id && check.subjects.includes(name));
+  const related = report.find(({ nodes }) => nodes?.includes(lease.name)) ?? report[0];
+  if (lacksTunnel && related?.status === 'fail') return related;
+  const rootCause = checks.find(
+    (check) => check.id === related?.because && check.status === 'fail',
+  );
+  if (rootCause) return rootCause;
+
+  const { remediation, advice } = related ?? {};
+  const message = `${name} cannot reach ${address} on ${lease.name}, because ${describeFault([trace], traffic)}.`;
+  return { ...failure, id, message, remediation, advice };
+}

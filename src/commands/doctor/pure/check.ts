@@ -1,0 +1,208 @@
+import type { KnownCis } from '../../../core/cis/known-deployments.ts';
+import type { CisLogs, CisResources } from '../../../core/model/cis-resource.ts';
+import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
+import type { PingResult } from '../../../core/model/host.ts';
+import type { BigipPingResults, ObservedState } from '../../../core/model/state.ts';
+import type { Site } from '../../../core/site/site.ts';
+import type { PoolMemory } from '../../../core/traffic/pools/pool-memory.ts';
+import type { Traffic } from '../../../core/traffic/traffic.ts';
+
+/** The groups of checks, in report order. JUnit output uses them as suite names, so do not rename them. `sections.ts` has the report headings. */
+export const CHECK_SECTIONS = ['site', 'etcd', 'host', 'bigip', 'back', 'packets'] as const;
+
+export type CheckSection = (typeof CHECK_SECTIONS)[number];
+
+/**
+ * Lists every check, in the order in which a packet travels from a pod to the BIG-IP and back. A check that `serves` only pod addresses,
+ * or only the tunnel, matters only while the pools use that path.
+ */
+export const CHECKS = [
+  { id: 'site-file', part: 'site' },
+  { id: 'etcd-reachable', part: 'etcd' },
+  { id: 'etcd-store', part: 'etcd' },
+  { id: 'etcd-config', part: 'etcd' },
+  { id: 'etcd-range', part: 'etcd' },
+  { id: 'etcd-leases', part: 'etcd' },
+  { id: 'etcd-bigip-lease', part: 'etcd', serves: 'tunnel' },
+  { id: 'linux-flanneld', part: 'host' },
+  { id: 'linux-node', part: 'host' },
+  { id: 'linux-subnet-env', part: 'host' },
+  { id: 'linux-bridge', part: 'host' },
+  { id: 'linux-ip-forward', part: 'host' },
+  { id: 'linux-device', part: 'host' },
+  { id: 'linux-route', part: 'host' },
+  { id: 'linux-arp', part: 'host' },
+  { id: 'linux-fdb', part: 'host' },
+  { id: 'linux-packet-filter', part: 'host' },
+  { id: 'linux-rp-filter', part: 'host' },
+  { id: 'linux-underlay', part: 'host' },
+  { id: 'bigip-reachable', part: 'bigip' },
+  { id: 'bigip-tunnel', part: 'bigip', serves: 'tunnel' },
+  { id: 'bigip-self-ip', part: 'bigip', serves: 'pods' },
+  { id: 'nodes-reachable', part: 'back' },
+  { id: 'nodes-lease', part: 'back', serves: 'pods' },
+  { id: 'nodes-annotations', part: 'back', serves: 'tunnel' },
+  { id: 'nodes-cis', part: 'back' },
+  { id: 'bigip-fdb', part: 'back', serves: 'tunnel' },
+  { id: 'bigip-arp', part: 'back', serves: 'tunnel' },
+  { id: 'bigip-routes', part: 'back', serves: 'pods' },
+  { id: 'bigip-way-back', part: 'back', serves: 'pods' },
+  { id: 'cis-running', part: 'back' },
+  { id: 'cis-publications', part: 'back' },
+  { id: 'bigip-pools', part: 'back' },
+  { id: 'bigip-pool-members', part: 'back' },
+  { id: 'packets', part: 'packets', serves: 'tunnel' },
+  { id: 'bigip-to-pods', part: 'packets', serves: 'pods' },
+] as const satisfies readonly { id: string; part: CheckSection; serves?: 'tunnel' | 'pods' }[];
+
+export type CheckId = (typeof CHECKS)[number]['id'];
+
+export type CheckStatus = 'pass' | 'warn' | 'fail' | 'skip';
+
+/** The real result of a check that ran but has the status `skip`, because another failure explains it or because it was inconclusive. */
+export type SkippedOutcome = 'fail' | 'warn' | 'inconclusive';
+
+/**
+ * What a failure means for clients. `lost`: they lose traffic now. `broken`: a path is or may be broken, but no client of the active unit
+ * is shown to use it. `later`: no path breaks until something happens, such as a failover or a reboot.
+ */
+export type Effect = 'lost' | 'broken' | 'later';
+
+/** One result of a `doctor` check. A check can have several results, such as one for each BIG-IP. */
+export interface Check<Command = string> {
+  readonly id: CheckId;
+  readonly status: CheckStatus;
+  readonly message: string;
+  /** Names the affected BIG-IPs, Nodes or leases. It is empty if the result applies to the whole site. */
+  readonly subjects: readonly string[];
+  readonly expected?: string | undefined;
+  readonly found?: string | undefined;
+  readonly remediation?: Remediation<Command> | undefined;
+  /** Gives background or further steps, in addition to the remediation. */
+  readonly advice?: string | undefined;
+  /** Identifies the violated rule in `docs/rules.md`, if there is one. */
+  readonly rule?: RuleId | undefined;
+  /** Identifies the failed check that caused this check to be skipped. */
+  readonly because?: CheckId | undefined;
+  /** Set if the status is `skip` although the check ran. The text and HTML reports show the outcome instead of the status. */
+  readonly outcome?: SkippedOutcome | undefined;
+  /** True if the check does not apply to this site, such as a tunnel check when every BIG-IP uses static routes. */
+  readonly isNotApplicable?: true;
+  /** True if the check was skipped on a node because the user is not root. */
+  readonly requiresRoot?: true | undefined;
+  /** Set for a failure or its symptom, unless the failure only keeps other checks from running. */
+  readonly effect?: Effect | undefined;
+  /** The nodes whose paths a failure affects, by the names of their leases. Absent if it names none. */
+  readonly nodes?: readonly string[] | undefined;
+  /** The full paths of the pools that the result is about. Its message may name only the first few. */
+  readonly pools?: readonly string[] | undefined;
+}
+
+/**
+ * A step in a fix that starts, stops or restarts flanneld. It is converted later to a systemctl or
+ * kubectl command, depending on how flanneld runs.
+ */
+export interface FlanneldAction {
+  readonly verb: 'start' | 'stop' | 'restart';
+  /** Names or describes the nodes whose flanneld is affected. The default is the local node. */
+  readonly on?: string;
+  /** Describes the nodes in words when their names are unknown. The step is then always printed as a systemctl command. */
+  readonly where?: string;
+}
+
+export type FixCommand = string | FlanneldAction;
+
+/** Commands that the user can paste unchanged to fix the cause of a failed check. */
+export interface Remediation<Command = FixCommand> {
+  /** A sentence that says what the commands do, if the check's message does not make that obvious. */
+  readonly purpose?: string;
+  readonly commands: readonly Command[];
+  /** Describes in complete sentences what the commands disrupt. It is the word `nothing` for a safe fix. */
+  readonly interrupts: string;
+  /** True if restarting flanneld has the same effect as the commands. */
+  readonly isFixedByFlanneldRestart?: true;
+}
+
+/** Returns whether a check applies to the site. For example, tunnel checks do not apply to a site with only static routes. */
+export function isCheckApplicable({ isNotApplicable }: Check): boolean {
+  return !isNotApplicable;
+}
+
+export function listSectionCheckIds(section: CheckSection): CheckId[] {
+  return CHECKS.filter(({ part }) => part === section).map(({ id }) => id);
+}
+
+/** Returns whether a check was skipped for a reason other than the failure of another check. */
+export function isSkippedWithoutCause({ status, because }: Check): boolean {
+  return status === 'skip' && !because;
+}
+
+/** Returns whether a check failed because etcd, Kubernetes or a BIG-IP could not be read. */
+export function isReadFailure({ id, status }: Check): boolean {
+  return status === 'fail' && id.endsWith('-reachable');
+}
+
+/** Warnings and skipped checks do not make the result unhealthy. */
+export function isHealthy(checks: readonly Check[]): boolean {
+  return checks.every(({ status }) => status !== 'fail');
+}
+
+/**
+ * Returns the failure to fix first, which is the first one along a packet's path among those with the worst effect. A failure that keeps
+ * other checks from running is not passed over, except for an unreachable BIG-IP while another one loses traffic.
+ */
+export function findFirstFailure<C extends Pick<Check, 'id' | 'status' | 'effect'>>(
+  checks: readonly C[],
+): C | undefined {
+  const failures = checks.filter(({ status }) => status === 'fail');
+  const effects: readonly Effect[] = ['lost', 'broken', 'later'];
+  const worstEffect = effects.find((candidate) =>
+    failures.some(({ effect }) => effect === candidate),
+  );
+  const wasAnyBigipRead = checks.some(
+    ({ id, status }) => id === 'bigip-reachable' && status !== 'fail' && status !== 'skip',
+  );
+  const canWait = (id: CheckId) =>
+    id === 'bigip-reachable' && wasAnyBigipRead && worstEffect === 'lost';
+  return failures.find(({ id, effect }) =>
+    effect === undefined ? !canWait(id) : effect === worstEffect,
+  );
+}
+
+export function hasNoPacketLoss({
+  sent,
+  received,
+}: Pick<PingResult, 'sent' | 'received'>): boolean {
+  return sent > 0 && received === sent;
+}
+
+/** The input of `doctor`: a site, and everything that was read from its systems at one time. */
+export interface Observations extends KnownCis {
+  readonly site: Site;
+  /** True if `doctor` built the site from the live systems because there is no site file. There is then no desired state to compare with. */
+  readonly isSiteDerived?: boolean | undefined;
+  /** True if `watch` is known to be paused. Only `watch` itself and commands in its pod can tell. */
+  readonly isWatchPaused?: boolean | undefined;
+  /** The VXLAN settings of a derived site that flannel did not confirm, such as `UDP port 4789`. */
+  readonly assumptions?: readonly string[];
+  /** Lists the errors and warnings from validating the site file. */
+  readonly findings: readonly FileFinding[];
+  readonly observed: ObservedState;
+  /** The resources that CIS may publish. They are not part of `observed`, because no plan may depend on them. Absent if they were not read. */
+  readonly cisResources?: CisResources | undefined;
+  /** The last errors in the logs of CIS. Support bundles never store them. */
+  readonly cisLogs?: CisLogs | undefined;
+  /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */
+  readonly pings: ReadonlyMap<string, BigipPingResults>;
+  /** What earlier reads of `watch` have shown about the pools, by BIG-IP name. */
+  readonly poolMemories?: ReadonlyMap<string, PoolMemory>;
+  /** The time of the observations, in ISO 8601 format. */
+  readonly takenAt: string;
+  /** The models from which the ping targets were selected. They only save work, so a support bundle does not store them. */
+  readonly trafficBeforePings?: ReadonlyMap<string, Traffic>;
+}
+
+/** The checks of the pools themselves, as opposed to the paths to their members. */
+export const POOL_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-pool-members'];
+
+export const CIS_CHECKS: readonly CheckId[] = ['cis-running', 'cis-publications'];

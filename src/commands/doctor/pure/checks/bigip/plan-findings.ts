@@ -1,0 +1,185 @@
+/** Reports the errors and warnings that `plan` would print for a BIG-IP. An error stops `apply`, but fails a check only if it may cause packet loss. */
+
+import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
+import { isCisRoute } from '../../../../../core/model/bigip/objects.ts';
+import { type Finding, isBlocking, type RuleId } from '../../../../../core/model/finding.ts';
+import type { SubnetPath } from '../../../../../core/traffic/paths/paths.ts';
+import { findCniTunnel } from '../../../../../core/traffic/paths/untested-paths.ts';
+import { isReached } from '../../../../../core/traffic/routing/reachability.ts';
+import { parseOwnerTag } from '../../../../../core/traffic/site-objects.ts';
+import { pluralize } from '../../../../../util/wording.ts';
+import type { CheckId } from '../../check.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { BREAKS_LATER, type Impact, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
+import { LIST_FLANNEL_PODS_COMMAND } from '../../fixes/remediation.ts';
+import {
+  createLookupOfPathsBrokenByFinding,
+  type PathAnalysis,
+} from '../../paths/path-analysis.ts';
+import { listPathNodes } from '../../paths/pod-paths.ts';
+
+/** Findings of these rules are omitted here. `reportStaleRoutes` covers stale routes, and routes outside the cluster CIDR do not affect pods. */
+const OMITTED_ROUTE_RULES: readonly RuleId[] = [
+  'route-without-lease',
+  'route-in-use',
+  'route-outside-network',
+];
+
+/** These rules explain why flannel-bigip cannot write a route. A violation is a failure only if it leaves pods unreachable. */
+const ROUTE_RULES: readonly RuleId[] = [
+  'gateway-unreachable',
+  'gateway-shared',
+  'network-taken',
+  'cis-routes',
+  'wider-route',
+  'routes-by-sync',
+  'folder-synchronised',
+  'node-arp-entry',
+  'next-hops-exhausted',
+];
+
+/** These rules compare the tunnel with the site file. A violation is only a warning if traffic through the tunnel is verified. */
+const TUNNEL_RULES: readonly RuleId[] = [
+  'object-differs',
+  'profile-shared',
+  'self-ip-elsewhere',
+  'self-ip-undeclared',
+  'route-domain-vlans',
+];
+
+/** A finding with the severity that `doctor` gives it. */
+interface EvaluatedFinding extends Finding {
+  /** By default, an error may break every path. */
+  readonly impact?: Impact;
+}
+
+/**
+ * Reports each of the planner's findings about a BIG-IP as a check result.
+ *
+ * @param defaultId the check for findings whose rule belongs to no specific check
+ * @returns the broken paths that the reported failures explain
+ */
+export function reportPlanFindings(
+  analysis: PathAnalysis,
+  defaultId: CheckId,
+  context: CheckContext,
+): ReadonlySet<SubnetPath> {
+  const { bigip, device, plan, paths, owner } = analysis;
+  const isMaintainedByOther = bigip.mode === 'static-routes' && owner !== 'flannel-bigip';
+  const keepsCniTunnel = context.isSiteDerived && findCniTunnel(paths, analysis.traffic) !== null;
+  const listExplainedPaths = createLookupOfPathsBrokenByFinding(analysis);
+  const isOnlyTakeoverObstacle = createTakeoverOnlyFindingPredicate(analysis);
+  const explainedPaths = new Set<SubnetPath>();
+
+  const evaluateRouteFinding = (finding: Finding): EvaluatedFinding | null => {
+    if (keepsCniTunnel && finding.rule === 'wider-route') return null;
+    if (isMaintainedByOther && isOnlyTakeoverObstacle(finding)) return null;
+    const lostPaths = finding.severity === 'error' ? listExplainedPaths(finding) : [];
+    if (lostPaths.length === 0)
+      return isMaintainedByOther ? null : { ...finding, severity: 'warning' };
+
+    for (const path of lostPaths) explainedPaths.add(path);
+    return { ...finding, impact: [{ what: 'missing-paths', nodes: listPathNodes(lostPaths) }] };
+  };
+
+  for (const finding of mergeCisTakeoverWarnings(plan.findings, device)) {
+    const { rule } = finding;
+    const isWrongPublicIP = rule === 'local-address-no-self-ip' && bigip.mode === 'static-routes';
+    const isAboutRoutes = (ROUTE_RULES.includes(rule) || isWrongPublicIP) && paths.length > 0;
+    const evaluated = isAboutRoutes
+      ? evaluateRouteFinding(finding)
+      : evaluateNonRouteFinding(finding, analysis, context);
+    if (evaluated === null) continue;
+
+    const overrides = { subjects: [bigip.name], impact: evaluated.impact ?? MAY_BREAK_ALL_PATHS };
+    context.report.planFinding(selectCheckForRule(rule, defaultId), evaluated, overrides);
+  }
+  return explainedPaths;
+}
+
+/** The planner warns about each route that it takes over from CIS. This function keeps the first warning, and counts the others in it. */
+function mergeCisTakeoverWarnings(
+  findings: readonly Finding[],
+  { routes }: DeviceState,
+): readonly Finding[] {
+  const cisRoutePaths = new Set(routes.filter(isCisRoute).map(({ path }) => path));
+  const isTakeover = ({ rule, object = '' }: Finding) =>
+    rule === 'network-taken' && cisRoutePaths.has(object);
+  const [first, ...others] = findings.filter(isTakeover);
+  if (first === undefined || others.length === 0) return findings;
+
+  const message = `${first.message} The same applies to ${pluralize(others.length, 'more route')}.`;
+  return [...findings.filter((finding) => !isTakeover(finding)), { ...first, message }];
+}
+
+/** Decides how `doctor` reports an error or warning from `plan`, other than one about a route that cannot be written. Returns null to omit it. */
+function evaluateNonRouteFinding(
+  finding: Finding,
+  analysis: PathAnalysis,
+  { isSiteDerived }: CheckContext,
+): EvaluatedFinding | null {
+  const { rule } = finding;
+  if (OMITTED_ROUTE_RULES.includes(rule)) return null;
+
+  const isHarmlessDrift =
+    rule === 'other-mode-left' ||
+    (rule === 'fdb-not-ours' && analysis.doesCisWriteFdbAndArp) ||
+    (TUNNEL_RULES.includes(rule) && analysis.isTunnelVerified);
+  if (isHarmlessDrift) return isSiteDerived ? null : { ...finding, severity: 'warning' };
+
+  // An unconfigured HA peer loses traffic after a failover. Without a site file, however, the user may simply not have passed its address.
+  if (rule === 'peer-missing') {
+    return isSiteDerived
+      ? { ...finding, ...describeUncheckedPeer(analysis), severity: 'warning' }
+      : { ...finding, severity: 'error', impact: BREAKS_LATER };
+  }
+
+  if (rule === 'node-without-flannel' && isSiteDerived)
+    return { ...finding, fix: `Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}` };
+
+  if (rule !== 'snat-from-pods') return finding;
+  // Monitors do not use the SNAT address, so this failure does not explain members that are down.
+  const members = analysis.traffic.clusterMembers.filter(({ kind }) => kind === 'pod');
+  return { ...finding, impact: [{ what: 'members', members }] };
+}
+
+/**
+ * Creates a predicate for findings that would matter only if flannel-bigip took over the routes. `doctor` omits them while CIS, a routing
+ * protocol or an administrator maintains the routes.
+ */
+function createTakeoverOnlyFindingPredicate({
+  device,
+  owner,
+  paths,
+}: PathAnalysis): (finding: Finding) => boolean {
+  const untaggedRoutes = device.routes.filter(
+    ({ description, gateway }) => gateway !== null && parseOwnerTag(description) === null,
+  );
+  const untaggedPaths = new Set(untaggedRoutes.map(({ path }) => path));
+  const usesRouter =
+    owner === 'dynamic-routing' ||
+    paths.some((path) => path.carriesPackets && (path.widerRoute || !isReached(path)));
+
+  return (finding) => {
+    if (finding.rule === 'network-taken') return untaggedPaths.has(finding.object ?? '');
+    // If the BIG-IP reaches the nodes through a router, it needs no self IP in their network, so `gateway-unreachable` is harmless.
+    return finding.rule === 'gateway-unreachable' ? usesRouter : isBlocking(finding);
+  };
+}
+
+function describeUncheckedPeer({ bigip, device }: PathAnalysis): Pick<Finding, 'message' | 'fix'> {
+  const peers = device.peers.map(({ hostname }) => hostname).join(', ');
+  const untestedTraffic =
+    device.failoverState === 'standby' ? "Today's traffic" : 'Traffic after a failover';
+  return {
+    message: `${bigip.name} has the HA peer ${peers}, which was not checked. ${untestedTraffic} is not verified.`,
+    fix: 'Pass --bigip once for each device of the HA pair.',
+  };
+}
+
+function selectCheckForRule(rule: RuleId, defaultId: CheckId): CheckId {
+  if (rule.startsWith('fdb-')) return 'bigip-fdb';
+  if (rule.startsWith('arp-')) return 'bigip-arp';
+  if (rule.startsWith('next-hop') || rule === 'network-taken') return 'bigip-routes';
+  return rule.includes('self-ip') ? 'bigip-self-ip' : defaultId;
+}

@@ -1,0 +1,133 @@
+/** Reports the resources that ask CIS for something that the BIG-IP does not do. Every cluster has leftover resources, so this check only warns. */
+
+import { formatResource } from '../../../../../core/cis/publication.ts';
+import { groupBy } from '../../../../../util/group-by.ts';
+import { pluralize, truncatedList } from '../../../../../util/wording.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { describeCause } from '../../publications/cause-wording.ts';
+import {
+  isMeantForCis,
+  listResourceNames,
+  type PublicationResult,
+} from '../../publications/results.ts';
+import { describeGap } from '../../publications/wording.ts';
+
+const CHECK_ID = 'cis-publications';
+
+/** One rejected declaration can affect thousands of resources. The JSON output lists all of them. */
+const MAX_WARNINGS_PER_CAUSE = 5;
+
+export function checkPublications(context: CheckContext): void {
+  const { cisResources, cisCalls, publications, report } = context;
+  const results = publications.filter(({ isRelevant }) => isRelevant);
+  const isCisAbsent = typeof cisCalls !== 'string' && cisCalls.length === 0;
+  if (results.length === 0 && isCisAbsent) {
+    report.skipNotApplicable([CHECK_ID], 'No CIS Deployment, and no resource for CIS, was found');
+    return;
+  }
+  if (cisResources === undefined) {
+    report.skip(CHECK_ID, 'The resources that CIS publishes were not read');
+    return;
+  }
+
+  for (const [reason, unread] of groupBy(cisResources.unread, ({ reason }) => reason)) {
+    const kinds = unread.map(({ kind }) => kind).join(', ');
+    report.skip(CHECK_ID, {
+      message: `${kinds} resources were not checked: ${reason}`,
+      isAside: true,
+    });
+  }
+  const problems = results.filter(({ cause }) => cause !== null);
+  for (const group of groupBy(problems, ({ cause }) => cause?.id).values())
+    reportResultsWithSameCause(group, context);
+  reportUncheckedResults(results, context);
+  reportRemainingResults(results, context);
+}
+
+function reportResultsWithSameCause(
+  results: readonly PublicationResult[],
+  { report }: CheckContext,
+): void {
+  const groups = [
+    ...groupBy(results, ({ publication }) => formatResource(publication.resource)).values(),
+  ];
+  for (const group of groups.slice(0, MAX_WARNINGS_PER_CAUSE)) {
+    const result = group.find(({ match }) => match?.state === 'unpublished') ?? group[0];
+    if (!result?.cause) continue;
+    const subjects = listBigipNames(
+      group.filter(({ match }) => match?.state === result.match?.state),
+    );
+    const { message, advice } = describeCause(result.cause, result.publication);
+    report.warn(CHECK_ID, {
+      message: `${describeEffect(result, subjects)} ${message}`,
+      subjects,
+      advice,
+    });
+  }
+
+  const otherNames = listResourceNames(groups.slice(MAX_WARNINGS_PER_CAUSE).flat());
+  if (otherNames.length > 0) {
+    const message = `The same kind of problem affects ${truncatedList(otherNames)}. Use -o json to list all resources.`;
+    report.warn(CHECK_ID, { message });
+  }
+}
+
+function describeEffect(
+  { publication, match, isEmpty }: PublicationResult,
+  bigipNames: readonly string[],
+): string {
+  const resource = formatResource(publication.resource);
+  const bigips = bigipNames.join(', ');
+  if (match === null) return `${resource}:`;
+  if (match.state === 'unpublished')
+    return `${resource} is not published on ${bigips}. ${describeGap(match)}`;
+  return isEmpty
+    ? `${resource} has an empty pool on ${bigips}.`
+    : `The last change of ${resource} may not be applied on ${bigips}.`;
+}
+
+function reportUncheckedResults(
+  results: readonly PublicationResult[],
+  { report }: CheckContext,
+): void {
+  const unchecked = results.filter(({ match }) => match?.state === 'not-checked');
+  for (const group of groupBy(unchecked, ({ match }) => match?.selection?.doubt).values()) {
+    const match = group[0]?.match;
+    if (!match) continue;
+    const message = `Cannot tell whether the BIG-IP publishes ${truncatedList(listResourceNames(group))}. ${describeGap(match)}`;
+    report.skip(CHECK_ID, { message, subjects: listBigipNames(group), isAside: true });
+  }
+}
+
+function reportRemainingResults(
+  results: readonly PublicationResult[],
+  { cisCalls, publications, report }: CheckContext,
+): void {
+  const published = results.filter(({ match }) => match?.state === 'published');
+  if (results.length === 0) {
+    report.skip(CHECK_ID, explainWhyNothingWasChecked(publications));
+  } else if (published.length > 0) {
+    const count = pluralize(listResourceNames(published).length, 'resource');
+    report.pass(CHECK_ID, `${count} published on ${listBigipNames(published).join(', ')}`);
+  } else if (results.every(({ match }) => match === null)) {
+    const count = pluralize(listResourceNames(results).length, 'resource');
+    const isCisVisible = typeof cisCalls !== 'string' && cisCalls.length > 0;
+    if (isCisVisible)
+      report.pass(CHECK_ID, `The cluster shows no problem with ${count}. No BIG-IP was compared`);
+    else report.skipIfNoResult(CHECK_ID, `Cannot tell whether a CIS watches ${count}`);
+  }
+}
+
+function explainWhyNothingWasChecked(results: readonly PublicationResult[]): string {
+  const omitted = results.filter(
+    ({ isForOtherBigip, publication }) => isForOtherBigip && isMeantForCis(publication),
+  );
+  if (omitted.length === 0) return 'Found no resource to check. AS3 ConfigMaps are not read';
+
+  const count = pluralize(listResourceNames(omitted).length, 'resource');
+  return `Left out ${count} whose CIS names another host in --bigip-url. A DNS alias is recognized only after CIS has created a pool of this cluster`;
+}
+
+function listBigipNames(results: readonly PublicationResult[]): string[] {
+  return [...new Set(results.flatMap(({ bigip }) => bigip ?? []))];
+}

@@ -1,0 +1,68 @@
+import { evaluateNetworkConfig } from '../../../../../core/flannel/network-config.ts';
+import { checkClusterId } from '../../../../../core/leases/cluster-id.ts';
+import type { FileFinding } from '../../../../../core/model/finding.ts';
+import { planApply } from '../../../../../core/plan/apply.ts';
+import type { Site } from '../../../../../core/site/site.ts';
+import { parseJsonObject } from '../../../../../util/json-object.ts';
+import { parseJsonText } from '../../../../../util/syntax/json.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { adaptRangeFindingToLeases } from '../../derived/range-finding.ts';
+import { BREAKS_CHECKS } from '../../findings.ts';
+import { createNonDisruptiveFix, suggestApply } from '../../fixes/remediation.ts';
+
+/**
+ * Reports errors and warnings in the site file. If `validate --fix` can correct one, the result
+ * includes the commands and their impact on traffic.
+ */
+export function checkSiteFile(fileFindings: readonly FileFinding[], context: CheckContext): void {
+  const { site, observed, isSiteDerived, report } = context;
+  for (const mismatch of checkClusterId(site, observed))
+    report.planFinding('site-file', mismatch, { impact: BREAKS_CHECKS });
+
+  const findings = isSiteDerived
+    ? fileFindings.map((finding) => adaptRangeFindingToLeases(finding, context))
+    : fileFindings;
+  const isFixable = findings.some(({ correction }) => correction !== undefined);
+  const plan = isFixable ? planApply(applyCorrections(site, findings), observed, () => true) : null;
+  const hasRisks = plan !== null && plan.risks.length > 0;
+
+  for (const finding of findings) {
+    const { rule, message, correction, fix } = finding;
+    // Validation rejects a tunnel name that CIS reserves, because CIS may delete that tunnel. An existing tunnel needs only a warning.
+    if (isSiteDerived && rule === 'tunnel-name-reserved') {
+      report.warn('site-file', { rule, message });
+      continue;
+    }
+
+    const { commands, interrupts } =
+      (plan && suggestApply(plan, report).remediation) ?? createNonDisruptiveFix();
+    const hasSaferAlternative = rule === 'range-includes-bigip' && hasRisks;
+    report.planFinding('site-file', finding, {
+      remediation: correction && {
+        commands: [report.formatCommand('validate --fix'), ...commands],
+        interrupts,
+      },
+      ...(hasSaferAlternative
+        ? {
+            advice: `${fix}\nAlternatively, give the BIG-IP a subnet outside the allocation range.`,
+          }
+        : {}),
+      impact: BREAKS_CHECKS,
+    });
+  }
+  report.pass('site-file', 'The site file is valid');
+}
+
+/** Returns the site as it would be after `validate --fix`. Only corrections of network config fields matter, because the others change formatting. */
+function applyCorrections(site: Site, findings: readonly FileFinding[]): Site {
+  const correctedFields = findings.flatMap(({ correction }) =>
+    correction && 'fields' in correction ? [correction.fields] : [],
+  );
+  const text = JSON.stringify(
+    Object.assign({}, parseJsonObject(site.network.text), ...correctedFields),
+  );
+  const parsed = parseJsonText(text);
+  const config = parsed.ok ? evaluateNetworkConfig(parsed.root, 'v0.20.0').config : null;
+  if (correctedFields.length === 0 || config === null) return site;
+  return { ...site, network: { ...site.network, text, config } };
+}

@@ -1,0 +1,306 @@
+import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
+import type { Lease } from '../../../../../core/flannel/lease.ts';
+import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
+import type { PacketTrace } from '../../../../../core/model/host.ts';
+import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
+import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
+import { addressToString } from '../../../../../util/net/address.ts';
+import {
+  checkStrictRpFilter,
+  type DropCause,
+  explainInputDrop,
+  explainLocalDrop,
+  explainRpFilterDrop,
+  explainWrongRoute,
+} from '../../causes/packet-drops.ts';
+import { hasNoPacketLoss, listSectionCheckIds } from '../../check.ts';
+import type { CheckContextWithLeases } from '../../check-context.ts';
+import {
+  BREAKS_CHECKS,
+  type Cause,
+  failureOf,
+  type Impact,
+  MAY_BREAK_ALL_PATHS,
+  MAY_BREAK_LOCAL_NODE,
+  packetLossOn,
+  type Report,
+} from '../../findings.ts';
+
+const REQUIRES_ROOT = {
+  message: 'Requires root to send test packets from a pod',
+  requiresRoot: true,
+} as const;
+
+const PING_CHECK_IDS = [
+  'linux-packet-filter',
+  'linux-rp-filter',
+  'linux-underlay',
+  'packets',
+] as const;
+
+/** If one of these checks fails, the kernel may not have the route and FDB entry that it needs to send a ping. */
+const KERNEL_ENTRY_PREREQUISITES = [
+  ...listSectionCheckIds('etcd'),
+  ...(['linux-device', 'linux-flanneld', 'linux-route', 'linux-fdb'] as const),
+];
+
+/** A BIG-IP or pod that the local node has pinged. */
+interface Destination {
+  readonly name: string;
+  /** True if the BIG-IP's monitors reach pods on the local node, which makes a lost ping inconclusive. */
+  readonly monitorsLocalPods: boolean;
+  /**
+   * A note for the user that flannel's VXLAN port could not be read, so a default was used. It is
+   * null if the port is known, or if the destination is a pod.
+   */
+  readonly assumedPortNote: string | null;
+}
+
+/** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
+export function checkHostPings(
+  node: HostNode,
+  { site, observed, leases, trafficByBigip, isSiteDerived, report }: CheckContextWithLeases,
+): void {
+  const { host } = node;
+  const bigips = vxlanBigips(site);
+  const assumedPortNote = describeAssumedPort(site, observed);
+  for (const { name, ipv4 } of bigips) {
+    const trace = host.traces?.find(
+      ({ to }) => ipv4.selfIP !== null && to === addressToString(ipv4.selfIP),
+    );
+    if (trace !== undefined) {
+      const monitorsLocalPods =
+        trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
+      reportPingResult(trace, { name, monitorsLocalPods, assumedPortNote }, node, report);
+    } else if (ipv4.selfIP === null) {
+      const message = `Cannot ping ${name}, because ${isSiteDerived ? 'its tunnel has no self IP' : 'the site file sets no selfIP for it'}`;
+      report.skip(PING_CHECK_IDS, { message, subjects: [name] });
+    } else {
+      const cause = failureOf(['linux-device']);
+      report.skip(PING_CHECK_IDS, {
+        message: 'Cannot send packets through the flannel device',
+        subjects: [name],
+        causedBy: [cause],
+      });
+    }
+  }
+  checkPodPings(node, leases, bigips, report);
+
+  if (bigips.length === 0 && !host.isRoot) report.skip('linux-packet-filter', REQUIRES_ROOT);
+  checkStrictRpFilter(node, report);
+  const hasSentPackets = host.traces?.some(({ pings }) => pings.some(({ sent }) => sent > 0));
+  if (hasSentPackets)
+    report.pass('linux-rp-filter', 'Reverse path filtering dropped no test packets');
+}
+
+/** Evaluates the pings from the local node to pods, which only `doctor ping` sends. */
+function checkPodPings(
+  node: HostNode,
+  leases: readonly Lease[],
+  bigips: readonly TunnelBigIp[],
+  report: Report,
+): void {
+  const selfIPs = bigips.map(({ ipv4: { selfIP } }) => selfIP && addressToString(selfIP));
+  for (const trace of node.host.traces ?? []) {
+    const { to: address } = trace;
+    if (selfIPs.includes(address)) continue;
+
+    if (
+      leases.some(({ subnets }) => subnets.some((subnet) => isAddressInSubnet(address, subnet)))
+    ) {
+      const destination = { name: address, monitorsLocalPods: false, assumedPortNote: null };
+      reportPingResult(trace, destination, node, report);
+    } else {
+      const message = `${address} is not a pod IP, because it is outside every node's pod subnet.`;
+      report.problem('packets', { message, subjects: [address], impact: BREAKS_CHECKS });
+    }
+  }
+}
+
+function reportPingResult(
+  trace: PacketTrace,
+  destination: Destination,
+  node: HostNode,
+  report: Report,
+): void {
+  const { name } = destination;
+  const [smallPing, largePing] = trace.pings;
+  if (smallPing === undefined || largePing === undefined) return;
+  const { sent, said: pingError } = smallPing;
+  if (sent === 0 && pingError === null) {
+    report.skip(PING_CHECK_IDS, {
+      message: 'The ping command is missing or not permitted',
+      subjects: [name],
+    });
+    return;
+  }
+
+  const source = `${smallPing.isPod ? 'a pod' : 'this node'} (${smallPing.from})`;
+  const path = `from ${source} to ${name === trace.to ? 'the pod' : name} (${trace.to})`;
+  if (!hasNoPacketLoss(smallPing) || !hasNoPacketLoss(largePing)) {
+    reportPacketLoss(trace, destination, path, node, report);
+    return;
+  }
+
+  report.pass('packets', `Small and large pings ${path} succeed`, name);
+  report.pass('linux-underlay', `${name} is reachable over the underlay network`, name);
+  if (smallPing.isPod) {
+    report.pass('linux-packet-filter', 'The firewall allows pod traffic and its replies', name);
+  } else if (!node.host.isRoot) {
+    report.skip('linux-packet-filter', { ...REQUIRES_ROOT, subjects: [name] });
+  }
+}
+
+function reportPacketLoss(
+  trace: PacketTrace,
+  { name, monitorsLocalPods, assumedPortNote }: Destination,
+  path: string,
+  node: HostNode,
+  report: Report,
+): void {
+  reportDropCauses(trace, name, node, report);
+
+  const [smallPing, largePing] = trace.pings;
+  const areOnlyLargeLost = smallPing !== undefined && hasNoPacketLoss(smallPing);
+  const otherCauses = [packetLossOn(name)];
+  const inputDrop = areOnlyLargeLost ? null : explainInputDrop(trace, name, node);
+  if (inputDrop)
+    report.problem(inputDrop.id, {
+      subjects: [name],
+      ...inputDrop,
+      supersededBy: otherCauses,
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+
+  const localLoss = describeLocalLoss(trace);
+  const isLostRemotely = !areOnlyLargeLost && localLoss === null;
+  if (monitorsLocalPods && isLostRemotely) {
+    report.warn('packets', {
+      causedBy: otherCauses,
+      message: `Pings ${path} get no reply. The result is inconclusive, because the health monitors of ${name} do reach pods on this node.`,
+      subjects: [name],
+      advice:
+        'A self IP with allow-service none may not reply to pings. To test the tunnel without pings, send a request from a pod to a virtual server, or check the counters with `tmsh show net tunnels tunnel`.',
+    });
+    return;
+  }
+
+  const message = areOnlyLargeLost
+    ? `Large pings (${largePing?.size} bytes) ${path} are lost, but small pings succeed. A link on the path has a smaller MTU.`
+    : `Pings ${path} are lost. ${localLoss ?? `The pings leave this host, but no reply arrives. Either ${name} does not receive them, or its replies are routed elsewhere.`}`;
+  const generalAdvice = suggestFixForUnexplainedLoss(
+    trace,
+    areOnlyLargeLost,
+    effectiveVxlanPort(node.config),
+  );
+  const advice =
+    isLostRemotely && assumedPortNote
+      ? `${assumedPortNote}\nIf the port is correct, look for another cause. ${generalAdvice}`
+      : generalAdvice;
+  const impact: Impact = [{ what: 'paths', nodes: 'local' }, ...MAY_BREAK_ALL_PATHS];
+  report.problem('packets', { message, subjects: [name], advice, impact, causedBy: otherCauses });
+}
+
+/** Reports each route, packet filter or underlay problem that explains a lost ping. */
+function reportDropCauses(trace: PacketTrace, name: string, node: HostNode, report: Report): void {
+  // If the destination is a BIG-IP, only failures that concern it can be the cause. Failures never name a pod, so for a pod all of them are
+  // considered.
+  const subject = name === trace.to ? undefined : name;
+  const missingKernelEntries = [
+    failureOf(KERNEL_ENTRY_PREREQUISITES, subject),
+    failureOf(['etcd-leases']),
+  ];
+  const reportCause = (cause: DropCause | null, supersededBy: readonly Cause[] = []) => {
+    if (cause)
+      report.problem(cause.id, {
+        subjects: [name],
+        ...cause,
+        supersededBy,
+        impact: MAY_BREAK_LOCAL_NODE,
+      });
+  };
+
+  reportCause(explainWrongRoute(trace, node), missingKernelEntries);
+  // Without a rule that counted the packets, the firewall is suspected only if the kernel has the entries to send them.
+  const isForwardingBroken = isOnlyForwardingBroken(trace);
+  const certainDrop = explainLocalDrop(trace, node, false, isForwardingBroken);
+  if (certainDrop) reportCause(certainDrop);
+  else reportCause(explainLocalDrop(trace, node, true, isForwardingBroken), missingKernelEntries);
+  reportCause(explainRpFilterDrop(trace, node));
+
+  const [smallPing] = trace.pings;
+  if (smallPing?.sent && trace.droppedBy !== null && trace.nftChains.length === 0) {
+    report.pass('linux-packet-filter', 'The firewall dropped no test packets', name);
+  }
+  checkUnderlay(trace, name, node, report);
+}
+
+/** Suggests what to investigate when no check explains the packet loss. */
+function suggestFixForUnexplainedLoss(
+  { droppedBy }: PacketTrace,
+  areOnlyLargeLost: boolean,
+  port: number,
+): string {
+  if (areOnlyLargeLost) {
+    return 'Raise the MTU of that link, or lower the MTU of the nodes and pods. VXLAN adds 50 bytes to each packet.';
+  }
+  if (droppedBy === null)
+    return "Run this command as root to check whether this host's firewall drops the packets.";
+
+  const firewallAdvice = `Check that firewalls and security groups on the path allow UDP port ${port} in both directions.`;
+  // VMware NSX has used both 8472 and 4789 as its default VXLAN port.
+  if (port !== 8472 && port !== 4789) return firewallAdvice;
+  return `${firewallAdvice} On ESXi, VMware NSX may intercept this port. In that case, set a different port in flannel's Backend.Port and on the BIG-IP's tunnel.`;
+}
+
+/** Returns whether a ping from the node itself succeeded after the ping from a pod failed. The loss is then between the pod and the flannel device. */
+function isOnlyForwardingBroken({ pings: [, , pingFromNode] }: PacketTrace): boolean {
+  return pingFromNode !== undefined && hasNoPacketLoss(pingFromNode);
+}
+
+/** Describes in a sentence where the local host loses pings. Returns null if they leave the host and no reply arrives. */
+function describeLocalLoss(trace: PacketTrace): string | null {
+  if (isOnlyForwardingBroken(trace)) {
+    return 'The pings are dropped on this host, between the pod bridge and the flannel device.';
+  }
+
+  const { moved: counters, pings } = trace;
+  const { sent } = pings[0] ?? { sent: 0 };
+  if (counters.unsent >= sent) return 'The pings do not leave this host.';
+  const arrived = Math.max(counters.received, counters.filtered ?? 0);
+  return arrived >= sent ? 'Replies arrive, but this host drops them.' : null;
+}
+
+function checkUnderlay(
+  { underlay }: PacketTrace,
+  name: string,
+  { config, device }: HostNode,
+  report: Report,
+): void {
+  if (underlay === null || underlay.ping === null) return;
+
+  const interfaceName = device?.vxlan?.underlay ?? 'the underlay network';
+  const subjects = [name];
+  if (underlay.ping === 'unreachable' || underlay.udp === 'unreachable') {
+    const message = `The VTEP address of ${name} is unreachable through ${interfaceName}. Check that the BIG-IP's VLAN and self IP are up.`;
+    report.problem('linux-underlay', { message, subjects, impact: MAY_BREAK_ALL_PATHS });
+  } else if (underlay.udp === 'refused') {
+    const message = `${name} has no tunnel on its VTEP address. It rejects VXLAN packets for VNI ${config.vxlan.vni}, because their UDP port is closed.`;
+    report.problem('linux-underlay', {
+      message,
+      subjects,
+      impact: MAY_BREAK_ALL_PATHS,
+      causedBy: [failureOf(['bigip-tunnel'], name)],
+    });
+  } else if (underlay.ping === 'silent') {
+    const message = `The VTEP address of ${name} does not reply to pings. Either the BIG-IP is down, or a firewall drops the pings.`;
+    report.warn('linux-underlay', { message, subjects });
+  } else {
+    report.pass(
+      'linux-underlay',
+      `The VTEP address of ${name} responds through ${interfaceName}`,
+      name,
+    );
+  }
+}

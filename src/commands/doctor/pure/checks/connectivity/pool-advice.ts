@@ -1,0 +1,168 @@
+/** Builds the advice for pool members that are down although no other check has found a cause. */
+
+import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/addresses.ts';
+import type { DownReason } from '../../../../../core/model/state.ts';
+import {
+  formatMemberKey,
+  isMarkedDown,
+  provesPath,
+} from '../../../../../core/traffic/member-state.ts';
+import { hasWrongPort } from '../../../../../core/traffic/pools/member-service.ts';
+import type { Member, Pool } from '../../../../../core/traffic/pools/pools.ts';
+import type { Traffic } from '../../../../../core/traffic/traffic.ts';
+import { truncatedList } from '../../../../../util/wording.ts';
+import { adviseOnSilence, type Silence } from '../../causes/silence-causes.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { describeUnusedNodePorts, selectUnusedNodePorts } from './node-members.ts';
+import { suggestCisTroubleshooting, WRONG_PORT_ADVICE } from './pool-members.ts';
+
+const NODE_MEMBER_ADVICE =
+  "For members with node addresses, check that the Service has ready pods, that the members use its current node port or host port, and that the nodes' firewall allows the BIG-IP.";
+
+const NODE_FORWARDING_ADVICE =
+  'The node port is up only on the nodes that run a pod of the Service, so the other nodes fail to forward connections to those pods. Check kube-proxy, the FORWARD chain and the pod network between the nodes.';
+
+/** This reason only repeats that the member is down. */
+const GENERIC_REASON = 'Pool member has been marked down by a monitor';
+
+/** Returns one paragraph for each likely reason why the members are down. */
+export function suggestFixForDownMembers(
+  members: readonly Member[],
+  traffic: Traffic,
+  context: CheckContext,
+): string {
+  const reasons = findDownReasons(members, traffic);
+  const nodeMonitorReasons = reasons.filter(({ cause }) => cause === 'node-monitor');
+  const downAddresses = new Set(nodeMonitorReasons.map(({ address }) => address));
+  const otherMembers = members.filter(({ address }) => !downAddresses.has(address));
+  const monitorReason = reasons.find(
+    ({ cause, text }) => cause === 'member-monitor' && !text.startsWith(GENERIC_REASON),
+  );
+
+  return [
+    ...adviseOnNodeMonitor(nodeMonitorReasons),
+    ...(monitorReason ? [`The BIG-IP gives this reason: "${monitorReason.text}"`] : []),
+    ...(otherMembers.length > 0 ? adviseOnFailedMonitors(otherMembers, traffic, context) : []),
+  ].join('\n');
+}
+
+function adviseOnNodeMonitor(reasons: readonly DownReason[]): string[] {
+  const [example] = reasons;
+  if (example === undefined) return [];
+  return [
+    `The monitor of the LTM node, and not the pool's own monitor, marks ${formatAddresses(reasons)} as down: "${example.text}". A node monitor usually pings the address, which hosts and network policies may drop. Allow the pings, or remove the node monitor. To see the default one, run:`,
+    '  tmsh list ltm default-node-monitor',
+  ];
+}
+
+function adviseOnFailedMonitors(
+  members: readonly Member[],
+  traffic: Traffic,
+  context: CheckContext,
+): string[] {
+  const poolByPath = new Map(listPoolsOf(members, traffic).map((pool) => [pool.path, pool]));
+  const usesWrongPort = (member: Member) => {
+    const pool = poolByPath.get(member.pool);
+    return pool !== undefined && member.endpoint !== 'stale' && hasWrongPort(member, pool, traffic);
+  };
+  const wrongPort = members.filter(usesWrongPort);
+  const otherMembers = members.filter((member) => !usesWrongPort(member));
+  const podMembers = otherMembers.filter(({ kind }) => kind === 'pod');
+  const nodeMembers = otherMembers.filter(({ kind }) => kind === 'node');
+  const loadBalancerMembers = otherMembers.filter(({ kind }) => kind === 'load-balancer');
+  const selectMembers = (...states: readonly Member['endpoint'][]) =>
+    podMembers.filter(({ endpoint }) => states.includes(endpoint));
+  const stale = selectMembers('stale');
+  const notReady = selectMembers('not-ready');
+  const unexplained = selectMembers('ready', 'unknown');
+
+  const paragraphs: string[] = [];
+  if (stale.length > 0) {
+    paragraphs.push(`These pool members are not pods of any Service: ${formatAddresses(stale)}.`);
+  }
+  if (notReady.length > 0) {
+    paragraphs.push(`The pods of these members are not ready: ${formatAddresses(notReady)}.`);
+  }
+  // If every pod is unready, this advice is requested only when the Service has other, ready pods. CIS should have added those.
+  if (stale.length > 0 || notReady.length === members.length) {
+    paragraphs.push(suggestCisTroubleshooting(context.cisCalls));
+  }
+  if (wrongPort.length > 0) paragraphs.push(adviseOnWrongPorts(wrongPort, traffic));
+  if (unexplained.length > 0) {
+    const silence = describeSilence(unexplained, traffic);
+    paragraphs.push(adviseOnSilence(silence, context.report.formatCommand));
+  }
+  if (loadBalancerMembers.length > 0) {
+    paragraphs.push(
+      `Nothing answers the monitor at these load balancer addresses: ${formatAddresses(loadBalancerMembers)}. Check that the cluster's load balancer, such as MetalLB, announces them to the BIG-IP's network, and that the members use a port of the Service.`,
+    );
+  }
+  return [...paragraphs, ...adviseOnNodeMembers(nodeMembers, traffic)];
+}
+
+function adviseOnNodeMembers(members: readonly Member[], traffic: Traffic): string[] {
+  const withoutService = selectUnusedNodePorts(members, traffic);
+  const paragraphs = describeUnusedNodePorts(withoutService);
+  if (withoutService.length === members.length) return paragraphs;
+
+  const failsToForward = listPoolsOf(members, traffic).every((pool) =>
+    isUpOnlyBesidePods(pool, traffic),
+  );
+  return [...paragraphs, failsToForward ? NODE_FORWARDING_ADVICE : NODE_MEMBER_ADVICE];
+}
+
+/** Compares the port of the members with the port of the Service after which their pool is named. */
+export function adviseOnWrongPorts(members: readonly Member[], traffic: Traffic): string {
+  const directory = traffic.cluster.getServiceDirectory();
+  for (const { path, service } of listPoolsOf(members, traffic)) {
+    const member = members.find(({ pool }) => pool === path);
+    const [servicePort] = service ? directory.listPortsNamedByPool(path, service) : [];
+    const isNodePort = member?.kind === 'node' && member.endpoint === 'unknown';
+    const expectedPort = isNodePort ? servicePort?.nodePort : servicePort?.targetPort;
+    if (typeof expectedPort !== 'number' || expectedPort === member?.port) continue;
+
+    return `Pool ${path} has members with port ${member?.port}, but the ${isNodePort ? 'nodePort' : 'targetPort'} for port ${servicePort?.port} of ${service?.name} is ${expectedPort}. Check the port in the resource that declares the pool. If it is correct, look for errors in the log of CIS.`;
+  }
+  return `These pool members use a port that no Service targets: ${formatAddresses(members)}. ${WRONG_PORT_ADVICE}`;
+}
+
+/** Returns whether a node port is up on the nodes that run a pod of its Service, and down on all others. */
+function isUpOnlyBesidePods({ service, clusterMembers }: Pool, { cluster }: Traffic): boolean {
+  const ports = cluster.getServiceDirectory().get(service?.name ?? '')?.ports ?? [];
+  const pods = cluster.getEndpoints()?.listPods(service?.name ?? '') ?? [];
+  const runsPod = ({ node }: Member) =>
+    pods.some((pod) => pod.node && node && cluster.isSameNode(pod.node, node));
+  return (
+    clusterMembers.some(provesPath) &&
+    clusterMembers.every(({ port }) => ports.some(({ nodePort }) => nodePort === port)) &&
+    clusterMembers.every((member) => runsPod(member) !== isMarkedDown(member))
+  );
+}
+
+function findDownReasons(members: readonly Member[], { options }: Traffic): readonly DownReason[] {
+  const keys = new Set(members.map(formatMemberKey));
+  return options.pings?.downReasons?.filter((reason) => keys.has(formatMemberKey(reason))) ?? [];
+}
+
+function describeSilence(members: readonly Member[], traffic: Traffic): Silence {
+  const ips = members.map(({ address }) => stripRouteDomainAndMask(address));
+  const services = listPoolsOf(members, traffic).flatMap(({ service }) => service?.name ?? []);
+  const replies = ips.flatMap((ip) => traffic.options.pings?.answers[ip] ?? []);
+  return {
+    traffic,
+    doNeighboursRespond: members.every(({ node }) => node !== null && traffic.hasPodUpOn(node)),
+    areMonitorsDown: true,
+    doPodsAnswerPings: replies.length > 0 && replies.every(Boolean),
+    services: [...new Set(services)],
+    exampleIP: ips[0],
+  };
+}
+
+function listPoolsOf(members: readonly Member[], { clusterPools }: Traffic): Pool[] {
+  const paths = new Set(members.map(({ pool }) => pool));
+  return clusterPools.filter(({ path }) => paths.has(path));
+}
+
+function formatAddresses(members: readonly Pick<Member, 'address'>[]): string {
+  return truncatedList([...new Set(members.map(({ address }) => address))]);
+}

@@ -1,0 +1,278 @@
+/** Words the message and the advice for pools that have the same problem. */
+
+import { usesNodesAsMembers } from '../../../../../core/cis/deployment.ts';
+import { parseRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
+import { AUDITOR_ADVICE } from '../../../../../core/model/bigip/restricted-access.ts';
+import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
+import type { Application, PoolProblem } from '../../../../../core/traffic/applications.ts';
+import { isMarkedDown } from '../../../../../core/traffic/member-state.ts';
+import { usesSnat } from '../../../../../core/traffic/pools/member-service.ts';
+import type { Member } from '../../../../../core/traffic/pools/pools.ts';
+import type { Traffic } from '../../../../../core/traffic/traffic.ts';
+import { truncatedList } from '../../../../../util/wording.ts';
+import type { CheckContext } from '../../check-context.ts';
+import type { CheckDetails } from '../../findings.ts';
+import { describeCause } from '../../publications/cause-wording.ts';
+import { nameApplication } from '../../report/application-wording.ts';
+import { describeMembersWithoutNode } from './node-members.ts';
+import { adviseOnWrongPorts, suggestFixForDownMembers } from './pool-advice.ts';
+import {
+  AS3_LABELS_ADVICE,
+  formatPools,
+  suggestCisTroubleshooting,
+  suggestMovingMembersToRouteDomain,
+} from './pool-members.ts';
+import { suggestIgnoringPools } from './possible-pools.ts';
+
+interface AffectedPools {
+  readonly applications: readonly Application[];
+  /** The members that have the problem. The list is empty for a problem of whole pools. */
+  readonly members: readonly Member[];
+  readonly traffic: Traffic;
+  readonly context: CheckContext;
+}
+
+export function describeProblem(
+  problem: PoolProblem,
+  affected: AffectedPools,
+): Pick<CheckDetails, 'message' | 'advice'> {
+  const { applications, members, traffic, context } = affected;
+  const { name } = traffic.bigip;
+  const pools = formatPoolsOf(applications);
+  const serviceNames = [...new Set(applications.map(nameApplication))];
+  const services = truncatedList(serviceNames);
+  const servicesHave = `${services} ${serviceNames.length === 1 ? 'has' : 'have'}`;
+  const poolsServeNoClient = `${pools} ${applications.length === 1 ? 'serves' : 'serve'} no client`;
+  const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
+  const cisAdvice = suggestCisTroubleshooting(context.cisCalls);
+  const downMembers = applications.flatMap(({ pool }) => pool.clusterMembers.filter(isMarkedDown));
+  const adviseOnIdleMembers = () =>
+    downMembers.length > 0 ? suggestFixForDownMembers(downMembers, traffic, context) : cisAdvice;
+  const noMember = applications.some(({ pool }) => pool.members.length > 0)
+    ? 'no member of this cluster'
+    : 'no member';
+
+  switch (problem) {
+    case 'no-path':
+      return {
+        message: `${name} has no route to these members of ${pools}: ${addresses}.`,
+        advice:
+          'Add a self IP in their network, or a route to it. If the members have the wrong addresses, correct the pool instead. CIS uses the InternalIP of each Node unless it runs with --use-node-internal=false.',
+      };
+    case 'misplaced':
+      return describeMisplacedPools(pools, members, traffic);
+    case 'one-way':
+      return describeLostReplies(
+        `${name} sends client packets to ${addresses} in ${pools}, but gets none back.`,
+        applications,
+      );
+    case 'monitor-down':
+      return {
+        message: `${name} marks ${addresses} in ${pools} as down. Other members serve.`,
+        advice: suggestFixForDownMembers(members, traffic, context),
+      };
+    case 'stale':
+      return {
+        message: `${name} sends clients of ${pools} to members whose pods are gone: ${addresses}. No monitor marks them as down.`,
+        advice: cisAdvice,
+      };
+    case 'other-service':
+      return {
+        message: `${name} sends clients of ${services} to pods of another Service: ${addresses} in ${pools}.`,
+        advice: cisAdvice,
+      };
+    case 'wrong-port':
+      return {
+        message: `These members of ${pools} on ${name} have the wrong port for ${services}: ${addresses}.`,
+        advice: adviseOnWrongPorts(members, traffic),
+      };
+    case 'not-ready':
+      return {
+        message: `${name} still selects members of ${pools} whose pods are not ready: ${addresses}.`,
+        advice: suggestCisTroubleshooting(
+          context.cisCalls,
+          'That is normal for a moment during a rollout. If it lasts, CIS has probably stopped updating the pool.',
+        ),
+      };
+    case 'node-not-ready':
+      return {
+        message: `${name} still selects members on nodes that are NotReady, in ${pools}: ${addresses}.`,
+        advice: MONITOR_ADVICE,
+      };
+    case 'closed-node-port':
+      return {
+        message: `${name} sends clients of ${services} to nodes without one of its pods: ${addresses}. With externalTrafficPolicy: Local, these nodes drop the connections.`,
+        advice: MONITOR_ADVICE,
+      };
+    case 'disabled':
+      return {
+        message: `${name}: every available member of ${pools} in this cluster is disabled or forced offline.`,
+        advice:
+          'These members serve no new clients. Enable them on the BIG-IP, or in the declaration that manages the pool.',
+      };
+    case 'virtual-server-disabled':
+      return {
+        message: `${name}: every virtual server of ${pools} is disabled, or its virtual address is.`,
+        advice: 'Enable it on the BIG-IP, or in the declaration that manages it.',
+      };
+    case 'retired':
+      return describeRetiredPools(affected);
+    case 'served-elsewhere':
+      return {
+        message: `${name}: no member of ${pools} in this cluster is available. Only members outside the cluster serve clients.`,
+        advice: adviseOnIdleMembers(),
+      };
+    case 'empty':
+      return {
+        message: `${name} has ${noMember} in ${pools}, although ${servicesHave} ready pods.`,
+        advice:
+          adviseFromPublication(affected) ??
+          describeMembersWithoutNode(
+            applications.map(({ pool }) => pool),
+            traffic,
+          ) ??
+          adviseOnEmptyPools(applications, traffic, context),
+      };
+    case 'empty-without-service':
+      return {
+        message: `${name} has ${noMember} in ${pools}, and no Service is known to belong to ${applications.length === 1 ? 'it' : 'them'}.`,
+        // With a known cause, the warning of `cis-publications` has the advice.
+        advice: adviseFromPublication(affected)
+          ? undefined
+          : `Check that the resource which declares the pool names an existing Service and one of its ports. ${AS3_LABELS_ADVICE}`,
+      };
+    case 'pods-lost-with-nodes':
+      return {
+        message: `${name}: ${poolsServeNoClient}, because the pods of ${services} were lost with their nodes.`,
+        advice:
+          'Restore the nodes, or make room for the pods on other nodes. To see their state, run:\n  kubectl get nodes',
+      };
+    case 'pods-not-ready':
+      return {
+        message: `${name}: ${poolsServeNoClient}, because the pods of ${services} are not ready.`,
+        advice: 'Check the application: the events, logs and readiness probes of its pods.',
+      };
+    case 'no-endpoints':
+      return {
+        message: `${name}: ${poolsServeNoClient}, because ${servicesHave} no endpoints.`,
+        advice:
+          "Unless the application is scaled to zero on purpose, check that the Service's selector matches its pods.",
+      };
+    default:
+      return {
+        message: `${name}: ${poolsServeNoClient}.`,
+        advice: adviseOnIdleMembers(),
+      };
+  }
+}
+
+const MONITOR_ADVICE =
+  'Add a health monitor to the pool, so that the BIG-IP stops selecting these members.';
+
+function describeMisplacedPools(
+  pools: string,
+  members: readonly Member[],
+  { bigip }: Traffic,
+): Pick<CheckDetails, 'message' | 'advice'> {
+  const siteDomain = resolveDeviceNames(bigip).routeDomain;
+  const domains = [...new Set(members.map(({ address }) => parseRouteDomain(address)))].join(
+    ' and ',
+  );
+  return {
+    message: `${bigip.name} cannot reach members of ${pools}. The members are in route domain ${domains}, which has no route to the pods. The routes to this cluster are in route domain ${siteDomain}.`,
+    advice: suggestMovingMembersToRouteDomain(siteDomain),
+  };
+}
+
+/** Returns the cause and the fix that the resource behind an empty pool shows, if any. */
+function adviseFromPublication({
+  applications,
+  traffic,
+  context,
+}: AffectedPools): string | undefined {
+  const paths = new Set(listPoolPaths(applications));
+  const result = context.publications.find(
+    ({ bigip, isEmpty, match, cause }) =>
+      bigip === traffic.bigip.name &&
+      isEmpty &&
+      cause !== null &&
+      match?.pools.some((pool) => paths.has(pool)),
+  );
+  if (!result?.cause) return undefined;
+  const { message, advice } = describeCause(result.cause, result.publication);
+  return `${message} ${advice}`;
+}
+
+/** In NodePort mode, CIS leaves the pool of a Service without node ports empty. */
+function adviseOnEmptyPools(
+  applications: readonly Application[],
+  { cluster }: Traffic,
+  { cisCalls }: CheckContext,
+): string {
+  const isNodePortMode =
+    typeof cisCalls !== 'string' && cisCalls.length > 0 && cisCalls.every(usesNodesAsMembers);
+  const services = applications.flatMap(
+    ({ pool }) => cluster.getServiceDirectory().get(pool.service?.name ?? '') ?? [],
+  );
+  const names = services
+    .filter(({ ports }) => ports.some(({ nodePort }) => nodePort === undefined))
+    .map(({ name }) => name);
+  if (isNodePortMode && names.length > 0)
+    return `CIS runs in NodePort mode, but ${truncatedList([...new Set(names)])} has no node ports. Change its type to NodePort.`;
+  return suggestCisTroubleshooting(
+    cisCalls,
+    'Check that the resource which declares the pool names a port of the Service. If it does, CIS has failed to fill the pool.',
+  );
+}
+
+function describeLostReplies(
+  symptom: string,
+  applications: readonly Application[],
+): Pick<CheckDetails, 'message' | 'advice'> {
+  if (!applications.some(({ pool }) => usesSnat(pool, 'none'))) {
+    return {
+      message: `${symptom} The virtual server uses a SNAT pool, whose addresses the monitors and pings do not test.`,
+      advice:
+        'Make the nodes route the addresses of the SNAT pool to the BIG-IP, and allow those addresses in network policies and firewalls.',
+    };
+  }
+  return {
+    message: `${symptom} The virtual server has no SNAT, so the replies probably take the nodes' default route instead.`,
+    advice:
+      'Enable SNAT automap on the virtual server, or in the CIS resource that declares it. To keep the client addresses, make the nodes route them through the BIG-IP.',
+  };
+}
+
+function describeRetiredPools({
+  applications,
+  traffic,
+  context,
+}: AffectedPools): Pick<CheckDetails, 'message' | 'advice'> {
+  if (applications.some(({ pool }) => pool.mayBeRetired))
+    return {
+      message: `${traffic.bigip.name}: no member works in ${formatPoolsOf(applications)}, which no Service uses. The account cannot see whether a virtual server sends clients there.`,
+      advice: AUDITOR_ADVICE,
+    };
+
+  const message = `${traffic.bigip.name}: no Service, virtual server or policy uses ${formatPoolsOf(applications)}.`;
+  const alternative = context.isSiteDerived
+    ? ''
+    : ` It can also be ignored. ${suggestIgnoringPools(listPoolPaths(applications), context)}`;
+  if (!applications.some(({ pool }) => pool.mayBeSelectedByRule))
+    return {
+      message,
+      advice: `If the pool is no longer needed, its owner can delete it.${alternative}`,
+    };
+  return {
+    message: `${message} An iRule may still select such a pool, which was not checked.`,
+    advice: `Search the iRules for the pool's name, to find out whether the pool has clients.${alternative}`,
+  };
+}
+
+export function formatPoolsOf(applications: readonly Application[]): string {
+  return formatPools(listPoolPaths(applications));
+}
+
+export function listPoolPaths(applications: readonly Application[]): string[] {
+  return applications.map(({ pool }) => pool.path);
+}

@@ -1,0 +1,180 @@
+/** Reports the pools that have a problem, with one result for each kind of problem. The traffic model makes the decisions. */
+
+import { CNI_DRIVERS } from '../../../../../core/cni/registry.ts';
+import type { Application, PoolProblem } from '../../../../../core/traffic/applications.ts';
+import { isInService, isMarkedDown } from '../../../../../core/traffic/member-state.ts';
+import type { Member } from '../../../../../core/traffic/pools/pools.ts';
+import { listDownNodes, type Traffic } from '../../../../../core/traffic/traffic.ts';
+import { groupBy } from '../../../../../util/group-by.ts';
+import { truncatedList } from '../../../../../util/wording.ts';
+import type { CheckId } from '../../check.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { isUpdatedByRunningCis } from '../../cis-availability.ts';
+import {
+  BREAKS_APPLICATIONS,
+  BREAKS_NOTHING,
+  type Cause,
+  failureOf,
+  packetLossOn,
+} from '../../findings.ts';
+import { suggestFixForDownMembers } from './pool-advice.ts';
+import { describeProblem, formatPoolsOf, listPoolPaths } from './pool-problem-messages.ts';
+
+/** Only these failures can cut off some pods of a node while other pods on it are up. */
+const PER_POD_CAUSES: readonly CheckId[] = ['linux-packet-filter', 'bigip-arp', 'bigip-way-back'];
+
+/** These differences between a pool and its Service are normal during a rollout, so `bigip-pool-members` reports them unless they lose traffic. */
+const MEMBERSHIP_PROBLEMS: readonly PoolProblem[] = [
+  'stale',
+  'missing-pods',
+  'wrong-port',
+  'misplaced',
+];
+
+/** A pool gets these problems if CIS stops updating it. */
+const OUTDATED_POOL_PROBLEMS: readonly (PoolProblem | null)[] = ['stale', 'other-service', 'empty'];
+
+/** Returns whether a pool loses all its traffic, and its monitors show that. */
+export function isEveryMemberDown({ loss, pool }: Application): boolean {
+  return (
+    loss === 'all' &&
+    pool.clusterMembers.some(isMarkedDown) &&
+    !pool.clusterMembers.some(isInService)
+  );
+}
+
+export function reportPoolProblems(
+  applications: readonly Application[],
+  traffic: Traffic,
+  context: CheckContext,
+): void {
+  const downPools = applications.filter(
+    (application) => isEveryMemberDown(application) && !hasOwnReport(application),
+  );
+  for (const group of groupBy(downPools, (application) =>
+    classifyDownPool(application, traffic),
+  ).values())
+    reportDownPools(group, traffic, context);
+
+  const reportedPools = new Set(downPools);
+  const otherPools = applications.filter(
+    (application) => !reportedPools.has(application) && needsResult(application, traffic),
+  );
+  for (const group of groupBy(
+    otherPools,
+    ({ problem, loss }) => `${problem} ${loss !== null}`,
+  ).values())
+    reportProblem(group, traffic, context);
+}
+
+/** The monitors of these pools only confirm a cause that the model can name. */
+function hasOwnReport({ problem, members }: Application): boolean {
+  const lacksPathToNode = members.some(
+    (service) => service.problem === 'no-path' && service.member.kind === 'node',
+  );
+  return problem === 'pods-lost-with-nodes' || lacksPathToNode;
+}
+
+/** Returns false for a problem that the check of the nodes, or of the pool's membership, reports. */
+function needsResult({ problem, loss, members }: Application, traffic: Traffic): boolean {
+  if (problem === null || problem === 'node-silent') return false;
+  if (loss !== null) return true;
+  // `bigip-pool-members` knows only whether some Service uses a port, and not which of a Service's ports the pool is for.
+  if (problem === 'wrong-port')
+    return members.every(({ member }) => member.endpoint !== 'wrong-port');
+  if (problem !== 'monitor-down') return !MEMBERSHIP_PROBLEMS.includes(problem);
+  const isOnDownNode = ({ kind, node }: Member) =>
+    kind === 'pod' &&
+    traffic.nodes.get(node ?? '')?.evidence.monitor === 'down' &&
+    !CNI_DRIVERS[traffic.cluster.site.cni].needsReturnPath;
+  return members.some((service) => service.problem === problem && !isOnDownNode(service.member));
+}
+
+/** Tells which failures can explain a pool that is down. The checks of paths cover only pods whose node is known. */
+function classifyDownPool(
+  { pool, members: services }: Application,
+  traffic: Traffic,
+): 'unplaced' | 'beside-working-pods' | 'no-path' | 'silent' {
+  const members = pool.clusterMembers.filter(isMarkedDown);
+  if (members.some(({ kind, node }) => kind !== 'pod' || node === null)) return 'unplaced';
+  if (members.some(({ node }) => traffic.hasPodUpOn(node ?? ''))) return 'beside-working-pods';
+  return services.every(({ problem }) => problem === 'no-path') ? 'no-path' : 'silent';
+}
+
+function reportDownPools(
+  applications: readonly Application[],
+  traffic: Traffic,
+  context: CheckContext,
+): void {
+  const { name: bigipName } = traffic.bigip;
+  const members = applications.flatMap(({ pool }) => pool.clusterMembers.filter(isMarkedDown));
+  const nodes = listNodes(members);
+  const downNodes = new Set(listDownNodes(traffic).map(({ node }) => node));
+  const silentNodes = nodes.filter((node) => downNodes.has(node));
+  const nodeNote =
+    silentNodes.length > 0 ? ` No pod on ${truncatedList(silentNodes)} is up in any pool.` : '';
+
+  const hasSorryServer = applications.some((application) =>
+    application.members.some(({ isServing }) => isServing),
+  );
+  const exception = hasSorryServer ? ', except a sorry server of lower priority' : '';
+
+  const kind = applications[0] && classifyDownPool(applications[0], traffic);
+  const causeIds = kind === 'beside-working-pods' ? PER_POD_CAUSES : undefined;
+  context.report.problem('bigip-pools', {
+    message: `${bigipName} marks every member of ${formatPoolsOf(applications)} as down${exception}.${nodeNote}`,
+    subjects: [bigipName],
+    advice: suggestFixForDownMembers(members, traffic, context),
+    pools: listPoolPaths(applications),
+    impact: BREAKS_APPLICATIONS,
+    causedBy: [
+      ...suspectStoppedCis(applications, traffic),
+      ...(kind === 'unplaced' ? [] : [packetLossOn(bigipName, nodes, causeIds)]),
+    ],
+  });
+}
+
+/** @param applications pools with the same problem */
+function reportProblem(
+  applications: readonly Application[],
+  traffic: Traffic,
+  context: CheckContext,
+): void {
+  const [first] = applications;
+  if (!first?.problem) return;
+
+  const { name: bigipName } = traffic.bigip;
+  const { problem, loss } = first;
+  const members = applications.flatMap((application) =>
+    application.members
+      .filter((service) => service.problem === problem)
+      .map(({ member }) => member),
+  );
+  const pathFailure =
+    members.length > 0 && members.every(({ kind, node }) => kind === 'pod' && node !== null)
+      ? [packetLossOn(bigipName, listNodes(members))]
+      : [];
+  // A pod that is not ready is selected for a moment during every rollout.
+  const id = problem === 'not-ready' ? 'bigip-pool-members' : 'bigip-pools';
+  context.report.problem(id, {
+    ...describeProblem(problem, { applications, members, traffic, context }),
+    subjects: [bigipName],
+    pools: listPoolPaths(applications),
+    impact: loss === null ? BREAKS_NOTHING : BREAKS_APPLICATIONS,
+    supersededBy: problem === 'no-path' ? pathFailure : [],
+    causedBy:
+      problem === 'monitor-down' || problem === 'served-elsewhere'
+        ? pathFailure
+        : suspectStoppedCis(applications, traffic),
+  });
+}
+
+function suspectStoppedCis(applications: readonly Application[], traffic: Traffic): Cause[] {
+  const isOutdated = ({ problem, pool }: Application) =>
+    OUTDATED_POOL_PROBLEMS.includes(problem) && !isUpdatedByRunningCis(pool.path, traffic);
+  return applications.every(isOutdated) ? [failureOf(['cis-running'], traffic.bigip.name)] : [];
+}
+
+function listNodes(members: readonly Member[]): string[] {
+  return [...new Set(members.flatMap(({ node }) => node ?? []))];
+}

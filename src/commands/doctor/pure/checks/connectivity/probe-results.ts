@@ -1,0 +1,276 @@
+/** Reports the results of a BIG-IP's pings, monitors and connection statistics. */
+
+import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/addresses.ts';
+import type { BigipPingResults, ObservedState } from '../../../../../core/model/state.ts';
+import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
+import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import { routedBigips, type Site, vxlanBigips } from '../../../../../core/site/site.ts';
+import { hasAnyResponse, PROOFS } from '../../../../../core/traffic/paths/evidence.ts';
+import type { Traffic } from '../../../../../core/traffic/traffic.ts';
+import { groupBy } from '../../../../../util/group-by.ts';
+import { pluralize, truncatedList } from '../../../../../util/wording.ts';
+import { explainForwardDrop } from '../../causes/packet-drops.ts';
+import { adviseOnSilence, describeDistantEndpoints } from '../../causes/silence-causes.ts';
+import type { CheckContext } from '../../check-context.ts';
+import type { Report } from '../../findings.ts';
+import { failureOf, MAY_BREAK_LOCAL_NODE, packetLossOn } from '../../findings.ts';
+import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
+import type { ProbeTarget } from '../../paths/probe-targets.ts';
+import { selectProbeTargets } from '../../paths/probe-targets.ts';
+
+/** Empty ping results for the status page of `watch`, which never sends pings. */
+const NO_PINGS: BigipPingResults = {
+  answers: {},
+  drops: null,
+  failure: 'watch does not send pings',
+};
+
+/** Checks that the packet filter of the local node accepts new connections from a BIG-IP to pods. */
+export function checkInboundPacketFilter(
+  { bigip: { name: bigipName }, device, nodes }: Traffic,
+  node: HostNode,
+  { site, pings, report }: CheckContext,
+): void {
+  const localNodes = node.lease ? [node.lease.name] : [];
+  if (localNodes.some((name) => nodes.get(name)?.evidence.proof)) {
+    report.pass(
+      'linux-packet-filter',
+      'The firewall allows traffic between pods and BIG-IPs',
+      bigipName,
+    );
+  }
+
+  const drops = pings.get(bigipName)?.drops;
+  if (!drops) return;
+
+  const bigip = routedBigips(site).find(({ name }) => name === bigipName);
+  const vlans = bigip ? listNodeFacingVlans(bigip, device, site) : [];
+  const selfIPs = device.selfIps
+    .filter(({ vlan }) => vlans.includes(vlan))
+    .map(({ address }) => stripRouteDomainAndMask(address));
+  const cause = explainForwardDrop(drops, node, selfIPs);
+  const supersededBy = [
+    failureOf(['linux-packet-filter']),
+    // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.
+    ...(drops.droppedBy?.length ? [] : [packetLossOn(bigipName, localNodes)]),
+  ];
+  if (cause)
+    report.problem(cause.id, {
+      ...cause,
+      subjects: [bigipName],
+      impact: MAY_BREAK_LOCAL_NODE,
+      supersededBy,
+    });
+}
+
+/** Reports whether a BIG-IP reaches the pods on each node, based on its client traffic, monitors and pings. */
+export function checkBigipToPods(traffic: Traffic, context: CheckContext): void {
+  const { site, observed, report } = context;
+  const { name: bigipName } = traffic.bigip;
+  const pings = context.pings.get(bigipName) ?? NO_PINGS;
+  const targets = selectProbeTargets(traffic, observed);
+  const unproven = groupBy(
+    targets.filter(({ evidence }) => !hasAnyResponse(evidence)),
+    ({ evidence }) => evidence.unansweredPing,
+  );
+  const lost = unproven.get('lost') ?? [];
+  const silent = unproven.get('silent') ?? [];
+  const untested = unproven.get(null) ?? [];
+  const unattributed = targets.filter(({ evidence }) => evidence.caveat === 'unknown-responder');
+  const reachable = PROOFS.flatMap((proof) =>
+    targets.filter(({ evidence }) => evidence.proof === proof),
+  );
+
+  const subjects = [bigipName];
+  const reportLoss = (unreachable: readonly ProbeTarget[], message: string, advice: string) => {
+    const nodes = listNodeNames(unreachable);
+    const causedBy = [packetLossOn(bigipName, nodes)];
+    report.problem('bigip-to-pods', {
+      message,
+      subjects,
+      advice,
+      impact: [{ what: 'missing-paths', nodes }],
+      causedBy,
+    });
+  };
+  const adviseOn = (unreachable: readonly ProbeTarget[]) => {
+    const pods = unreachable
+      .flatMap((target) => target.pods)
+      .filter(({ ip }) => pings.answers[ip] === false);
+    const services = [
+      ...new Set(pods.flatMap(({ ip }) => traffic.cluster.findPod(ip)?.service ?? [])),
+    ];
+    const silence = {
+      traffic,
+      services,
+      exampleIP: pods[0]?.ip,
+      doNeighboursRespond: false,
+      areMonitorsDown: false,
+      doPodsAnswerPings: false,
+    };
+    return adviseOnSilence(silence, report.formatCommand);
+  };
+  if (lost.length > 0) {
+    const message = `${bigipName} gets no reply from any pod on ${formatNodeNames(lost)}.`;
+    reportLoss(lost, message, suggestFixForSilentNodes(lost, pings) ?? adviseOn(lost));
+  } else if (reachable.length > 0) {
+    const message = `${bigipName}: pods reachable on ${reachable.length}/${pluralize(targets.length, 'node')} ${summarizeEvidence(reachable)}`;
+    report.confirm('bigip-to-pods', { message, subjects });
+  } else if (silent.length > 0 && unattributed.length === 0) {
+    const advice = areNodesSilent(silent, pings)
+      ? adviseOnSilentNodeNetwork(traffic)
+      : adviseOn(silent);
+    reportLoss(
+      silent,
+      describeTotalLoss(bigipName, silent, pings),
+      prependAssumedPortNote(advice, bigipName, site, observed),
+    );
+  }
+
+  if (silent.length > 0 && reachable.length + lost.length + unattributed.length > 0) {
+    reportInconclusivePings(bigipName, silent, report);
+  }
+  if (untested.length > 0) reportUntestedNodes(bigipName, untested, pings, report);
+  reportUnattributedReplies(bigipName, unattributed, report);
+
+  const unconfirmed = reachable.filter(({ evidence }) => evidence.unansweredPing === 'unconfirmed');
+  if (unconfirmed.length > 0) {
+    const message = `Pool members on ${formatNodeNames(unconfirmed)} are up, but do not reply to pings from ${bigipName}. Either pings are blocked, or the path broke in the last 16 seconds and the monitors have not noticed yet`;
+    report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
+  }
+}
+
+function adviseOnSilentNodeNetwork(traffic: Traffic): string {
+  const endpointAdvice = describeDistantEndpoints(traffic);
+  return endpointAdvice === null
+    ? `Check that ${traffic.bigip.name} is on the same VLAN as the nodes. Then check the firewalls and security groups between them.`
+    : `${endpointAdvice} Otherwise, check the routers and firewalls between them.`;
+}
+
+/** Puts a note about an assumed VXLAN port before the advice, because a wrong port is the first thing to rule out. */
+function prependAssumedPortNote(
+  advice: string,
+  bigipName: string,
+  site: Site,
+  observed: ObservedState,
+): string {
+  const hasTunnel = vxlanBigips(site).some(({ name }) => name === bigipName);
+  const assumedPort = hasTunnel ? describeAssumedPort(site, observed) : null;
+  return assumedPort === null
+    ? advice
+    : `${assumedPort}\nIf the port is correct, look for another cause. ${advice}`;
+}
+
+/**
+ * Reports unanswered pings as inconclusive. No pod of the same Service replied on another node, so
+ * a network policy may be blocking the pings.
+ */
+function reportInconclusivePings(
+  bigipName: string,
+  silent: readonly ProbeTarget[],
+  report: Report,
+): void {
+  report.inconclusive('bigip-to-pods', {
+    message: `Pods on ${formatNodeNames(silent)} do not reply to pings from ${bigipName}. The result is inconclusive, because a network policy may block pings`,
+    subjects: [bigipName],
+    supersededBy: [failureOf(['bigip-way-back'], bigipName)],
+  });
+}
+
+function reportUnattributedReplies(
+  bigipName: string,
+  unattributed: readonly ProbeTarget[],
+  report: Report,
+): void {
+  if (unattributed.length === 0) return;
+  const message = `Pings from ${bigipName} to the pods on ${formatNodeNames(unattributed)} get replies, but through a gateway that is no node of this cluster. The replies may come from another cluster with the same pod network`;
+  report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
+}
+
+function reportUntestedNodes(
+  bigipName: string,
+  untested: readonly ProbeTarget[],
+  { answers: replies, failure }: BigipPingResults,
+  report: Report,
+): void {
+  const haveNodesReplied = untested.every(
+    ({ flannelDeviceIP }) => flannelDeviceIP !== null && replies[flannelDeviceIP],
+  );
+  const explanation = haveNodesReplied
+    ? 'The nodes respond, but no pod on them has a health monitor'
+    : 'No pool member on those nodes is up, and no pod IP is available for the BIG-IP to ping';
+  const hint = `To test a pod, run \`${report.formatCommand('doctor ping ADDRESS')}\``;
+  const summary = `Cannot verify that ${bigipName} reaches pods on ${formatNodeNames(untested)}`;
+  const message =
+    failure === null ? `${summary}. ${explanation}. ${hint}` : `${summary}: ${failure}`;
+  report.skip('bigip-to-pods', { message, subjects: [bigipName] });
+}
+
+/**
+ * Formats how many nodes were verified by client traffic, by monitors and by pings. Only client
+ * traffic uses the SNAT address, so without it the text notes that this address was not tested.
+ */
+function summarizeEvidence(reachable: readonly ProbeTarget[]): string {
+  const targetsByProof = groupBy(reachable, ({ evidence }) => evidence.proof);
+  const labels = { clients: 'client traffic', monitors: 'health monitor', pings: 'ping' };
+  const counts = PROOFS.flatMap((kind) => {
+    const count = targetsByProof.get(kind)?.length ?? 0;
+    return count > 0 ? `${count} verified by ${labels[kind]}` : [];
+  });
+  const caveat = targetsByProof.has('clients')
+    ? ''
+    : '. Tested from the non-floating self IP. Client traffic may use a floating or SNAT address, which was not tested';
+  return `(${counts.join(', ')})${caveat}`;
+}
+
+/** Lists whether each node replied at the chosen address. Nodes that were not pinged at that address are omitted. */
+function listNodeReplies(
+  addressField: keyof Pick<ProbeTarget, 'flannelDeviceIP' | 'nextHop'>,
+  targets: readonly ProbeTarget[],
+  { answers: replies }: BigipPingResults,
+): readonly boolean[] {
+  return targets
+    .map((target) => replies[target[addressField] ?? ''])
+    .filter((hasReplied) => hasReplied !== undefined);
+}
+
+function areNodesSilent(targets: readonly ProbeTarget[], pings: BigipPingResults): boolean {
+  const nodeReplies = listNodeReplies('nextHop', targets, pings);
+  return nodeReplies.length > 0 && !nodeReplies.some(Boolean);
+}
+
+/** Suggests a fix if the nodes' own addresses show where the packets stop. */
+function suggestFixForSilentNodes(
+  lost: readonly ProbeTarget[],
+  pings: BigipPingResults,
+): string | null {
+  if (areNodesSilent(lost, pings))
+    return 'Check that the nodes are running and are on the correct VLAN, because their own IPs do not respond either.';
+
+  const deviceReplies = listNodeReplies('flannelDeviceIP', lost, pings);
+  return deviceReplies.length > 0 && deviceReplies.every(Boolean)
+    ? 'Run `flannel-bigip doctor` as root on the affected nodes. Either IP forwarding is disabled there, or the firewall drops new connections.'
+    : null;
+}
+
+/** Describes the case that no pod replies at all, which is common in a new installation. */
+function describeTotalLoss(
+  bigipName: string,
+  silent: readonly ProbeTarget[],
+  pings: BigipPingResults,
+): string {
+  const wereNodesPinged = listNodeReplies('nextHop', silent, pings).length > 0;
+  const nodeNote = areNodesSilent(silent, pings)
+    ? ' The node IPs do not respond either.'
+    : ' The node IPs do respond.';
+  const pinged = silent.some(({ pods }) => pods.length > 0) ? 'pod' : 'flannel interface';
+  return `${bigipName}: no ${pinged} replied to pings on ${pluralize(silent.length, 'node')}.${wereNodesPinged ? nodeNote : ''}`;
+}
+
+function formatNodeNames(targets: readonly ProbeTarget[]): string {
+  return truncatedList(listNodeNames(targets));
+}
+
+function listNodeNames(targets: readonly ProbeTarget[]): string[] {
+  return targets.map(({ node }) => node);
+}

@@ -1,0 +1,156 @@
+/** Reports signs that the site file and flanneld use different etcd prefixes or stores (v2 or v3). */
+
+import {
+  configKey,
+  type DecodedSnapshot,
+  formatEtcdPrefix,
+  type Snapshot,
+} from '../../../../../core/flannel/snapshot.ts';
+import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
+import { managesNetworkConfig } from '../../../../../core/site/site.ts';
+import { escapeUnprintable } from '../../../../../util/printable.ts';
+import { formatShellOption, quoteShellWord } from '../../../../../util/shell-quote.ts';
+import { truncatedList } from '../../../../../util/wording.ts';
+import type { Remediation } from '../../check.ts';
+import type { CheckContext } from '../../check-context.ts';
+import type { Report } from '../../findings.ts';
+import { failureOf, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
+import { createNonDisruptiveFix } from '../../fixes/remediation.ts';
+
+export const ETCD_STORE_BY_FLANNEL_VERSION =
+  'flannel v0.17 and earlier use etcd v2, and later releases use v3.';
+
+type StoreAndPrefix = Pick<Snapshot, 'api' | 'prefix'>;
+
+/**
+ * Reports that etcd has a flannel network config, but no node leases next to it. flanneld acquires
+ * a lease as soon as it finds a config, so no flanneld is using this one.
+ */
+export function reportNoNodeLeases(
+  { snapshot }: DecodedSnapshot,
+  configLocations: readonly NetworkConfigLocation[],
+  report: Report,
+): void {
+  if (snapshot.config === null) return;
+
+  const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations, report);
+  report.problem('etcd-leases', {
+    supersededBy: [failureOf(['etcd-store', 'etcd-config', 'etcd-leases'])],
+    message: otherConfigs
+      ? `No node has a lease under this prefix, but etcd has another network config ${otherConfigs.locations}.`
+      : 'No node has a lease. Either flanneld is not running, or it does not use this network config.',
+    remediation: otherConfigs?.remediation,
+    advice: `If flanneld is not running yet, start it on the nodes, then run \`${report.formatCommand('apply')}\` again. Otherwise, compare flanneld's --etcd-endpoints and --etcd-prefix with those that doctor uses. This check read the network config ${describeStoreAndPrefix(snapshot)}. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
+    impact: MAY_BREAK_ALL_PATHS,
+  });
+}
+
+/**
+ * Reports that the etcd prefix holds no flannel keys, and names any network config that exists
+ * elsewhere in etcd. With a misspelled prefix, `apply` would otherwise create a second network.
+ *
+ * @param etcdDescription describes the etcd cluster, including its endpoint URLs
+ * @param hasBothStores true if etcd serves both v2 and v3, so that `apply` needs `--etcd-api`
+ */
+export function reportEmptyPrefix(
+  { snapshot }: DecodedSnapshot,
+  etcdDescription: string,
+  hasBothStores: boolean,
+  configLocations: readonly NetworkConfigLocation[],
+  { site, report }: Pick<CheckContext, 'site' | 'report'>,
+): void {
+  const { api, prefix } = snapshot;
+  const canCreateConfig = managesNetworkConfig(site);
+  const formatApply = (targetApi = api) =>
+    report.formatCommand(hasBothStores ? `apply --etcd-api ${targetApi}` : 'apply');
+
+  const misplaced = configLocations.find(({ key }) => isMisplacedConfigKey(key, prefix));
+  if (misplaced) {
+    const cleanupCommands = buildCommandToDeleteKeyAtPrefix(misplaced, prefix, etcdDescription);
+    const fixWithApply = {
+      remediation: createNonDisruptiveFix(...cleanupCommands, formatApply(misplaced.api)),
+      advice: `Check the network section of the site file first. \`apply\` writes that config, and ignores the value of ${escapeUnprintable(misplaced.key)}.`,
+    };
+    const manualFix = {
+      advice:
+        'Move the config to the key that flanneld reads. `apply` does not write the config, because etcd.manageConfig is false.',
+    };
+    report.problem('etcd-config', {
+      message: `The network config is stored in the etcd key ${misplaced.key}, but flanneld reads ${configKey(prefix)}.`,
+      ...(canCreateConfig ? fixWithApply : manualFix),
+      impact: MAY_BREAK_ALL_PATHS,
+    });
+  } else {
+    const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations, report);
+    const message = `etcd has no flannel keys under ${formatEtcdPrefix(prefix)}`;
+    const creationAdvice = canCreateConfig
+      ? ` To create a new flannel network, run \`${formatApply()}\`.`
+      : '';
+    report.problem('etcd-config', {
+      message: otherConfigs
+        ? `${message}, but it has a network config ${otherConfigs.locations}.`
+        : `${message}.`,
+      remediation: otherConfigs?.remediation,
+      advice: `Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}`,
+      impact: MAY_BREAK_ALL_PATHS,
+    });
+  }
+
+  const dependentIds = ['etcd-range', 'etcd-leases', 'etcd-bigip-lease'] as const;
+  report.skip(dependentIds, { message: 'No leases found', causedBy: [failureOf(['etcd-config'])] });
+}
+
+/** Returns whether a network config is stored at or under the prefix, but not in the key that flanneld reads. */
+function isMisplacedConfigKey(key: string, prefix: string): boolean {
+  return key === prefix || (key.startsWith(`${prefix}/`) && key !== configKey(prefix));
+}
+
+/**
+ * Builds an etcdctl command for a network config that was mistakenly written to the prefix itself.
+ * That key must be deleted, because etcd v2 needs the prefix to be a directory.
+ */
+function buildCommandToDeleteKeyAtPrefix(
+  { api, key }: NetworkConfigLocation,
+  prefix: string,
+  etcdDescription: string,
+): string[] {
+  if (api !== 'v2' || key !== prefix) return [];
+
+  // Without --endpoints, etcdctl connects to localhost.
+  const urls = etcdDescription.match(/https?:\/\/[^\s,]+/g) ?? [];
+  const endpointsOption = urls.length > 0 ? `--endpoints ${quoteShellWord(urls.join(','))} ` : '';
+  return [`ETCDCTL_API=2 etcdctl ${endpointsOption}rm ${quoteShellWord(key)}`];
+}
+
+/** Finds network configs under another prefix or in the other store, and suggests a `doctor` command for the first of them. */
+function findOtherNetworkConfigs(
+  { api, prefix }: StoreAndPrefix,
+  configLocations: readonly NetworkConfigLocation[],
+  report: Report,
+): { readonly locations: string; readonly remediation: Remediation } | null {
+  const otherLocations = configLocations
+    .filter(({ key }) => key.endsWith('/config'))
+    .map(
+      (config): StoreAndPrefix => ({
+        api: config.api,
+        prefix: config.key.replace(/\/config$/, ''),
+      }),
+    )
+    .filter((location) => location.api !== api || location.prefix !== prefix);
+  const [suggested] = otherLocations;
+  if (suggested === undefined) return null;
+
+  const args = [
+    'doctor',
+    ...(suggested.api === api ? [] : [`--etcd-api ${suggested.api}`]),
+    ...(suggested.prefix === prefix ? [] : [formatShellOption('prefix', suggested.prefix)]),
+  ];
+  return {
+    locations: truncatedList(otherLocations.map(describeStoreAndPrefix)),
+    remediation: createNonDisruptiveFix(report.formatCommand(args.join(' '))),
+  };
+}
+
+function describeStoreAndPrefix({ api, prefix }: StoreAndPrefix): string {
+  return `in the ${api} store under ${prefix}`;
+}

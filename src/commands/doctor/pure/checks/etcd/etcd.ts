@@ -1,0 +1,477 @@
+import {
+  describeConfigLimit,
+  describeLimitExceededByValue,
+} from '../../../../../core/flannel/exceeded-limits.ts';
+import { isNodeLease } from '../../../../../core/flannel/lease.ts';
+import {
+  configKey,
+  type DecodedSnapshot,
+  hasFlannelKeys,
+  type StoredLease,
+} from '../../../../../core/flannel/snapshot.ts';
+import {
+  filterNodeLeases,
+  filterPodLeases,
+  findBigipForLease,
+  formatReservationKey,
+  hasReservationKey,
+} from '../../../../../core/leases/bigip-lease.ts';
+import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
+import {
+  affectsBigips,
+  findBigipInAllocationRange,
+} from '../../../../../core/leases/unmanaged-config.ts';
+import type { EtcdChange, Plan } from '../../../../../core/model/change.ts';
+import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
+import { findLink } from '../../../../../core/model/host.ts';
+import type { ObservedEtcd, ObservedState } from '../../../../../core/model/state.ts';
+import { planApply } from '../../../../../core/plan/apply.ts';
+import { formatFlannelDeviceName } from '../../../../../core/plan/host/pinned-device.ts';
+import { DEFAULT_APPLY_OPTIONS } from '../../../../../core/plan/options.ts';
+import {
+  managesNetworkConfig,
+  type Site,
+  type TunnelBigIp,
+  vxlanBigips,
+} from '../../../../../core/site/site.ts';
+import { suggestBackendEdit } from '../../../../../core/site/snippets.ts';
+import { groupBy } from '../../../../../util/group-by.ts';
+import { pluralize, truncatedList } from '../../../../../util/wording.ts';
+import type { CheckId, Remediation } from '../../check.ts';
+import type { CheckContext } from '../../check-context.ts';
+import type { CheckDetails, Report } from '../../findings.ts';
+import {
+  BREAKS_ALL_PATHS,
+  BREAKS_CHECKS,
+  BREAKS_LATER,
+  BREAKS_NOTHING,
+  failureOf,
+  MAY_BREAK_ALL_PATHS,
+  type ProblemDetails,
+} from '../../findings.ts';
+import {
+  createFlanneldRestartFix,
+  createNonDisruptiveFix,
+  formatExpectedAndFound,
+  selectNodesForRestart,
+  suggestApply,
+} from '../../fixes/remediation.ts';
+import { reachesEveryNode } from '../../paths/pod-paths.ts';
+import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
+import {
+  ETCD_STORE_BY_FLANNEL_VERSION,
+  reportEmptyPrefix,
+  reportNoNodeLeases,
+} from './etcd-prefix.ts';
+import { checkRangeExhaustion } from './range-exhaustion.ts';
+import { findTakenBigipSubnets, reportTakenBigipSubnets } from './taken-subnet.ts';
+import { reportMatchingBigipLease } from './unread-mac.ts';
+
+/** The etcd checks ignore findings of these rules, which warn about side effects of `apply` rather than about a current problem. */
+const WRITE_ONLY_RULES: readonly RuleId[] = [
+  'flanneld-restart',
+  'stale-fdb-entry',
+  'new-network',
+  'other-store-in-use',
+  'tunnel-missing',
+];
+
+/** Checks flannel's network config and leases in etcd against the site file and flannel's own constraints. */
+export function checkEtcd(
+  plan: Plan,
+  { keys, other: otherStore, networks }: ObservedEtcd,
+  unmatched: UnmatchedNodes,
+  context: CheckContext,
+): void {
+  const { site, observed, report } = context;
+  checkEtcdV2AndV3Stores(keys, otherStore, plan, context);
+  if (!hasFlannelKeys(keys.snapshot) && !hasLeasesOfSite(otherStore, site)) {
+    const etcdDescription = observed.etcd.state === 'read' ? observed.etcd.at : '';
+    reportEmptyPrefix(keys, etcdDescription, otherStore !== null, networks, context);
+    return;
+  }
+
+  const changes = plan.changes as readonly EtcdChange[];
+  const taken = findTakenBigipSubnets(keys.leases, site);
+  const configChange = changes.find(({ kind }) => kind === 'config');
+  if (taken.bigips.length > 0) reportTakenBigipSubnets(taken, configChange, report);
+  else if (configChange) reportConfigDrift(configChange, keys, plan, context);
+  for (const change of changes) {
+    if (change.kind === 'lease') reportLeaseDrift(change, plan, report);
+  }
+  checkRangeExhaustion(keys, unmatched, context);
+
+  const reportedKeys = new Set([...changes, ...taken.nodes].map(({ object }) => object));
+  const findings = plan.findings
+    .filter(
+      ({ rule, object }) => !WRITE_ONLY_RULES.includes(rule) && !reportedKeys.has(object ?? ''),
+    )
+    .filter((finding) => !context.isSiteDerived || !isAboutOtherBigip(finding));
+  const findingsByRule = groupBy(findings, ({ rule }) => rule);
+  const podLeases = filterPodLeases(keys.leases, site);
+  // `apply --prune` deletes leases that never expire. Do not suggest it if nodes use such leases too.
+  const hasNodeReservations = podLeases.some((lease) => !isNodeLease(lease));
+  const pruneFix = hasNodeReservations
+    ? undefined
+    : suggestPrune(new Set(findingsByRule.keys()), context);
+  for (const ruleFindings of findingsByRule.values()) {
+    reportRuleViolations(ruleFindings, keys, pruneFix, report);
+  }
+  if (podLeases.length === 0) reportNoNodeLeases(keys, networks, report);
+
+  const leaseCount = keys.leases.length;
+  const isConfigInSiteFile = !context.isSiteDerived && managesNetworkConfig(site);
+  report.pass(
+    'etcd-config',
+    `The network config ${isConfigInSiteFile ? 'matches the site file' : 'is valid'}`,
+  );
+  report.pass('etcd-range', 'Subnets are available for new nodes');
+  report.pass('etcd-leases', `${pluralize(leaseCount, 'lease')}, no problems found`);
+  const unaffectedBigips = vxlanBigips(site).filter((bigip) => !taken.bigips.includes(bigip));
+  checkBigipLeasesExist(keys, unaffectedBigips, plan, context);
+}
+
+/** Without a site file, `doctor` knows only the BIG-IPs that the user has named. */
+function isAboutOtherBigip({ rule, severity }: Finding): boolean {
+  return rule === 'undeclared-reservation' && severity !== 'error';
+}
+
+function hasLeasesOfSite(store: DecodedSnapshot | null, { bigips }: Site): boolean {
+  return (
+    store?.leases.some((lease) => isNodeLease(lease) || findBigipForLease(lease, bigips)) ?? false
+  );
+}
+
+/** Checks that each BIG-IP has a lease in etcd. No result is added for a BIG-IP whose lease was already reported as incorrect. */
+function checkBigipLeasesExist(
+  { leases }: DecodedSnapshot,
+  bigips: readonly TunnelBigIp[],
+  plan: Plan,
+  context: CheckContext,
+): void {
+  const { report, isSiteDerived } = context;
+  const reference = isSiteDerived ? 'the tunnel' : 'the site file';
+  for (const bigip of bigips) {
+    const { name } = bigip;
+    if (leases.some((lease) => hasReservationKey(lease, bigip))) {
+      const message = `${name}: lease ${formatReservationKey(bigip)} matches ${reference} and does not expire`;
+      reportMatchingBigipLease('etcd-bigip-lease', [bigip], { message, subjects: [name] }, context);
+    } else {
+      report.problem('etcd-bigip-lease', {
+        impact: BREAKS_ALL_PATHS,
+        supersededBy: [failureOf(['etcd-store', 'etcd-bigip-lease'], name)],
+        // All flannel versions route only the subnets that have a valid lease.
+        message: `${name} has no flannel lease, so nodes cannot send traffic to it.`,
+        subjects: [name],
+        rule: 'bigip-lease-missing',
+        advice: `Make sure that \`apply\` can log in to ${name}, because it reads the tunnel's MAC from the device.`,
+        ...suggestApply(plan, report),
+      });
+    }
+  }
+}
+
+/** Checks that flanneld uses the selected etcd store (v2 or v3), and that the other store holds no flannel keys. */
+function checkEtcdV2AndV3Stores(
+  selectedStore: DecodedSnapshot,
+  otherStore: DecodedSnapshot | null,
+  plan: Plan,
+  { site: { bigips }, isSiteDerived, report }: CheckContext,
+): void {
+  const { api } = selectedStore.snapshot;
+  const hasNodes = filterNodeLeases(selectedStore.leases, bigips).length > 0;
+  if (otherStore === null || !hasFlannelKeys(otherStore.snapshot)) {
+    if (hasNodes) report.pass('etcd-store', `Node leases are in the ${api} store`);
+    else
+      report.inconclusive('etcd-store', {
+        message: 'Cannot tell whether flanneld uses etcd v2 or v3, because no node has a lease',
+      });
+    return;
+  }
+
+  const otherApi = otherStore.snapshot.api;
+  const otherStoreHasNodes = filterNodeLeases(otherStore.leases, bigips).length > 0;
+  if (otherStoreHasNodes && !hasNodes) {
+    report.problem('etcd-store', {
+      impact: [...BREAKS_CHECKS, ...MAY_BREAK_ALL_PATHS],
+      message: `flannel-bigip is using the etcd ${api} store, but flanneld stores the node leases in the ${otherApi} store.`,
+      remediation: createNonDisruptiveFix(report.formatCommand(`doctor --etcd-api ${otherApi}`)),
+      advice: isSiteDerived
+        ? ETCD_STORE_BY_FLANNEL_VERSION
+        : `Set etcd.api: ${otherApi} in the site file. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
+    });
+    return;
+  }
+
+  const strayLeases = otherStore.leases.filter((lease) => findBigipForLease(lease, bigips));
+  const leaseArguments = strayLeases.map(formatLeaseArgument).join(' ');
+  // Nodes that still use the other store also need the BIG-IP's lease in that store.
+  const canRemove = strayLeases.length > 0 && !otherStoreHasNodes;
+  const removeCommands = canRemove
+    ? [report.formatCommand(`remove ${leaseArguments} --etcd-api ${otherApi}`)]
+    : [];
+
+  const onlyInOtherStore = strayLeases.filter(
+    ({ name }) => !selectedStore.leases.some((lease) => lease.name === name),
+  );
+  if (onlyInOtherStore.length > 0) {
+    const { remediation, advice = ETCD_STORE_BY_FLANNEL_VERSION } = suggestApply(plan, report);
+    report.problem('etcd-store', {
+      message: `The BIG-IP lease ${truncatedList(strayLeases.map(({ name }) => name))} is in the etcd ${otherApi} store. Nodes cannot see it, because flanneld uses ${api}.`,
+      subjects: onlyInOtherStore.flatMap((lease) => findBigipForLease(lease, bigips)?.name ?? []),
+      remediation: remediation && {
+        ...remediation,
+        commands: [...remediation.commands, ...removeCommands],
+      },
+      advice,
+      impact: MAY_BREAK_ALL_PATHS,
+    });
+    return;
+  }
+
+  const upgradeNote =
+    otherApi === 'v2'
+      ? ' etcd 3.6 does not start while the v2 store has keys (see `etcdutl check v2store`).'
+      : '';
+  report.warn('etcd-store', {
+    message: `flanneld uses the etcd ${api} store, but the ${otherApi} store also has flannel keys.${upgradeNote}`,
+    ...(canRemove ? { remediation: createNonDisruptiveFix(...removeCommands) } : {}),
+    advice: `When no flanneld uses the ${otherApi} store any more, run \`${report.formatCommand(`migrate --retire ${otherApi}`)}\` to delete those keys.`,
+  });
+}
+
+/** Returns whether the local flanneld has already started with a VNI from etcd that differs from the site file. */
+function hasStartedWithWrongVni(
+  { config }: DecodedSnapshot,
+  { host }: ObservedState,
+  { network }: Site,
+): boolean {
+  if (host.state !== 'read' || config === null) return false;
+  const { vni } = config.vxlan;
+  const differs = vni !== network.config.vxlan.vni;
+  return differs && findLink(host.value, formatFlannelDeviceName('ipv4', vni)) !== undefined;
+}
+
+function reportConfigDrift(
+  { fields, liveValue }: EtcdChange,
+  keys: DecodedSnapshot,
+  plan: Plan,
+  context: CheckContext,
+): void {
+  const { site, observed, report } = context;
+  const currentBackend = fields.find(({ field }) => field === 'Backend.Type')?.before;
+  const runsOtherBackend = currentBackend !== undefined && currentBackend !== 'vxlan';
+  if (keys.config !== null && plan.risks.length > 0 && runsOtherBackend) {
+    report.problem('etcd-config', {
+      message: `The nodes use flannel's ${currentBackend} backend, but the site file specifies a different backend.`,
+      ...formatExpectedAndFound(fields),
+      advice: `Keep the backend that the nodes use. ${suggestBackendEdit(String(currentBackend), site)}`,
+      impact: MAY_BREAK_ALL_PATHS,
+    });
+    return;
+  }
+
+  const applyFix = suggestApply(plan, report);
+  const fix =
+    applyFix.remediation && hasStartedWithWrongVni(keys, observed, site)
+      ? { remediation: createFlanneldRestartFix(applyFix.remediation.commands) }
+      : applyFix;
+  if (liveValue === null) {
+    const message = 'etcd has no flannel network config, so flanneld cannot start.';
+    report.problem('etcd-config', { message, ...fix, impact: MAY_BREAK_ALL_PATHS });
+    return;
+  }
+
+  // A running flanneld does not read the config again.
+  const impact = hasStartedWithWrongVni(keys, observed, site) ? MAY_BREAK_ALL_PATHS : BREAKS_LATER;
+  report.problem('etcd-config', {
+    impact: isConfigDriftHarmless(fields, keys, context) ? BREAKS_NOTHING : impact,
+    message:
+      keys.config === null
+        ? (describeConfigLimit(keys.snapshot) ??
+          'The network config in etcd is invalid, so flanneld cannot start.')
+        : 'The network config in etcd does not match the site file. Each flanneld will use the config in etcd at its next restart.',
+    ...formatExpectedAndFound(fields),
+    advice:
+      'If the config in etcd is correct, update the site file instead. Restart any flanneld that started with the wrong config.',
+    ...fix,
+  });
+}
+
+/**
+ * Returns whether the BIG-IPs work with the network config in etcd, although it differs from the site file. Static routes tolerate any
+ * backend with the same network. A tunnel tolerates only a different SubnetMin or SubnetMax that still excludes the BIG-IP's subnet.
+ */
+function isConfigDriftHarmless(
+  fields: EtcdChange['fields'],
+  { config }: DecodedSnapshot,
+  { site, trafficByBigip }: CheckContext,
+): boolean {
+  const doesEveryPathWork = site.bigips.every(({ name }) => {
+    const traffic = trafficByBigip.get(name);
+    return traffic !== undefined && reachesEveryNode(traffic);
+  });
+  if (config === null || site.bigips.length === 0 || !doesEveryPathWork) return false;
+
+  const isAnyBigipAffected = fields.some((field) => affectsBigips(field, site));
+  return !isAnyBigipAffected && findBigipInAllocationRange(site, config) === undefined;
+}
+
+function reportLeaseDrift(change: EtcdChange, plan: Plan, report: Report): void {
+  const { about: bigipName, awaits: awaitedBigip, action, object, value, liveValue } = change;
+  if (awaitedBigip !== undefined && action !== 'create') {
+    const message = `The lease of ${awaitedBigip} must contain the MAC of its tunnel, but the tunnel is not ready yet`;
+    report.skip('etcd-bigip-lease', {
+      message,
+      subjects: [awaitedBigip],
+      causedBy: [failureOf(['bigip-tunnel'])],
+    });
+    return;
+  }
+
+  // Some invalid leases stop flanneld from processing changes until it restarts.
+  const restartScope = plan.findings.find(
+    (finding) => finding.object === object && finding.restarts,
+  )?.restarts;
+  const applyFix = suggestApply(plan, report);
+  const commands = applyFix.remediation?.commands;
+  const fix =
+    restartScope && commands
+      ? { remediation: createFlanneldRestartFix(commands, selectNodesForRestart(restartScope)) }
+      : applyFix;
+
+  const name = bigipName ?? '';
+  const details = {
+    ...describeLeaseDrift(change, name),
+    subjects: [name],
+    expected: value ?? undefined,
+    found: liveValue ?? 'no such key',
+    ...fix,
+  };
+  const causedBy = action === 'create' ? [failureOf(['etcd-store'], name)] : [];
+  report.problem('etcd-bigip-lease', { ...details, causedBy });
+}
+
+function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string): ProblemDetails {
+  if (action === 'create') {
+    const message = `${name} has no flannel lease, so nodes cannot send traffic to it.`;
+    return { message, rule: 'bigip-lease-missing', impact: BREAKS_ALL_PATHS };
+  }
+  if (typeof before === 'string') {
+    const exceededLimit = describeLimitExceededByValue(`The lease of ${name}`, before);
+    return {
+      message: exceededLimit ?? `flannel cannot parse the lease of ${name}.`,
+      rule: 'value-unreadable',
+      impact: MAY_BREAK_ALL_PATHS,
+    };
+  }
+  if (fields.every(({ field }) => field === 'expires')) {
+    const message = `The lease of ${name} has a TTL and will expire, because no flanneld renews it.`;
+    return { message, rule: 'lease-expires', impact: BREAKS_LATER };
+  }
+  return {
+    message: `The lease of ${name} does not match the BIG-IP's tunnel settings.`,
+    impact: MAY_BREAK_ALL_PATHS,
+  };
+}
+
+/** These rules report a conflict between two leases, one of which may be an obsolete reservation. */
+const LEASE_CONFLICT_RULES: readonly RuleId[] = [
+  'subnets-overlap',
+  'public-ip-shared',
+  'vtep-mac-shared',
+];
+
+/** Suggests `apply --prune` for non-expiring leases that belong to no BIG-IP in the site file. Returns undefined if it would delete no lease. */
+function suggestPrune(
+  violatedRules: ReadonlySet<RuleId>,
+  { site, observed, report }: CheckContext,
+): Remediation | undefined {
+  if (!violatedRules.has('undeclared-reservation')) return undefined;
+
+  const plan = planApply(site, observed, () => true, { ...DEFAULT_APPLY_OPTIONS, prune: true });
+  const deletesLease = plan.changes.some(
+    ({ kind, action }) => kind === 'lease' && action === 'delete',
+  );
+  if (!deletesLease) return undefined;
+
+  const { remediation } = suggestApply(plan, report, 'apply --prune');
+  if (!remediation || plan.risks.length > 0 || !violatedRules.has('vtep-mac-shared')) {
+    return remediation;
+  }
+  return {
+    ...remediation,
+    interrupts: 'Traffic from the nodes to the BIG-IP stops for one or two seconds.',
+  };
+}
+
+/** With etcd v3, flanneld drops all its routes when a malformed lease key is created, and again when the key is deleted. */
+const UNREADABLE_KEY_REMOVAL_IMPACT =
+  'Traffic between nodes and to the BIG-IP stops from the first command until the second one finishes.';
+
+/**
+ * Suggests removing leases that break flanneld, followed by a restart of flanneld.
+ *
+ * @returns null if a node still renews one of the leases, or if the finding requires no restart
+ */
+function suggestLeaseRemovalAndFlanneldRestart(
+  { rule, restarts: restartScope }: Finding,
+  leases: readonly StoredLease[],
+  { snapshot }: DecodedSnapshot,
+  report: Report,
+): Remediation | null {
+  if (restartScope === undefined || leases.some(isNodeLease)) return null;
+
+  const command = report.formatCommand(`remove ${leases.map(formatLeaseArgument).join(' ')}`);
+  const remediation = createFlanneldRestartFix([command], selectNodesForRestart(restartScope));
+  const dropsRoutes = rule === 'key-unreadable' && snapshot.api === 'v3';
+  return dropsRoutes ? { ...remediation, interrupts: UNREADABLE_KEY_REMOVAL_IMPACT } : remediation;
+}
+
+/** Reports all findings of one rule as a single check result with a single fix. */
+function reportRuleViolations(
+  findings: readonly Finding[],
+  keys: DecodedSnapshot,
+  pruneFix: Remediation | undefined,
+  report: Report,
+): void {
+  const [firstFinding] = findings;
+  if (firstFinding === undefined) return;
+  const { rule, message } = firstFinding;
+
+  const reportedKeys = new Set(findings.map(({ object }) => object));
+  const leases = keys.leases.filter(({ stored }) => reportedKeys.has(stored.key));
+  const removalFix = suggestLeaseRemovalAndFlanneldRestart(firstFinding, leases, keys, report);
+  const isFixedByPruning = rule === 'undeclared-reservation' || LEASE_CONFLICT_RULES.includes(rule);
+  let fix: Partial<CheckDetails> = {};
+  if (removalFix) {
+    fix = { remediation: removalFix, advice: undefined };
+  } else if (isFixedByPruning && pruneFix) {
+    fix = {
+      remediation: pruneFix,
+      advice:
+        'If a BIG-IP still uses the lease, add that BIG-IP to bigips in the site file instead.',
+    };
+  }
+
+  const countSuffix =
+    findings.length > 1
+      ? ` Found ${pluralize(findings.length - 1, 'more problem')} of this kind.`
+      : '';
+  report.planFinding(selectCheckForEtcdFinding(firstFinding, keys), firstFinding, {
+    message: `${message}${countSuffix}`,
+    impact: rule.startsWith('range-') ? BREAKS_LATER : MAY_BREAK_ALL_PATHS,
+    supersededBy: rule === 'range-nearly-exhausted' ? [failureOf(['etcd-range'])] : [],
+    subjects: leases.map(({ name }) => name),
+    found: leases.length === 1 ? leases[0]?.stored.value : undefined,
+    ...fix,
+  });
+}
+
+function selectCheckForEtcdFinding(
+  { rule, object }: Finding,
+  { snapshot }: DecodedSnapshot,
+): CheckId {
+  if (rule.startsWith('range-')) return 'etcd-range';
+  return object === configKey(snapshot.prefix) ? 'etcd-config' : 'etcd-leases';
+}

@@ -1,0 +1,74 @@
+import {
+  countFreeSubnets,
+  overlapsAllocationRange,
+} from '../../../../../core/flannel/allocation.ts';
+import { isNodeLease } from '../../../../../core/flannel/lease.ts';
+import type { DecodedSnapshot } from '../../../../../core/flannel/snapshot.ts';
+import {
+  describeFullRange,
+  listFullRanges,
+  suggestMoreSubnets,
+} from '../../../../../core/leases/free-subnets.ts';
+import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
+import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
+import { truncatedList } from '../../../../../util/wording.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { BREAKS_LATER } from '../../findings.ts';
+import { createFlanneldRestartFix } from '../../fixes/remediation.ts';
+import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
+
+/** Fails if flannel's allocation range is full. If Nodes are waiting for a subnet, it suggests removing orphaned leases. */
+export function checkRangeExhaustion(
+  { config, leases }: DecodedSnapshot,
+  { nodesWithoutLease, leasesInOtherNetwork, orphanedLeases }: UnmatchedNodes,
+  { report, isSiteDerived }: CheckContext,
+): void {
+  const [range] = config ? listFullRanges(leases, config) : [];
+  if (range === undefined) return;
+
+  const rule = 'range-nearly-exhausted';
+  const nextStep = isSiteDerived
+    ? 'Make the change in the network config in etcd, then restart flanneld on each node.'
+    : `Make the change in the site file, then run \`${report.formatCommand('apply')}\`.`;
+  const advice = `${suggestMoreSubnets(range, leases)} ${nextStep}`;
+  // If leases are in another network than the Nodes, a Node without a matching lease may hold one of them.
+  if (nodesWithoutLease.length === 0 || leasesInOtherNetwork.length > 0) {
+    const message = describeFullRange(range);
+    report.problem('etcd-range', { rule, message, advice, impact: BREAKS_LATER });
+    return;
+  }
+
+  const nodeNames = nodesWithoutLease.map(({ name }) => name);
+  const message = `flannel's allocation range is full, so no subnet is available for ${truncatedList(nodeNames)}.`;
+  const removableLeases = leases.filter(
+    (lease) =>
+      orphanedLeases.includes(lease) &&
+      lease.subnets.some((subnet) => overlapsAllocationRange(subnet, range)),
+  );
+  if (removableLeases.length === 0) {
+    report.problem('etcd-range', {
+      rule,
+      message,
+      subjects: nodeNames,
+      advice,
+      impact: BREAKS_LATER,
+    });
+    return;
+  }
+
+  const { total } = countFreeSubnets(range, []);
+  const forceFlag = removableLeases.some(isNodeLease) ? ' --force' : '';
+  const leaseArguments = removableLeases.map(formatLeaseArgument).join(' ');
+  const removeCommand = report.formatCommand(`remove ${leaseArguments}${forceFlag}`);
+  const hosts = removableLeases.map((lease) => formatLeasePublicIP(lease) ?? lease.name).join(', ');
+  report.problem('etcd-range', {
+    rule,
+    impact: BREAKS_LATER,
+    message: `${message} Leases that match no Kubernetes Node take up ${removableLeases.length} of the ${total} subnets.`,
+    subjects: nodeNames,
+    remediation: {
+      ...createFlanneldRestartFix([removeCommand], { on: nodeNames.join(', ') }),
+      interrupts: `No traffic is interrupted if these hosts no longer exist. Ping them first: ${hosts}.`,
+    },
+  });
+}

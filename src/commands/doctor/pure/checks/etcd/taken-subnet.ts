@@ -1,0 +1,60 @@
+import type { StoredLease } from '../../../../../core/flannel/snapshot.ts';
+import { filterNodeLeases } from '../../../../../core/leases/bigip-lease.ts';
+import { findBigipSubnetHeldByNode } from '../../../../../core/leases/rules.ts';
+import type { EtcdChange } from '../../../../../core/model/change.ts';
+import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
+import { truncatedList } from '../../../../../util/wording.ts';
+import type { Report } from '../../findings.ts';
+import { failureOf, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
+import { createFlanneldRestartFix, formatExpectedAndFound } from '../../fixes/remediation.ts';
+
+/** Finds the BIG-IPs whose subnet flannel has allocated to a node, and the leases of those nodes. */
+export function findTakenBigipSubnets(leases: readonly StoredLease[], site: Site) {
+  const nodeLeases = filterNodeLeases(leases, site.bigips);
+  const holdsSubnet = (lease: StoredLease, bigip: TunnelBigIp) =>
+    findBigipSubnetHeldByNode(lease, bigip) !== undefined;
+
+  const bigips = vxlanBigips(site).filter((bigip) =>
+    nodeLeases.some((lease) => holdsSubnet(lease, bigip)),
+  );
+  const nodes = nodeLeases.filter((lease) => bigips.some((bigip) => holdsSubnet(lease, bigip)));
+  return { bigips, nodes };
+}
+
+/**
+ * Reports nodes that hold the subnet of a BIG-IP. flannel moves a node to another subnet only when
+ * its flanneld restarts with an allocation range that excludes the current subnet.
+ */
+export function reportTakenBigipSubnets(
+  { bigips, nodes }: ReturnType<typeof findTakenBigipSubnets>,
+  configChange: EtcdChange | undefined,
+  report: Report,
+): void {
+  const bigipNames = bigips.map(({ name }) => name);
+  const nodeList = truncatedList(nodes.map((node) => formatLeasePublicIP(node) ?? node.name));
+  const reason = configChange ? ' The allocation range in etcd includes that subnet.' : '';
+  const applyCommand = report.formatCommand('apply');
+  const restartFix = createFlanneldRestartFix(configChange ? [applyCommand] : [], { on: nodeList });
+
+  report.problem(configChange ? 'etcd-config' : 'etcd-bigip-lease', {
+    rule: 'subnet-held-by-node',
+    message: `flannel has allocated the subnet of ${truncatedList(bigipNames)} to node ${nodeList}.${reason}`,
+    subjects: bigipNames,
+    ...(configChange ? formatExpectedAndFound(configChange.fields) : {}),
+    remediation: {
+      commands: [...restartFix.commands, applyCommand],
+      interrupts: `The pods on ${nodeList} will lose connectivity, because a restart of flanneld gives their node a new subnet. Drain the node first, and recreate the pods afterwards.`,
+    },
+    impact: MAY_BREAK_ALL_PATHS,
+  });
+  if (configChange) {
+    const message = "The BIG-IP's lease cannot be written until the node has a different subnet";
+    report.problem('etcd-bigip-lease', {
+      message,
+      subjects: bigipNames,
+      causedBy: [failureOf(['etcd-config'])],
+      impact: MAY_BREAK_ALL_PATHS,
+    });
+  }
+}

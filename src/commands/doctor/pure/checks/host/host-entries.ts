@@ -1,0 +1,136 @@
+import type { Lease } from '../../../../../core/flannel/lease.ts';
+import { findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
+import {
+  buildStaleEntryRemovalCommands,
+  type ComparedEntries,
+  compareKernelEntries,
+} from '../../../../../core/plan/host/compare-entries.ts';
+import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import { pluralize, truncatedList } from '../../../../../util/wording.ts';
+import type { CheckContextWithLeases } from '../../check-context.ts';
+import type { Report } from '../../findings.ts';
+import { failureOf, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
+import {
+  createFlanneldRestartFix,
+  createFlanneldStartupFix,
+  createNonDisruptiveFix,
+} from '../../fixes/remediation.ts';
+import { findVxlanDeviceProblems } from './vxlan-device.ts';
+
+const KERNEL_TABLES = [
+  { id: 'linux-route', table: 'route', noun: 'route' },
+  { id: 'linux-arp', table: 'arp', noun: 'ARP entry' },
+  { id: 'linux-fdb', table: 'fdb', noun: 'FDB entry' },
+] as const;
+
+const KERNEL_CHECK_IDS = KERNEL_TABLES.map(({ id }) => id);
+
+/** Checks that the local kernel has the route, ARP entry and FDB entry that flanneld should write for each remote lease. */
+export function checkKernelEntries(
+  node: HostNode,
+  { site, leases, report }: CheckContextWithLeases,
+): void {
+  // With a wrong VXLAN device or without the node's own lease, every route, ARP entry and FDB entry would appear to be wrong.
+  if (node.lease === undefined || findVxlanDeviceProblems(node, report.formatCommand).length > 0) {
+    const cause = failureOf(['linux-device', 'linux-node', 'linux-flanneld']);
+    report.skip(KERNEL_CHECK_IDS, {
+      message: "Requires this node's VXLAN device and lease",
+      causedBy: [cause],
+    });
+    return;
+  }
+
+  const { compared, stale } = compareKernelEntries(node, leases);
+  const getOwnerName = (lease: Lease) => findBigipForLease(lease, site.bigips)?.name ?? lease.name;
+  const listOwners = (comparisons: readonly ComparedEntries[]) => [
+    ...new Set(comparisons.map(({ entries }) => getOwnerName(entries.lease))),
+  ];
+  const missedOwners = listOwners(compared.filter(isMissedByFlanneld));
+  const repairCommand = report.formatCommand('node repair');
+  if (missedOwners.length > 0) {
+    report.problem('linux-flanneld', {
+      supersededBy: [failureOf(['linux-flanneld'])],
+      message: `${describeFlanneld(node)} has not processed the lease of ${truncatedList(missedOwners)}.`,
+      subjects: missedOwners,
+      remediation: createFlanneldRestartFix([repairCommand]),
+      advice: `flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run \`${report.formatCommand('apply --rewrite')}\`.`,
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+  }
+
+  const processed = compared.filter((comparison) => !isMissedByFlanneld(comparison));
+  for (const { id, table, noun } of KERNEL_TABLES) {
+    const incorrect = processed.filter((comparison) => comparison[table].is !== 'right');
+    const example = incorrect[0]?.[table];
+    if (example !== undefined) {
+      // One flanneld failure breaks routes, ARP entries and FDB entries alike, so only the first of these checks is reported as failed.
+      const cause = failureOf([
+        'etcd-config',
+        'etcd-leases',
+        'linux-flanneld',
+        ...KERNEL_CHECK_IDS,
+      ]);
+      const subjects = listOwners(incorrect);
+      const message = `The ${noun} for ${truncatedList(subjects)} is ${example.is} on this node.`;
+      const remediation = createFlanneldStartupFix(repairCommand);
+      report.problem(id, {
+        message,
+        subjects,
+        found: example.found,
+        remediation,
+        impact: MAY_BREAK_LOCAL_NODE,
+        causedBy: [cause],
+      });
+    } else if (missedOwners.length > 0) {
+      report.problem(id, {
+        message: `No ${noun} for ${truncatedList(missedOwners)}`,
+        causedBy: [failureOf(['linux-flanneld'])],
+        impact: MAY_BREAK_LOCAL_NODE,
+      });
+    } else if (compared.length > 0) {
+      report.pass(id, `Correct ${noun} for ${describeRemoteLeases(compared.length)}`);
+    }
+  }
+  reportStaleKernelEntries(stale, report);
+
+  const status =
+    compared.length > 0
+      ? `is tracking ${pluralize(compared.length, 'remote lease')}`
+      : 'is running';
+  report.pass('linux-flanneld', `${describeFlanneld(node)} ${status}`);
+}
+
+function describeRemoteLeases(count: number): string {
+  return count === 1 ? 'the remote lease' : `all ${count} remote leases`;
+}
+
+/**
+ * Returns whether flanneld missed another node's lease entirely. In that case the kernel has no FDB
+ * entry and no correct ARP entry for that node.
+ */
+function isMissedByFlanneld({ entries, arp, fdb }: ComparedEntries): boolean {
+  return entries.direct === null && fdb.is === 'missing' && arp.is !== 'right';
+}
+
+function describeFlanneld({ host: { flanneld } }: HostNode): string {
+  if (typeof flanneld === 'string') return 'flanneld';
+  const { release, since: startedAt } = flanneld;
+  return `flanneld${release === null ? '' : ` ${release}`} (started ${startedAt.slice(0, 16)}Z)`;
+}
+
+type StaleEntries = Parameters<typeof buildStaleEntryRemovalCommands>[0];
+
+function reportStaleKernelEntries(stale: StaleEntries, report: Report): void {
+  const commands = buildStaleEntryRemovalCommands(stale);
+  if (commands.length === 0) return;
+
+  report.warn(selectCheckForStaleEntries(stale), {
+    message: `The kernel has ${commands.length} stale route, ARP or FDB ${commands.length === 1 ? 'entry' : 'entries'} for deleted leases. Stale entries are harmless.`,
+    remediation: createNonDisruptiveFix(...commands),
+  });
+}
+
+function selectCheckForStaleEntries({ routes, neighbours }: StaleEntries) {
+  if (routes.length > 0) return 'linux-route';
+  return neighbours.length > 0 ? 'linux-arp' : 'linux-fdb';
+}

@@ -1,0 +1,298 @@
+import { ipv4Subnet, type Lease } from '../../../../../core/flannel/lease.ts';
+import { parseSubnetEnv } from '../../../../../core/flannel/subnet-env.ts';
+import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
+import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
+import type { Link } from '../../../../../core/model/host.ts';
+import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
+import { type Site, vxlanBigips } from '../../../../../core/site/site.ts';
+import {
+  formatAddress,
+  formatSubnet,
+  parseSubnet,
+  type Subnet,
+  subnetContains,
+  subnetsOverlap,
+} from '../../../../../util/net/address.ts';
+import { quoteShellWord } from '../../../../../util/shell-quote.ts';
+import { listSectionCheckIds } from '../../check.ts';
+import type { CheckContextWithLeases } from '../../check-context.ts';
+import { BREAKS_CHECKS, failureOf, MAY_BREAK_LOCAL_NODE, type Report } from '../../findings.ts';
+import {
+  createFlanneldRestartFix,
+  createFlanneldStartupFix,
+  createNonDisruptiveFix,
+  LIST_FLANNEL_PODS_COMMAND,
+} from '../../fixes/remediation.ts';
+
+/** Checks the local node: the flanneld process, its lease, `subnet.env`, the pod bridge and IP forwarding. */
+export function checkHost(node: HostNode, { site, leases, report }: CheckContextWithLeases): void {
+  const newHolder = storesSubnetsInKubernetes(site) ? undefined : findNewSubnetHolder(node, leases);
+  if (newHolder) {
+    reportReallocatedSubnet(node, newHolder, report);
+  } else {
+    checkFlanneld(node, site, report);
+    checkLocalNodeHasLease(node, report);
+  }
+  checkSubnetEnv(node, site, report);
+  checkPodBridge(node, report);
+  checkIpForwarding(node, report);
+}
+
+/** Returns true if the host is not a flannel node: it has no lease, no flannel device, no `subnet.env` and no visible flanneld process. */
+export function isOutsideCluster({ host, lease, publicIP }: HostNode): boolean {
+  return (
+    lease === undefined &&
+    publicIP === null &&
+    host.subnetEnv.text === null &&
+    typeof host.flanneld === 'string'
+  );
+}
+
+/** Reports that this host is not a node, and skips the other host checks because their fixes apply only to nodes. */
+export function reportNotANode({ deviceName }: HostNode, report: Report): void {
+  report.problem('linux-node', {
+    impact: BREAKS_CHECKS,
+    message: `This host is not a node of this flannel network. No lease contains its IP, and ${deviceName} does not exist.`,
+    advice: 'Run this command on a node of the cluster.',
+  });
+  const otherChecks = listSectionCheckIds('host').filter((id) => id !== 'linux-node');
+  report.skip(otherChecks, {
+    message: 'This host is not a node',
+    causedBy: [failureOf(['linux-node'])],
+  });
+}
+
+/** Finds the lease that now holds this node's former subnet. flannel can reallocate it once the node has been offline for a day. */
+function findNewSubnetHolder(
+  { host, lease }: HostNode,
+  leases: readonly Lease[],
+): Lease | undefined {
+  const formerSubnet = parseSubnet(parseSubnetEnv(host.subnetEnv.text ?? '').subnet ?? '');
+  if (lease !== undefined || formerSubnet === null) return undefined;
+  return leases.find(({ subnets }) =>
+    subnets.some((subnet) => subnetsOverlap(subnet, formerSubnet)),
+  );
+}
+
+/**
+ * Reports that this node's former subnet now belongs to another node. The fix deletes `subnet.env`,
+ * because flannel v0.8 to v0.17 would otherwise reclaim that subnet at startup.
+ */
+function reportReallocatedSubnet({ host }: HostNode, newHolder: Lease, report: Report): void {
+  report.problem('linux-node', {
+    message: `This node has no lease. Its former subnet ${newHolder.name} is now allocated to ${formatLeasePublicIP(newHolder) ?? 'another node'}.`,
+    remediation: createFlanneldRestartFix([`rm ${quoteShellWord(host.subnetEnv.path)}`]),
+    advice:
+      'Then restart Docker or the CNI plugin and recreate the pods, because the node gets a new subnet.',
+    impact: MAY_BREAK_LOCAL_NODE,
+  });
+  report.problem('linux-flanneld', {
+    message: 'flanneld must be restarted to get a new lease',
+    causedBy: [failureOf(['linux-node'])],
+    impact: MAY_BREAK_LOCAL_NODE,
+  });
+}
+
+function checkFlanneld({ host: { flanneld } }: HostNode, site: Site, report: Report): void {
+  if (flanneld === 'unseen') {
+    report.skip('linux-flanneld', "The host's processes are not visible from here");
+  } else if (flanneld === 'stopped') {
+    reportStoppedFlanneld(site, report);
+  } else if (flanneld.complaint !== null) {
+    reportFlanneldLogError(flanneld.complaint, report);
+  }
+}
+
+function reportStoppedFlanneld(site: Site, report: Report): void {
+  if (storesSubnetsInKubernetes(site)) {
+    report.warn('linux-flanneld', {
+      message:
+        'flanneld is not running, so this node will not learn about new nodes. This is expected on k3s, which embeds flannel.',
+      advice: `Unless this is k3s, check the flannel pod:\n  ${LIST_FLANNEL_PODS_COMMAND}`,
+    });
+    return;
+  }
+
+  report.problem('linux-flanneld', {
+    message:
+      'flanneld is not running. This node does not renew its lease or learn about new nodes.',
+    remediation: createFlanneldStartupFix({ verb: 'start' }),
+    advice: 'If flanneld stops again, run `journalctl -u flanneld` to see why.',
+    impact: MAY_BREAK_LOCAL_NODE,
+  });
+}
+
+function reportFlanneldLogError(logLine: string, report: Report): void {
+  if (!/fetch network config/i.test(logLine)) {
+    report.problem('linux-flanneld', {
+      message:
+        'flanneld has stopped receiving changes from etcd. It ignores new leases until it is restarted.',
+      found: `repeated log entry: ${logLine}`,
+      remediation: createFlanneldRestartFix([]),
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+    return;
+  }
+
+  const message = 'flanneld cannot find a network config and is waiting for one.';
+  report.problem('linux-flanneld', {
+    message,
+    causedBy: [failureOf(['etcd-config'])],
+    found: logLine,
+    advice:
+      "flanneld and flannel-bigip use different etcd clusters, prefixes or API versions. Compare flanneld's --etcd-endpoints and --etcd-prefix with those that doctor uses. flannel v0.17 and earlier use etcd v2, and later releases use v3.",
+    impact: MAY_BREAK_LOCAL_NODE,
+  });
+}
+
+function checkLocalNodeHasLease({ lease, publicIP, deviceName }: HostNode, report: Report): void {
+  if (lease !== undefined) {
+    report.pass('linux-node', `This host is node ${publicIP} with lease ${lease.name}`);
+    return;
+  }
+
+  const message =
+    publicIP === null
+      ? `flanneld is running, but no lease contains an IP of this host, and ${deviceName} does not exist.`
+      : `This node (${publicIP}) has no lease, so other nodes and the BIG-IP cannot reach its pods.`;
+  const advice = 'If the restart does not help, run `journalctl -u flanneld` to see why.';
+  const cause = failureOf(['linux-flanneld']);
+  report.problem('linux-node', {
+    message,
+    remediation: createFlanneldRestartFix([]),
+    advice,
+    impact: MAY_BREAK_LOCAL_NODE,
+    causedBy: [cause],
+  });
+}
+
+function checkSubnetEnv({ host, lease, device }: HostNode, site: Site, report: Report): void {
+  const { path, text } = host.subnetEnv;
+  if (text === null) {
+    report.skip('linux-subnet-env', `${path} does not exist`);
+    return;
+  }
+
+  const { subnet: subnetText, mtu } = parseSubnetEnv(text);
+  const fileSubnet = subnetText === null ? null : parseSubnet(subnetText);
+  const conflictingBigip =
+    fileSubnet && vxlanBigips(site).find(({ ipv4 }) => subnetsOverlap(ipv4.subnet, fileSubnet));
+  const leasedSubnet = ipv4Subnet(lease);
+  const expected = leasedSubnet ? `FLANNEL_SUBNET within ${formatSubnet(leasedSubnet)}` : undefined;
+
+  if (conflictingBigip) {
+    report.problem('linux-subnet-env', {
+      message: `${path} contains the subnet of ${conflictingBigip.name}. At startup, flanneld v0.17 and earlier take over or delete that BIG-IP's lease.`,
+      expected,
+      found: `FLANNEL_SUBNET=${subnetText}`,
+      remediation: createFlanneldRestartFix([`rm ${quoteShellWord(path)}`]),
+      rule: 'subnet-held-by-node',
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+  } else if (leasedSubnet && fileSubnet && !subnetContains(leasedSubnet, fileSubnet)) {
+    report.problem('linux-subnet-env', {
+      message: `The subnet in ${path} does not match this node's lease. Pods get IPs that are not routed to this node.`,
+      expected,
+      found: `FLANNEL_SUBNET=${subnetText}`,
+      remediation: createFlanneldRestartFix([]),
+      advice:
+        'Then restart Docker or the CNI plugin so that it rereads the file, and recreate the pods.',
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+  } else if (mtu !== null && device && mtu > device.mtu) {
+    report.warn('linux-subnet-env', {
+      message: `The pod MTU in ${path} is larger than the MTU of ${device.name}.`,
+      expected: `FLANNEL_MTU=${device.mtu}`,
+      found: `FLANNEL_MTU=${mtu}`,
+      remediation: createFlanneldRestartFix([]),
+    });
+  } else if (lease === undefined) {
+    report.skip('linux-subnet-env', 'This node has no lease to compare with subnet.env');
+  } else {
+    report.pass('linux-subnet-env', `${path} matches the lease`);
+  }
+}
+
+const POD_BRIDGE_NAMES = ['docker0', 'cni0', 'cbr0'];
+
+function checkPodBridge({ host: { links }, lease, config }: HostNode, report: Report): void {
+  const subnet = ipv4Subnet(lease);
+  const clusterCidr = config.ipv4?.network;
+  if (!subnet || !clusterCidr) {
+    const cause = failureOf(['linux-node']);
+    report.skip('linux-bridge', {
+      message: "This node's pod subnet is unknown",
+      causedBy: [cause],
+    });
+    return;
+  }
+
+  const subnetText = formatSubnet(subnet);
+  const bridge = links.find((link) => !link.vxlan && findAddressInSubnet(link, subnet));
+  const namedBridge = links.find(({ name }) => POD_BRIDGE_NAMES.includes(name));
+  const staleAddress = namedBridge && findAddressInSubnet(namedBridge, clusterCidr);
+
+  if (bridge?.isUp) {
+    report.pass('linux-bridge', `Bridge ${bridge.name} is up with subnet ${subnetText}`);
+  } else if (bridge) {
+    report.problem('linux-bridge', {
+      message: `The bridge ${bridge.name} is down, so the pods on this node have no connectivity.`,
+      remediation: createNonDisruptiveFix(`ip link set dev ${quoteShellWord(bridge.name)} up`),
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+  } else if (staleAddress) {
+    const { name } = namedBridge;
+    const current = `${staleAddress.address}/${staleAddress.length}`;
+    const desired = `${formatAddress(4, subnet.base + 1n)}/${subnet.length}`;
+    report.problem('linux-bridge', {
+      message: `This node's subnet is now ${subnetText}, but the bridge ${name} still has an address from another subnet. Pods on that bridge have IPs that are not routed to this node.`,
+      expected: desired,
+      found: current,
+      remediation: {
+        commands: [
+          `ip addr add ${desired} dev ${quoteShellWord(name)}`,
+          `ip addr del ${current} dev ${quoteShellWord(name)}`,
+        ],
+        interrupts: 'Pods with IPs in the old subnet lose connectivity and must be recreated.',
+      },
+      advice:
+        'If Docker reads subnet.env, restart Docker instead of running these commands. Then recreate the pods. Restarting flanneld does not change their addresses.',
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+  } else {
+    report.skip(
+      'linux-bridge',
+      `No bridge has an IP in ${subnetText}, because no pod has started on this node yet`,
+    );
+  }
+}
+
+function findAddressInSubnet({ addresses }: Link, subnet: Subnet) {
+  return addresses.find(({ address }) => isAddressInSubnet(address, subnet));
+}
+
+function checkIpForwarding({ host: { forwarding }, config }: HostNode, report: Report): void {
+  const disabledSysctls = [
+    ...(config.ipv4 && forwarding.ipv4 === false ? ['net.ipv4.ip_forward'] : []),
+    ...(config.ipv6 && forwarding.ipv6 === false ? ['net.ipv6.conf.all.forwarding'] : []),
+  ];
+  const isUnknown =
+    (config.ipv4 && forwarding.ipv4 === null) || (config.ipv6 && forwarding.ipv6 === null);
+  if (disabledSysctls.length === 0) {
+    if (isUnknown) report.skip('linux-ip-forward', 'Cannot read the IP forwarding setting');
+    report.pass('linux-ip-forward', 'IP forwarding is enabled');
+    return;
+  }
+
+  report.problem('linux-ip-forward', {
+    message:
+      'IP forwarding is disabled, so the node does not forward packets between pods and the tunnel.',
+    found: disabledSysctls.map((name) => `${name} = 0`).join(', '),
+    remediation: createNonDisruptiveFix(
+      ...disabledSysctls.map((name) => `sysctl -w ${quoteShellWord(name)}=1`),
+    ),
+    advice: 'Also add the setting to /etc/sysctl.d/, so that it survives a reboot.',
+    impact: MAY_BREAK_LOCAL_NODE,
+  });
+}

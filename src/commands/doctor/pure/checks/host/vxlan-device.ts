@@ -1,0 +1,141 @@
+import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
+import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
+import { findLink, type HostState, type Link } from '../../../../../core/model/host.ts';
+import {
+  type HostNode,
+  listHostUnderlayAddresses,
+} from '../../../../../core/plan/host/host-node.ts';
+import { formatAddress } from '../../../../../util/net/address.ts';
+import { quoteShellWord } from '../../../../../util/shell-quote.ts';
+import type { Remediation } from '../../check.ts';
+import type { Report } from '../../findings.ts';
+import { type CheckDetails, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
+import { createFlanneldStartupFix, createNonDisruptiveFix } from '../../fixes/remediation.ts';
+
+/** VXLAN over IPv4 adds this many bytes to each packet (RFC 7348). */
+const VXLAN_OVERHEAD_BYTES = 50;
+
+/** Checks the local node's VXLAN device, such as `flannel.1`, against the site file and the node's lease. */
+export function checkVxlanDevice(node: HostNode, report: Report): void {
+  const { device, deviceName, config } = node;
+  for (const problem of findVxlanDeviceProblems(node, report.formatCommand))
+    report.problem('linux-device', { ...problem, impact: MAY_BREAK_LOCAL_NODE });
+
+  const settings = `VNI ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)}, MAC ${device?.mac}`;
+  report.pass('linux-device', `${deviceName} is up: ${settings}`);
+}
+
+export function findVxlanDeviceProblems(
+  node: HostNode,
+  formatCommand: Report['formatCommand'],
+): CheckDetails[] {
+  const { host, device, deviceName: name, config, lease } = node;
+  const problems: CheckDetails[] = [];
+  const fail = (message: string, expected: string, found: string, remediation: Remediation) =>
+    problems.push({ message, expected, found, remediation });
+
+  if (device === undefined) {
+    const otherDevices = host.links.filter((link) => /^flannel\.\d+$/.test(link.name));
+    const current = otherDevices.map((link) => link.name).join(', ') || 'no flannel device';
+    const reason =
+      otherDevices.length > 0
+        ? 'flanneld uses a different VNI.'
+        : 'Pod traffic cannot leave this node.';
+    fail(
+      `The VXLAN device ${name} does not exist. ${reason}`,
+      name,
+      current,
+      suggestRecreatingDevice(node),
+    );
+    return problems;
+  }
+
+  const { vxlan, isUp } = device;
+  const { vni } = config.vxlan;
+  const port = effectiveVxlanPort(config);
+  if (
+    vxlan === null ||
+    vxlan.vni !== vni ||
+    vxlan.port !== port ||
+    !usesHostAddress(host, device)
+  ) {
+    const current =
+      vxlan && `VNI ${vxlan.vni}, UDP port ${vxlan.port}, local address ${vxlan.local}`;
+    const desired = `VNI ${vni}, UDP port ${port}, local address ${node.publicIP}`;
+    const message = `The VXLAN settings of ${name} do not match the rest of the flannel network.`;
+    fail(message, desired, current ?? 'no VXLAN device', suggestRecreatingDevice(node));
+    return problems;
+  }
+
+  const leaseMac = typeof lease?.value === 'object' ? lease.value.vtepMAC : null;
+  const subnet = ipv4Subnet(lease);
+  const repairCommand = formatCommand('node repair');
+  if (leaseMac !== null && leaseMac !== device.mac) {
+    const message = `The MAC of ${name} does not match this node's lease, so the device drops incoming packets.`;
+    // The repair must follow, because the kernel flushes a device's ARP entries when its MAC changes.
+    const setMacCommand = `ip link set dev ${name} address ${leaseMac} up`;
+    fail(message, leaseMac, device.mac, createFlanneldStartupFix(setMacCommand, repairCommand));
+  } else if (!isUp) {
+    const message = `${name} is down, so the kernel has removed its routes.`;
+    fail(
+      message,
+      'up',
+      'down',
+      createFlanneldStartupFix(`ip link set dev ${name} up`, repairCommand),
+    );
+  } else if (device.addresses.length === 0 && subnet) {
+    const message = `${name} has no IP address. The kernel removes a device's routes when its last address is deleted.`;
+    fail(message, formatAddress(4, subnet.base), 'none', createFlanneldStartupFix(repairCommand));
+  }
+
+  return [...problems, ...findMtuProblem(device, findLink(host, vxlan.underlay ?? ''))];
+}
+
+function findMtuProblem({ name, mtu }: Link, underlay: Link | undefined): CheckDetails[] {
+  if (underlay === undefined) return [];
+  const maxMtu = underlay.mtu - VXLAN_OVERHEAD_BYTES;
+  if (mtu <= maxMtu) return [];
+
+  const problem = {
+    message: `The MTU of ${name} is too large for the underlying interface ${underlay.name}, so large packets are dropped.`,
+    expected: `at most ${maxMtu}`,
+    found: `${mtu}`,
+    remediation: createNonDisruptiveFix(`ip link set dev ${name} mtu ${maxMtu}`),
+  };
+  return [problem];
+}
+
+/**
+ * Returns whether the VXLAN device's source address is assigned to this host. The public IP in the
+ * node's lease cannot serve for this comparison, because it differs behind NAT.
+ */
+function usesHostAddress(host: HostState, { vxlan }: Link): boolean {
+  return vxlan?.local != null && listHostUnderlayAddresses(host).includes(vxlan.local);
+}
+
+/**
+ * Suggests recreating the VXLAN device manually with the MAC that other nodes already know. flanneld
+ * reuses an existing device, but gives a new one a new MAC. flanneld is stopped first, because from
+ * v0.27.4 it recreates a deleted device immediately.
+ */
+function suggestRecreatingDevice(node: HostNode): Remediation {
+  const { host, deviceName: name, device, lease, config, publicIP } = node;
+  const leaseMac = typeof lease?.value === 'object' ? lease.value.vtepMAC : null;
+  const localIP = device && usesHostAddress(host, device) ? device.vxlan?.local : publicIP;
+  const underlay = host.links.find(({ addresses }) =>
+    addresses.some(({ address }) => address === localIP),
+  );
+
+  const commands: string[] = [];
+  if (device !== undefined) commands.push(`ip link del ${name}`);
+  if (leaseMac && underlay) {
+    const gbpOption = config.vxlan.gbp ? ' gbp' : '';
+    commands.push(
+      `ip link add ${name} address ${leaseMac} type vxlan id ${config.vxlan.vni} local ${localIP} dev ${quoteShellWord(underlay.name)} dstport ${effectiveVxlanPort(config)} nolearning${gbpOption}`,
+    );
+  }
+  return {
+    ...createFlanneldStartupFix({ verb: 'stop' }, ...commands, { verb: 'start' }),
+    interrupts: 'The commands interrupt only traffic that is already failing.',
+  };
+}

@@ -1,0 +1,79 @@
+import { getCisBehavior } from '../../../../../core/cis/releases.ts';
+import { FLANNEL_ANNOTATION_PREFIX } from '../../../../../core/flannel/annotations.ts';
+import type { FieldChange } from '../../../../../core/flannel/compare-config.ts';
+import type { Change, Plan } from '../../../../../core/model/change.ts';
+import { vxlanBigips } from '../../../../../core/site/site.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
+import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
+import { reportMatchingBigipLease } from '../etcd/unread-mac.ts';
+
+/** Checks the Node object that represents each VXLAN-mode BIG-IP when flannel stores its leases in Kubernetes. */
+export function checkBigipNodes(plan: Plan, context: CheckContext): void {
+  const { site, report, isSiteDerived } = context;
+  const bigips = vxlanBigips(site);
+  if (bigips.length === 0) return;
+
+  const bigipErrors = plan.findings.filter(
+    ({ severity, about }) => severity === 'error' && about !== undefined,
+  );
+  for (const finding of bigipErrors) {
+    report.planFinding('nodes-annotations', finding, {
+      subjects: [finding.object ?? ''],
+      impact: MAY_BREAK_ALL_PATHS,
+    });
+  }
+
+  const fix = suggestApply(plan, report);
+  for (const { name } of bigips) {
+    const changes = plan.changes.filter(({ about }) => about === name);
+    if (changes.length === 0) continue;
+    const isMissing = changes.every(({ action }) => action === 'create');
+    const message = isMissing
+      ? `${name} has no Node object in Kubernetes, so the nodes have no route to its tunnel.`
+      : `The Node object for ${name} does not match ${isSiteDerived ? 'its tunnel' : 'the site file'}, so the nodes send its traffic to the wrong destination.`;
+    report.problem('nodes-annotations', {
+      message,
+      subjects: [name],
+      ...(isMissing ? {} : formatExpectedAndFound(listMismatches(changes))),
+      impact: BREAKS_ALL_PATHS,
+      ...fix,
+    });
+  }
+  reportMatchingBigipLease(
+    'nodes-annotations',
+    bigips,
+    { message: "Each BIG-IP's Node object matches its tunnel" },
+    context,
+  );
+
+  if (bigips.some(({ cis }) => cis)) checkCisReadsMacs(context);
+}
+
+function checkCisReadsMacs({ cisVersion, isSiteDerived, report }: CheckContext): void {
+  if (getCisBehavior(cisVersion)?.parsesMacByQuotes) {
+    report.problem('nodes-cis', {
+      message: `CIS ${cisVersion} mistakes the VNI in flannel's Node annotations for the VTEP MAC, so the BIG-IP cannot reach any node.`,
+      advice: isSiteDerived
+        ? 'Upgrade CIS.'
+        : 'Upgrade CIS. Alternatively, set cis: false for the BIG-IP in the site file, so that flannel-bigip manages the FDB records.',
+      impact: MAY_BREAK_ALL_PATHS,
+    });
+  }
+}
+
+/** Lists the fields in which a BIG-IP's Node differs from the desired one. A Node with the wrong podCIDR is deleted and recreated. */
+function listMismatches(changes: readonly Change[]): readonly FieldChange[] {
+  const deletion = changes.find(({ action }) => action === 'delete');
+  const desiredFields = changes
+    .filter((change) => change !== deletion)
+    .flatMap(({ fields }) => fields);
+  if (deletion?.kind !== 'node') return desiredFields;
+
+  const findCurrentValue = (name: string) =>
+    deletion.fields.find(({ field }) => field === name)?.before ??
+    deletion.before?.[`${FLANNEL_ANNOTATION_PREFIX}${name}`];
+  return desiredFields
+    .map((change) => ({ ...change, before: findCurrentValue(change.field) }))
+    .filter(({ before, after }) => before !== after);
+}

@@ -1,0 +1,163 @@
+import { usesNodesAsMembers } from '../../../../../core/cis/deployment.ts';
+import { listCisDeploymentsUsingTunnel } from '../../../../../core/cis/known-deployments.ts';
+import { getCisBehavior } from '../../../../../core/cis/releases.ts';
+import type { CisDeployment } from '../../../../../core/model/cis.ts';
+import type { TunnelBigIp } from '../../../../../core/site/site.ts';
+import { findCniTunnel } from '../../../../../core/traffic/paths/untested-paths.ts';
+import { quoteShellWord } from '../../../../../util/shell-quote.ts';
+import type { CheckContext } from '../../check-context.ts';
+import type { Report } from '../../findings.ts';
+import { BREAKS_LATER, failureOf } from '../../findings.ts';
+import type { PathAnalysis } from '../../paths/path-analysis.ts';
+import { findPathOwner } from '../../paths/path-owner.ts';
+
+/**
+ * Checks the arguments of Container Ingress Services (CIS) in a site that uses only static routes.
+ *
+ * @param hasPendingBigipChanges true if `apply` must run before CIS stops maintaining its own routes or ARP entries
+ */
+export function checkCisArguments(hasPendingBigipChanges: boolean, context: CheckContext): void {
+  const { cisCalls: deployments, trafficByBigip, report } = context;
+  if (trafficByBigip.size === 0) {
+    report.skip('nodes-cis', {
+      message: 'Not checked, because no BIG-IP was read',
+      causedBy: [failureOf(['bigip-reachable'])],
+    });
+    return;
+  }
+  if (typeof deployments === 'string') {
+    report.skip('nodes-cis', `Cannot read the CIS arguments: ${deployments}`);
+    return;
+  }
+
+  const isMaintainedByCis = [...trafficByBigip.values()].some(
+    (traffic) => findPathOwner(traffic, context) === 'cis',
+  );
+  // CIS needs --flannel-name for the FDB records of another CNI plugin's tunnel too.
+  const usesCniTunnel = [...trafficByBigip.values()].some((traffic) =>
+    findCniTunnel(traffic.paths, traffic),
+  );
+  for (const observedDeployment of usesCniTunnel && context.isSiteDerived ? [] : deployments) {
+    // If CIS is the one that maintains the routes, --static-routing-mode is not a conflict.
+    const deployment = isMaintainedByCis
+      ? { ...observedDeployment, makesRoutes: false }
+      : observedDeployment;
+    const { name, tunnel, makesRoutes } = deployment;
+    const label = `The CIS Deployment ${formatDeploymentName(deployment)}`;
+    const advice = suggestCisRestartWithNewArguments(deployment, hasPendingBigipChanges, report);
+    const details = { subjects: [name], advice };
+    if (tunnel !== null) {
+      report.warn('nodes-cis', {
+        message: `${label} still runs with --flannel-name, so it creates ARP entries for a tunnel. An ARP entry for a node's IP breaks the static route to that node.`,
+        ...details,
+      });
+    } else if (doesCisAgentRequireTunnel(deployment)) {
+      report.problem('nodes-cis', {
+        message: `${label} runs with --agent=cccl. With that agent and no tunnel, CIS 2.13.1 and later stop updating pools.`,
+        impact: BREAKS_LATER,
+        ...details,
+      });
+    }
+    if (makesRoutes) {
+      report.warn('nodes-cis', {
+        message: `${label} also manages static routes to pods (--static-routing-mode). A BIG-IP allows only one route for each subnet.`,
+        ...details,
+      });
+    }
+  }
+
+  checkPoolMemberTypes(deployments, context);
+}
+
+/**
+ * Warns if the tunnel's FDB records and ARP entries are correct, but no CIS Deployment updates them. It is not a failure, because CIS may
+ * run outside the cluster.
+ */
+export function checkCisTunnelFlag(
+  { name, cis }: TunnelBigIp,
+  { device: { tunnel }, missingPaths }: PathAnalysis,
+  { cisCalls, report }: CheckContext,
+): void {
+  if (!cis || tunnel === null || missingPaths.length > 0 || typeof cisCalls === 'string') return;
+  if (cisCalls.length === 0 || listCisDeploymentsUsingTunnel(tunnel.path, cisCalls).length > 0)
+    return;
+
+  report.warn('nodes-cis', {
+    message: `No CIS Deployment runs with --flannel-name=${tunnel.path}, so nothing in the cluster updates the FDB records and ARP entries on ${name}.`,
+    subjects: [name],
+    advice: `Run CIS with --flannel-name=${quoteShellWord(tunnel.path)}, unless a CIS outside the cluster already does.`,
+  });
+}
+
+/** Warns if no CIS Deployment puts pod IPs into pools. One such Deployment is enough, because others may serve NodePort Services on purpose. */
+function checkPoolMemberTypes(
+  deployments: readonly CisDeployment[],
+  { report, isSiteDerived }: CheckContext,
+): void {
+  const nodePortDeployments = deployments.filter(usesNodesAsMembers);
+  if (nodePortDeployments.length < deployments.length) {
+    const exceptions = nodePortDeployments.map(
+      (cis) =>
+        `. ${formatDeploymentName(cis)} needs no routes, because it runs ${describePoolMemberType(cis)}`,
+    );
+    report.pass(
+      'nodes-cis',
+      `CIS has no arguments that conflict with static routes${exceptions.join('')}`,
+    );
+    return;
+  }
+
+  // Without a site file, nothing says that the user wants routes to pods, so NodePort mode is not a problem.
+  if (isSiteDerived && deployments.length > 0) {
+    report.pass('nodes-cis', 'CIS sends traffic to nodes instead of pods, so it needs no routes');
+    return;
+  }
+  for (const deployment of nodePortDeployments) {
+    report.warn('nodes-cis', {
+      message: `The CIS Deployment ${formatDeploymentName(deployment)} runs ${describePoolMemberType(deployment)}. Its pools send traffic to nodes instead of pods. Routes to pods matter only with --pool-member-type=cluster.`,
+      subjects: [deployment.name],
+      advice:
+        'To send traffic directly to pods, restart CIS with --pool-member-type=cluster after the routes exist. To keep sending traffic to nodes, change nothing. You do not need flannel-bigip for that.',
+    });
+  }
+}
+
+function describePoolMemberType({ poolMemberType }: CisDeployment): string {
+  return poolMemberType === null
+    ? 'without --pool-member-type, which defaults to nodeport'
+    : `with --pool-member-type=${poolMemberType}`;
+}
+
+function formatDeploymentName({ namespace = 'kube-system', name }: CisDeployment): string {
+  return `${namespace}/${name}`;
+}
+
+function doesCisAgentRequireTunnel({ agent, version }: CisDeployment): boolean {
+  return agent === 'cccl' && getCisBehavior(version)?.waitsForTunnel !== false;
+}
+
+/** Suggests all argument changes in one CIS restart, because removing only `--flannel-name` stops the cccl agent from updating pools. */
+function suggestCisRestartWithNewArguments(
+  deployment: CisDeployment,
+  hasPendingBigipChanges: boolean,
+  report: Report,
+): string {
+  const { tunnel, makesRoutes } = deployment;
+  const flagsToRemove = [
+    ...(tunnel === null ? [] : ['--flannel-name']),
+    ...(makesRoutes ? ['--static-routing-mode'] : []),
+  ];
+  const argumentChanges = [
+    ...(flagsToRemove.length > 0 ? [`without ${flagsToRemove.join(' and ')}`] : []),
+    ...(doesCisAgentRequireTunnel(deployment) ? ['with --agent=as3'] : []),
+  ];
+
+  const mustApplyFirst = hasPendingBigipChanges && flagsToRemove.length > 0;
+  const restartStep = mustApplyFirst
+    ? `Run \`${report.formatCommand('apply')}\` first. Then restart CIS`
+    : 'Restart CIS';
+  const cleanupStep = makesRoutes
+    ? ` Afterwards, run \`${report.formatCommand('diff')}\` to see how to delete the routes that CIS created.`
+    : '';
+  return `${restartStep} ${argumentChanges.join(' and ')}.${cleanupStep}`;
+}

@@ -1,0 +1,264 @@
+import {
+  listCisDeployments,
+  listCisDeploymentsUsingTunnel,
+} from '../../../../../core/cis/known-deployments.ts';
+import { getCisBehavior } from '../../../../../core/cis/releases.ts';
+import {
+  BACKEND_DATA,
+  PUBLIC_IP,
+  parseVtepMacAsJson,
+  parseVtepMacByQuotes,
+} from '../../../../../core/flannel/annotations.ts';
+import type { StoreApi } from '../../../../../core/flannel/snapshot.ts';
+import { filterManagedNodes } from '../../../../../core/leases/from-nodes.ts';
+import type { NodeChange, Plan } from '../../../../../core/model/change.ts';
+import { type Finding, liveError } from '../../../../../core/model/finding.ts';
+import type { KubeNode } from '../../../../../core/model/kube-node.ts';
+import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import { vxlanBigips } from '../../../../../core/site/site.ts';
+import { quoteShellWord } from '../../../../../util/shell-quote.ts';
+import { truncatedList } from '../../../../../util/wording.ts';
+import type { CheckContext } from '../../check-context.ts';
+import type { CheckDetails, Report } from '../../findings.ts';
+import { BREAKS_NOTHING, failureOf, type Impact, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
+import { createFlanneldRestartFix, suggestApply } from '../../fixes/remediation.ts';
+import { assessImpactOnNodes } from '../../site-traffic.ts';
+import {
+  reportAddressMismatch,
+  reportChangedNodeAddresses,
+  type UnmatchedNodes,
+} from '../../unmatched-nodes.ts';
+
+/** The planner's messages for these rules describe the effect on CIS. */
+const RULES_ABOUT_CIS: readonly Finding['rule'][] = ['node-without-lease', 'lease-without-node'];
+
+/** Checks that each Kubernetes Node has a lease in etcd. If CIS manages a tunnel, it also checks the Node data that CIS reads. */
+export function checkNodesAgainstEtcd(
+  nodes: readonly KubeNode[],
+  unmatched: UnmatchedNodes,
+  api: StoreApi,
+  plan: Plan,
+  localNode: HostNode | null,
+  context: CheckContext,
+): void {
+  const { site, cisVersion, trafficByBigip, report } = context;
+  const noLeasesFinding = plan.findings.find(({ rule }) => rule === 'no-node-leases');
+  if (noLeasesFinding) {
+    reportFlanneldNotStarted(noLeasesFinding, report);
+    return;
+  }
+
+  const hasTunnel = vxlanBigips(site).length > 0;
+  const needsAnnotations = doesCisReadAnnotations(context);
+  const localIP = localNode?.publicIP ?? '';
+  const localNodeName = nodes.find(({ internalIPs }) => internalIPs.includes(localIP))?.name;
+
+  reportChangedNodeAddresses(unmatched, trafficByBigip, report);
+  const alreadyReported = reportAddressMismatch(
+    unmatched,
+    needsAnnotations,
+    trafficByBigip,
+    report,
+  );
+  const findings = needsAnnotations
+    ? plan.findings
+    : [
+        ...plan.findings.filter(({ rule }) => !RULES_ABOUT_CIS.includes(rule)),
+        ...unmatched.nodesWithoutLease.map((node) => createMissingLeaseError(node, context)),
+      ];
+  for (const finding of findings) {
+    if (!isCurrentProblem(finding, context) || alreadyReported.has(finding.object ?? '')) continue;
+    const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
+    reportNodeFinding(finding, impact, finding.object === localNodeName, api, report);
+  }
+
+  if (nodes.length === 0) {
+    report.skip(['nodes-lease', 'nodes-annotations', 'nodes-cis'], 'The cluster has no Nodes');
+    return;
+  }
+  const managedCount = filterManagedNodes(nodes, site).length;
+  const scope = managedCount < nodes.length ? 'Every Node that is not ignored' : 'Every Node';
+  report.pass('nodes-lease', `${scope} has a flannel lease (${managedCount} in total)`);
+  if (needsAnnotations) {
+    checkAnnotations(plan, unmatched, cisVersion, report);
+    checkNodesIgnoredByCis(nodes, context);
+  } else if (hasTunnel) {
+    report.skipNotApplicable(
+      ['nodes-annotations', 'nodes-cis'],
+      'Not needed, because no BIG-IP uses CIS for its tunnel',
+    );
+  }
+}
+
+function isCurrentProblem({ rule }: Finding, context: CheckContext): boolean {
+  // This rule warns about what would happen after `apply`.
+  if (rule === 'stale-arp-entry') return false;
+
+  // Without a site file, a BIG-IP that was not read is assumed to use static routes, although it may have a tunnel.
+  const { site, isSiteDerived, trafficByBigip } = context;
+  const isModeAssumed = isSiteDerived === true && trafficByBigip.size < site.bigips.length;
+  return !(rule === 'other-mode-left' && isModeAssumed);
+}
+
+/** Returns whether the site file or a CIS Deployment says that CIS manages a tunnel. Nothing else reads the annotations of the Nodes. */
+function doesCisReadAnnotations({ site, cisCalls, trafficByBigip }: CheckContext): boolean {
+  const deployments = listCisDeployments(cisCalls);
+  return vxlanBigips(site).some(({ name, cis }) => {
+    if (cis) return true;
+    const tunnelPath = trafficByBigip.get(name)?.device.tunnel?.path;
+    // If the tunnel was not read, any --flannel-name may refer to it.
+    return tunnelPath === undefined
+      ? deployments.some(({ tunnel }) => tunnel !== null)
+      : listCisDeploymentsUsingTunnel(tunnelPath, deployments).length > 0;
+  });
+}
+
+/** Reports once, instead of for each Node, that no node has a lease. A check of etcd has usually failed for the same reason. */
+function reportFlanneldNotStarted(finding: Finding, report: Report): void {
+  const reason = 'No node has a lease yet';
+  const etcdChecks = ['etcd-store', 'etcd-config', 'etcd-leases'] as const;
+  report.planFinding(
+    'nodes-lease',
+    { ...finding, severity: 'error' },
+    { impact: MAY_BREAK_ALL_PATHS, causedBy: [failureOf(etcdChecks)] },
+  );
+  report.skip(['nodes-annotations', 'nodes-cis'], {
+    message: reason,
+    causedBy: [failureOf([...etcdChecks, 'nodes-lease'])],
+  });
+}
+
+function reportNodeFinding(
+  finding: Finding,
+  impact: Impact,
+  isLocalNode: boolean,
+  api: StoreApi,
+  report: Report,
+): void {
+  const { rule, object: nodeName = '' } = finding;
+  const isLeaseMissing = rule === 'node-without-lease';
+  const causedBy = [
+    ...(isLeaseMissing ? [failureOf(['etcd-range'])] : []),
+    ...(isLocalNode ? [failureOf(['linux-flanneld', 'linux-node'])] : []),
+  ];
+  const fix = isLeaseMissing ? suggestLeaseRecovery(nodeName, api, report) : {};
+  report.planFinding('nodes-lease', finding, { subjects: [nodeName], impact, causedBy, ...fix });
+}
+
+/**
+ * Suggests restarting flanneld so that a node acquires a new lease. With etcd v2, it gives instructions instead of a command, because old
+ * flannel releases reclaim their former subnet even if another node now uses it.
+ */
+function suggestLeaseRecovery(
+  nodeName: string,
+  api: StoreApi,
+  report: Report,
+): Partial<CheckDetails> {
+  if (api === 'v3') return { remediation: createFlanneldRestartFix([], { on: nodeName }) };
+  const advice = `Compare /run/flannel/subnet.env on ${nodeName} with the output of \`${report.formatCommand('list')}\`. If another node now holds that subnet, delete the file, because flannel v0.8 to v0.17 would reclaim the subnet. Then restart flanneld on ${nodeName}.`;
+  return { advice };
+}
+
+function createMissingLeaseError({ name }: KubeNode, { isSiteDerived }: CheckContext): Finding {
+  const message = `${name} has no flannel lease, so its pods are reachable only through leftover routes. A lease expires after flanneld has been stopped for a day.`;
+  const fix = isSiteDerived
+    ? undefined
+    : 'If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes in the site file.';
+  return liveError('node-without-lease', name, message, fix);
+}
+
+function checkAnnotations(
+  plan: Plan,
+  { nodesWithoutLease }: UnmatchedNodes,
+  cisVersion: string | null,
+  report: Report,
+): void {
+  const changes = plan.changes as readonly NodeChange[];
+  const fix = suggestApply(plan, report);
+  const parseMac = getCisBehavior(cisVersion)?.parsesMacByQuotes
+    ? parseVtepMacByQuotes
+    : parseVtepMacAsJson;
+  const changesOnlyFormat = ({ before, after }: NodeChange) =>
+    after?.[PUBLIC_IP] === undefined &&
+    parseMac(before?.[BACKEND_DATA] ?? '') === parseMac(after?.[BACKEND_DATA] ?? '');
+  const mismatches = changes.filter((change) => !changesOnlyFormat(change));
+  const [example] = mismatches;
+
+  if (example !== undefined) {
+    const names = mismatches.map(({ object }) => object);
+    report.problem('nodes-annotations', {
+      // CIS 1.4 to 2.20 writes no ARP entries while a pool member's Node has no MAC annotation (`vxlanMgr.go`).
+      rule: 'node-not-annotated',
+      message: `The flannel annotations on ${truncatedList(names)} do not match the lease in etcd, so the BIG-IP cannot reach the pods there.`,
+      subjects: names,
+      expected: example.after?.[BACKEND_DATA] ?? example.after?.[PUBLIC_IP] ?? undefined,
+      found: example.before?.[BACKEND_DATA] ?? example.before?.[PUBLIC_IP] ?? 'no such annotation',
+      advice:
+        'Make sure that every Node is annotated. CIS writes no ARP entries at all while any Node is missing its annotations.',
+      ...fix,
+      impact: MAY_BREAK_ALL_PATHS,
+    });
+  } else if (changes.length > 0) {
+    const names = changes.map(({ object }) => object);
+    report.warn('nodes-annotations', {
+      message: `The flannel annotations on ${truncatedList(names)} use a format that older CIS releases misread (up to 1.14.0, and 2.0.0 to 2.2.1).`,
+      subjects: names,
+      ...fix,
+    });
+  } else if (nodesWithoutLease.length > 0) {
+    report.inconclusive('nodes-annotations', {
+      message: 'Some Nodes have no lease to compare with their annotations',
+      causedBy: [failureOf(['nodes-lease'])],
+    });
+  } else {
+    report.pass('nodes-annotations', "Every Node's annotations match its lease");
+  }
+}
+
+/** Returns whether Kubernetes itself sets the taint while a Node is down, and removes it when the Node recovers. */
+function isNodeConditionTaint(key: string): boolean {
+  return /^node\.kubernetes\.io\//.test(key);
+}
+
+/** Reports tainted and unready Nodes, for which some CIS releases write no FDB record. */
+function checkNodesIgnoredByCis(
+  nodes: readonly KubeNode[],
+  { cisVersion, report }: CheckContext,
+): void {
+  const cisBehavior = getCisBehavior(cisVersion);
+  const mayIgnoreTainted = cisBehavior?.ignoresTaintedNodes !== false;
+  const mayIgnoreUnready = cisBehavior?.ignoresUnreadyNodes !== false;
+
+  const taintedNodes = nodes.filter(({ noExecute }) => !noExecute.every(isNodeConditionTaint));
+  if (taintedNodes.length > 0 && mayIgnoreTainted) {
+    const names = taintedNodes.map(({ name }) => name);
+    const [untaintArguments] = taintedNodes.flatMap(({ name, noExecute }) =>
+      noExecute
+        .filter((key) => !isNodeConditionTaint(key))
+        .map((key) => `${quoteShellWord(name)} ${quoteShellWord(key)}:NoExecute-`),
+    );
+    report.problem('nodes-cis', {
+      impact: cisBehavior ? MAY_BREAK_ALL_PATHS : BREAKS_NOTHING,
+      message: `CIS 1.9.1 to 2.14.0 creates no FDB record for a Node with a NoExecute taint. Affected Nodes: ${truncatedList(names)}.`,
+      subjects: names,
+      advice: `Upgrade to CIS 2.15.0 or later. Alternatively, if any pod may run on the Node, remove the taint:\n  kubectl taint node ${untaintArguments}`,
+    });
+  }
+
+  const unreadyNames = nodes
+    .filter(
+      ({ isReady, noExecute }) =>
+        (isReady === false && mayIgnoreUnready) ||
+        (noExecute.some(isNodeConditionTaint) && mayIgnoreTainted),
+    )
+    .map(({ name }) => name);
+  if (unreadyNames.length > 0) {
+    // If a pool still needs one of these Nodes, the check of the FDB records fails.
+    report.warn('nodes-cis', {
+      message: `CIS creates no FDB record for a Node that is not Ready. Affected Nodes: ${truncatedList(unreadyNames)}.`,
+      subjects: unreadyNames,
+      advice: `Run \`kubectl describe node ${quoteShellWord(unreadyNames[0] ?? '')}\` to see why the Node is not Ready.`,
+    });
+  }
+  report.pass('nodes-cis', 'No Node is ignored by CIS');
+}

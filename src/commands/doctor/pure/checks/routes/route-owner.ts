@@ -1,0 +1,77 @@
+/** Reports who maintains a BIG-IP's routes to pods, if all pods are reachable. */
+
+import { formatRouteWithNextHop } from '../../../../../core/plan/bigip/path-wording.ts';
+import { isInMaintenance, isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
+import { groupBy } from '../../../../../util/group-by.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { describeRouteTakeover } from '../../paths/owner-fixes.ts';
+import type { PathAnalysis } from '../../paths/path-analysis.ts';
+import { describePathOwner } from '../../paths/path-owner.ts';
+import { formatPathDestinations } from '../../paths/pod-paths.ts';
+
+export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext): void {
+  const { bigip, owner, paths, missingPaths } = analysis;
+  const { report, cisCalls } = context;
+  const { name } = bigip;
+  if (missingPaths.length > 0) return;
+
+  const subjects = [name];
+  const hasIdleNodeWithoutRoute = analysis.traffic.paths.some(
+    (path) => isInMaintenance(path) && isPathMissing(path),
+  );
+  const subnets = hasIdleNodeWithoutRoute ? 'every other pod subnet' : 'every pod subnet';
+  const summary = `${name}: ${subnets} has a route. ${describePathOwner(owner, analysis.traffic)}`;
+  const hasCisStoppedWriting =
+    typeof cisCalls !== 'string' &&
+    cisCalls.length > 0 &&
+    !cisCalls.some(({ makesRoutes }) => makesRoutes);
+
+  if (owner === 'cis' && paths.some(({ usesTunnel }) => usesTunnel)) {
+    report.pass(
+      'bigip-routes',
+      `${name}: pods are reached through a tunnel. CIS maintains its FDB records and ARP entries`,
+      name,
+    );
+  } else if (owner === 'cis' && hasCisStoppedWriting) {
+    report.warn('bigip-routes', {
+      message: `CIS created the routes on ${name}, but no CIS Deployment runs with --static-routing-mode. A new node would get no route.`,
+      subjects,
+      advice: `Restart CIS with --static-routing-mode.\nAlternatively, ${describeRouteTakeover(owner, context)}`,
+    });
+  } else if (owner === 'manual' && !paths.every(({ widerRoute }) => widerRoute)) {
+    report.warn('bigip-routes', {
+      rule: 'network-taken',
+      message: `${summary}, so you must update them whenever a node is added or changes its IP.`,
+      subjects,
+      advice: `Update the routes whenever a node changes.\nAlternatively, ${describeRouteTakeover(owner, context)}`,
+    });
+  } else if (owner === 'unknown') {
+    const message = `${name} reaches the pods although it has no static route to them, and runs no known routing protocol.`;
+    const advice = `Find out what provides the path, and whether it covers new nodes.\nAlternatively, ${describeRouteTakeover(owner, context)}`;
+    report.warn('bigip-routes', { message, subjects, advice });
+  } else if (owner !== 'manual') {
+    report.pass('bigip-routes', summary, name);
+  }
+}
+
+/**
+ * Names the less specific routes, such as a /16 or the default route, that carry traffic to pods. They cause a warning only if
+ * flannel-bigip maintains the routes.
+ */
+export function reportWiderRoutes(
+  { bigip: { name }, owner, paths, plan }: PathAnalysis,
+  { report }: CheckContext,
+): void {
+  const warnedRoutes =
+    owner === 'flannel-bigip' ? plan.findings.filter(({ rule }) => rule === 'wider-route') : [];
+  for (const [route, routePaths] of groupBy(paths, ({ widerRoute }) => widerRoute)) {
+    if (route === undefined || warnedRoutes.some(({ object }) => object === route.path)) continue;
+    const details = {
+      rule: 'wider-route',
+      message: `${name} reaches the pods on ${formatPathDestinations(routePaths)} through the route ${formatRouteWithNextHop(route)}, which is maintained manually.`,
+      subjects: [name],
+    } as const;
+    if (owner === 'flannel-bigip') report.warn('bigip-routes', details);
+    else report.confirm('bigip-routes', details);
+  }
+}

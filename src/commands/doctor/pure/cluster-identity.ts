@@ -1,0 +1,68 @@
+// If no pool belongs to the cluster, either the user has selected the wrong cluster, or the BIG-IP has no application yet. This file tells
+// the two cases apart.
+
+import { doesCisTarget } from '../../../core/cis/partitions.ts';
+import { isBigipLease } from '../../../core/leases/bigip-lease.ts';
+import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import type { SubnetPath } from '../../../core/traffic/paths/paths.ts';
+import type { Pool } from '../../../core/traffic/pools/pools.ts';
+import { listLeaseNodeIps } from '../../../core/traffic/routing/connected-networks.ts';
+import { isReached } from '../../../core/traffic/routing/reachability.ts';
+import type { Traffic } from '../../../core/traffic/traffic.ts';
+import type { CheckContext } from './check-context.ts';
+import { arePoolsKnown } from './impact.ts';
+
+export type ClusterEvidence = Pick<CheckContext, 'trafficByBigip' | 'observed' | 'isSiteDerived'>;
+
+/** Returns whether nothing ties the BIG-IPs to this cluster: neither a pool, nor a resource for CIS, nor the routes or tunnel that a site file asks for. */
+export function mayBeWrongCluster(input: ClusterEvidence): boolean {
+  const { length } = listBigipsWithoutPools(input);
+  if (length === 0 || length < input.trafficByBigip.size) return false;
+  if ([...input.trafficByBigip.values()].some(awaitsPublications)) return false;
+  return input.isSiteDerived === true || ![...input.trafficByBigip.values()].some(matchesCluster);
+}
+
+/** Returns whether neither a pool nor the routes or tunnel lead to this cluster, so that replies to pings may come from another one. */
+export function mayRepliesBeForeign({ trafficByBigip, observed }: ClusterEvidence): boolean {
+  return mayBeWrongCluster({ trafficByBigip, observed, isSiteDerived: false });
+}
+
+/** Returns whether the cluster has resources for CIS, and a CIS that names the BIG-IP. Their causes then explain the lack of pools. */
+function awaitsPublications({ cluster, bigip, device, publications }: Traffic): boolean {
+  if (publications.length === 0) return false;
+  return cluster.state.cisDeployments?.some((cis) => doesCisTarget(cis, bigip, device)) ?? false;
+}
+
+/** Lists the BIG-IPs whose pools were read, and of which none belongs to this cluster. */
+export function listBigipsWithoutPools({
+  trafficByBigip,
+  observed,
+}: Pick<ClusterEvidence, 'trafficByBigip' | 'observed'>): string[] {
+  const isOurs = ({ owner, clusterMembers }: Pool) => owner === 'ours' || clusterMembers.length > 0;
+  return [...trafficByBigip]
+    .filter(([name, { pools }]) => arePoolsKnown(name, observed) && !pools.some(isOurs))
+    .map(([name]) => name);
+}
+
+/** Returns whether a BIG-IP is set up for most of the cluster's nodes. A few nodes of another cluster could match by coincidence. */
+function matchesCluster(traffic: Traffic): boolean {
+  const { bigip, device, cluster, paths } = traffic;
+  // CIS writes no FDB record before it exposes a Service, so the BIG-IP's own lease stands in for the paths.
+  const hasJoinedOverlay =
+    device.tunnel !== null && cluster.allLeases.some((lease) => isBigipLease(lease, bigip));
+  const gatewayByRoute = new Map(device.routes.map(({ path, gateway }) => [path, gateway]));
+
+  // `isReached` alone also accepts a route of this site whose gateway no node reports, which is how another cluster's routes look.
+  const leadsToNode = (path: SubnetPath) => {
+    const gateway = stripRouteDomainAndMask(gatewayByRoute.get(path.viaObjects[0] ?? '') ?? '');
+    return isReached(path) && (path.usesTunnel || listLeaseNodeIps(path.lease).includes(gateway));
+  };
+  // With leases in etcd, the Kubernetes context may be wrong although the leases are right.
+  const isKnownNode = ({ node }: SubnetPath) =>
+    cluster.state.nodes.state !== 'read' || cluster.hasNode(node);
+
+  const matches = paths.filter(
+    (path) => isKnownNode(path) && (hasJoinedOverlay || leadsToNode(path)),
+  );
+  return matches.length > paths.length / 2;
+}

@@ -1,0 +1,98 @@
+import { type FieldChange, maskConfigField } from '../../../../core/flannel/compare-config.ts';
+import {
+  type FlanneldRestartScope,
+  RESTART_SCOPE_TEXT,
+} from '../../../../core/flannel/unreadable-entry.ts';
+import type { Plan } from '../../../../core/model/change.ts';
+import type { CisDeployment } from '../../../../core/model/cis.ts';
+import { isBlocking } from '../../../../core/model/finding.ts';
+import { listRiskMessages } from '../../../../core/model/risk.ts';
+import { FLANNELD_RESTART_IMPACT } from '../../../../core/plan/etcd/restart.ts';
+import { escapeUnprintable } from '../../../../util/printable.ts';
+import { quoteShellWord } from '../../../../util/shell-quote.ts';
+import type { FixCommand, FlanneldAction, Remediation } from '../check.ts';
+import type { CheckDetails, Report } from '../findings.ts';
+
+export function createNonDisruptiveFix(...commands: readonly FixCommand[]): Remediation {
+  return { commands, interrupts: 'nothing' };
+}
+
+/**
+ * Creates a fix that does not interrupt traffic, and marks it as equivalent to restarting flanneld.
+ * Use it for commands that restore what flanneld sets up at startup.
+ */
+export function createFlanneldStartupFix(...commands: readonly FixCommand[]): Remediation {
+  return { ...createNonDisruptiveFix(...commands), isFixedByFlanneldRestart: true };
+}
+
+/**
+ * Suggests `apply` as the fix for a failed check, with the plan's risks as its impact. If an error
+ * blocks the plan, it returns advice about that error instead.
+ *
+ * @param args the subcommand and flags that produce the plan
+ */
+export function suggestApply(
+  { findings, risks }: Plan,
+  report: Report,
+  args = 'apply',
+): Pick<CheckDetails, 'remediation' | 'advice'> {
+  const blockingError = findings.find(isBlocking);
+  if (blockingError) {
+    const { message, fix } = blockingError;
+    const explanation = `Resolve the following error first, because it blocks \`apply\`. ${escapeUnprintable(message)}`;
+    return { advice: fix ? `${explanation}\n${fix}` : explanation };
+  }
+
+  const interrupts =
+    risks.length === 0
+      ? 'nothing'
+      : `This is a disruptive change, so \`apply\` asks for confirmation. ${listRiskMessages(risks).join(' ')}`;
+  return { remediation: { commands: [report.formatCommand(args)], interrupts } };
+}
+
+/** Describes the impact of a fix in complete sentences, for display after the label "Impact of the fix:". */
+export function describeImpact({ interrupts }: Pick<Remediation, 'interrupts'>): string {
+  return interrupts === 'nothing' ? 'No traffic is interrupted.' : interrupts;
+}
+
+/** Creates a fix that runs the commands and then restarts flanneld, by default on the local node. */
+export function createFlanneldRestartFix(
+  commands: readonly FixCommand[],
+  nodes: Omit<FlanneldAction, 'verb'> = {},
+): Remediation {
+  return {
+    ...createFlanneldStartupFix(...commands, { verb: 'restart', ...nodes }),
+    interrupts: FLANNELD_RESTART_IMPACT,
+  };
+}
+
+/** Returns the nodes on which to restart flanneld after a malformed lease is deleted from etcd. */
+export function selectNodesForRestart(scope: FlanneldRestartScope): Omit<FlanneldAction, 'verb'> {
+  return scope === 'every-node' ? { on: 'every node' } : { where: RESTART_SCOPE_TEXT[scope] };
+}
+
+/** Formats changed fields as the expected and found values of a check, such as `Backend.VNI 1` and `Backend.VNI 7`. */
+export function formatExpectedAndFound(fields: readonly FieldChange[]) {
+  const formatSide = (side: 'before' | 'after') =>
+    fields
+      .map((change) => {
+        const value = maskConfigField(change.field, change[side] ?? change.byDefault);
+        const text = typeof value === 'string' ? value : JSON.stringify(value);
+        return `${change.field} ${text ?? 'not set'}`;
+      })
+      .join(', ');
+  return { expected: formatSide('after'), found: formatSide('before') };
+}
+
+/** Uses grep instead of a label selector, because the pods of flannel and Canal have different labels. */
+export const LIST_FLANNEL_PODS_COMMAND = "kubectl get pods -A -o wide | grep -E 'flannel|canal'";
+
+/** Returns the line that introduces the commands of a fix. */
+export function formatFixHeading({ purpose }: Pick<Remediation, 'purpose'>): string {
+  return purpose === undefined ? 'To fix it, run:' : `${purpose} Run:`;
+}
+
+/** Formats the command that prints the log of a CIS Deployment, as an indented line of advice. */
+export function formatCisLogsCommand({ namespace = 'kube-system', name }: CisDeployment): string {
+  return `  kubectl -n ${quoteShellWord(namespace)} logs deployment/${quoteShellWord(name)}`;
+}

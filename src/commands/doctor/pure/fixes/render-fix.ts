@@ -1,0 +1,95 @@
+/** Turns the steps of a fix into commands that suit the way in which flanneld runs on this host. */
+import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
+import { getKnownNodes, type ObservedState } from '../../../../core/model/state.ts';
+import type { HostNode } from '../../../../core/plan/host/host-node.ts';
+import { quoteShellWord } from '../../../../util/shell-quote.ts';
+import type { Check, CheckId, FlanneldAction, Observations, Remediation } from '../check.ts';
+
+export type FixRenderer = (
+  id: CheckId,
+  remediation: Remediation,
+  advice: string | undefined,
+) => Pick<Check, 'remediation' | 'advice'>;
+
+export function createFixRenderer(
+  localNode: HostNode | null,
+  { site, observed }: Observations,
+  adaptCommands = (commands: readonly string[]) => commands,
+): FixRenderer {
+  const nodeName = storesSubnetsInKubernetes(site) ? localNode?.lease?.name : undefined;
+  const render =
+    nodeName === undefined ? chooseFlanneldRenderer(localNode, observed) : renderSystemdAction;
+
+  return (id, remediation, advice) => {
+    // If flannel stores its leases in Kubernetes, a restart of its pod takes the place of `node repair`.
+    if (nodeName !== undefined && id.startsWith('linux-') && remediation.isFixedByFlanneldRestart)
+      return { remediation: suggestFlannelRestart(nodeName, observed) };
+
+    const commands = remediation.commands.flatMap((command) =>
+      typeof command === 'string' ? command : render(command),
+    );
+    return { remediation: { ...remediation, commands: adaptCommands(commands) }, advice };
+  };
+}
+
+/** Restarts the flannel pod, or k3s, which embeds flannel. */
+function suggestFlannelRestart(nodeName: string, { nodes }: ObservedState): Remediation<string> {
+  const node = getKnownNodes(nodes).find(({ name }) => name === nodeName);
+  if (!node?.providerID?.startsWith('k3s:'))
+    return { commands: buildPodRestartCommands(nodeName), interrupts: 'nothing' };
+  return {
+    commands: ['systemctl try-restart k3s k3s-agent'],
+    interrupts:
+      'On a k3s server, the API server is unavailable for a few seconds. Pods keep running.',
+  };
+}
+
+/** Chooses kubectl commands if flanneld runs as a pod on this host, and systemctl commands otherwise. */
+function chooseFlanneldRenderer(
+  localNode: HostNode | null,
+  { nodes }: ObservedState,
+): FlanneldRenderer {
+  const { flanneld, hostname } = localNode?.host ?? {};
+  if (typeof flanneld !== 'object' || !flanneld.isPod) return renderSystemdAction;
+
+  const knownNodes = nodes.state === 'read' ? nodes.value : [];
+  const localIP = localNode?.publicIP ?? '';
+  const node = knownNodes.find(({ internalIPs }) => internalIPs.includes(localIP));
+  const nodeNames = knownNodes.map(({ name }) => name);
+  return createKubectlRenderer(node?.name ?? hostname ?? '', nodeNames);
+}
+
+/** These label selectors for flannel pods are mutually exclusive, so that no pod is restarted twice. */
+const FLANNEL_POD_SELECTORS = ['app=flannel', "'app!=flannel,k8s-app in (canal,flannel)'"];
+
+/** Builds commands that restart the flannel pod on one node, or on every node if `nodeName` is undefined. */
+function buildPodRestartCommands(nodeName: string | undefined): string[] {
+  const nodeFilter =
+    nodeName === undefined ? '' : ` --field-selector spec.nodeName=${quoteShellWord(nodeName)}`;
+  return FLANNEL_POD_SELECTORS.map((labels) => `kubectl delete pod -A -l ${labels}${nodeFilter}`);
+}
+
+/** Converts a start, stop or restart of flanneld to shell commands. */
+type FlanneldRenderer = (action: FlanneldAction) => readonly string[];
+
+/** Renders a flanneld action as a systemctl command, with the affected nodes in a trailing comment. */
+function renderSystemdAction({ verb, on, where }: FlanneldAction): readonly string[] {
+  const comment = on === undefined ? where : `on ${on}`;
+  return [`systemctl ${verb} flanneld${comment === undefined ? '' : `   # ${comment}`}`];
+}
+
+/** Creates a renderer for clusters in which flanneld runs as a pod. That is possible even if the leases are in etcd. */
+function createKubectlRenderer(
+  localNodeName: string,
+  nodeNames: readonly string[],
+): FlanneldRenderer {
+  return (action) => {
+    const { verb, on, where } = action;
+    if (where !== undefined) return renderSystemdAction(action);
+    // A flannel pod cannot be stopped. The `start` action that follows recreates the pod instead.
+    if (verb === 'stop') return [];
+
+    const nodeName = on === undefined ? localNodeName : nodeNames.find((name) => name === on);
+    return buildPodRestartCommands(nodeName);
+  };
+}

@@ -1,0 +1,175 @@
+/**
+ * Suggests how to restore missing routes that CIS, a routing protocol or an administrator maintains. A takeover by flannel-bigip is offered
+ * second.
+ */
+
+import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
+import { CNI_DRIVERS } from '../../../../core/cni/registry.ts';
+import {
+  appendRouteDomain,
+  stripRouteDomainAndMask,
+} from '../../../../core/model/bigip/addresses.ts';
+import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
+import { getParentFolder } from '../../../../core/model/bigip/full-paths.ts';
+import { isCisRoute } from '../../../../core/model/bigip/objects.ts';
+import { GatewayFinder, isGatewayAddress } from '../../../../core/plan/bigip/routes/gateways.ts';
+import {
+  buildDeviceStep,
+  type DeviceStep,
+  getObjectAttributes,
+  toManualSteps,
+} from '../../../../core/plan/bigip/step.ts';
+import { renderTmshShellCommands } from '../../../../core/plan/bigip/tmsh.ts';
+import { resolveDeviceNames } from '../../../../core/site/route-domain.ts';
+import { canRunWatch, type RoutedBigIp, type Site } from '../../../../core/site/site.ts';
+import type { PathMaintainer } from '../../../../core/traffic/paths/path-maintainer.ts';
+import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
+import { listLeaseNodeAddresses } from '../../../../core/traffic/routing/connected-networks.ts';
+import { formatRouteNetwork, isAdoptableRoute } from '../../../../core/traffic/site-objects.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import { addressToString } from '../../../../util/net/address.ts';
+import { truncatedList } from '../../../../util/wording.ts';
+import type { CheckContext } from '../check-context.ts';
+import type { CheckDetails } from '../findings.ts';
+import { createNonDisruptiveFix, formatCisLogsCommand } from '../fixes/remediation.ts';
+
+type OtherOwner = Exclude<PathMaintainer, 'flannel-bigip'>;
+type Fix = Pick<CheckDetails, 'remediation' | 'advice'>;
+
+/** Suggests how to restore missing routes with the tool that maintains them, such as CIS, BGP or tmsh. */
+export function suggestOwnerFix(
+  owner: OtherOwner,
+  bigip: RoutedBigIp,
+  missingPaths: readonly SubnetPath[],
+  traffic: Traffic,
+  context: CheckContext,
+): Fix {
+  const fixByOwner: Record<OtherOwner, () => Fix> = {
+    cis: () => ({
+      advice: [
+        ...explainWrongCisSubnets(missingPaths, traffic, context.site),
+        adviseOnCisRoutes(context),
+      ].join('\n'),
+    }),
+    'dynamic-routing': () => ({ advice: adviseOnDynamicRouting(bigip) }),
+    manual: () => suggestManualRoutes(bigip, missingPaths, traffic, context.site),
+    unknown: () => ({
+      advice:
+        'Find out how the BIG-IP reaches the other nodes, and extend that path to these subnets.',
+    }),
+  };
+  const { remediation, advice } = fixByOwner[owner]();
+  const takeover = `Alternatively, ${describeRouteTakeover(owner, context)}`;
+  return { remediation, advice: advice ? `${advice}\n${takeover}` : takeover };
+}
+
+/** Explains how to let flannel-bigip take over the routes. The text starts in lower case, so that it can follow "Alternatively,". */
+export function describeRouteTakeover(owner: OtherOwner, { site, report }: CheckContext): string {
+  const command = report.formatCommand(owner === 'manual' ? 'apply --adopt' : 'apply');
+  const upkeep = canRunWatch(site)
+    ? '`flannel-bigip watch` must then run, or the routes will not be updated when nodes change.'
+    : 'Repeat that with a current node list whenever nodes change.';
+  return `run \`${command}\` to let flannel-bigip take over the routes. ${upkeep}`;
+}
+
+/** Explains that CIS has routes to the unreachable nodes, but for subnets that are not theirs. Returns no lines if it has no such routes. */
+function explainWrongCisSubnets(
+  missingPaths: readonly SubnetPath[],
+  { device, paths }: Traffic,
+  { cni }: Site,
+): string[] {
+  const nodeAddresses = new Set(
+    missingPaths
+      .flatMap(({ lease, subnet }) => listLeaseNodeAddresses(lease, subnet.family))
+      .map(addressToString),
+  );
+  const usedPaths = new Set(paths.flatMap(({ viaObjects }) => viaObjects));
+  const wrongNetworks = device.routes
+    .filter((route) => isCisRoute(route) && !usedPaths.has(route.path))
+    .filter(({ gateway }) => nodeAddresses.has(stripRouteDomainAndMask(gateway ?? '')))
+    .map(({ network }) => network);
+  if (wrongNetworks.length === 0) return [];
+
+  const { cisRouteRequirements } = CNI_DRIVERS[cni];
+  return [
+    `CIS has created routes to these nodes, but for other subnets: ${truncatedList(wrongNetworks)}. Either the routes are outdated, or CIS does not read the subnets from the CNI plugin.`,
+    ...(cisRouteRequirements ? [cisRouteRequirements] : []),
+  ];
+}
+
+function adviseOnCisRoutes({ cisCalls }: CheckContext): string {
+  const deployments = listCisDeployments(cisCalls);
+  const routeWriters = deployments.filter(({ makesRoutes }) => makesRoutes);
+  if (deployments.length > 0 && routeWriters.length === 0) {
+    return 'CIS created the routes, but no longer updates them. Restart CIS with --static-routing-mode.';
+  }
+
+  const checklist =
+    'CIS maintains the routes. Check that it is running, that --orchestration-cni names the CNI plugin, and that --node-label-selector includes these nodes.';
+  const commands = routeWriters.map(formatCisLogsCommand);
+  return commands.length === 0
+    ? checklist
+    : [`${checklist} Then look for errors in its log:`, ...commands].join('\n');
+}
+
+function adviseOnDynamicRouting(bigip: RoutedBigIp): string {
+  const { routeDomain } = resolveDeviceNames(bigip);
+  return `The BIG-IP learns its routes from a routing protocol. Check that these nodes advertise their subnets, and that the sessions with them are established. To list the learned routes, run this command on the BIG-IP:\n  imish -r ${routeDomain} -e 'show ip route'`;
+}
+
+/** Builds the tmsh commands that point a manual route at each subnet's node. New routes go into the folder of the existing ones. */
+function suggestManualRoutes(
+  bigip: RoutedBigIp,
+  missingPaths: readonly SubnetPath[],
+  { device, paths }: Traffic,
+  site: Site,
+): Fix {
+  const { routeDomain } = resolveDeviceNames(bigip);
+  const finder = new GatewayFinder(
+    [...new Set(paths.map(({ lease }) => lease))],
+    bigip,
+    site,
+    device,
+  );
+  const usedPaths = new Set(paths.flatMap(({ viaObjects }) => viaObjects));
+  const example = device.routes.find(({ path }) => usedPaths.has(path));
+  const folder = example ? getParentFolder(example.path) : '/Common';
+
+  const steps = missingPaths.flatMap(({ lease, subnet }) => {
+    const address = finder.findGateway(lease, subnet, null);
+    if (address === null || !isGatewayAddress(address)) return [];
+    const gateway = appendRouteDomain(addressToString(address), routeDomain);
+    return planManualRoute(formatRouteNetwork(subnet, routeDomain), gateway, folder, device) ?? [];
+  });
+  if (steps.length < missingPaths.length) {
+    return {
+      advice:
+        'The routes are maintained manually. Add a route for each of these subnets, with its node as the gateway.',
+    };
+  }
+
+  const commands = renderTmshShellCommands(toManualSteps(steps), device.routeDomains);
+  // The report merges the results of several BIG-IPs only if their fixes are identical.
+  const target = site.bigips.length > 1 ? 'each named BIG-IP' : bigip.name;
+  const purpose = `The routes are maintained manually, so correct them on ${target}.`;
+  return { remediation: { ...createNonDisruptiveFix(...commands), purpose } };
+}
+
+/**
+ * Plans to create the route to a network, or to correct the gateway of a manually created one. Returns null if the existing route has that
+ * gateway already, or is not a manually created gateway route.
+ */
+function planManualRoute(
+  network: string,
+  gateway: string,
+  folder: string,
+  { routes }: DeviceState,
+): DeviceStep | null {
+  const existing = routes.find((route) => route.network === network);
+  if (existing === undefined) {
+    const name = `to-${network.replace(/[%/:]/g, '-')}`;
+    return buildDeviceStep('route', `${folder}/${name}`, null, { network, gateway });
+  }
+  if (!isAdoptableRoute(existing) || existing.gateway === gateway) return null;
+  return buildDeviceStep('route', existing.path, getObjectAttributes(existing), { gateway });
+}

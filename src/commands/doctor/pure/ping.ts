@@ -1,0 +1,108 @@
+import { advise, citeCommand } from '../../../core/model/advice.ts';
+import { isAddressInSubnet } from '../../../core/model/bigip/addresses.ts';
+import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
+import { addressToString, formatSubnet, parseAddress } from '../../../util/net/address.ts';
+import { didYouMean } from '../../../util/suggest.ts';
+import { withFullStop } from '../../../util/wording.ts';
+import type { Diagnosis } from './diagnose.ts';
+
+/** A BIG-IP or a pod that `doctor ping` sends packets to. */
+export interface PingDestination {
+  readonly name: string;
+  /** Holds the address to ping: the BIG-IP's overlay self IP, or the pod's IP. */
+  readonly selfIP: string;
+  /** Holds the BIG-IP's VTEP address. It is null for a pod. */
+  readonly publicIP: string | null;
+}
+
+/**
+ * Resolves the arguments of `doctor ping`, which are BIG-IP names, self IPs or pod IPs. Without
+ * arguments, it returns every BIG-IP in VXLAN mode.
+ *
+ * @throws CliError if an argument is neither a BIG-IP with a tunnel nor an address in the cluster CIDR
+ */
+export function resolvePingDestinations(args: readonly string[], site: Site): PingDestination[] {
+  if (args.length > 0) return [...new Set(args)].map((arg) => resolveDestination(arg, site));
+
+  const bigips = vxlanBigips(site);
+  if (bigips.length > 0) return bigips.map(createBigipDestination);
+  throw usageError('This site has no BIG-IP with a VXLAN tunnel to ping.', 'Specify a pod IP.');
+}
+
+function resolveDestination(arg: string, site: Site): PingDestination {
+  const bigips = vxlanBigips(site);
+  const bigip = bigips.find(
+    ({ name, ipv4: { selfIP } }) =>
+      name === arg || (selfIP !== null && addressToString(selfIP) === arg),
+  );
+  if (bigip) return createBigipDestination(bigip);
+
+  const address = parseAddress(arg);
+  if (address === null) {
+    const names = bigips.map(({ name }) => name);
+    const fix =
+      didYouMean(arg, names) ?? 'Specify the name of a BIG-IP in VXLAN mode, or a pod IP.';
+    throw usageError(`${arg} is neither an IP address nor a BIG-IP with a VXLAN tunnel.`, fix);
+  }
+
+  const podIP = addressToString(address);
+  const clusterCidrs = site.network.pods;
+  if (!clusterCidrs.some((cidr) => isAddressInSubnet(podIP, cidr))) {
+    const cidrList = clusterCidrs.map(formatSubnet).join(', ');
+    throw usageError(`${arg} is outside the cluster CIDR ${cidrList}.`, 'Specify a pod IP.');
+  }
+  return { name: arg, selfIP: podIP, publicIP: null };
+}
+
+function createBigipDestination(bigip: TunnelBigIp): PingDestination {
+  const { name, ipv4 } = bigip;
+  const { selfIP, publicIP } = ipv4;
+  if (selfIP === null) {
+    throw new CliError(`Cannot ping ${name}, because the site file sets no selfIP for it.`, {
+      exit: EXIT.invalid,
+      fix: advise`Set selfIP to the self IP on the BIG-IP's tunnel. To find it, run ${citeCommand('diff')}, or ${citeCommand('diff', '--tmsh')} without REST access.`,
+    });
+  }
+  return { name, selfIP: addressToString(selfIP), publicIP: addressToString(publicIP) };
+}
+
+/** Creates the error that explains why `doctor ping` could send no packet from this host or from a BIG-IP. */
+export function createNoPingSentError(
+  { site, isSiteDerived, observed: { host }, pings }: Diagnosis,
+  destinations: readonly PingDestination[],
+): CliError {
+  if (host.state === 'failed') return host.why;
+
+  const isIpv6Only = destinations.every(({ selfIP }) => parseAddress(selfIP)?.family === 6);
+  const failedBigip = [...pings].find(([, { failure }]) => failure !== null);
+  if (failedBigip !== undefined) {
+    const [name, { failure }] = failedBigip;
+    const nodeHint = site.cni === 'flannel' && !isIpv6Only ? ', or run this command on a node' : '';
+    return new CliError(withFullStop(`${name} could not send a ping: ${failure}`), {
+      fix: `Try a BIG-IP account with the Resource Administrator or Administrator role${nodeHint}.`,
+    });
+  }
+
+  if (isIpv6Only) {
+    return new CliError('No BIG-IP is available to send an IPv6 ping.', {
+      fix: `IPv6 pings are sent from a BIG-IP in static-routes mode. Give it an IPv6 self IP${isSiteDerived ? '' : ' and management.url in the site file'}, and set BIGIP_USERNAME and BIGIP_PASSWORD.`,
+    });
+  }
+
+  if (host.state === 'read' && host.value.traces !== null) {
+    const message =
+      'The pod runs on this node, so only a ping from a BIG-IP can test the path to it. No BIG-IP is available to send one.';
+    return new CliError(message, {
+      fix: `Set BIGIP_USERNAME and BIGIP_PASSWORD${isSiteDerived ? '' : ', and set management.url in the site file'}.`,
+    });
+  }
+
+  const includesPod = destinations.some(({ publicIP }) => publicIP === null);
+  const credentialsHint = includesPod
+    ? ', or set BIGIP_USERNAME and BIGIP_PASSWORD to ping from a BIG-IP'
+    : '';
+  return new CliError('Cannot send pings, because this host has no flannel device.', {
+    fix: `Run this command on a node${credentialsHint}.`,
+  });
+}

@@ -1,0 +1,217 @@
+import { FIND_CIS_COMMAND } from '../../../../core/cis/advice.ts';
+import type { PublicationCause } from '../../../../core/cis/causes.ts';
+import type { Conflict } from '../../../../core/cis/conflicts.ts';
+import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
+import {
+  extractNamespace,
+  formatResource,
+  type Publication,
+} from '../../../../core/cis/publication.ts';
+import type { CisDeployment } from '../../../../core/model/cis.ts';
+import type { CisResource, ResourceKind } from '../../../../core/model/cis-resource.ts';
+import { escapeUnprintable } from '../../../../util/printable.ts';
+import { truncatedList } from '../../../../util/wording.ts';
+import { type CauseWording, describeExclusions } from './exclusion-wording.ts';
+import { formatNamespaceCommand, formatObjectCommand } from './kubectl-command.ts';
+
+/** Describes a cause in sentences that follow the name of the resource. */
+export function describeCause(cause: PublicationCause, publication: Publication): CauseWording {
+  const { resource, service, servicePort } = publication;
+  switch (cause.id) {
+    case 'not-watched': {
+      const { message, advice } = describeExclusions(
+        cause.exclusions,
+        resource,
+        extractNamespace(resource.name),
+      );
+      return { message: `No CIS watches this ${resource.kind}. ${message}`, advice };
+    }
+    case 'cis-unavailable':
+      return describeUnavailableCis(cause.watchers);
+    case 'service-missing':
+      return describeMissingService(publication);
+    case 'port-missing': {
+      const ports = cause.ports.map(({ port, name }) => (name ? `${port} (${name})` : `${port}`));
+      return {
+        message: `The Service ${service} has no ${servicePort === null ? 'ports' : `port ${servicePort}`}.`,
+        advice:
+          ports.length > 0
+            ? `In the ${resource.kind}, use a port of the Service: ${truncatedList(ports)}.`
+            : 'Add the port to the Service.',
+      };
+    }
+    case 'service-not-watched': {
+      const { message, advice } = describeExclusions(
+        cause.exclusions,
+        resource,
+        extractNamespace(service ?? resource.name),
+      );
+      return { message: `The Service ${service} is not watched. ${message}`, advice };
+    }
+    case 'no-node-port':
+      return {
+        message: `The Service ${service} has no node port, which CIS needs in nodeport mode.`,
+        advice:
+          'Change the type of the Service to NodePort. Alternatively, if the BIG-IP can reach pods, run CIS with --pool-member-type=cluster.',
+      };
+    case 'no-address':
+      return describeMissingAddress(resource, cause.watchers);
+    case 'conflict':
+      return describeConflict(cause, publication);
+    case 'status':
+      return {
+        message: `${quoteStatus(resource)} ${quoteLog(cause.lines)}`.trim(),
+        advice: recommendLog(publication, cause.watchers),
+      };
+    case 'log':
+      return { message: quoteLog(cause.lines), advice: recommendLog(publication, cause.watchers) };
+    case 'unknown':
+      return {
+        message: 'The cause is unknown.',
+        advice: recommendLog(publication, cause.watchers),
+      };
+  }
+}
+
+function describeUnavailableCis(watchers: readonly CisDeployment[]): CauseWording {
+  const messages = watchers.map(
+    (cis) => `CIS ${formatDeploymentName(cis)} has no available replica.`,
+  );
+  const fixes = watchers.map((cis) => {
+    const name = formatDeploymentName(cis);
+    return cis.replicas?.desired === 0
+      ? `CIS is scaled to zero. If it should run, start it:${formatObjectCommand('scale', 'deployment', name, '--replicas=1')}`
+      : `Find out why CIS is not running:${formatObjectCommand('describe', 'deployment', name)}${formatObjectCommand('logs', 'deployment', name)}`;
+  });
+  return { message: messages.join(' '), advice: fixes.join('\n') };
+}
+
+function describeMissingService({ resource, service }: Publication): CauseWording {
+  if (service !== null) {
+    return {
+      message: `The Service ${service} does not exist.`,
+      advice: `Create the Service, or correct its name in the ${resource.kind}. A Service of the type ExternalName does not count. To list the Services, run:${formatNamespaceCommand(service, 'get', 'services')}`,
+    };
+  }
+  const labels = Object.entries(resource.serviceSelector ?? {}).map(
+    ([key, value]) => `${key}=${value}`,
+  );
+  return {
+    message: `No Service in the namespace ${extractNamespace(resource.name)} matches the selector ${labels.join(',')}.`,
+    advice: `Label the Service, or correct the selector. To list the labels, run:${formatNamespaceCommand(resource.name, 'get', 'services', '--show-labels')}`,
+  };
+}
+
+const ADDRESS_FIELDS: Readonly<Record<ResourceKind, string>> = {
+  VirtualServer: 'spec.virtualServerAddress',
+  TransportServer: 'spec.virtualServerAddress',
+  IngressLink: 'spec.virtualServerAddress',
+  Ingress: 'the annotation virtual-server.f5.com/ip, or in the CIS argument --default-ingress-ip',
+  Route: 'the CIS argument --route-vserver-addr',
+  Service: 'the annotation cis.f5.com/ip',
+};
+
+function describeMissingAddress(
+  { kind, address, ipamLabel }: CisResource,
+  watchers: readonly CisDeployment[],
+): CauseWording {
+  const advice = `Set an IP address in ${ADDRESS_FIELDS[kind]}.`;
+  if (address !== undefined) return { message: `The ${kind} asks for an invalid address.`, advice };
+
+  const message = `The ${kind} has no address.`;
+  if (kind === 'Ingress')
+    return { message: `${message} This can stop CIS from publishing other Ingresses too.`, advice };
+  if (ipamLabel === undefined) return { message, advice };
+  if (watchers.some(({ settings }) => settings?.usesIpam === false)) {
+    return {
+      message: `${message} It has the IPAM label ${ipamLabel}, but CIS runs without --ipam.`,
+      advice: `${advice} Alternatively, install the F5 IPAM Controller and run CIS with --ipam=true.`,
+    };
+  }
+  return {
+    message: `${message} Its status shows none from IPAM.`,
+    advice: recommendIpamCheck(ipamLabel),
+  };
+}
+
+function recommendIpamCheck(ipamLabel: string): string {
+  return `Check that the F5 IPAM Controller is running, and has a free address for the label ${ipamLabel}.`;
+}
+
+function describeConflict({ over, other }: Conflict, { resource }: Publication): CauseWording {
+  const names = `${formatResource(resource)} and ${formatResource(other.resource)}`;
+  if (over === 'path') {
+    return {
+      message: `${names} both ask for ${other.host ?? 'the path '}${other.path ?? '/'}.`,
+      advice: 'Change the host or path in one of the two resources.',
+    };
+  }
+  if (over === 'host') {
+    return {
+      message: `${names} ask for different addresses for the host ${other.host}.`,
+      advice:
+        'Give both VirtualServers the same address. To serve a host on several addresses, use spec.additionalVirtualServerAddresses.',
+    };
+  }
+  const canFormHostGroup =
+    resource.kind === 'VirtualServer' && other.resource.kind === 'VirtualServer';
+  const alternative = canFormHostGroup
+    ? ' To share the address, give both the same spec.hostGroup and partition.'
+    : '';
+  const port = other.port === null ? '' : ` and port ${other.port}`;
+  return {
+    message: `${names} both ask for the address ${other.address}${port}.`,
+    advice: `Give one of the two resources another address.${alternative}`,
+  };
+}
+
+function quoteStatus({ statusError }: CisResource): string {
+  return statusError
+    ? `CIS reports in the status: ${quoteCisText(statusError)}.`
+    : 'CIS reports an error in the status, without a message.';
+}
+
+function quoteLog(lines: readonly string[]): string {
+  return lines.length === 0
+    ? ''
+    : `CIS logged these errors, which may be outdated or unrelated: ${lines.map(quoteCisText).join(', ')}.`;
+}
+
+function quoteCisText(text: string): string {
+  return `"${escapeUnprintable(text.trim())}"`;
+}
+
+function recommendLog(publication: Publication, watchers: readonly CisDeployment[]): string {
+  const commands = watchers.map((cis) =>
+    formatObjectCommand('logs', 'deployment', formatDeploymentName(cis)),
+  );
+  const advice =
+    commands.length > 0
+      ? `Read the log of CIS:${commands.join('')}`
+      : `Find the Deployment of CIS, and read its log:\n  ${FIND_CIS_COMMAND}\n  kubectl -n NAMESPACE logs deployment/NAME`;
+  return [...listHints(publication, watchers), advice].join(' ');
+}
+
+/** Points to likely causes in the places that are not read. */
+function listHints(
+  { resource, address, poolPath, servicePort }: Publication,
+  watchers: readonly CisDeployment[],
+): string[] {
+  if (resource.statusError?.startsWith('TLS profile not found'))
+    return [
+      'Check that the TLSProfile and its Secret exist. CIS reports the same error for either.',
+    ];
+  if (poolPath !== undefined)
+    return [`Check that a valid AS3 ConfigMap declares the pool ${poolPath}.`];
+  if (address === null && resource.ipamLabel !== undefined)
+    return [recommendIpamCheck(resource.ipamLabel)];
+  if (resource.kind !== 'Route' || !watchers.some(({ settings }) => settings?.mode === 'openshift'))
+    return [];
+
+  const hints = ['Check that a route group in the extended ConfigMap of CIS covers the namespace.'];
+  if (typeof servicePort === 'string')
+    hints.push(
+      'CIS can leave the pool empty if a Route names its port, so try the number of the target port.',
+    );
+  return hints;
+}

@@ -1,0 +1,146 @@
+// The BIG-IP shows whether a publication works. If it does not work, the cluster's resources are searched for the cause.
+
+import { CauseFinder, type PublicationCause } from '../../../../core/cis/causes.ts';
+import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
+import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
+import { formatResource, type Publication } from '../../../../core/cis/publication.ts';
+import { type CisCluster, listPublications } from '../../../../core/cis/publications.ts';
+import type { CisDeployment } from '../../../../core/model/cis.ts';
+import type { PublicationMatch } from '../../../../core/traffic/requests/publication-match.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import type { Observations } from '../check.ts';
+import { listPossibleCis } from '../cis-availability.ts';
+
+/** One publication on one BIG-IP. */
+export interface PublicationResult {
+  readonly publication: Publication;
+  /** Null if no BIG-IP was read. */
+  readonly bigip: string | null;
+  readonly match: PublicationMatch | null;
+  /** False for a resource of another BIG-IP or of another ingress controller. Only `doctor trace` names those. */
+  readonly isRelevant: boolean;
+  readonly isForOtherBigip: boolean;
+  /** True if the publication is on the BIG-IP, but its pools have no members. */
+  readonly isEmpty: boolean;
+  /** Set if the publication is unpublished or empty, or if its status reports an error. */
+  readonly cause: PublicationCause | null;
+}
+
+type DeclaredInput = Pick<Observations, 'cisResources' | 'cisLogs' | 'cisCalls' | 'observed'>;
+
+/** Lists what the cluster asks CIS to publish. The list is empty if the resources were not read, as in `watch`. */
+export function listDeclaredPublications(input: DeclaredInput): readonly Publication[] {
+  const cluster = viewCisCluster(input);
+  return cluster ? listPublications(cluster) : [];
+}
+
+function viewCisCluster({
+  cisResources,
+  cisLogs,
+  cisCalls,
+  observed,
+}: DeclaredInput): CisCluster | null {
+  if (cisResources === undefined) return null;
+  return {
+    resources: cisResources,
+    deployments: listCisDeployments(cisCalls),
+    services: typeof observed.services === 'object' ? observed.services : null,
+    logs: cisLogs,
+  };
+}
+
+export function evaluatePublications(
+  input: DeclaredInput,
+  units: readonly Traffic[],
+): PublicationResult[] {
+  const cluster = viewCisCluster(input);
+  if (cluster === null) return [];
+
+  const publications = units[0]?.options.publications ?? listPublications(cluster);
+  const causes = new CauseFinder(cluster, publications);
+  if (units.length > 0) return units.flatMap((traffic) => evaluateOnUnit(traffic, causes));
+  return publications.map((publication) => ({
+    publication,
+    bigip: null,
+    match: null,
+    isRelevant: isMeantForCis(publication),
+    isForOtherBigip: false,
+    isEmpty: false,
+    cause: causes.findWithoutBigip(publication),
+  }));
+}
+
+function evaluateOnUnit(traffic: Traffic, causes: CauseFinder): PublicationResult[] {
+  const { cisDeployments = [] } = traffic.cluster.state;
+  const unitInstances = new Set(listPossibleCis(traffic).map(formatDeploymentName));
+  const mayManageUnit = (cis: CisDeployment) => unitInstances.has(formatDeploymentName(cis));
+  const emptyPools = new Set(
+    traffic.ownPools.filter(({ members }) => members.length === 0).map(({ path }) => path),
+  );
+
+  return traffic.publications.map((match) => {
+    const { publication, state, pools } = match;
+    const instances = publication.watchers.length > 0 ? publication.watchers : cisDeployments;
+    const isForOtherBigip =
+      state !== 'published' && instances.length > 0 && !instances.some(mayManageUnit);
+    const isEmpty =
+      state === 'published' && pools.length > 0 && pools.every((pool) => emptyPools.has(pool));
+
+    const unitWatchers = publication.watchers.filter(mayManageUnit);
+    const cause =
+      state === 'unpublished' || isEmpty
+        ? causes.explainFailure(
+            publication,
+            unitWatchers.length > 0 ? unitWatchers : publication.watchers,
+          )
+        : findStatusError(publication);
+    return {
+      publication,
+      bigip: traffic.bigip.name,
+      match,
+      isRelevant: isMeantForCis(publication) && !isForOtherBigip,
+      isForOtherBigip,
+      isEmpty,
+      cause:
+        isEmpty && isExplainedByLackOfPods(cause, publication, traffic)
+          ? findStatusError(publication)
+          : cause,
+    };
+  });
+}
+
+/** The pool of a Service without ready pods is rightly empty, whatever the log of CIS says. */
+function isExplainedByLackOfPods(
+  cause: PublicationCause | null,
+  { service }: Publication,
+  { cluster }: Traffic,
+): boolean {
+  if (cause?.id !== 'unknown' && cause?.id !== 'log') return false;
+  const pods = cluster.getEndpoints()?.listPods(service ?? '') ?? [];
+  return !pods.some(({ isReady }) => isReady);
+}
+
+function findStatusError({ resource, watchers }: Publication): PublicationCause | null {
+  return resource.statusError === undefined ? null : { id: 'status', watchers, lines: [] };
+}
+
+export function isMeantForCis({ watchers, resource }: Publication): boolean {
+  return watchers.length > 0 || resource.hasF5Sign;
+}
+
+export function isUnpublished({ isRelevant, match }: PublicationResult): boolean {
+  return isRelevant && match?.state === 'unpublished';
+}
+
+/** Lists the distinct resources of some results, as `KIND/NAMESPACE/NAME`. */
+export function listResourceNames(results: readonly PublicationResult[]): string[] {
+  return [...new Set(results.map(({ publication }) => formatResource(publication.resource)))];
+}
+
+/** Lists the instances whose log may name a cause that the resources do not show. */
+export function listCisLogsToRead(results: readonly PublicationResult[]): CisDeployment[] {
+  const needsLog = ({ isRelevant, match, cause }: PublicationResult) =>
+    isRelevant &&
+    (cause === null ? match === null : cause.id === 'unknown' || cause.id === 'status');
+  return [...new Set(results.filter(needsLog).flatMap(({ publication }) => publication.watchers))];
+}

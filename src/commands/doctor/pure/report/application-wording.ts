@@ -1,0 +1,105 @@
+/** Puts the problems of applications into words, for the table of pools, the checks and `doctor trace`. */
+
+import type { Application, PoolProblem } from '../../../../core/traffic/applications.ts';
+import { isMarkedDown } from '../../../../core/traffic/member-state.ts';
+import { findCniTunnel } from '../../../../core/traffic/paths/untested-paths.ts';
+import {
+  hasOnlyDisabledVirtualServers,
+  usesSnat,
+} from '../../../../core/traffic/pools/member-service.ts';
+import type { Member } from '../../../../core/traffic/pools/pools.ts';
+import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import { pluralize, truncatedList } from '../../../../util/wording.ts';
+
+/** Names an application by its Service, or by its pool if the Service is unknown. */
+export function nameApplication({ pool }: Pick<Application, 'pool'>): string {
+  return pool.service?.name ?? pool.path;
+}
+
+/**
+ * Describes the loss of an application whose monitors have taken every affected member out of rotation, as the rest of a sentence about
+ * the application. The other members then get all its requests. Returns null if requests fail.
+ *
+ * @param losingPools the application's pools that have a loss
+ */
+export function describeLostMembers(losingPools: readonly Application[]): string | null {
+  const servesAllRequests = ({ pool, loss, members }: Application) =>
+    loss === 'some' &&
+    !hasOnlyDisabledVirtualServers(pool) &&
+    members.every(({ member, losesTraffic }) => !losesTraffic || isMarkedDown(member));
+  const [first, ...otherPools] = losingPools;
+  if (first === undefined || !losingPools.every(servesAllRequests)) return null;
+  // Several pools may hold the same pods, so their members cannot be added up.
+  if (otherPools.length > 0) return 'has lost some members';
+
+  const downCount = first.members.filter(({ member }) => isMarkedDown(member)).length;
+  return `has lost ${downCount} of ${first.members.length} members`;
+}
+
+/** Describes the problem of a pool in a short sentence without a full stop. Returns null if it has none. */
+export function describePoolProblem(application: Application, traffic: Traffic): string | null {
+  const { problem, pool, pods, members } = application;
+  const affected = members
+    .filter((member) => member.problem === problem)
+    .map(({ member }) => member);
+  const count = (verbs: readonly [singular: string, plural: string]) =>
+    `${pluralize(affected.length, 'member')} ${verbs[affected.length === 1 ? 0 : 1]}`;
+  const nodes = () =>
+    truncatedList([...new Set(affected.map((member) => nameNodeOfMember(member, traffic)))], 3);
+  const readyCount = pods?.filter(({ isReady }) => isReady).length ?? 0;
+  const emptiness = members.length > 0 ? 'No member is in this cluster' : 'The pool is empty';
+
+  const descriptions: Record<PoolProblem, () => string> = {
+    'no-path': () => `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${nodes()}`,
+    'node-silent': () => `Nothing responds on ${nodes()}`,
+    obstructed: () => `The path to ${nodes()} is broken`,
+    'one-way': () =>
+      usesSnat(pool, 'none')
+        ? 'Replies do not return, and there is no SNAT'
+        : 'Replies do not return to the SNAT pool',
+    misplaced: () => `${count(['is', 'are'])} in another route domain`,
+    'monitor-down': () => `${count(['is', 'are'])} down on ${nodes()}`,
+    stale: () => `${count(['has', 'have'])} no pod`,
+    'other-service': () => `${count(['belongs', 'belong'])} to another Service`,
+    'wrong-port': () => `${count(['has', 'have'])} the wrong port`,
+    'not-ready': () => `${count(['is', 'are'])} not ready, but still selected`,
+    'node-not-ready': () => `Members on NotReady nodes are still selected: ${nodes()}`,
+    'closed-node-port': () => `Closed node ports are still selected: ${nodes()}`,
+    disabled: () => 'The members are disabled',
+    retired: () => describeRetirement(pool),
+    'virtual-server-disabled': () => 'The virtual server is disabled',
+    'served-elsewhere': () => 'Only members outside this cluster serve',
+    'missing-pods': () => 'Ready pods of the Service are not members',
+    empty: () =>
+      `${emptiness}, but ${pluralize(readyCount, 'pod')} ${readyCount === 1 ? 'is' : 'are'} ready`,
+    'empty-without-service': () => `${emptiness}, and no Service was found for it`,
+    'all-down': () => {
+      if (members.some(({ isServing }) => isServing))
+        return 'The pods are down, and only a sorry server responds';
+      return members.some(({ member }) => isMarkedDown(member))
+        ? 'Every member is down'
+        : 'No member serves';
+    },
+    'pods-lost-with-nodes': () => 'The pods were lost with their nodes',
+    'pods-not-ready': () => 'No pod is ready',
+    'no-endpoints': () => 'The Service has no endpoints',
+  };
+  return problem && descriptions[problem]();
+}
+
+function usesTunnel(traffic: Traffic): boolean {
+  return traffic.bigip.mode === 'vxlan' || findCniTunnel(traffic.paths, traffic) !== null;
+}
+
+/** Names a member's Node if that is known, and otherwise its lease or its address. */
+export function nameNodeOfMember({ node, address }: Member, { cluster }: Traffic): string {
+  return cluster.getEndpoints()?.findNodeOfPod(toCanonicalIP(address)) ?? node ?? address;
+}
+
+function describeRetirement({ mayBeRetired, mayBeSelectedByRule }: Application['pool']): string {
+  if (mayBeRetired) return 'Serves no client, and may be retired';
+  return mayBeSelectedByRule
+    ? 'Retired, unless an iRule selects it'
+    : 'Retired: no Service and no virtual server uses it';
+}

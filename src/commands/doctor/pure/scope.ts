@@ -1,0 +1,37 @@
+import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
+import { filterPodLeases, hasReservationKey } from '../../../core/leases/bigip-lease.ts';
+import type { ObservedState } from '../../../core/model/state.ts';
+import { isHostFlannelNode } from '../../../core/plan/host/host-node.ts';
+import { type BigIp, type Site, vxlanBigips } from '../../../core/site/site.ts';
+
+/**
+ * Disables the host checks of `doctor` if the local host is not a flannel node. Returns the
+ * observed state, with the host marked as skipped in that case.
+ *
+ * @param isNodeAccordingToUser true if the user states that the host is a node
+ */
+export function skipHostUnlessNode(
+  observed: ObservedState,
+  site: Site,
+  isNodeAccordingToUser: boolean,
+): ObservedState {
+  if (
+    observed.host.state === 'skipped' ||
+    isNodeAccordingToUser ||
+    isHostFlannelNode(observed, site)
+  ) {
+    return observed;
+  }
+  const reason = 'This host is not a flannel node (use --only host to check it anyway)';
+  return { ...observed, host: { state: 'skipped', why: reason } };
+}
+
+/**
+ * Returns true if etcd holds no flannel lease for any node, or none for one of the BIG-IPs. The
+ * caller should then look for the leases under the other etcd API version (v2 or v3) and under
+ * other key prefixes.
+ */
+export function areExpectedLeasesMissing({ leases }: DecodedSnapshot, site: Site): boolean {
+  const hasNoLease = (bigip: BigIp) => !leases.some((lease) => hasReservationKey(lease, bigip));
+  return filterPodLeases(leases, site).length === 0 || vxlanBigips(site).some(hasNoLease);
+}

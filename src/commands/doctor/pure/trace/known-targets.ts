@@ -1,0 +1,25 @@
+// Lists the names that `doctor trace` accepts, both to resolve a target and to suggest one.
+
+import { listAllVirtualServers } from '../../../../core/model/bigip/device-state.ts';
+import type { ObservedState } from '../../../../core/model/state.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+
+export interface NamedObject {
+  readonly path: string;
+  readonly destination?: string;
+}
+
+export function listVirtualServers(units: readonly Traffic[]): NamedObject[] {
+  return units.flatMap(({ device }) => listAllVirtualServers(device));
+}
+
+export function listServiceNames({ services, serviceSlices }: ObservedState): string[] {
+  return [
+    ...(typeof services === 'object' ? services.map(({ name }) => name) : []),
+    ...(typeof serviceSlices === 'object' ? serviceSlices.map(({ service }) => service) : []),
+  ];
+}
+
+export function listPaths(objects: readonly NamedObject[]): string[] {
+  return [...new Set(objects.map(({ path }) => path))];
+}

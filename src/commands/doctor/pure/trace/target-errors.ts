@@ -1,0 +1,101 @@
+// Builds the errors for a target of `doctor trace` that matches nothing, or several applications.
+
+import { formatResource } from '../../../../core/cis/publication.ts';
+import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
+import { CliError, EXIT, usageError } from '../../../../core/model/errors.ts';
+import type { Pool } from '../../../../core/traffic/pools/pools.ts';
+import {
+  filterByDestination,
+  parseDestination,
+} from '../../../../core/traffic/requests/destination.ts';
+import { findClosestWord } from '../../../../util/suggest.ts';
+import { truncatedList } from '../../../../util/wording.ts';
+import type { Diagnosis } from '../diagnose.ts';
+import { listPaths, listServiceNames, type NamedObject } from './known-targets.ts';
+import { describeUnreadResources } from './notes.ts';
+import { formatWebTarget, parseWebTarget } from './web-target.ts';
+
+const MAX_LISTED_MATCHES = 5;
+
+function formatMatches(matches: readonly string[]): string {
+  return truncatedList([...new Set(matches)], MAX_LISTED_MATCHES);
+}
+
+export function createAmbiguityError(target: string, matches: readonly string[]): CliError {
+  return usageError(
+    `"${target}" is ambiguous. It matches ${formatMatches(matches)}.`,
+    'Pass one of the full paths.',
+  );
+}
+
+export function createUnknownTargetError(
+  target: string,
+  servers: readonly NamedObject[],
+  pools: readonly Pool[],
+  { observed, publications, cisResources }: Diagnosis,
+): CliError {
+  const webTarget = parseWebTarget(target);
+  const shownTarget = webTarget?.path ? formatWebTarget(webTarget) : target;
+  const clusterNames = [
+    ...listServiceNames(observed),
+    ...publications.map(({ publication }) => formatResource(publication.resource)),
+  ];
+  const nearMatches = [
+    ...(webTarget ? findSimilarUrls(webTarget.host, publications) : []),
+    ...findNearMatches(webTarget?.path ? webTarget.host : target, clusterNames, servers, pools),
+  ];
+  const areServicesUnread =
+    typeof observed.services !== 'object' && typeof observed.serviceSlices !== 'object';
+  const advice = [
+    nearMatches.length > 0
+      ? `Similar targets: ${formatMatches(nearMatches)}.`
+      : 'Pass a URL, a host, a resource as KIND/NAMESPACE/NAME, a Service as NAMESPACE/NAME, the name of a pool, or the name or address of a virtual server.',
+    ...(areServicesUnread
+      ? ['The Services were not read from Kubernetes, so only the BIG-IP was searched.']
+      : describeUnreadResources(cisResources)),
+  ];
+  return new CliError(`No resource, Service, pool or virtual server matches "${shownTarget}".`, {
+    exit: EXIT.found,
+    fix: advice.join(' '),
+  });
+}
+
+/** For an address, lists its other ports and the pools that have it as a member. For a name, lists the names that resemble or contain it. */
+function findNearMatches(
+  target: string,
+  clusterNames: readonly string[],
+  servers: readonly NamedObject[],
+  pools: readonly Pool[],
+): string[] {
+  const ip = parseDestination(target)?.ip;
+  if (ip !== undefined) {
+    const listeners = filterByDestination(servers, { ip, routeDomain: undefined, port: undefined });
+    const poolsWithMember = pools.filter(({ members }) =>
+      members.some(({ address }) => parseDestination(address)?.ip === ip),
+    );
+    return [
+      ...listeners.flatMap(({ destination }) => destination ?? []),
+      ...listPaths(poolsWithMember),
+    ];
+  }
+
+  const names = [...new Set([...clusterNames, ...listPaths(pools), ...listPaths(servers)])];
+  const shortTarget = getObjectName(target).toLowerCase();
+  const closestName = findClosestWord(target, names);
+  const closestShortName = findClosestWord(shortTarget, [...new Set(names.map(getObjectName))]);
+  return [
+    ...(closestName === undefined ? [] : [closestName]),
+    ...names.filter((name) => getObjectName(name) === closestShortName),
+    ...names.filter((name) => shortTarget !== '' && name.toLowerCase().includes(shortTarget)),
+  ];
+}
+
+/** Lists the declared URLs of the same host, or else of the host that resembles it most. */
+function findSimilarUrls(wantedHost: string, results: Diagnosis['publications']): string[] {
+  const urls = results.flatMap(({ publication: { scheme, host, port, path } }) =>
+    host === null ? [] : { scheme, host, port, path },
+  );
+  const hosts = new Set(urls.map(({ host }) => host));
+  const closestHost = hosts.has(wantedHost) ? wantedHost : findClosestWord(wantedHost, [...hosts]);
+  return urls.filter(({ host }) => host === closestHost).map(formatWebTarget);
+}

@@ -1,0 +1,138 @@
+// Finds what the argument of `doctor trace` names. A Service, pool or virtual server takes precedence over a host with the same name.
+
+import { formatResource } from '../../../../core/cis/publication.ts';
+import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
+import type { Pool } from '../../../../core/traffic/pools/pools.ts';
+import {
+  filterByDestination,
+  parseDestination,
+} from '../../../../core/traffic/requests/destination.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import type { Diagnosis } from '../diagnose.ts';
+import {
+  listPaths,
+  listServiceNames,
+  listVirtualServers,
+  type NamedObject,
+} from './known-targets.ts';
+import { type DeclaredRequest, listDeclaredRequests } from './requests.ts';
+import type { ResolvedTarget, TraceSubject } from './subject.ts';
+import { createAmbiguityError, createUnknownTargetError } from './target-errors.ts';
+import { findWebRequests } from './web-requests.ts';
+import { formatWebTarget, parseWebTarget } from './web-target.ts';
+
+/** @throws CliError with exit status 2 if nothing matches, and 64 if several applications do */
+export function resolveTarget(
+  target: string,
+  units: readonly Traffic[],
+  diagnosis: Diagnosis,
+): ResolvedTarget {
+  const pools = units.flatMap((traffic) => traffic.pools);
+  const servers = listVirtualServers(units);
+  const declared = units.flatMap((traffic) => listDeclaredRequests(traffic, diagnosis));
+
+  const subject =
+    findService(target, diagnosis) ??
+    findByAddress(target, servers, pools) ??
+    findByName(target, servers, pools) ??
+    findResource(target, diagnosis);
+  if (subject !== null)
+    return { subject, requests: declared.filter((request) => concernsSubject(request, subject)) };
+
+  const resolved = resolveWebTarget(target, units, declared);
+  if (resolved === null) throw createUnknownTargetError(target, servers, pools, diagnosis);
+  return resolved;
+}
+
+function concernsSubject(
+  { result, listener, pools }: DeclaredRequest,
+  { kind, names }: TraceSubject,
+): boolean {
+  const { resource, service } = result.publication;
+  if (kind === 'resource') return names.includes(formatResource(resource));
+  if (kind === 'service') return service !== null && names.includes(service);
+  if (kind === 'pool') return pools.some((pool) => names.includes(pool));
+  return result.isRelevant && listener !== null && names.includes(listener.path);
+}
+
+/** A Service that does not exist is also found if a resource names it, so that the trace can report that cause. */
+function findService(name: string, { observed, publications }: Diagnosis): TraceSubject | null {
+  const isKnown =
+    listServiceNames(observed).includes(name) ||
+    publications.some(({ publication }) => publication.service === name);
+  return isKnown ? { kind: 'service', names: [name] } : null;
+}
+
+/** As in kubectl, the case of the kind does not matter. `Service/NAMESPACE/NAME` also names a Service that publishes nothing itself. */
+function findResource(target: string, diagnosis: Diagnosis): TraceSubject | null {
+  const name = diagnosis.publications
+    .map(({ publication }) => formatResource(publication.resource))
+    .find((candidate) => candidate.toLowerCase() === target.toLowerCase());
+  if (name !== undefined) return { kind: 'resource', names: [name] };
+  return findService(target.replace(/^service\//i, ''), diagnosis);
+}
+
+function resolveWebTarget(
+  target: string,
+  units: readonly Traffic[],
+  declared: readonly DeclaredRequest[],
+): ResolvedTarget | null {
+  const webTarget = parseWebTarget(target);
+  if (webTarget === null) return null;
+
+  const requests = units.flatMap((unit) => {
+    const unitRequests = declared.filter(({ traffic }) => traffic === unit);
+    return findWebRequests(webTarget, unit, unitRequests);
+  });
+  if (requests.length === 0) return null;
+
+  const kind = webTarget.path === null ? 'host' : 'url';
+  return { subject: { kind, names: [formatWebTarget(webTarget)] }, requests };
+}
+
+/** Virtual servers that share an address are one application if they have the same pools. One without a pool, such as a redirect, is left out. */
+function findByAddress(
+  target: string,
+  servers: readonly NamedObject[],
+  pools: readonly Pool[],
+): TraceSubject | null {
+  const destination = parseDestination(target);
+  const matches = destination ? filterByDestination(servers, destination) : [];
+  if (matches.length === 0) return null;
+
+  const joinPoolPaths = ({ path }: NamedObject) =>
+    listPaths(
+      pools.filter(({ virtualServers }) => virtualServers.some((server) => server.path === path)),
+    ).join(' ');
+  const matchesWithPool = matches.filter((server) => joinPoolPaths(server) !== '');
+  if (new Set(matchesWithPool.map(joinPoolPaths)).size > 1)
+    throw createAmbiguityError(target, matchesWithPool.map(describeVirtualServer));
+  return {
+    kind: 'virtual-server',
+    names: listPaths(matchesWithPool.length > 0 ? matchesWithPool : matches),
+  };
+}
+
+/** If a pool and a virtual server have the same full path, the pool is meant, because the virtual server also has an address. */
+function findByName(
+  target: string,
+  servers: readonly NamedObject[],
+  pools: readonly Pool[],
+): TraceSubject | null {
+  const hasName = ({ path }: NamedObject) => path === target || getObjectName(path) === target;
+  const poolPaths = listPaths(pools.filter(hasName));
+  const namedServers = servers.filter(
+    (server) => hasName(server) && !poolPaths.includes(server.path),
+  );
+  const names = [...poolPaths, ...listPaths(namedServers)];
+  if (names.length > 1) {
+    const poolLabels = poolPaths.map((path) => `pool ${path}`);
+    throw createAmbiguityError(target, [...poolLabels, ...namedServers.map(describeVirtualServer)]);
+  }
+  if (names.length === 0) return null;
+  return { kind: poolPaths.length > 0 ? 'pool' : 'virtual-server', names };
+}
+
+function describeVirtualServer({ path, destination }: NamedObject): string {
+  return `virtual server ${path}${destination ? ` (${destination})` : ''}`;
+}

@@ -1,0 +1,150 @@
+// Decides whether the target of a trace works, and says why.
+
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import { pluralize, truncatedList } from '../../../../util/wording.ts';
+import { describeLostMembers, describePoolProblem } from '../report/application-wording.ts';
+import { describeUnservedRequest } from './request-wording.ts';
+import { isMissingOnBigip, type TracedRequest } from './requests.ts';
+import { nameSubject, startsFromRequests, type TraceSubject } from './subject.ts';
+import type { TracedPool } from './traced-pools.ts';
+
+export interface TraceVerdict {
+  /** True if an active unit has an enabled virtual server, a serving member and no broken hop. */
+  readonly ok: boolean;
+  /** The verdict for the user, in complete sentences. */
+  readonly message: string;
+}
+
+/** What a trace has found on some of the units. */
+interface TraceFindings {
+  readonly subject: TraceSubject;
+  readonly requests: readonly TracedRequest[];
+  readonly pools: readonly TracedPool[];
+}
+
+export function decideTraceVerdict(
+  findings: TraceFindings,
+  units: readonly Traffic[],
+  untracedNotes: readonly string[],
+): TraceVerdict {
+  const { subject, pools } = findings;
+  const label = nameSubject(subject);
+  if (pools.length === 0)
+    return { ok: false, message: describeMissingPool(findings, units, untracedNotes) };
+  if (!pools.some(({ traffic }) => traffic.isActive))
+    return { ok: false, message: describeMissingActiveUnit(label, pools, units) };
+
+  const failure = describeRequestFailure(findings) ?? describePoolFailure(pools);
+  if (failure !== null) return { ok: false, message: `${label} ${failure}` };
+  return { ok: true, message: describeSuccess(label, pools) };
+}
+
+export function describeStandby(standby: Traffic, findings: TraceFindings): string {
+  const pools = findings.pools.filter(({ traffic }) => traffic === standby);
+  const requests = findings.requests.filter(({ traffic }) => traffic === standby);
+  const failure =
+    pools.length > 0
+      ? (describeRequestFailure({ ...findings, requests }) ?? describePoolFailure(pools))
+      : 'has no pool.';
+  return `After a failover to ${standby.bigip.name}, the application ${failure ?? 'has no broken hop.'}`;
+}
+
+/** Says which request fails although the subject has pools, as the rest of a sentence about the application. */
+function describeRequestFailure({ subject, requests }: TraceFindings): string | null {
+  if (!startsFromRequests(subject)) return null;
+
+  const unpublished = findUnpublishedRequest(requests);
+  return unpublished ? `is only partly published. ${describeUnservedRequest(unpublished)}` : null;
+}
+
+function findUnpublishedRequest(requests: readonly TracedRequest[]): TracedRequest | undefined {
+  return requests.find(({ result }) => result !== null && isMissingOnBigip(result));
+}
+
+/**
+ * Says why the pools fail their clients, as the rest of a sentence about the application. Returns null if they work. A pool without an
+ * enabled virtual server does not count against another pool that has one.
+ */
+function describePoolFailure(allPools: readonly TracedPool[]): string | null {
+  const pools = allPools.filter(({ isIdleInSplit }) => !isIdleInSplit);
+  if (pools.length === 0) return null;
+
+  const exposedPools = pools.filter(isExposed);
+  const failingPool =
+    pools.find(({ application }) => application.loss !== null) ??
+    exposedPools.find(({ application }) => application.servingCount === 0);
+  if (failingPool) {
+    const { application, traffic } = failingPool;
+    const isPartlyServed = exposedPools.some((pool) => pool.application.servingCount > 0);
+    const losingPools = pools.map((pool) => pool.application).filter(({ loss }) => loss !== null);
+    const loss = isPartlyServed
+      ? (describeLostMembers(losingPools) ?? 'loses some requests')
+      : 'loses all requests';
+    const effect = application.loss === null ? 'has no serving member in a pool' : loss;
+    const problem = describePoolProblem(application, traffic) ?? 'No member serves';
+    return `${effect}. ${problem}.`;
+  }
+
+  if (exposedPools.length > 0) return null;
+  return pools.some(({ virtualServers }) => virtualServers.length > 0)
+    ? 'accepts no clients, because the virtual server is disabled.'
+    : 'has no virtual server. If an iRule selects the pool, doctor cannot follow it.';
+}
+
+function isExposed({ virtualServers, possibleServers }: TracedPool): boolean {
+  return virtualServers.some(({ isEnabled }) => isEnabled) || possibleServers.length > 0;
+}
+
+function describeSuccess(label: string, pools: readonly TracedPool[]): string {
+  const servingCount = pools.reduce((sum, { application }) => sum + application.servingCount, 0);
+  if (pools.every(({ isIdleInSplit }) => isIdleInSplit))
+    return `${label} gets no requests, but another pool of its A/B split serves the clients.`;
+
+  const isUnchecked = pools.some(({ possibleServers }) => possibleServers.length > 0);
+  const caveat = isUnchecked ? ' Whether a virtual server selects the pool was not checked.' : '';
+  return `${label} has ${pluralize(servingCount, 'serving member')} and no broken hop.${caveat}`;
+}
+
+function describeMissingActiveUnit(
+  label: string,
+  pools: readonly TracedPool[],
+  units: readonly Traffic[],
+): string {
+  const standbys = listNames(pools.map(({ traffic }) => traffic));
+  return units.some(({ isActive }) => isActive)
+    ? `${label} has a pool only on ${standbys}, which is not the active unit. Check ConfigSync.`
+    : `${label} was traced only on ${standbys}, which is not the active unit. Today's traffic was not checked.`;
+}
+
+function describeMissingPool(
+  { subject, requests }: TraceFindings,
+  units: readonly Traffic[],
+  untracedNotes: readonly string[],
+): string {
+  const { kind } = subject;
+  const label = nameSubject(subject);
+  const mayBeHidden = kind === 'service' && units.some(({ device }) => device.partitionAccess);
+  const summary = mayBeHidden
+    ? `${label} has no pool in the partitions that the account can see on ${listNames(units)}. Other partitions were not checked.`
+    : `${label} has no pool on ${listNames(units)}.`;
+  const unserved =
+    findUnpublishedRequest(requests) ?? requests.find(({ pools }) => pools.length === 0);
+  if (unserved) {
+    const reason = describeUnservedRequest(unserved);
+    return startsFromRequests(subject) ? reason : `${summary} ${reason}`;
+  }
+
+  const explanation = untracedNotes.join(' ');
+  if (explanation !== '')
+    return kind === 'service' ? `${label} has no pool to trace. ${explanation}` : explanation;
+
+  const advice =
+    kind === 'service'
+      ? 'Check that an Ingress, Route, VirtualServer or AS3 declaration names the Service, and that CIS watches its namespace.'
+      : 'If an iRule selects its pool, trace that pool instead.';
+  return `${summary} ${advice}`;
+}
+
+function listNames(units: readonly Traffic[]): string {
+  return truncatedList([...new Set(units.map(({ bigip }) => bigip.name))]);
+}

@@ -1,0 +1,83 @@
+/** Finds the facts on which both the verdict and its wording rest. */
+
+import { stripRouteDomainAndMask } from '../../../../core/model/bigip/addresses.ts';
+import type { ProviderFilter } from '../../../../core/plan/options.ts';
+import type { Application } from '../../../../core/traffic/applications.ts';
+import { isMarkedDown, provesPath } from '../../../../core/traffic/member-state.ts';
+import { hasOnlyDisabledVirtualServers } from '../../../../core/traffic/pools/member-service.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import type { Check } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import { isProviderNeededForChecks } from '../check-selection.ts';
+import { isUnpublished, listResourceNames } from '../publications/results.ts';
+
+export interface VerdictInput
+  extends Pick<CheckContext, 'site' | 'observed' | 'trafficByBigip' | 'publications'> {
+  /** The results that `--only` selects. */
+  readonly checks: readonly Check[];
+  readonly allChecks: readonly Check[];
+  readonly applications: ReadonlyMap<string, readonly Application[]>;
+  readonly isSelected: ProviderFilter;
+}
+
+export function listUnpublishedResources(
+  units: readonly Traffic[],
+  { publications }: VerdictInput,
+): string[] {
+  const results = publications.filter(isUnpublished);
+  return listResourceNames(
+    results.filter((result) => units.some(({ bigip }) => bigip.name === result.bigip)),
+  );
+}
+
+export function servesClients({ pool, servingCount }: Application): boolean {
+  return servingCount > 0 && !hasOnlyDisabledVirtualServers(pool);
+}
+
+/** Lists the BIG-IPs that were selected, but not read. */
+export function listUnreadBigips({ site, trafficByBigip, isSelected }: VerdictInput): string[] {
+  return site.bigips
+    .map(({ name }) => name)
+    .filter((name) => isProviderNeededForChecks(name, isSelected) && !trafficByBigip.has(name));
+}
+
+export function hasEvidence(traffic: Traffic): boolean {
+  return listVerifiedNodes(traffic).length > 0 || hasLoadBalancerUp(traffic);
+}
+
+export function hasDownMemberThatReplies({ clusterMembers, options }: Traffic): boolean {
+  return clusterMembers.some(
+    (member) =>
+      member.kind === 'pod' &&
+      isMarkedDown(member) &&
+      options.pings?.answers[stripRouteDomainAndMask(member.address)] === true,
+  );
+}
+
+/** If any pool holds pod addresses, a node port that responds verifies nothing. */
+export function listVerifiedNodes({ needsPodPaths, nodes, clusterMembers }: Traffic): string[] {
+  if (!needsPodPaths) return clusterMembers.filter(provesPath).flatMap(({ node }) => node ?? []);
+  return [...nodes.values()].filter(({ state }) => state === 'verified').map(({ node }) => node);
+}
+
+function hasLoadBalancerUp({ needsPodPaths, clusterMembers }: Traffic): boolean {
+  return !needsPodPaths && clusterMembers.some(provesPath);
+}
+
+export function countServingPools(
+  units: readonly Traffic[],
+  { applications }: VerdictInput,
+): number {
+  const pools = new Set(
+    units
+      .flatMap(({ bigip }) => applications.get(bigip.name) ?? [])
+      .filter(servesClientsFromCluster)
+      .map(({ pool }) => pool.path),
+  );
+  return pools.size;
+}
+
+function servesClientsFromCluster({ pool, servingCount, problem }: Application): boolean {
+  const isIdle = problem === 'virtual-server-disabled' || problem === 'served-elsewhere';
+  return servingCount > 0 && !isIdle && !pool.isRetired && !pool.isControlPlane;
+}

@@ -1,0 +1,217 @@
+/** Builds the sentences of the verdict. */
+
+import type { Application, PoolProblem } from '../../../../core/traffic/applications.ts';
+import { type Destination, isInMaintenance } from '../../../../core/traffic/paths/paths.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import { groupBy } from '../../../../util/group-by.ts';
+import { pluralize, truncatedList } from '../../../../util/wording.ts';
+import { type Check, type CheckId, findFirstFailure } from '../check.ts';
+import { listBigipsWithoutPools } from '../cluster-identity.ts';
+import { describeLostMembers, nameApplication } from '../report/application-wording.ts';
+import {
+  countServingPools,
+  hasEvidence,
+  listUnpublishedResources,
+  listUnreadBigips,
+  listVerifiedNodes,
+  servesClients,
+  type VerdictInput,
+} from './verdict-evidence.ts';
+
+/** These problems are the application's own state. The verdict mentions them, although they fail nothing. */
+export const APPLICATION_STATES: Partial<Record<PoolProblem, string>> = {
+  'pods-not-ready': 'has no ready pod',
+  'no-endpoints': 'has no endpoints',
+  'empty-without-service': 'is empty',
+  disabled: 'has only disabled members',
+  'virtual-server-disabled': 'has a disabled virtual server',
+};
+
+/** With these problems, an application still serves clients, and nothing proves that it loses any. The verdict mentions them too. */
+export const APPLICATION_WARNINGS: Partial<Record<PoolProblem, string>> = {
+  'monitor-down': 'has members that are down',
+  'served-elsewhere': 'is served only from outside this cluster',
+  stale: 'has members without a known pod',
+  'other-service': 'has members of another Service',
+  'wrong-port': 'has members with the wrong port',
+  misplaced: 'has members in another route domain',
+  'not-ready': 'has members that are not ready',
+  'node-not-ready': 'has members on NotReady nodes',
+  'closed-node-port': 'has members whose node port is closed',
+};
+
+/** These checks report the monitors and pings that verify traffic. */
+const EVIDENCE_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-to-pods'];
+
+/** @param doubt the reason why the units have no evidence of working traffic, if there is one */
+export function describeVerification(
+  units: readonly Traffic[],
+  doubt: string | null,
+  input: VerdictInput,
+): string[] {
+  const activeUnits = units.filter(({ isActive }) => isActive);
+  if (doubt !== null)
+    return [`Traffic is not verified: ${doubt}.`, ...describeActiveUnits(activeUnits, input)];
+
+  const coverage = describeCoverage(units, input);
+  if (activeUnits.length === 0)
+    return [
+      'Traffic is not verified: doctor read no active unit.',
+      `The paths from ${listNames(units)} work ${coverage}.`,
+    ];
+
+  const awaitsFirstApplication =
+    countServingPools(units, input) === 0 && listUnpublishedResources(units, input).length > 0;
+  return awaitsFirstApplication
+    ? [`Only the network paths are verified, ${coverage}.`]
+    : [`Traffic is verified ${coverage}.`];
+}
+
+export function pointToCauseOfLoss({ checks, allChecks }: VerdictInput): string {
+  const showsLoss = ({ status, effect }: Check) => status === 'fail' && effect === 'lost';
+  const unselectedCause = checks.some(showsLoss) ? undefined : allChecks.find(showsLoss);
+  const runAllChecks = 'Run doctor without --only to find the cause.';
+  if (unselectedCause) return `${describeUnselectedCheck(unselectedCause)} ${runAllChecks}`;
+
+  const firstFailure = findFirstFailure(checks);
+  return firstFailure ? `Start with the failed check ${firstFailure.id}.` : runAllChecks;
+}
+
+export function describeUnselectedEvidence({ checks, allChecks }: VerdictInput): string[] {
+  const isEvidence = ({ id, status }: Check) => status === 'pass' && EVIDENCE_CHECKS.includes(id);
+  const unselectedEvidence = checks.some(isEvidence) ? undefined : allChecks.find(isEvidence);
+  return unselectedEvidence ? [describeUnselectedCheck(unselectedEvidence)] : [];
+}
+
+function describeUnselectedCheck({ id }: Check): string {
+  return `This verdict rests on the check ${id}, which was not selected.`;
+}
+
+export function describeUdpEvidence(units: readonly Traffic[]): string[] {
+  const nodes = units
+    .flatMap((unit): readonly Destination[] =>
+      unit.needsPodPaths ? [...unit.nodes.values()] : unit.addressPaths,
+    )
+    .filter(({ evidence }) => evidence.caveat === 'udp-monitor')
+    .map(({ node }) => node);
+  if (nodes.length === 0) return [];
+  return [
+    `The only evidence for ${truncatedList([...new Set(nodes)])} is a UDP monitor, which may stay up without any reply.`,
+  ];
+}
+
+export function describePossiblePools(units: readonly Traffic[]): string[] {
+  const paths = units
+    .flatMap(({ pools }) => pools)
+    .filter(({ mayBeOurs }) => mayBeOurs)
+    .map(({ path }) => path);
+  if (paths.length === 0) return [];
+  return [
+    `No member is up in pools that may belong to this cluster: ${truncatedList([...new Set(paths)])}.`,
+  ];
+}
+
+export function describeLosses(
+  losses: readonly Application[],
+  applications: readonly Application[],
+): string {
+  if (losses.length === 0) return '';
+  const isTotal = applications.every(
+    ({ servingCount, pool }) => servingCount === 0 || pool.isRetired || pool.isControlPlane,
+  );
+  if (isTotal && losses.length > 1) return ': no pool of this cluster serves its clients';
+
+  // A Service may have several pools, or a pool on several active units.
+  const services = [...groupBy(losses, nameApplication)].map(([name, pools]) => ({
+    name,
+    lostMembers: describeLostMembers(pools),
+  }));
+  const degradedServices = services.filter(({ lostMembers }) => lostMembers !== null);
+  const failingNames = services
+    .filter(({ lostMembers }) => lostMembers === null)
+    .map(({ name }) => name);
+  const servedNames = new Set(applications.filter(servesClients).map(nameApplication));
+  const deadNames = failingNames.filter((name) => !servedNames.has(name));
+  const partlyServedNames = failingNames.filter((name) => servedNames.has(name));
+
+  const clauses: string[] = [];
+  if (deadNames.length > 0) clauses.push(`all requests to ${truncatedList(deadNames)} fail`);
+  if (partlyServedNames.length > 0)
+    clauses.push(`some requests to ${truncatedList(partlyServedNames)} fail`);
+  if (degradedServices.length > 0) {
+    const names = degradedServices.map(({ name }) => name);
+    const predicate =
+      names.length === 1 ? degradedServices[0]?.lostMembers : 'have lost some members';
+    clauses.push(`${truncatedList(names)} ${predicate}`);
+  }
+  return `: ${clauses.join(', and ')}`;
+}
+
+/** Says what is known about today's traffic if only some units were read. */
+function describeActiveUnits(activeUnits: readonly Traffic[], input: VerdictInput): string[] {
+  const units = [...input.trafficByBigip.values()];
+  if (units.length === 0) return [];
+  if (activeUnits.length === 0) {
+    const state = units.length === 1 ? 'is not the active unit' : 'are not active';
+    return [`Today's traffic was not checked, because ${listNames(units)} ${state}.`];
+  }
+  return listUnreadBigips(input).length > 0 && activeUnits.every(hasEvidence)
+    ? [`On ${listNames(activeUnits)}, it is verified ${describeCoverage(activeUnits, input)}.`]
+    : [];
+}
+
+function describeCoverage(units: readonly Traffic[], input: VerdictInput): string {
+  const poolCount = countServingPools(units, input);
+  const verifiedNodes = new Set(units.flatMap(listVerifiedNodes));
+  const untestedNodes = units
+    .flatMap(({ needsPodPaths, nodes }) => (needsPodPaths ? [...nodes.values()] : []))
+    .filter((node) => node.state !== 'verified' && node.paths.length > 0 && !isInMaintenance(node))
+    .map(({ node }) => node);
+
+  const scope = [
+    ...(poolCount > 0 ? [`for ${pluralize(poolCount, 'pool')}`] : []),
+    ...(verifiedNodes.size > 0 ? [`on ${pluralize(verifiedNodes.size, 'node')}`] : []),
+  ].join(' ');
+  // A load balancer's address is on no node, and its pool may be idle.
+  if (scope === '') return 'as far as the load balancer addresses';
+  return untestedNodes.length > 0
+    ? `${scope}, but not on ${truncatedList([...new Set(untestedNodes)])}`
+    : scope;
+}
+
+export function describeMissingPools(input: VerdictInput): string[] {
+  const names = listBigipsWithoutPools(input);
+  return names.length > 0 ? [`No pool on ${truncatedList(names)} belongs to this cluster.`] : [];
+}
+
+export function describeApplications(
+  label: string,
+  clauseByProblem: Partial<Record<PoolProblem, string>>,
+  applications: readonly Application[],
+): string[] {
+  const clauses = applications.flatMap((application) => {
+    const state = application.problem && clauseByProblem[application.problem];
+    return state ? `${nameApplication(application)} ${state}` : [];
+  });
+  return clauses.length > 0 ? [`${label}: ${truncatedList([...new Set(clauses)])}.`] : [];
+}
+
+export function describeRisk(
+  { id, effect, subjects }: Check,
+  isVerified: boolean,
+  { trafficByBigip }: VerdictInput,
+): string[] {
+  if (effect === undefined)
+    return isVerified ? [`Some checks did not run, because ${id} failed.`] : [];
+
+  const hasActiveUnit = [...trafficByBigip.values()].some(({ isActive }) => isActive);
+  const isOnStandby =
+    subjects.length > 0 && subjects.every((name) => trafficByBigip.get(name)?.isActive === false);
+  if (!isOnStandby) return [`Traffic may be lost later, because ${id} failed.`];
+  const risk = `failover to ${truncatedList(subjects)} would lose traffic, because ${id} failed there.`;
+  return [hasActiveUnit && isVerified ? `Clients are served now, but a ${risk}` : `A ${risk}`];
+}
+
+export function listNames(units: readonly Traffic[]): string {
+  return truncatedList(units.map(({ bigip }) => bigip.name));
+}

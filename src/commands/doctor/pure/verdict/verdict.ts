@@ -1,0 +1,118 @@
+/** Sums up what the traffic model shows about the clients of the BIG-IPs. */
+
+import { findUnexpectedClusterId } from '../../../../core/leases/cluster-id.ts';
+import { findUnreadPart } from '../../../../core/model/bigip/device-state.ts';
+import { hasAnsweredMonitor } from '../../../../core/traffic/member-state.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import { truncatedList } from '../../../../util/wording.ts';
+import { findFirstFailure } from '../check.ts';
+import { mayRepliesBeForeign } from '../cluster-identity.ts';
+import {
+  hasDownMemberThatReplies,
+  hasEvidence,
+  listUnpublishedResources,
+  listUnreadBigips,
+  type VerdictInput,
+} from './verdict-evidence.ts';
+import {
+  APPLICATION_STATES,
+  APPLICATION_WARNINGS,
+  describeApplications,
+  describeLosses,
+  describeMissingPools,
+  describePossiblePools,
+  describeRisk,
+  describeUdpEvidence,
+  describeUnselectedEvidence,
+  describeVerification,
+  listNames,
+  pointToCauseOfLoss,
+} from './verdict-wording.ts';
+
+export interface Verdict {
+  readonly traffic: 'verified' | 'lost' | 'not-verified';
+  /** True if a failover, a reboot, an expiry, a new node or a new pod would lose traffic. */
+  readonly atRisk: boolean;
+  /** The number of resources that ask CIS for something that is missing on an active unit. */
+  readonly unpublished: number;
+  /** The verdict for the user, in complete sentences. */
+  readonly message: string;
+}
+
+export function reachVerdict(input: VerdictInput): Verdict {
+  const verdict = summarizeTraffic(input);
+  if (findUnexpectedClusterId(input.site, input.observed) === null) return verdict;
+  const message = `This may be the wrong cluster, because its ID differs from clusterId in the site file. ${verdict.message}`;
+  return { ...verdict, message };
+}
+
+function summarizeTraffic(input: VerdictInput): Verdict {
+  const { checks, trafficByBigip, applications } = input;
+  const failures = checks.filter(({ status }) => status === 'fail');
+  const atRisk = failures.some(({ effect }) => effect === 'broken' || effect === 'later');
+  const activeUnits = [...trafficByBigip.values()].filter(({ isActive }) => isActive);
+  const liveApplications = activeUnits.flatMap(({ bigip }) => applications.get(bigip.name) ?? []);
+  const firstFailure = findFirstFailure(checks);
+  const testedUnits = activeUnits.length > 0 ? activeUnits : [...trafficByBigip.values()];
+  const unpublished = listUnpublishedResources(testedUnits, input);
+  const unpublishedNote =
+    unpublished.length > 0 ? [`Not published: ${truncatedList(unpublished)}.`] : [];
+
+  const losses = liveApplications.filter(({ loss }) => loss !== null);
+  // Without the pools, only the checks can show a loss.
+  if (losses.length > 0 || failures.some(({ effect }) => effect === 'lost')) {
+    return {
+      traffic: 'lost',
+      atRisk,
+      unpublished: unpublished.length,
+      message: [
+        `Traffic is lost${describeLosses(losses, liveApplications)}.`,
+        ...unpublishedNote,
+        ...describePossiblePools(testedUnits),
+        pointToCauseOfLoss(input),
+      ].join(' '),
+    };
+  }
+
+  const doubt = explainMissingEvidence(testedUnits, input);
+  const isVerified = doubt === null && activeUnits.length > 0;
+  const sentences = [
+    ...describeVerification(testedUnits, doubt, input),
+    ...(isVerified ? describeUdpEvidence(testedUnits) : []),
+    ...(isVerified ? describeUnselectedEvidence(input) : []),
+    ...describeMissingPools(input),
+    ...describePossiblePools(testedUnits),
+    ...unpublishedNote,
+    ...describeApplications('Not serving', APPLICATION_STATES, liveApplications),
+    ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
+    ...(firstFailure ? describeRisk(firstFailure, doubt === null, input) : []),
+  ];
+  return {
+    traffic: isVerified ? 'verified' : 'not-verified',
+    atRisk,
+    unpublished: unpublished.length,
+    message: sentences.join(' '),
+  };
+}
+
+/** Explains in a clause why some BIG-IP has no evidence of working traffic. Returns null if each of them has. */
+function explainMissingEvidence(units: readonly Traffic[], input: VerdictInput): string | null {
+  const unreadNames = listUnreadBigips(input);
+  if (unreadNames.length > 0) return `doctor did not read ${truncatedList(unreadNames)}`;
+  if (units.length === 0) return 'no BIG-IP was checked';
+
+  const unitsWithoutPools = units.filter(({ device }) => findUnreadPart(device, 'pools'));
+  if (unitsWithoutPools.length > 0)
+    return `doctor could not read all pools of ${listNames(unitsWithoutPools)}`;
+
+  const untestedUnits = units.filter((traffic) => !hasEvidence(traffic));
+  if (untestedUnits.length === 0)
+    return mayRepliesBeForeign(input) ? 'the replies to pings may come from another cluster' : null;
+  if (untestedUnits.every(hasDownMemberThatReplies))
+    return `pods reply to pings from ${listNames(untestedUnits)}, but their health monitors fail`;
+  const hasPodUp = ({ clusterMembers }: Traffic) =>
+    clusterMembers.some((member) => member.kind === 'pod' && hasAnsweredMonitor(member));
+  return untestedUnits.every(hasPodUp)
+    ? 'some pool members are up, but doctor cannot tell on which nodes they run'
+    : `no health monitor or ping on ${listNames(untestedUnits)} proves a path to the pods`;
+}

@@ -1,0 +1,69 @@
+import { renderFindingFix } from '../../../core/model/finding.ts';
+import { checkPublicIpsNearNodes } from '../../../core/plan/bigip/routes/off-link-nodes.ts';
+import { checkAzureRouteTable } from '../../../core/plan/nodes/azure-route-table.ts';
+import { checkHybridOverlayNodes } from '../../../core/plan/nodes/hybrid-overlay.ts';
+import { checkOvnReturnPath } from '../../../core/plan/nodes/ovn-return-path.ts';
+import { checkDocument } from '../../../core/validate/document.ts';
+import { formatFileFinding } from '../../../io/output/file-findings.ts';
+import { printNextStep } from '../../../io/output/next-step.ts';
+import type { Runtime } from '../../../io/output/runtime.ts';
+import { detectStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
+import { wrapLine } from '../../../io/output/terminal/width.ts';
+import { PROGRAM } from '../../../util/project.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
+import type { NewSite } from '../pure/new-site.ts';
+import { correctRangeAdvice } from '../pure/range-advice.ts';
+import { validateDraft } from '../pure/site-draft.ts';
+
+export const DEFAULT_SITE_FILE_NAME = 'flannel-bigip.yaml';
+
+/**
+ * Validates a site file before it is written, and formats the findings. For a valid file, the text
+ * also warns if BIG-IPs will be unable to reach pods, or if the return path is missing.
+ *
+ * @param displayName the file name shown in the findings
+ * @param fileName determines whether the text is parsed as YAML or JSON
+ */
+export function reviewNewSiteFile(
+  text: string,
+  { draft, observed, etcdLeases, warnings }: NewSite,
+  displayName: string,
+  { stderr, env }: Runtime,
+  fileName = displayName,
+) {
+  const { findings, lines, site } = checkDocument(text, fileName);
+  const style = detectStyle(stderr, env);
+  const draftSite = site ?? validateDraft(draft).draft;
+  const messages = findings
+    .map((finding) => (draftSite ? correctRangeAdvice(finding, draftSite, etcdLeases) : finding))
+    .map((finding) => formatFileFinding(displayName, finding, lines, style));
+
+  if (site) {
+    const connectivityFindings = [
+      ...checkPublicIpsNearNodes(site, observed),
+      ...checkHybridOverlayNodes(site, observed),
+      ...checkOvnReturnPath(site, observed),
+      ...checkAzureRouteTable(site, observed),
+    ];
+    for (const finding of connectivityFindings) {
+      messages.push(
+        formatFileFinding(null, { ...renderFindingFix(finding), path: '' }, null, style),
+      );
+    }
+    for (const warning of warnings) {
+      messages.push(wrapLine(escapeUnprintable(`warning: ${warning}`), style, 2));
+    }
+  }
+  return { isValid: site !== null, text: messages.map((message) => `${message}\n`).join('') };
+}
+
+/**
+ * Suggests running `diff` on a site file that was just written.
+ *
+ * @param subcommand pass `diff --tmsh` if a plain `diff` cannot detect what is missing on the BIG-IP
+ */
+export function suggestDiff(file: string, runtime: Runtime, subcommand = 'diff'): void {
+  const fileFlag = file === DEFAULT_SITE_FILE_NAME ? '' : ` ${formatShellOption('file', file)}`;
+  const command = `${PROGRAM} ${subcommand}${fileFlag}`;
+  printNextStep(runtime, 'table', command, 'preview the changes');
+}

@@ -1,0 +1,89 @@
+import {
+  describeFullRange,
+  listFullRanges,
+  suggestMoreSubnets,
+} from '../../../core/leases/free-subnets.ts';
+import { isCisRoute } from '../../../core/model/bigip/objects.ts';
+import { managesNetworkConfig, selectsCluster } from '../../../core/site/site.ts';
+import type { Answers, InitFacts } from './answers.ts';
+import { listPodRoutesViaNodes } from './existing/existing-path.ts';
+import { findUnmanageableTunnelWarning } from './existing/existing-tunnels.ts';
+import { listNodeLeases } from './node-addresses.ts';
+import type { InitOptions } from './options.ts';
+import { isVxlanPortUnknown } from './questions/questions.ts';
+import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
+import { listUnusedOptionWarnings } from './unused-options.ts';
+
+const UNMANAGED_ANNOTATIONS_WARNING =
+  "Node annotations for CIS are not managed, because the site file has no kubeconfig. When a node's VTEP MAC changes, such as after a reboot, the BIG-IP can no longer reach that node's pods. Pass --kubeconfig or set kubernetes.kubeconfig in the site file. If the cluster has no CIS, pass --without-cis.";
+
+const ASSUMED_PORT_WARNING =
+  "Assuming that flannel uses VXLAN port 8472, because its ConfigMap could not be read. The tunnel carries no traffic if the port differs (Talos uses 4789). Check Backend.Port in flannel's net-conf.json, then pass --port or set network.Backend.Port in the site file.";
+
+const UNMANAGED_RANGE_WARNING =
+  'etcd.manageConfig is false, so `flannel-bigip apply` will not write the new allocation range to etcd. The BIG-IP gets no lease while the range in etcd includes its subnet. Change SubnetMin or SubnetMax in etcd, or set etcd.manageConfig: true in the site file.';
+
+/** Lists warnings about a new site file that is valid, but may not do what the user expects. */
+export function listNewSiteWarnings(
+  draft: SiteDraft,
+  answers: Answers,
+  facts: InitFacts,
+  flags: InitOptions,
+): readonly string[] {
+  const tunnelBigips = draft.bigips.filter(({ mode }) => mode !== 'static-routes');
+  const needsAnnotations = facts.cluster === null && tunnelBigips.some(({ cis }) => cis !== false);
+  const hasKubeconfig = selectsCluster(draft.annotatedCluster);
+  const isPortAssumed =
+    tunnelBigips.length > 0 && isVxlanPortUnknown(facts) && !answers.get('port');
+  const isRangeChanged =
+    facts.existing !== undefined &&
+    JSON.stringify(draft.network) !== JSON.stringify(facts.existing.network);
+
+  return [
+    ...listUnusedOptionWarnings(draft, facts, flags),
+    ...(needsAnnotations && !hasKubeconfig ? [UNMANAGED_ANNOTATIONS_WARNING] : []),
+    ...(isPortAssumed ? [ASSUMED_PORT_WARNING] : []),
+    ...(isRangeChanged && !managesNetworkConfig(draft) ? [UNMANAGED_RANGE_WARNING] : []),
+    ...listFullRangeWarnings(draft, facts),
+    ...listCisRouteWarnings(draft, facts),
+    ...listUnmanageableTunnelWarnings(draft, answers, facts),
+  ];
+}
+
+/** Covers the BIG-IPs that were imported from a lease. For the others, the prompt for the mode shows the warning. */
+function listUnmanageableTunnelWarnings(
+  { bigips }: SiteDraft,
+  answers: Answers,
+  facts: InitFacts,
+): readonly string[] {
+  return bigips.flatMap((_, index) => {
+    const isNew = index >= (facts.existing?.bigips.length ?? 0);
+    const isImported = isNew && !answers.has(`bigips.${index}.mode`);
+    return isImported ? (findUnmanageableTunnelWarning(index, answers, facts) ?? []) : [];
+  });
+}
+
+function listFullRangeWarnings(draft: SiteDraft, { etcdState }: InitFacts): readonly string[] {
+  const config = parseDraftNetworkConfig(draft);
+  if (etcdState === null || config === null) return [];
+  const { leases } = etcdState;
+  return listFullRanges(leases, config).map(
+    (range) => `${describeFullRange(range)} ${suggestMoreSubnets(range, leases)}`,
+  );
+}
+
+/** Returns a warning if CIS already maintains the routes to the nodes, because `apply` would take those routes over. */
+function listCisRouteWarnings({ bigips }: SiteDraft, facts: InitFacts): readonly string[] {
+  const devices = bigips.flatMap(({ name, mode, management }) => {
+    const device = facts.bigipsByUrl.get(management?.url ?? '')?.device;
+    return mode === 'static-routes' && device ? [{ name, device }] : [];
+  });
+  const names = devices
+    .filter(({ device }) => listPodRoutesViaNodes(device, listNodeLeases(facts)).some(isCisRoute))
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+
+  return [
+    `CIS already maintains the routes to this cluster's pods on ${names.join(', ')}. If you run \`flannel-bigip apply\`, it takes these routes over, and \`flannel-bigip watch\` must then run so that new nodes get routes. To leave the routes to CIS, run only \`flannel-bigip doctor\`.`,
+  ];
+}

@@ -1,0 +1,73 @@
+import path from 'node:path';
+import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import { formatListItemLines } from '../../../core/site/snippets.ts';
+import { replaceFileIfUnchanged } from '../../../io/files/replace-file.ts';
+import { formatUnifiedDiff } from '../../../io/output/formats/unified-diff.ts';
+import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
+import { detectStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
+import { reviewNewSiteFile, suggestDiff } from '../output/new-site-file.ts';
+import { addBigipsToSiteText } from '../pure/add-bigips.ts';
+import type { NewSite } from '../pure/new-site.ts';
+import type { InitOptions } from '../pure/options.ts';
+import type { Question } from '../pure/questions/question.ts';
+import type { WizardContext } from './context.ts';
+import { runResumableInterview } from './continuation.ts';
+import { GO_BACK } from './interview.ts';
+import type { OpenedSite } from './open-site.ts';
+import { prepareInterview } from './script.ts';
+
+/** Prompts for additional BIG-IPs, and adds them to an existing site file after confirmation. */
+export async function addBigipsInteractively(
+  opened: OpenedSite,
+  flags: InitOptions,
+  context: WizardContext,
+): Promise<ExitCode> {
+  const { runtime } = context;
+  const { file, text, facts } = opened;
+  const { interview, buildSite } = prepareInterview(
+    flags,
+    path.resolve(runtime.cwd, file),
+    true,
+    context,
+    (site) => buildConfirmation(site, opened, runtime),
+    opened,
+  );
+  const existingCount = facts.existing.bigips.length;
+  const answers = await runResumableInterview(interview, flags, existingCount, context);
+
+  const site = await buildSite(answers);
+  const newText = renderExtendedFile(site, opened);
+  await runtime.whileWriting(() => replaceFileIfUnchanged(file, runtime.cwd, text, newText));
+  writeLine(runtime.stdout, escapeUnprintable(`Wrote ${file}`));
+  if (reviewNewSiteFile(newText, site, file, runtime).isValid) suggestDiff(file, runtime);
+  return EXIT.done;
+}
+
+/** Builds the final question, which shows the diff of the site file and asks whether to write it. */
+function buildConfirmation(site: NewSite, opened: OpenedSite, runtime: Runtime): Question {
+  const { file, text, facts } = opened;
+  const newText = renderExtendedFile(site, opened);
+  const findings = reviewNewSiteFile(newText, site, file, runtime);
+  const diff = formatUnifiedDiff(file, text, newText, detectStyle(runtime.stderr, runtime.env));
+  const startOver = `${GO_BACK}bigips.${facts.existing.bigips.length}`;
+  return {
+    id: 'write',
+    message: `Write these changes to ${file}?`,
+    preview: `\n${diff}\n${findings.text}`,
+    initial: findings.isValid ? 'yes' : startOver,
+    choices: [
+      { value: 'yes', name: 'Yes' },
+      { value: startOver, name: 'No, change a value (Ctrl-C exits without writing)' },
+    ],
+  };
+}
+
+function renderExtendedFile({ draft }: NewSite, { file, text, facts }: OpenedSite): string {
+  const newText = addBigipsToSiteText(text, file, draft);
+  if (newText !== null) return newText;
+
+  const newLines = draft.bigips.slice(facts.existing.bigips.length).flatMap(formatListItemLines);
+  throw new CliError(`Cannot edit ${file} automatically because of its formatting.`, {
+    fix: `Exclude any BIG-IP subnet from flannel's allocation range, and add these lines under bigips:\n${newLines.map((line) => `  ${line}`).join('\n')}`,
+  });
+}

@@ -1,0 +1,105 @@
+// When flannel stores its leases in etcd, nothing writes the Node annotations that CIS reads. `apply`
+// writes them if the site file names a cluster. `init` never infers that cluster from KUBECONFIG
+// alone, because the variable may point to a different cluster.
+
+import path from 'node:path';
+import { CliError, EXIT, formatErrorWithFix } from '../../../core/model/errors.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
+import type { Runtime } from '../../../io/output/runtime.ts';
+import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import type { Answers } from '../pure/answers.ts';
+import type { InitOptions } from '../pure/options.ts';
+import type { KubernetesDocument } from '../pure/site-draft.ts';
+import type { WizardProviders } from './context.ts';
+import { buildClusterSelection, toSiteFilePath } from './site-file-paths.ts';
+
+/** Builds the `kubernetes` section for a site whose leases are in etcd, from a flag or a prompt. */
+export class AnnotatedClusterResolver {
+  /**
+   * Caches the result for each kubeconfig path, because `init` recomputes all prompts after each input.
+   */
+  readonly #sections = new Map<string | undefined, Promise<KubernetesDocument | undefined>>();
+  readonly #nodes = new Map<string | undefined, Promise<readonly KubeNode[]>>();
+
+  constructor(
+    readonly flags: InitOptions,
+    readonly siteFolder: string,
+    readonly runtime: Runtime,
+    readonly providers: WizardProviders,
+  ) {}
+
+  /** Returns the `kubernetes` section of the site file, or undefined if the user has named no cluster. */
+  async getSection(answers: Answers): Promise<KubernetesDocument | undefined> {
+    const enteredPath = this.getEnteredPath(answers);
+    if (enteredPath === undefined && this.flags.context === undefined) return undefined;
+
+    const section = this.#sections.get(enteredPath) ?? this.buildSection(enteredPath);
+    this.#sections.set(enteredPath, section);
+    return section;
+  }
+
+  /** Reads the Nodes of the cluster that the user has named. The list is empty if there is no such cluster, or if the read fails. */
+  async readNodes(answers: Answers): Promise<readonly KubeNode[]> {
+    if ((await this.getSection(answers)) === undefined) return [];
+    const enteredPath = this.getEnteredPath(answers);
+    const nodes = this.#nodes.get(enteredPath) ?? this.readNodesOrWarn(enteredPath);
+    this.#nodes.set(enteredPath, nodes);
+    return nodes;
+  }
+
+  /** Returns the error from loading a kubeconfig that was entered at the prompt, or null if it loads. */
+  async validateKubeconfig(enteredPath: string): Promise<string | null> {
+    const loaded = enteredPath === '' ? null : await this.loadKubeconfig(enteredPath);
+    return loaded instanceof CliError ? formatErrorWithFix(loaded) : null;
+  }
+
+  private getEnteredPath(answers: Answers): string | undefined {
+    return this.flags.kubeconfig || answers.get('kubeconfig') || undefined;
+  }
+
+  private async readNodesOrWarn(kubeconfig: string | undefined): Promise<readonly KubeNode[]> {
+    // `buildSection` has already warned about a kubeconfig that cannot be loaded.
+    if ((await this.loadKubeconfig(kubeconfig)) instanceof CliError) return [];
+    const { flags, runtime, providers } = this;
+    try {
+      return (await providers.openCluster({ ...flags, kubeconfig }, runtime)?.read()) ?? [];
+    } catch (error) {
+      if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
+      const warning = `warning: Cannot check whether the leases without TTL belong to Nodes. ${formatErrorWithFix(error)}`;
+      writeWrapped(runtime.stderr, warning, runtime.env);
+      return [];
+    }
+  }
+
+  private async buildSection(
+    enteredPath: string | undefined,
+  ): Promise<KubernetesDocument | undefined> {
+    const loaded = await this.loadKubeconfig(enteredPath);
+    if (loaded === null) return undefined;
+    if (!(loaded instanceof CliError)) {
+      return buildClusterSelection(loaded, enteredPath, this.siteFolder, this.runtime);
+    }
+
+    // Only warn, because the site file may be meant for another host on which the kubeconfig exists.
+    const { stderr, env, cwd } = this.runtime;
+    writeWrapped(stderr, `warning: ${formatErrorWithFix(loaded)}`, env);
+    if (enteredPath === undefined) return undefined;
+    const files = enteredPath
+      .split(path.delimiter)
+      .filter((file) => file !== '')
+      .map((file) => toSiteFilePath(path.resolve(cwd, file), file, this.siteFolder));
+    const { context } = this.flags;
+    return { kubeconfig: files.join(path.delimiter), ...(context && { context }) };
+  }
+
+  /** Loads a kubeconfig without connecting to its cluster. Returns null if there is no kubeconfig. */
+  private async loadKubeconfig(kubeconfig: string | undefined) {
+    try {
+      const provider = this.providers.openCluster({ ...this.flags, kubeconfig }, this.runtime);
+      return provider && (await provider.client()).kubeconfig;
+    } catch (error) {
+      if (error instanceof CliError) return error;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import path from 'node:path';
+import { maskConfigSecrets } from '../../../core/flannel/compare-config.ts';
+import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import { tryReadSiteFile } from '../../../io/files/read-site-file.ts';
+import { canPrompt, type Runtime, writeLine } from '../../../io/output/runtime.ts';
+import { detectStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
+import { backUpSiteFile, siteFileExists, writeSiteFile } from '../files/new-site-file.ts';
+import { DEFAULT_SITE_FILE_NAME, reviewNewSiteFile, suggestDiff } from '../output/new-site-file.ts';
+import type { NewSite } from '../pure/new-site.ts';
+import type { InitOptions } from '../pure/options.ts';
+import { rejectPlaceholderFlags } from '../pure/questions/placeholders.ts';
+import type { Question } from '../pure/questions/question.ts';
+import { renderSiteFile } from '../pure/render-site.ts';
+import type { SiteDraft } from '../pure/site-draft.ts';
+import { addBigipsInteractively } from './add.ts';
+import type { WizardContext } from './context.ts';
+import { runResumableInterview } from './continuation.ts';
+import { GO_BACK } from './interview.ts';
+import { offerToExtendSite } from './open-site.ts';
+import { prepareInterview } from './script.ts';
+
+/** Runs `init`: writes a new site file, or adds BIG-IPs to an existing one if the user chooses to. */
+export async function runWizard(flags: InitOptions, context: WizardContext): Promise<ExitCode> {
+  const { runtime, providers, optionNames } = context;
+  rejectPlaceholderFlags(flags, optionNames);
+
+  const { file = DEFAULT_SITE_FILE_NAME } = flags;
+  const isInteractive = canPrompt(runtime) && !flags.yes;
+  const fileExists = file !== '-' && siteFileExists(file, runtime.cwd);
+  if (fileExists && !isInteractive && !flags.force) {
+    throw new CliError(`${file} already exists and was not changed.`, {
+      fix: 'Pass --force to replace it, or choose another file with --file.',
+    });
+  }
+
+  const opened = isInteractive ? await offerToExtendSite(flags, runtime, providers) : null;
+  if (opened !== null) return addBigipsInteractively(opened, flags, context);
+
+  const isStdout = file === '-';
+  const sitePath = path.resolve(runtime.cwd, isStdout ? DEFAULT_SITE_FILE_NAME : file);
+  const confirm = (site: NewSite) =>
+    isInteractive && !isStdout ? buildConfirmation(site, file, fileExists, runtime) : null;
+  const { interview, buildSite } = prepareInterview(
+    flags,
+    sitePath,
+    isInteractive,
+    context,
+    confirm,
+  );
+  const answers = await runResumableInterview(interview, flags, 0, context);
+
+  const site = await buildSite(answers);
+  const text = renderSiteFile(site.draft, site.notes);
+  const findings = reviewNewSiteFile(text, site, file, runtime, DEFAULT_SITE_FILE_NAME);
+  // If the user was asked to confirm the file, that prompt has already shown the errors and warnings.
+  if (!answers.has('write')) runtime.stderr.write(findings.text);
+  if (!findings.isValid && !isInteractive && !flags.fromLive) {
+    throw new CliError('The resulting site file would be invalid. Nothing was written.', {
+      exit: EXIT.invalid,
+    });
+  }
+
+  if (isStdout) {
+    runtime.stdout.write(text);
+    return EXIT.done;
+  }
+  await saveSite(site, file, fileExists, runtime);
+  if (findings.isValid) suggestDiff(file, runtime, selectNextCommand(site.draft));
+  return EXIT.done;
+}
+
+/** Returns the command to suggest next: `diff --tmsh` if all BIG-IPs use static routes and have no management URL, otherwise `diff`. */
+function selectNextCommand({ bigips }: SiteDraft): string {
+  const hasOnlyUnmanagedRoutes = bigips.every(
+    ({ mode, management }) => mode === 'static-routes' && !management?.url,
+  );
+  return bigips.length > 0 && hasOnlyUnmanagedRoutes ? 'diff --tmsh' : 'diff';
+}
+
+function maskDraftSecrets(draft: SiteDraft): SiteDraft {
+  return { ...draft, network: maskConfigSecrets(draft.network) as SiteDraft['network'] };
+}
+
+/** Builds the final question, which shows the new site file and asks whether to write it. */
+function buildConfirmation(
+  site: NewSite,
+  file: string,
+  fileExists: boolean,
+  runtime: Runtime,
+): Question {
+  const draft = maskDraftSecrets(site.draft);
+  const oldSite = fileExists ? tryReadSiteFile(file, runtime.cwd) : null;
+  const droppedBigips = (oldSite?.bigips ?? [])
+    .map(({ name }) => name)
+    .filter((name) => !draft.bigips.some((bigip) => bigip.name === name))
+    .join(', ');
+
+  const { bold } = detectStyle(runtime.stderr, runtime.env).colour;
+  const text = renderSiteFile(draft, site.notes);
+  const findings = reviewNewSiteFile(text, site, file, runtime, DEFAULT_SITE_FILE_NAME);
+  const startOver = `${GO_BACK}name`;
+  return {
+    id: 'write',
+    message: `${fileExists ? 'Replace' : 'Write'} ${file}?`,
+    preview: `\n${bold(escapeUnprintable(file))}\n${text}\n${findings.text}`,
+    ...(droppedBigips && {
+      warning: `The new file omits ${droppedBigips}, which the current ${file} declares. Copy the missing entries from the old file, or add the new BIG-IP to the old file instead.`,
+    }),
+    initial: findings.isValid ? 'yes' : startOver,
+    choices: [
+      { value: 'yes', name: fileExists ? 'Yes, and keep a backup of the old file' : 'Yes' },
+      { value: startOver, name: 'No, change a value (Ctrl-C exits without writing)' },
+    ],
+  };
+}
+
+async function saveSite(
+  { draft, notes }: NewSite,
+  file: string,
+  replace: boolean,
+  { cwd, stdout }: Runtime,
+): Promise<void> {
+  const hasSecret = JSON.stringify(maskDraftSecrets(draft)) !== JSON.stringify(draft);
+  const backupFile = replace ? backUpSiteFile(file, cwd) : null;
+  await writeSiteFile(file, cwd, renderSiteFile(draft, notes), { secret: hasSecret, replace });
+
+  const secretNote = hasSecret ? ' (readable only by its owner, because it contains a secret)' : '';
+  writeLine(stdout, escapeUnprintable(`Wrote ${file}${secretNote}`));
+  if (backupFile !== null)
+    writeLine(stdout, escapeUnprintable(`Saved the old file as ${backupFile}`));
+}

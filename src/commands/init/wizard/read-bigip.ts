@@ -1,0 +1,227 @@
+import { CliError, EXIT, formatErrorWithFix } from '../../../core/model/errors.ts';
+import { parseFingerprint, parseManagementUrl } from '../../../core/site/read-management.ts';
+import { DEFAULT_DEVICE_NAMES } from '../../../core/site/site.ts';
+import { describeProvider } from '../../../engine/providers.ts';
+import { resolveUserPath } from '../../../io/files/home-folder.ts';
+import { readBigipPasswordVariable, readPasswordFile } from '../../../io/files/password-file.ts';
+import { canPrompt, type Runtime } from '../../../io/output/runtime.ts';
+import { askChoice, promptForPassword } from '../../../io/output/terminal/ask.ts';
+import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
+import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
+import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import type { DeviceAccess } from '../../../providers/bigip/connection.ts';
+import { DeviceError, type DeviceErrorKind } from '../../../providers/bigip/errors.ts';
+import { BigipProvider } from '../../../providers/bigip/provider.ts';
+import type { Answers, DiscoveredBigip } from '../pure/answers.ts';
+import { type DeviceDetails, extractDeviceDetails } from '../pure/discovered-bigip.ts';
+import type { InitOptions } from '../pure/options.ts';
+import type { WizardProviders } from './context.ts';
+import { GO_BACK } from './interview.ts';
+
+/**
+ * How to verify a BIG-IP's certificate: with a CA file (an absolute path), or by its expected
+ * fingerprint.
+ */
+type TlsTrust = Pick<DeviceAccess, 'ca' | 'fingerprint'>;
+
+const NO_DETAILS: DeviceDetails = {
+  selfIps: null,
+  tunnels: [],
+  hostname: null,
+  peers: [],
+  sites: [],
+};
+
+/** The kinds of BIG-IP error that another user name or password may fix. */
+const CREDENTIAL_FAILURES: readonly DeviceErrorKind[] = ['refused-login', 'role'];
+
+/**
+ * Warns that F5 Declarative Onboarding may delete the site's objects. Only `diff` can list those
+ * objects, because the site file does not exist yet.
+ */
+const ONBOARDING_WARNING =
+  'warning: F5 Declarative Onboarding is installed on this BIG-IP. Each declaration deletes the routes and tunnels that it does not list, unless they are in a separate folder. Run `flannel-bigip diff` to see how to protect them.';
+
+/** Reads each BIG-IP whose management address has been entered, so that `init` can suggest its values. */
+export class BigipDiscovery {
+  /**
+   * Caches each BIG-IP by URL and fingerprint, because `init` recomputes all prompts after each
+   * input.
+   */
+  readonly #results = new Map<string, Promise<DiscoveredBigip | null>>();
+  readonly #timeout: number;
+  /** The credentials are reused for the next BIG-IP, because the devices of an HA pair usually share them. */
+  #credentials: { user: string; password: string } | null = null;
+
+  constructor(
+    readonly flags: InitOptions,
+    readonly flagAnswers: Answers,
+    readonly isInteractive: boolean,
+    readonly siteFolder: string,
+    readonly runtime: Runtime,
+    readonly providers: WizardProviders,
+  ) {
+    this.#timeout = providers.bigipTimeout(flags);
+  }
+
+  /** Reads all BIG-IPs that have been entered so far, and returns the reachable ones by management URL. */
+  async discover(answers: Answers): Promise<ReadonlyMap<string, DiscoveredBigip>> {
+    const bigipsByUrl = new Map<string, DiscoveredBigip>();
+    const targets = this.listBigipsToRead(answers);
+    for (const { cacheKey, url, trust } of targets) {
+      const result = this.#results.get(cacheKey) ?? this.discoverBigip(url, trust);
+      this.#results.set(cacheKey, result);
+      const bigip = await result;
+      if (bigip !== null) bigipsByUrl.set(url, bigip);
+    }
+
+    // If the user went back and discarded a URL, forget its failed read, so that entering the URL again retries.
+    for (const [cacheKey, result] of this.#results) {
+      const isAbandoned = !targets.some((target) => target.cacheKey === cacheKey);
+      if (isAbandoned && !(await result)?.selfIps) this.#results.delete(cacheKey);
+    }
+    return bigipsByUrl;
+  }
+
+  /** Returns a warning if a management address is unreachable. Returns null if it responds, or with `--offline`. */
+  async findConnectionError(address: string): Promise<string | null> {
+    const url = parseManagementUrl(address);
+    if (url === null || this.flags.offline) return null;
+    return (await this.fetchCertificate(url)) === null ? `No BIG-IP responds at ${url}.` : null;
+  }
+
+  private listBigipsToRead(answers: Answers) {
+    if (this.flags.offline && !this.flags.askBigips) return [];
+    // A non-interactive run trusts only fingerprints from flags, never the one that the server presented.
+    const confirmedAnswers = this.isInteractive ? answers : this.flagAnswers;
+
+    return [...answers].flatMap(([id, value]) => {
+      const url = id.endsWith('.management') ? parseManagementUrl(value) : null;
+      if (url === null) return [];
+      const fingerprint = confirmedAnswers.get(id.replace(/management$/, 'fingerprint')) ?? '';
+      const ca = this.flagAnswers.get(id.replace(/management$/, 'ca'));
+      const trust: TlsTrust = {
+        fingerprint: parseFingerprint(fingerprint),
+        ca: ca === undefined ? null : resolveUserPath(this.siteFolder, ca, this.runtime.env),
+      };
+      return [{ cacheKey: `${url} ${fingerprint}`, url, trust }];
+    });
+  }
+
+  private async fetchCertificate(url: string) {
+    const { fetchServerCertificate } = await import('../../../providers/bigip/connection.ts');
+    return fetchServerCertificate(url, this.#timeout);
+  }
+
+  private async discoverBigip(url: string, trust: TlsTrust): Promise<DiscoveredBigip | null> {
+    const { insecure = false } = this.flags;
+    const certificate = await this.fetchCertificate(url);
+    if (certificate === null) {
+      this.warnUnreadable(`No BIG-IP responds at ${url}.`);
+      return null;
+    }
+    if (insecure) this.providers.warnInsecure('this BIG-IP', url, this.runtime);
+
+    // Credentials are not sent until the user has confirmed the fingerprint of an untrusted certificate.
+    const isTrusted = certificate.isTrusted || trust.ca !== null || insecure;
+    const needsConfirmation = !isTrusted && trust.fingerprint === null;
+    const details = needsConfirmation ? null : await this.tryReadDetails(url, trust);
+    return { fingerprint: isTrusted ? null : certificate.fingerprint, ...(details ?? NO_DETAILS) };
+  }
+
+  /** Reads a BIG-IP's addresses and tunnels. Returns null if `BIGIP_USERNAME` is unset or the read fails, so that `init` prompts for them. */
+  private async tryReadDetails(url: string, trust: TlsTrust): Promise<DeviceDetails | null> {
+    const { BIGIP_USERNAME: user } = this.runtime.env;
+    if (!user || !this.providers.canGetBigipCredentials(this.flags, this.runtime)) return null;
+
+    try {
+      this.#credentials ??= { user, password: this.readConfiguredPassword() };
+      this.#credentials.password ||= await this.promptForPassword(this.#credentials.user, url);
+      return await this.readDetails({ url, ...trust, ...this.#credentials });
+    } catch (error) {
+      if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
+      const isCredentialFailure =
+        error instanceof DeviceError && CREDENTIAL_FAILURES.includes(error.kind);
+      if (isCredentialFailure && canPrompt(this.runtime)) {
+        const shouldRetry = await this.offerRetry(error, this.#credentials?.user ?? user, url);
+        return shouldRetry ? this.tryReadDetails(url, trust) : null;
+      }
+      this.warnUnreadable(formatErrorWithFix(error));
+      return null;
+    }
+  }
+
+  private readConfiguredPassword(): string {
+    const { bigipPasswordFile: file } = this.flags;
+    const { cwd, env } = this.runtime;
+    return file ? readPasswordFile(file, cwd) : readBigipPasswordVariable(env);
+  }
+
+  /** Prompts for a BIG-IP password. Empty input and `<` (go back) are never sent, because failed attempts can lock the account. */
+  private async promptForPassword(user: string, url: string): Promise<string> {
+    const password = await promptForPassword(this.runtime, user, url, 'BIGIP_PASSWORD', {
+      canBeSkipped: true,
+    });
+    if (password !== '' && password !== GO_BACK) return password;
+    throw new DeviceError('refused-login', 'No password was entered.');
+  }
+
+  /**
+   * Asks how to continue after an authentication failure. This is a selection prompt, so that a user
+   * who retypes the password does not enter it into a visible text prompt.
+   *
+   * @returns false if the user continues without reading this BIG-IP
+   */
+  private async offerRetry({ message }: CliError, user: string, url: string): Promise<boolean> {
+    const { runtime, providers } = this;
+    writeWrapped(runtime.stderr, message, runtime.env);
+    const choices = [
+      { value: 'again', name: `Re-enter the password for ${escapeUnprintable(user)}` },
+      { value: 'other', name: 'Log in as another user' },
+      { value: 'without', name: "Enter this BIG-IP's settings manually, without logging in" },
+    ] as const;
+    const choice = await askChoice(runtime, 'How do you want to continue?', choices, 'again');
+
+    const nextUser = choice === 'other' ? await providers.promptForUsername(runtime, url) : user;
+    this.#credentials = { user: nextUser, password: '' };
+    return choice !== 'without';
+  }
+
+  /** Reads a BIG-IP with a single authentication attempt, because repeated failures lock the account. */
+  private async readDetails(
+    target: TlsTrust & Pick<DeviceAccess, 'url' | 'user' | 'password'>,
+  ): Promise<DeviceDetails> {
+    const { url } = target;
+    const { insecure = false } = this.flags;
+    const fingerprint = insecure ? null : target.fingerprint;
+    const { clock } = this.runtime;
+    const access = { ...target, fingerprint, insecure, timeout: this.#timeout, clock };
+    const provider = new BigipProvider(
+      {
+        name: url,
+        names: DEFAULT_DEVICE_NAMES,
+        needsMac: false,
+        unsavedStateFile: null,
+        clock,
+        getCredentials: async () => access,
+      },
+      url,
+    );
+
+    try {
+      const describeWait = () => `Waiting for ${describeProvider(provider)}`;
+      const { device } = await showWhileWaiting(this.runtime, describeWait, provider.read());
+      if (device.hasOnboarding) {
+        writeWrapped(this.runtime.stderr, ONBOARDING_WARNING, this.runtime.env);
+      }
+      return extractDeviceDetails(device);
+    } finally {
+      await provider.close();
+    }
+  }
+
+  private warnUnreadable(cause: string): void {
+    const text = `warning: Cannot detect the addresses of this BIG-IP. ${cause}`;
+    writeWrapped(this.runtime.stderr, text, this.runtime.env);
+  }
+}

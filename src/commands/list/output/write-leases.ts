@@ -1,0 +1,85 @@
+import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
+import type { ObservedState } from '../../../core/model/state.ts';
+import { routedBigips, type Site } from '../../../core/site/site.ts';
+import { writeDocument } from '../../../io/output/formats/json-yaml.ts';
+import { describeReadError, mergeReadFailures } from '../../../io/output/plan/read-errors.ts';
+import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
+import { detectStyle } from '../../../io/output/terminal/style.ts';
+import { escapeUnprintable } from '../../../util/printable.ts';
+import { type ListedLease, listLeases } from '../pure/lease-list.ts';
+import type { RoutedLease } from '../pure/node-routes.ts';
+import { explainMissingMap, formatAddressMaps } from './address-map.ts';
+import { formatLeaseList, leaseListToJson } from './leases.ts';
+
+interface LeaseListOptions {
+  readonly output: 'table' | 'wide' | 'map' | 'json' | 'yaml';
+  readonly withTtls: boolean;
+  /** The address from which the leases were read. */
+  readonly location: string;
+  /** The Nodes whose names are shown for the leases in etcd. */
+  readonly nodesForNames: readonly KubeNode[];
+}
+
+export async function printLeaseList(
+  observed: ObservedState,
+  site: Site | null,
+  { output, withTtls, location, nodesForNames }: LeaseListOptions,
+  { stdout, stderr, env }: Runtime,
+): Promise<void> {
+  const { keys: etcdKeys, leases: rows } = listLeases(observed, site, nodesForNames);
+  const leases = await addStaticRouteStates(rows, observed, site);
+  for (const warning of explainUnknownRoutes(observed))
+    writeLine(stderr, escapeUnprintable(warning));
+
+  if (output === 'json' || output === 'yaml') {
+    await writeDocument(stdout, output, leaseListToJson(leases));
+    return;
+  }
+
+  const style = detectStyle(stdout, env);
+  if (output === 'map') {
+    const maps = formatAddressMaps(observed, site, style);
+    if (maps !== null) {
+      writeLine(stdout, maps);
+      return;
+    }
+    // There is no network to draw, so fall back to the table.
+    writeLine(stdout, `${explainMissingMap(etcdKeys, location)}\n`);
+  }
+
+  const emptyMessage = explainEmptyList(etcdKeys, location);
+  const tableOptions = {
+    wide: output === 'wide',
+    ttl: withTtls && etcdKeys !== null,
+    emptyMessage,
+  };
+  writeLine(stdout, formatLeaseList(leases, tableOptions, style));
+}
+
+/** Adds the next hop and state of each lease's static route. The planner is imported only if the site has such routes, because it slows down startup. */
+async function addStaticRouteStates(
+  rows: readonly ListedLease[],
+  observed: ObservedState,
+  site: Site | null,
+): Promise<readonly RoutedLease[]> {
+  if (site === null || routedBigips(site).length === 0) return rows;
+  const { addRoutesToRows } = await import('../pure/node-routes.ts');
+  return addRoutesToRows(rows, observed, site);
+}
+
+function explainUnknownRoutes({ bigips }: ObservedState): string[] {
+  const failures = [...bigips].flatMap(([providerName, result]) =>
+    result.state === 'failed' ? [{ providerName, location: result.at, error: result.why }] : [],
+  );
+  return mergeReadFailures(failures).map(
+    (readError) => `warning: The route states are unknown. ${describeReadError(readError)}`,
+  );
+}
+
+/** @param etcdKeys null if the pod subnets are stored in Kubernetes Nodes */
+function explainEmptyList(etcdKeys: DecodedSnapshot | null, location: string): string {
+  if (etcdKeys === null) return `No pod subnets found in ${location}`;
+  const missing = etcdKeys.snapshot.config === null ? 'leases or network config' : 'leases';
+  return `No ${missing} found in ${location}`;
+}

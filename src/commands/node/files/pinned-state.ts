@@ -1,0 +1,85 @@
+/**
+ * The state file of `node pin-mac`. It stores the properties of this host's flannel VXLAN devices, so that they can
+ * be recreated with the same MAC addresses after a reboot.
+ */
+
+import path from 'node:path';
+import { CliError, EXIT, fileAccessError } from '../../../core/model/errors.ts';
+import type { FamilyName, VxlanDevice } from '../../../core/plan/host/pinned-device.ts';
+import { writeAtomic } from '../../../io/files/atomic-file.ts';
+import { readFileIfExists } from '../../../io/files/private-file.ts';
+import { ensureFolder } from '../../../io/files/state-folder.ts';
+import { parseJsonObject } from '../../../util/json-object.ts';
+import { isAssignableMac, parseMac } from '../../../util/net/mac.ts';
+
+/** The stored properties of this host's flannel VXLAN devices, by address family. */
+export type PinnedState = Readonly<Partial<Record<FamilyName, VxlanDevice>>>;
+
+/**
+ * Returns the path of the state file of `node pin-mac`. That command uses the file to give this
+ * host's VXLAN devices the same MACs after a reboot.
+ */
+export function pinnedStatePath(folder: string): string {
+  return path.join(folder, 'pinned-devices.json');
+}
+
+/**
+ * Reads the stored properties of this host's flannel VXLAN devices. Returns an empty state if the file is missing.
+ *
+ * @throws CliError with exit 1 if the file cannot be read, or exit 3 if it is corrupt
+ */
+export function readPinnedState(file: string): PinnedState {
+  const text = readFileIfExists(file);
+  if (text === null) return {};
+
+  const document = parseJsonObject(text) ?? {};
+  const families = ['ipv4', 'ipv6'].filter((family) => document[family] !== undefined);
+  const hasExpectedKind = document['kind'] === 'PinnedDevices';
+  if (!hasExpectedKind || !families.every((family) => isValidPinnedDevice(document[family]))) {
+    throw new CliError(`The state file ${file} is corrupt.`, {
+      exit: EXIT.invalid,
+      fix: "Delete the file, then run the command again while flannel's VXLAN interface exists.",
+    });
+  }
+
+  // State files from earlier releases of flannel-bigip have no MTU.
+  const readDevice = (family: string) => ({
+    mtu: null,
+    ...(document[family] as Omit<VxlanDevice, 'mtu'>),
+  });
+  return Object.fromEntries(families.map((family) => [family, readDevice(family)]));
+}
+
+function isValidPinnedDevice(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  const device = value as Partial<VxlanDevice>;
+  const mac = typeof device.mac === 'string' ? parseMac(device.mac) : null;
+  return (
+    mac !== null &&
+    mac === device.mac &&
+    isAssignableMac(mac) &&
+    Number.isInteger(device.vni) &&
+    Number.isInteger(device.port) &&
+    typeof device.interface === 'string' &&
+    typeof device.local === 'string' &&
+    typeof device.learning === 'boolean' &&
+    typeof device.gbp === 'boolean' &&
+    (device.mtu == null || Number.isInteger(device.mtu))
+  );
+}
+
+/**
+ * Stores the properties of this host's flannel VXLAN devices.
+ *
+ * @throws CliError (exit 1) if the file cannot be written
+ */
+export async function writePinnedState(file: string, state: PinnedState): Promise<void> {
+  const document = { apiVersion: 'flannel-bigip/v1', kind: 'PinnedDevices', ...state };
+  try {
+    ensureFolder(path.dirname(file), 0o755);
+    await writeAtomic(file, `${JSON.stringify(document, null, 2)}\n`, 0o644);
+  } catch (cause) {
+    const fix = 'Run the command as root, or use --state-dir to choose another folder.';
+    throw fileAccessError(`Cannot write ${file}`, cause, fix);
+  }
+}

@@ -1,0 +1,162 @@
+import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import type { PinNetwork } from '../../../core/plan/host/pin-network.ts';
+import {
+  decidePinStep,
+  type FamilyName,
+  formatFlannelDeviceName,
+  type PinFlags,
+  type PinStep,
+} from '../../../core/plan/host/pinned-device.ts';
+import type { RunOptions } from '../../../engine/run.ts';
+import { writeDocument } from '../../../io/output/formats/json-yaml.ts';
+import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
+import { askConfirmation, reportDeclined } from '../../../io/output/terminal/ask.ts';
+import {
+  createVxlanDevice,
+  readInterfaceAddresses,
+  readSoleFlannelVni,
+  readVxlanDevice,
+  setLinkMac,
+} from '../../../providers/host/vxlan.ts';
+import type { Clock } from '../../../util/clock.ts';
+import { type PinnedState, writePinnedState } from '../files/pinned-state.ts';
+import { formatPinResults, type PinResult, pinResultsToJson } from '../output/pin.ts';
+
+/** How often the underlay interface is checked while waiting for it to come up. */
+const POLL_INTERVAL_MS = 200;
+
+interface PinRequest {
+  readonly flags: PinFlags;
+  readonly stateFile: string;
+  /** The VXLAN devices and MAC addresses that an earlier run of `node pin-mac` saved in the state file. */
+  readonly storedState: PinnedState;
+  readonly network: PinNetwork | null;
+  readonly vni: number | null;
+  /** When to stop waiting for the underlay interface, as a value of `Clock.monotonicMs`. */
+  readonly deadline: number;
+}
+
+/**
+ * Keeps the MAC addresses of this host's flannel VXLAN devices stable across reboots. It saves them
+ * in a state file, and creates or corrects the devices to match that file.
+ */
+export async function pinMacs(
+  request: PinRequest,
+  options: RunOptions,
+  runtime: Runtime,
+): Promise<ExitCode> {
+  const { stateFile, storedState } = request;
+  const results: PinResult[] = [];
+  for (const family of ['ipv4', 'ipv6'] as const) {
+    const result = await planVxlanDevice(family, request, runtime.clock);
+    if (result !== null) results.push(result);
+  }
+
+  const isDryRun = options.dryRun ?? false;
+  const rejection = results.map(({ step }) => step).find((step) => step.do === 'refuse');
+  if (!isDryRun && rejection === undefined) {
+    const isConfirmed = options.yes || (await confirmMacChange(results, runtime));
+    if (!isConfirmed) return reportDeclined('pinned', runtime);
+    await saveStateAndChangeDevices(stateFile, storedState, results);
+  }
+
+  if (options.output === 'table') writeLine(runtime.stdout, formatPinResults(results, isDryRun));
+  else await writeDocument(runtime.stdout, 'json', pinResultsToJson(results, stateFile, isDryRun));
+  if (rejection === undefined) return EXIT.done;
+  throw new CliError(rejection.why, { fix: rejection.fix });
+}
+
+/**
+ * Decides what to do with the flannel device of one address family, waiting for the underlay
+ * interface if necessary. Returns null if the family needs no device.
+ */
+async function planVxlanDevice(
+  family: FamilyName,
+  request: PinRequest,
+  clock: Clock,
+): Promise<PinResult | null> {
+  const { storedState, deadline } = request;
+  const storedVni = storedState[family]?.vni ?? storedState.ipv4?.vni;
+  const vni = request.vni ?? storedVni ?? (await readSoleFlannelVni()) ?? 1;
+  const name = formatFlannelDeviceName(family, vni);
+
+  for (;;) {
+    const step = await readDeviceAndDecideStep(family, name, vni, request);
+    if (step === null) return null;
+    if (step.do !== 'wait') return { name, family, step };
+    if (clock.monotonicMs() >= deadline) {
+      return { name, family, step: choosePinStepAfterTimeout(name, step) };
+    }
+    await clock.sleep(POLL_INTERVAL_MS);
+  }
+}
+
+/** Reads the device and its underlay interface once, and decides what to do with the device. */
+async function readDeviceAndDecideStep(
+  family: FamilyName,
+  name: string,
+  vni: number,
+  { flags: requestedFlags, storedState, network }: PinRequest,
+): Promise<PinStep | null> {
+  const stored = storedState[family] ?? null;
+  const current = await readVxlanDevice(name);
+  if (family === 'ipv6' && stored === null && current === null) return null;
+
+  // `--mac` and `--local` apply only to the IPv4 device.
+  const flags = family === 'ipv4' ? requestedFlags : { ...requestedFlags, mac: null, local: null };
+  const underlay = flags.interface ?? stored?.interface ?? null;
+  const addresses =
+    current || underlay === null ? null : await readInterfaceAddresses(underlay, family);
+  const leaseMac = network?.findLeaseMac(family, addresses ?? []) ?? null;
+  const configured = network?.device ?? null;
+  return decidePinStep({ name, stored, current, addresses, vni, configured, leaseMac, flags });
+}
+
+/** Decides what `node pin-mac` does if the underlay interface or its address did not appear in time: use another address, or fail. */
+function choosePinStepAfterTimeout(
+  name: string,
+  { what: awaitedResource, otherwise: fallbackStep }: Extract<PinStep, { do: 'wait' }>,
+): PinResult['step'] {
+  if (fallbackStep !== null) return fallbackStep;
+  return {
+    do: 'refuse',
+    why: `Cannot create ${name}. Timed out waiting for ${awaitedResource}.`,
+    fix: 'Check the interface, select another one with --interface, or increase --wait.',
+  };
+}
+
+/**
+ * Asks for confirmation if the MAC address of an existing device would change. That disconnects the
+ * node until its lease has the new address.
+ */
+async function confirmMacChange(results: readonly PinResult[], runtime: Runtime): Promise<boolean> {
+  const macChange = results.find(({ step }) => step.do === 'set-mac');
+  if (macChange?.step.do !== 'set-mac') return true;
+
+  const { name, step } = macChange;
+  const question = `${name} has the MAC address ${step.from}. Other hosts will keep sending to that address until flanneld is restarted.\nChange the MAC address to ${step.device.mac}?`;
+  return askConfirmation(runtime, question, 'Pass --yes to confirm.');
+}
+
+/**
+ * Writes the state file, and then changes the devices. If the process is killed in between, the
+ * next run can finish the work from the state file.
+ */
+async function saveStateAndChangeDevices(
+  stateFile: string,
+  storedState: PinnedState,
+  results: readonly PinResult[],
+): Promise<void> {
+  const newState = { ...storedState };
+  for (const { family, step } of results) {
+    if ('device' in step) newState[family] = step.device;
+  }
+  if (JSON.stringify(newState) !== JSON.stringify(storedState)) {
+    await writePinnedState(stateFile, newState);
+  }
+
+  for (const { name, step } of results) {
+    if (step.do === 'create') await createVxlanDevice(name, step.device);
+    if (step.do === 'set-mac') await setLinkMac(name, step.device.mac);
+  }
+}

@@ -1,0 +1,135 @@
+import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import {
+  BOOT_UNIT_NAMES,
+  buildSystemdUnits,
+  SYSTEMD_UNIT_NAMES,
+  type SystemdUnitSettings,
+} from '../../../core/plan/host/systemd-units.ts';
+import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
+import { askConfirmation, reportDeclined } from '../../../io/output/terminal/ask.ts';
+import { isSystemdHost, runSystemctl } from '../../../providers/host/systemd.ts';
+import {
+  readUnitFile,
+  rejectForeignUnitFile,
+  removeUnitFile,
+  writeUnitFile,
+} from '../files/unit-files.ts';
+import { type UnitStatus, writeUnitSummary } from '../output/units.ts';
+
+/** Writes and enables the given systemd units, and removes any other flannel-bigip units. */
+export async function installUnits(
+  settings: SystemdUnitSettings,
+  folder: string,
+  yes: boolean | undefined,
+  runtime: Runtime,
+): Promise<ExitCode> {
+  const units = buildSystemdUnits(settings);
+  const names = units.map(({ name }) => name);
+  const changedUnits = units.filter(({ name, text }) => readUnitFile(folder, name) !== text);
+  const obsoleteNames = listInstalledUnits(folder).filter((name) => !names.includes(name));
+  if (changedUnits.length + obsoleteNames.length === 0) {
+    writeLine(
+      runtime.stdout,
+      `No changes. These systemd units are already installed: ${names.join(', ')}.`,
+    );
+    return EXIT.done;
+  }
+
+  if (changedUnits.length > 0) writeUnitSummary(changedUnits, settings, folder, runtime);
+  const question = [
+    ...(changedUnits.length > 0 ? ['Install these units?'] : []),
+    ...(obsoleteNames.length > 0 ? [`Remove ${obsoleteNames.join(', ')}?`] : []),
+  ].join(' ');
+  if (!yes && !(await askConfirmation(runtime, question, 'Pass --yes to confirm.'))) {
+    return reportDeclined('installed', runtime);
+  }
+
+  if (obsoleteNames.length > 0) {
+    await removeUnits(folder, obsoleteNames);
+    writeLine(runtime.stdout, `Removed: ${obsoleteNames.join(', ')}.`);
+  }
+
+  for (const unit of changedUnits) await writeUnitFile(folder, unit);
+  await runSystemctl(['daemon-reload']);
+  const bootUnits = BOOT_UNIT_NAMES.filter((name) => names.includes(name));
+  await runSystemctl(['enable', ...bootUnits]);
+
+  writeLine(
+    runtime.stdout,
+    `Installed and enabled: ${bootUnits.join(', ')}. The units will run at the next boot.`,
+  );
+  if (settings.pin) {
+    writeLine(
+      runtime.stdout,
+      'Run `flannel-bigip node pin-mac` now, while flanneld is running, to save the current MAC address.',
+    );
+  }
+  return EXIT.done;
+}
+
+/** Disables and removes all flannel-bigip systemd units. */
+export async function uninstallUnits(
+  folder: string,
+  yes: boolean | undefined,
+  runtime: Runtime,
+): Promise<ExitCode> {
+  requireSystemd();
+  const names = listInstalledUnits(folder);
+  if (names.length === 0) {
+    writeLine(runtime.stdout, 'No changes. No flannel-bigip units are installed.');
+    return EXIT.done;
+  }
+
+  if (
+    !yes &&
+    !(await askConfirmation(runtime, `Remove ${names.join(', ')}?`, 'Pass --yes to confirm.'))
+  ) {
+    return reportDeclined('removed', runtime);
+  }
+
+  await removeUnits(folder, names);
+  await runSystemctl(['daemon-reload']);
+  writeLine(
+    runtime.stdout,
+    `Removed these systemd units: ${names.join(', ')}. The MAC address that \`node pin-mac\` saved was not deleted.`,
+  );
+  return EXIT.done;
+}
+
+export function readUnitStatuses(folder: string): Promise<UnitStatus[]> {
+  const hasSystemd = isSystemdHost();
+  const query = async (...args: string[]) =>
+    hasSystemd ? runSystemctl(args, { mayFail: true }) : 'unknown';
+  return Promise.all(
+    SYSTEMD_UNIT_NAMES.map(async (name) => ({
+      unit: name,
+      installed: readUnitFile(folder, name) !== null,
+      enabled: await query('is-enabled', name),
+      active: await query('is-active', name),
+      result: (await query('show', '-p', 'Result', '--value', name)) || 'unknown',
+    })),
+  );
+}
+
+/**
+ * Stops, disables and deletes systemd units.
+ *
+ * @throws CliError before changing anything, if a unit file was not written by flannel-bigip
+ */
+async function removeUnits(folder: string, names: readonly string[]): Promise<void> {
+  for (const name of names) rejectForeignUnitFile(folder, name);
+  await runSystemctl(['disable', '--now', ...names], { mayFail: true });
+  for (const name of names) removeUnitFile(folder, name);
+}
+
+function listInstalledUnits(folder: string): string[] {
+  return SYSTEMD_UNIT_NAMES.filter((name) => readUnitFile(folder, name) !== null);
+}
+
+/** @throws CliError (exit 1) if this host does not run systemd */
+export function requireSystemd(): void {
+  if (isSystemdHost()) return;
+  throw new CliError('This host does not use systemd. Nothing was changed.', {
+    fix: 'Run `flannel-bigip node service print` to see the commands to set up in your init system.',
+  });
+}

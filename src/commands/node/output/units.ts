@@ -1,0 +1,77 @@
+import path from 'node:path';
+import { formatErrorWithFix } from '../../../core/model/errors.ts';
+import type { SystemdUnit, SystemdUnitSettings } from '../../../core/plan/host/systemd-units.ts';
+import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
+import { detectStyle } from '../../../io/output/terminal/style.ts';
+import { formatTable } from '../../../io/output/terminal/table.ts';
+import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { escapeUnprintable } from '../../../util/printable.ts';
+
+/** A row of `node service status`. The property names are released JSON fields. */
+export interface UnitStatus {
+  readonly unit: string;
+  readonly installed: boolean;
+  readonly enabled: string;
+  readonly active: string;
+  readonly result: string;
+}
+
+export function writeUnitStatuses(statuses: readonly UnitStatus[], { stdout, env }: Runtime): void {
+  const header = ['UNIT', 'INSTALLED', 'ENABLED', 'ACTIVE', 'RESULT'];
+  const rows = statuses.map(({ unit, installed, enabled, active, result }) => [
+    unit,
+    installed ? 'yes' : 'no',
+    enabled || '-',
+    active || '-',
+    result,
+  ]);
+  writeLine(stdout, formatTable(header, rows, detectStyle(stdout, env)));
+}
+
+/** Prints the content of each systemd unit file, preceded by a comment with its path. */
+export function printUnitFiles(
+  units: readonly SystemdUnit[],
+  folder: string,
+  { stdout }: Runtime,
+): void {
+  for (const { name, text } of units) writeLine(stdout, `# ${path.join(folder, name)}\n${text}`);
+}
+
+/** Prints the purpose of each systemd unit. If the units annotate the Node, also prints their etcd and Kubernetes connection settings. */
+export function writeUnitSummary(
+  units: readonly SystemdUnit[],
+  settings: SystemdUnitSettings,
+  folder: string,
+  { stdout }: Runtime,
+): void {
+  const nameWidth = Math.max(...units.map(({ name }) => name.length));
+  const lines = [
+    `Units to install in ${folder}:`,
+    ...units.map(({ name, purpose }) => `  ${name.padEnd(nameWidth)}  ${purpose}`),
+    ...(settings.annotate ? describeConnections(settings) : []),
+    'To see the unit files, run `flannel-bigip node service print` with the same flags.',
+  ];
+  writeLine(stdout, lines.map(escapeUnprintable).join('\n'));
+}
+
+function describeConnections({ flanneldFile, etcd, kubeconfig }: SystemdUnitSettings): string[] {
+  return [
+    'Connection settings for annotating this Node:',
+    `  flanneld    ${flanneldFile ?? 'no configuration found'}`,
+    `  etcd        ${etcd.join(' ') || 'the default endpoint and prefix'}`,
+    `  kubeconfig  ${kubeconfig}`,
+  ];
+}
+
+/** A reason why a systemd unit would fail at boot. `fix` names the flags of `node service install` that correct it. */
+export interface UnitProblem {
+  readonly message: string;
+  readonly fix: string;
+}
+
+/** Warns about each reason why a systemd unit would fail at boot. */
+export function writeUnitProblems(problems: readonly UnitProblem[], runtime: Runtime): void {
+  for (const problem of problems) {
+    writeWrapped(runtime.stderr, `warning: ${formatErrorWithFix(problem)}`, runtime.env);
+  }
+}

@@ -1,0 +1,111 @@
+import { getLeaseProviderName } from '../../core/leases/leases.ts';
+import type { Change } from '../../core/model/change.ts';
+import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
+import type { ObservedState } from '../../core/model/state.ts';
+import type { ProviderFilter } from '../../core/plan/options.ts';
+import { findUnknownRemovalTargets, planRemoval } from '../../core/plan/remove.ts';
+import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
+import type { BigIp, Site } from '../../core/site/site.ts';
+import { assessCoverage } from '../../engine/coverage.ts';
+import type { Job } from '../../engine/job.ts';
+import type { JobContext } from '../../engine/job-context.ts';
+import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
+import { executeJob, type RunOptions } from '../../engine/run.ts';
+import { listBackups, resolveBackupFolder } from '../../io/files/backup.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
+import {
+  explainNothingToRemove,
+  printEmptyFolderNote,
+  suggestDeletingBigipsFromSiteFile,
+} from './output/next-step.ts';
+
+interface RemoveRequest {
+  /** The BIG-IP names, lease subnets and lease keys that the user asked to remove. */
+  readonly targets: readonly string[];
+  /** The site's BIG-IPs whose names are among the targets. */
+  readonly namedBigips: readonly BigIp[];
+  readonly site: Site | null;
+  readonly siteFile: string | null;
+  readonly only: ProviderFilter;
+  readonly force: boolean;
+  readonly ignoreNotFound: boolean;
+}
+
+/** Removes BIG-IPs and leases, and prints the manual steps that remain. */
+export async function removeBigipsAndLeases(
+  { targets, namedBigips, site, siteFile, only, force, ignoreNotFound }: RemoveRequest,
+  access: ProviderAccess,
+  { runtime, options, loadCommandFormatter, qualifyAdvice }: JobContext,
+): Promise<ExitCode> {
+  let allowsMissingTargets = ignoreNotFound;
+  const removals: Change[] = [];
+  let latestState: ObservedState | null = null;
+  const job = {
+    siteName: site?.name ?? null,
+    summaryVerb: 'Removed',
+    commandName: 'remove',
+    noChangesMessage: explainNothingToRemove(namedBigips, only, site),
+    coverage: assessCoverage(listRemovalProviders(namedBigips, site), access),
+    loadCommandFormatter,
+    onChangeWritten: ({ change }) => removals.push(change),
+    plan: (observed) => {
+      latestState = observed;
+      if (!allowsMissingTargets) {
+        rejectMissingTargets(findUnknownRemovalTargets(targets, observed, site), options, runtime);
+      }
+      // The job plans again after the removal, when the targets are expected to be missing.
+      allowsMissingTargets = true;
+      const plan = planRemoval(targets, observed, site, only, force);
+      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
+    },
+    async finish() {
+      if (!options.dryRun && options.output === 'table') {
+        printEmptyFolderNote(removals, latestState, runtime);
+        suggestDeletingBigipsFromSiteFile(namedBigips, siteFile, runtime);
+      }
+      return EXIT.done;
+    },
+  } as const satisfies Job;
+
+  return withProviders(access, runtime, (providers) => executeJob(job, providers, options));
+}
+
+/** Lists the providers that hold objects of the BIG-IPs. Only a BIG-IP in VXLAN mode has a lease. */
+function listRemovalProviders(bigips: readonly BigIp[], site: Site | null): string[] {
+  const hasLease = bigips.some(({ mode }) => mode === 'vxlan');
+  return [...(hasLease ? [getLeaseProviderName(site)] : []), ...bigips.map(({ name }) => name)];
+}
+
+/** Explains how to delete the objects of a BIG-IP that is no longer in the site file. */
+export function suggestRedeclaringBigip(address = 'https://BIGIP-ADDRESS'): string {
+  return `To remove the BIG-IP's remaining objects, add it back to the site file with \`flannel-bigip init --bigip ${address}\`, then run this command again.`;
+}
+
+/** Returns the management address in the newest backup of the first BIG-IP in `names` that has a backup, or undefined. */
+export function findBigipAddressInBackups(
+  names: readonly string[],
+  { backupDir }: Pick<RunOptions, 'backupDir'>,
+  { env, cwd }: Runtime,
+): string | undefined {
+  const records = listBackups(resolveBackupFolder(backupDir, env, cwd)).flatMap(({ backup }) =>
+    backup?.kind === 'ReplacedObjects' ? [backup] : [],
+  );
+  return names.flatMap((name) => records.findLast(({ place }) => place === name)?.at ?? []).at(0);
+}
+
+function rejectMissingTargets(
+  missing: readonly string[],
+  flags: Pick<RunOptions, 'backupDir'>,
+  runtime: Runtime,
+): void {
+  const [first] = missing;
+  if (first === undefined) return;
+
+  const address = findBigipAddressInBackups([first], flags, runtime);
+  throw new CliError(`No lease was found for ${missing.join(', ')}. Nothing was changed.`, {
+    // The fix suggests no similar BIG-IP name, because the user might then remove a BIG-IP that is in use.
+    fix: address
+      ? `The site file has no BIG-IP named ${first}. ${suggestRedeclaringBigip(address)}`
+      : 'Run `flannel-bigip list` to see all leases. To remove a BIG-IP by name, the name must be in the site file.',
+  });
+}

@@ -1,0 +1,186 @@
+import path from 'node:path';
+import { CliError } from '../../../core/model/errors.ts';
+import { type FileFinding, fileError } from '../../../core/model/finding.ts';
+import { mayNeedValidation } from '../../../core/validate/detect.ts';
+import { type CheckedDocument, checkDocument } from '../../../core/validate/document.ts';
+import type { LintOptions } from '../../../core/validate/lint.ts';
+import {
+  FileTooLargeError,
+  NotTextError,
+  readTextInput,
+  VERBATIM_CONFIG_FILE,
+} from '../../../io/files/text-file.ts';
+import type { Runtime } from '../../../io/output/runtime.ts';
+import { type FoundFile, findFiles } from '../files/find-files.ts';
+import type { ValidatedFile, ValidationResult } from '../output/report.ts';
+import { explainUncheckedFiles, type UncheckedFiles } from '../pure/unchecked-files.ts';
+import { findTemplatesAndMarkdownFiles } from './unsearched-files.ts';
+
+export interface ValidateFilesOptions {
+  readonly rules: LintOptions;
+  readonly recursive?: boolean | undefined;
+  readonly fix?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
+  readonly stdinFilename?: string | undefined;
+  readonly output: string;
+}
+
+export interface CheckedFiles extends Omit<ValidationResult, 'notices'> {
+  /** The files that were found in folders but not validated. */
+  readonly skippedFiles: readonly SkippedFile[];
+  /** Templates and Markdown files that may hold flannel configuration. They are reported only if no file was validated. */
+  readonly unchecked: UncheckedFiles;
+}
+
+interface SkippedFile {
+  readonly file: string;
+  readonly reason: FileSkipReason;
+}
+
+/**
+ * Validates all files that the given paths, patterns and folders refer to. With `fix`, it also
+ * prints and writes the automatic fixes.
+ *
+ * @throws CliError if asked to fix standard input (exit 64), or if a write fails (exit 1)
+ */
+export async function validateFiles(
+  names: readonly string[],
+  options: ValidateFilesOptions,
+  runtime: Runtime,
+): Promise<CheckedFiles> {
+  const files: ValidatedFile[] = [];
+  const skippedFiles: SkippedFile[] = [];
+  let changedCount = 0;
+  for (const foundFile of await findFiles(names, runtime.cwd, options.recursive ?? false)) {
+    const checked = await checkFile(foundFile, options, runtime);
+    if (typeof checked === 'string') {
+      skippedFiles.push({ file: foundFile.file, reason: checked });
+      continue;
+    }
+    files.push(checked.file);
+    if (checked.isChanged) changedCount += 1;
+  }
+
+  const { dryRun } = options;
+  const listSkipped = (reason: FileSkipReason) =>
+    skippedFiles.filter((skippedFile) => skippedFile.reason === reason).map(({ file }) => file);
+  // If no file was validated, `names` contains only folders, because a file that the user names is always validated.
+  const { templates, markdown } = await findTemplatesAndMarkdownFiles(
+    files.length === 0 ? names : [],
+    runtime,
+  );
+  return {
+    files,
+    skippedFiles,
+    unchecked: { templates: [...listSkipped('template'), ...templates], markdown },
+    skipped: skippedFiles.length,
+    templates: listSkipped('template').length,
+    large: listSkipped('large').length,
+    fixed: dryRun ? 0 : changedCount,
+    fixable: dryRun ? changedCount : 0,
+  };
+}
+
+/** Why a file in a folder was skipped. `other` means that the file is unrelated to flannel and flannel-bigip. */
+export type FileSkipReason = 'other' | 'template' | 'large';
+
+interface CheckedFile {
+  readonly file: ValidatedFile;
+  /** True if the file was fixed, or would have been without `--dry-run`. */
+  readonly isChanged: boolean;
+}
+
+async function checkFile(
+  foundFile: FoundFile,
+  options: ValidateFilesOptions,
+  runtime: Runtime,
+): Promise<CheckedFile | FileSkipReason> {
+  const { file } = foundFile;
+  if ('problem' in foundFile) {
+    const { problem } = foundFile;
+    const explanation =
+      problem === 'nothing-in-folder'
+        ? explainUncheckedFiles(await findTemplatesAndMarkdownFiles([file], runtime))
+        : null;
+    return buildUnreadableResult(
+      file,
+      { ...LOOKUP_FINDINGS[problem](file), ...explanation },
+      runtime,
+    );
+  }
+
+  const isFromFolder = foundFile.from === 'folder';
+  const text = await readTextOrError(file, runtime);
+  if (isFromFolder && text instanceof FileTooLargeError) return 'large';
+  if (isFromFolder && !mayBeFileToValidate(text, file)) return 'other';
+  if (text instanceof CliError) {
+    const { message, fix } = text;
+    return buildUnreadableResult(file, fileError('unreadable-file', '', message, fix), runtime);
+  }
+
+  const name = file === '-' ? (options.stdinFilename ?? file) : file;
+  const original = checkDocument(text, name, options.rules);
+  const skipReason = isFromFolder ? findSkipReason(original) : null;
+  if (skipReason !== null) return skipReason;
+
+  const fixedText = options.fix
+    ? await (await import('./fix.ts')).fixFile(file, name, text, options, runtime)
+    : text;
+  const isFileUnchanged = fixedText === text || options.dryRun;
+  const checked = isFileUnchanged ? original : checkDocument(fixedText, name, options.rules);
+  const path = formatReportPath(name, runtime);
+  return { file: { ...checked, file: name, path }, isChanged: fixedText !== text };
+}
+
+async function readTextOrError(file: string, runtime: Runtime): Promise<string | CliError> {
+  try {
+    return await readTextInput(file, runtime, VERBATIM_CONFIG_FILE);
+  } catch (error) {
+    if (error instanceof CliError) return error;
+    throw error;
+  }
+}
+
+function mayBeFileToValidate(text: string | CliError, file: string): boolean {
+  if (text instanceof NotTextError) return mayNeedValidation(text.legible, file);
+  return text instanceof CliError || mayNeedValidation(text, file);
+}
+
+function findSkipReason(checked: CheckedDocument): FileSkipReason | null {
+  if (!checked.isRecognised) return 'other';
+  return checked.isTemplate ? 'template' : null;
+}
+
+function buildUnreadableResult(file: string, finding: FileFinding, runtime: Runtime): CheckedFile {
+  const path = formatReportPath(file, runtime);
+  return {
+    file: { file, path, findings: [finding], kind: null, ignored: [], lines: null },
+    isChanged: false,
+  };
+}
+
+/** The findings for a path or pattern on the command line that yields no files, keyed by the cause. */
+const LOOKUP_FINDINGS = {
+  'nothing-matches': (file: string) => {
+    const fix = 'Check the pattern and the working directory.';
+    return fileError('no-files', '', `No file matches ${file}.`, fix);
+  },
+  'nothing-in-folder': (file: string) => {
+    const message = `The folder ${file} contains no .yaml, .yml, .json, .conf, .tf, .sh or .service file.`;
+    return fileError('no-files', '', message, 'Check the name of the folder.');
+  },
+  folder: (file: string) => {
+    const fix = 'Pass --recursive to validate the files in the folder.';
+    return fileError('unreadable-file', '', `${file} is a folder.`, fix);
+  },
+};
+
+/** Returns a file's path for CI reports, relative to the CI checkout or else the working directory. */
+function formatReportPath(file: string, { cwd, env }: Runtime): string {
+  const absolutePath = path.resolve(cwd, file);
+  for (const base of [env['GITHUB_WORKSPACE'], env['CI_PROJECT_DIR'], cwd]) {
+    const relative = base ? path.relative(base, absolutePath) : '..';
+    if (!relative.startsWith('..')) return relative.replaceAll(path.sep, '/');
+  }
+  return absolutePath;
+}

@@ -1,0 +1,83 @@
+import { EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
+import { isUnusedAllocationKeyWarning } from '../../../core/site/rules/unused-allocation-keys.ts';
+import { printNextStep } from '../../../io/output/next-step.ts';
+import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
+import { detectStyle } from '../../../io/output/terminal/style.ts';
+import type { Subnet } from '../../../util/net/address.ts';
+import { escapeUnprintable } from '../../../util/printable.ts';
+import { REPORT_FORMATTERS } from '../output/index.ts';
+import { chooseStepAfterValidation, formatRuleFlags, type RuleFlags } from '../output/next-step.ts';
+import { isFreeOfErrors } from '../output/report.ts';
+import { formatValidationSummary } from '../output/text.ts';
+import { checkBigipSubnetFlagApplies, checkValidateArguments } from '../pure/notices.ts';
+import type { CheckedFiles, FileSkipReason } from './files.ts';
+
+interface ReportOptions extends RuleFlags {
+  readonly output: keyof typeof REPORT_FORMATTERS;
+  readonly verbose: boolean | undefined;
+}
+
+/** Prints the report of `validate`. Returns exit code 3 if a file or an argument has an error. */
+export async function reportValidation(
+  checked: CheckedFiles,
+  {
+    reserved,
+    ignore,
+  }: { readonly reserved: readonly Subnet[]; readonly ignore: readonly RuleId[] },
+  options: ReportOptions,
+  runtime: Runtime,
+): Promise<ExitCode> {
+  if (options.verbose) printFileList(checked, runtime);
+
+  // The warning about SubnetMin, SubnetMax or SubnetLen in a ConfigMap is not made an error, because earlier releases accepted
+  // such a ConfigMap with `--strict`.
+  const applyStrictMode = <F extends FileFinding>(finding: F): F =>
+    options.strict && !isUnusedAllocationKeyWarning(finding)
+      ? { ...finding, severity: 'error' }
+      : finding;
+  const validation = {
+    ...checked,
+    files: checked.files.map((file) => ({ ...file, findings: file.findings.map(applyStrictMode) })),
+    notices: [
+      ...checkValidateArguments(checked, reserved, ignore).map(applyStrictMode),
+      // The warning that `--bigip-subnet` has no effect is not made an error, because earlier releases accepted the flag with `--strict`.
+      ...(reserved.length > 0 ? checkBigipSubnetFlagApplies(checked) : []),
+    ],
+  };
+
+  const report = await REPORT_FORMATTERS[options.output](
+    validation,
+    detectStyle(runtime.stdout, runtime.env),
+  );
+  runtime.stdout.write(report);
+  // These formats are usually redirected to a file, so the CI log gets a summary on stderr.
+  if (options.output === 'sarif' || options.output === 'junit') {
+    writeLine(
+      runtime.stderr,
+      formatValidationSummary(validation, detectStyle(runtime.stderr, runtime.env)),
+    );
+  }
+
+  const step =
+    options.output === 'text'
+      ? chooseStepAfterValidation(validation.files, formatRuleFlags(options))
+      : null;
+  if (step !== null) printNextStep(runtime, 'table', ...step);
+
+  const results = [...validation.files, { findings: validation.notices }];
+  return results.every(isFreeOfErrors) ? EXIT.done : EXIT.invalid;
+}
+
+const SKIP_REASON_TEXT: Readonly<Record<FileSkipReason, string>> = {
+  other: 'not a flannel config or site file',
+  template: 'template',
+  large: 'too large',
+};
+
+function printFileList({ files, skippedFiles }: CheckedFiles, runtime: Runtime): void {
+  for (const { file } of files) writeLine(runtime.stderr, escapeUnprintable(`Checked: ${file}`));
+  for (const { file, reason } of skippedFiles) {
+    writeLine(runtime.stderr, escapeUnprintable(`Skipped: ${file} (${SKIP_REASON_TEXT[reason]})`));
+  }
+}

@@ -1,0 +1,60 @@
+import { formatFileFinding } from '../../../io/output/file-findings.ts';
+import type { Style } from '../../../io/output/terminal/style.ts';
+import { wrapLine } from '../../../io/output/terminal/width.ts';
+import { MAX_CONFIG_MIB } from '../../../util/syntax/ast.ts';
+import { pluralize } from '../../../util/wording.ts';
+import { describeOmittedChecks } from './omitted-checks.ts';
+import { summarizeValidation, type ValidationResult } from './report.ts';
+
+/** Formats the text output of `validate`: each finding with its source line, followed by a summary. */
+export function formatTextReport(validation: ValidationResult, style: Style): string {
+  const { files, notices } = validation;
+  return [
+    ...files.flatMap(({ file, findings, lines }) =>
+      findings.map((finding) => formatFileFinding(file, finding, lines, style)),
+    ),
+    ...notices.map((notice) => formatFileFinding(null, notice, null, style)),
+    wrapLine(formatValidationSummary(validation, style), style, 2),
+    '',
+  ].join('\n');
+}
+
+/** Formats the last line of `validate`, which counts the files and findings, and says what was not checked. */
+export function formatValidationSummary(validation: ValidationResult, style: Style): string {
+  const counts = formatCounts(validation, style);
+  const omissions = describeOmittedChecks(validation.files);
+  return omissions.length === 0 ? counts : `${counts}. ${omissions.join(' ')}`;
+}
+
+function formatCounts(validation: ValidationResult, style: Style): string {
+  const counts = summarizeValidation(validation);
+  const { files, warnings, ignored, skipped } = counts;
+  const { fixed, fixable } = validation;
+  const result = [
+    formatVerdict(counts, style),
+    pluralize(warnings, 'warning'),
+    ...(ignored > 0 ? [`${ignored} ignored`] : []),
+    ...(fixed > 0 ? [`${fixed} fixed`] : []),
+    ...(fixable > 0 ? [`${fixable} can be fixed`] : []),
+  ].join(', ');
+
+  if (skipped === 0) return `${pluralize(files, 'file')} checked, ${result}`;
+  return `${pluralize(files + skipped, 'file')} found, ${describeSkippedFiles(validation)}, ${files} checked, ${result}`;
+}
+
+function formatVerdict(
+  { files, invalid, errors }: ReturnType<typeof summarizeValidation>,
+  { colour }: Style,
+): string {
+  if (files === 0) return colour.red('nothing to check');
+  if (invalid > 0) return `${colour.red(`${invalid} invalid`)}: ${pluralize(errors, 'error')}`;
+  return `${colour.green('all valid')}${errors > 0 ? `, ${pluralize(errors, 'error')}` : ''}`;
+}
+
+function describeSkippedFiles({ skipped, templates = 0, large = 0 }: ValidationResult): string {
+  const reasons = [
+    ...(templates > 0 ? [pluralize(templates, 'template')] : []),
+    ...(large > 0 ? [`${large} larger than ${MAX_CONFIG_MIB} MiB`] : []),
+  ];
+  return `${skipped} skipped${reasons.length > 0 ? ` (${reasons.join(', ')})` : ''}`;
+}

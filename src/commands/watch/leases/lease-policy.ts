@@ -1,0 +1,177 @@
+/** Decides whether `watch` restores the lease of a BIG-IP in etcd. */
+import { isNodeLease } from '../../../core/flannel/lease.ts';
+import {
+  type DecodedSnapshot,
+  formatEtcdPrefix,
+  type StoredLease,
+} from '../../../core/flannel/snapshot.ts';
+import {
+  filterNodeLeases,
+  hasReservationKey,
+  matchesReservation,
+} from '../../../core/leases/bigip-lease.ts';
+import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
+import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import type { Plan } from '../../../core/model/change.ts';
+import { isBlocking, leavesPlanIncomplete } from '../../../core/model/finding.ts';
+import { listRiskMessages } from '../../../core/model/risk.ts';
+import {
+  getObservedDevice,
+  isStateUnknown,
+  type ObservedState,
+} from '../../../core/model/state.ts';
+import { planApply } from '../../../core/plan/apply.ts';
+import { fillKnownTunnelMacs } from '../../../core/plan/etcd/macs.ts';
+import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan/gate/gate.ts';
+import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
+import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
+import { type Address, addressToString, findByFamily } from '../../../util/net/address.ts';
+import type { ReconcileTask } from '../writer.ts';
+
+/** The reason why a change must not be made automatically, and how the user can proceed. */
+interface Blocker {
+  readonly objection: string;
+  readonly fix?: Advice | undefined;
+}
+
+const RUN_APPLY_FIX = advise`Run ${citeCommand('apply')}.`;
+
+/** A task that restores the lease of one BIG-IP in etcd. */
+export interface LeaseTask extends ReconcileTask {
+  readonly bigip: string;
+  /** Says how the lease differs from the site file. The text completes the sentence "The lease is ...", for example with `missing`. */
+  readonly leaseState: string;
+}
+
+/** Creates one task for the lease of each BIG-IP in VXLAN mode. The task of a lease that is in sync has no changes. */
+export function createLeaseTasks(site: Site, observed: ObservedState): LeaseTask[] {
+  if (observed.etcd.state !== 'read') return [];
+  const { keys } = observed.etcd.value;
+  // If etcd has no node leases, flannel may store its leases in Kubernetes instead. Wait for the Nodes, which show whether it does.
+  if (isStateUnknown(observed.nodes) && filterNodeLeases(keys.leases, []).length === 0) return [];
+
+  return vxlanBigips(site).map((bigip) => {
+    // Each BIG-IP is planned separately, so that an error for one does not block the others.
+    const singleBigipSite = { ...site, bigips: [bigip] };
+    const lease = keys.leases.find((candidate) => hasReservationKey(candidate, bigip));
+    const leaseState = describeLeaseState(lease);
+    const emptyTask = { bigip: bigip.name, leaseState, changes: NO_CHANGES, objection: null };
+
+    // The lease is usually in sync, which can be verified without the cost of a plan.
+    const [desired = bigip] = vxlanBigips(
+      fillKnownTunnelMacs(singleBigipSite, observed, new Set()),
+    );
+    if (lease && isLeaseInSync(lease, desired)) return emptyTask;
+
+    const options = { ...DEFAULT_APPLY_OPTIONS, reclaimLease: true };
+    const plan = planApply(singleBigipSite, observed, (name) => name === 'etcd', options);
+    const changes = plan.changes.filter(({ about }) => about === bigip.name);
+    // Errors in the lease's current value do not block the write, because the write replaces that value.
+    const findings = plan.findings.filter(
+      ({ object }) => !changes.some((change) => change.object === object),
+    );
+    const leasePlan = { ...plan, changes, findings };
+    const decision = decideWrites(leasePlan, observed, { level: 'unattended' });
+    const blocker =
+      findNetworkConfigConflict(bigip, keys) ??
+      findTunnelMismatch(bigip, observed) ??
+      findBlockingError(leasePlan) ??
+      describeWithheldLease(decision);
+    if (blocker === null) return { ...emptyTask, changes: decision.changes };
+    return {
+      ...emptyTask,
+      ...blocker,
+      objection: `The lease is ${leaseState}. ${blocker.objection}`,
+    };
+  });
+}
+
+/**
+ * Compares a BIG-IP's address and MAC in the site file with those of its tunnel. Describes any
+ * difference, or returns null. A difference means that the site file was edited without running
+ * `apply`, and that writing the lease would send traffic to the wrong address.
+ */
+function findTunnelMismatch(
+  { name, ipv4, ipv6 }: TunnelBigIp,
+  observed: ObservedState,
+): Blocker | null {
+  const device = getObservedDevice(observed, name);
+  const tunnel = device?.tunnel;
+  if (device !== null && !tunnel)
+    return { objection: `${name} has no VXLAN tunnel.`, fix: RUN_APPLY_FIX };
+
+  const format = (address: Address | null | undefined) =>
+    address ? addressToString(address) : null;
+  const lastLease = observed.lastLeases?.get(name);
+  const getLastIP = (family: 4 | 6) => format(findByFamily(family, lastLease?.publicIPs ?? []));
+  const currentIPv4 = tunnel ? stripRouteDomainAndMask(tunnel.localAddress) : getLastIP(4);
+  // If `watch` has access to the BIG-IP, it waits for a successful read instead of trusting the site file.
+  const hasBigipAccess = (observed.bigips.get(name)?.state ?? 'skipped') !== 'skipped';
+  if (currentIPv4 === null && hasBigipAccess) {
+    return {
+      objection: `Cannot verify the site file's public IP, because the local address of the tunnel on ${name} is unknown.`,
+      fix: RUN_APPLY_FIX,
+    };
+  }
+
+  const comparisons = [
+    {
+      source: tunnel ? "The tunnel's local address is" : "The lease's last known public IP is",
+      current: currentIPv4,
+      desired: format(ipv4.publicIP),
+    },
+    {
+      source: "The lease's last known public IPv6 address is",
+      current: getLastIP(6),
+      desired: format(ipv6?.publicIP),
+    },
+    { source: "The tunnel's MAC is", current: device?.mac, desired: ipv4.vtepMAC },
+  ];
+  const mismatch = comparisons.find(
+    ({ current, desired }) => current && desired && current !== desired,
+  );
+  if (mismatch === undefined) return null;
+  const objection = `${mismatch.source} ${mismatch.current}, but the site file specifies ${mismatch.desired}.`;
+  return { objection, fix: RUN_APPLY_FIX };
+}
+
+/** Returns the error in a plan that prevents restoring a BIG-IP's lease, or null if there is none. */
+function findBlockingError({ changes, findings }: Plan): Blocker | null {
+  const error = findings.find((finding) =>
+    changes.length > 0
+      ? isBlocking(finding)
+      : leavesPlanIncomplete(finding) || finding.rule === 'tunnel-missing',
+  );
+  return error === undefined ? null : { objection: error.message };
+}
+
+function describeWithheldLease({ withheld }: WriteDecision): Blocker | null {
+  const objection = listRiskMessages(withheld.map(({ risk }) => risk)).join(' ');
+  return objection === '' ? null : { objection, fix: RUN_APPLY_FIX };
+}
+
+function isLeaseInSync({ stored, value }: StoredLease, bigip: TunnelBigIp): boolean {
+  return !stored.expires && typeof value !== 'string' && matchesReservation(value, bigip);
+}
+
+/** Explains why a BIG-IP's lease does not fit the network config in etcd, or returns null. Writing such a lease could crash flanneld. */
+function findNetworkConfigConflict(
+  { ipv6 }: TunnelBigIp,
+  { snapshot, config }: DecodedSnapshot,
+): Blocker | null {
+  if (snapshot.config === null) {
+    return { objection: `There is no network config under ${formatEtcdPrefix(snapshot.prefix)}.` };
+  }
+  if (config === null || (config.ipv6 === null) === (ipv6 === null)) return null;
+  const objection =
+    'The network config in etcd and the site file enable different address families.';
+  return { objection, fix: RUN_APPLY_FIX };
+}
+
+function describeLeaseState(lease: StoredLease | undefined): string {
+  if (lease === undefined) return 'missing';
+  const publicIP = formatLeasePublicIP(lease);
+  if (!isNodeLease(lease) || publicIP === null) return 'different from the site file';
+  return `held by the node with IP ${publicIP}`;
+}

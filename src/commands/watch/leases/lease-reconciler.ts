@@ -1,0 +1,79 @@
+import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
+import { getObservedLeases } from '../../../core/leases/leases.ts';
+import { CONDITION_KEYS } from '../../../core/model/watch-status.ts';
+import { describeRequiredRestarts } from '../../../core/plan/etcd/restart.ts';
+import { NO_CHANGES } from '../../../core/plan/gate/gate.ts';
+import type { BigipPoller } from '../bigip-poller.ts';
+import { combineRoundResults, type RoundResult, type WatchSession } from '../session.ts';
+import { createLeaseTasks, type LeaseTask } from './lease-policy.ts';
+
+/** Restores the lease of a BIG-IP in etcd when it is deleted, modified or taken by a node. */
+export async function reconcileLeases(
+  session: WatchSession,
+  pollers: readonly BigipPoller[],
+): Promise<RoundResult> {
+  const { watched, abortController, service, clock } = session;
+  const etcd = watched.access.etcd.provider;
+  const driftedTasks = planTasks(session).filter(({ changes }) => changes.length > 0);
+  if (driftedTasks.length > 0 && !session.writer.areWritesDisabled) {
+    // Wait before writing, because flannel v0.18.0 to v0.21.2 processes only the first of several events that arrive together.
+    if (etcd) await clock.sleep(etcd.access.connection.settle, abortController.signal);
+    // Read the BIG-IP again, because the changed lease may be correct if the tunnel was recreated with a new MAC.
+    const activeTasks = driftedTasks.filter(
+      ({ bigip }) => !service.leaseRestores.isSuspended(bigip),
+    );
+    const findPoller = ({ bigip }: LeaseTask) => pollers.find(({ name }) => name === bigip);
+    await Promise.all(activeTasks.map((task) => findPoller(task)?.rereadConfiguration()));
+  }
+
+  const tasks = planTasks(session)
+    .map((task) => blockIfRepeatedlyRestored(session, task))
+    // Do not report a lease as blocked while its BIG-IP has not been read for the first time.
+    .filter(({ bigip, objection }) => objection === null || !session.isAwaitingFirstRead(bigip));
+  session.metrics.unrestoredLeases.set(tasks.filter(({ objection }) => objection !== null).length);
+
+  const results: RoundResult[] = [];
+  for (const task of tasks) results.push(await restoreLease(session, task));
+  return combineRoundResults(results);
+}
+
+/** Plans the restore of each BIG-IP's lease. It also remembers each lease, to verify the site file's IPs while the BIG-IP is unreachable. */
+function planTasks(session: WatchSession): LeaseTask[] {
+  const { observed, watched, service } = session;
+  const { site } = watched;
+  for (const lease of getObservedLeases(observed, site) ?? []) {
+    const bigip = findBigipForLease(lease, site.bigips);
+    if (bigip && typeof lease.value === 'object') service.lastLeases.set(bigip.name, lease.value);
+  }
+  return createLeaseTasks(site, { ...observed, lastLeases: service.lastLeases });
+}
+
+/** Blocks a restore if another client keeps changing the lease. Restores resume after SIGHUP, or when the lease is in sync again. */
+function blockIfRepeatedlyRestored(session: WatchSession, task: LeaseTask): LeaseTask {
+  const { leaseRestores } = session.service;
+  const { bigip, changes, leaseState, objection } = task;
+  if (changes.length === 0 && objection === null) leaseRestores.resume(bigip);
+  if (changes.length === 0 || !leaseRestores.suspendIfRepeatedlyRestored(bigip)) return task;
+
+  return {
+    ...task,
+    changes: NO_CHANGES,
+    objection: `The lease is ${leaseState}, and was already restored three times in ten minutes.`,
+    fix: 'Find and stop the client that changes the lease, then send SIGHUP to watch.',
+  };
+}
+
+async function restoreLease(
+  session: WatchSession,
+  { bigip, ...task }: LeaseTask,
+): Promise<RoundResult> {
+  const { observed, service } = session;
+  const { written, conditions } = await session.writer.runTask(CONDITION_KEYS.lease(bigip), task);
+  if (written !== null && written.length > 0) {
+    service.leaseRestores.record(bigip);
+    for (const restartNote of describeRequiredRestarts(observed, written)) {
+      service.conditions.log('warn', restartNote);
+    }
+  }
+  return { conditions, isDone: written?.length === task.changes.length };
+}

@@ -1,0 +1,97 @@
+import { isDeepStrictEqual } from 'node:util';
+import { buildLeasesFromNodes } from '../../../core/leases/from-nodes.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
+import type { ObservedState } from '../../../core/model/state.ts';
+import { selectOverlappingSubnets } from '../../../core/plan/gate/change-subnets.ts';
+import type { KubernetesProvider } from '../../../providers/kubernetes/provider.ts';
+import {
+  applyNodeEvent,
+  type NodeWatchEvent,
+  watchNodes,
+} from '../../../providers/kubernetes/watch-nodes.ts';
+import { indexAddressesBySubnet, recordNodes } from '../ledger/origins.ts';
+import { attemptRead, type WatchSession } from '../session.ts';
+import { FRESHNESS_MS } from '../timing.ts';
+
+/** Watches the cluster's Nodes, and publishes them to the session. */
+export class NodeFeed {
+  /** Caches the cluster's Nodes by name. It is null until the first list arrives. */
+  nodes: Map<string, KubeNode> | null = null;
+  /** Aborting this controller ends the current watch, and starts a new one with a full list. */
+  #restart = new AbortController();
+  #isRestarting = false;
+  #lastEventAt = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    readonly session: WatchSession,
+    readonly provider: KubernetesProvider,
+  ) {}
+
+  /** Follows the Nodes until the session ends. */
+  async run(): Promise<void> {
+    const sessionSignal = this.session.abortController.signal;
+    while (!sessionSignal.aborted) {
+      this.#restart = new AbortController();
+      const signal = AbortSignal.any([sessionSignal, this.#restart.signal]);
+      for await (const event of watchNodes(await this.provider.client(), signal)) {
+        this.handleEvent(event);
+      }
+    }
+  }
+
+  /**
+   * Checks that the cached Nodes still match the API server for some pod subnets. A connection can go silent without an error, for
+   * example behind a load balancer. If the cache is outdated, the watch is restarted.
+   *
+   * @param subnets the pod subnets, or parts of them, in CIDR notation
+   * @returns false if the cache is outdated, or if the Nodes could not be read again and no event explains the changes
+   */
+  async isCurrent(subnets: ReadonlySet<string>): Promise<boolean> {
+    if (this.#isRestarting) return false;
+    if (this.session.clock.monotonicMs() - this.#lastEventAt < FRESHNESS_MS) return true;
+    const listed = await attemptRead(this.provider);
+    if (listed.state !== 'read') return this.haveChangedInEvents(subnets);
+
+    const indexHolders = (nodes: Iterable<KubeNode>) => {
+      const leases = buildLeasesFromNodes([...nodes], this.session.watched.site);
+      const holders = indexAddressesBySubnet(leases);
+      const relevant = selectOverlappingSubnets(new Set(holders.keys()), subnets);
+      return new Map([...holders].filter(([subnet]) => relevant.has(subnet)));
+    };
+    if (isDeepStrictEqual(indexHolders(listed.value), indexHolders(this.nodes?.values() ?? [])))
+      return true;
+
+    const message = 'Listing the Nodes again, because the API server has not reported a change';
+    this.session.service.conditions.log('warn', message, { source: 'kubernetes' });
+    this.#isRestarting = true;
+    this.#restart.abort();
+    return false;
+  }
+
+  toReadResult(nodes: ReadonlyMap<string, KubeNode>): ObservedState['nodes'] {
+    return { state: 'read', at: this.provider.at, value: [...nodes.values()] };
+  }
+
+  private haveChangedInEvents(subnets: ReadonlySet<string>): boolean {
+    const { formerAddresses, newSubnets } = this.session.ledger.events;
+    const changedSubnets = new Set([...formerAddresses.keys(), ...newSubnets]);
+    return selectOverlappingSubnets(subnets, changedSubnets).size === subnets.size;
+  }
+
+  private handleEvent(event: NodeWatchEvent): void {
+    const { session } = this;
+    session.recordConnectionStatus('kubernetes', event.kind === 'lost' ? event.error : null);
+    if (event.kind !== 'lost') this.#lastEventAt = session.clock.monotonicMs();
+    if (event.kind === 'all') {
+      this.nodes ??= new Map();
+      this.#isRestarting = false;
+      session.lastRelistAt = session.clock.monotonicMs();
+    }
+    if (this.nodes === null) return;
+
+    recordNodes(session.ledger, event, this.nodes);
+    if (!applyNodeEvent(this.nodes, event)) return;
+
+    session.updateObserved({ nodes: this.toReadResult(this.nodes) });
+  }
+}

@@ -1,0 +1,210 @@
+import { isDeepStrictEqual } from 'node:util';
+import { getLeaseProviderName, storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
+import { type Change, EMPTY_PLAN, type Plan } from '../../../core/model/change.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
+import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
+import { planApply } from '../../../core/plan/apply.ts';
+import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../../../core/plan/gate/gate.ts';
+import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
+import { vxlanBigips } from '../../../core/site/site.ts';
+import { isNodeUnchanged } from '../../../providers/kubernetes/watch-nodes.ts';
+import { groupBy } from '../../../util/group-by.ts';
+import type { BigipPoller } from '../bigip-poller.ts';
+import { Postponement } from '../postponement.ts';
+import {
+  combineRoundResults,
+  type Reconciler,
+  type RoundResult,
+  type WatchSession,
+} from '../session.ts';
+import type { ReconcileTask } from '../writer.ts';
+import { AnnotationGuard, describeWithheldAnnotations } from './annotation-guard.ts';
+import type { NodeFeed } from './node-feed.ts';
+
+/**
+ * Reconciles Kubernetes Nodes. If flannel stores its leases in etcd, it copies each lease to the
+ * annotations of its Node. Otherwise it restores the Node objects that represent BIG-IPs.
+ */
+export class NodeReconciler implements Reconciler {
+  readonly #guard: AnnotationGuard;
+  readonly #postponement: Postponement;
+  /** The Nodes of the BIG-IPs in the last plan that had nothing to restore. Null if the last plan had changes. */
+  #correctBigipNodes: readonly (KubeNode | undefined)[] | null = null;
+  /** The state of the last plan, with its annotations written. Null unless that plan had changes, and all of them succeeded. */
+  #annotatedState: ObservedState | null = null;
+  /** The monotonic time of the last lease change that has been copied to the Node annotations. */
+  #lastProcessedLeaseChangeAt = 0;
+
+  constructor(
+    readonly session: WatchSession,
+    readonly feed: NodeFeed,
+    pollers: readonly BigipPoller[],
+  ) {
+    this.#guard = new AnnotationGuard(session, pollers);
+    this.#postponement = new Postponement(session);
+  }
+
+  async runRound(): Promise<RoundResult> {
+    const { session, feed } = this;
+    const { site, only: isSelected } = session.watched;
+    const { nodes, provider } = feed;
+    if (nodes === null || session.observed[getLeaseProviderName(site)].state !== 'read') {
+      return { conditions: [], isDone: true };
+    }
+
+    this.session.metrics.nodes.set(nodes.size);
+    const observed = { ...session.observed, nodes: feed.toReadResult(nodes) };
+    const bigipNodes = vxlanBigips(site).map((bigip) =>
+      findBigipNode(bigip, getKnownNodes(observed.nodes)),
+    );
+    // A plan can wait if it would only update the findings.
+    const canWait = storesSubnetsInKubernetes(site)
+      ? isDeepStrictEqual(bigipNodes, this.#correctBigipNodes)
+      : this.isUnchangedSinceAnnotating(observed);
+    if (canWait && this.#postponement.mustWait()) return { conditions: [], isDone: true };
+
+    this.#postponement.recordRun();
+    this.#annotatedState = null;
+    const plan = planApply(site, observed, (name) => name === provider.name);
+    this.#correctBigipNodes = plan.changes.length === 0 ? bigipNodes : null;
+    this.logFindings(plan);
+    if (!storesSubnetsInKubernetes(site)) return this.annotateNodes(plan, observed, nodes);
+    return this.restoreBigipNodes(isSelected(provider.name) ? plan : EMPTY_PLAN, observed);
+  }
+
+  getTimeUntilNextRoundMs(): number {
+    return this.#postponement.remainingMs;
+  }
+
+  /** Returns whether only the annotations that `watch` wrote have changed. It is false while the guard still has to assess a full list. */
+  private isUnchangedSinceAnnotating(observed: ObservedState): boolean {
+    const { hasNewList, listedVtepKeys } = this.session.ledger;
+    if (hasNewList || listedVtepKeys.size > 0) return false;
+    const annotated = this.#annotatedState;
+    if (observed.etcd !== annotated?.etcd || observed.bigips !== annotated.bigips) return false;
+
+    const annotatedNodes = getKnownNodes(annotated.nodes);
+    const nodes = getKnownNodes(observed.nodes);
+    return (
+      nodes.length === annotatedNodes.length &&
+      nodes.every((node, index) => isNodeUnchanged(annotatedNodes[index], node))
+    );
+  }
+
+  /** @param nodes the cached Nodes by name, which receive the written annotations */
+  private async annotateNodes(
+    plan: Plan,
+    observed: ObservedState,
+    nodes: Map<string, KubeNode>,
+  ): Promise<RoundResult> {
+    const { session, feed } = this;
+    const risks = this.#guard.assess(observed, plan.changes.length > 0);
+    const guardedPlan = { ...plan, risks: [...plan.risks, ...risks] };
+    const { changes, withheld } = decideWrites(guardedPlan, observed, { level: 'unattended' });
+
+    const { lastLeaseChangeAt } = session;
+    const task = { changes, objection: null };
+    const result = await session.writer.runTask('the Node annotations', task);
+    const { written } = result;
+    const conditions = [...result.conditions, ...describeWithheldAnnotations(withheld)];
+    if (written === null) return { conditions, isDone: false };
+
+    if (written.length > 0 && lastLeaseChangeAt !== this.#lastProcessedLeaseChangeAt) {
+      this.session.metrics.annotationDelay.observe(
+        (this.session.clock.monotonicMs() - lastLeaseChangeAt) / 1000,
+      );
+    }
+    this.#lastProcessedLeaseChangeAt = lastLeaseChangeAt;
+    this.session.metrics.annotationFailures.inc(changes.length - written.length);
+
+    // Update the cache immediately, because the watch event for each write arrives later. That event then changes nothing, so the
+    // Nodes are also published here.
+    const changesByNode = new Map(written.map(({ change }) => [change.object, change]));
+    for (const [name, change] of changesByNode) {
+      const node = nodes.get(name);
+      if (node) nodes.set(name, addAnnotations(node, change));
+    }
+    if (written.length > 0) session.updateObserved({ nodes: feed.toReadResult(nodes) });
+
+    if (written.length > 0 && written.length === plan.changes.length) {
+      // Start from the planned Nodes. The cache also has the events that arrived during the writes, and those still need a plan.
+      const annotatedNodes = getKnownNodes(observed.nodes).map((node) =>
+        addAnnotations(node, changesByNode.get(node.name)),
+      );
+      this.#annotatedState = {
+        ...observed,
+        nodes: { state: 'read', at: feed.provider.at, value: annotatedNodes },
+      };
+    }
+    return { conditions, isDone: written.length === changes.length };
+  }
+
+  private async restoreBigipNodes(plan: Plan, observed: ObservedState): Promise<RoundResult> {
+    const { watched, service, writer } = this.session;
+    const changesByBigip = groupBy(plan.changes, ({ about }) => about ?? '');
+    for (const { name } of watched.site.bigips) {
+      const isInSync = !changesByBigip.has(name) && !this.session.isAwaitingFirstRead(name);
+      if (isInSync) service.leaseRestores.resume(name);
+    }
+
+    const results: RoundResult[] = [];
+    for (const [bigipName, nodeChanges] of changesByBigip) {
+      // The BIG-IP must be read first, because its self IP shows which subnet its Node had.
+      if (this.session.isAwaitingFirstRead(bigipName)) continue;
+      const nodePlan = { ...plan, changes: nodeChanges };
+      const { changes } = decideWrites(nodePlan, observed, { level: 'unattended' });
+      const blocker = this.findRestoreBlocker(bigipName, nodeChanges, changes);
+      const task = blocker ? { changes: NO_CHANGES, ...blocker } : { changes, objection: null };
+      const { written, conditions } = await writer.runTask(`the Node of ${bigipName}`, task);
+
+      const writtenActions = (written ?? []).map(({ change }) => change.action);
+      if (writtenActions.includes('create')) service.leaseRestores.record(bigipName);
+      results.push({ conditions, isDone: blocker !== null || writtenActions.length > 0 });
+    }
+    return combineRoundResults(results);
+  }
+
+  /** Explains why `watch` must not restore the Node of a BIG-IP, and what the user can do. Returns null if it may be restored. */
+  private findRestoreBlocker(
+    bigipName: string,
+    plannedChanges: readonly Change[],
+    changes: ApprovedChanges,
+  ): Omit<ReconcileTask, 'changes'> | null {
+    // Giving the Node another pod subnet would also require changes on the BIG-IP, so the safety gate does not approve it.
+    if (changes.length < plannedChanges.length) {
+      const objection = "The BIG-IP's Node needs a different pod subnet than it had before.";
+      return { objection, fix: advise`Run ${citeCommand('apply')}.` };
+    }
+
+    const wasDeleted = changes.some(({ action }) => action === 'create');
+    if (!wasDeleted || !this.session.service.leaseRestores.suspendIfRepeatedlyRestored(bigipName))
+      return null;
+    const objection = 'The Node was deleted three times in ten minutes.';
+    return {
+      objection,
+      fix: 'Find and stop the client that deletes the Node, then send SIGHUP to watch.',
+    };
+  }
+
+  /** Counts the plan's findings in the metrics, and logs those that the previous round did not have. */
+  private logFindings({ findings }: Plan): void {
+    const { metrics, conditions } = this.session.service;
+    metrics.findings.reset();
+    for (const { rule } of findings) metrics.findings.inc({ rule });
+
+    // A different cluster ID is logged as a condition.
+    const loggedFindings = findings.filter(({ rule }) => rule !== 'cluster-id-differs');
+    const newFindings = conditions.selectNew('findings', loggedFindings, ({ message }) => message);
+    for (const { rule, severity, message, fix } of newFindings) {
+      conditions.log(severity === 'error' ? 'error' : 'warn', message, { rule, fix });
+      if (rule === 'stale-arp-entry') metrics.staleArpEntries.inc();
+    }
+  }
+}
+
+function addAnnotations(node: KubeNode, change: Change | undefined): KubeNode {
+  if (change === undefined) return node;
+  const annotations = { ...node.annotations, ...(change.after as KubeNode['annotations']) };
+  return { ...node, annotations };
+}

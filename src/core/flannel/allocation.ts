@@ -1,0 +1,77 @@
+import {
+  findByFamily,
+  rangesOverlap,
+  type Subnet,
+  subnetRange,
+  subnetSize,
+} from '../../util/net/address.ts';
+import { toAddressSet } from '../../util/net/cidr.ts';
+import type { Lease } from './lease.ts';
+import {
+  type AllocationRange,
+  countAllocatableSubnets,
+  getAllocatableAddresses,
+  type NetworkConfig,
+  rangeAddresses,
+} from './network-config.ts';
+
+/**
+ * Returns whether a node keeps its subnets when flanneld restarts with the given network config. This mirrors
+ * flannel's `isSubnetConfigCompat`.
+ */
+export function keepsSubnetOnRestart({ subnets }: Lease, { ipv4, ipv6 }: NetworkConfig): boolean {
+  return [ipv4, ipv6].every(
+    (range) => range === null || isAllocatableSubnet(findByFamily(range.family, subnets), range),
+  );
+}
+
+/** Returns whether flannel could allocate this subnet: its prefix length matches and it lies within the range. */
+export function isAllocatableSubnet(subnet: Subnet | null, range: AllocationRange): boolean {
+  return (
+    subnet !== null &&
+    subnet.length === range.subnetLen &&
+    subnet.base >= range.subnetMin &&
+    subnet.base <= range.subnetMax
+  );
+}
+
+/** Returns whether flannel's allocation range includes any address of a BIG-IP's subnet. */
+export function isBigipSubnetInRange(subnet: Subnet, range: AllocationRange): boolean {
+  if (subnet.family !== range.family) return false;
+  return getAllocatableAddresses(range)?.isOverlapping(toAddressSet(subnet)) ?? false;
+}
+
+/** Returns whether a lease's subnet shares any address with the allocation range. It avoids ip-num, because it runs for every node. */
+export function overlapsAllocationRange(subnet: Subnet, range: AllocationRange): boolean {
+  if (subnet.family !== range.family || range.subnetMin > range.subnetMax) return false;
+  return rangesOverlap(subnetRange(subnet), rangeAddresses(range));
+}
+
+/** Counts the subnets in flannel's allocation range, and those among them that overlap none of `leasedSubnets`. */
+export function countFreeSubnets(
+  range: AllocationRange,
+  leasedSubnets: readonly Subnet[],
+): { readonly free: bigint; readonly total: bigint } {
+  const total = countAllocatableSubnets(range);
+  const size = subnetSize(range.family, range.subnetLen);
+  const { first, last } = rangeAddresses(range);
+  const leasedRanges = leasedSubnets
+    .filter((subnet) => overlapsAllocationRange(subnet, range))
+    .map(subnetRange)
+    .sort((a, b) => (a.first < b.first ? -1 : 1));
+
+  // Leases can overlap and differ in size. Count each allocatable subnet once, at the first lease that overlaps it.
+  let usedCount = 0n;
+  let firstUncounted = first;
+  for (const leased of leasedRanges) {
+    const firstBase =
+      leased.first > firstUncounted ? leased.first - (leased.first % size) : firstUncounted;
+    const endsInsideRange = leased.last < last;
+    const lastAddress = endsInsideRange ? leased.last : last;
+    const lastBase = lastAddress - (lastAddress % size);
+    if (lastBase < firstBase) continue;
+    usedCount += (lastBase - firstBase) / size + 1n;
+    firstUncounted = lastBase + size;
+  }
+  return { free: total - usedCount, total };
+}

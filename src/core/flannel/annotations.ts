@@ -1,0 +1,122 @@
+import { parseJsonObject } from '../../util/json-object.ts';
+import { parseBackendData } from './lease.ts';
+
+/** The prefix of the Node annotations that flannel's Kubernetes subnet manager writes and CIS reads. */
+export const FLANNEL_ANNOTATION_PREFIX = 'flannel.alpha.coreos.com/';
+
+export const BACKEND_DATA = `${FLANNEL_ANNOTATION_PREFIX}backend-data`;
+export const BACKEND_TYPE = `${FLANNEL_ANNOTATION_PREFIX}backend-type`;
+export const KUBE_SUBNET_MANAGER = `${FLANNEL_ANNOTATION_PREFIX}kube-subnet-manager`;
+export const PUBLIC_IP = `${FLANNEL_ANNOTATION_PREFIX}public-ip`;
+export const PUBLIC_IPV6 = `${FLANNEL_ANNOTATION_PREFIX}public-ipv6`;
+
+/** The only Node annotations that flannel-bigip changes. */
+export const MANAGED_ANNOTATIONS = [
+  BACKEND_DATA,
+  BACKEND_TYPE,
+  KUBE_SUBNET_MANAGER,
+  PUBLIC_IP,
+] as const;
+
+export type ManagedAnnotation = (typeof MANAGED_ANNOTATIONS)[number];
+
+/**
+ * Builds the Node annotations that CIS needs to reach the node's pods over VXLAN.
+ *
+ * @param mac the node's VTEP MAC, in lower case with colons
+ */
+export function buildFlannelAnnotations(
+  publicIP: string,
+  mac: string,
+): Readonly<Record<ManagedAnnotation, string>> {
+  return {
+    // Every version of CIS reads VtepMAC correctly if it is the only key.
+    [BACKEND_DATA]: JSON.stringify({ VtepMAC: mac }),
+    [BACKEND_TYPE]: 'vxlan',
+    [KUBE_SUBNET_MANAGER]: 'true',
+    [PUBLIC_IP]: publicIP,
+  } as Record<ManagedAnnotation, string>;
+}
+
+/**
+ * Infers which program wrote a Node's flannel annotations.
+ *
+ * flanneld writes the VNI (since v0.14), and `null` as the data of a backend that has none. flannel-bigip writes
+ * neither, and supports only the vxlan backend.
+ *
+ * @returns `flanneld` if the annotations are certainly flanneld's own lease, `unknown` if flannel-bigip may have
+ *   written them, or null if the Node is not annotated for the Kubernetes subnet manager
+ */
+export function detectAnnotationWriter(
+  annotations: Readonly<Record<string, string>>,
+): 'flanneld' | 'unknown' | null {
+  if (annotations[KUBE_SUBNET_MANAGER] !== 'true') return null;
+  const backendData = annotations[BACKEND_DATA]?.trim();
+  if ((annotations[BACKEND_TYPE] ?? 'vxlan') !== 'vxlan') return 'flanneld';
+  return backendData === 'null' || /"VNI"\s*:/.test(backendData ?? '') ? 'flanneld' : 'unknown';
+}
+
+/**
+ * Extracts the VTEP MAC from a `backend-data` annotation as CIS 1.14.1, 1.14.2, 2.2.2 and later do. Returns null if
+ * there is none.
+ */
+export function parseVtepMacAsJson(backendData: string): string | null {
+  // In CIS, as in `JSON.parse`, keys are case-sensitive and the last duplicate wins.
+  const mac = parseJsonObject(backendData)?.['VtepMAC'];
+  return typeof mac === 'string' ? mac : null;
+}
+
+/**
+ * Extracts the VTEP MAC from a `backend-data` annotation as CIS up to 1.14.0 and 2.0.0 to 2.2.1 do, by splitting
+ * the text at its quotes. Returns null if there is none.
+ */
+export function parseVtepMacByQuotes(backendData: string): string | null {
+  const pieces = backendData.split('"');
+  return pieces.length < 5 ? null : (pieces[3] ?? null);
+}
+
+/** Lists the annotations of a Node that must change for CIS to read the given IP and VTEP MAC. */
+export function diffFlannelAnnotations(
+  annotations: Readonly<Record<string, string>>,
+  publicIP: string,
+  mac: string,
+): {
+  readonly annotation: ManagedAnnotation;
+  readonly before: string | null;
+  readonly after: string;
+}[] {
+  const desired = buildFlannelAnnotations(publicIP, mac);
+  const backendData = annotations[BACKEND_DATA] ?? '';
+  // `backend-data` may differ from the desired text, as long as every version of CIS reads the right MAC from it.
+  const isBackendDataCorrect =
+    backendData === desired[BACKEND_DATA] ||
+    (parseVtepMacAsJson(backendData) === mac && parseVtepMacByQuotes(backendData) === mac);
+
+  return MANAGED_ANNOTATIONS.filter((annotation) =>
+    annotation === BACKEND_DATA
+      ? !isBackendDataCorrect
+      : annotations[annotation] !== desired[annotation],
+  ).map((annotation) => ({
+    annotation,
+    before: annotations[annotation] ?? null,
+    after: desired[annotation],
+  }));
+}
+
+/**
+ * Lists the annotations of a BIG-IP's Node that must change for flanneld to read the given IP and VTEP MAC. CIS does not need this
+ * Node's `backend-data`, so any spelling that flanneld understands is correct.
+ */
+export function diffBigipNodeAnnotations(
+  annotations: Readonly<Record<string, string>>,
+  publicIP: string,
+  mac: string,
+): ReturnType<typeof diffFlannelAnnotations> {
+  const { vtepMAC, vni } = parseBackendData(annotations[BACKEND_DATA] ?? '');
+  return diffFlannelAnnotations(annotations, publicIP, mac).flatMap((change) => {
+    if (change.annotation !== BACKEND_DATA) return change;
+    // An existing VNI is kept, because Windows nodes ignore a VTEP without one.
+    const after = JSON.stringify({ VtepMAC: mac, VNI: vni ?? undefined });
+    return vtepMAC === mac ? [] : { ...change, after };
+  });
+}

@@ -1,0 +1,60 @@
+/** Checks whether flannel can allocate a subnet to a new node. */
+
+import { formatSubnet } from '../../util/net/address.ts';
+import { pluralize } from '../../util/wording.ts';
+import { countFreeSubnets } from '../flannel/allocation.ts';
+import type { Lease } from '../flannel/lease.ts';
+import {
+  type AllocationRange,
+  getDefaultAllocationRange,
+  type NetworkConfig,
+} from '../flannel/network-config.ts';
+import { type Finding, liveWarning } from '../model/finding.ts';
+
+/** Warns if less than a tenth of an allocation range is free for new nodes. */
+export function checkFreeSubnetCount(leases: readonly Lease[], config: NetworkConfig): Finding[] {
+  return [config.ipv4, config.ipv6].flatMap((range): Finding[] => {
+    if (range === null) return [];
+    const { free, total } = countUnleasedSubnets(range, leases);
+    if (free * 10n >= total) return [];
+
+    const message =
+      free === 0n
+        ? describeFullRange(range)
+        : `The IPv${range.family} allocation range is nearly exhausted: ${free} of ${total} subnets are free.`;
+    const fix = suggestMoreSubnets(range, leases);
+    return [liveWarning('range-nearly-exhausted', undefined, message, fix)];
+  });
+}
+
+/** Lists the allocation ranges in which every subnet is leased, IPv4 first. */
+export function listFullRanges(leases: readonly Lease[], config: NetworkConfig): AllocationRange[] {
+  return [config.ipv4, config.ipv6]
+    .filter((range) => range !== null)
+    .filter((range) => {
+      const { free, total } = countUnleasedSubnets(range, leases);
+      return free === 0n && total > 0n;
+    });
+}
+
+export function describeFullRange(range: AllocationRange): string {
+  const { total } = countFreeSubnets(range, []);
+  return `The IPv${range.family} allocation range of ${pluralize(Number(total), 'subnet')} is full, so a new node cannot get a subnet.`;
+}
+
+/** Advises a wider allocation range, or a larger network if the network has no free subnet outside the range. */
+export function suggestMoreSubnets(range: AllocationRange, leases: readonly Lease[]): string {
+  const { family, network, subnetLen } = range;
+  const widestRange = getDefaultAllocationRange(network, subnetLen);
+  const canWiden =
+    countUnleasedSubnets(widestRange, leases).free > countUnleasedSubnets(range, leases).free;
+  if (canWiden) return 'Widen the allocation range before you add nodes.';
+
+  const keyPrefix = family === 4 ? '' : 'IPv6';
+  return `Enlarge ${keyPrefix}Network, because ${formatSubnet(network)} has no room for a wider range. Keep ${keyPrefix}SubnetLen at ${subnetLen}, so that the nodes keep their subnets.`;
+}
+
+function countUnleasedSubnets(range: AllocationRange, leases: readonly Lease[]) {
+  const leasedSubnets = leases.flatMap(({ subnets }) => subnets);
+  return countFreeSubnets(range, leasedSubnets);
+}

@@ -1,0 +1,349 @@
+/** The rules that check flannel's leases in etcd: individually, against each other, and against the site file. */
+
+import {
+  addressToString,
+  findByFamily,
+  formatSubnet,
+  parseSubnet,
+  type Subnet,
+  subnetsOverlap,
+} from '../../util/net/address.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
+import { keepsSubnetOnRestart } from '../flannel/allocation.ts';
+import { describeLimitExceededByLease } from '../flannel/exceeded-limits.ts';
+import { isNodeLease, isReadableLease, type LeaseValue, leasePublicIPs } from '../flannel/lease.ts';
+import type { NetworkConfig } from '../flannel/network-config.ts';
+import type { DecodedSnapshot, StoredLease } from '../flannel/snapshot.ts';
+import {
+  describeInvalidLeaseImpact,
+  type FlanneldRestartScope,
+  getRestartScopeForInvalidValue,
+  RESTART_SCOPE_TEXT,
+} from '../flannel/unreadable-entry.ts';
+import { type Advice, advise, citeCommand } from '../model/advice.ts';
+import { type Finding, liveError, liveWarning, type RuleId } from '../model/finding.ts';
+import { checkNodeAddresses } from '../site/rules/node-address.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
+import {
+  filterNodeLeases,
+  hasBigipPublicIP,
+  hasReservationKey,
+  isBigipLease,
+} from './bigip-lease.ts';
+import { checkLeasesForConflicts } from './conflicts.ts';
+
+/** Checks every lease, individually and against the others. Returns the findings by etcd key. */
+export function checkLeases(store: DecodedSnapshot): Map<string, Finding[]> {
+  const findingsByKey = new Map<string, Finding[]>();
+  const addFindings = (lease: StoredLease, findings: readonly Finding[]) => {
+    if (findings.length === 0) return;
+    const { key } = lease.stored;
+    findingsByKey.set(key, [
+      ...(findingsByKey.get(key) ?? []),
+      ...findings.map((finding) => ({ ...finding, object: key })),
+    ]);
+  };
+
+  // Report invalid keys first. Deleting such a key requires a restart of flanneld, which would have to be repeated if the key were
+  // deleted last.
+  const withInvalidKey = store.leases.filter(({ subnets }) => subnets.length === 0);
+  const withValidKey = store.leases.filter(({ subnets }) => subnets.length > 0);
+  for (const lease of [...withInvalidKey, ...withValidKey])
+    addFindings(lease, checkLease(lease, store));
+  for (const [lease, finding] of checkLeasesForConflicts(store.leases))
+    addFindings(lease, [finding]);
+  return findingsByKey;
+}
+
+/**
+ * Takes the findings about a lease that a plan overwrites or deletes, and keeps those that also require a restart of flanneld.
+ * Replaces the fix of each with the instruction to restart flanneld.
+ */
+export function filterFindingsThatNeedRestart(findings: readonly Finding[]): Finding[] {
+  return findings.flatMap((finding) => {
+    if (!finding.restarts) return [];
+    return [
+      {
+        ...finding,
+        fix: `After this change, restart flanneld ${RESTART_SCOPE_TEXT[finding.restarts]}.`,
+      },
+    ];
+  });
+}
+
+/**
+ * Creates the error for a lease that breaks flanneld.
+ *
+ * @param restarts the nodes on which flanneld must be restarted after the remediation
+ */
+function createFlanneldBreakingError(
+  rule: RuleId,
+  message: string,
+  remediation: Advice | undefined,
+  restarts: FlanneldRestartScope,
+): Finding {
+  if (remediation === undefined) return liveError(rule, undefined, message);
+  const fix = advise`${remediation} Then restart flanneld ${RESTART_SCOPE_TEXT[restarts]}.`;
+  return { ...liveError(rule, undefined, message, fix), restarts };
+}
+
+/**
+ * Formats the shell-quoted argument that selects exactly this lease in `flannel-bigip remove`. It is the lease's name,
+ * or its full key if the name could be mistaken for an option or for another lease's subnet.
+ */
+export function formatLeaseArgument({ name, stored }: StoredLease): string {
+  const isUnambiguous = name !== '' && !name.startsWith('-') && parseSubnet(name) === null;
+  return quoteShellWord(isUnambiguous ? name : stored.key);
+}
+
+function buildRemoveLeaseCommand(lease: StoredLease) {
+  return citeCommand('remove', formatLeaseArgument(lease));
+}
+
+function checkLease(lease: StoredLease, store: DecodedSnapshot): Finding[] {
+  const { api } = store.snapshot;
+  if (lease.subnets.length === 0) {
+    const message = `The etcd key ${lease.name} is not a valid subnet lease. Because of this key, ${describeInvalidLeaseImpact(api)}.`;
+    const remediation = advise`Run ${buildRemoveLeaseCommand(lease)} to delete the key.`;
+    // The impact in this message applies to flannel v0.12.0 to v0.28.9.
+    return [createFlanneldBreakingError('key-unreadable', message, remediation, 'every-node')];
+  }
+  if (typeof lease.value === 'string') {
+    const exceededLimit = describeLimitExceededByLease(lease);
+    if (exceededLimit !== null) {
+      const fix = 'Remove the fields that flannel does not use from the lease.';
+      return [liveError('value-unreadable', undefined, exceededLimit, fix)];
+    }
+    const message = `Lease ${lease.name} is invalid: ${lease.value}. Because of this lease, ${describeInvalidLeaseImpact(api)}.`;
+    const remediation = advise`Overwrite the lease, or run ${buildRemoveLeaseCommand(lease)} to delete it.`;
+    // The impact in this message applies to flannel v0.12.0 to v0.28.9.
+    return [
+      createFlanneldBreakingError(
+        'value-unreadable',
+        message,
+        remediation,
+        getRestartScopeForInvalidValue(api),
+      ),
+    ];
+  }
+
+  const findings = checkLeaseValue(lease, lease.value, store.config);
+  if (lease.hasHostBits) {
+    const message = `The subnet of lease ${lease.name} has host bits set, so the kernel rejects flannel's route to it.`;
+    // flannel v0.12 and v0.20 pass the host bits on to the kernel, which rejects the route.
+    findings.unshift(liveWarning('lease-host-bits', undefined, message));
+  }
+  if (store.config !== null) findings.push(...checkNodeAddresses([lease], store.config));
+  findings.push(...checkAddressFamilies(lease, lease.value, store));
+  return findings;
+}
+
+function checkLeaseValue(
+  lease: StoredLease,
+  value: LeaseValue,
+  config: NetworkConfig | null,
+): Finding[] {
+  const networkBackend = config?.backendType.toLowerCase();
+  if (networkBackend !== undefined && value.backendType !== networkBackend) {
+    const leaseBackend = value.backendType ?? 'not set';
+    const message = `flannel ignores lease ${lease.name}, because its backend is ${leaseBackend} and the network config's backend is ${networkBackend}.`;
+    // flannel v0.12 and v0.20 ignore a lease of another backend.
+    return [liveWarning('lease-other-backend', undefined, message)];
+  }
+
+  const findings: Finding[] = [];
+  for (const { family } of lease.subnets) {
+    if (findByFamily(family, value.publicIPs)?.value) continue;
+    const field = family === 4 ? 'PublicIP' : 'PublicIPv6';
+    const message = `Lease ${lease.name} has no ${field}, so flannel creates an FDB entry without a destination.`;
+    // flannel v0.12 and v0.20 cannot deliver traffic to a lease without a public IP.
+    findings.push(liveWarning('lease-no-public-ip', undefined, message));
+  }
+  if (value.backendType === 'vxlan' && value.vtepMAC === null) {
+    const message = `flannel ignores lease ${lease.name}, because it has no valid VtepMAC.`;
+    // flannel v0.12 and v0.20 ignore a lease without a valid MAC.
+    findings.push(liveWarning('lease-no-vtep-mac', undefined, message));
+  }
+  return findings;
+}
+
+/** Checks that a lease is dual-stack if, and only if, the network config is. */
+function checkAddressFamilies(
+  lease: StoredLease,
+  value: LeaseValue,
+  store: DecodedSnapshot,
+): Finding[] {
+  const { config } = store;
+  if (config === null) return [];
+
+  // The hangs and crashes in the messages below apply to flannel v0.12.0 to v0.28.9.
+  const rule = 'lease-family-mismatch';
+  const isSingleStackLease = lease.subnets.length === 1;
+  // A running node's lease gets no fix, because only that node's flanneld can change it.
+  const fixIfReservation = (fix: string) => (isNodeLease(lease) ? undefined : fix);
+
+  if (config.ipv6 === null || config.ipv4 === null) {
+    if (isSingleStackLease) return [];
+    if (store.snapshot.api === 'v2') {
+      const message = `Lease ${lease.name} is dual-stack, but the network config is not. flannel uses only the lease's IPv4 subnet.`;
+      return [liveWarning(rule, undefined, message)];
+    }
+    const message = `Lease ${lease.name} is dual-stack, but the network config is not. flannel v0.20 and later hangs on this lease and reads no further leases, even after a restart.`;
+    return [
+      createFlanneldBreakingError(
+        rule,
+        message,
+        fixIfReservation('Delete the lease.'),
+        'every-node',
+      ),
+    ];
+  }
+
+  const fix = fixIfReservation('Give the lease both IPv4 and IPv6 settings, or delete it.');
+  if (isSingleStackLease) {
+    const message = `Lease ${lease.name} is IPv4-only, but the network config is dual-stack. flanneld crashes on any node that needs a new subnet.`;
+    return [liveError(rule, undefined, message, fix)];
+  }
+  if (value.vtepMACv6 !== null) return [];
+  const message = `flannel ignores lease ${lease.name}, because it has an IPv6 subnet but no BackendV6Data.`;
+  return [liveError(rule, undefined, message, fix)];
+}
+
+/** Finds a subnet of the BIG-IP that overlaps a node's lease. */
+export function findBigipSubnetHeldByNode(
+  nodeLease: StoredLease,
+  { ipv4, ipv6 }: TunnelBigIp,
+): Subnet | undefined {
+  const bigipSubnets = ipv6 ? [ipv4.subnet, ipv6.subnet] : [ipv4.subnet];
+  return bigipSubnets.find((bigipSubnet) =>
+    nodeLease.subnets.some((subnet) => subnetsOverlap(subnet, bigipSubnet)),
+  );
+}
+
+/** Reports nodes that use a subnet, public IP or VTEP MAC that the site file assigns to a BIG-IP. */
+export function checkNodeConflictsWithBigips(
+  site: Pick<Site, 'bigips'>,
+  store: DecodedSnapshot,
+): Finding[] {
+  const nodeLeases = filterNodeLeases(store.leases, []);
+  return vxlanBigips(site).flatMap((bigip) =>
+    nodeLeases
+      .filter((lease) => !isBigipLease(lease, bigip))
+      .flatMap((lease) => checkConflictsWithNodeLease(bigip, lease, store.config)),
+  );
+}
+
+function checkConflictsWithNodeLease(
+  bigip: TunnelBigIp,
+  nodeLease: StoredLease,
+  config: NetworkConfig | null,
+): Finding[] {
+  const { ipv4, ipv6 } = bigip;
+  const value = typeof nodeLease.value === 'string' ? null : nodeLease.value;
+  const sharedSubnet = findBigipSubnetHeldByNode(nodeLease, bigip);
+  const sharesPublicIP = hasBigipPublicIP(nodeLease, [bigip]);
+  const sharedMac = [ipv4.vtepMAC, ipv6?.vtepMAC].find(
+    (mac) => mac && (value?.vtepMAC === mac || value?.vtepMACv6 === mac),
+  );
+  // Return early, because building unused messages is too slow with thousands of nodes.
+  if (!sharedSubnet && !sharesPublicIP && !sharedMac) return [];
+
+  const nodeLabel = `the node with lease ${nodeLease.name}${formatPublicIpNote(nodeLease)}`;
+  const toError = (rule: RuleId, message: string, fix: Advice): Finding => ({
+    ...liveError(rule, nodeLease.stored.key, message, fix),
+    about: bigip.name,
+  });
+
+  const findings: Finding[] = [];
+  if (sharedSubnet) {
+    const message = `Subnet ${formatSubnet(sharedSubnet)} of ${bigip.name} is already in use by ${nodeLabel}.`;
+    // While the allocation range in etcd includes the node's subnet, a restart of flanneld gives the node that subnet again.
+    const mustNarrowRange = config !== null && keepsSubnetOnRestart(nodeLease, config);
+    const apply = citeCommand('apply');
+    const moveNode = mustNarrowRange
+      ? advise`run ${apply} to narrow the allocation range, drain the node, and restart its flanneld. Then run ${apply} again.`
+      : advise`drain the node and restart its flanneld. Then run ${apply}.`;
+    const fix = advise`Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, ${moveNode}`;
+    // In all flannel versions, a running node keeps using its subnet until flanneld restarts.
+    findings.push({ ...toError('subnet-held-by-node', message, fix), leavesOut: true });
+  }
+  if (sharesPublicIP) {
+    const message = `${bigip.name} has the same public IP as ${nodeLabel}. That node's flanneld would take over or delete the BIG-IP's lease.`;
+    // In all flannel versions, a starting flanneld takes over or deletes the lease that has its public IP.
+    findings.push(
+      toError(
+        'public-ip-of-node',
+        message,
+        "Set publicIP to the BIG-IP's own underlay self IP in the site file.",
+      ),
+    );
+  }
+  if (sharedMac) {
+    const message = `${bigip.name} has the same VTEP MAC, ${sharedMac}, as ${nodeLabel}.`;
+    // A shared MAC breaks the tunnel, because flannel's VXLAN backend maps each MAC to one public IP.
+    findings.push(
+      toError(
+        'vtep-mac-of-node',
+        message,
+        "Set the VTEP MAC in the site file to the MAC of the BIG-IP's tunnel.",
+      ),
+    );
+  }
+  return findings;
+}
+
+/** Warns if the network config would be created in one etcd store (v2 or v3) while nodes have leases only in the other. */
+export function checkNodesUseSameEtcdStore(
+  store: DecodedSnapshot,
+  otherStore: DecodedSnapshot | null,
+  { bigips }: Pick<Site, 'bigips'>,
+): Finding[] {
+  if (store.snapshot.config !== null || otherStore === null) return [];
+  const nodeCount = filterNodeLeases(store.leases, bigips).length;
+  const otherNodeCount = filterNodeLeases(otherStore.leases, bigips).length;
+  if (otherNodeCount === 0 || nodeCount > 0) return [];
+
+  const { api } = otherStore.snapshot;
+  const subject =
+    otherNodeCount === 1
+      ? '1 running node has its lease'
+      : `${otherNodeCount} running nodes have their leases`;
+  const releases = api === 'v2' ? 'flannel v0.17 and earlier' : 'flannel v0.18 and later';
+  const message = `${subject} in etcd's ${api} store. Such nodes run ${releases}, which cannot read a network config in the ${store.snapshot.api} store.`;
+  const fix = `To configure these nodes, pass --etcd-api ${api}, or set etcd.api: ${api} in the site file.`;
+  // A flannel release reads only one store: v2 in `subnet/etcdv2`, or v3 in `subnet/etcd`.
+  return [liveWarning('other-store-in-use', undefined, message, fix)];
+}
+
+/**
+ * Warns about nodes whose subnet does not fit the site file's network config. Such a node gets a different subnet when
+ * its flanneld restarts.
+ */
+export function checkNodesFitConfig(store: DecodedSnapshot, site: Site): Finding[] {
+  const { config } = site.network;
+  return filterNodeLeases(store.leases, site.bigips)
+    .filter((lease) => lease.subnets.length > 0 && !keepsSubnetOnRestart(lease, config))
+    .map((lease) => {
+      const message = `The node with lease ${lease.name}${formatPublicIpNote(lease)} will lose its subnet when flanneld restarts, because the subnet does not fit the network config. Its pods keep their old IPs until they are recreated.`;
+      // In all flannel versions, a starting flanneld replaces a lease that does not fit the network config.
+      return liveWarning('node-outside-config', lease.stored.key, message);
+    });
+}
+
+function formatPublicIpNote(lease: StoredLease): string {
+  const publicIP = findByFamily(4, leasePublicIPs(lease));
+  return publicIP === null ? '' : ` (${addressToString(publicIP)})`;
+}
+
+/** Finds the permanent leases (reservations) that flannel can read and that belong to no BIG-IP in the site file. */
+export function findReservationsNotInSiteFile(
+  site: Site,
+  leases: readonly StoredLease[],
+): readonly StoredLease[] {
+  return leases.filter(
+    (lease) =>
+      !isNodeLease(lease) &&
+      isReadableLease(lease) &&
+      !site.bigips.some((bigip) => hasReservationKey(lease, bigip)),
+  );
+}

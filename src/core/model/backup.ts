@@ -1,0 +1,101 @@
+import type { BackupDocument } from '../../generated/documents.ts';
+import type { ResourceKind } from './bigip/kinds.ts';
+import type { Change } from './change.ts';
+
+/**
+ * The backup of one changed object. Files written by release 0.3 or earlier have only `object` and `before`, and
+ * those of 0.1 also have `target`.
+ */
+export interface RollbackEntry {
+  /** The full path of the BIG-IP object, or the name of the Node. */
+  readonly object: string;
+  /** The object's value before the change. Null if the object did not exist. */
+  readonly before: unknown;
+  /** The kind of BIG-IP object. For Kubernetes, it is `annotations` if a Node was updated, and `node` if one was created or deleted. */
+  readonly target?: ResourceKind | 'annotations' | 'node';
+  /** The value that was written, which `restore` rolls back. Null if the object was deleted. */
+  readonly after?: unknown;
+}
+
+/** The site and the command for which a backup was written. */
+export interface BackupOrigin {
+  /** The site's name. Null if the command ran without a site file. */
+  readonly site: string | null;
+  /** The command without its arguments, such as `apply` or `watch`. */
+  readonly command: string;
+}
+
+/** The `origin` field of a backup file: the site, command and run that wrote the backup. */
+export interface RecordedOrigin extends BackupOrigin {
+  /** An ID that all backups of one run share. */
+  readonly run: string;
+}
+
+/** A backup that records what a command changed on a BIG-IP or in Nodes, so that `restore` can roll it back. */
+export interface RollbackRecord {
+  readonly apiVersion: 'flannel-bigip/v1';
+  readonly kind: 'ReplacedObjects';
+  readonly createdAt: string;
+  /** The site, command and run that wrote the backup. Absent in backups of release 0.5 and earlier. */
+  readonly origin?: RecordedOrigin;
+  /** The provider's name: `nodes` or the name of a BIG-IP. */
+  readonly place: string;
+  /** The description of the system that was changed, from `Provider.at`. */
+  readonly at: string;
+  /** The changed objects, in the order in which they were written. */
+  readonly objects: readonly RollbackEntry[];
+}
+
+/** A backup file holds either flannel's keys from etcd, or the changed objects of a BIG-IP or of Nodes. */
+export type Backup = BackupDocument | RollbackRecord;
+
+/** Returns a text that is the same for all backups of one system, such as one etcd store or one BIG-IP. */
+export function getBackupSourceId(backup: Backup): string {
+  return backup.kind === 'Backup' ? backup.store : `${backup.place} at ${backup.at}`;
+}
+
+/** Builds the backup for one provider's changes. Returns null if there is nothing to record. */
+export function buildRollbackRecord(
+  provider: { readonly name: string; readonly at: string },
+  changes: readonly Change[],
+  createdAt: Date,
+): RollbackRecord | null {
+  // A change cannot be recorded if its addresses depend on a subnet that Kubernetes has not allocated yet.
+  const recordable = changes.filter((change) => !(change.kind === 'device' && change.awaitsSubnet));
+  if (recordable.length === 0) return null;
+
+  return {
+    apiVersion: 'flannel-bigip/v1',
+    kind: 'ReplacedObjects',
+    createdAt: createdAt.toISOString(),
+    place: provider.name,
+    at: provider.at,
+    objects: recordable.map((change) => ({
+      object: change.object,
+      target: getTargetKind(change),
+      before: change.before,
+      after: change.after,
+    })),
+  };
+}
+
+function getTargetKind(change: Change): NonNullable<RollbackEntry['target']> {
+  if (change.kind === 'device') return change.target;
+  return change.action === 'update' ? 'annotations' : 'node';
+}
+
+/** The location of a backup file that a command wrote before it changed a provider's objects. */
+export interface BackupFileRef {
+  /** The provider's name: `etcd`, `nodes` or the name of a BIG-IP. */
+  readonly place: string;
+  readonly file: string;
+}
+
+/** A file in the backup directory. */
+export interface StoredBackup {
+  readonly file: string;
+  /** The file size in bytes. */
+  readonly size: number;
+  /** The file's content. Null if the file cannot be read as a backup. */
+  readonly backup: Backup | null;
+}

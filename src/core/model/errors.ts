@@ -1,0 +1,64 @@
+import { withFullStop } from '../../util/wording.ts';
+import type { Advice } from './advice.ts';
+
+/** The exit codes of flannel-bigip. docs/reference.md documents them. */
+export const EXIT = {
+  done: 0,
+  failed: 1,
+  found: 2,
+  invalid: 3,
+  usage: 64,
+  interrupted: 130,
+} as const;
+
+export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
+
+export interface CliErrorOptions {
+  /** The exit code. The default is {@link EXIT.failed}. */
+  readonly exit?: ExitCode;
+  /** Tells the user how to fix the problem, in complete sentences. It is printed as written. */
+  readonly fix?: Advice | undefined;
+  readonly cause?: unknown;
+}
+
+/** An expected failure, which is shown to the user without a stack trace. Any other thrown error is a bug. */
+export class CliError extends Error {
+  readonly exit: ExitCode;
+  readonly advice: Advice | undefined;
+
+  constructor(message: string, { exit = EXIT.failed, fix, cause }: CliErrorOptions = {}) {
+    super(message, { cause });
+    this.name = new.target.name;
+    this.exit = exit;
+    this.advice = fix;
+  }
+
+  /** The advice, rendered as plain text. */
+  get fix(): string | undefined {
+    return this.advice?.toString();
+  }
+}
+
+/** The error for a cluster that needs no per-node routes, or whose pods such routes cannot reach. */
+export class UnsupportedClusterError extends CliError {}
+
+/** Joins an error's message and its fix. The result has several lines if the fix has commands on lines of their own. */
+export function formatErrorWithFix({ message, fix }: Pick<CliError, 'message' | 'fix'>): string {
+  if (fix === undefined) return message;
+  return `${withFullStop(message)} ${fix}`;
+}
+
+/**
+ * Creates the error for a file that cannot be read, written or deleted. The system's error code, or else the message
+ * of the cause, is appended to `message`, which therefore has no full stop.
+ */
+export function fileAccessError(message: string, cause: unknown, fix?: string): CliError {
+  const origin = cause instanceof CliError ? (cause.cause ?? cause) : cause;
+  const { code, message: reason } = origin as NodeJS.ErrnoException;
+  return new CliError(`${message} (${code ?? reason}).`, { fix, cause });
+}
+
+/** Creates the error for an invalid command line, which exits with status 64. */
+export function usageError(message: string, fix?: string): CliError {
+  return new CliError(message, { exit: EXIT.usage, fix });
+}

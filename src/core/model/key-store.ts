@@ -1,0 +1,78 @@
+import type { Clock } from '../../util/clock.ts';
+import type { Snapshot, StoreApi, StoredKey } from '../flannel/snapshot.ts';
+import type { EtcdChange } from './change.ts';
+
+/**
+ * A compare-and-swap write of one etcd key. It succeeds only if that key and flannel's network config are unchanged since they
+ * were read.
+ */
+export interface GuardedWrite
+  extends Pick<EtcdChange, 'value' | 'liveValue' | 'revision' | 'configRevision'> {
+  readonly key: string;
+  /** The whole seconds until the key expires. Without a TTL, the key never expires. */
+  readonly ttl?: number | null;
+}
+
+/**
+ * The outcome of a compare-and-swap write. `stale` means that another client changed `key` first.
+ * The store was changed only if the outcome is `done`.
+ */
+export type KeyWriteResult =
+  | { readonly outcome: 'aborted' }
+  | { readonly outcome: 'done'; readonly revision: string }
+  | { readonly outcome: 'stale'; readonly key: string; readonly revision: string | null };
+
+/**
+ * A store of flannel's keys: etcd v2, etcd v3 or a file.
+ *
+ * Every implementation guards its writes by revision, and avoids patterns that break a watching flanneld. It writes
+ * one lease at a time, waits between writes on v3, and never sends a conditional DELETE on v2.
+ */
+export interface KeyStore {
+  readonly clock: Clock;
+  readonly api: StoreApi;
+  /** The type and location of the store, e.g. `etcd v3 at https://10.1.10.151:2379`. */
+  readonly description: string;
+  readonly prefix: string;
+  /** The minimum delay in milliseconds between two writes under `subnets/`, which flanneld needs on the v3 store. */
+  settle: number;
+  /** The reason why the store cannot be written. Null or absent if it is writable. */
+  readonly readOnly?: string | null;
+  /**
+   * Reads a consistent snapshot of all of flannel's keys.
+   *
+   * @param previous an earlier snapshot, which lets the store skip transferring unchanged keys
+   * @throws StoreError
+   */
+  read(previous?: Snapshot): Promise<Snapshot>;
+  /**
+   * Reads the remaining TTL of each key, in seconds. Only etcd's v3 store needs this, because its snapshots have no TTLs.
+   *
+   * @throws StoreError
+   */
+  readTtls?(keys: readonly StoredKey[]): Promise<Map<string, number>>;
+  /**
+   * Writes or deletes one key, unless the signal is aborted before the request is sent.
+   *
+   * @throws StoreError
+   */
+  write(change: GuardedWrite, signal?: AbortSignal): Promise<KeyWriteResult>;
+  /**
+   * Lists the keys, under any prefix, that hold a valid flannel network config.
+   *
+   * @throws StoreError
+   */
+  listNetworkConfigKeys(): Promise<readonly string[]>;
+  /**
+   * Removes flannel's empty folders from a v2 store that no flanneld uses any more.
+   *
+   * @throws StoreError
+   */
+  removeFolders?(): Promise<void>;
+  /**
+   * Calls `onChange` whenever flannel's keys may have changed, until the signal is aborted. Changes can be missed
+   * while the connection is down. Never throws.
+   */
+  listen?(onChange: () => void, signal: AbortSignal): Promise<void>;
+  close(): void;
+}

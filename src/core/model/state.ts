@@ -1,0 +1,344 @@
+/**
+ * The observed state, and the `Provider` interface through which it is read and changed. Support bundles store the
+ * observed state, so its property names must not change.
+ */
+
+import type { BackupDocument } from '../../generated/documents.ts';
+import type { LeaseValue } from '../flannel/lease.ts';
+import type { DecodedSnapshot, StoreApi } from '../flannel/snapshot.ts';
+import type { RollbackRecord } from './backup.ts';
+import type { Attributes } from './bigip/attributes.ts';
+import type { DeviceState } from './bigip/device-state.ts';
+import type { FdbRecord, Named, PoolMember, SelfIp, StaticRoute } from './bigip/objects.ts';
+import type { Change } from './change.ts';
+import type { CisDeployment } from './cis.ts';
+import type { CliError } from './errors.ts';
+import type { Finding } from './finding.ts';
+import type { HostState, PacketDrops } from './host.ts';
+import type { KubeNode } from './kube-node.ts';
+import type { ExternalGateways, Pod, ServiceSlice } from './pod.ts';
+import type { KubeService } from './service.ts';
+
+/** The result of reading one provider. `at` and `address` are copied from the `Provider`. */
+export type ReadResult<T> =
+  | {
+      readonly state: 'read';
+      readonly at: string;
+      readonly address?: string | undefined;
+      readonly value: T;
+      /** Set if `--only` excludes the provider. Its state was read to plan the other providers, but it gets no changes itself. */
+      readonly role?: 'look';
+      /** True if `watch` has lost its connection to the system since the value was read. */
+      readonly isOutdated?: true;
+      /** True if the value follows from the previous one by changes that were seen over an unbroken connection. Only `follow` sets this. */
+      readonly isFromEvent?: true;
+    }
+  /** The system was unreachable, denied access, or requires credentials. */
+  | {
+      readonly state: 'failed';
+      readonly at: string;
+      readonly address?: string | undefined;
+      readonly why: CliError;
+    }
+  /** `watch` has started its first read, which has neither succeeded nor failed yet. */
+  | { readonly state: 'pending'; readonly why: string }
+  /** The site file does not configure access to the system, or the user excluded it. */
+  | {
+      readonly state: 'skipped';
+      readonly why: string;
+      /** True if `--only` excludes the system, and the attempt to read it for planning the other providers failed. */
+      readonly hasFailed?: true;
+    };
+
+/** Returns whether a system's state is unknown because its read failed, is still pending, or is outdated. */
+export function isStateUnknown(result: ReadResult<unknown> | undefined): boolean {
+  if (result === undefined) return false;
+  if (result.state === 'read') return result.isOutdated === true;
+  return result.state !== 'skipped' || result.hasFailed === true;
+}
+
+/** Marks the value of a successful read as possibly outdated. */
+export function markOutdated<T>(result: ReadResult<T>): ReadResult<T> {
+  return result.state === 'read' ? { ...result, isOutdated: true } : result;
+}
+
+/** Returns the observed state of a BIG-IP, or null if the BIG-IP was not read. */
+export function getObservedDevice(
+  { bigips }: Pick<ObservedState, 'bigips'>,
+  bigipName: string,
+): DeviceState | null {
+  const result = bigips.get(bigipName);
+  return result?.state === 'read' ? result.value.device : null;
+}
+
+/**
+ * Returns the value of a successful read.
+ *
+ * @throws CliError if the read failed
+ */
+export function unwrapReadResult<T>(result: ReadResult<T>): T {
+  if (result.state === 'read') return result.value;
+  throw result.state === 'failed' ? result.why : new Error(`not read: ${result.why}`);
+}
+
+/** The state of all providers at one point in time. */
+export interface ObservedState {
+  readonly etcd: ReadResult<ObservedEtcd>;
+  /** The BIG-IPs, by their names in the site file. */
+  readonly bigips: ReadonlyMap<string, ReadResult<ObservedBigip>>;
+  readonly nodes: ReadResult<readonly KubeNode[]>;
+  readonly host: ReadResult<HostState>;
+  /**
+   * The DaemonSets whose pods would stay pending on a Node without a kubelet. Null without permission to read them,
+   * and absent if not requested.
+   */
+  readonly daemonSets?: readonly string[] | null;
+  /**
+   * The network config in flannel's ConfigMap, as text. Null without permission to read it, and absent if not
+   * requested.
+   */
+  readonly flannelConfig?: string | null;
+  /**
+   * The range from which Kubernetes allocates pod subnets (`--cluster-cidr`). Null without permission to read it, and
+   * absent if not requested.
+   */
+  readonly clusterCidr?: string | null;
+  /**
+   * The pods that back Services, or a sample of them. A string explains why they could not be read. Absent if not requested. Null
+   * in the plans of `watch`, which ignore pods and leave in place the objects that `apply` chose based on pod IPs.
+   */
+  readonly pods?: readonly Pod[] | string | null;
+  /** The pods that back Services, but whose Node object does not exist. `pods` omits them. Only `doctor` uses them. */
+  readonly orphanedPods?: readonly Pod[];
+  /**
+   * All EndpointSlices with pods, as read from the API server. A string explains why they could not be read. Only
+   * `doctor` and the pool monitor of `watch` request them.
+   */
+  readonly serviceSlices?: readonly ServiceSlice[] | string;
+  /** True if `serviceSlices` come from a saved export, so that pods may have started or stopped since. */
+  readonly areSlicesFromExport?: true;
+  /** All Services. They are read whenever `serviceSlices` are. A string explains why they could not be read. */
+  readonly services?: readonly KubeService[] | string;
+  /** True if the account has no permission to list Services. */
+  readonly areServicesDenied?: true;
+  /** The cluster's CIS Deployments. Absent if they were not requested or could not be read. */
+  readonly cisDeployments?: readonly CisDeployment[];
+  /** True if the EndpointSlices could not be read for a reason that may pass, unlike a missing permission or API. */
+  readonly hasPodReadFailed?: true;
+  /** The external gateways of OVN-Kubernetes. A string explains why they could not be read. Absent if not requested. */
+  readonly waysOut?: ExternalGateways | string;
+  /** The kubeconfig's context through which the Nodes were read. Only `doctor` records it. */
+  readonly kubeContext?: string;
+  /** The UID of the Service `default/kubernetes`. Absent if it was not requested or could not be read. */
+  readonly kubernetesClusterId?: string;
+  /** A warning that the cluster may use an unsupported CNI plugin. Absent if nothing suggests that. */
+  readonly clusterWarning?: Finding;
+  /** The last known lease of each BIG-IP, by the BIG-IP's name. Only `watch` sets this. */
+  readonly lastLeases?: ReadonlyMap<string, LeaseValue>;
+  /** How the leases have changed while `watch` was connected. Only `watch` sets this. */
+  readonly leaseEvents?: LeaseEvents;
+  /** The pool members that have been down for too long to be restarting, by BIG-IP, as from `formatMemberKey`. Only `watch` sets this. */
+  readonly longDownMembers?: ReadonlyMap<string, ReadonlySet<string>>;
+  /** The `doctor` checks that cannot run because their data is missing, as in an old support bundle. */
+  readonly unread?: readonly string[] | undefined;
+}
+
+/** The changes of the leases that `watch` has seen as events, as opposed to finding them in a list. Subnets are in CIDR notation. */
+export interface LeaseEvents {
+  /** The IP and MAC addresses that each pod subnet had before its node changed its address, left or was replaced. */
+  readonly formerAddresses: ReadonlyMap<string, ReadonlySet<string>>;
+  /** The pod subnets that an event has leased for the first time. */
+  readonly newSubnets: ReadonlySet<string>;
+}
+
+type AttemptedRead = Extract<ReadResult<unknown>, { state: 'read' | 'failed' }>;
+
+/** Lists the read results by provider name, except for providers that were skipped, are pending, or were read only for reference. */
+export function listActiveReadResults(
+  observed: ObservedState,
+): [providerName: string, result: AttemptedRead][] {
+  const results: [string, ReadResult<unknown>][] = [
+    ['etcd', observed.etcd],
+    ...observed.bigips,
+    ['nodes', observed.nodes],
+    ['host', observed.host],
+  ];
+  return results.filter((entry): entry is [string, AttemptedRead] => {
+    const [, result] = entry;
+    return result.state === 'read' ? result.role === undefined : result.state === 'failed';
+  });
+}
+
+/** Returns the names of the providers that could not be read. */
+export function listFailedProviders(observed: ObservedState): string[] {
+  return listActiveReadResults(observed).flatMap(([name, { state }]) =>
+    state === 'failed' ? [name] : [],
+  );
+}
+
+export interface ObservedEtcd {
+  readonly keys: DecodedSnapshot;
+  /** flannel's keys in etcd's other store (v2 or v3). Null if that store was not read or does not exist. */
+  readonly other: DecodedSnapshot | null;
+  /** The remaining TTL of each lease in seconds, by etcd key. Filled only if TTLs were requested and `keys` does not include them. */
+  readonly ttls: ReadonlyMap<string, number>;
+  readonly otherTtls: ReadonlyMap<string, number>;
+  /** All network configs under any prefix. Filled only if a search was requested. */
+  readonly networks: readonly NetworkConfigLocation[];
+}
+
+/** An etcd key that contains a network config. flanneld reads the key only if it ends with `/config`. */
+export interface NetworkConfigLocation {
+  readonly api: StoreApi;
+  readonly key: string;
+}
+
+export interface ObservedBigip {
+  readonly device: DeviceState;
+  /** Explains why it is unknown whether F5's Declarative Onboarding is installed. Absent if that is known, or was not checked. */
+  readonly onboardingUnknownBecause?: string;
+  /**
+   * A sentence that explains why the pools could not be read. `device.members` is then empty, or has only the members of the
+   * partitions that the account can see.
+   */
+  readonly poolsUnknownBecause?: string;
+  /** True if the pools are unknown only because `watch` has yet to request them, and not because their read failed. */
+  readonly arePoolsPending?: true;
+  /** True if the device was parsed from pasted tmsh output, which has no pools. */
+  readonly isFromTmsh?: true;
+  /** An earlier run that changed the BIG-IP without saving its configuration. Null if there is none. */
+  readonly unsaved: UnsavedRun | null;
+}
+
+/** A command that changed a BIG-IP, and was interrupted before it saved the BIG-IP's configuration. */
+export interface UnsavedRun {
+  /** The time at which the run started, in ISO 8601 format. */
+  readonly begun: string;
+  /** The FDB records of a tunnel that the run deleted. They must be added to the tunnel that replaces it. */
+  readonly records: readonly FdbRecord[];
+  /** The self IPs of a tunnel that the run deleted, whose port lockdown must be kept. Absent if there are none. */
+  readonly selfIps?: readonly SelfIp[];
+}
+
+export type MemberKey = Pick<PoolMember, 'pool' | 'address' | 'port'>;
+
+export interface DownReason extends MemberKey {
+  /** `node-monitor`: the monitor of the member's LTM node has marked the whole address as down. */
+  readonly cause: 'node-monitor' | 'member-monitor';
+  /** The BIG-IP's text, such as the last error of the monitor. It comes from the device, so treat it as untrusted. */
+  readonly text: string;
+}
+
+/** The results of pings that were sent from a BIG-IP, and of the statistics that were read with them. */
+export interface BigipPingResults {
+  /** Whether each pinged address replied. */
+  readonly answers: Readonly<Record<string, boolean>>;
+  /**
+   * The addresses of pool members that exchanged packets with clients while `doctor` ran. Absent in support bundles of release
+   * 0.4.0. Their `connections` field is no substitute, because it also counts old traffic.
+   */
+  readonly activeMembers?: readonly string[];
+  /**
+   * The members to which the BIG-IP sent client packets while `doctor` ran, without receiving any from them. Absent if there are none,
+   * and in support bundles up to 0.6.
+   */
+  readonly oneWayMembers?: readonly MemberKey[];
+  /** The pools in which some member sent packets to clients while `doctor` ran. Absent if there are none, and in support bundles up to 0.7. */
+  readonly replyingPools?: readonly string[];
+  /** The BIG-IP's own explanations for a sample of the members that are down. Absent in support bundles up to 0.6. */
+  readonly downReasons?: readonly DownReason[];
+  /** A sentence that names the denied request for statistics. Absent if none was denied. */
+  readonly statisticsDenial?: string;
+  /** The firewall rules that may have dropped pings to a pod on this host. Null if no ping was lost. */
+  readonly drops: PacketDrops | null;
+  /** Explains why the BIG-IP could not run ping. Null if ping ran. */
+  readonly failure: string | null;
+}
+
+/** Reads and writes the objects of one system: etcd, a BIG-IP, the cluster's Nodes, or this host. */
+export interface Provider<T = unknown> {
+  /** The provider's name: `etcd`, `nodes`, `host` or the name of a BIG-IP. */
+  readonly name: string;
+  /**
+   * Describes the system, e.g. `etcd v3 at https://10.1.10.151:2379, prefix /coreos.com/network`.
+   * Backups store this text and `restore` compares it, so its format must not change.
+   */
+  readonly at: string;
+  /** The system's address without details such as the etcd prefix, as the JSON output of release 0.1 had it. The default is `at`. */
+  readonly address?: string;
+  /** Names the system in progress messages. The default is `at`. */
+  readonly label?: string;
+  /** Explains why the provider cannot write. Null or absent if it can. The value is known after `read`. */
+  readonly readOnly?: string | null;
+  /** Says what the system is doing while the provider waits, e.g. `busy with AS3`. Null or absent if unknown. */
+  readonly task?: string | null;
+  /**
+   * Connects if necessary, and reads the system's current state.
+   *
+   * @throws CliError if the system cannot be read
+   */
+  read(): Promise<T>;
+  /**
+   * Yields the current state, and then the new state after each change, until the signal is aborted. Transient
+   * failures are yielded as failed results. Absent if the system cannot be watched.
+   *
+   * @throws CliError if a failure is permanent
+   */
+  follow?(signal: AbortSignal): AsyncGenerator<ReadResult<T>, void>;
+  /**
+   * Builds a backup before the first of the provider's changes is written. Absent if the provider needs no backup.
+   *
+   * @returns the content of the backup file, or null if nothing is replaced
+   * @throws CliError if no backup can be made, in which case nothing must be written
+   */
+  backUp?(
+    changes: readonly Change[],
+    observed: ObservedState,
+    createdAt: Date,
+  ): Promise<BackupDocument | RollbackRecord | null>;
+  /**
+   * Writes each change, provided that its object has not changed since it was read. Stops early if a change fails
+   * that others depend on, or between two writes if the signal is aborted. The provider controls pacing and
+   * concurrency.
+   */
+  write(changes: readonly Change[], signal: AbortSignal): AsyncIterable<WriteResult>;
+  /**
+   * Reads the MAC of a BIG-IP's tunnel after the tunnel was created.
+   *
+   * @throws CliError if the request fails
+   */
+  readTunnelMac?(): Promise<string | null>;
+  /**
+   * Checks that routes still exist on a BIG-IP, with the same gateways.
+   *
+   * @throws CliError if one of them does not, or if the request fails
+   */
+  verifyRoutes?(routes: readonly Named<StaticRoute>[]): Promise<void>;
+  /** Closes open connections. Absent if the provider has none. */
+  close?(): Promise<void>;
+}
+
+export interface WriteResult {
+  readonly change: Change;
+  /**
+   * The outcome of the write. `moved` means that another client changed the object or the leases first, so nothing was
+   * written. `unknown` means that the response was lost.
+   */
+  readonly status: 'done' | 'moved' | 'failed' | 'unknown';
+  readonly error?: CliError;
+  /** The key's new revision in etcd. */
+  readonly revision?: string;
+  /** The value that was written, if the plan could not know all of it, such as the MAC of a new tunnel. */
+  readonly after?: unknown;
+  /** A route, ARP entry, FDB record or folder as the BIG-IP has returned it. Null after a deletion, and absent if the reply did not show it. */
+  readonly stored?: Attributes | null;
+  /** The object's actual name, if the plan could not know it in advance. */
+  readonly object?: string;
+  /** The podCIDR that Kubernetes allocated to a new Node. */
+  readonly podCIDR?: string | null;
+}
+
+/** Returns the Nodes in `ObservedState.nodes`, or an empty list if they were not read. */
+export function getKnownNodes(nodes: ObservedState['nodes']): readonly KubeNode[] {
+  return nodes.state === 'read' ? nodes.value : [];
+}

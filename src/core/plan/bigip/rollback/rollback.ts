@@ -1,0 +1,336 @@
+import { groupBy } from '../../../../util/group-by.ts';
+import { truncatedList } from '../../../../util/wording.ts';
+import { filterPodLeases } from '../../../leases/bigip-lease.ts';
+import { advise, citeCommand } from '../../../model/advice.ts';
+import type { RollbackEntry } from '../../../model/backup.ts';
+import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
+import type { Attributes } from '../../../model/bigip/attributes.ts';
+import { matchesExpectedState } from '../../../model/bigip/change-state.ts';
+import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
+import { getParentFolder } from '../../../model/bigip/full-paths.ts';
+import {
+  findKindByAttribute,
+  RESOURCE_KINDS,
+  type ResourceKind,
+} from '../../../model/bigip/kinds.ts';
+import type { FdbRecord } from '../../../model/bigip/objects.ts';
+import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
+import { resolveDeviceNames } from '../../../site/route-domain.ts';
+import { collectLeasedNetworks } from '../../../traffic/site-objects.ts';
+import type { DevicePlanInput } from '../../options.ts';
+import { simulateChanges } from '../simulate.ts';
+import { buildDeviceStep, type DeviceStep, toManualSteps } from '../step.ts';
+import { planAddingTunnelToRouteDomain } from '../vxlan/route-domain.ts';
+import { planFdbReplacement } from '../vxlan/vtep.ts';
+import { createAttributeLookup } from './current-attributes.ts';
+import { listChangedRoutePaths, reportIncompleteRouteRollbacks } from './findings.ts';
+import { type NetworkHistory, readRouteHistory } from './route-history.ts';
+import {
+  cancelRollbacksThatBreakConfigSync,
+  type NetworkRollback,
+  type PeerRollback,
+  planNetworkRollbacks,
+  planRouteRollbackSteps,
+} from './routes.ts';
+
+/** A change that an earlier run planned, as recorded in its backup. */
+interface RecordedChange {
+  /** The index of the change among all changes of the BIG-IP. */
+  readonly position: number;
+  readonly target: ResourceKind;
+  readonly object: string;
+  readonly before: Attributes | null;
+  /** Absent if the backup does not record the values that were written. */
+  readonly after?: Attributes | null;
+}
+
+/** The backups of one BIG-IP, compared with its current state. */
+export interface DeviceBackup extends PeerRollback {
+  readonly input: DevicePlanInput;
+  /** The recorded changes of all objects other than routes. */
+  readonly objectChanges: readonly RecordedChange[];
+  /** The paths of routes that the backed-up run updated, and that no longer exist. They cannot be rolled back. */
+  readonly deletedPaths: readonly string[];
+  readonly entriesOfUnknownKind: readonly RollbackEntry[];
+}
+
+interface RollbackSteps {
+  readonly steps: readonly DeviceStep[];
+  readonly findings: readonly Finding[];
+}
+
+/** Compares the backup entries of one BIG-IP, oldest first, with its current state. The result is the input of `planDeviceRollback`. */
+export function compareDeviceWithBackup(
+  entries: readonly RollbackEntry[],
+  input: DevicePlanInput,
+): DeviceBackup {
+  const { bigip, site, device, leases } = input;
+  const { changes, entriesOfUnknownKind } = readRecordedChanges(entries);
+  const routeChanges = changes.filter(({ target }) => target === 'route');
+  const objectChanges = changes.filter(({ target }) => target !== 'route');
+
+  const podNetworks = collectLeasedNetworks(
+    filterPodLeases(leases ?? [], site),
+    resolveDeviceNames(bigip).routeDomain,
+  );
+  const { networks, deletedPaths } = readRouteHistory(routeChanges, device, podNetworks);
+  const rollbacks = planNetworkRollbacks(networks, input);
+  return { input, device, rollbacks, objectChanges, deletedPaths, entriesOfUnknownKind };
+}
+
+/**
+ * Plans the rollback of one BIG-IP. Routes go straight to their original state. The changes of other objects are reverted
+ * in reverse order. An object that was changed after the backup is left alone.
+ *
+ * @param peers null if a unit of the device group is not rolled back in this run
+ */
+export function planDeviceRollback(
+  backup: DeviceBackup,
+  peers: readonly PeerRollback[] | null,
+): RollbackSteps {
+  const { input, device } = backup;
+  const rollbacks = cancelRollbacksThatBreakConfigSync(backup.rollbacks, peers);
+  const { reversals, modifiedPaths } = planStepsToRevertChanges(backup.objectChanges, device);
+
+  const { steps, findings } = interleaveRouteAndObjectSteps(reversals, rollbacks, input);
+  return {
+    steps,
+    findings: [
+      ...reportModifiedObjects([
+        ...modifiedPaths,
+        ...backup.deletedPaths,
+        ...listChangedRoutePaths(rollbacks),
+      ]),
+      ...reportUnknownKinds(backup.entriesOfUnknownKind.map(({ object }) => object)),
+      ...reportIncompleteRouteRollbacks(rollbacks, input.bigip.name),
+      ...findings,
+    ],
+  };
+}
+
+/** A step that reverts one recorded change. `position` is the index of that change in the backup. */
+interface Reversal {
+  readonly position: number;
+  readonly step: DeviceStep;
+}
+
+/**
+ * Plans the steps that revert the recorded changes that are still in effect, newest first. Also lists the objects that cannot be
+ * reverted because they were modified after the backup.
+ */
+function planStepsToRevertChanges(changes: readonly RecordedChange[], device: DeviceState) {
+  const getCurrentAttributes = createAttributeLookup(device);
+  const modifiedPaths: string[] = [];
+  const changesToRevert = new Set<RecordedChange>();
+  const roundTripChanges: RecordedChange[] = [];
+  for (const history of groupBy(changes, ({ target, object }) => `${target} ${object}`).values()) {
+    const firstChange = history[0] as RecordedChange;
+    const appliedCount = countAppliedChanges(history, getCurrentAttributes(firstChange));
+    if (appliedCount === null) modifiedPaths.push(firstChange.object);
+    else if (appliedCount === 'round-trip') roundTripChanges.push(...history);
+    else for (const change of history.slice(0, appliedCount)) changesToRevert.add(change);
+  }
+
+  // Some objects are deleted and recreated unchanged, such as the self IP of a tunnel that is replaced. The rollback needs the same
+  // detour, so these changes are reverted too, provided that anything other than a folder is rolled back.
+  if ([...changesToRevert].some(({ target }) => target !== 'folder')) {
+    for (const change of roundTripChanges) changesToRevert.add(change);
+  }
+
+  const reversals = changes
+    .filter((change) => changesToRevert.has(change))
+    .reverse()
+    .map((change): Reversal => {
+      const { position, target, object, before, after = getCurrentAttributes(change) } = change;
+      return { position, step: buildDeviceStep(target, object, after, before) };
+    });
+  return { reversals, modifiedPaths };
+}
+
+/**
+ * Merges the rollback steps of routes with those of other objects. Routes depend on self IPs and ARP entries, so every route
+ * write that came after such an object's change is rolled back before that object is.
+ */
+function interleaveRouteAndObjectSteps(
+  reversals: readonly Reversal[],
+  rollbacks: readonly NetworkRollback[],
+  input: DevicePlanInput,
+): RollbackSteps {
+  const { bigip, device } = input;
+  const plans: RollbackSteps[] = [];
+  const simulateStepsSoFar = () =>
+    simulateChanges(device, toManualSteps(plans.flatMap(({ steps }) => steps)));
+  const revert = ({ step }: Reversal) => {
+    const dependsOnEarlierSteps =
+      RESOURCE_KINDS[step.target].holdsOtherObjects || step.target === 'self-ip';
+    const currentDevice = dependsOnEarlierSteps ? simulateStepsSoFar() : device;
+    plans.push(adjustStepForObjectsNotInBackup(step, currentDevice, device.fdb, bigip.name));
+  };
+
+  const folders = reversals.filter(({ step }) => step.target === 'folder');
+  const objects = reversals.filter(({ step }) => step.target !== 'folder');
+  const blocked = rollbacks.filter(({ obstacle }) => obstacle !== undefined);
+  const unblocked = rollbacks.filter(({ obstacle }) => obstacle === undefined);
+  const takeNetworksFrom = createNetworksWrittenSinceLookup(unblocked);
+  const restoreRoutes = (position: number, extraRollbacks: readonly NetworkRollback[] = []) => {
+    const histories = takeNetworksFrom(position);
+    if (histories.length + extraRollbacks.length === 0) return;
+    const current = { ...input, device: simulateStepsSoFar() };
+    const networks = [...planNetworkRollbacks(histories, current, position), ...extraRollbacks];
+    plans.push({ steps: planRouteRollbackSteps(networks, current), findings: [] });
+  };
+
+  folders.filter(({ step }) => step.action !== 'delete').forEach(revert);
+  for (const reversal of objects) {
+    restoreRoutes(reversal.position);
+    revert(reversal);
+  }
+  restoreRoutes(0, blocked);
+  folders.filter(({ step }) => step.action === 'delete').forEach(revert);
+
+  return {
+    steps: plans.flatMap(({ steps }) => steps),
+    findings: plans.flatMap(({ findings }) => findings),
+  };
+}
+
+/**
+ * Creates a function that returns the networks whose routes were written at or after position `start` of the backup. Each write
+ * is counted in only one call.
+ */
+function createNetworksWrittenSinceLookup(
+  rollbacks: readonly NetworkRollback[],
+): (start: number) => NetworkHistory[] {
+  const queue = rollbacks
+    .flatMap(({ history }) =>
+      [...history.writes, ...history.temporaryWrites].map(({ position }) => ({
+        position,
+        history,
+      })),
+    )
+    .toSorted((a, b) => a.position - b.position);
+  return (start) => {
+    const consumed = queue.splice(queue.findLastIndex(({ position }) => position < start) + 1);
+    return [...new Set(consumed.map(({ history }) => history))];
+  };
+}
+
+/**
+ * Returns the kind of BIG-IP object in a backup entry. Older backups do not record the kind, so it is inferred from the attribute
+ * names. Returns undefined if that fails.
+ */
+export function inferResourceKind({ target, before }: RollbackEntry): ResourceKind | undefined {
+  const [inferredKind] = Object.keys(before ?? {}).flatMap(
+    (attribute) => findKindByAttribute(attribute) ?? [],
+  );
+  return (target as ResourceKind | undefined) ?? inferredKind;
+}
+
+function readRecordedChanges(entries: readonly RollbackEntry[]) {
+  const changes: RecordedChange[] = [];
+  const entriesOfUnknownKind: RollbackEntry[] = [];
+  for (const [position, entry] of entries.entries()) {
+    const target = inferResourceKind(entry);
+    if (target === undefined) entriesOfUnknownKind.push(entry);
+    else if (target !== 'saved-config')
+      changes.push({ ...(entry as RecordedChange), target, position });
+  }
+  return { changes, entriesOfUnknownKind };
+}
+
+/**
+ * Counts how many of an object's recorded changes were applied, starting from the oldest.
+ *
+ * @returns null if the object was modified after the backup, or `round-trip` if the changes cancel each other out
+ */
+function countAppliedChanges(
+  history: readonly RecordedChange[],
+  current: Attributes | null,
+): number | null | 'round-trip' {
+  const [{ before: original, target }] = history as [RecordedChange];
+  const states = [original, ...history.map(({ after }) => after)];
+  const matchesCurrent = (state: Attributes | null | undefined) =>
+    state === undefined || matchesExpectedState(state, current);
+
+  const finalState = states.at(-1);
+  if (history.length > 1 && JSON.stringify(finalState) === JSON.stringify(original)) {
+    // CIS keeps writing FDB records, so the FDB is expected to differ from the backup.
+    return matchesCurrent(finalState) || target === 'fdb' ? 'round-trip' : null;
+  }
+  if (matchesCurrent(original)) return 0;
+  // The tunnel differs from the original, and the backup has no new values to compare it with. Tunnels are never updated in
+  // place, so it counts as modified after the backup.
+  if (finalState === undefined && target === 'tunnel' && current !== null) return null;
+
+  const appliedCount = states.findLastIndex(matchesCurrent);
+  return appliedCount < 0 ? null : appliedCount;
+}
+
+/**
+ * Extends, omits or blocks a rollback step because of objects that the backup does not record. For example, a folder is not deleted
+ * if a route was added to it after the backup.
+ *
+ * @param device the state of the BIG-IP just before this step
+ * @param initialRecords the tunnel's FDB records before the first step of the rollback
+ */
+function adjustStepForObjectsNotInBackup(
+  step: DeviceStep,
+  device: DeviceState,
+  initialRecords: readonly FdbRecord[],
+  bigipName: string,
+): RollbackSteps {
+  const { target, path, before, after } = step;
+  if (target === 'fdb') {
+    const backedUpRecords = (after?.['records'] ?? []) as readonly FdbRecord[];
+    // CIS may have added records since the backup, and the restored tunnel needs those too.
+    const desired =
+      backedUpRecords.length > 0 && initialRecords.length > 0 ? initialRecords : backedUpRecords;
+    return { steps: planFdbReplacement(path, device.fdb, desired), findings: [] };
+  }
+  if (target === 'tunnel' && before !== null) {
+    const findings = listTunnelSelfIps(device).map((selfIp) =>
+      createTunnelInUseError(path, selfIp.path, bigipName),
+    );
+    return { steps: [...planFdbReplacement(path, device.fdb, []), step], findings };
+  }
+  if (target === 'self-ip' && before === null && device.tunnel?.path === after?.['vlan']) {
+    // A self IP needs its tunnel in the route domain's VLAN list, but backups of release 0.5 and earlier do not record that list.
+    const routeDomain = parseRouteDomain(String(after?.['address']));
+    const joinSteps = planAddingTunnelToRouteDomain(device, String(after?.['vlan']), routeDomain);
+    return { steps: [...joinSteps, step], findings: [] };
+  }
+
+  const deletesFolder = target === 'folder' && after === null;
+  const routeInFolder = deletesFolder
+    ? device.routes.find((route) => getParentFolder(route.path) === path)
+    : undefined;
+  if (routeInFolder === undefined) return { steps: [step], findings: [] };
+  const message = `The folder ${path} is not deleted, because it contains ${routeInFolder.path}.`;
+  return { steps: [], findings: [liveWarning('object-differs', path, message)] };
+}
+
+function createTunnelInUseError(
+  tunnelPath: string,
+  selfIpPath: string,
+  bigipName: string,
+): Finding {
+  const message = `The tunnel ${tunnelPath} cannot be deleted, because the self IP ${selfIpPath} was added to it after the backup.`;
+  return liveError(
+    'tunnel-in-use',
+    tunnelPath,
+    message,
+    advise`Run ${citeCommand('remove', bigipName)} instead.`,
+  );
+}
+
+function reportModifiedObjects(paths: readonly string[]): Finding[] {
+  if (paths.length === 0) return [];
+  const message = `${truncatedList(paths)} changed after the backup, and will not be rolled back.`;
+  return [liveWarning('object-differs', paths[0], message)];
+}
+
+function reportUnknownKinds(paths: readonly string[]): Finding[] {
+  if (paths.length === 0) return [];
+  const message = `${truncatedList(paths)} cannot be rolled back. The backup is from an earlier release and does not record the object type.`;
+  return [liveWarning('object-differs', paths[0], message)];
+}

@@ -1,0 +1,104 @@
+// If the site file declares no subnet for a BIG-IP, Kubernetes allocates a podCIDR when the BIG-IP's Node is created. Changes that
+// need an address from that subnet are planned with placeholders, and are completed after the Node exists.
+
+import {
+  containsAddress,
+  formatAddress,
+  parseIpv4,
+  type Subnet,
+} from '../../../../util/net/address.ts';
+import type { Change, DeviceChange, Plan } from '../../../model/change.ts';
+import { type Finding, liveError } from '../../../model/finding.ts';
+import { UNALLOCATED_SUBNET } from '../../../site/allocated-subnet.ts';
+import { VXLAN_ONLY_KEYS } from '../../../site/read-bigip.ts';
+
+const IPV4_PATTERN = /\b\d{1,3}(?:\.\d{1,3}){3}\b/g;
+
+/** Matches a placeholder such as `podCIDR+10`, which stands for the address at offset 10 in the future subnet. */
+export const AWAITED_ADDRESS_PATTERN = /podCIDR\+(\d+)/g;
+
+interface SplitChanges {
+  readonly immediate: readonly Change[];
+  /** The changes that wait until Kubernetes has allocated the BIG-IP's subnet. */
+  readonly deferred: readonly DeviceChange[];
+}
+
+/**
+ * Splits BIG-IP changes into those that can be applied now and those that must wait for the BIG-IP's podCIDR. Kubernetes
+ * allocates it when the BIG-IP's Node is created, so the waiting changes are dropped unless `leasePlans` create that Node.
+ */
+export function splitChangesAwaitingSubnet(
+  devicePlans: readonly Plan[],
+  leasePlans: readonly Plan[],
+): SplitChanges {
+  const splits = devicePlans.map(({ changes }) => splitAtFirstChangeNeedingPodCidr(changes));
+  const nodeCreations = leasePlans.flatMap(({ changes }) =>
+    changes.filter(({ kind, action }) => kind === 'node' && action === 'create'),
+  );
+  return {
+    immediate: splits.flatMap(({ immediate }) => immediate),
+    deferred: splits
+      .flatMap(({ deferred }) => deferred)
+      .filter(({ place }) => nodeCreations.some(({ about }) => about === place)),
+  };
+}
+
+function splitAtFirstChangeNeedingPodCidr(changes: readonly Change[]): SplitChanges {
+  const originals = changes as readonly DeviceChange[];
+  const withPlaceholders = originals.map((change) =>
+    mapChangeStrings(change, (text) => text.replace(IPV4_PATTERN, toPodCidrPlaceholder)),
+  );
+  const serialize = (change?: DeviceChange) => JSON.stringify([change?.object, change?.fields]);
+  const splitIndex = withPlaceholders.findIndex(
+    (change, index) => serialize(change) !== serialize(originals[index]),
+  );
+  if (splitIndex < 0) return { immediate: changes, deferred: [] };
+
+  return {
+    immediate: changes.slice(0, splitIndex),
+    deferred: withPlaceholders
+      .slice(splitIndex)
+      .map((change) => ({ ...change, needs: ['nodes'], awaitsSubnet: true })),
+  };
+}
+
+/** Replaces an address in the BIG-IP's future podCIDR (`UNALLOCATED_SUBNET`) with `podCIDR+N`. Other addresses are unchanged. */
+function toPodCidrPlaceholder(address: string): string {
+  const value = parseIpv4(address);
+  if (value === null || !containsAddress(UNALLOCATED_SUBNET, value)) return address;
+  return `podCIDR+${value - UNALLOCATED_SUBNET.base}`;
+}
+
+/** Replaces the `podCIDR+N` placeholders in a change with addresses of the allocated subnet. Returns an error if the subnet is too small. */
+export function resolvePodCidrPlaceholders(
+  change: DeviceChange,
+  subnet: Subnet,
+): DeviceChange | Finding {
+  let isTooSmall = false;
+  const { awaitsSubnet: _, ...resolvedChange } = mapChangeStrings(change, (text) =>
+    text.replace(AWAITED_ADDRESS_PATTERN, (_match, offset: string) => {
+      const value = subnet.base + BigInt(offset);
+      isTooSmall ||= !containsAddress(subnet, value);
+      return formatAddress(4, value);
+    }),
+  );
+  if (!isTooSmall) return resolvedChange;
+
+  const message = `The podCIDR that Kubernetes allocated to ${change.place} is too small. The route to each node needs its own next-hop address from that podCIDR.`;
+  const fix = `Set mode: static-routes for ${change.place} in the site file, and omit these keys: ${VXLAN_ONLY_KEYS.join(', ')}.`;
+  return liveError('next-hops-exhausted', undefined, message, fix);
+}
+
+/** Applies a function to the object path of a change, and to every string in its attributes. */
+function mapChangeStrings(change: DeviceChange, transform: (text: string) => string): DeviceChange {
+  const mapDeep = <T>(value: T): T => {
+    if (typeof value === 'string') return transform(value) as T;
+    if (Array.isArray(value)) return value.map(mapDeep) as T;
+    if (typeof value !== 'object' || value === null) return value;
+    return Object.fromEntries(
+      Object.entries(value).map(([key, member]) => [key, mapDeep(member)]),
+    ) as T;
+  };
+  const { object, before, after, fields } = change;
+  return { ...change, ...mapDeep({ object, before, after, fields }) };
+}

@@ -1,0 +1,148 @@
+// Plans and checks the self IP on a BIG-IP's tunnel. The site file has no setting for its port lockdown (`allow-service`), so a
+// new self IP gets `none`, and an existing one keeps what its administrator chose.
+
+import { subnetContains } from '../../../../util/net/address.ts';
+import {
+  parseBigipSubnet,
+  stripMask,
+  stripRouteDomainAndMask,
+} from '../../../model/bigip/addresses.ts';
+import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
+import {
+  type Named,
+  type SelfIp,
+  sortFloatingFirst,
+  type Tunnel,
+} from '../../../model/bigip/objects.ts';
+import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
+import { suggestSelfIpEdit } from '../../../site/snippets.ts';
+import { findUsableTunnelSelfIp } from '../../../site/tunnel-self-ip.ts';
+import { type DesiredDevice, findSelfIpOnTunnel } from '../desired.ts';
+import {
+  buildCreateStep,
+  buildDeleteSteps,
+  type DeviceStep,
+  planAttributeUpdate,
+  toManualSteps,
+} from '../step.ts';
+
+/**
+ * Plans the declared self IP.
+ *
+ * @param deletedSelfIps the self IPs that were deleted with the old tunnel; the one that is recreated keeps its port lockdown
+ */
+export function planSelfIp(
+  { selfIp: desired, requiredSubnet }: DesiredDevice,
+  device: DeviceState,
+  deletedSelfIps: readonly SelfIp[],
+): DeviceStep[] {
+  if (desired === null) return [];
+  const current = findSelfIpOnTunnel(desired, device);
+  if (current === undefined) {
+    const { allowService } =
+      deletedSelfIps.find(
+        ({ address }) =>
+          stripRouteDomainAndMask(address) === stripRouteDomainAndMask(desired.address),
+      ) ?? desired;
+    return [buildCreateStep('self-ip', { ...desired, allowService })];
+  }
+
+  const currentSubnet = parseBigipSubnet(current.address);
+  const isMaskSufficient =
+    currentSubnet !== null &&
+    requiredSubnet !== null &&
+    subnetContains(currentSubnet, requiredSubnet);
+  const managedFields: (keyof SelfIp)[] = isMaskSufficient
+    ? ['trafficGroup']
+    : ['address', 'trafficGroup'];
+  return planAttributeUpdate('self-ip', current, desired, managedFields);
+}
+
+/** Reports a missing `selfIP`, a declared self IP that exists elsewhere, and self IPs on the tunnel that are not in the site file. */
+export function checkSelfIps(
+  desiredDevice: DesiredDevice,
+  device: DeviceState,
+  isRecreated: boolean,
+): Finding[] {
+  const { bigip, selfIp: desired, tunnel } = desiredDevice;
+  const declaredSelfIp = desired ? findSelfIpOnTunnel(desired, device) : undefined;
+  // Until the declared self IP exists, traffic depends on this one, so no fix may suggest deleting it.
+  const workingSelfIp = declaredSelfIp ?? findUsableTunnelSelfIp(device, bigip.ipv4.subnet);
+  if (desired === null) return [reportMissingSelfIpKey(desiredDevice, workingSelfIp, isRecreated)];
+
+  const conflict = device.selfIps.find(
+    ({ vlan, path, address }) =>
+      vlan !== tunnel.path &&
+      (path === desired.path || stripMask(address) === stripMask(desired.address)),
+  );
+  const undeclaredSelfIps = sortFloatingFirst(listTunnelSelfIps(device)).filter(
+    (selfIp) => selfIp !== declaredSelfIp && !(isRecreated && selfIp.path === desired.path),
+  );
+  return [
+    ...(conflict
+      ? [createSelfIpConflictError(conflict, stripRouteDomainAndMask(desired.address), tunnel)]
+      : []),
+    ...undeclaredSelfIps.map((selfIp) =>
+      selfIp === workingSelfIp && !isRecreated
+        ? reportDifferentSelfIp(desiredDevice, desired, selfIp)
+        : reportUndeclaredSelfIp(selfIp, isRecreated),
+    ),
+  ];
+}
+
+function createSelfIpConflictError(
+  conflict: Named<SelfIp>,
+  desiredAddress: string,
+  tunnel: Named<Tunnel>,
+): Finding {
+  const message = `The self IP ${desiredAddress} cannot be created on ${tunnel.path}, because ${conflict.path} (${conflict.address}) already exists on ${conflict.vlan}.`;
+  const fix = `Choose a different selfIP in the site file. Alternatively, delete the existing self IP if nothing uses ${conflict.vlan}.`;
+  // A self IP belongs to exactly one VLAN or tunnel (F5's reference for `net self`).
+  return liveError('self-ip-elsewhere', conflict.path, message, fix);
+}
+
+function reportMissingSelfIpKey(
+  { bigip, tunnel }: DesiredDevice,
+  workingSelfIp: Named<SelfIp> | undefined,
+  isTunnelRecreated: boolean,
+): Finding {
+  const problem = `The site file declares no selfIP for the tunnel ${tunnel.path}.`;
+  if (workingSelfIp === undefined) {
+    const message = `${problem} Without a self IP in its subnet, the BIG-IP cannot exchange traffic with pods.`;
+    return liveWarning('self-ip-undeclared', undefined, message, suggestSelfIpEdit(bigip));
+  }
+
+  const address = stripRouteDomainAndMask(workingSelfIp.address);
+  const fix = suggestSelfIpEdit(bigip, address);
+  if (isTunnelRecreated) {
+    const message = `${problem} Its self IP ${address} would be deleted with the tunnel, and not recreated.`;
+    return liveWarning('self-ip-undeclared', workingSelfIp.path, message, fix);
+  }
+  const message = `${problem} The tunnel already has the self IP ${address}, which is left unchanged.`;
+  return liveWarning('self-ip-undeclared', undefined, message, fix);
+}
+
+function reportDifferentSelfIp(
+  { bigip }: DesiredDevice,
+  desired: SelfIp,
+  workingSelfIp: Named<SelfIp>,
+): Finding {
+  const address = stripRouteDomainAndMask(workingSelfIp.address);
+  const message = `The tunnel already has the self IP ${workingSelfIp.path} (${workingSelfIp.address}), but the site file declares ${stripRouteDomainAndMask(desired.address)}, which would be added as a second self IP.`;
+  const fix = `Unless you want to change the address, keep the existing self IP. ${suggestSelfIpEdit(bigip, address)}`;
+  return liveWarning('self-ip-undeclared', workingSelfIp.path, message, fix);
+}
+
+function reportUndeclaredSelfIp(selfIp: Named<SelfIp>, isTunnelRecreated: boolean): Finding {
+  const message = `The tunnel has the self IP ${selfIp.path} (${selfIp.address}), which is not in the site file.`;
+  if (isTunnelRecreated) {
+    const fix = 'Delete the self IP first, because it will not be recreated with the tunnel.';
+    return liveError('self-ip-undeclared', selfIp.path, message, fix);
+  }
+  const fix = 'If nothing else needs the self IP, run these commands on the BIG-IP:';
+  const steps = buildDeleteSteps('self-ip', [selfIp]);
+  return {
+    ...liveWarning('self-ip-undeclared', selfIp.path, message, fix),
+    byHand: toManualSteps(steps),
+  };
+}

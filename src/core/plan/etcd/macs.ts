@@ -1,0 +1,342 @@
+/**
+ * Keeps each BIG-IP's lease consistent with the MAC of its tunnel.
+ *
+ * A BIG-IP chooses the MAC when it creates a tunnel. A plan that creates a tunnel therefore writes the lease with the
+ * placeholder `device`, which is replaced during `apply` once the MAC can be read.
+ */
+
+import { isAssignableMac } from '../../../util/net/mac.ts';
+import { BACKEND_DATA, diffBigipNodeAnnotations } from '../../flannel/annotations.ts';
+import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';
+import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
+import {
+  findBigipForLease,
+  formatReservationKey,
+  type ReservationDocument,
+} from '../../leases/bigip-lease.ts';
+import type { Advice } from '../../model/advice.ts';
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import {
+  type Change,
+  type EtcdChange,
+  filterDeviceChanges,
+  type NodeChange,
+  type Plan,
+} from '../../model/change.ts';
+import { type Finding, liveError } from '../../model/finding.ts';
+import { getObservedDevice, type ObservedState, unwrapReadResult } from '../../model/state.ts';
+import { checkVtepMacs } from '../../site/rules/bigips.ts';
+import { MAC_FROM_DEVICE, type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
+import { suggestSiteEdit } from '../../site/snippets.ts';
+import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
+import { buildNodeChange } from '../nodes/annotations.ts';
+import { adviseRecreatingTunnel } from '../nodes/bigip-node-findings.ts';
+import { findOtherNodeWithMac } from '../nodes/bigip-nodes.ts';
+import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
+import { buildLeaseCopy, decodeLeaseDocument, diffLeaseFields } from './key-changes.ts';
+
+/** Returns the MAC of a BIG-IP's tunnel from the device, or else from its lease in etcd, or else from its last known lease. */
+export function findKnownTunnelMac(bigip: TunnelBigIp, observed: ObservedState): string | null {
+  const { etcd, lastLeases } = observed;
+  const deviceMac = getObservedDevice(observed, bigip.name)?.mac ?? null;
+  if (deviceMac !== null || etcd.state !== 'read') return deviceMac;
+
+  // Matching the key is not enough: if a node has taken over the key, the lease has that node's MAC.
+  const lease = etcd.value.keys.leases.find(
+    (candidate) => findBigipForLease(candidate, [bigip]) !== undefined,
+  );
+  const value = typeof lease?.value === 'object' ? lease.value : lastLeases?.get(bigip.name);
+  return value?.vtepMAC ?? null;
+}
+
+/**
+ * Returns a copy of the site in which each BIG-IP without a `vtepMAC` has the MAC that was observed on its tunnel.
+ *
+ * @param pendingTunnels the names of the BIG-IPs whose tunnel is about to be created, so that its MAC is not known yet
+ */
+export function fillKnownTunnelMacs(
+  site: Site,
+  observed: ObservedState,
+  pendingTunnels: ReadonlySet<string>,
+): Site {
+  const bigips = site.bigips.map((bigip) => {
+    if (bigip.mode !== 'vxlan') return bigip;
+    const { ipv4, name } = bigip;
+    const knownMac = pendingTunnels.has(name) ? null : findKnownTunnelMac(bigip, observed);
+    return { ...bigip, ipv4: { ...ipv4, vtepMAC: ipv4.vtepMAC ?? knownMac } };
+  });
+  return { ...site, bigips };
+}
+
+/**
+ * Validates the tunnel MACs that come from the devices instead of the site file, and reports those that are unknown.
+ *
+ * @param siteWithMacs the result of `fillKnownTunnelMacs` for `declaredSite`
+ */
+export function checkTunnelMacs(
+  declaredSite: Site,
+  siteWithMacs: Site,
+  observed: ObservedState,
+  pendingTunnels: ReadonlySet<string>,
+): Finding[] {
+  const namesWithoutDeclaredMac = vxlanBigips(declaredSite)
+    .filter(({ ipv4 }) => ipv4.vtepMAC === null)
+    .map(({ name }) => name);
+  const bigips = vxlanBigips(siteWithMacs);
+
+  // `checkVtepMacs` validates site files and reports JSON paths. Each BIG-IP's index is passed as its path, to identify the BIG-IP.
+  const locatedBigips = bigips.map((bigip, index) => ({
+    bigip,
+    path: String(index),
+    ipv6Keys: [],
+  }));
+  const invalidMacs = checkVtepMacs(locatedBigips).flatMap(
+    ({ path, rule, severity, message }): Finding[] => {
+      const name = bigips[Number.parseInt(path, 10)]?.name ?? '';
+      return namesWithoutDeclaredMac.includes(name)
+        ? [{ rule, severity, message, place: name }]
+        : [];
+    },
+  );
+
+  const unknownMacs = bigips
+    .filter(({ name, ipv4 }) => ipv4.vtepMAC === null && !pendingTunnels.has(name))
+    .map((bigip) => reportUnknownMac(bigip, observed));
+  return [...invalidMacs, ...unknownMacs];
+}
+
+/** Creates the error for a lease that cannot be written because the tunnel's MAC is unknown. */
+function reportUnknownMac(bigip: TunnelBigIp, { bigips, etcd }: ObservedState): Finding {
+  const { name } = bigip;
+  const prefix = etcd.state === 'read' ? etcd.value.keys.snapshot.prefix : '';
+  const wasRead = bigips.get(name)?.state === 'read';
+  const message = wasRead
+    ? `Cannot write the lease of ${name}, because the BIG-IP reports no MAC for its tunnel.`
+    : `Cannot write the lease of ${name}. The lease needs the tunnel's MAC, which was not read from the BIG-IP.`;
+  const fix = wasRead
+    ? 'Check the tunnel on the BIG-IP.'
+    : 'Run `flannel-bigip apply` with access to the BIG-IP.';
+  const key = `${prefix}/subnets/${formatReservationKey(bigip)}`;
+  // The tunnel must exist before the lease, which needs its MAC. F5's guide for CIS with flannel uses the same order.
+  return { ...liveError('tunnel-missing', key, message, fix), place: name };
+}
+
+/**
+ * Fills the MAC of a newly created tunnel into the change to a lease or Node that was waiting for it.
+ *
+ * @param otherChanges the other changes of the run, which are checked for the same MAC
+ * @returns the completed change, or an error if the MAC cannot be used
+ */
+export function completeChangeWithMac<C extends EtcdChange | NodeChange>(
+  change: C,
+  mac: string,
+  observed: ObservedState,
+  otherChanges: readonly Change[],
+): C | Finding {
+  const { place: providerName, object, about: bigipName } = change;
+  const reject = (rule: Finding['rule'], message: string, fix: Advice): Finding => {
+    return { ...liveError(rule, object, message, fix), place: providerName };
+  };
+
+  const declaredMac =
+    change.kind === 'node' ? MAC_FROM_DEVICE : getPlannedReservation(change).BackendData.VtepMAC;
+  if (declaredMac !== MAC_FROM_DEVICE && declaredMac !== mac) {
+    const fix = `${suggestSiteEdit({ vtepMAC: MAC_FROM_DEVICE }, bigipName ?? providerName)} Then run \`flannel-bigip apply\` again.`;
+    // Nodes send VXLAN packets to the MAC in the lease, so that MAC must be the tunnel's real one.
+    return reject(
+      'tunnel-mac',
+      `The new tunnel of ${bigipName} has MAC ${mac}, but the site file specifies ${declaredMac}.`,
+      fix,
+    );
+  }
+  if (!isAssignableMac(mac)) {
+    return reject(
+      'vtep-mac-unusable',
+      `The new tunnel of ${bigipName} has MAC ${mac}, which is not a valid unicast MAC.`,
+      'Check the tunnel on the BIG-IP.',
+    );
+  }
+
+  const otherHolder =
+    change.kind === 'node'
+      ? findOtherNodeWithMac(mac, object, [
+          ...unwrapReadResult(observed.nodes),
+          ...listPlannedNodes(otherChanges),
+        ])
+      : findOtherLeaseWithMac(mac, change, unwrapReadResult(observed.etcd).keys, otherChanges);
+  if (otherHolder) {
+    return reject(
+      'vtep-mac-shared',
+      `The new tunnel of ${bigipName} has MAC ${mac}, which ${otherHolder} already uses.`,
+      adviseRecreatingTunnel(bigipName ?? object),
+    );
+  }
+
+  if (change.kind === 'node') return fillMacIntoNodeChange(change, mac) as C;
+  return fillMacIntoLeaseChange(change, mac, unwrapReadResult(observed.etcd).keys) as C;
+}
+
+/**
+ * Adjusts a plan so that each BIG-IP's lease has the MAC that its tunnel will have after the plan. A recreated tunnel gets
+ * a new MAC, which differs from the one in a backup or in etcd.
+ *
+ * @param bigipNames the BIG-IPs whose tunnels were changed by the run that is being rolled back
+ */
+export function alignLeasesWithTunnelMacs(
+  plan: Plan,
+  bigipNames: readonly string[],
+  observed: ObservedState,
+): Plan {
+  const tunnels = bigipNames.flatMap((name) => predictTunnelEndpoint(name, plan, observed) ?? []);
+  const tunnelsByPublicIP = new Map(tunnels.map((tunnel) => [tunnel.publicIP, tunnel]));
+  if (observed.etcd.state !== 'read') {
+    return alignNodesWithTunnelMacs(plan, [...tunnelsByPublicIP.values()], observed);
+  }
+
+  const alignChange = (change: EtcdChange): EtcdChange[] => {
+    const reservation = getPlannedReservation(change);
+    const tunnel = change.ttl === null ? tunnelsByPublicIP.get(reservation.PublicIP) : undefined;
+    if (tunnel === undefined) return [change];
+
+    const after = { ...reservation, BackendData: { VtepMAC: tunnel.mac } };
+    const fields = diffLeaseFields(change.before, after);
+    if (fields.length === 0) return [];
+    const value = JSON.stringify(after);
+    return [
+      { ...change, about: tunnel.name, after, value, fields, ...buildTunnelDependency(tunnel) },
+    ];
+  };
+  const alignedChanges = plan.changes.flatMap((change): readonly Change[] =>
+    change.kind === 'lease' && change.value !== null ? alignChange(change) : [change],
+  );
+
+  const { keys: store } = observed.etcd.value;
+  const changedKeys = new Set(plan.changes.map(({ object }) => object));
+  const addedChanges = store.leases
+    .filter((lease) => !isNodeLease(lease) && !changedKeys.has(lease.stored.key))
+    .filter(
+      (lease) => isReadableLease(lease) && tunnelsByPublicIP.has(formatLeasePublicIP(lease) ?? ''),
+    )
+    .flatMap((lease) => alignChange(buildLeaseCopy(lease, lease, store, null)));
+  return { ...plan, changes: [...alignedChanges, ...addedChanges] };
+}
+
+/** Adjusts a plan so that each BIG-IP's placeholder Node is annotated with the resulting address and MAC of its tunnel. */
+function alignNodesWithTunnelMacs(
+  plan: Plan,
+  tunnels: readonly TunnelEndpoint[],
+  observed: ObservedState,
+): Plan {
+  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
+  const bigipNodes = tunnels.flatMap((tunnel) => {
+    const node = nodes.find(({ name }) => name === tunnel.name);
+    return node?.annotations[BACKEND_DATA] === undefined ? [] : [{ tunnel, node }];
+  });
+
+  const nodeChanges = bigipNodes.flatMap(({ tunnel, node }): Change[] => {
+    const annotationChanges = diffBigipNodeAnnotations(
+      node.annotations,
+      tunnel.publicIP,
+      tunnel.mac,
+    );
+    if (annotationChanges.length === 0) return [];
+    return [
+      {
+        ...buildNodeChange(node, annotationChanges),
+        about: tunnel.name,
+        ...buildTunnelDependency(tunnel),
+      },
+    ];
+  });
+  const otherChanges = plan.changes.filter(
+    ({ object }) => !bigipNodes.some(({ tunnel }) => tunnel.name === object),
+  );
+  return { ...plan, changes: [...otherChanges, ...nodeChanges] };
+}
+
+interface TunnelEndpoint {
+  /** The name of the BIG-IP. */
+  readonly name: string;
+  readonly publicIP: string;
+  /** The tunnel's MAC, or the placeholder `device` if the plan creates the tunnel. */
+  readonly mac: string;
+}
+
+/** Returns the endpoint that a BIG-IP's tunnel will have after the plan, or null if it is unknown. */
+function predictTunnelEndpoint(
+  name: string,
+  { changes }: Plan,
+  observed: ObservedState,
+): TunnelEndpoint | null {
+  const creation = filterDeviceChanges(changes, name).find(isTunnelCreation);
+  const device = getObservedDevice(observed, name);
+  const localAddress = creation ? creation.after?.['localAddress'] : device?.tunnel?.localAddress;
+  const mac = creation ? MAC_FROM_DEVICE : device?.mac;
+  if (!localAddress || !mac) return null;
+  return { name, publicIP: stripRouteDomainAndMask(String(localAddress)), mac };
+}
+
+/** If the plan creates the tunnel, returns the properties that delay a change until the tunnel exists and its MAC is known. */
+function buildTunnelDependency({ name, mac }: TunnelEndpoint) {
+  return mac === MAC_FROM_DEVICE ? { awaits: name, needs: [name] } : {};
+}
+
+function getPlannedReservation({ after }: Change): ReservationDocument {
+  return after as ReservationDocument;
+}
+
+function listPlannedNodes(changes: readonly Change[]) {
+  return changes
+    .filter((change) => change.kind === 'node')
+    .map(({ object, after }) => ({ name: object, annotations: after }));
+}
+
+/**
+ * Returns the name of another BIG-IP or lease with the same MAC. A shared MAC breaks traffic, because a node's FDB has one
+ * destination for each MAC.
+ */
+function findOtherLeaseWithMac(
+  mac: string,
+  change: EtcdChange,
+  { leases }: DecodedSnapshot,
+  otherChanges: readonly Change[],
+): string | undefined {
+  // A BIG-IP that moves to another subnet briefly has two leases, so leases with its own public IP do not count.
+  const isOtherHost = (publicIP: string | null) =>
+    publicIP !== getPlannedReservation(change).PublicIP;
+
+  const conflictingChange = otherChanges.find((other) => {
+    if (other.kind !== 'lease' || !other.after) return false;
+    const { BackendData, PublicIP } = getPlannedReservation(other);
+    return BackendData.VtepMAC === mac && isOtherHost(PublicIP);
+  });
+  const conflictingLease = leases.find(
+    (lease) =>
+      lease.stored.key !== change.object &&
+      typeof lease.value === 'object' &&
+      lease.value.vtepMAC === mac &&
+      isOtherHost(formatLeasePublicIP(lease)),
+  );
+  return conflictingChange?.about ?? conflictingLease?.name;
+}
+
+function fillMacIntoLeaseChange(
+  { awaits: _, ...change }: EtcdChange,
+  mac: string,
+  store: DecodedSnapshot,
+): EtcdChange {
+  const current = store.leases.find(({ stored }) => stored.key === change.object);
+  const before = current === undefined ? null : decodeLeaseDocument(current);
+  const after = { ...getPlannedReservation(change), BackendData: { VtepMAC: mac } };
+  return { ...change, after, value: JSON.stringify(after), fields: diffLeaseFields(before, after) };
+}
+
+function fillMacIntoNodeChange({ awaits: _, ...change }: NodeChange, mac: string): NodeChange {
+  const fillMac = (text: string | null | undefined) =>
+    text?.replace(`"${MAC_FROM_DEVICE}"`, `"${mac}"`);
+  return {
+    ...change,
+    after: { ...change.after, [BACKEND_DATA]: fillMac(change.after[BACKEND_DATA]) ?? null },
+    fields: change.fields.map((field) => ({ ...field, after: fillMac(field.after as string) })),
+  };
+}

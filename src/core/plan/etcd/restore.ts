@@ -1,0 +1,139 @@
+import { pluralize } from '../../../util/wording.ts';
+import { keepsSubnetOnRestart, overlapsAllocationRange } from '../../flannel/allocation.ts';
+import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
+import { isNodeLease } from '../../flannel/lease.ts';
+import type { NetworkConfig } from '../../flannel/network-config.ts';
+import type { DecodedSnapshot, StoredLease } from '../../flannel/snapshot.ts';
+import { advise, citeCommand } from '../../model/advice.ts';
+import type { EtcdChange, Plan } from '../../model/change.ts';
+import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
+import { assignFindingToEtcd, planLeaseCopies } from './copy-leases.ts';
+import { checkFlanneldRestartNeeded } from './declared-keys.ts';
+import { buildConfigChange, EMPTY_KEY_PLAN, type KeyPlan, planSkippingKey } from './key-changes.ts';
+import { assessConfigRisks } from './risks.ts';
+
+/** The TTL that flannel gives a node's lease. A running node renews its lease before it expires. */
+const NODE_LEASE_TTL_SECONDS = 86_400;
+
+/**
+ * Plans restoring the network config and reservations byte for byte from a backup. Keys that are not in the backup remain.
+ *
+ * @param includeNodes also restores node leases, and gives each a new TTL of one day. A node lease is skipped if a current
+ * lease already uses its subnet or public IP.
+ */
+export function planEtcdRestore(
+  backup: DecodedSnapshot,
+  store: DecodedSnapshot,
+  includeNodes: boolean,
+): Plan<EtcdChange> {
+  const configPlan = planConfigRestore(backup, store);
+  const leases = includeNodes
+    ? backup.leases
+    : backup.leases.filter((lease) => !isNodeLease(lease));
+  const plan = planLeaseCopies(leases, configPlan, {
+    target: store,
+    // The TTL in the backup is outdated, because a running node has renewed its lease since.
+    getTtl: () => NODE_LEASE_TTL_SECONDS,
+    mayReplace: (existing, copy) => !isNodeLease(existing) && !isNodeLease(copy),
+    reportConflict,
+  });
+
+  const [configChange] = configPlan.changes;
+  const configAfter = backup.config ?? store.config;
+  const risks =
+    configChange && configAfter !== null
+      ? assessConfigRisks(store, configAfter, listPossibleNodeLeases(backup, store, configAfter))
+      : [];
+  const warnings = [
+    ...checkReservationsNotInBackup(backup, store, configAfter),
+    ...(configChange && !includeNodes ? checkNodesLeftWithoutLease(backup, store) : []),
+    ...checkFlanneldRestartNeeded(configChange, store, risks),
+  ];
+  return {
+    ...plan,
+    risks,
+    findings: [...plan.findings, ...warnings.map(assignFindingToEtcd)],
+  };
+}
+
+/**
+ * Lists the leases of running nodes, and the reservations that may belong to nodes: those that are newer than the backup, and that
+ * the restored config would exclude from the allocation range. A BIG-IP's reservation is normally outside both ranges.
+ */
+function listPossibleNodeLeases(
+  backup: DecodedSnapshot,
+  { leases, config }: DecodedSnapshot,
+  configAfter: NetworkConfig,
+): StoredLease[] {
+  const backupNames = new Set(backup.leases.map(({ name }) => name));
+  const isNewlyExcluded = (lease: StoredLease) =>
+    config !== null &&
+    keepsSubnetOnRestart(lease, config) &&
+    !keepsSubnetOnRestart(lease, configAfter);
+  return leases.filter(
+    (lease) => isNodeLease(lease) || (!backupNames.has(lease.name) && isNewlyExcluded(lease)),
+  );
+}
+
+function planConfigRestore(backup: DecodedSnapshot, store: DecodedSnapshot): KeyPlan {
+  const backupKey = backup.snapshot.config;
+  if (backupKey === null || backupKey.value === store.snapshot.config?.value) return EMPTY_KEY_PLAN;
+  if (backup.config === null) {
+    const message =
+      describeConfigLimit(backup.snapshot) ??
+      'Cannot restore the network config, because flannel rejects the config in the backup as invalid.';
+    return planSkippingKey(liveError('config-unreadable', backupKey.key, message));
+  }
+
+  const desired = { text: backupKey.value, config: backup.config };
+  return { changes: [buildConfigChange(desired, store)], findings: [] };
+}
+
+function reportConflict(copy: StoredLease, existing: StoredLease): Finding {
+  const { key } = existing.stored;
+  const holder = isNodeLease(existing) ? 'node lease' : 'reservation';
+  const message = `Cannot restore lease ${copy.name}, because its addresses are now in use by ${holder} ${existing.name}.`;
+  const fix = `If ${existing.name} is wrong, delete it first.`;
+  // A conflict with a node's lease in the backup is only a warning, so that the other keys are still restored.
+  return isNodeLease(copy)
+    ? liveWarning('subnet-held-by-node', key, message)
+    : liveError('subnet-held-by-node', key, message, fix);
+}
+
+/** Warns if flannel's network config is recreated in etcd without the node leases. Each flanneld that waits for the config would then take a new subnet. */
+function checkNodesLeftWithoutLease(backup: DecodedSnapshot, store: DecodedSnapshot): Finding[] {
+  if (store.config !== null) return [];
+  const currentNames = new Set(store.leases.map(({ name }) => name));
+  const missing = backup.leases.filter(
+    (lease) => isNodeLease(lease) && !currentNames.has(lease.name),
+  );
+  if (missing.length === 0) return [];
+
+  const message = `The backup has ${pluralize(missing.length, 'node lease')} that etcd no longer has. As soon as the network config is restored, each node without a lease takes a new subnet, and its running pods become unreachable.`;
+  const fix = 'Add --include-nodes to restore the node leases too.';
+  // In all flannel versions, a node whose lease is missing can get a different subnet.
+  return [liveWarning('node-lease-not-restored', undefined, message, fix)];
+}
+
+/** Warns about reservations that were created after the backup. */
+function checkReservationsNotInBackup(
+  backup: DecodedSnapshot,
+  store: DecodedSnapshot,
+  configAfter: NetworkConfig | null,
+): Finding[] {
+  const backupKeys = new Set(backup.leases.map(({ stored }) => stored.key));
+  const range = configAfter?.ipv4;
+  return store.leases
+    .filter((lease) => !isNodeLease(lease) && !backupKeys.has(lease.stored.key))
+    .map(({ name, stored, subnets }) => {
+      const isInRange =
+        range != null && subnets.some((subnet) => overlapsAllocationRange(subnet, range));
+      const message = isInRange
+        ? `Reservation ${name} is not in the backup and is left unchanged. It is inside the restored allocation range, so flannel could allocate its subnet to a node.`
+        : `Reservation ${name} is not in the backup and is left unchanged.`;
+      const fix = isInRange
+        ? advise`Delete the reservation if it is unused. Otherwise, run ${citeCommand('apply')} after the restore to narrow the allocation range.`
+        : 'Delete the reservation if it is unused.';
+      return liveWarning('not-in-backup', stored.key, message, fix);
+    });
+}

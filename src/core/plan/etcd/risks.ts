@@ -1,0 +1,77 @@
+import { pluralize, truncatedList } from '../../../util/wording.ts';
+import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
+import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
+import type { Lease } from '../../flannel/lease.ts';
+import type { NetworkConfig } from '../../flannel/network-config.ts';
+import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
+import type { EtcdChange } from '../../model/change.ts';
+import type { Risk } from '../../model/risk.ts';
+
+/** Describes how a new network config would disrupt the running nodes. Returns an empty list if it would not. */
+export function assessConfigRisks(
+  store: DecodedSnapshot,
+  desired: NetworkConfig,
+  nodeLeases: readonly Lease[],
+): Risk[] {
+  if (nodeLeases.length === 0) return [];
+  const current = store.config;
+  const configRisk = { place: 'etcd', objects: [configKey(store.snapshot.prefix)] };
+  const risks: Risk[] = [];
+
+  const lostSubnets = nodeLeases
+    .filter((lease) => current === null || keepsSubnetOnRestart(lease, current))
+    .filter((lease) => !keepsSubnetOnRestart(lease, desired))
+    .map((lease) => lease.name);
+  if (lostSubnets.length > 0) {
+    const message = `${pluralize(lostSubnets.length, 'running node')} would get a different subnet when flanneld restarts: ${truncatedList(lostSubnets, 10)}.`;
+    risks.push({ ...configRisk, id: 'node-subnets-change', message });
+  }
+
+  const tunnelChanges = current === null ? [] : describeTunnelChanges(current, desired);
+  for (const settingChange of tunnelChanges) {
+    const message = `${settingChange}, which affects ${pluralize(nodeLeases.length, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`;
+    risks.push({ ...configRisk, id: 'tunnel-settings-change', message });
+  }
+  return risks;
+}
+
+/** Describes the risk of pruning reservations that may belong to nodes, which would lose their subnets. */
+export function assessReservationPruneRisks(
+  pruned: readonly StoredLease[],
+  podLeases: readonly StoredLease[],
+): Risk[] {
+  const leases = pruned.filter((lease) => podLeases.includes(lease));
+  if (leases.length === 0) return [];
+  const names = leases.map(({ name }) => name);
+  const message = `Pruning deletes reservations whose public IP matches no BIG-IP in the site file: ${truncatedList(names, 10)}. If one belongs to a node, that node's pods become unreachable.`;
+  const objects = leases.map(({ object }) => object);
+  return [{ id: 'reservation-pruned', place: 'etcd', objects, message }];
+}
+
+/** Describes the risk of overwriting the lease of a node to which flannel has allocated a BIG-IP's subnet. */
+export function assessNodeLeaseOverwriteRisks(
+  reservationChanges: readonly EtcdChange[],
+  nodeLeases: readonly StoredLease[],
+): Risk[] {
+  return reservationChanges.flatMap(({ object, about: bigipName }): Risk[] => {
+    const lease = nodeLeases.find((candidate) => candidate.object === object);
+    if (lease === undefined) return [];
+    const message = `flannel has allocated the subnet of ${bigipName} to a node. This plan overwrites that node's lease ${lease.name} to get the subnet back. Pods that the node has started in that subnet become unreachable.`;
+    return [{ id: 'lease-reclaimed', place: 'etcd', objects: [object], message }];
+  });
+}
+
+/** Describes changes of the backend, address family, VNI and VXLAN port, which must be identical on all nodes. */
+function describeTunnelChanges(current: NetworkConfig, desired: NetworkConfig): string[] {
+  const formatFamilies = (config: NetworkConfig) =>
+    [config.ipv4 && 'IPv4', config.ipv6 && 'IPv6'].filter(Boolean).join(' and ');
+  const settings: [label: string, before: string | number, after: string | number][] = [
+    ['The flannel backend', current.backendType.toLowerCase(), desired.backendType.toLowerCase()],
+    ['The address family', formatFamilies(current), formatFamilies(desired)],
+    ['The VNI', current.vxlan.vni, desired.vxlan.vni],
+    ['The VXLAN port', effectiveVxlanPort(current), effectiveVxlanPort(desired)],
+  ];
+  return settings
+    .filter(([, before, after]) => before !== after)
+    .map(([label, before, after]) => `${label} changes from ${before} to ${after}`);
+}

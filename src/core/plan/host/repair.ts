@@ -1,0 +1,142 @@
+import { formatAddress } from '../../../util/net/address.ts';
+import { pluralize } from '../../../util/wording.ts';
+import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
+import { ipv4Subnet } from '../../flannel/lease.ts';
+import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
+import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import { EMPTY_PLAN, type HostChange, type Plan } from '../../model/change.ts';
+import { CliError } from '../../model/errors.ts';
+import type { HostState } from '../../model/host.ts';
+import type { BigIp } from '../../site/site.ts';
+import {
+  buildFdbRemovalCommand,
+  compareKernelEntries,
+  type EntryState,
+} from './compare-entries.ts';
+import {
+  buildArpReplaceCommand,
+  buildFdbReplaceCommand,
+  buildRouteReplaceCommand,
+} from './entries.ts';
+import { type HostNode, identifyHostNode } from './host-node.ts';
+
+/**
+ * Plans the routes, ARP entries and FDB entries that flanneld should have written on this host. It adds missing ones, corrects
+ * wrong ones, and deletes stale FDB entries. FDB and ARP entries precede the route that uses them, so that no packets are lost.
+ *
+ * @throws CliError if this host has no usable flannel device, or its lease is not among the leases that were read
+ */
+export function planHostRepair(
+  host: HostState,
+  store: DecodedSnapshot,
+  bigips: readonly BigIp[],
+): Plan {
+  const node = requireRepairableNode(host, store, bigips);
+  const { compared, stale } = compareKernelEntries(node, store.leases);
+
+  const repairs = compared.flatMap(({ entries, misdirectedFdb, fdb, arp, route }): HostChange[] => {
+    const bigipName = findBigipForLease(entries.lease, bigips)?.name ?? null;
+    return [
+      ...misdirectedFdb.map((entry) =>
+        buildKernelEntryRemoval(buildFdbRemovalCommand(entry), bigipName),
+      ),
+      ...planCommandUnlessCorrect(fdb, buildFdbReplaceCommand(entries), bigipName),
+      ...planCommandUnlessCorrect(arp, buildArpReplaceCommand(entries), bigipName),
+      ...planCommandUnlessCorrect(route, buildRouteReplaceCommand(entries), bigipName),
+    ];
+  });
+  const removals = stale.fdb.map((entry) =>
+    buildKernelEntryRemoval(buildFdbRemovalCommand(entry), null),
+  );
+  return { ...EMPTY_PLAN, changes: [...planDeviceAddress(node), ...repairs, ...removals] };
+}
+
+/** Gives a flannel device without an address the first address of the node's subnet, as flanneld does. */
+function planDeviceAddress({ lease, device, deviceName }: HostNode): HostChange[] {
+  const subnet = ipv4Subnet(lease);
+  if (!subnet || device?.addresses.length !== 0) return [];
+  const address = `${formatAddress(4, subnet.base)}/32`;
+  return planCommandUnlessCorrect(
+    { is: 'missing' },
+    `ip addr replace ${address} dev ${deviceName}`,
+    null,
+  );
+}
+
+/**
+ * Verifies that this host has a working flannel device and a lease in etcd. If the leases were those of another flannel network,
+ * the repair would replace all of the host's correct routes.
+ */
+function requireRepairableNode(
+  host: HostState,
+  store: DecodedSnapshot,
+  bigips: readonly BigIp[],
+): HostNode {
+  const createError = (reason: string, fix: string) =>
+    new CliError(`Cannot repair this node. ${reason} Nothing was changed.`, { fix });
+
+  const { config, leases } = store;
+  if (config === null) {
+    const reason =
+      describeConfigLimit(store.snapshot) ?? "flannel's network config is missing or invalid.";
+    throw createError(reason, 'Run `flannel-bigip doctor` to find the cause.');
+  }
+
+  const node = identifyHostNode(host, leases, config, bigips);
+  const { device, deviceName, lease } = node;
+  if (device?.vxlan == null) {
+    const reason = `This host has no VXLAN device ${deviceName}.`;
+    throw createError(reason, 'Run this command on a node that runs flanneld.');
+  }
+  if (!device.isUp || device.vxlan.vni !== config.vxlan.vni) {
+    const reason = `${deviceName} is down, or its VNI differs from the network config.`;
+    throw createError(reason, 'Run `flannel-bigip doctor` to see how to fix the device.');
+  }
+
+  const { local } = device.vxlan;
+  if (lease === undefined || node.publicIP !== local) {
+    throw createError(
+      `etcd has no lease for this node's address ${local} (${pluralize(leases.length, 'lease')} read).`,
+      "Check that the etcd endpoints and prefix match those of this node's flanneld. If the lease has expired, restart flanneld.",
+    );
+  }
+  return node;
+}
+
+/** Plans running an iproute2 command, unless the route, address, ARP entry or FDB entry that it writes is already correct. */
+function planCommandUnlessCorrect(
+  state: EntryState,
+  command: string,
+  bigipName: string | null,
+): HostChange[] {
+  if (state.is === 'right') return [];
+  const before = state.found ?? null;
+  const change = buildHostChange(before === null ? 'create' : 'update', command, bigipName);
+  const fields = before === null ? [] : [{ field: 'entry', before, after: change.object }];
+  return [{ ...change, before, after: change.object, fields }];
+}
+
+function buildKernelEntryRemoval(command: string, bigipName: string | null): HostChange {
+  const change = buildHostChange('delete', command, bigipName);
+  return { ...change, before: change.object };
+}
+
+function buildHostChange(
+  action: HostChange['action'],
+  command: string,
+  bigipName: string | null,
+): HostChange {
+  const entry = command.replace(/^.* (replace|del) /, '');
+  return {
+    place: 'host',
+    kind: 'host',
+    action,
+    object: entry,
+    about: bigipName,
+    command,
+    before: null,
+    after: null,
+    fields: [],
+    ttl: null,
+  };
+}

@@ -1,0 +1,195 @@
+/**
+ * Plans flannel's annotations on Kubernetes Nodes. CIS reads each node's VTEP address and MAC from them, but flanneld does
+ * not write them when it stores its leases in etcd.
+ */
+
+import { truncatedList } from '../../../util/wording.ts';
+import { RESTART_CIS_HINT } from '../../cis/advice.ts';
+import {
+  BACKEND_DATA,
+  diffFlannelAnnotations,
+  FLANNEL_ANNOTATION_PREFIX,
+  MANAGED_ANNOTATIONS,
+  type ManagedAnnotation,
+  parseVtepMacAsJson,
+} from '../../flannel/annotations.ts';
+import type { Lease } from '../../flannel/lease.ts';
+import { filterPodLeases } from '../../leases/bigip-lease.ts';
+import { filterManagedNodes } from '../../leases/from-nodes.ts';
+import { getObservedLeases } from '../../leases/leases.ts';
+import { advise, citeCommand } from '../../model/advice.ts';
+import { EMPTY_PLAN, mergePlans, type NodeChange, type Plan } from '../../model/change.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
+import type { ObservedState } from '../../model/state.ts';
+import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
+import { matchNodesToLeases } from './match-nodes.ts';
+import { checkForKubeSubnetManager, planNoChanges } from './subnet-manager.ts';
+
+/**
+ * Plans the annotations of the observed Nodes, so that each Node reflects its lease.
+ *
+ * @param isPartial true if only some of the cluster's Nodes were read
+ */
+export function planAnnotations(
+  observed: ObservedState,
+  site: Site | null,
+  isPartial = false,
+): Plan {
+  const leases = getObservedLeases(observed, site);
+  const { nodes } = observed;
+  if (nodes.state !== 'read' || leases === null) return EMPTY_PLAN;
+
+  if (!isPartial && isWaitingForFlanneld(nodes.value, leases, site)) {
+    const message = 'The Nodes cannot be annotated yet, because no node has a lease in etcd.';
+    const fix = advise`Once etcd has the network config, start flanneld on the nodes. Then run ${citeCommand('apply')} again.`;
+    return buildNodesPlan([], [liveWarning('no-node-leases', undefined, message, fix)]);
+  }
+
+  const { matched, findings } = matchManagedNodesToLeases(nodes.value, leases, site, isPartial);
+  const outdatedNodes = matched
+    .map(({ node, lease: { publicIP, mac } }) => ({
+      node,
+      mac,
+      changes: diffFlannelAnnotations(node.annotations, publicIP, mac),
+    }))
+    .filter(({ changes }) => changes.length > 0);
+
+  // Stale ARP entries of CIS need no warning if every BIG-IP has routes to the pods, because traffic then does not use them.
+  const bigips = site ? vxlanBigips(site) : [];
+  const usesCisArpEntries = bigips.length === 0 || !bigips.every(hasPodRoutes);
+  return buildNodesPlan(
+    outdatedNodes.map(({ node, changes }) => buildNodeChange(node, changes)),
+    [...findings, ...(usesCisArpEntries ? checkStaleArpEntries(outdatedNodes) : [])],
+  );
+}
+
+/**
+ * Returns whether flanneld has not yet run on any Node. If a Node already has a VTEP MAC, an etcd without leases has instead lost its
+ * data, or is the wrong one.
+ */
+function isWaitingForFlanneld(
+  nodes: readonly KubeNode[],
+  leases: readonly Lease[],
+  site: Site | null,
+): boolean {
+  const managedNodes = filterManagedNodes(nodes, site);
+  return (
+    managedNodes.length > 0 &&
+    filterPodLeases(leases, { bigips: site?.bigips ?? [] }).length === 0 &&
+    managedNodes.every(({ annotations }) => annotations[BACKEND_DATA] === undefined)
+  );
+}
+
+/** Pairs the Nodes that the site file does not ignore with their leases. */
+export function matchManagedNodesToLeases(
+  nodes: readonly KubeNode[],
+  leases: readonly Lease[],
+  site: Site | null,
+  isPartial = false,
+) {
+  return matchNodesToLeases(filterManagedNodes(nodes, site), leases, {
+    bigips: site?.bigips ?? [],
+    publicIPsByNode: site?.kubernetes.nodes ?? {},
+    isPartial,
+  });
+}
+
+/** Plans the annotations of all Nodes without a site file. Plans no changes if flanneld itself maintains the annotations. */
+export function planAnnotationsWithoutSite(observed: ObservedState): Plan {
+  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
+  const finding = checkForKubeSubnetManager(getObservedLeases(observed, null), nodes, []);
+  if (finding === null) return planAnnotations(observed, null);
+
+  const findingPlan = planNoChanges('nodes', finding);
+  if (finding.severity === 'error') return findingPlan;
+  return mergePlans([planAnnotations(observed, null), findingPlan]);
+}
+
+/** Plans removing the flannel annotations that flannel-bigip manages from the Nodes. */
+export function planAnnotationsRemoval(nodes: readonly KubeNode[]): Plan {
+  const changes = nodes.flatMap((node) => {
+    const removals = MANAGED_ANNOTATIONS.flatMap((annotation) => {
+      const before = node.annotations[annotation] ?? null;
+      return before === null ? [] : [{ annotation, before, after: null }];
+    });
+    return removals.length === 0 ? [] : [buildNodeChange(node, removals)];
+  });
+  return buildNodesPlan(changes, []);
+}
+
+/** Handles annotations that are left over from VXLAN mode: plans their removal if `prune` is set, and otherwise warns. */
+export function planLeftoverAnnotations(
+  { nodes }: ObservedState,
+  site: Site,
+  prune: boolean,
+): Plan {
+  const removalPlan = planAnnotationsRemoval(
+    nodes.state === 'read' ? filterManagedNodes(nodes.value, site) : [],
+  );
+  const [firstChange] = removalPlan.changes;
+  if (prune || firstChange === undefined) return removalPlan;
+
+  const names = truncatedList(removalPlan.changes.map(({ object }) => object));
+  const message = `flannel annotations that only VXLAN mode needs are left over on ${names}.`;
+  const fix = advise`Wait until \`flannel-bigip diff\` reports no changes. If you use CIS, restart it without --flannel-name. Then run ${citeCommand('apply', '--prune')} to remove flannel's annotations from the Nodes.`;
+  return buildNodesPlan([], [liveWarning('other-mode-left', firstChange.object, message, fix)]);
+}
+
+function buildNodesPlan(changes: readonly NodeChange[], findings: readonly Finding[]): Plan {
+  return {
+    ...EMPTY_PLAN,
+    changes: changes.toSorted((a, b) => (a.object < b.object ? -1 : 1)),
+    findings: findings.map((finding) => ({ ...finding, place: 'nodes' })),
+  };
+}
+
+interface AnnotationChange {
+  readonly annotation: ManagedAnnotation;
+  readonly before: string | null;
+  readonly after: string | null;
+}
+
+export function buildNodeChange(
+  { name, resourceVersion }: Pick<KubeNode, 'name' | 'resourceVersion'>,
+  changes: readonly AnnotationChange[],
+): NodeChange {
+  const replaced = changes.flatMap(({ annotation, before }) =>
+    before === null ? [] : [[annotation, before]],
+  );
+  return {
+    place: 'nodes',
+    kind: 'node',
+    action: 'update',
+    object: name,
+    about: null,
+    before: replaced.length === 0 ? null : Object.fromEntries(replaced),
+    after: Object.fromEntries(changes.map(({ annotation, after }) => [annotation, after])),
+    fields: changes.map(({ annotation, before, after }) => ({
+      field: annotation.replace(FLANNEL_ANNOTATION_PREFIX, ''),
+      before: before ?? undefined,
+      after: after ?? undefined,
+    })),
+    ttl: null,
+    resourceVersion,
+  };
+}
+
+/** Warns if the MAC of a running node changes, because CIS recomputes its ARP entries only when pods start or stop. */
+function checkStaleArpEntries(
+  outdatedNodes: readonly { readonly node: KubeNode; readonly mac: string }[],
+): Finding[] {
+  const names = outdatedNodes
+    .filter(({ node, mac }) => {
+      const currentMac = parseVtepMacAsJson(node.annotations[BACKEND_DATA] ?? '');
+      return node.isReady !== false && currentMac && currentMac !== mac;
+    })
+    .map(({ node }) => node.name)
+    .sort();
+  if (names.length === 0) return [];
+
+  const message = `The VTEP MAC of ${truncatedList(names, 5)} changes while the Node is Ready. CIS will keep the old MAC in the BIG-IP's ARP entries for the pods on that Node.`;
+  const fix = `Restart CIS after this change. ${RESTART_CIS_HINT}`;
+  // CIS up to 2.20.2 updates its ARP entries only when pool members change (`vxlanMgr.go`).
+  return [liveWarning('stale-arp-entry', names[0], message, fix)];
+}

@@ -1,0 +1,46 @@
+// A BIG-IP's subnet may come from its Node or its tunnel instead of the site file. Validation has not seen such a subnet, so the
+// same rules are applied to it here.
+
+import { formatSubnet, type Subnet, subnetContains } from '../../../util/net/address.ts';
+import { quoteShellWord } from '../../../util/shell-quote.ts';
+import { isMachineNode } from '../../leases/from-nodes.ts';
+import { type Advice, advise, citeCommand } from '../../model/advice.ts';
+import { type Finding, liveError } from '../../model/finding.ts';
+import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
+import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
+import { checkBigipSubnet } from '../../site/rules/bigip-subnet.ts';
+import type { Site, TunnelBigIp } from '../../site/site.ts';
+
+/** Returns the error for a subnet that the site file could not declare for this BIG-IP, or null. */
+export function checkAllocatedSubnet(
+  { name, ipv4: { subnet } }: TunnelBigIp,
+  bigipNode: KubeNode | undefined,
+  nodes: readonly KubeNode[],
+  { network }: Site,
+): Finding | null {
+  const range = network.config.ipv4;
+  if (range === null || isUnallocatedSubnet(subnet)) return null;
+  // Unlike flannel, Kubernetes also allocates the first subnet of the pod network, and that subnet works.
+  const violation = checkBigipSubnet(subnet, range, '').find(
+    ({ rule, severity }) => severity === 'error' && rule !== 'bigip-first-subnet',
+  );
+  if (violation === undefined) return null;
+
+  const source = bigipNode ? `the podCIDR of Node ${bigipNode.name}` : "the tunnel's self IP";
+  const message = `${violation.message} ${name} has this subnet from ${source}.`;
+  const fix = areAllMachinesOutside(range.network, nodes)
+    ? `The nodes are outside ${formatSubnet(range.network)} too. Set network.Network in the site file to the cluster CIDR.`
+    : adviseReplacingSubnet(name, bigipNode);
+  return { ...liveError(violation.rule, bigipNode?.name ?? name, message, fix), leavesOut: true };
+}
+
+function areAllMachinesOutside(network: Subnet, nodes: readonly KubeNode[]): boolean {
+  const subnets = nodes.filter(isMachineNode).flatMap((node) => parseIpv4PodSubnet(node) ?? []);
+  return subnets.length > 0 && !subnets.some((subnet) => subnetContains(network, subnet));
+}
+
+function adviseReplacingSubnet(name: string, bigipNode: KubeNode | undefined): Advice {
+  const withNewSubnet = `Set subnet and selfIP for ${name} in the site file.`;
+  if (bigipNode === undefined) return withNewSubnet;
+  return advise`A podCIDR cannot be changed, so the Node must be recreated. Run \`kubectl delete node ${quoteShellWord(bigipNode.name)}\`, and then ${citeCommand('apply')}. If the tunnel has a self IP in a free subnet of the pod network, the new Node gets that subnet. Pods cannot reach ${name} between the two commands.`;
+}

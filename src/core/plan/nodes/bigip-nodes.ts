@@ -1,0 +1,259 @@
+/**
+ * When flannel stores its leases in Kubernetes, it learns about tunnel endpoints only from Nodes. Each BIG-IP in VXLAN
+ * mode therefore needs a placeholder Node with its subnet, VTEP address and VTEP MAC.
+ */
+
+import { addressToString, formatSubnet, sameSubnet } from '../../../util/net/address.ts';
+import { isAssignableMac } from '../../../util/net/mac.ts';
+import {
+  BACKEND_DATA,
+  diffBigipNodeAnnotations,
+  diffFlannelAnnotations,
+  FLANNEL_ANNOTATION_PREFIX,
+} from '../../flannel/annotations.ts';
+import { parseBackendData } from '../../flannel/lease.ts';
+import { advise, citeCommand } from '../../model/advice.ts';
+import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
+import { liveWarning } from '../../model/finding.ts';
+import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
+import type { Risk } from '../../model/risk.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import {
+  findBigipNode,
+  isUnallocatedSubnet,
+  resolveAllocatedSubnets,
+} from '../../site/allocated-subnet.ts';
+import {
+  type BigIp,
+  MAC_FROM_DEVICE,
+  routedBigips,
+  type Site,
+  type TunnelBigIp,
+  vxlanBigips,
+} from '../../site/site.ts';
+import { buildNodeChange } from './annotations.ts';
+import {
+  checkBigipNodeAllowed,
+  checkDirectRoutingBypass,
+  checkUnknownCloudProvider,
+  reportSharedTunnelMac,
+  reportUnknownTunnelMac,
+  reportUnusableTunnelMac,
+  warnIfClusterCidrUnreadable,
+  warnNodeNeverReady,
+} from './bigip-node-findings.ts';
+import { checkAllocatedSubnet } from './bigip-node-subnet.ts';
+import { checkTunnelMatchesCluster } from './cluster-checks.ts';
+import { checkNodesRunVxlan } from './node-backend.ts';
+
+/**
+ * Plans the placeholder Node of each BIG-IP in VXLAN mode.
+ *
+ * @param declaredSite the site as in its file, without the subnets that Kubernetes has allocated
+ * @param pendingTunnels the names of the BIG-IPs whose tunnel this plan creates
+ */
+export function planBigipNodes(
+  declaredSite: Site,
+  observed: ObservedState,
+  pendingTunnels: ReadonlySet<string>,
+): Plan {
+  if (observed.nodes.state !== 'read') return EMPTY_PLAN;
+  const nodes = observed.nodes.value;
+  const site = resolveAllocatedSubnets(declaredSite, observed);
+  const declaredBigips = vxlanBigips(declaredSite);
+
+  const plans = vxlanBigips(site).map((bigip) => {
+    const { name } = bigip;
+    const plan = planBigipNode(bigip, site, nodes, observed, pendingTunnels.has(name));
+    return { ...plan, findings: plan.findings.map((finding) => ({ ...finding, about: name })) };
+  });
+  const changes = plans.flatMap((plan) => plan.changes);
+
+  const bigipsWithNewNode = declaredBigips.filter(({ name }) =>
+    changes.some((change) => change.action === 'create' && change.about === name),
+  );
+  const findings = [
+    ...bigipsWithNewNode.flatMap((bigip) => warnIfClusterCidrUnreadable(bigip, observed)),
+    ...plans.flatMap((plan) => plan.findings),
+  ];
+  return {
+    ...EMPTY_PLAN,
+    changes,
+    findings: findings.map((finding) => ({ ...finding, place: 'nodes' })),
+    risks: plans.flatMap((plan) => plan.risks),
+  };
+}
+
+function planBigipNode(
+  bigip: TunnelBigIp,
+  site: Site,
+  nodes: readonly KubeNode[],
+  observed: ObservedState,
+  isTunnelPending: boolean,
+): Plan {
+  const node = findBigipNode(bigip, nodes);
+  const error =
+    checkNodesRunVxlan(bigip, site, observed) ??
+    checkTunnelMatchesCluster(bigip, nodes, site, observed) ??
+    checkAllocatedSubnet(bigip, node, nodes, site) ??
+    checkBigipNodeAllowed(bigip, nodes, node, observed) ??
+    checkDirectRoutingBypass(bigip, nodes, site, observed);
+  if (error !== null) return { ...EMPTY_PLAN, findings: [error] };
+
+  const mac = isTunnelPending ? MAC_FROM_DEVICE : findTunnelMac(bigip, node, observed);
+  if (mac === null) return { ...EMPTY_PLAN, findings: [reportUnknownTunnelMac(bigip)] };
+  if (mac !== MAC_FROM_DEVICE && !isAssignableMac(mac))
+    return { ...EMPTY_PLAN, findings: [reportUnusableTunnelMac(bigip, mac)] };
+  const otherNode = findOtherNodeWithMac(mac, node?.name ?? bigip.name, nodes);
+  if (otherNode) return { ...EMPTY_PLAN, findings: [reportSharedTunnelMac(bigip, mac, otherNode)] };
+
+  const bigipFields = {
+    about: bigip.name,
+    ...(mac === MAC_FROM_DEVICE ? { awaits: bigip.name } : {}),
+  };
+  if (node !== undefined && hasDesiredSubnet(bigip, node)) {
+    const annotationChanges = diffBigipNodeAnnotations(
+      node.annotations,
+      formatPublicIP(bigip),
+      mac,
+    );
+    const changes =
+      annotationChanges.length === 0
+        ? []
+        : [{ ...buildNodeChange(node, annotationChanges), ...bigipFields }];
+    return { ...EMPTY_PLAN, changes };
+  }
+
+  const creation = { ...buildNodeCreation(bigip, mac), ...bigipFields };
+  if (node === undefined) {
+    const findings = [
+      ...checkUnknownCloudProvider(bigip, nodes),
+      ...warnNodeNeverReady(bigip, observed),
+    ];
+    return { ...EMPTY_PLAN, changes: [creation], findings };
+  }
+
+  // The Node must be replaced: a podCIDR is immutable, and flanneld misses one that is added after the annotations.
+  const message = `Node ${node.name} is recreated to change its podCIDR from ${node.podCIDR} to ${formatSubnet(bigip.ipv4.subnet)}. Pods cannot reach ${bigip.name} until the new Node exists.`;
+  const risks: Risk[] =
+    node.podCIDR === null
+      ? []
+      : [{ id: 'bigip-node-recreated', place: 'nodes', objects: [node.name], message }];
+  return {
+    ...EMPTY_PLAN,
+    changes: [buildNodeDeletion(node, bigip.name), creation],
+    risks,
+  };
+}
+
+/**
+ * Handles the placeholder Nodes of BIG-IPs that were switched to static routes: plans their deletion if `prune` is set,
+ * and otherwise warns.
+ *
+ * @param bigipsNeedingNode the BIG-IPs that still depend on their old tunnel, whose Nodes are never deleted
+ */
+export function planLeftoverBigipNodes(
+  site: Site,
+  observed: ObservedState,
+  prune: boolean,
+  bigipsNeedingNode: readonly BigIp[],
+): Plan {
+  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
+  const leftovers = routedBigips(site).flatMap((bigip) => {
+    const node = findBigipNode(bigip, nodes);
+    return node ? [{ bigip, node }] : [];
+  });
+  const pruned = leftovers.filter(({ bigip }) => prune && !bigipsNeedingNode.includes(bigip));
+  const retained = leftovers.filter((leftover) => !pruned.includes(leftover));
+
+  return {
+    ...EMPTY_PLAN,
+    changes: pruned.map(({ bigip, node }) => buildNodeDeletion(node, bigip.name)),
+    findings: retained.map(({ bigip, node: { name } }) => {
+      const message = `The placeholder Node ${name} is left over from VXLAN mode, which ${bigip.name} no longer uses.`;
+      const fix = advise`When \`flannel-bigip diff\` reports no changes, run ${citeCommand('apply', '--prune')} to delete the Node.`;
+      return { ...liveWarning('other-mode-left', name, message, fix), place: 'nodes' };
+    }),
+  };
+}
+
+/** Plans deleting the placeholder Nodes of the BIG-IPs, except for any BIG-IP that could not be read. */
+export function planBigipNodesRemoval(
+  bigips: readonly BigIp[],
+  { nodes, bigips: readResults }: ObservedState,
+): Plan {
+  if (nodes.state !== 'read') return EMPTY_PLAN;
+  const changes = bigips
+    .filter(({ name }) => readResults.get(name)?.state !== 'failed')
+    .flatMap((bigip) => {
+      const node = findBigipNode(bigip, nodes.value);
+      return node ? [buildNodeDeletion(node, bigip.name)] : [];
+    });
+  return { ...EMPTY_PLAN, changes };
+}
+
+function hasDesiredSubnet({ ipv4 }: TunnelBigIp, node: KubeNode): boolean {
+  const subnet = parseIpv4PodSubnet(node);
+  return subnet !== null && sameSubnet(subnet, ipv4.subnet);
+}
+
+/**
+ * Builds the change that deletes a BIG-IP's placeholder Node. The annotations are not removed first, because flanneld needs them
+ * to delete its route to the BIG-IP.
+ */
+function buildNodeDeletion(node: KubeNode, bigipName: string): NodeChange {
+  const { annotations, name, podCIDR } = node;
+  const flannelAnnotations = Object.entries(annotations).filter(([key]) =>
+    key.startsWith(FLANNEL_ANNOTATION_PREFIX),
+  );
+  return {
+    ...buildNodeChange(node, []),
+    action: 'delete',
+    about: bigipName,
+    before: Object.fromEntries(flannelAnnotations),
+    fields: [{ field: 'podCIDR', before: podCIDR ?? 'none', after: undefined }],
+    object: name,
+  };
+}
+
+function buildNodeCreation(bigip: TunnelBigIp, mac: string): NodeChange {
+  const { subnet } = bigip.ipv4;
+  const podCIDR = isUnallocatedSubnet(subnet) ? null : formatSubnet(subnet);
+  const annotations = diffFlannelAnnotations({}, formatPublicIP(bigip), mac);
+  const change = buildNodeChange({ name: bigip.name, resourceVersion: '' }, annotations);
+  const subnetField = {
+    field: 'podCIDR',
+    before: undefined,
+    after: podCIDR ?? 'allocated by Kubernetes',
+  };
+  return { ...change, action: 'create', fields: [subnetField, ...change.fields], podCIDR };
+}
+
+/**
+ * Returns the name of a Node other than `ownName` that has this VTEP MAC. A shared MAC breaks traffic, because an FDB has one
+ * destination for each MAC.
+ */
+export function findOtherNodeWithMac(
+  mac: string,
+  ownName: string,
+  nodes: readonly { readonly name: string; readonly annotations: NodeChange['after'] }[],
+): string | undefined {
+  return nodes.find(
+    ({ name, annotations }) =>
+      name !== ownName && parseBackendData(annotations[BACKEND_DATA] ?? '').vtepMAC === mac,
+  )?.name;
+}
+
+function formatPublicIP({ ipv4 }: TunnelBigIp): string {
+  return addressToString(ipv4.publicIP);
+}
+
+/** Returns the tunnel's MAC from the device, or else from the site file, or else from the Node's annotation. */
+function findTunnelMac(
+  { name, ipv4 }: TunnelBigIp,
+  node: KubeNode | undefined,
+  observed: ObservedState,
+): string | null {
+  const mac = getObservedDevice(observed, name)?.mac ?? ipv4.vtepMAC;
+  return mac ?? parseBackendData(node?.annotations[BACKEND_DATA] ?? '').vtepMAC;
+}

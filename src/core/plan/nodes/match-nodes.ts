@@ -1,0 +1,235 @@
+/** Matches Kubernetes Nodes to flannel's leases in etcd. A lease does not name its Node, so they are matched by address. */
+
+import { groupBy } from '../../../util/group-by.ts';
+import { addressToString, findByFamily } from '../../../util/net/address.ts';
+import { isAssignableMac } from '../../../util/net/mac.ts';
+import { quoteShellWord } from '../../../util/shell-quote.ts';
+import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
+import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
+import type { BigIp } from '../../site/site.ts';
+
+interface MatchedNode {
+  readonly node: KubeNode;
+  readonly lease: ValidVxlanLease;
+}
+
+/** A VXLAN lease that has a valid VTEP address and MAC. */
+interface ValidVxlanLease {
+  readonly key: string;
+  /** The part of the key after `subnets/`. */
+  readonly name: string;
+  /** The VTEP address, formatted as flannel writes it. */
+  readonly publicIP: string;
+  /** The VTEP MAC in lower case with colons. */
+  readonly mac: string;
+}
+
+/** Several Nodes that have the same lease or the same VTEP MAC. */
+type DuplicateGroup = readonly [MatchedNode, ...MatchedNode[]];
+
+export interface NodeMatchOptions {
+  readonly bigips: readonly BigIp[];
+  /** The public IPs from the site file, by Node name. They are used if none of a Node's addresses matches a lease. */
+  readonly publicIPsByNode: Readonly<Record<string, string>>;
+  /** True if only some of the cluster's Nodes are passed. Leases without a Node are then not reported. */
+  readonly isPartial: boolean;
+}
+
+/** Pairs each Node with its lease, and reports the Nodes and leases that have no unique match. */
+export function matchNodesToLeases(
+  nodes: readonly KubeNode[],
+  leases: readonly Lease[],
+  { bigips, publicIPsByNode, isPartial }: NodeMatchOptions,
+) {
+  const candidates = leases.filter((lease) => findBigipForLease(lease, bigips) === undefined);
+  const usableLeases = new Map<Lease, ValidVxlanLease>();
+  for (const lease of candidates) {
+    const usable = toValidVxlanLease(lease);
+    if (usable) usableLeases.set(lease, usable);
+  }
+
+  const findLeases = createLeaseLookupByNode([...usableLeases.keys()], publicIPsByNode);
+  const matched: MatchedNode[] = [];
+  const matchedKeys = new Set<string>();
+  const unmatchedNodeFindings: Finding[] = [];
+  for (const node of nodes) {
+    const matches = findLeases(node)
+      .map((lease) => usableLeases.get(lease))
+      .filter((lease) => lease !== undefined);
+    for (const { key } of matches) matchedKeys.add(key);
+
+    const [lease] = matches;
+    if (lease && matches.length === 1) matched.push({ node, lease });
+    else unmatchedNodeFindings.push(reportNoUniqueLease(node, matches));
+  }
+
+  // If two Nodes share a lease or MAC, either could be the real holder, so neither counts as matched.
+  const sharingLease = findDuplicates(matched, ({ lease }) => lease.key);
+  const sharingMac = findDuplicates(matched, ({ lease }) => lease.mac).filter((group) =>
+    group.some(({ lease }) => lease.key !== group[0].lease.key),
+  );
+  const ambiguous = new Set([...sharingLease, ...sharingMac].flat());
+
+  return {
+    matched: matched.filter((match) => !ambiguous.has(match)),
+    findings: [
+      ...unmatchedNodeFindings,
+      ...sharingLease.map(reportSharedLease),
+      ...sharingMac.map(reportSharedMac),
+      ...(isPartial ? [] : checkLeasesWithoutNode(candidates, matchedKeys)),
+    ],
+  };
+}
+
+/** Extracts the VTEP address and MAC from a VXLAN lease. Returns null if either is missing or invalid. */
+export function toValidVxlanLease(lease: Lease): ValidVxlanLease | null {
+  const { object, name, value } = lease;
+  if (typeof value === 'string' || value.backendType !== 'vxlan') return null;
+  const publicIP = formatLeasePublicIP(lease);
+  const { vtepMAC: mac } = value;
+  if (publicIP === null || mac === null || !isAssignableMac(mac)) return null;
+  return { key: object, name, publicIP, mac };
+}
+
+function reportNoUniqueLease(
+  { name: node }: KubeNode,
+  leases: readonly ValidVxlanLease[],
+): Finding {
+  if (leases.length === 0) {
+    const message = `Node ${node} has no flannel lease, so it cannot be annotated. If a pod that CIS exposes runs on this Node, CIS stops writing ARP entries for all nodes.`;
+    const fix =
+      'Check that flanneld is running on the node. If its lease has a different IP address, add that address under kubernetes.nodes. If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes.';
+    // CIS 1.4 to 2.20 needs annotations on every Node that runs a pool member (`vxlanMgr.go`).
+    return liveError('node-without-lease', node, message, fix);
+  }
+
+  const names = leases.map((lease) => lease.name).join(' and ');
+  const message = `The IP addresses of Node ${node} match ${leases.length} leases: ${names}. Its flanneld uses only one of them.`;
+  const fix = 'Delete the unused lease, or wait until it expires.';
+  return {
+    ...liveError('node-ambiguous', node, message, fix),
+    nodes: leases.map(({ name }) => name),
+  };
+}
+
+function findDuplicates(
+  matched: readonly MatchedNode[],
+  getKey: (match: MatchedNode) => string,
+): readonly DuplicateGroup[] {
+  const hasDuplicates = new Set(matched.map(getKey)).size < matched.length;
+  if (!hasDuplicates) return [];
+  const groups = [...groupBy(matched, getKey).values()];
+  return groups.filter((group): group is [MatchedNode, ...MatchedNode[]] => group.length > 1);
+}
+
+function formatNodeNames(group: DuplicateGroup): string {
+  return group.map(({ node }) => node.name).join(' and ');
+}
+
+/**
+ * For Nodes that share a lease or MAC, suggests deleting the one that is not Ready, because a reinstalled machine leaves such a
+ * Node behind. Returns null if all or none of the Nodes are Ready.
+ */
+function suggestDeletingStaleNode(group: DuplicateGroup): string | null {
+  const unready = group.filter(({ node }) => node.isReady === false);
+  const [stale] = unready;
+  if (stale === undefined || unready.length === group.length) return null;
+  const { name } = stale.node;
+  return `Node ${name} is not Ready. If its machine no longer exists, run \`kubectl delete node ${quoteShellWord(name)}\`.`;
+}
+
+/** Builds a MAC that no other node has, by embedding the lease's public IP in it. */
+function deriveUniqueMac({ publicIP }: ValidVxlanLease): string {
+  const bytes = publicIP.split('.').map((octet) => Number(octet).toString(16).padStart(2, '0'));
+  return ['0a', 'f1', ...bytes].join(':');
+}
+
+function reportSharedLease(group: DuplicateGroup): Finding {
+  const [{ node, lease }] = group;
+  const message = `Nodes ${formatNodeNames(group)} have the same public IP ${lease.publicIP}. Only one of them can hold lease ${lease.name}.`;
+  const fix =
+    suggestDeletingStaleNode(group) ??
+    `Run \`ip -br address\` on each node to see which one has ${lease.publicIP}. On the other node, start the kubelet with --node-ip set to that node's own address.`;
+  return { ...liveError('public-ip-shared', node.name, message, fix), nodes: [lease.name] };
+}
+
+function reportSharedMac(group: DuplicateGroup): Finding {
+  const [{ node, lease }] = group;
+  const message = `Nodes ${formatNodeNames(group)} have the same VTEP MAC ${lease.mac}. The BIG-IP can send traffic to only one of them.`;
+  const last = group.at(-1) ?? group[0];
+  const fix =
+    suggestDeletingStaleNode(group) ??
+    `Run \`flannel-bigip node pin-mac --force --mac ${deriveUniqueMac(last.lease)}\` on ${last.node.name}. Then restart its flanneld immediately, so that the other nodes learn the new MAC.`;
+  const nodes = group.map((match) => match.lease.name);
+  return { ...liveError('vtep-mac-shared', node.name, message, fix), nodes };
+}
+
+/** Warns about node leases that match no Node. Reservations are exempt, because they can belong to other devices. */
+function checkLeasesWithoutNode(
+  leases: readonly Lease[],
+  matchedKeys: ReadonlySet<string>,
+): Finding[] {
+  return leases
+    .filter((lease) => isNodeLease(lease) && !matchedKeys.has(lease.object))
+    .map((lease) => {
+      const usable = toValidVxlanLease(lease);
+      const problem = usable
+        ? `Lease ${lease.name} (${usable.publicIP}) matches no Kubernetes Node.`
+        : `Lease ${lease.name} has no valid public IP or VTEP MAC.`;
+      const message = `${problem} CIS creates no FDB record for it, so the BIG-IP cannot reach pods in this subnet.`;
+      const fix =
+        "If the lease belongs to a Kubernetes Node, add the lease's public IP under kubernetes.nodes.";
+      // CIS 1.4 to 2.20 creates FDB records only from Nodes (`vxlanMgr.go`).
+      return liveWarning('lease-without-node', lease.object, message, fix);
+    });
+}
+
+/** Formats a lease's IPv4 public IP. Returns null if the lease has none or flannel cannot read it. */
+export function formatLeasePublicIP(lease: Pick<Lease, 'value'>): string | null {
+  const publicIP = findByFamily(4, leasePublicIPs(lease));
+  return publicIP && addressToString(publicIP);
+}
+
+/**
+ * Indexes leases, and returns a function that finds a Node's leases. The function looks for a lease's public IP in the Node's
+ * InternalIPs, ExternalIPs, `public-ip` annotation and `kubernetes.nodes` value in the site file, in that order. On a node with
+ * several networks none of these may match, so it falls back to the MAC in the Node's annotation.
+ *
+ * @param publicIPsByNode the public IPs from the site file, by Node name
+ */
+export function createLeaseLookupByNode(
+  leases: readonly Lease[],
+  publicIPsByNode: Readonly<Record<string, string>> = {},
+): (node: KubeNode) => readonly Lease[] {
+  const leasesByIP = groupBy(leases, (lease) => formatLeasePublicIP(lease) ?? '');
+  let leasesByMac: ReadonlyMap<string, readonly Lease[]> | undefined;
+
+  // `watch` looks up every Node after each change of a lease, and `flatMap` is several times slower than this loop.
+  const findLeasesWithIPs = (addresses: readonly (string | undefined)[]) => {
+    const matches: Lease[] = [];
+    for (const ip of addresses) {
+      const leasesWithIP = ip ? leasesByIP.get(ip) : undefined;
+      if (leasesWithIP) matches.push(...leasesWithIP);
+    }
+    return matches;
+  };
+
+  return ({ name, internalIPs, externalIPs, annotations }) => {
+    const declaredIP = Object.hasOwn(publicIPsByNode, name) ? publicIPsByNode[name] : undefined;
+    for (const addresses of [internalIPs, externalIPs, [annotations[PUBLIC_IP]], [declaredIP]]) {
+      const ipMatches = findLeasesWithIPs(addresses);
+      if (ipMatches.length > 0) return ipMatches;
+    }
+
+    leasesByMac ??= groupBy(leases, ({ value }) =>
+      typeof value === 'string' ? '' : (value.vtepMAC ?? ''),
+    );
+    const mac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase();
+    const macMatches = (mac && leasesByMac.get(mac)) || [];
+    // Cloned machines can share a MAC, so only a unique match counts.
+    return macMatches.length === 1 ? macMatches : [];
+  };
+}

@@ -1,0 +1,43 @@
+import { didYouMean } from '../../../util/suggest.ts';
+import { filterManagedNodes } from '../../leases/from-nodes.ts';
+import { mergePlans, type Plan } from '../../model/change.ts';
+import { CliError } from '../../model/errors.ts';
+import type { Finding } from '../../model/finding.ts';
+import type { ObservedState } from '../../model/state.ts';
+import type { Site } from '../../site/site.ts';
+import { planAnnotationsRemoval } from './annotations.ts';
+import { planNoChanges } from './subnet-manager.ts';
+
+/**
+ * Plans the removal of flannel's annotations from the named Nodes, or from all managed Nodes if `names` is empty.
+ *
+ * @param subnetManagerFinding set if flannel may store its leases in these annotations; an error prevents the removal
+ * @throws CliError if a named Node does not exist
+ */
+export function planAnnotationsRemovalByNodeName(
+  names: readonly string[],
+  observed: ObservedState,
+  site: Site | null,
+  subnetManagerFinding: Finding | null,
+): Plan {
+  if (observed.nodes.state !== 'read') return planAnnotationsRemoval([]);
+  const nodes = observed.nodes.value;
+
+  const nodeNames = nodes.map(({ name }) => name);
+  const unknownName = names.find((name) => !nodeNames.includes(name));
+  if (unknownName !== undefined) {
+    throw new CliError(`Node ${unknownName} does not exist. Nothing was changed.`, {
+      fix: didYouMean(unknownName, nodeNames) ?? 'Run `kubectl get nodes` to list the Nodes.',
+    });
+  }
+
+  const selectedNodes =
+    names.length === 0
+      ? filterManagedNodes(nodes, site)
+      : nodes.filter(({ name }) => names.includes(name));
+  const plan = planAnnotationsRemoval(selectedNodes);
+  if (subnetManagerFinding === null || plan.changes.length === 0) return plan;
+
+  const findingPlan = planNoChanges('nodes', subnetManagerFinding);
+  return subnetManagerFinding.severity === 'error' ? findingPlan : mergePlans([plan, findingPlan]);
+}

@@ -1,0 +1,276 @@
+import { sameSubnet } from '../../util/net/address.ts';
+import { pluralize } from '../../util/wording.ts';
+import { CNI_DRIVERS } from '../cni/registry.ts';
+import { isRejectedByFlannel } from '../flannel/exceeded-limits.ts';
+import { isNodeLease } from '../flannel/lease.ts';
+import { parseLenientSubnet } from '../flannel/lenient-cidr.ts';
+import type { DecodedSnapshot, StoredLease } from '../flannel/snapshot.ts';
+import { describeKeyRemovalRisk } from '../flannel/unreadable-entry.ts';
+import { filterNodeLeases, findBigipForLease } from '../leases/bigip-lease.ts';
+import { checkClusterId } from '../leases/cluster-id.ts';
+import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { resolveSite } from '../leases/resolve-site.ts';
+import { checkLeases, filterFindingsThatNeedRestart } from '../leases/rules.ts';
+import { advise, citeCommand } from '../model/advice.ts';
+import { isAddressInSubnet } from '../model/bigip/addresses.ts';
+import type { DeviceState } from '../model/bigip/device-state.ts';
+import { isCisRoute } from '../model/bigip/objects.ts';
+import {
+  addBigipDependency,
+  type Change,
+  EMPTY_PLAN,
+  mergePlans,
+  type Plan,
+} from '../model/change.ts';
+import { type Finding, liveError, liveWarning } from '../model/finding.ts';
+import type { Risk, RiskId } from '../model/risk.ts';
+import type { ObservedState } from '../model/state.ts';
+import { type BigIp, hasPodRoutes, type Site } from '../site/site.ts';
+import { listOwnedRoutes } from '../traffic/site-objects.ts';
+import { buildDesiredDevice } from './bigip/desired.ts';
+import { buildDevicePlanInput, buildPlanFromSteps } from './bigip/plan-device.ts';
+import { planRoutesRemoval, planVtepRemoval } from './bigip/removal-plan.ts';
+import { requireKnownPools } from './bigip/restricted-access.ts';
+import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
+import { buildLeaseRemoval, rewriteReservationsSharingMac } from './etcd/key-changes.ts';
+import { checkRemovedBigipLeases } from './lease-warnings.ts';
+import { planBigipNodesRemoval } from './nodes/bigip-nodes.ts';
+import type { ProviderFilter } from './options.ts';
+
+/**
+ * The risks that `remove` does not ask the user to confirm, because disconnecting a BIG-IP from all pods is the command's
+ * purpose. A separate error blocks the removal if pool members would become unreachable.
+ */
+const INTENDED_EFFECTS: readonly RiskId[] = [
+  'pods-unreachable',
+  'members-redirected',
+  'route-in-use',
+  'most-routes-deleted',
+  'former-site-routes-deleted',
+  'leases-unknown',
+];
+
+/**
+ * Plans the `remove` command. For a BIG-IP, the objects on the device are deleted first, and then its lease.
+ *
+ * @param targets names of BIG-IPs, subnets or etcd keys
+ */
+export function planRemoval(
+  targets: readonly string[],
+  observed: ObservedState,
+  declaredSite: Site | null,
+  only: ProviderFilter,
+  force: boolean,
+): Plan {
+  const site = declaredSite && resolveSite(declaredSite, observed);
+  const bigips = site?.bigips ?? [];
+  const devicePlans = bigips.flatMap((bigip) => {
+    if (site === null || !targets.includes(bigip.name) || !only(bigip.name)) return [];
+    return planDeviceRemoval(bigip, site, observed, force) ?? [];
+  });
+
+  const changedDevices = new Set(
+    devicePlans.flatMap(({ changes }) => changes.map(({ place }) => place)),
+  );
+  const leasePlan = planLeaseStoreRemoval(targets, observed, site, only, force);
+  const leaseChanges = leasePlan.changes.map((change) =>
+    addBigipDependency(change, changedDevices),
+  );
+  const plan = mergePlans([...devicePlans, { ...leasePlan, changes: leaseChanges }]);
+
+  const removedBigips = bigips.filter(({ name }) =>
+    plan.changes.some(({ about }) => about === name),
+  );
+  const findings = [
+    ...(site ? checkClusterId(site, observed) : []),
+    ...checkRemovedBigipLeases(leaseChanges, observed, site),
+    ...removedBigips.map(({ name }) => createStillInSiteFileWarning(name, plan.changes)),
+  ];
+  if (site && CNI_DRIVERS[site.cni].needsReturnPath && removedBigips.length > 0) {
+    findings.push(createExternalGatewayWarning(removedBigips));
+  }
+  return mergePlans([plan, { ...EMPTY_PLAN, findings }]);
+}
+
+/** Returns the arguments of `remove` that match neither a BIG-IP nor a lease. Returns none if etcd was not read. */
+export function findUnknownRemovalTargets(
+  targets: readonly string[],
+  observed: ObservedState,
+  site: Site | null,
+): string[] {
+  if (observed.etcd.state !== 'read') return [];
+  const { keys } = observed.etcd.value;
+  return targets.filter((target) => {
+    const isBigip = site?.bigips.some(({ name }) => name === target);
+    return !isBigip && findMatchingLeases(target, keys, site).length === 0;
+  });
+}
+
+/** Plans the deletion of the site's objects on one BIG-IP. Returns null if the BIG-IP was not read. */
+function planDeviceRemoval(
+  bigip: BigIp,
+  site: Site,
+  observed: ObservedState,
+  force: boolean,
+): Plan | null {
+  const leases = getObservedLeases(observed, site);
+  // AS3 deletes an empty partition, so before a removal the partition of CIS is often missing.
+  const input = buildDevicePlanInput(observed, bigip, site, leases, {
+    expectsMissingPartition: true,
+  });
+  if (input === null) return null;
+
+  const { device, findings: nameCollisions } = disownRoutesOfSameNamedSite(input, observed);
+  const removal =
+    bigip.mode === 'vxlan'
+      ? planVtepRemoval(buildDesiredDevice(bigip, site.network.config), device, site, force)
+      : planRoutesRemoval(device, site, leases !== null);
+  const foreignRouteWarnings = hasPodRoutes(bigip)
+    ? reportForeignPodRoutes(bigip, device, site)
+    : [];
+  const poolErrors = removal.steps.length > 0 ? requireKnownPools(input) : [];
+  const findings = [...removal.findings, ...poolErrors, ...nameCollisions, ...foreignRouteWarnings];
+
+  const plan = buildPlanFromSteps({ ...input, device }, removal.steps, findings);
+  return { ...plan, risks: plan.risks.filter(({ id }) => !INTENDED_EFFECTS.includes(id)) };
+}
+
+/** Plans the deletion of the selected leases in etcd, or of the Nodes that represent the selected BIG-IPs. */
+function planLeaseStoreRemoval(
+  targets: readonly string[],
+  observed: ObservedState,
+  site: Site | null,
+  only: ProviderFilter,
+  force: boolean,
+): Plan {
+  if (site !== null && storesSubnetsInKubernetes(site)) {
+    const bigips = site.bigips.filter(({ name }) => targets.includes(name));
+    return only('nodes') ? planBigipNodesRemoval(bigips, observed) : EMPTY_PLAN;
+  }
+  if (observed.etcd.state !== 'read' || !only('etcd')) return EMPTY_PLAN;
+
+  const { keys } = observed.etcd.value;
+  // A BIG-IP's lease is deleted after its objects, so the lease stays if the BIG-IP could not be read.
+  const leases = targets
+    .filter((target) => observed.bigips.get(target)?.state !== 'failed')
+    .flatMap((target) => findMatchingLeases(target, keys, site));
+  return planLeaseRemoval([...new Set(leases)], keys, site, force);
+}
+
+/**
+ * Finds the leases that an argument of `remove` selects. The argument is a BIG-IP's name, a subnet,
+ * or an etcd key with or without its path. A BIG-IP's name never selects the lease of a node, even
+ * if that node has the BIG-IP's subnet.
+ */
+function findMatchingLeases(
+  target: string,
+  keys: DecodedSnapshot,
+  site: Site | null,
+): StoredLease[] {
+  const bigip = site?.bigips.find(({ name }) => name === target);
+  if (bigip !== undefined) return keys.leases.filter((lease) => findBigipForLease(lease, [bigip]));
+
+  const targetSubnet = parseLenientSubnet(target);
+  return keys.leases.filter(
+    (lease) =>
+      target === lease.name ||
+      target === lease.stored.key ||
+      lease.subnets.some((subnet) => targetSubnet !== null && sameSubnet(subnet, targetSubnet)),
+  );
+}
+
+function planLeaseRemoval(
+  leases: readonly StoredLease[],
+  keys: DecodedSnapshot,
+  site: Site | null,
+  force: boolean,
+): Plan {
+  const bigips = site?.bigips ?? [];
+  const getBigipName = (lease: StoredLease) => findBigipForLease(lease, bigips)?.name ?? null;
+  // A lease that flannel cannot parse is of no use to a node, even if it has a TTL.
+  const nodeLeases = leases.filter(
+    (lease) => getBigipName(lease) === null && isNodeLease(lease) && !isRejectedByFlannel(lease),
+  );
+
+  const findingsByKey = checkLeases(keys);
+  const findings = leases.flatMap((lease) => [
+    ...(force || !nodeLeases.includes(lease) ? [] : [createNodeLeaseError(lease)]),
+    ...filterFindingsThatNeedRestart(findingsByKey.get(lease.stored.key) ?? []),
+  ]);
+  const invalidKeyRisks = leases
+    .filter(({ subnets }) => subnets.length === 0)
+    .flatMap(({ name, object }): Risk[] => {
+      const message = describeKeyRemovalRisk(name, keys.snapshot.api);
+      return message
+        ? [{ id: 'invalid-key-deleted', place: 'etcd', objects: [object], message }]
+        : [];
+    });
+  const nodeRisks = nodeLeases.map(({ name, object }): Risk => {
+    const message = `${name} is the lease of a running node. Deleting it makes the node's pods unreachable.`;
+    return { id: 'node-lease-deleted', place: 'etcd', objects: [object], message };
+  });
+
+  return {
+    changes: [
+      ...leases.map((lease) => buildLeaseRemoval(lease, keys, getBigipName(lease))),
+      ...rewriteReservationsSharingMac(leases, keys),
+    ],
+    findings: findings.map((finding) => ({
+      ...finding,
+      place: 'etcd',
+      object: finding.object ?? '',
+    })),
+    risks: [...invalidKeyRisks, ...nodeRisks],
+    nodeCount: filterNodeLeases(keys.leases, bigips).filter((lease) => !leases.includes(lease))
+      .length,
+  };
+}
+
+function createNodeLeaseError({ name, stored }: StoredLease): Finding {
+  const message = `${name} is the lease of a running node.`;
+  const fix =
+    "If the node no longer exists, wait up to 24 hours for its lease to expire. To delete the lease now, pass --force and --confirm with the site's name.";
+  return liveError('subnet-held-by-node', stored.key, message, fix);
+}
+
+/** Warns that `watch` would recreate the removed BIG-IP. The warning is part of the plan, so the user sees it before any deletion. */
+function createStillInSiteFileWarning(name: string, changes: readonly Change[]): Finding {
+  const message = `The site file still declares ${name}. The next \`apply\` will recreate its objects, and a running \`watch\` will do so within a minute.`;
+  const fix = `First remove ${name} from the site file that \`watch\` reads, or stop \`watch\`. If \`watch\` runs as a systemd service, it reads /etc/flannel-bigip/site.yaml.`;
+  // The finding refers to the BIG-IP's lease (an etcd key or a Node), or else to the BIG-IP itself.
+  const lease = changes.find(
+    ({ about, place, action }) => about === name && place !== name && action === 'delete',
+  );
+  const finding = liveWarning('still-declared', lease?.object, message, fix);
+  return { ...finding, place: lease?.place ?? name, object: lease?.object ?? '' };
+}
+
+/**
+ * Warns that OVN-Kubernetes namespaces may use a removed BIG-IP as their external gateway. They
+ * would keep sending all egress traffic to that BIG-IP, which can no longer route the replies to
+ * their pods.
+ */
+function createExternalGatewayWarning(bigips: readonly BigIp[]): Finding {
+  const names = bigips.map(({ name }) => name).join(' and ');
+  const message = `Namespaces that use ${names} as their external gateway will lose access to everything outside the cluster.`;
+  const fix =
+    'First delete the AdminPolicyBasedExternalRoute of these namespaces, or their k8s.ovn.org/routing-external-gws annotation. Skip this step if the other unit of the HA pair stays in service.';
+  return liveWarning('no-way-back', undefined, message, fix);
+}
+
+/** Warns about routes to the site's pods that were not created by flannel-bigip or CIS, because `remove` does not delete them. */
+function reportForeignPodRoutes({ name }: BigIp, device: DeviceState, site: Site): Finding[] {
+  const ownedRoutes = new Set(listOwnedRoutes(device, site));
+  const foreignRoutes = device.routes.filter(
+    (route) =>
+      !ownedRoutes.has(route) &&
+      !isCisRoute(route) &&
+      site.network.pods.some((clusterCidr) => isAddressInSubnet(route.network, clusterCidr)),
+  );
+  const [example] = foreignRoutes;
+  if (example === undefined) return [];
+
+  const message = `${name} has ${pluralize(foreignRoutes.length, 'route')} to this cluster's pods that this site did not create, such as ${example.path}. Such routes are not deleted.`;
+  const fix = advise`To include these routes in the removal, first adopt them with ${citeCommand('apply', '--adopt')}.`;
+  return [liveWarning('network-taken', example.path, message, fix)];
+}

@@ -1,0 +1,191 @@
+import { findLastEntry, LineIndex, type SourceNode } from '../../util/syntax/ast.ts';
+import { compareFindings, type FileFinding, fileError } from '../model/finding.ts';
+import { applyTextEdits } from '../site/text-edits.ts';
+import { hasNetworkConfigKey, hasWellKnownFileName, isIntendedAsConfig } from './detect.ts';
+import {
+  type EmbeddedConfig,
+  findEmbeddedConfigs,
+  VARIABLES_FILE_NAME,
+} from './embedded-configs.ts';
+import {
+  type LintOptions,
+  type LintResult,
+  lintEmbeddedConfig,
+  TEMPLATE_TAG,
+  toSyntaxFindings,
+} from './lint.ts';
+import { isManifest } from './manifest.ts';
+import { listOmittedChecks, type OmittedCheck } from './omitted-checks.ts';
+import { NON_NETWORK_CONFIG_KEY, type ParsedSource, parseJsonOrYaml } from './parse-text.ts';
+import { createWholeTextExcerpt } from './source-map.ts';
+
+export type { LintOptions, LocatedFinding } from './lint.ts';
+
+/** The kind of a validated file. `manifest` covers every file with an embedded config, from a ConfigMap to a shell script. */
+export type DocumentKind = 'site' | 'network-config' | 'manifest';
+
+export interface CheckedDocument extends LintResult {
+  /** Null if the kind of the file cannot be determined. */
+  readonly kind: DocumentKind | null;
+  /** True if the file contains a site or a network config, or was evidently meant to. */
+  readonly isRecognised: boolean;
+  /** True if the file configures a flannel that stores its leases in Kubernetes. */
+  readonly inKubernetes: boolean;
+  readonly omittedChecks?: readonly OmittedCheck[];
+  readonly lines: LineIndex;
+}
+
+type CheckResult = Omit<CheckedDocument, 'lines'>;
+
+const DOCUMENT_KINDS = { site: 'site', config: 'network-config' } as const;
+
+/** Matches the extension of a file that is not expected to be JSON or YAML, such as a script or a systemd unit. */
+const OTHER_FILE_EXTENSION = /\.(?!ya?ml$|json$|conf$)\w+$/i;
+
+/** The maximum number of passes of `validate --fix`. Several may be needed, because fixing one problem can reveal another. */
+const MAX_FIX_ROUNDS = 10;
+
+const TEMPLATE_ERROR = createNoConfigError(
+  'The network config in this file has template placeholders instead of values.',
+  'Validate the rendered output, for example with `helm template . | flannel-bigip validate -`.',
+);
+
+const NO_CONFIG_MAP_ERROR = createNoConfigError(
+  'This Kubernetes manifest has no ConfigMap with a net-conf.json key.',
+  "Pass the file that contains flannel's network config.",
+);
+
+const UNKNOWN_FILE_ERROR = createNoConfigError(
+  'This file is not a site file and contains no flannel network config.',
+  'Start a site file with apiVersion: flannel-bigip/v1. Give a network config a "Network" key, or name its file net-conf.json.',
+);
+
+function createNoConfigError(message: string, fix: string): FileFinding {
+  return { ...fileError('no-network-config', '', message, fix), span: { start: 0, end: 0 } };
+}
+
+/** Finds and validates every site and flannel network config in a file. */
+export function checkDocument(
+  text: string,
+  fileName: string,
+  options: LintOptions = {},
+): CheckedDocument {
+  const source = parseJsonOrYaml(text, fileName);
+  const configs = findEmbeddedConfigs(createWholeTextExcerpt(text), fileName, source);
+  const result =
+    configs.length > 0
+      ? checkConfigs(configs, options)
+      : checkUnrecognisedFile(text, fileName, source, options);
+  return {
+    ...result,
+    lines: new LineIndex(text),
+    findings: result.findings.toSorted(compareFindings),
+  };
+}
+
+/** Returns the syntax tree of a site file, for editing its text. Returns null for any other file. */
+export function findSiteRoot(text: string, fileName: string): SourceNode | null {
+  const source = parseJsonOrYaml(text, fileName);
+  const [config] = findEmbeddedConfigs(createWholeTextExcerpt(text), fileName, source);
+  if (config?.kind !== 'site' || !config.isWholeDocument) return null;
+  return config.parsed.ok ? config.parsed.root : null;
+}
+
+/** Returns the file's text with all automatic corrections applied. */
+export function applyAutomaticFixes(text: string, fileName: string, options: LintOptions): string {
+  let currentText = text;
+  for (let round = 0; round < MAX_FIX_ROUNDS; round++) {
+    const { findings } = checkDocument(currentText, fileName, options);
+    const edits = findings.flatMap((finding) => finding.edits ?? []);
+    const fixedText = applyTextEdits(currentText, edits);
+    if (fixedText === currentText) break;
+    currentText = fixedText;
+  }
+  return currentText;
+}
+
+function checkConfigs(configs: readonly EmbeddedConfig[], options: LintOptions): CheckResult {
+  const results = configs.map((config) => lintEmbeddedConfig(config, options));
+  const [firstConfig] = configs;
+  const isStandalone = configs.length === 1 && firstConfig?.isWholeDocument;
+  const isTemplate = results.every((result) => result.isTemplate);
+  const findings = results.flatMap((result) => result.findings);
+  return {
+    site: null,
+    draft: null,
+    ...(isStandalone ? results[0] : {}),
+    kind: isStandalone ? DOCUMENT_KINDS[firstConfig.kind] : 'manifest',
+    isRecognised: true,
+    inKubernetes: configs.every(({ inKubernetes }) => inKubernetes),
+    isTemplate,
+    omittedChecks: listOmittedChecks(configs, results, options),
+    findings: isTemplate && findings.length === 0 ? [TEMPLATE_ERROR] : findings,
+    ignored: results.flatMap(({ ignored }) => ignored),
+  };
+}
+
+/** Builds the findings for a file in which no config was detected. They are shown if the user named the file explicitly. */
+function checkUnrecognisedFile(
+  text: string,
+  fileName: string,
+  { parsed, language }: ParsedSource,
+  options: LintOptions,
+): CheckResult {
+  const emptyResult = { site: null, draft: null, ignored: [], inKubernetes: false };
+  const isIntended = isIntendedAsConfig(text, fileName);
+  if (!parsed.ok && (isIntended || !OTHER_FILE_EXTENSION.test(fileName))) {
+    const isNetworkConfig = language === 'json' && !NON_NETWORK_CONFIG_KEY.test(text);
+    return {
+      ...emptyResult,
+      kind: isNetworkConfig ? 'network-config' : null,
+      isRecognised: isIntended,
+      isTemplate: TEMPLATE_TAG.test(text),
+      findings: toSyntaxFindings(parsed, isNetworkConfig),
+    };
+  }
+
+  const roots = parsed.ok ? parsed.roots : [];
+  const [root] = roots;
+  const isRecognised = hasWellKnownFileName(fileName);
+  if (root && mayBeNetworkConfig(root, language) && !VARIABLES_FILE_NAME.test(fileName)) {
+    return { ...checkPossibleNetworkConfig(root, text, options), isRecognised };
+  }
+
+  const isKubernetesManifest = roots.some(isManifest);
+  return {
+    ...emptyResult,
+    kind: isKubernetesManifest ? 'manifest' : null,
+    isRecognised,
+    isTemplate: false,
+    findings: [isKubernetesManifest ? NO_CONFIG_MAP_ERROR : UNKNOWN_FILE_ERROR],
+  };
+}
+
+function mayBeNetworkConfig(root: SourceNode, language: ParsedSource['language']): boolean {
+  if (language === 'yaml') return findLastEntry(root, 'Network') !== undefined;
+  return !hasAnyKey(root) || hasNetworkConfigKey(root);
+}
+
+/** Returns whether a value is, or contains, an object with at least one key. It is false for `{}`, `null` and `[1]`. */
+function hasAnyKey(node: SourceNode): boolean {
+  if (node.kind === 'array') return node.items.some(hasAnyKey);
+  return node.kind === 'object' && node.entries.length > 0;
+}
+
+/** Validates the file as a network config, but offers no automatic fixes, because it may belong to another tool. */
+function checkPossibleNetworkConfig(
+  root: SourceNode,
+  text: string,
+  options: LintOptions,
+): CheckResult {
+  const config: EmbeddedConfig = {
+    kind: 'config',
+    parsed: { ok: true, root },
+    excerpt: createWholeTextExcerpt(text),
+    isWholeDocument: true,
+    mustBeText: false,
+    inKubernetes: false,
+  };
+  const result = checkConfigs([config], options);
+  return { ...result, findings: result.findings.map(({ edits: _, ...finding }) => finding) };
+}

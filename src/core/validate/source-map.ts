@@ -1,0 +1,226 @@
+/**
+ * A config that is embedded in a string is parsed after removing quotes, escapes and indentation.
+ * This module maps positions and edits in that decoded text back to the enclosing source.
+ */
+
+import type { Span } from '../../util/syntax/ast.ts';
+import type { TextEdit } from '../site/text-edits.ts';
+
+/**
+ * A piece of text that is embedded in a file, such as the JSON in a ConfigMap string, with its
+ * quotes and escapes removed. It maps its own positions back to the file.
+ */
+export interface Excerpt {
+  readonly text: string;
+  /** Maps a span of the decoded text to the enclosing source. */
+  readonly span: (inner: Span) => Span;
+  /** Maps an edit of the decoded text to the enclosing source. Returns null if that cannot be done safely. */
+  readonly edit: (inner: TextEdit) => TextEdit | null;
+}
+
+/**
+ * How a string is quoted in its file. `shell` is a double-quoted shell string, and `raw` has no
+ * escapes. The others are the scalar styles of YAML and JSON.
+ */
+type Quoting = 'double' | 'single' | 'block' | 'plain' | 'shell' | 'raw';
+
+/** For each character of a decoded value, the offsets at which its encoded form starts and ends. */
+interface Alignment {
+  readonly starts: readonly number[];
+  readonly ends: readonly number[];
+  /** The offset at which the encoded value ends, before any closing quote. */
+  readonly end: number;
+}
+
+const QUOTING_BY_FIRST_CHARACTER: Readonly<Record<string, Quoting>> = {
+  '"': 'double',
+  "'": 'single',
+  '|': 'block',
+  '>': 'block',
+};
+
+/** Maps the character after a backslash to its meaning in a double-quoted YAML or JSON string. */
+const ESCAPE_SEQUENCES: Readonly<Record<string, string>> = {
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  0: '\0',
+  a: '\u0007',
+  v: '\u000b',
+  e: '\u001b',
+  N: '\u0085',
+  _: '\u00a0',
+  L: '\u2028',
+  P: '\u2029',
+};
+
+/** Matches a hexadecimal escape sequence after its backslash: `x` with 2 digits, `u` with 4, or `U` with 8. */
+const HEX_ESCAPE = /^(?:x[\da-fA-F]{2}|u[\da-fA-F]{4}|U00(?:0[\da-fA-F]|10)[\da-fA-F]{4})/;
+
+const WHITESPACE = /^[ \t\r\n]$/;
+
+/** Wraps a whole file as an `Excerpt` in which every position maps to itself. */
+export function createWholeTextExcerpt(text: string): Excerpt {
+  return { text, span: (inner) => inner, edit: (inner) => inner };
+}
+
+/**
+ * Chains the position mappings of a string that is embedded in another string. Positions in `inner`
+ * then map to the file that contains `outer`.
+ */
+export function chainExcerptMappings(outer: Excerpt, inner: Excerpt): Excerpt {
+  return {
+    text: inner.text,
+    span: (span) => outer.span(inner.span(span)),
+    edit: (edit) => {
+      const outerEdit = inner.edit(edit);
+      return outerEdit && outer.edit(outerEdit);
+    },
+  };
+}
+
+/**
+ * Pairs the decoded value of a JSON or YAML string with a mapping from its positions back to the
+ * source text.
+ */
+export function createScalarExcerpt(value: string, span: Span, source: string): Excerpt {
+  const quoting = QUOTING_BY_FIRST_CHARACTER[source.charAt(span.start)] ?? 'plain';
+  if (quoting !== 'block' || value.trim() === '')
+    return createExcerpt(value, span, quoting, source);
+
+  // The content of a block scalar starts on the line after its `|` or `>` header.
+  const contentStart = source.indexOf('\n', span.start) + 1;
+  return createExcerpt(value, { start: contentStart || span.end, end: span.end }, quoting, source);
+}
+
+/**
+ * Wraps the unescaped value of a YAML or JSON string, so that a finding inside that value can be reported at its position in the file.
+ *
+ * @param sourceSpan where the string is in `source`, in its quoted and escaped form
+ */
+export function createExcerpt(
+  value: string,
+  sourceSpan: Span,
+  quoting: Quoting,
+  source: string,
+): Excerpt {
+  // The alignment is computed lazily, because only values with findings need it.
+  let cachedAlignment: Alignment | null | undefined;
+  const getAlignment = () => {
+    cachedAlignment ??= alignWithEncodedText(
+      source.slice(sourceSpan.start, sourceSpan.end),
+      value,
+      quoting,
+    );
+    return cachedAlignment;
+  };
+
+  const mapSpan = ({ start, end }: Span): Span => {
+    const alignment = value.trim() === '' ? null : getAlignment();
+    if (alignment === null) return sourceSpan;
+    const mappedStart = sourceSpan.start + (alignment.starts[start] ?? alignment.end);
+    const endOffset = end > start ? alignment.ends[end - 1] : undefined;
+    return {
+      start: mappedStart,
+      end: endOffset === undefined ? mappedStart : sourceSpan.start + endOffset,
+    };
+  };
+
+  const mapEdit = ({ span, text }: TextEdit): TextEdit | null => {
+    if (getAlignment() === null) return null;
+    const encoded =
+      quoting === 'block'
+        ? indentForBlockScalar(text, value, sourceSpan, source)
+        : encodeInline(text, quoting);
+    return encoded === null ? null : { span: mapSpan(span), text: encoded };
+  };
+
+  return { text: value, span: mapSpan, edit: mapEdit };
+}
+
+/**
+ * Matches each character of a decoded value to its encoded form. The two may differ in whitespace,
+ * because YAML folds lines and removes indentation. Returns null if they differ in anything else.
+ */
+function alignWithEncodedText(encoded: string, value: string, quoting: Quoting): Alignment | null {
+  const starts: number[] = [];
+  const ends: number[] = [];
+  const quoteLength = quoting === 'double' || quoting === 'single' ? 1 : 0;
+  const contentEnd = encoded.length - quoteLength;
+  let offset = quoteLength;
+  const record = (decodedLength: number, encodedLength: number) => {
+    for (let index = 0; index < decodedLength; index++) {
+      starts.push(offset);
+      ends.push(offset + encodedLength);
+    }
+  };
+
+  while (offset < contentEnd && starts.length < value.length) {
+    const [encodedLength, decoded] = decodeCharacterAt(encoded, offset, quoting);
+    if (value.startsWith(decoded, starts.length)) {
+      record(decoded.length, encodedLength);
+    } else if (!WHITESPACE.test(decoded)) {
+      if (!WHITESPACE.test(value.charAt(starts.length))) return null;
+      // The value has a space where the source has a line break, because YAML folds lines.
+      record(1, 0);
+      continue;
+    }
+    offset += encodedLength;
+  }
+
+  const isFullyAligned = value.slice(starts.length).trim() === '';
+  return isFullyAligned ? { starts, ends, end: contentEnd } : null;
+}
+
+/** Decodes the character or escape sequence at an offset. */
+function decodeCharacterAt(
+  encoded: string,
+  offset: number,
+  quoting: Quoting,
+): [encodedLength: number, decoded: string] {
+  const character = encoded.charAt(offset);
+  if (quoting === 'single' && character === "'") return [2, "'"];
+  if (character !== '\\' || (quoting !== 'double' && quoting !== 'shell')) return [1, character];
+
+  const escapedCharacter = encoded.charAt(offset + 1);
+  if (/[\r\n]/.test(escapedCharacter)) return [2, ''];
+  if (quoting === 'shell') return [2, escapedCharacter];
+
+  const [hexEscape] = HEX_ESCAPE.exec(encoded.slice(offset + 1, offset + 10)) ?? [];
+  if (hexEscape !== undefined) {
+    return [hexEscape.length + 1, String.fromCodePoint(Number.parseInt(hexEscape.slice(1), 16))];
+  }
+  return [2, ESCAPE_SEQUENCES[escapedCharacter] ?? escapedCharacter];
+}
+
+/** Escapes text for insertion into a string with the given quoting. Returns null if that quoting cannot represent the text. */
+function encodeInline(text: string, quoting: Exclude<Quoting, 'block'>): string | null {
+  switch (quoting) {
+    case 'double':
+      return JSON.stringify(text).slice(1, -1);
+    case 'shell':
+      return text.replace(/["\\$`]/g, '\\$&');
+    case 'raw':
+      return text;
+    case 'single':
+      return text.includes('\n') ? null : text.replaceAll("'", "''");
+    case 'plain':
+      return /[\n#]|: /.test(text) ? null : text;
+  }
+}
+
+/** Adapts the indentation and line endings of `text` for insertion into a YAML block scalar, whose content is `value`. */
+function indentForBlockScalar(
+  text: string,
+  value: string,
+  sourceSpan: Span,
+  source: string,
+): string {
+  const measureIndent = (lines: string) => /^(?:[ \t]*\r?\n)*( *)/.exec(lines)?.[1]?.length ?? 0;
+  const indent =
+    measureIndent(source.slice(sourceSpan.start, sourceSpan.end)) - measureIndent(value);
+  const lineBreak = source.includes('\r\n') ? '\r\n' : '\n';
+  return text.replaceAll('\n', lineBreak + ' '.repeat(Math.max(indent, 0)));
+}

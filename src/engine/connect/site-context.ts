@@ -1,0 +1,68 @@
+// A site file may set `kubernetes.context` without `kubernetes.kubeconfig`. Release 0.5 ignored such a context, so a host that runs
+// flannel-bigip may have no kubeconfig with that name. The functions here keep those hosts working.
+
+import { CliError } from '../../core/model/errors.ts';
+import { type Site, usesDefaultKubeconfig } from '../../core/site/site.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
+import { MissingSiteContextError } from '../../providers/kubernetes/kubeconfig-context.ts';
+import { resolveKubeconfigList } from '../../providers/kubernetes/kubeconfig-paths.ts';
+import type { KubernetesProvider } from '../../providers/kubernetes/provider.ts';
+import type { ProviderSlot } from '../providers.ts';
+import {
+  getKubeconfigFromEnvironment,
+  type KubernetesFlags,
+  namesNodesInOnlyFlag,
+} from './nodes.ts';
+
+/**
+ * Skips the Nodes of a site with leases in etcd if no usable kubeconfig has the site file's context. If the user has asked for the
+ * Nodes with a flag, the slot is returned unchanged, so that reading it fails.
+ *
+ * @param isService true for `watch`, which also continues if the file in `--kubeconfig` does not have the context
+ */
+export async function skipNodesWithoutUsableKubeconfig(
+  slot: ProviderSlot<KubernetesProvider>,
+  flags: KubernetesFlags,
+  isService: boolean,
+): Promise<ProviderSlot<KubernetesProvider>> {
+  if (slot.role !== 'write' || namesNodesInOnlyFlag(flags) || flags.context !== undefined)
+    return slot;
+  const { kubeconfig, recordedContext } = slot.provider.access;
+  if (kubeconfig === null || recordedContext === undefined) return slot;
+
+  try {
+    await slot.provider.client();
+    return slot;
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    const isTolerated =
+      !flags.kubeconfig || (isService && error instanceof MissingSiteContextError);
+    if (!isTolerated) return slot;
+    const skipped = `No usable kubeconfig has the context ${JSON.stringify(recordedContext.name)} (kubernetes.context)`;
+    return { skipped, unusableKubeconfig: { files: kubeconfig, error } };
+  }
+}
+
+/** Returns the name of the only context in the files of `KUBECONFIG`, if the site file asks for another one. Otherwise returns null. */
+export async function findSubstituteContext(
+  flags: KubernetesFlags,
+  { kubernetes }: Site,
+  runtime: Runtime,
+): Promise<string | null> {
+  const list = getKubeconfigFromEnvironment(runtime);
+  if (!list || flags.kubeconfig || flags.context || !usesDefaultKubeconfig(kubernetes)) return null;
+
+  const { listContextNames } = await import('../../providers/kubernetes/kubeconfig-files.ts');
+  try {
+    const [name, ...otherNames] = listContextNames(
+      resolveKubeconfigList(list, runtime.cwd, runtime.env),
+    );
+    return name !== undefined && name !== kubernetes.context && otherNames.length === 0
+      ? name
+      : null;
+  } catch (error) {
+    // Opening the Nodes reports a missing or invalid kubeconfig.
+    if (error instanceof CliError) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,228 @@
+import path from 'node:path';
+import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
+import type { FileFinding } from '../../core/model/finding.ts';
+import type { Site } from '../../core/site/site.ts';
+import type { CheckedDocument } from '../../core/validate/document.ts';
+import { findDefaultSiteFile } from '../../io/files/site-file.ts';
+import { readTextInput } from '../../io/files/text-file.ts';
+import { formatFileFinding } from '../../io/output/file-findings.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
+import { detectStyle } from '../../io/output/terminal/style.ts';
+import { type EtcdFlags, isEtcdSettingOverridden } from './etcd-connection.ts';
+
+/** The `--file` flag, and the flags that override settings in the site file. */
+export type SiteFlags = EtcdFlags & {
+  readonly file?: string | undefined;
+  readonly nodeList?: string | undefined;
+  readonly kubeconfig?: string | undefined;
+  readonly withoutCisOn?: string | undefined;
+};
+
+export interface LoadedSite {
+  readonly site: Site;
+  readonly file: string;
+  readonly text: string;
+  /** The folder against which relative paths in the site file are resolved. */
+  readonly folder: string;
+}
+
+/**
+ * Loads the site file from `--file` or from the working directory, and prints its validation errors and warnings to
+ * stderr.
+ *
+ * @throws CliError (exit 3) if the file is missing or invalid
+ */
+export async function loadSite(flags: SiteFlags, runtime: Runtime): Promise<LoadedSite> {
+  const loaded = (await loadOptionalSite(flags, runtime)) ?? throwMissingSiteFile(runtime);
+  const namesWithoutCis = flags.withoutCisOn?.split(',') ?? [];
+  const bigips = loaded.site.bigips.map((bigip) =>
+    namesWithoutCis.includes(bigip.name) ? { ...bigip, cis: false } : bigip,
+  );
+  return { ...loaded, site: { ...loaded.site, bigips } };
+}
+
+/**
+ * Loads the site file if `--file` is set or the working directory has one. Otherwise returns null.
+ */
+export async function loadOptionalSite(
+  flags: SiteFlags,
+  runtime: Runtime,
+): Promise<LoadedSite | null> {
+  const siteFile = await readSiteFile(flags, runtime);
+  return (
+    siteFile && {
+      ...siteFile,
+      site: applyNodeListFlags(requireValidSite(siteFile, runtime), flags, runtime),
+    }
+  );
+}
+
+/**
+ * Decides whether the Nodes are read from a file with `kubectl get nodes` output. `--node-list` overrides
+ * `kubernetes.nodeList` in the site file, and `--kubeconfig` disables that setting.
+ *
+ * @throws CliError (exit 64) if `--node-list` is combined with leases in etcd or `--kubeconfig`
+ */
+function applyNodeListFlags(
+  site: Site,
+  { nodeList, kubeconfig }: SiteFlags,
+  { cwd }: Runtime,
+): Site {
+  const { nodeList: declaredNodeList, ...kubernetes } = site.kubernetes;
+  if (nodeList === undefined) {
+    const usesNodeList = storesSubnetsInKubernetes(site) && !kubeconfig;
+    return usesNodeList || declaredNodeList === undefined ? site : { ...site, kubernetes };
+  }
+
+  if (!storesSubnetsInKubernetes(site)) {
+    throw usageError(
+      `--node-list cannot be used, because the site file says that ${site.name} stores its leases in etcd.`,
+      'If flanneld runs with --kube-subnet-mgr, set subnetManager: kubernetes in the site file. For another CNI plugin, set cni.',
+    );
+  }
+  if (kubeconfig)
+    throw usageError('--node-list cannot be used with --kubeconfig.', 'Omit one of them.');
+
+  const file = nodeList === '-' ? '-' : path.resolve(cwd, nodeList);
+  return { ...site, kubernetes: { ...kubernetes, nodeList: file } };
+}
+
+export interface LoadedSiteDraft extends LoadedSite {
+  readonly findings: readonly FileFinding[];
+}
+
+/**
+ * Loads the site file for `doctor`, even if it fails validation, and returns the site with its errors and warnings.
+ */
+export async function loadSiteDraft(flags: SiteFlags, runtime: Runtime): Promise<LoadedSiteDraft> {
+  return (await loadOptionalSiteDraft(flags, runtime)) ?? throwMissingSiteFile(runtime);
+}
+
+/** Loads the site file as `loadSiteDraft` does, but returns null if there is none. */
+export async function loadOptionalSiteDraft(
+  flags: SiteFlags,
+  runtime: Runtime,
+): Promise<LoadedSiteDraft | null> {
+  const siteFile = await readSiteFile(flags, runtime);
+  if (siteFile === null) return null;
+  const { draft, findings } = siteFile.checked;
+  const site = applyNodeListFlags(draft ?? requireValidSite(siteFile, runtime), flags, runtime);
+  return { ...siteFile, site, findings };
+}
+
+export function throwMissingSiteFile(
+  { cwd }: Runtime,
+  alternatives: readonly string[] = [],
+): never {
+  throw new CliError(`No site file was found in ${cwd}.`, {
+    exit: EXIT.invalid,
+    fix: ['Pass --file, or run `flannel-bigip init` to create a site file.', ...alternatives].join(
+      '\n',
+    ),
+  });
+}
+
+interface CheckedSiteFile extends Omit<LoadedSite, 'site'> {
+  readonly checked: CheckedDocument;
+}
+
+async function readSiteFile(flags: SiteFlags, runtime: Runtime): Promise<CheckedSiteFile | null> {
+  const file = flags.file ?? findDefaultSiteFile(runtime.cwd);
+  if (file === null) return null;
+  const text = await readTextInput(file, runtime);
+  // The parsers and validators are imported lazily, since commands without a site file skip them.
+  const { checkDocument } = await import('../../core/validate/document.ts');
+  const folder = file === '-' ? runtime.cwd : path.dirname(path.resolve(runtime.cwd, file));
+  return { file, text, folder, checked: checkDocument(text, file, { api: flags.etcdApi }) };
+}
+
+/**
+ * Prints the validation errors and warnings of a site file to stderr, and returns the site.
+ *
+ * @throws CliError (exit 3) if the file is invalid or is not a site file
+ */
+function requireValidSite({ file, checked }: CheckedSiteFile, runtime: Runtime): Site {
+  const style = detectStyle(runtime.stderr, runtime.env);
+  for (const finding of checked.findings) {
+    runtime.stderr.write(`${formatFileFinding(file, finding, checked.lines, style)}\n`);
+  }
+
+  if (checked.kind === 'network-config' || checked.kind === 'manifest') {
+    const content = checked.kind === 'manifest' ? 'a manifest' : 'a flannel network config';
+    throw new CliError(`${file} is not a site file. It is ${content}.`, {
+      exit: EXIT.invalid,
+      fix: 'Run `flannel-bigip init` to create a site file, which contains the network config and the BIG-IPs.',
+    });
+  }
+  if (checked.site !== null) return checked.site;
+  throw new CliError(`${file} is invalid. Nothing was read or changed.`, { exit: EXIT.invalid });
+}
+
+/**
+ * Loads the site file for `list`, which also works without one. If the etcd endpoints are set by a
+ * flag or a variable, an invalid site file in the working directory is ignored. With `--node-list` and
+ * no site file, it returns a placeholder site.
+ */
+export async function loadSiteForListing(
+  flags: SiteFlags,
+  runtime: Runtime,
+): Promise<LoadedSite | null> {
+  let loaded: LoadedSite | null = null;
+  try {
+    loaded = await loadOptionalSite(flags, runtime);
+  } catch (error) {
+    const isFileRequired =
+      flags.file !== undefined || !isEtcdSettingOverridden('endpoints', flags, runtime);
+    const isInvalid = error instanceof CliError && error.exit === EXIT.invalid;
+    if (isFileRequired || !isInvalid) throw error;
+    runtime.stderr.write('warning: Ignoring the site file because it is invalid.\n');
+  }
+
+  if (loaded !== null || flags.nodeList === undefined) return loaded;
+  return loadPlaceholderSite('kubernetes', flags, runtime);
+}
+
+/**
+ * Creates a minimal site for a command that runs without a site file. It has no BIG-IPs and no
+ * cluster CIDR, and its `file` is empty.
+ */
+export async function loadPlaceholderSite(
+  subnetManager: 'etcd' | 'kubernetes',
+  flags: SiteFlags,
+  runtime: Runtime,
+): Promise<LoadedSite> {
+  const text = JSON.stringify({
+    apiVersion: 'flannel-bigip/v1',
+    kind: 'Site',
+    name: 'nodes',
+    subnetManager,
+    network: { EnableIPv4: false, Backend: { Type: 'vxlan' } },
+    ignore: [{ rule: 'range-empty', reason: 'unknown' }],
+  });
+  const { checkDocument } = await import('../../core/validate/document.ts');
+  const checked = checkDocument(text, '', { api: 'v3' });
+  const siteFile = { file: '', text, folder: runtime.cwd, checked };
+  return {
+    ...siteFile,
+    site: applyNodeListFlags(requireValidSite(siteFile, runtime), flags, runtime),
+  };
+}
+
+/**
+ * Parses the site file in a support bundle, and returns the site together with its findings.
+ *
+ * @throws CliError (exit 3) if the text is not a site file
+ */
+export async function parseBundledSiteDraft(
+  text: string,
+  archive: string,
+): Promise<Pick<LoadedSiteDraft, 'site' | 'findings'>> {
+  const { checkDocument } = await import('../../core/validate/document.ts');
+  const { draft, findings } = checkDocument(text, 'site.yaml');
+  if (draft !== null) return { site: draft, findings };
+  throw new CliError(`The site file in ${archive} is invalid.`, {
+    exit: EXIT.invalid,
+    fix: 'Use an archive that was created by `flannel-bigip doctor bundle` in this or an earlier release.',
+  });
+}

@@ -1,0 +1,13 @@
+import type { Plan } from '../core/model/change.ts';
+import type { Runtime } from '../io/output/runtime.ts';
+import type { RunOptions } from './run.ts';
+
+/** What a job needs from the command line that started it. */
+export interface JobContext {
+  readonly runtime: Runtime;
+  readonly options: RunOptions;
+  /** Loads a function that expands a subcommand to a full command line, with the site file and connection flags of this run. */
+  loadCommandFormatter(): Promise<(words: string) => string>;
+  /** Adds this run's site and connection flags to the commands that a plan's findings recommend. */
+  qualifyAdvice(plan: Plan): Plan;
+}

@@ -1,0 +1,60 @@
+import type { InferredOptionTypes, Options } from 'yargs';
+import { type ExitCode, usageError } from '../../core/model/errors.ts';
+import type { Runtime } from '../output/runtime.ts';
+
+/** yargs option definitions, keyed by the long flag name. */
+export type OptionTable = Readonly<Record<string, Options>>;
+
+type CamelCase<S> = S extends `${infer A}-${infer B}` ? `${A}${Capitalize<CamelCase<B>>}` : S;
+
+/** The parsed values of an option table, keyed in camelCase: `dry-run` becomes `dryRun`. */
+export type ParsedFlags<O extends OptionTable> = {
+  readonly [K in keyof O as CamelCase<K>]: InferredOptionTypes<O>[K];
+};
+
+export interface CommandContext {
+  readonly runtime: Runtime;
+  /**
+   * Loads a function that turns words such as `apply --prune` into a full command line for the user
+   * to run. The result repeats flags of the current run, such as `--file`.
+   */
+  loadCommandFormatter(): Promise<(words: string) => string>;
+}
+
+/** The definition of a command, which drives parsing, `--help` and the generated documentation. */
+export interface Command {
+  /** The command name and its positional arguments in yargs syntax, such as `remove <what..>`. */
+  readonly usage: string;
+  readonly describe: string;
+  readonly arguments: OptionTable;
+  readonly options: OptionTable;
+  readonly examples: readonly (readonly [command: string, explanation: string])[];
+  readonly subcommands: readonly Command[];
+  readonly run: (flags: never, context: CommandContext) => Promise<ExitCode>;
+}
+
+/** Defines a command, and infers the type of its flags from `arguments` and `options`. */
+export function defineCommand<
+  const O extends OptionTable,
+  const A extends OptionTable = Record<never, never>,
+>(definition: {
+  readonly usage: string;
+  readonly describe: string;
+  readonly arguments?: A;
+  readonly options: O;
+  readonly examples: Command['examples'];
+  readonly subcommands?: readonly Command[];
+  /** Runs the command. A command that only groups subcommands omits this function. */
+  readonly run?: (flags: ParsedFlags<O & A>, context: CommandContext) => Promise<ExitCode>;
+}): Command {
+  return { arguments: {}, subcommands: [], run: throwMissingSubcommand, ...definition };
+}
+
+async function throwMissingSubcommand(): Promise<never> {
+  throw usageError('This command requires a subcommand.', 'Add --help to list the subcommands.');
+}
+
+/** Returns the first word of a command's usage, such as `remove` for `remove <what..>`. */
+export function getCommandName({ usage }: Pick<Command, 'usage'>): string {
+  return usage.replace(/ .*/, '');
+}

@@ -1,0 +1,220 @@
+// The options that several commands share. Options without a description exist only for the command
+// lines of earlier releases. Help, completion and the manual omit them. Do not add more options
+// without a description.
+
+import type { OptionTable } from './define-command.ts';
+
+const etcdOption = {
+  type: 'string',
+  group: 'etcd (can also be set in the environment or the site file):',
+} as const;
+const kubernetesOption = { type: 'string', group: 'Kubernetes:' } as const;
+
+/** The option groups that `--help` lists last, in this order. */
+const CONNECTION_GROUPS: readonly unknown[] = [kubernetesOption.group, 'BIG-IP:', etcdOption.group];
+
+/** Sorts options for display: a command's own options, then Kubernetes, BIG-IP and etcd. */
+export function sortOptionsByGroup(options: OptionTable): OptionTable {
+  const sorted = Object.entries(options).toSorted(
+    ([, a], [, b]) => CONNECTION_GROUPS.indexOf(a.group) - CONNECTION_GROUPS.indexOf(b.group),
+  );
+  return Object.fromEntries(sorted);
+}
+
+/** Marks an option as advanced, so that `--help` lists it only with `--show-hidden`. */
+export const ADVANCED = { hidden: true } as const;
+
+/**
+ * Normalizes a list option, which may be repeated or comma-separated, to one comma-separated
+ * string.
+ */
+export const joinCommaList = (value: string | readonly string[]) =>
+  [value]
+    .flat()
+    .join(',')
+    .trim()
+    .replace(/\s*,\s*/g, ',');
+
+export const SITE_FILE_OPTION = {
+  file: {
+    type: 'string',
+    alias: 'f',
+    describe: 'Site file, or - for standard input (default ./flannel-bigip.yaml)',
+  },
+} as const satisfies OptionTable;
+
+/** The environment variables that can replace each etcd flag, in order of precedence. */
+export const ETCD_ENVIRONMENT_VARIABLES = {
+  endpoints: ['ETCDCTL_ENDPOINTS', 'FLANNELD_ETCD_ENDPOINTS', 'FLANNEL_ETCD_ENDPOINTS'],
+  cacert: ['ETCDCTL_CACERT', 'FLANNELD_ETCD_CAFILE', 'ETCDCTL_CA_FILE'],
+  cert: ['ETCDCTL_CERT', 'FLANNELD_ETCD_CERTFILE', 'ETCDCTL_CERT_FILE'],
+  key: ['ETCDCTL_KEY', 'FLANNELD_ETCD_KEYFILE', 'ETCDCTL_KEY_FILE'],
+  user: ['ETCDCTL_USER', 'FLANNELD_ETCD_USERNAME'],
+  prefix: ['FLANNELD_ETCD_PREFIX', 'FLANNEL_ETCD_PREFIX'],
+  'etcd-api': [],
+} as const;
+
+/** The etcd connection options. The aliases are the flag names of etcdctl v2. */
+export const ETCD_OPTIONS = {
+  endpoints: {
+    ...etcdOption,
+    coerce: joinCommaList,
+    describe: 'Comma-separated client URLs, or file:PATH',
+  },
+  cacert: { ...etcdOption, alias: 'ca-file', describe: 'CA certificate (PEM file)' },
+  cert: { ...etcdOption, alias: 'cert-file', describe: 'Client certificate (PEM file)' },
+  key: {
+    ...etcdOption,
+    alias: 'key-file',
+    describe: 'Private key of the client certificate (PEM file)',
+  },
+  user: { ...etcdOption, ...ADVANCED, describe: 'User name, without the password' },
+  'password-file': {
+    ...etcdOption,
+    ...ADVANCED,
+    describe: 'File that contains the password (default: ETCDCTL_PASSWORD or a prompt)',
+  },
+  prefix: {
+    ...etcdOption,
+    describe: "Key prefix, as in flanneld's --etcd-prefix (default /coreos.com/network)",
+  },
+  'etcd-api': {
+    ...etcdOption,
+    ...ADVANCED,
+    choices: ['auto', 'v2', 'v3'],
+    describe: 'etcd API that flannel uses: v2, v3, or auto to detect it (default auto)',
+  },
+  'use-env-proxy': {
+    ...etcdOption,
+    ...ADVANCED,
+    type: 'boolean',
+    describe: 'Use the proxy settings in https_proxy, http_proxy and no_proxy',
+  },
+  settle: {
+    ...etcdOption,
+    ...ADVANCED,
+    describe: 'Delay between lease writes to etcd v3 (default 500ms)',
+  },
+  timeout: {
+    ...ADVANCED,
+    type: 'string',
+    describe: 'How long to wait for a server, e.g. 500ms, 3s or 2m (default 10s)',
+  },
+} as const satisfies OptionTable;
+
+export const KUBERNETES_OPTIONS = {
+  kubeconfig: {
+    ...kubernetesOption,
+    describe:
+      'Kubeconfig file (default: kubernetes.kubeconfig in the site file). If only kubernetes.context is set there, the default of kubectl is used',
+  },
+  context: { ...kubernetesOption, describe: 'Kubeconfig context to use' },
+} as const satisfies OptionTable;
+
+export const NODE_LIST_OPTION = {
+  'node-list': {
+    ...kubernetesOption,
+    describe:
+      'File with the output of `kubectl get nodes,endpointslices -A -o json`, to use without cluster access',
+  },
+} as const satisfies OptionTable;
+
+/** The BIG-IP login options. The user name and password are never passed as arguments. */
+export const BIGIP_OPTIONS = {
+  'bigip-password-file': {
+    type: 'string',
+    group: 'BIG-IP:',
+    describe:
+      'File that contains the password for BIGIP_USERNAME (default: BIGIP_PASSWORD or a prompt)',
+  },
+  insecure: {
+    ...ADVANCED,
+    type: 'boolean',
+    group: 'BIG-IP:',
+    describe: 'Skip TLS certificate verification, which can expose the password to an impostor',
+  },
+} as const satisfies OptionTable;
+
+/** The connection options for all systems that a site file can refer to. */
+export const CONNECTION_OPTIONS = {
+  ...ETCD_OPTIONS,
+  ...KUBERNETES_OPTIONS,
+  ...NODE_LIST_OPTION,
+  ...BIGIP_OPTIONS,
+} as const;
+
+/**
+ * Defines the `--only` option of a command.
+ *
+ * @param action the start of the description, such as `Compare`
+ */
+export function defineOnlyOption(action: string) {
+  return {
+    only: {
+      type: 'string',
+      coerce: joinCommaList,
+      describe: `${action} only these targets (comma-separated): nodes, bigip, etcd, or BIG-IP names`,
+    },
+  } as const satisfies OptionTable;
+}
+
+/**
+ * The option type for `--adopt` and `--adopt=NAME`. Without a name, the value is an empty string.
+ */
+export const ADOPT_OPTION_TYPE = { type: 'string', requiresArg: false } as const;
+
+export const DRY_RUN_OPTION = {
+  'dry-run': {
+    type: 'boolean',
+    describe: 'Run all checks and show the changes, but do not make them',
+  },
+} as const satisfies OptionTable;
+
+export const YES_OPTION = {
+  yes: { type: 'boolean', alias: 'y', describe: 'Skip the confirmation prompt' },
+} as const satisfies OptionTable;
+
+/** The confirmation, dry-run and backup options of commands that write. */
+export const WRITE_OPTIONS = {
+  ...YES_OPTION,
+  confirm: {
+    type: 'string',
+    describe: 'Confirm a disruptive change. The value must be the site name',
+  },
+  ...DRY_RUN_OPTION,
+  'backup-dir': {
+    ...ADVANCED,
+    type: 'string',
+    describe: 'Directory for backups (default $XDG_STATE_HOME/flannel-bigip/backups)',
+  },
+} as const satisfies OptionTable;
+
+/** Makes JSON output report the outcome `in-sync` as `unchanged`, as release 0.1 did. */
+export const LEGACY_UNCHANGED_OPTION = {
+  unchanged: { type: 'boolean' },
+} as const satisfies OptionTable;
+
+/** Names BIG-IPs to treat as if the site file set `cis: false`. Command lines of release 0.1 need this, because that release had no `cis` key. */
+export const LEGACY_WITHOUT_CIS_OPTION = {
+  'without-cis-on': { type: 'string' },
+} as const satisfies OptionTable;
+
+export const GLOBAL_OPTIONS = {
+  verbose: {
+    type: 'boolean',
+    describe: 'Show stack traces for errors, and the source of each etcd setting',
+  },
+} as const satisfies OptionTable;
+
+/** Defines the `--output` option of a command. The first format is the default. */
+export function defineOutputOption<const F extends readonly string[]>(...formats: F) {
+  return {
+    output: {
+      type: 'string',
+      alias: 'o',
+      choices: formats,
+      default: formats[0] as F[number],
+      describe: `Output format: ${formats.join(', ')} (default ${formats[0]})`,
+    },
+  } as const;
+}

@@ -1,0 +1,118 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import {
+  type FlanneldSettings,
+  readFlanneldEnvironment,
+} from '../../core/flannel/flanneld-environment.ts';
+import { isSystemdUnit, readEnvironmentVariables } from '../../core/flannel/flanneld-start.ts';
+import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
+import {
+  findUnitConfigWrites,
+  type UnitConfigWrite,
+} from '../../core/flannel/unit-config-writes.ts';
+import { CliError } from '../../core/model/errors.ts';
+import {
+  findServiceUnit,
+  readServiceUnit,
+  type ServiceUnit,
+  SYSTEMD_UNIT_FOLDERS,
+} from './service-units.ts';
+import { readFileText } from './text-file.ts';
+
+/** The paths of flanneld's environment file on RHEL and on Debian. */
+const DEFAULT_ENVIRONMENT_FILES = ['/etc/sysconfig/flanneld', '/etc/default/flanneld'];
+
+export const DEFAULT_FLANNELD_UNIT = 'flanneld.service';
+
+/** A file that configures or starts flanneld, with the etcd settings that it contains. */
+export interface FlanneldFile {
+  readonly file: string;
+  readonly settings: FlanneldSettings;
+  /** The commands of a systemd unit that overwrite the network config whenever flanneld starts. */
+  readonly configWrites?: readonly UnitConfigWrite[];
+}
+
+/**
+ * Reads flanneld's etcd settings from a file. For a systemd unit, this includes its drop-ins and environment files.
+ *
+ * @param explicitFile the file to read; if undefined, the first of `defaultFiles` that sets etcd endpoints is
+ *   used
+ * @returns null if no file was named and no default file sets endpoints
+ * @throws CliError if `explicitFile` cannot be read
+ */
+export function findFlanneldFile(
+  explicitFile: string | undefined,
+  cwd: string,
+  defaultFiles: readonly string[] = DEFAULT_ENVIRONMENT_FILES,
+): FlanneldFile | null {
+  if (explicitFile !== undefined) {
+    const { sources, text, environmentText } = readServiceUnit(explicitFile, cwd);
+    const settings = readFlanneldEnvironment(text, environmentText);
+    const prefix = settings.prefix ?? DEFAULT_ETCD_PREFIX;
+    const configWrites = findUnitConfigWrites(sources, environmentText, prefix);
+    return { file: explicitFile, settings, configWrites };
+  }
+
+  for (const file of defaultFiles) {
+    const settings = tryReadSettings(file);
+    if (settings?.endpoints !== undefined) return { file, settings };
+  }
+  return null;
+}
+
+/** The configuration of this node's flanneld. The paths of its certificates are absolute. */
+export interface LocalFlanneld extends FlanneldFile {
+  /** The files from which flanneld gets environment variables. */
+  readonly environmentFiles: readonly string[];
+  /** The variables that `environmentFiles` assign. */
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/**
+ * Finds the configuration of this node's flanneld in its systemd unit. If the unit sets no etcd endpoints, but
+ * /etc/sysconfig/flanneld or /etc/default/flanneld does, that file is used. Returns null without a unit or such a file.
+ */
+export function findLocalFlanneld(
+  unitName = DEFAULT_FLANNELD_UNIT,
+  unitFolders = SYSTEMD_UNIT_FOLDERS,
+): LocalFlanneld | null {
+  const unit = findServiceUnit(unitName, unitFolders);
+  const fromUnit = unit && parseFlanneldUnit(unit);
+  if (fromUnit?.settings.endpoints !== undefined) return fromUnit;
+
+  const defaultFile = findFlanneldFile(undefined, '/');
+  return defaultFile ? readLocalFlanneld(defaultFile.file, '/') : fromUnit;
+}
+
+/**
+ * Reads the configuration of this node's flanneld from a systemd unit or an environment file.
+ *
+ * @throws CliError if the file cannot be read
+ */
+export function readLocalFlanneld(file: string, cwd: string): LocalFlanneld {
+  const source = readServiceUnit(file, cwd);
+  if (isSystemdUnit(source.text)) return parseFlanneldUnit(source);
+  const environmentFiles = [path.resolve(cwd, file)];
+  return parseFlanneldUnit({ ...source, environmentFiles, environmentText: source.text });
+}
+
+function parseFlanneldUnit(unit: ServiceUnit): LocalFlanneld {
+  const { file, text, environmentFiles, environmentText, workingDirectory } = unit;
+  const settings = { ...readFlanneldEnvironment(text, environmentText) };
+  for (const name of ['ca', 'cert', 'key'] as const) {
+    if (settings[name]) settings[name] = path.resolve(workingDirectory, settings[name]);
+  }
+  const environment = Object.fromEntries(readEnvironmentVariables(environmentText));
+  return { file, settings, environmentFiles, environment };
+}
+
+/** Returns null if the file does not exist or cannot be read, for example because it requires root. */
+function tryReadSettings(file: string): FlanneldSettings | null {
+  if (!existsSync(file)) return null;
+  try {
+    return readFlanneldEnvironment(readFileText(file, '/'));
+  } catch (error) {
+    if (error instanceof CliError) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,26 @@
+import { type Runtime, writeLine } from './runtime.ts';
+import { escapeUnprintable } from './terminal/style.ts';
+
+/** Returns whether to print a "Next:" hint. Hints appear only in table output on a terminal. */
+export function shouldShowNextStep({ stdout }: Runtime, outputFormat: string): boolean {
+  return stdout.isTTY === true && outputFormat === 'table';
+}
+
+/**
+ * Prints a "Next:" hint as the last line of a command's output, if the output is a table on a terminal.
+ *
+ * @param explanation appended to the step as a shell comment
+ */
+export function printNextStep(
+  runtime: Runtime,
+  outputFormat: string,
+  step: string,
+  explanation = '',
+): void {
+  if (!shouldShowNextStep(runtime, outputFormat)) return;
+  // A site file that came from standard input is not available to the next command.
+  if (/ --file -( |$)/.test(step)) return;
+
+  const comment = explanation === '' ? '' : `   # ${explanation}`;
+  writeLine(runtime.stdout, `\n${escapeUnprintable(`Next: ${step}`)}${comment}`);
+}

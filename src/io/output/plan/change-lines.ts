@@ -1,0 +1,87 @@
+import { type FieldChange, maskConfigField } from '../../../core/flannel/compare-config.ts';
+import { RESOURCE_KINDS } from '../../../core/model/bigip/kinds.ts';
+import type { Change, ChangeAction, NodeChange } from '../../../core/model/change.ts';
+import { formatSecondsAsDuration } from '../../../util/wording.ts';
+import { escapeUnprintable, type Style } from '../terminal/style.ts';
+import { wrapAfterLabel, wrapLine } from '../terminal/width.ts';
+import { formatActionTitle } from './change-groups.ts';
+
+const FIELD_NAME_WIDTH = 22;
+
+/**
+ * Formats one change of a plan as a title, followed by a line for each changed field.
+ *
+ * @param etcdPrefix removed from etcd keys to shorten them
+ */
+export function formatChangeLines(change: Change, etcdPrefix: string, style: Style): string[] {
+  const name = change.place === 'etcd' ? change.object.replace(etcdPrefix, '') : change.object;
+  const title = `  ${formatActionTitle(change.action, escapeUnprintable(name), style)}`;
+  // A plan can change thousands of Nodes, so each gets a single line.
+  if (change.kind === 'node')
+    return [wrapLine(`${title}    ${formatAnnotationChanges(change)}`, style, 6)];
+
+  const description = describeChange(change);
+  const titleLine =
+    description === '' ? title : wrapLine(`${title}    ${style.colour.dim(description)}`, style, 6);
+  // Explicitly setting a field to its default has no effect, so it is not shown.
+  const effectiveFields = change.fields.filter(
+    ({ byDefault, after }) => byDefault === undefined || byDefault !== after,
+  );
+  return [
+    titleLine,
+    ...effectiveFields.map((field) => formatFieldLine(field, change.action, style)),
+  ];
+}
+
+function describeChange(change: Change): string {
+  if (change.kind === 'device') {
+    const unsavedSince =
+      change.target === 'saved-config' ? change.before?.['unsavedSince'] : undefined;
+    if (unsavedSince === undefined) return RESOURCE_KINDS[change.target].label;
+    return `save the changes of an interrupted run (${unsavedSince})`;
+  }
+
+  const { about: subject, action, ttl } = change;
+  const notes = subject === null ? [] : [escapeUnprintable(subject)];
+  if (action === 'rewrite') notes.push('rewritten with the same value');
+  if ('awaits' in change && change.awaits) notes.push(`MAC will be read from ${change.awaits}`);
+
+  const showsExpiry = action !== 'delete' && (action !== 'rewrite' || ttl !== null);
+  if (change.kind === 'lease' && showsExpiry) {
+    notes.push(ttl === null ? 'never expires' : `expires in ${formatSecondsAsDuration(ttl)}`);
+  }
+  return notes.join(', ');
+}
+
+function formatAnnotationChanges({ fields }: NodeChange): string {
+  const annotations = fields.map(({ field, before, after }) => {
+    const oldValue = before === undefined ? '' : `${formatValue(before)} -> `;
+    return `${field} ${oldValue}${formatValue(after)}`;
+  });
+  return annotations.join(', ');
+}
+
+function formatFieldLine(fieldChange: FieldChange, action: ChangeAction, style: Style): string {
+  const name = escapeUnprintable(fieldChange.field).padEnd(FIELD_NAME_WIDTH);
+  return wrapAfterLabel(`      ${name} `, formatFieldValues(fieldChange, action), style);
+}
+
+function formatFieldValues(
+  { field, before, after, byDefault }: FieldChange,
+  action: ChangeAction,
+): string {
+  const formatMasked = (value: unknown) => formatValue(maskConfigField(field, value));
+  if (field === 'expires') return 'yes -> never';
+  if (action === 'create') return formatMasked(after);
+  if (action === 'delete') return formatMasked(before);
+
+  const unsetText = byDefault === undefined ? '(not set)' : `${formatMasked(byDefault)} (default)`;
+  const formatOptional = (value: unknown) =>
+    value === undefined ? unsetText : formatMasked(value);
+  return `${formatOptional(before)} -> ${formatOptional(after)}`;
+}
+
+function formatValue(value: unknown): string {
+  if (value === undefined) return '(not set)';
+  return escapeUnprintable(typeof value === 'string' ? value : JSON.stringify(value));
+}

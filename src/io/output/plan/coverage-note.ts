@@ -1,0 +1,29 @@
+import type { Coverage } from '../../../core/model/coverage.ts';
+import { groupBy } from '../../../util/group-by.ts';
+import { formatProviderList } from './read-errors.ts';
+
+/** Says which targets a command has compared, and why it omitted the others. */
+export function formatCoverageNote(coverage: Coverage): string {
+  const { compared, excluded, skipped } = coverage;
+  const skipSentences = [...groupBy(skipped, ({ reason }) => reason)].map(([reason, group]) => {
+    const targets = formatProviderList(group.map(({ target }) => target));
+    // A name in capitals, such as BIG-IP, keeps its first letter.
+    const clause = reason.replace(/^[A-Z](?![A-Z])/, (letter) => letter.toLowerCase());
+    return `Skipped ${targets}, because ${clause}.`;
+  });
+  return [
+    ...(compared.length > 0 ? [`Compared only ${formatProviderList(compared)}.`] : []),
+    ...(excluded.length > 0 ? [describeExcludedTargets(coverage)] : []),
+    ...skipSentences,
+  ].join(' ');
+}
+
+function describeExcludedTargets({ compared, excluded, isLimitedByDefault }: Coverage): string {
+  const targets = formatProviderList(excluded);
+  if (!isLimitedByDefault) return `--only excludes ${targets}.`;
+
+  const keywords = [...compared, ...excluded].map((target) =>
+    target === 'etcd' || target === 'nodes' ? target : 'bigip',
+  );
+  return `To include ${targets}, pass --only ${[...new Set(keywords)].join(',')}.`;
+}

@@ -1,0 +1,44 @@
+import type { Readable, Writable } from 'node:stream';
+import type { Transport } from '../../core/model/transport.ts';
+import type { Clock } from '../../util/clock.ts';
+
+interface Terminal {
+  readonly isTTY?: boolean;
+  readonly columns?: number;
+  readonly rows?: number;
+}
+
+/** The process's environment, streams, signals and clock. Commands use them through this interface, so that tests can replace them. */
+export interface Runtime {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly cwd: string;
+  readonly stdin: Readable & Terminal;
+  readonly stdout: Writable & Terminal;
+  readonly stderr: Writable & Terminal;
+  /** Aborts on the first SIGINT or SIGTERM that arrives during `whileWriting`. */
+  readonly signal: AbortSignal;
+  /** Runs work that must not be killed halfway. An interrupt aborts `signal` instead of exiting the process. */
+  whileWriting<T>(work: () => Promise<T>): Promise<T>;
+  /** Runs a long-lived service. The signal passed to it aborts on SIGINT or SIGTERM. */
+  serve<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T>;
+  /**
+   * Registers a short cleanup task that runs before an interrupt exits the process.
+   *
+   * @returns a function that unregisters the task
+   */
+  beforeExit(work: () => Promise<void>): () => void;
+  /** Calls the listener on each SIGHUP, instead of letting the signal terminate the process. */
+  onHangUp(listener: () => void): void;
+  readonly clock: Clock;
+  /** Replaces the network connections to etcd, Kubernetes and the BIG-IPs in tests. If absent, real connections are used. */
+  readonly transport?: Transport;
+}
+
+/** Returns whether the user can answer prompts: stdin and stderr are terminals, and this is not a CI job. */
+export function canPrompt({ stdin, stderr, env }: Runtime): boolean {
+  return stdin.isTTY === true && stderr.isTTY === true && !env['CI'];
+}
+
+export function writeLine(stream: Writable, text: string): void {
+  stream.write(`${text}\n`);
+}

@@ -1,0 +1,19 @@
+import type { Writable } from 'node:stream';
+import { isVerbatimLine } from '../../../core/model/advice.ts';
+import { writeLine } from '../runtime.ts';
+import { detectStyle, escapeUnprintable, type StyleSource } from './style.ts';
+import { wrapLine } from './width.ts';
+
+/** Writes text to a stream, and wraps it at the terminal's width. Indented lines are never wrapped, because they hold commands to paste. */
+export function writeWrapped(
+  stream: Writable & StyleSource,
+  text: string,
+  env: Readonly<Record<string, string | undefined>>,
+): void {
+  const style = detectStyle(stream, env);
+  const lines = text.split('\n').map(escapeUnprintable);
+  writeLine(
+    stream,
+    lines.map((line) => (isVerbatimLine(line) ? line : wrapLine(line, style, 2))).join('\n'),
+  );
+}

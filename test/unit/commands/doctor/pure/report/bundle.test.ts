@@ -1,0 +1,87 @@
+import { expect, it } from 'vitest';
+import {
+  createBundleRecord,
+  decodeObservedState,
+} from '../../../../../../src/commands/doctor/pure/bundle/bundle.ts';
+import { parseBundleRecord } from '../../../../../../src/commands/doctor/pure/bundle/parse-bundle.ts';
+import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
+import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
+import { unwrapReadResult } from '../../../../../../src/core/model/state.ts';
+import { device, diagnoseSite, failed, host, kubeNode, read } from '../observations.ts';
+
+/** What a bundle carries from one machine to another. */
+function carried(seen: ReturnType<typeof diagnoseSite>) {
+  const record = parseBundleRecord(
+    JSON.stringify(createBundleRecord('site: text', seen, ['s3cret'])),
+  );
+  if (typeof record === 'string') throw new Error(record);
+  return record;
+}
+
+it('a support bundle gives the same check results as the live site', () => {
+  const seen = diagnoseSite({
+    ...{ host: read(host({ flanneld: 'stopped' })), nodes: failed('no route') },
+    pods: 'it was not allowed',
+  });
+  const { checks } = diagnose(
+    { ...seen, observed: decodeObservedState(carried(seen)) },
+    (words) => `flannel-bigip ${words}`,
+  );
+  expect(checks).toEqual(seen.checks);
+});
+
+it('a support bundle omits secrets, labels and unrelated annotations', () => {
+  const subnetEnv = { path: '/run/flannel/subnet.env', text: 'FLANNEL_MTU=1450\nTOKEN=s3cret\n' };
+  const annotations = { ...kubeNode(11).annotations, 'example.com/note': 'theirs' };
+  const nodes = read([kubeNode(11, { annotations, labels: { team: 'theirs' } }), kubeNode(12)]);
+  const text = JSON.stringify(carried(diagnoseSite({ nodes, host: read(host({ subnetEnv })) })));
+  expect(text).toContain('FLANNEL_MTU=1450');
+  expect(text).not.toMatch(/s3cret|theirs/);
+});
+
+it('fills in podCIDRs from podCIDR when reading an old support bundle', () => {
+  const old = [kubeNode(11, { podCIDR: '10.244.11.0/24' }), kubeNode(12)].map((node) => {
+    const { podCIDRs: _, ...rest } = node;
+    return rest as typeof node;
+  });
+  const { nodes } = decodeObservedState(carried(diagnoseSite({ nodes: read(old) })));
+  expect(unwrapReadResult(nodes).map(({ podCIDRs }) => podCIDRs)).toEqual([['10.244.11.0/24'], []]);
+});
+
+it('expands the virtual server paths in a support bundle from release 0.2', () => {
+  const unit = { ...device(), automap: ['/k8s/web'] as unknown as DeviceState['automap'] };
+  const { bigips } = decodeObservedState(carried(diagnoseSite({ bigip: read(unit) })));
+  const reading = bigips.get('bigip-1');
+  expect(reading?.state === 'read' && reading.value.device.automap).toEqual([
+    { path: '/k8s/web', trafficGroup: '/Common/traffic-group-1', rules: [], pool: null },
+  ]);
+});
+
+it("a support bundle stores flannel's network config, which shows the VXLAN port", () => {
+  const flannelConfig = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan","Port":4789}}';
+  const seen = diagnoseSite({});
+  const bundle = carried({ ...seen, observed: { ...seen.observed, flannelConfig } });
+  expect(decodeObservedState(bundle).flannelConfig).toBe(flannelConfig);
+});
+
+it('a support bundle stores Services, empty pools and LTM policies', () => {
+  const services = [{ name: 'shop/web', ports: [], labelledPool: '/shop/front/web' }];
+  const pools = {
+    emptyPools: ['/k8s/web'],
+    policies: [{ path: '/k8s/shop', pools: ['/k8s/web'] }],
+  };
+  const seen = diagnoseSite({ bigip: read({ ...device(), ...pools }) });
+  const decoded = decodeObservedState(
+    carried({ ...seen, observed: { ...seen.observed, services } }),
+  );
+
+  expect(decoded.services).toEqual(services);
+  expect(decoded.bigips.get('bigip-1')).toMatchObject({ value: { device: pools } });
+});
+
+it('a support bundle without Services does not claim that the cluster has none', () => {
+  const seen = diagnoseSite({});
+  const { services: _, ...observed } = seen.observed;
+  const { services } = decodeObservedState(carried({ ...seen, observed }));
+  expect(services).toBe('the support bundle does not include them');
+});
