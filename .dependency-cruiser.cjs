@@ -1,73 +1,133 @@
-// The layer rules of docs/architecture.md. A folder may import only from the layers below its own.
-const LAYERS = [
-  ['cli'],
-  ['commands'],
-  ['watch', 'wizard', 'probes'],
-  ['engine'],
-  ['providers'],
-  ['output', 'files'],
-  ['doctor'],
-  ['init', 'list'],
-  ['validate'],
-  ['plan'],
-  ['traffic'],
-  ['cis'],
-  ['leases'],
-  ['site'],
-  ['cni'],
-  ['model'],
-  ['flannel'],
-  ['net', 'syntax'],
-  ['util'],
-];
+// The import rules of docs/architecture.md. test/package/import-rules.test.ts violates each of them.
 
-const PROVIDERS = ['bigip', 'etcd', 'kubernetes', 'host'];
+/** For each parent folder, its subfolders from top to bottom. A subfolder imports only from the rows below its own. */
+const LAYERS = {
+  src: [['cli'], ['commands'], ['engine'], ['providers'], ['io'], ['core'], ['util']],
+  'src/providers': [['bigip', 'etcd', 'kubernetes', 'host']],
+  'src/io': [['command-line'], ['output', 'files']],
+  'src/core': [
+    ['validate'],
+    ['plan'],
+    ['traffic'],
+    ['cis'],
+    ['leases'],
+    ['site'],
+    ['cni'],
+    ['model'],
+    ['flannel'],
+  ],
+};
 
-/** The layers from `doctor` downwards make decisions, and do no I/O. */
-const PURE_FOLDERS = LAYERS.slice(LAYERS.findIndex(([name]) => name === 'doctor')).flat();
+/** The only command that each of these commands may import. */
+const COMMAND_USES = { watch: 'doctor', doctor: 'init' };
 
-const layerRules = LAYERS.flatMap((layer, index) =>
-  layer.map((folder) => {
-    const allowed = [folder, 'generated', ...LAYERS.slice(index + 1).flat()];
-    return {
-      name: `${folder}-imports-only-lower-layers`,
-      severity: 'error',
-      from: { path: `^src/${folder}/` },
-      to: { path: '^src/', pathNot: `^src/(${allowed.join('|')})/` },
-    };
+const COMMAND = '^src/commands/[^/]+';
+const PURE_CODE = `^src/(core|util)/|${COMMAND}/pure/`;
+const GENERATED = '^src/generated/';
+
+const forbid = (name, from, to) => ({ name, severity: 'error', from, to });
+
+const layerRules = Object.entries(LAYERS).flatMap(([parent, rows]) =>
+  rows.flatMap((row, index) => {
+    const lowerFolders = rows.slice(index + 1).flat();
+    return row.map((folder) =>
+      forbid(
+        'imports-only-lower-layers',
+        { path: `^${parent}/${folder}/` },
+        {
+          path: `^${parent}/`,
+          pathNot: [`^${parent}/(${[folder, ...lowerFolders].join('|')})/`, GENERATED],
+        },
+      ),
+    );
   }),
 );
 
-const providerRules = PROVIDERS.map((provider) => ({
-  name: `${provider}-provider-imports-no-other-provider-and-no-output`,
-  severity: 'error',
-  from: { path: `^src/providers/${provider}/` },
-  to: { path: '^src/(providers|output)/', pathNot: `^src/providers/${provider}/` },
-}));
+const commandRules = [
+  forbid(
+    'command-uses-only-listed-commands',
+    {
+      path: '^src/commands/([^/]+)/',
+      pathNot: `^src/commands/(${Object.keys(COMMAND_USES).join('|')})/`,
+    },
+    { path: `${COMMAND}/`, pathNot: '^src/commands/$1/' },
+  ),
+  ...Object.entries(COMMAND_USES).map(([command, usedCommand]) =>
+    forbid(
+      'command-uses-only-listed-commands',
+      { path: `^src/commands/${command}/` },
+      { path: `${COMMAND}/`, pathNot: `^src/commands/(${command}|${usedCommand})/` },
+    ),
+  ),
+  forbid(
+    'only-the-index-imports-a-command-definition',
+    { pathNot: '^src/commands/index\\.ts$' },
+    { path: `${COMMAND}/command\\.ts$` },
+  ),
+  forbid(
+    'watch-uses-only-the-diagnosis-and-its-output',
+    { path: '^src/commands/watch/' },
+    { path: '^src/commands/doctor/', pathNot: '^src/commands/doctor/(pure|output)/' },
+  ),
+];
+
+/** The rules for the subfolders of a command, which repeat the layers below `commands/`. */
+const commandPartRules = [
+  forbid(
+    'pure-part-imports-only-pure-code',
+    { path: `${COMMAND}/pure/` },
+    { path: '^src/', pathNot: [PURE_CODE, GENERATED] },
+  ),
+  ...['output', 'files'].map((part) =>
+    forbid(
+      'output-and-files-import-only-their-kind-and-pure-code',
+      { path: `${COMMAND}/${part}/` },
+      { path: '^src/', pathNot: [`${COMMAND}/${part}/`, `^src/io/${part}/`, PURE_CODE, GENERATED] },
+    ),
+  ),
+  forbid(
+    'probes-and-wizard-import-only-lower-parts',
+    { path: `${COMMAND}/(probes|wizard)/` },
+    { path: '^src/commands/', pathNot: `${COMMAND}/($1|output|files|pure)/` },
+  ),
+  forbid(
+    'only-command-definitions-read-flags',
+    {
+      path: [
+        '^src/engine/(?!connect/)',
+        '^src/providers/',
+        '^src/commands/watch/(?!command\\.ts$)',
+        `${COMMAND}/[^/]+/`,
+        `${COMMAND}/[^/]*job\\.ts$`,
+      ],
+    },
+    { path: '^src/(engine/connect|io/command-line)/' },
+  ),
+];
 
 module.exports = {
   forbidden: [
-    { name: 'no-cycles', severity: 'error', from: {}, to: { circular: true } },
+    forbid('no-cycles', {}, { circular: true }),
     ...layerRules,
-    ...providerRules,
-    {
-      name: 'decisions-do-no-io',
-      severity: 'error',
-      from: { path: `^src/(${PURE_FOLDERS.join('|')})/` },
-      to: { dependencyTypes: ['core'] },
-    },
-    {
-      name: 'only-start-imports-the-system-clock',
-      severity: 'error',
-      from: { path: '^src/(?!start\\.ts$)' },
-      to: { path: '^src/system-clock\\.ts$' },
-    },
-    {
-      name: 'only-output-uses-colour',
-      severity: 'error',
-      from: { path: '^src/(?!output/)' },
-      to: { path: 'node_modules/chalk/' },
-    },
+    ...commandRules,
+    ...commandPartRules,
+    forbid('providers-print-nothing', { path: '^src/providers/' }, { path: '^src/io/output/' }),
+    forbid(
+      'net-and-syntax-stand-above-other-utilities',
+      { path: '^src/util/([^/]+)' },
+      { path: '^src/util/(net|syntax)/', pathNot: '^src/util/$1/' },
+    ),
+    forbid('decisions-do-no-io', { path: PURE_CODE }, { dependencyTypes: ['core'] }),
+    forbid(
+      'only-start-imports-the-system-clock',
+      { path: '^src/(?!start\\.ts$)' },
+      { path: '^src/system-clock\\.ts$' },
+    ),
+    forbid(
+      'only-output-uses-colour',
+      { path: '^src/(?!io/output/)' },
+      { path: 'node_modules/chalk/' },
+    ),
   ],
   options: {
     tsConfig: { fileName: 'tsconfig.json' },

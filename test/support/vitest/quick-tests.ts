@@ -18,6 +18,7 @@ export const QUICK_INTEGRATION_TESTS: readonly string[] = [
   'test/etcd/v3-watch.test.ts',
   'test/package/clock-lint.test.ts',
   'test/package/deprecated-modules.test.ts',
+  'test/package/import-rules.test.ts',
   'test/package/lazy-loading.test.ts',
   'test/released/json.test.ts',
 ];
