@@ -1,6 +1,6 @@
 import type { Argv } from 'yargs';
 import { COMPLETION_FLAG } from '../commands/completion.ts';
-import { COMMAND_LOADERS, loadCommands, loadCommandsToParse } from '../commands/index.ts';
+import { COMMAND_LOADERS, loadCommandsToParse } from '../commands/index.ts';
 import { CliError, EXIT, type ExitCode } from '../core/model/errors.ts';
 import { expandHomeInFlags } from '../io/files/home-folder.ts';
 import { type Runtime, writeLine } from '../io/output/runtime.ts';
@@ -39,11 +39,8 @@ async function runCommandLine(argv: readonly string[], runtime: Runtime): Promis
   // or it would be mistaken for an error.
   if (notice && runtime.stderr.isTTY) writeWrapped(runtime.stderr, notice, runtime.env);
 
-  const loadCommandFormatter = async () => {
-    const commands = await loadCommands();
-    return (words: string) => formatSuggestedCommand(words, flags, commands);
-  };
-  const exitCode = await command.run(flags as never, { runtime, loadCommandFormatter });
+  const formatCommand = (words: string) => formatSuggestedCommand(words, flags);
+  const exitCode = await command.run(flags as never, { runtime, formatCommand });
   return next && exitCode === EXIT.done ? runCommandLine(next, runtime) : exitCode;
 }
 

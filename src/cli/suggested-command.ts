@@ -1,11 +1,11 @@
 import { Parser } from 'yargs/helpers';
-import { type Command, getCommandName } from '../io/command-line/define-command.ts';
-import { CONNECTION_OPTIONS, SITE_FILE_OPTION } from '../io/command-line/options.ts';
+import { TARGET_FLAGS_BY_COMMAND } from '../commands/target-flags.ts';
+import { ownValue } from '../util/json-object.ts';
 import { PROGRAM } from '../util/project.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 
-/** The flags that select the site file, etcd, the cluster and the BIG-IPs. */
-const TARGET_FLAGS = Object.keys({ ...SITE_FILE_OPTION, ...CONNECTION_OPTIONS });
+/** The length of the longest command name, `node service install`. */
+const MAX_COMMAND_WORDS = 3;
 
 /**
  * Formats a command for the user to run next. Flags of the current run such as `--file` and
@@ -16,12 +16,9 @@ const TARGET_FLAGS = Object.keys({ ...SITE_FILE_OPTION, ...CONNECTION_OPTIONS })
 export function formatSuggestedCommand(
   words: string,
   flags: Readonly<Record<string, unknown>>,
-  commands: readonly Command[],
 ): string {
-  const command = findCommand(words.split(' '), commands);
-  const repeatedFlags = TARGET_FLAGS.filter(
-    (flag) => command?.options[flag]?.describe && !words.includes(`--${flag}`),
-  )
+  const repeatedFlags = listTargetFlags(words.split(' '))
+    .filter((flag) => !words.includes(`--${flag}`))
     .map((flag) => [flag, flags[Parser.camelCase(flag)]] as const)
     .filter(([, value]) => value !== undefined && value !== false)
     .map(([flag, value]) =>
@@ -40,11 +37,11 @@ export function stripPasswordFromFlag(flag: string, value: string): string {
   return value.replace(/\/\/[^/,]*@/g, '//');
 }
 
-/** Finds the most specific command or subcommand that the words select, such as `node repair`. */
-function findCommand(
-  [word, ...rest]: readonly string[],
-  commands: readonly Command[],
-): Command | undefined {
-  const command = commands.find((candidate) => getCommandName(candidate) === word);
-  return command && (findCommand(rest, command.subcommands) ?? command);
+/** Lists the flags of the most specific command or subcommand that the words select, such as `node repair`. */
+function listTargetFlags(words: readonly string[]): readonly string[] {
+  for (let length = Math.min(words.length, MAX_COMMAND_WORDS); length > 0; length--) {
+    const flags = ownValue(TARGET_FLAGS_BY_COMMAND, words.slice(0, length).join(' '));
+    if (flags !== undefined) return flags;
+  }
+  return [];
 }

@@ -6,8 +6,8 @@ import type { RunOptions } from './run.ts';
 export interface JobContext {
   readonly runtime: Runtime;
   readonly options: RunOptions;
-  /** Loads a function that expands a subcommand to a full command line, with the site file and connection flags of this run. */
-  loadCommandFormatter(): Promise<(words: string) => string>;
+  /** Expands a subcommand to a full command line, with the site file and connection flags of this run. */
+  readonly formatCommand: (words: string) => string;
   /** Adds this run's site and connection flags to the commands that a plan's findings recommend. */
   qualifyAdvice(plan: Plan): Plan;
 }

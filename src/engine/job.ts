@@ -28,8 +28,8 @@ export interface Job {
    * writes, and the run is then not reported as `in-sync`.
    */
   describeShortfall?(plan: Plan): string | null;
-  /** Loads the formatter for the rollback command. If omitted, no rollback command is suggested. */
-  loadCommandFormatter?(): Promise<(words: string) => string>;
+  /** Formats the rollback command. If omitted, no rollback command is suggested. */
+  readonly formatCommand?: (words: string) => string;
   /** Called after each successful write, before the next write starts. */
   onChangeWritten?(result: WriteResult): void;
   /** Called after a successful run, to clean up and print closing notes. It may return an exit code other than 0. */

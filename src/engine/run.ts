@@ -342,17 +342,17 @@ class JobRun {
     const shortfall = job.describeShortfall?.(report.plan);
     if (shortfall) this.printMessage(shortfall);
 
-    await this.printRollbackInstructions(result);
+    this.printRollbackInstructions(result);
     for (const step of describeRequiredRestarts(report.observed, result.written))
       this.printMessage(step);
   }
 
   /** Prints the backup files, and the commands that roll back the writes. */
-  private async printRollbackInstructions(result: WriteOutcome): Promise<void> {
+  private printRollbackInstructions(result: WriteOutcome): void {
     const { job, options, report } = this;
     for (const file of listBackupsWithOldValues(result))
       this.printMessage(`The previous values are backed up in ${file}`);
-    if (job.loadCommandFormatter === undefined) return;
+    if (job.formatCommand === undefined) return;
 
     // `restore` finds files in the default backup folder by their base names.
     const formatBackupName = (file: string) =>
@@ -369,9 +369,7 @@ class JobRun {
         'This run continued an earlier run that was interrupted. The command below rolls back the changes of both runs.',
       );
     }
-    this.printMessage(
-      `To roll back, run:\n  ${commands.map(await job.loadCommandFormatter()).join(' && ')}`,
-    );
+    this.printMessage(`To roll back, run:\n  ${commands.map(job.formatCommand).join(' && ')}`);
   }
 
   private printMessage(text: string): void {

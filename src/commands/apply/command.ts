@@ -112,9 +112,9 @@ export const applyCommand = defineCommand({
       'Apply exactly the changes that diff --save plan.json saved',
     ],
   ],
-  async run(flags, { runtime, loadCommandFormatter }) {
+  async run(flags, { runtime, formatCommand }) {
     if (flags.plan !== undefined) {
-      return runSavedPlan(flags.plan, flags, { runtime, loadCommandFormatter });
+      return runSavedPlan(flags.plan, flags, { runtime, formatCommand });
     }
 
     const planOptions = buildApplyOptions(flags);
@@ -130,14 +130,14 @@ export const applyCommand = defineCommand({
     const only = parseProviderFilter(flags.only, site.bigips);
     requireConnectableTarget(site, only);
 
-    const qualifyAdvice = await createAdviceFlagAppender(flags, { loadCommandFormatter });
+    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
     const access = await openSiteProviders(flags, loaded, only, runtime);
     const { entries = false, force = false } = flags;
     const request = { site, only, planOptions, entries, force };
     return applySite(request, requireSupportedCluster(access, site.cni), {
       runtime,
       options: flags,
-      loadCommandFormatter,
+      formatCommand,
       qualifyAdvice,
     });
   },
@@ -171,7 +171,7 @@ const PLANNING_FLAGS = [
 async function runSavedPlan(
   file: string,
   flags: ParsedFlags<typeof OPTIONS>,
-  { runtime, loadCommandFormatter }: CommandContext,
+  { runtime, formatCommand }: CommandContext,
 ): Promise<ExitCode> {
   const conflictingFlag = PLANNING_FLAGS.find(
     (name) => flags[name] !== undefined && flags[name] !== false,
@@ -188,7 +188,7 @@ async function runSavedPlan(
   if (savedPlan.kind === 'SitePlan') {
     const canReadBigips = loaded !== null && hasBigipCredentials(flags, runtime);
     if (canReadBigips || !changesOnlyEtcd(savedPlan)) {
-      const context = { runtime, loadCommandFormatter };
+      const context = { runtime, formatCommand };
       return runSitePlan(savedPlan, loaded ?? throwMissingSiteFile(runtime), flags, context);
     }
     const reason = loaded === null ? 'there is no site file' : NO_CREDENTIALS_REASON;
@@ -198,7 +198,7 @@ async function runSavedPlan(
   const { applyEtcdPlan } = await import('./saved-plans/apply-etcd-plan.ts');
   const access = await resolveEtcdAccess(flags, loaded, runtime);
   const site = loaded?.site ?? null;
-  return applyEtcdPlan(savedPlan, site, access, flags, { runtime, loadCommandFormatter });
+  return applyEtcdPlan(savedPlan, site, access, flags, { runtime, formatCommand });
 }
 
 function warnAboutUncheckedBigips(
@@ -219,7 +219,7 @@ async function runSitePlan(
   savedPlan: SitePlanDocument,
   loaded: LoadedSite,
   flags: ParsedFlags<typeof OPTIONS>,
-  { runtime, loadCommandFormatter }: CommandContext,
+  { runtime, formatCommand }: CommandContext,
 ): Promise<ExitCode> {
   const { createJobRestrictionToSavedPlan } = await import('./saved-plans/site-plan-job.ts');
   const { site } = loaded;
@@ -230,13 +230,13 @@ async function runSitePlan(
   const only = parseProviderFilter(planFlags.only, site.bigips);
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, ...savedOptions };
 
-  const qualifyAdvice = await createAdviceFlagAppender(planFlags, { loadCommandFormatter });
+  const qualifyAdvice = createAdviceFlagAppender(planFlags, { formatCommand });
   const access = await openSiteProviders(planFlags, loaded, only, runtime);
   const request = { site, only, planOptions, entries: false, force: false, restrictToSavedPlan };
   return applySite(request, requireSupportedCluster(access, site.cni), {
     runtime,
     options: flags,
-    loadCommandFormatter,
+    formatCommand,
     qualifyAdvice,
   });
 }

@@ -35,7 +35,7 @@ interface ApplyRequest {
 export async function applySite(
   { site, only, planOptions, entries, force, restrictToSavedPlan }: ApplyRequest,
   access: ProviderAccess,
-  { runtime, options, loadCommandFormatter, qualifyAdvice }: JobContext,
+  { runtime, options, formatCommand, qualifyAdvice }: JobContext,
 ): Promise<ExitCode> {
   const changedBigips = new Set<string | null>();
   const bigipsWithNewTunnel = new Set<string>();
@@ -47,7 +47,7 @@ export async function applySite(
     ...(entries
       ? { noChangesMessage: 'Only FDB records, ARP entries and routes were compared.' }
       : { coverage: assessCoverage(listSiteTargets(site, access), access) }),
-    loadCommandFormatter,
+    formatCommand,
     plan(observed) {
       bigipsWithStaleMac = findBigipsWithStaleLeaseMac(observed, site);
       const fullPlan = planApply(site, observed, only, planOptions);
@@ -62,12 +62,7 @@ export async function applySite(
       const leaseProviderName = getLeaseProviderName(site);
       const leasesToUpdate = bigipsWithStaleMac.filter((name) => bigipsWithNewTunnel.has(name));
       if (leasesToUpdate.length > 0 && !only(leaseProviderName)) {
-        warnAboutStaleMacs(
-          leasesToUpdate,
-          leaseProviderName,
-          await loadCommandFormatter(),
-          runtime,
-        );
+        warnAboutStaleMacs(leasesToUpdate, leaseProviderName, formatCommand, runtime);
         return EXIT.found;
       }
       if (options.dryRun) return EXIT.done;
@@ -77,7 +72,7 @@ export async function applySite(
       }
       if (shouldShowNextStep(runtime, options.output)) {
         const [words, reason] = chooseStepAfterApply(site, changedBigips);
-        printNextStep(runtime, options.output, (await loadCommandFormatter())(words), reason);
+        printNextStep(runtime, options.output, formatCommand(words), reason);
       }
       return EXIT.done;
     },

@@ -69,7 +69,7 @@ export const diffCommand = defineCommand({
       'Compare the site file with an etcd dump',
     ],
   ],
-  async run(flags, { runtime, loadCommandFormatter }) {
+  async run(flags, { runtime, formatCommand }) {
     await validateSaveFlag(flags, runtime);
 
     const needsSiteFile = flags.tmsh || flags.save !== undefined;
@@ -85,7 +85,7 @@ export const diffCommand = defineCommand({
     const only = parseProviderFilter(flags.only ?? defaultScope, site.bigips);
     const { prune = false, disableConfigsync = false, adopt = null } = flags;
     const planOptions = { ...DEFAULT_APPLY_OPTIONS, prune, disableConfigsync, adopt };
-    const qualifyAdvice = await createAdviceFlagAppender(flags, { loadCommandFormatter });
+    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
 
     if (flags.tmsh || flags.fromNothing) {
       const { runTmshDiff } = await import('./tmsh.ts');
@@ -98,7 +98,7 @@ export const diffCommand = defineCommand({
     return diffSite(request, requireSupportedCluster(access, site.cni), {
       runtime,
       options: flags,
-      loadCommandFormatter,
+      formatCommand,
       qualifyAdvice,
     });
   },

@@ -22,7 +22,7 @@ interface DiffRequest {
 export function diffSite(
   { site, only, planOptions, flags }: DiffRequest,
   access: ProviderAccess,
-  { runtime, options, loadCommandFormatter, qualifyAdvice }: JobContext,
+  { runtime, options, formatCommand, qualifyAdvice }: JobContext,
 ): Promise<ExitCode> {
   const { save } = flags;
   const job = {
@@ -44,7 +44,7 @@ export function diffSite(
       await savePlan(plan, { site, observed, flags: savedFlags }, save, runtime);
     }
     if (shouldShowNextStep(runtime, options.output)) {
-      await printApplySuggestion(plan, flags, loadCommandFormatter, runtime);
+      printApplySuggestion(plan, flags, formatCommand, runtime);
     }
     return code;
   });

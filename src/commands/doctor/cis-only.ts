@@ -12,13 +12,12 @@ import { diagnoseCisOnly } from './pure/diagnose-cis.ts';
 /** Implements `doctor --only cis` for a user who has neither a site file nor access to a BIG-IP. */
 export async function diagnoseCisWithoutSite(
   flags: DiagnosisFlags,
-  { runtime, loadCommandFormatter }: CommandContext,
+  { runtime, formatCommand }: CommandContext,
   timeLimitMs: number,
 ): Promise<Diagnosis> {
   const { site } = await loadPlaceholderSite('kubernetes', flags, runtime);
   const isSelected = parseCheckFilter(flags.only, site);
   const nodes = openForReading(openClusterWithoutSite(flags, runtime));
-  const formatCommand = await loadCommandFormatter();
   return withProviders({ ...NO_PROVIDERS, nodes }, runtime, (providers) =>
     diagnoseUntilHealthy(providers, {
       observe: () => observeCisOnly(providers, site),

@@ -45,7 +45,7 @@ export async function loadProbeContext(
   const { runtime } = context;
   const loaded = await loadOptionalSiteDraft(flags, runtime);
   if (!isSiteFileOptional(flags.only)) {
-    if (loaded === null) throwMissingSiteFile(runtime, await suggestFormsWithoutSiteFile(context));
+    if (loaded === null) throwMissingSiteFile(runtime, suggestFormsWithoutSiteFile(context));
     return createProbeContext(flags, loaded, context);
   }
 
@@ -64,10 +64,7 @@ export async function loadProbeContext(
   return createProbeContext(flags, draft, { ...context, runtime: flanneldRuntime ?? runtime });
 }
 
-async function suggestFormsWithoutSiteFile({
-  loadCommandFormatter,
-}: CommandContext): Promise<string[]> {
-  const formatCommand = await loadCommandFormatter();
+function suggestFormsWithoutSiteFile({ formatCommand }: CommandContext): string[] {
   return [
     'To check a BIG-IP and its cluster without a site file, run:',
     `  ${formatCommand('doctor --bigip https://BIGIP-ADDRESS')}`,
@@ -80,7 +77,7 @@ async function suggestFormsWithoutSiteFile({
 export function createProbeContext(
   flags: ConnectionFlags,
   loaded: LoadedSiteDraft,
-  { runtime, loadCommandFormatter }: CommandContext,
+  { runtime, formatCommand }: CommandContext,
 ): ProbeContext {
   const { site, findings } = loaded;
   return {
@@ -88,7 +85,7 @@ export function createProbeContext(
     site,
     hasSiteFile: loaded.file !== '',
     findings,
-    loadCommandFormatter,
+    formatCommand,
     isWatchPaused: () => isWatchPausedInPod(loaded.folder, runtime.env['XDG_STATE_HOME']),
     selectChecks: (only) => parseCheckFilter(only, site),
     readNodes() {

@@ -36,10 +36,10 @@ export async function runDiagnosis(
 async function diagnoseBundleFile(
   archive: string,
   only: string | undefined,
-  { runtime, loadCommandFormatter }: CommandContext,
+  { runtime, formatCommand }: CommandContext,
 ): Promise<Diagnosis> {
   const bundle = await readSupportBundle(archive, runtime.cwd);
   const draft = await parseBundledSiteDraft(bundle.site, archive);
   const filter = parseCheckFilter(only, draft.site);
-  return diagnoseSupportBundle(archive, bundle, draft, filter, await loadCommandFormatter());
+  return diagnoseSupportBundle(archive, bundle, draft, filter, formatCommand);
 }

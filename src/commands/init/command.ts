@@ -20,7 +20,7 @@ export const initCommand = defineCommand({
   run: (flags, context) =>
     runWizard(flags, {
       runtime: context.runtime,
-      loadCommandFormatter: context.loadCommandFormatter,
+      formatCommand: context.formatCommand,
       optionNames: Object.keys(INIT_OPTIONS),
       providers: WIZARD_PROVIDERS,
     }),

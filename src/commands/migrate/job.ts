@@ -130,7 +130,7 @@ export async function showCutover(
   direction: MigrationDirection,
   access: EtcdProviderOptions,
   format: 'table' | 'json',
-  { runtime, loadCommandFormatter }: Pick<JobContext, 'runtime' | 'loadCommandFormatter'>,
+  { runtime, formatCommand }: Pick<JobContext, 'runtime' | 'formatCommand'>,
 ): Promise<ExitCode> {
   const etcd = await withEtcd({ ...access, api: direction.to }, runtime, async (providers) =>
     unwrapReadResult((await providers.read()).etcd),
@@ -144,7 +144,6 @@ export async function showCutover(
   if (format === 'json') {
     await writeDocument(runtime.stdout, 'json', cutoverToJson(cutover));
   } else {
-    const formatCommand = await loadCommandFormatter();
     writeLine(
       runtime.stdout,
       formatCutover(cutover, formatCommand, detectStyle(runtime.stdout, runtime.env)),

@@ -73,7 +73,7 @@ export const removeCommand = defineCommand({
       "Remove flannel's annotations from all Nodes when CIS no longer needs them",
     ],
   ],
-  async run(flags, { runtime, loadCommandFormatter }) {
+  async run(flags, { runtime, formatCommand }) {
     const { what: targets } = flags;
     const loaded = await loadOptionalSite(flags, runtime);
 
@@ -105,7 +105,7 @@ export const removeCommand = defineCommand({
       isSelected(providerName) &&
       (providerName === leaseProviderName || namedBigips.some(({ name }) => name === providerName));
 
-    const qualifyAdvice = await createAdviceFlagAppender(flags, { loadCommandFormatter });
+    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
     const openOnlyEtcd = async () => {
       const etcd = new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime));
       return { ...NO_PROVIDERS, etcd: openForWriting(etcd) };
@@ -118,7 +118,7 @@ export const removeCommand = defineCommand({
     const { force = false, ignoreNotFound = false } = flags;
     const siteFile = loaded?.file ?? null;
     const request = { targets, namedBigips, site, siteFile, only, force, ignoreNotFound };
-    const context = { runtime, options: flags, loadCommandFormatter, qualifyAdvice };
+    const context = { runtime, options: flags, formatCommand, qualifyAdvice };
     return removeBigipsAndLeases(request, access, context);
   },
 });

@@ -55,14 +55,14 @@ export const restoreCommand = defineCommand({
     ],
     ['flannel-bigip restore before-upgrade.json --dry-run', 'Preview the changes'],
   ],
-  async run(flags, { runtime, loadCommandFormatter }) {
+  async run(flags, { runtime, formatCommand }) {
     const names = [flags.backup, ...(flags.more ?? [])];
     const { backup, objects } = await readRestoreFiles(names, flags.backupDir, runtime);
     const { includeNodes = false, otherCluster = false, save = false } = flags;
     const request = { backup, objects, includeNodes, otherCluster, save };
 
-    const qualifyAdvice = await createAdviceFlagAppender(flags, { loadCommandFormatter });
-    const context = { runtime, options: flags, loadCommandFormatter, qualifyAdvice };
+    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
+    const context = { runtime, options: flags, formatCommand, qualifyAdvice };
 
     if (objects.length === 0) {
       const loaded = await loadOptionalSite(flags, runtime);

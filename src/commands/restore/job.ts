@@ -22,13 +22,13 @@ export function restoreEtcd(
   request: RestoreRequest,
   site: Site | null,
   access: EtcdProviderOptions,
-  { runtime, options, loadCommandFormatter, qualifyAdvice }: JobContext,
+  { runtime, options, formatCommand, qualifyAdvice }: JobContext,
 ): Promise<ExitCode> {
   const job: Job = {
     siteName: site?.name ?? null,
     summaryVerb: 'Restored',
     commandName: 'restore',
-    loadCommandFormatter,
+    formatCommand,
     noChangesMessage: request.includeNodes
       ? 'The network config and the leases match the backup.'
       : 'The network config and the reservations match the backup.',
@@ -42,14 +42,14 @@ export function rollBackSite(
   request: RestoreRequest & Pick<SaveOptions, 'save'>,
   site: Site,
   access: ProviderAccess,
-  { runtime, options, loadCommandFormatter, qualifyAdvice }: JobContext,
+  { runtime, options, formatCommand, qualifyAdvice }: JobContext,
 ): Promise<ExitCode> {
   const trackedBigips = findBigipsRestoredFromThisHost(request.objects, runtime);
   const job: Job = {
     siteName: site.name,
     summaryVerb: 'Restored',
     commandName: 'restore',
-    loadCommandFormatter,
+    formatCommand,
     noChangesMessage: 'The live state matches the backup.',
     coverage: assessCoverage([...selectRollbackProviders(request, site).providers], access),
     describeShortfall: ({ findings }) =>

@@ -85,7 +85,7 @@ export const watchCommand = defineCommand({
       'Reconcile only the Node annotations (a read-only etcd user is sufficient)',
     ],
   ],
-  async run(flags, { runtime, loadCommandFormatter }) {
+  async run(flags, { runtime, formatCommand }) {
     if (flags.file === '-') {
       throw usageError(
         '`watch` cannot read the site file from standard input.',
@@ -104,7 +104,6 @@ export const watchCommand = defineCommand({
         import('./page.ts'),
       ]);
 
-    const formatCommand = await loadCommandFormatter();
     const logFormat = flags.logFormat === 'json' ? 'json' : 'text';
     const log = withConnectionFlagsInCommands(
       createWatchLogger(runtime.stderr, logFormat, runtime.clock),

@@ -13,14 +13,12 @@ const TARGET_FLAGS = Object.keys({ ...SITE_FILE_OPTION, ...CONNECTION_OPTIONS })
  * Returns a function that adds this run's site and connection flags to the commands that a plan
  * recommends, so that they work when pasted. With JSON or YAML output, the function returns the plan unchanged.
  */
-export async function createAdviceFlagAppender(
+export function createAdviceFlagAppender(
   flags: Readonly<Record<string, unknown>>,
-  { loadCommandFormatter }: Pick<CommandContext, 'loadCommandFormatter'>,
-): Promise<(plan: Plan) => Plan> {
-  // Formatting a suggestion loads every command module, so avoid that if there is nothing to add.
+  { formatCommand }: Pick<CommandContext, 'formatCommand'>,
+): (plan: Plan) => Plan {
   const hasTargetFlags = TARGET_FLAGS.some((name) => flags[name] !== undefined);
   if (flags['output'] !== 'table' || !hasTargetFlags) return (plan) => plan;
 
-  const formatCommand = await loadCommandFormatter();
   return (plan) => renderPlanAdvice(plan, formatCommand);
 }

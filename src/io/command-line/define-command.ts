@@ -15,10 +15,10 @@ export type ParsedFlags<O extends OptionTable> = {
 export interface CommandContext {
   readonly runtime: Runtime;
   /**
-   * Loads a function that turns words such as `apply --prune` into a full command line for the user
-   * to run. The result repeats flags of the current run, such as `--file`.
+   * Turns words such as `apply --prune` into a full command line for the user to run.
+   * The result repeats flags of the current run, such as `--file`.
    */
-  loadCommandFormatter(): Promise<(words: string) => string>;
+  readonly formatCommand: (words: string) => string;
 }
 
 /** The definition of a command, which drives parsing, `--help` and the generated documentation. */

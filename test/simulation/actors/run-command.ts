@@ -6,7 +6,7 @@ import type { Runtime } from '../../../src/io/output/runtime.ts';
 const parsedCommandLines = new Map<string, ReturnType<typeof parseCommandLine>>();
 
 /** Advice then names commands without the flags of this run. */
-const loadCommandFormatter = async () => (words: string) => `flannel-bigip ${words}`;
+const formatCommand = (words: string) => `flannel-bigip ${words}`;
 
 export async function runCommand(argv: readonly string[], runtime: Runtime): Promise<number> {
   const key = argv.join(' ');
@@ -17,6 +17,6 @@ export async function runCommand(argv: readonly string[], runtime: Runtime): Pro
   const invocation = await parsed;
   if (!('command' in invocation)) throw new Error(`${key} is not a command.`);
   return invocation.command
-    .run(invocation.flags as never, { runtime, loadCommandFormatter })
+    .run(invocation.flags as never, { runtime, formatCommand })
     .catch((error: unknown) => reportError(error, argv, runtime));
 }

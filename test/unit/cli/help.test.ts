@@ -1,8 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { Parser } from 'yargs/helpers';
 import { parseCommandLine } from '../../../src/cli/main.ts';
 import { formatSuggestedCommand } from '../../../src/cli/suggested-command.ts';
 import { COMMAND_LOADERS, loadCommands } from '../../../src/commands/index.ts';
-import { getCommandName } from '../../../src/io/command-line/define-command.ts';
+import { type Command, getCommandName } from '../../../src/io/command-line/define-command.ts';
+import { CONNECTION_OPTIONS, SITE_FILE_OPTION } from '../../../src/io/command-line/options.ts';
 import type { Runtime } from '../../../src/io/output/runtime.ts';
 
 const runtime = { cwd: '/', env: {}, stdout: process.stdout } as unknown as Runtime;
@@ -121,11 +123,23 @@ it('watch still parses --node-list, so that it can explain why it requires clust
   });
 });
 
-it('does not repeat --node-list in a suggested watch command, which would reject it', async () => {
+it('does not repeat --node-list in a suggested watch command, which would reject it', () => {
   const flags = { file: 'site.yaml', nodeList: 'nodes.json' };
-  const commands = await loadCommands();
-  expect(formatSuggestedCommand('watch', flags, commands)).toBe(
-    'flannel-bigip watch --file site.yaml',
-  );
-  expect(formatSuggestedCommand('diff', flags, commands)).toContain('--node-list nodes.json');
+  expect(formatSuggestedCommand('watch', flags)).toBe('flannel-bigip watch --file site.yaml');
+  expect(formatSuggestedCommand('diff', flags)).toContain('--node-list nodes.json');
+});
+
+it('repeats exactly the site and connection flags that the help of a suggested command lists', async () => {
+  const targetFlags = Object.keys({ ...SITE_FILE_OPTION, ...CONNECTION_OPTIONS });
+  const flags = Object.fromEntries(targetFlags.map((flag) => [Parser.camelCase(flag), true]));
+  const checkCommand = (command: Command, parentWords: readonly string[]) => {
+    const words = [...parentWords, getCommandName(command)];
+    const listedFlags = targetFlags.filter((flag) => command.options[flag]?.describe);
+    expect(formatSuggestedCommand(words.join(' '), flags)).toBe(
+      ['flannel-bigip', ...words, ...listedFlags.map((flag) => `--${flag}`)].join(' '),
+    );
+    for (const subcommand of command.subcommands) checkCommand(subcommand, words);
+  };
+
+  for (const command of await loadCommands()) checkCommand(command, []);
 });

@@ -22,7 +22,7 @@ export function applyEtcdPlan(
   site: Site | null,
   access: EtcdProviderOptions,
   options: RunOptions,
-  { runtime, loadCommandFormatter }: Pick<JobContext, 'runtime' | 'loadCommandFormatter'>,
+  { runtime, formatCommand }: Pick<JobContext, 'runtime' | 'formatCommand'>,
 ): Promise<ExitCode> {
   if (saved.kind === 'SitePlan' && site !== null) requireUnchangedSiteFile(saved, site);
   const job: Job = {
@@ -30,7 +30,7 @@ export function applyEtcdPlan(
     summaryVerb: 'Applied',
     isReviewed: true,
     noChangesMessage: NOTHING_LEFT_TO_APPLY,
-    loadCommandFormatter,
+    formatCommand,
     plan(observed) {
       const { snapshot } = unwrapReadResult(observed.etcd).keys;
       return saved.kind === 'Plan'

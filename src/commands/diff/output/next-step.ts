@@ -16,14 +16,14 @@ export interface DiffFlags {
 /**
  * Prints the `apply` command for a plan, if there is something to apply.
  *
- * @param loadCommandBuilder loads a function that expands a subcommand to a full command line
+ * @param buildCommand expands a subcommand to a full command line
  */
-export async function printApplySuggestion(
+export function printApplySuggestion(
   plan: Plan,
   flags: DiffFlags,
-  loadCommandBuilder: () => Promise<(subcommand: string) => string>,
+  buildCommand: (subcommand: string) => string,
   runtime: Runtime,
-): Promise<void> {
+): void {
   const subcommand = buildApplySubcommand(plan, flags);
   if (subcommand === null) return;
 
@@ -32,7 +32,6 @@ export async function printApplySuggestion(
   const caution = isNewNetwork
     ? 'check --prefix first: etcd has no keys there, so this creates a new network'
     : '';
-  const buildCommand = await loadCommandBuilder();
   const command = buildCommand(subcommand);
   if (command) printNextStep(runtime, 'table', command, caution);
 }

@@ -61,7 +61,7 @@ export async function diagnoseLive(
   context: ProbeContext,
   { limit: timeLimitMs = 0, ...pingOptions }: ProbeOptions = {},
 ): Promise<Diagnosis> {
-  const { site, findings, derivation, runtime, loadCommandFormatter } = context;
+  const { site, findings, derivation, runtime, formatCommand } = context;
   const isSelected = context.selectChecks(flags.only);
   const isNodeAccordingToUser =
     flags.onNode ?? selectsHostChecks(flags.only?.split(',') ?? [], site);
@@ -73,7 +73,6 @@ export async function diagnoseLive(
 
   const cisVersion = flags.cisVersion ?? site.kubernetes.cisVersion ?? null;
   const access = await openDoctorProviders(context, isSelected, flags, pingOptions);
-  const formatCommand = await loadCommandFormatter();
   const checksCis = selectsCisChecks(isSelected);
 
   const observe = async (providers: ProviderSet): Promise<Observations> => {

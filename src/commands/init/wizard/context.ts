@@ -12,8 +12,8 @@ export interface WizardContext {
   /** The long names of all flags of `init`. */
   readonly optionNames: readonly string[];
   readonly providers: WizardProviders;
-  /** Loads the function that formats a suggested command line, repeating this run's connection flags. */
-  loadCommandFormatter(): Promise<(commandArguments: string) => string>;
+  /** Formats a suggested command line, repeating this run's connection flags. */
+  readonly formatCommand: (commandArguments: string) => string;
 }
 
 /** Connects to etcd, Kubernetes and BIG-IPs with the same flags and environment as other commands. */

@@ -17,7 +17,7 @@ export async function runResumableInterview(
   interview: Interview,
   flags: InitOptions,
   existingCount: number,
-  { runtime, loadCommandFormatter, optionNames }: WizardContext,
+  { runtime, formatCommand, optionNames }: WizardContext,
 ): Promise<Answers> {
   try {
     return await interview.run();
@@ -25,7 +25,6 @@ export async function runResumableInterview(
     const isInterrupted = error instanceof CliError && error.exit === EXIT.interrupted;
     const { promptedAnswers } = interview;
     if (isInterrupted && promptedAnswers.size > 0) {
-      const formatCommand = await loadCommandFormatter();
       const command = formatCommand(
         formatResumeArguments(promptedAnswers, flags, existingCount, optionNames),
       );
