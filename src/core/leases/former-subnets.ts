@@ -3,10 +3,11 @@
  * running still have addresses from the former subnet. Restarting flanneld does not change those addresses.
  */
 
-import { addressToString, formatSubnet } from '../../util/net/address.ts';
-import { isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
+import { formatSubnet } from '../../util/net/address.ts';
+import { isNodeLease, type Lease } from '../flannel/lease.ts';
 import type { Site } from '../site/site.ts';
 import { usesPodCidr } from './leases.ts';
+import { listLeaseNodeIps } from './node-addresses.ts';
 
 /**
  * Returns a function that finds a node's current lease by the node's IP, to detect that the node's subnet has changed. With a
@@ -20,9 +21,7 @@ export function createLeaseLookupByNodeAddress(
     ? leases.filter((lease) => isNodeLease(lease) && lease.subnets.length > 0)
     : [];
   const leaseByAddress = new Map(
-    nodeLeases.flatMap((lease) =>
-      [...lease.addresses, ...leasePublicIPs(lease)].map((ip) => [addressToString(ip), lease]),
-    ),
+    nodeLeases.flatMap((lease) => listLeaseNodeIps(lease).map((ip) => [ip, lease])),
   );
   return (nodeAddress) => leaseByAddress.get(nodeAddress);
 }

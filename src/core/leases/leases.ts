@@ -1,6 +1,6 @@
 /** Gives access to a site's leases, whether they are stored in etcd or in Kubernetes. */
 
-import { type Subnet, subnetContains } from '../../util/net/address.ts';
+import { formatSubnet, type Subnet, subnetContains } from '../../util/net/address.ts';
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import type { Lease } from '../flannel/lease.ts';
 import { getKnownPods } from '../model/pod.ts';
@@ -63,5 +63,12 @@ export function listServedSubnets(leases: readonly Lease[], bigip: BigIp) {
     lease.subnets
       .filter(({ family }) => hasAddressFamily(bigip, family))
       .map((subnet) => ({ lease, subnet })),
+  );
+}
+
+/** Indexes leases by their subnets in CIDR notation. Of several leases with the same subnet, the last one counts. */
+export function indexLeasesBySubnet(leases: readonly Lease[]): ReadonlyMap<string, Lease> {
+  return new Map(
+    leases.flatMap((lease) => lease.subnets.map((subnet) => [formatSubnet(subnet), lease])),
   );
 }

@@ -1,10 +1,10 @@
-import { ownValue } from '../../util/json-object.ts';
 import { once } from '../../util/once.ts';
 import { oncePerObject } from '../../util/once-per-object.ts';
 import type { Lease } from '../flannel/lease.ts';
 import { filterPodLeases } from '../leases/bigip-lease.ts';
 import { filterManagedNodes } from '../leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { listLeaseNodeIps, listNodeIps } from '../leases/node-addresses.ts';
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
@@ -13,7 +13,6 @@ import { getKnownNodes, type ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import { ServiceDirectory } from './pools/service-directory.ts';
 import { ServiceIndex, toCanonicalIP } from './pools/service-index.ts';
-import { listLeaseNodeIps } from './routing/connected-networks.ts';
 
 export type ClusterState = Pick<
   ObservedState,
@@ -168,10 +167,10 @@ export class ClusterView {
   );
 
   readonly #getNodeIPsByName = once(() => {
-    const entries = getKnownNodes(this.state.nodes).map(({ name, internalIPs, externalIPs }) => {
-      const declaredIP = ownValue(this.site.kubernetes.nodes, name) ?? [];
-      return [name, [internalIPs, externalIPs, declaredIP].flat().map(toCanonicalIP)] as const;
-    });
+    const entries = getKnownNodes(this.state.nodes).map(
+      (node) =>
+        [node.name, listNodeIps(node, { declaredIn: this.site }).map(toCanonicalIP)] as const,
+    );
     return new Map(entries);
   });
 

@@ -3,12 +3,12 @@
 
 import { doesCisTarget } from '../../../core/cis/partitions.ts';
 import { isBigipLease } from '../../../core/leases/bigip-lease.ts';
-import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { SubnetPath } from '../../../core/traffic/paths/paths.ts';
 import type { Pool } from '../../../core/traffic/pools/pools.ts';
-import { listLeaseNodeIps } from '../../../core/traffic/routing/connected-networks.ts';
+import { leadsToNode } from '../../../core/traffic/routing/next-hops.ts';
 import { isReached } from '../../../core/traffic/routing/reachability.ts';
 import type { Traffic } from '../../../core/traffic/traffic.ts';
+import { formatSubnet } from '../../../util/net/address.ts';
 import type { CheckContext } from './check-context.ts';
 import { arePoolsKnown } from './impact.ts';
 
@@ -52,17 +52,19 @@ function matchesCluster(traffic: Traffic): boolean {
     device.tunnel !== null && cluster.allLeases.some((lease) => isBigipLease(lease, bigip));
   const gatewayByRoute = new Map(device.routes.map(({ path, gateway }) => [path, gateway]));
 
-  // `isReached` alone also accepts a route of this site whose gateway no node reports, which is how another cluster's routes look.
-  const leadsToNode = (path: SubnetPath) => {
-    const gateway = stripRouteDomainAndMask(gatewayByRoute.get(path.viaObjects[0] ?? '') ?? '');
-    return isReached(path) && (path.usesTunnel || listLeaseNodeIps(path.lease).includes(gateway));
+  // `isReached` alone also accepts a route of this site whose gateway is unknown, which is how another cluster's routes look.
+  const isPathToNode = (path: SubnetPath) => {
+    if (!isReached(path)) return false;
+    const target = gatewayByRoute.get(path.viaObjects[0] ?? '') ?? null;
+    const nextHop = { network: formatSubnet(path.subnet), target };
+    return path.usesTunnel || leadsToNode(nextHop, path.lease, { bigip, site: cluster.site });
   };
   // With leases in etcd, the Kubernetes context may be wrong although the leases are right.
   const isKnownNode = ({ node }: SubnetPath) =>
     cluster.state.nodes.state !== 'read' || cluster.hasNode(node);
 
   const matches = paths.filter(
-    (path) => isKnownNode(path) && (hasJoinedOverlay || leadsToNode(path)),
+    (path) => isKnownNode(path) && (hasJoinedOverlay || isPathToNode(path)),
   );
   return matches.length > paths.length / 2;
 }

@@ -1,6 +1,7 @@
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../core/leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../../core/leases/from-nodes.ts';
+import { listNodeIps } from '../../../core/leases/node-addresses.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import {
@@ -63,7 +64,7 @@ export function findUnmatchedNodes(
 
   // Nodes that do not run flannel are included, because they are in the same networks.
   const nodeNetworks = new Set(
-    nodes.value.flatMap((node) => listNodeIPs(node).map(guessNetworkPrefix)),
+    nodes.value.flatMap((node) => listNodeIps(node).map(guessNetworkPrefix)),
   );
   const isInOtherNetwork = (lease: Lease) =>
     nodesWithoutLease.length > 0 &&
@@ -86,16 +87,12 @@ export function findUnmatchedNodes(
  * same network as the node's current IP, but neither the Node object nor the site file lists it.
  */
 function isFormerAddress(publicIP: string, node: KubeNode, site: Site): boolean {
-  const nodeIPs = listNodeIPs(node);
+  const nodeIPs = listNodeIps(node);
   const isDeclared = ownValue(site.kubernetes.nodes, node.name) === publicIP;
   const isInNodeNetwork = nodeIPs.some(
     (ip) => guessNetworkPrefix(ip) === guessNetworkPrefix(publicIP),
   );
   return isInNodeNetwork && !isDeclared && !nodeIPs.includes(publicIP);
-}
-
-function listNodeIPs({ internalIPs, externalIPs }: KubeNode): string[] {
-  return [...internalIPs, ...externalIPs];
 }
 
 /** Returns the first three octets of an IP address. It assumes a /24, because the real prefix length is unknown. */

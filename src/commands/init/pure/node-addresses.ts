@@ -3,8 +3,8 @@
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { filterNodeLeases } from '../../../core/leases/bigip-lease.ts';
 import { buildLeasesFromNodes } from '../../../core/leases/from-nodes.ts';
+import { listLeaseNodeAddresses } from '../../../core/leases/node-addresses.ts';
 import type { Site } from '../../../core/site/site.ts';
-import { listLeaseNodeAddresses } from '../../../core/traffic/routing/connected-networks.ts';
 import { oncePerObject } from '../../../util/once-per-object.ts';
 import type { DiscoveredCluster, InitFacts } from './answers.ts';
 import { validateDraft } from './site-draft.ts';

@@ -9,14 +9,14 @@ import {
 } from '../../../core/flannel/annotations.ts';
 import type { StoredLease } from '../../../core/flannel/snapshot.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
+import { listNodeIps } from '../../../core/leases/node-addresses.ts';
 import { stripRouteDomain, stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { Change, DeviceChange, NodeChange } from '../../../core/model/change.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
-import { findPodSubnet } from '../../../core/plan/bigip/routes/route-steps.ts';
 import { findNodeNamesByLease } from '../../../core/plan/nodes/node-names.ts';
+import { findPodSubnet } from '../../../core/traffic/route-subnets.ts';
 import { groupBy } from '../../../util/group-by.ts';
-import { ownValue } from '../../../util/json-object.ts';
 import type { Ledger, SubnetHolder } from '../ledger/ledger.ts';
 import {
   type ClusterEvent,
@@ -213,12 +213,9 @@ export class ChangeExplainer {
     if (!this.#isLeaseInEtcd)
       return new Map(holders.map((holder) => [holder, holder.lease.object]));
 
-    const ips = new Set<string | undefined>(holders.flatMap(({ ips }) => ips));
-    const hasHolderIp = ({ name, internalIPs, externalIPs, annotations }: KubeNode) =>
-      internalIPs.some((ip) => ips.has(ip)) ||
-      externalIPs.some((ip) => ips.has(ip)) ||
-      ips.has(annotations[PUBLIC_IP]) ||
-      ips.has(ownValue(this.ledger.site.kubernetes.nodes ?? {}, name));
+    const ips = new Set(holders.flatMap(({ ips }) => ips));
+    const sources = { includesAnnotations: true, declaredIn: this.ledger.site };
+    const hasHolderIp = (node: KubeNode) => listNodeIps(node, sources).some((ip) => ips.has(ip));
     const nodes = ips.size > 0 ? this.#nodes.filter(hasHolderIp) : [];
 
     // The former and the current holder of a subnet have the same key in etcd, so they are matched separately.

@@ -6,12 +6,11 @@ import { BACKEND_DATA, parseVtepMacAsJson } from '../../../core/flannel/annotati
 import { getLeaseVtepMac, type Lease } from '../../../core/flannel/lease.ts';
 import { buildLeasesFromNodes } from '../../../core/leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
+import { listLeaseNodeIps, listNodeIps } from '../../../core/leases/node-addresses.ts';
 import { type KubeNode, parsePodSubnets } from '../../../core/model/kube-node.ts';
 import type { VtepChange } from '../../../core/plan/nodes/vtep-changes.ts';
-import { listLeaseNodeIps } from '../../../core/traffic/routing/connected-networks.ts';
 import type { NodeWatchEvent } from '../../../providers/kubernetes/watch-nodes.ts';
 import { formatSubnet } from '../../../util/net/address.ts';
-import { listNodeAddresses } from '../routes/stale-routes.ts';
 import type { Ledger } from './ledger.ts';
 
 /** An autoscaling cluster reuses its subnets without end, so only this many former addresses are remembered for each. */
@@ -168,7 +167,7 @@ export function indexAddressesBySubnet(
 /** Lists a Node's IP addresses, and the MAC of its VXLAN device if it has one. */
 function listAddressesAndMac(node: KubeNode): string[] {
   const mac = parseVtepMacAsJson(node.annotations[BACKEND_DATA] ?? '')?.toLowerCase();
-  return [...listNodeAddresses(node), ...(mac ? [mac] : [])];
+  return [...listNodeIps(node, { includesAnnotations: true }), ...(mac ? [mac] : [])];
 }
 
 function listNewSubnets(previous: KubeNode | undefined, node: KubeNode): string[] {

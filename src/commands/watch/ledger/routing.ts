@@ -3,6 +3,7 @@
 
 import { filterPodLeases } from '../../../core/leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
+import { listNodeIps } from '../../../core/leases/node-addresses.ts';
 import { resolveSite } from '../../../core/leases/resolve-site.ts';
 import {
   isAddressInSubnet,
@@ -10,23 +11,20 @@ import {
   stripRouteDomain,
 } from '../../../core/model/bigip/addresses.ts';
 import type { StaticRoute } from '../../../core/model/bigip/objects.ts';
-import { parsePodSubnets } from '../../../core/model/kube-node.ts';
+import { type KubeNode, parsePodSubnets } from '../../../core/model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
-import {
-  findNetworksWithPoolMembers,
-  findPodSubnet,
-} from '../../../core/plan/bigip/routes/route-steps.ts';
 import type { SubnetFact } from '../../../core/plan/gate/approval.ts';
 import { scopeToSite } from '../../../core/site/route-domain.ts';
 import type { Site } from '../../../core/site/site.ts';
+import { groupMembersByNetwork } from '../../../core/traffic/members-by-subnet.ts';
 import { findSubnetsBehindWiderRoutes } from '../../../core/traffic/paths/wider-routes.ts';
+import { findPodSubnet } from '../../../core/traffic/route-subnets.ts';
 import { Resolver } from '../../../core/traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../../core/traffic/site-objects.ts';
 import { formatSubnet } from '../../../util/net/address.ts';
 import { createOverlapTest, parseRange } from '../../../util/net/overlap.ts';
 import { omitSubnetsWithMembers } from '../pools/pool-cache.ts';
 import type { RoutePlanning } from '../routes/route-planner.ts';
-import { listNodeAddresses } from '../routes/stale-routes.ts';
 import { READY_CONFIRMATION_MS } from '../timing.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -128,10 +126,10 @@ function findSubnetsBesideRoutedOnes(ledger: Ledger, place: string, observed: Ob
     .map(({ network }) => network)
     .filter((network) => ledger.getBigip(place).routedAtStart?.has(network));
   const { members } = scopeToSite(device, site, place);
-  const networksWithMembers = [...findNetworksWithPoolMembers(members, new Set(networks))];
+  const networksWithMembers = [...groupMembersByNetwork(members, networks).keys()];
   const coversRoutedMembers = ({ network: destination }: StaticRoute) =>
-    networksWithMembers.some(
-      (network) => network && isAddressInSubnet(network, parseRouteDestination(destination)),
+    networksWithMembers.some((network) =>
+      isAddressInSubnet(network, parseRouteDestination(destination)),
     );
   return findSubnetsBehindWiderRoutes(leases, device, bigip, site)
     .filter(({ route }) => coversRoutedMembers(route))
@@ -145,7 +143,9 @@ function explainOutdatedRoutes(ledger: Ledger, place: string, observed: Observed
 
   const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
   const resolver = new Resolver(device);
-  const readyAddresses = new Set(nodes.filter(({ isReady }) => isReady).flatMap(listNodeAddresses));
+  // Only the addresses that Nodes report count, because no event shows a change of a declared next hop.
+  const listReportedIps = (node: KubeNode) => listNodeIps(node, { includesAnnotations: true });
+  const readyAddresses = new Set(nodes.filter(({ isReady }) => isReady).flatMap(listReportedIps));
   const nodeBySubnet = new Map(
     nodes.flatMap((node) => parsePodSubnets(node).map((subnet) => [formatSubnet(subnet), node])),
   );
@@ -156,12 +156,12 @@ function explainOutdatedRoutes(ledger: Ledger, place: string, observed: Observed
     const { target, vtepMac } = resolver.resolveRoute(route);
     if (node === undefined || target === null) return [];
 
-    const leadsToNode = listNodeAddresses(node).includes(target);
-    const outdatedAddress = leadsToNode ? vtepMac : target;
+    const isReportedByNode = listReportedIps(node).includes(target);
+    const outdatedAddress = isReportedByNode ? vtepMac : target;
     const formerAddresses = ledger.formerAddressesByNode.get(node.name);
     if (outdatedAddress !== null && formerAddresses?.has(outdatedAddress))
       return [{ kind: 'node-readdressed', place, subnet }];
-    if (leadsToNode) return [];
+    if (isReportedByNode) return [];
 
     const listedAt = ledger.listedAt.get(subnet) ?? Number.NEGATIVE_INFINITY;
     const isReadyStatusCurrent = ledger.clock.monotonicMs() - listedAt >= READY_CONFIRMATION_MS;

@@ -108,7 +108,10 @@ export function mayOmitPartitions(pools: PoolListing | string): boolean {
 /** Several decisions use the same read of the pools, and parsing thousands of members takes longer than the rest of a decision. */
 const addressesByMembers = new WeakMap<readonly PoolMember[], readonly (FamilyRange | null)[]>();
 
-/** Returns whether the address of a pool member passes a test. The route domain is ignored. */
+/**
+ * Returns whether the address of a pool member passes a test. Unlike `groupMembersByNetwork`, it ignores route domains and nested
+ * subnets, because it serves as a quick check that no member can be affected.
+ */
 export function hasMemberIn(pools: PoolListing, overlaps: OverlapTest): boolean {
   return parseMemberAddresses(pools).some(overlaps);
 }

@@ -12,7 +12,6 @@ import {
   type ObservedState,
 } from '../../../core/model/state.ts';
 import { listObservedHaPeers } from '../../../core/plan/bigip/ha-pair.ts';
-import { findNetworksWithPoolMembers } from '../../../core/plan/bigip/routes/route-steps.ts';
 import type { SubnetFact } from '../../../core/plan/gate/approval.ts';
 import {
   type ApprovedChanges,
@@ -22,6 +21,7 @@ import {
 } from '../../../core/plan/gate/gate.ts';
 import type { Site } from '../../../core/site/site.ts';
 import { mayCarryTraffic } from '../../../core/traffic/member-state.ts';
+import { groupMembersByNetwork } from '../../../core/traffic/members-by-subnet.ts';
 import { explainHiddenPools } from '../../../core/traffic/pools/hidden-partitions.ts';
 import { Resolver } from '../../../core/traffic/routing/resolver.ts';
 import { truncatedList } from '../../../util/wording.ts';
@@ -101,8 +101,8 @@ function listDeparturesWithoutMembers(place: string, input: PruneInput): SubnetF
   if (!bigip || !device || explainHiddenPools(bigip, device, site, observed) !== null) return [];
 
   const routes = listRoutesDueForPruning(place, input);
-  const networks = new Set(routes.map(({ network }) => network));
-  const networksWithMembers = findNetworksWithPoolMembers(device.members, networks);
+  const networks = routes.map(({ network }) => network);
+  const networksWithMembers = groupMembersByNetwork(device.members, networks);
   const resolver = new Resolver(device);
   const leadsToDepartedNode = (route: StaticRoute) => {
     const formerAddresses = observed.leaseEvents?.formerAddresses.get(getRouteSubnet(route));
@@ -144,9 +144,9 @@ function describeEmptyCluster(site: Site, observed: ObservedState): string | nul
 function assessRoutesInUse(bigipName: string, input: PruneInput): Risk[] {
   const members = getObservedDevice(input.observed, bigipName)?.members ?? [];
   const routes = listRoutesDueForPruning(bigipName, input);
-  const networksInUse = findNetworksWithPoolMembers(
+  const networksInUse = groupMembersByNetwork(
     members.filter(mayCarryTraffic),
-    new Set(routes.map(({ network }) => network)),
+    routes.map(({ network }) => network),
   );
   const objects = routes.filter(({ network }) => networksInUse.has(network)).map(getRouteSubnet);
   if (objects.length === 0) return [];

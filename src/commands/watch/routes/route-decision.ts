@@ -23,18 +23,16 @@ import type { Risk, RiskId } from '../../../core/model/risk.ts';
 import { isCausedByUnreadPools } from '../../../core/model/risk-traits.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
-import {
-  findNetworksWithPoolMembers,
-  findPodSubnet,
-} from '../../../core/plan/bigip/routes/route-steps.ts';
 import { mapChangesToSubnets } from '../../../core/plan/gate/change-subnets.ts';
 import type { WriteDecision } from '../../../core/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import { resolveDeviceNames, scopeToSite } from '../../../core/site/route-domain.ts';
 import { type BigIp, routedBigips, type Site } from '../../../core/site/site.ts';
+import { groupMembersBySubnet } from '../../../core/traffic/members-by-subnet.ts';
+import { findPodSubnet } from '../../../core/traffic/route-subnets.ts';
 import { listOwnedRoutes } from '../../../core/traffic/site-objects.ts';
 import { needsRecheck } from '../../../engine/recheck.ts';
-import { groupBy } from '../../../util/group-by.ts';
+import { parseSubnet } from '../../../util/net/address.ts';
 import {
   createOverlapTest,
   type FamilyRange,
@@ -194,14 +192,7 @@ export function groupSiteMembersBySubnet(
   if (device === null || subnets.length === 0) return new Map();
 
   const { members } = scopeToSite(device, resolveSite(site, observed), bigipName);
-  const candidates = new Set(subnets);
-  const membersBySubnet = groupBy(members, (member) => {
-    const address = stripRouteDomain(member.address);
-    const [subnet] = findNetworksWithPoolMembers([{ ...member, address }], candidates);
-    return subnet ?? '';
-  });
-  membersBySubnet.delete('');
-  return membersBySubnet;
+  return groupMembersBySubnet(members, subnets, parseSubnet);
 }
 
 /** Lists the routes to some pod subnets, or to parts of them, that a BIG-IP had in a planned state and that no write has replaced since. */

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isNodeLease, type Lease } from '../../../core/flannel/lease.ts';
 import { filterLeaseSources, forEachLeaseSource } from '../../../core/leases/lease-sources.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
+import { listLeaseNodeAddresses } from '../../../core/leases/node-addresses.ts';
 import { parseAddressAsRange, stripRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import type { DeviceState, PoolListing } from '../../../core/model/bigip/device-state.ts';
 import { getParentFolder } from '../../../core/model/bigip/full-paths.ts';
@@ -13,7 +14,6 @@ import type { Named, StaticRoute } from '../../../core/model/bigip/objects.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import type { Site } from '../../../core/site/site.ts';
 import { explainHiddenPools } from '../../../core/traffic/pools/hidden-partitions.ts';
-import { listLeaseNodeAddresses } from '../../../core/traffic/routing/connected-networks.ts';
 import { listOwnedRoutes } from '../../../core/traffic/site-objects.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import {

@@ -2,15 +2,13 @@
 
 import { filterPodLeases } from '../../../core/leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
+import { listLeaseNodeIps, listNodeIps } from '../../../core/leases/node-addresses.ts';
 import { resolveRouteDomain } from '../../../core/leases/resolve-site.ts';
-import { isAddressInSubnet, parseRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import type { Named, StaticRoute } from '../../../core/model/bigip/objects.ts';
-import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
-import { findEnclosingNetwork } from '../../../core/plan/bigip/routes/route-steps.ts';
 import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
 import type { Site } from '../../../core/site/site.ts';
-import { listLeaseNodeIps } from '../../../core/traffic/routing/connected-networks.ts';
+import { isInSiteNetwork, isStaleRoute } from '../../../core/traffic/route-subnets.ts';
 import { Resolver } from '../../../core/traffic/routing/resolver.ts';
 import { collectLeasedNetworks, listOwnedRoutes } from '../../../core/traffic/site-objects.ts';
 
@@ -27,15 +25,9 @@ export function listStaleRoutes(
 
   const { routeDomain } = resolveDeviceNames(resolveRouteDomain(bigip, device));
   const leasedNetworks = collectLeasedNetworks(filterPodLeases(leases, site), routeDomain);
-  // A route outside the cluster CIDR or the route domain may belong to another site with the same name.
-  const isInCluster = (network: string) =>
-    parseRouteDomain(network) === routeDomain &&
-    site.network.pods.some((cidr) => isAddressInSubnet(network, cidr));
   return listOwnedRoutes(device, site).filter(
     (route) =>
-      !leasedNetworks.has(route.network) &&
-      findEnclosingNetwork(route, leasedNetworks) === null &&
-      isInCluster(route.network),
+      isStaleRoute(route, leasedNetworks) && isInSiteNetwork(route.network, site, routeDomain),
   );
 }
 
@@ -59,20 +51,12 @@ export function listRoutesOfDepartedNodes(
   const leasedAddresses = new Set(leases.flatMap(listLeaseNodeIps));
   const addressesWithoutLease = new Set(
     nodes.value
-      .map(listNodeAddresses)
+      .map((node) => listNodeIps(node, { includesAnnotations: true }))
       .filter((addresses) => !addresses.some((address) => leasedAddresses.has(address)))
       .flat(),
   );
   const resolver = new Resolver(device);
   return routes.filter((route) => !addressesWithoutLease.has(resolver.identifyNode(route)));
-}
-
-/** Lists the IPs in a Node's status and in its flannel `public-ip` annotations, which may belong to another interface. */
-export function listNodeAddresses({ internalIPs, externalIPs, annotations }: KubeNode): string[] {
-  const flannelAddresses = Object.entries(annotations)
-    .filter(([key]) => /\/public-ip(v6)?$/.test(key))
-    .map(([, address]) => address);
-  return [...internalIPs, ...externalIPs, ...flannelAddresses];
 }
 
 /** Maps each subnet without a node to the time, in milliseconds, at which pruning it is next attempted. */

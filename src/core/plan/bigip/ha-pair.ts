@@ -11,7 +11,7 @@ import { type Finding, isBlocking, liveWarning } from '../../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { suggestHaPeerEntry } from '../../site/snippets.ts';
-import { findEnclosingNetwork } from './routes/route-steps.ts';
+import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 
 /** Warns about HA peers that are missing from the site file. After a failover, such a peer would not reach any pod. */
 export function checkMissingPeers({ bigips }: Site, observed: ObservedState): Finding[] {

@@ -1,17 +1,18 @@
 import { formatSubnet } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
+import { listLeaseNodeIps } from '../../leases/node-addresses.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
-import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
+import { findPodSubnet } from '../../traffic/route-subnets.ts';
+import { leadsToNode } from '../../traffic/routing/next-hops.ts';
 import { Resolver } from '../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { chooseMoreSpecificRoute, findGatewayRoute } from './redirect-risks.ts';
 import { omitRetiredMembers } from './retired-members.ts';
-import { findPodSubnet } from './routes/route-steps.ts';
 
 /**
  * Reports unmonitored members whose route would move to a Ready Node that has the subnet or address of a NotReady Node. A Node is also
@@ -30,7 +31,8 @@ export function assessMembersOfLeftoverNodes(traffic: Traffic, after: DeviceStat
   );
   const doesRouteMatchNode = listOwnedRoutes(before, cluster.site).some((route) => {
     const lease = cluster.findLease(route.network);
-    return lease && listLeaseNodeIps(lease).includes(resolverBefore.identifyNode(route));
+    const { target } = resolverBefore.resolveRoute(route);
+    return lease && leadsToNode({ ...route, target }, lease, { bigip, site: cluster.site });
   });
   const members = omitRetiredMembers(unidentifiedMembers, traffic, doesRouteMatchNode);
   const redirected = members.flatMap((member) => {

@@ -1,17 +1,18 @@
 import type { Lease } from '../../flannel/lease.ts';
+import { listLeaseNodeIps, listNodeIps } from '../../leases/node-addresses.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import { parsePodSubnets } from '../../model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { isMarkedDown, isUntested } from '../../traffic/member-state.ts';
-import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
 import { Resolver } from '../../traffic/routing/resolver.ts';
 import { parseOwnerTag } from '../../traffic/site-objects.ts';
 
 /**
  * Returns whether the risks of a plan may depend on all EndpointSlices, so that a sample is not enough. That is the case if a pool member
  * that is not up lies in a pod subnet whose traffic does not go to the subnet's node, or behind a site's route to a subnet without a node.
+ * Unlike `leadsToNode`, it does not know the site file. A declared next hop therefore causes a read that the plan does not need.
  */
 export function mayNeedAllEndpoints(
   observed: Pick<ObservedState, 'etcd' | 'nodes' | 'bigips'>,
@@ -30,7 +31,7 @@ export function mayNeedAllEndpoints(
   const findOwner = createLeaseLookupByAddress([
     ...nodes.map((node) => ({
       subnets: parsePodSubnets(node),
-      addresses: [...node.internalIPs, ...node.externalIPs],
+      addresses: listNodeIps(node),
     })),
     ...etcdLeases.map((lease) => ({ subnets: lease.subnets, addresses: listLeaseNodeIps(lease) })),
   ]);

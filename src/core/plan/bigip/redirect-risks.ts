@@ -3,7 +3,6 @@
 
 import { formatSubnet } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import type { Lease } from '../../flannel/lease.ts';
 import {
   parseBigipSubnet,
   stripRouteDomain,
@@ -13,12 +12,13 @@ import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { Named, PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { isMarkedDown, isUntested, provesPath } from '../../traffic/member-state.ts';
-import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
+import { groupMembersByNetwork } from '../../traffic/members-by-subnet.ts';
+import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 import { isDefaultEntry } from '../../traffic/routing/forwarding-table.ts';
+import { createSameNodePredicate } from '../../traffic/routing/next-hops.ts';
 import { type ResolvedAddress, Resolver } from '../../traffic/routing/resolver.ts';
 import { collectLeasedNetworks, isRouteTaggedFor } from '../../traffic/site-objects.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
-import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
 
 /**
  * Reports pool members whose traffic would go to a different node after the plan. A member that is up shows that its current route
@@ -73,9 +73,9 @@ export function assessUpMembersLosingRoute(impact: PlanImpact): BigipRisk[] {
 
   const reportedSubnets = new Set(lost.map(({ subnet }) => formatSubnet(subnet)));
   const subnets = [
-    ...findNetworksWithPoolMembers(abandoned, collectLeasedNetworks(nodes, routeDomain)),
+    ...groupMembersByNetwork(abandoned, collectLeasedNetworks(nodes, routeDomain)).keys(),
   ]
-    .flatMap((network) => (network === null ? [] : stripRouteDomain(network)))
+    .map(stripRouteDomain)
     .filter((subnet) => !reportedSubnets.has(subnet));
   if (subnets.length === 0) return [];
 
@@ -96,26 +96,12 @@ export function assessReplacedVtepMacs({ bigip, before, moves }: PlanImpact): Bi
   const networks = moves.filter(({ from, to }) => from === to).map(({ network }) => network);
   if (networks.length === 0) return [];
 
-  const networksInUse = findNetworksWithPoolMembers(
-    before.members.filter(provesPath),
-    new Set(networks),
-  );
+  const networksInUse = groupMembersByNetwork(before.members.filter(provesPath), networks);
   const subnets = networks.filter((network) => networksInUse.has(network)).map(stripRouteDomain);
   if (subnets.length === 0) return [];
 
   const message = `${bigip.name} would send the traffic for ${truncatedList(subnets)} to a different MAC address, although pool members there are up, which shows that the current MAC address works.`;
   return [{ id: 'members-redirected', objects: subnets, message }];
-}
-
-/** Creates a function that tests whether two addresses belong to the same node. A node may have several addresses. */
-export function createSameNodePredicate(
-  nodes: readonly Lease[],
-): (a: string, b: string) => boolean {
-  const nodeByAddress = new Map(
-    nodes.flatMap((lease) => listLeaseNodeIps(lease).map((ip) => [ip, lease.object])),
-  );
-  return (a, b) =>
-    a === b || (nodeByAddress.has(a) && nodeByAddress.get(a) === nodeByAddress.get(b));
 }
 
 /** Returns a pool member's route and the node to which it leads. The result is null unless it is a gateway route other than the default route. */

@@ -1,11 +1,7 @@
 import type { Subnet } from '../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
-import {
-  isAddressInSubnet,
-  parseBigipSubnet,
-  parseRouteDomain,
-} from '../../model/bigip/addresses.ts';
+import { isAddressInSubnet, parseRouteDomain } from '../../model/bigip/addresses.ts';
 import { matchesAttributes } from '../../model/bigip/attributes.ts';
 import {
   type DeviceState,
@@ -17,6 +13,7 @@ import { getObjectName } from '../../model/bigip/full-paths.ts';
 import type { Named, PoolMember, SelfIp, Tunnel } from '../../model/bigip/objects.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
 import type { Site } from '../../site/site.ts';
+import { groupMembersByNetwork } from '../../traffic/members-by-subnet.ts';
 import { isOwnedArpEntry, listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { type DesiredDevice, findSelfIpOnTunnel } from './desired.ts';
 import { formatTmshCommandLines } from './manual-steps.ts';
@@ -79,10 +76,12 @@ export function planVtepRemoval(
 export function planRoutesRemoval(device: DeviceState, site: Site, knowsNodes: boolean) {
   const routes = listOwnedRoutes(device, site);
   const steps = buildDeleteSteps('route', routes);
-  const affectedMembers = routes.flatMap((route) =>
-    scopeToRouteDomain(device, parseRouteDomain(route.network))
-      .members.filter(({ address }) => isAddressInSubnet(address, parseBigipSubnet(route.network)))
-      .map(({ pool }) => ({ pool, routePath: route.path })),
+  const membersByNetwork = groupMembersByNetwork(
+    device.members,
+    routes.map(({ network }) => network),
+  );
+  const affectedMembers = routes.flatMap(({ network, path }) =>
+    (membersByNetwork.get(network) ?? []).map(({ pool }) => ({ pool, routePath: path })),
   );
   const [example] = affectedMembers;
   if (example === undefined) return { steps, findings: [] };

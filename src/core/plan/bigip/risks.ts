@@ -12,6 +12,8 @@ import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { hasAddressFamily } from '../../site/site.ts';
 import { mayCarryTraffic } from '../../traffic/member-state.ts';
+import { groupMembersByNetwork } from '../../traffic/members-by-subnet.ts';
+import { isStaleRoute } from '../../traffic/route-subnets.ts';
 import { ForwardingTable } from '../../traffic/routing/forwarding-table.ts';
 import type { Reachability } from '../../traffic/routing/reachability.ts';
 import {
@@ -26,7 +28,6 @@ import {
   assessUpMembersLosingRoute,
 } from './redirect-risks.ts';
 import { getStaleRouteWording } from './routes/route-findings.ts';
-import { findEnclosingNetwork, findNetworksWithPoolMembers } from './routes/route-steps.ts';
 import { assessSupersededSubnets, omitSupersededSubnets } from './vxlan/shared-mac-risks.ts';
 import {
   assessDeletedFdbRecords,
@@ -104,9 +105,8 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
       fallback?.kind === 'route'
         ? !fallback.object.blackhole
         : fallback && getPrefixLength(fallback.object.address) >= getPrefixLength(network);
-    if (remainingPaths.has(path) || leasedNetworks.has(network) || isReplaced) return false;
-    // A route to part of a node's subnet is temporary. `assessLostReachability` checks whether that node stays reachable.
-    return findEnclosingNetwork({ network }, leasedNetworks) === null;
+    // `assessLostReachability` covers the routes that are not stale.
+    return !remainingPaths.has(path) && !isReplaced && isStaleRoute({ network }, leasedNetworks);
   };
 
   const activeMembers = before.members.filter(mayCarryTraffic);
@@ -140,9 +140,9 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
       );
     }
 
-    const networksInUse = findNetworksWithPoolMembers(
+    const networksInUse = groupMembersByNetwork(
       activeMembers,
-      new Set(lostRoutes.map(({ network }) => network)),
+      lostRoutes.map(({ network }) => network),
     );
     const routesInUse = lostRoutes.filter(({ network }) => networksInUse.has(network));
     if (routesInUse.length > 0) {

@@ -2,16 +2,11 @@
 // the same after several nodes were replaced. This file weighs the evidence that tells the two apart: the events that `watch` has
 // seen, the pool members behind the routes, the pods that the cluster lists, and the cluster's ID.
 
-import {
-  addressToString,
-  type Family,
-  formatSubnet,
-  type Subnet,
-} from '../../../util/net/address.ts';
+import { type Family, formatSubnet, type Subnet } from '../../../util/net/address.ts';
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
 import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { createLeaseLookupByAddress, createSubnetLookup } from '../../leases/pod-placement.ts';
+import { listLeaseNodeIps } from '../../leases/node-addresses.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
@@ -28,9 +23,11 @@ import {
   isMarkedDown,
   isUntested,
 } from '../../traffic/member-state.ts';
+import { filterMembersIn } from '../../traffic/members-by-subnet.ts';
 import { PoolUsage } from '../../traffic/pools/pool-usage.ts';
 import { toCanonicalIP } from '../../traffic/pools/service-index.ts';
-import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
+import { findPodSubnet } from '../../traffic/route-subnets.ts';
+import { leadsToNode } from '../../traffic/routing/next-hops.ts';
 import { isReached, type Reachability } from '../../traffic/routing/reachability.ts';
 import { Resolver } from '../../traffic/routing/resolver.ts';
 import { listOwnedFdbRecords, listOwnedRoutes } from '../../traffic/site-objects.ts';
@@ -43,7 +40,6 @@ import {
   matchesPodAddressAndPort,
 } from './listed-pods.ts';
 import { omitRetiredMembers } from './retired-members.ts';
-import { findPodSubnet } from './routes/route-steps.ts';
 
 type EvidenceInput = Pick<
   DevicePlanInput,
@@ -65,8 +61,7 @@ type ClusterEvidence = Pick<
 interface ComparedRoute {
   /** The pod subnet that the route serves, in CIDR notation. For a stale route, this is its destination. */
   readonly podSubnet: string;
-  /** The route's destination, as its only element. */
-  readonly subnets: readonly Subnet[];
+  readonly destination: Subnet;
   readonly isLeased: boolean;
   /** The address of the node to which the route leads. Null if the route leads nowhere. */
   readonly target: string | null;
@@ -143,10 +138,9 @@ export class SourceEvidence {
     const contradictedRoutes = this.routes.filter(
       ({ status, podSubnet }) => status === 'contradicted' && !this.isExplainedByEvents(podSubnet),
     );
-    const findContradictedRoute = createLeaseLookupByAddress(contradictedRoutes);
-    const membersInService = this.listMembers(family).filter(
-      (member) =>
-        isInService(member) && findContradictedRoute(member.address) && !this.hasMoved(member),
+    const contradictedSubnets = contradictedRoutes.map(({ destination }) => destination);
+    const membersInService = this.listMembersIn(contradictedSubnets, family).filter(
+      (member) => isInService(member) && !this.hasMoved(member),
     );
     const traffic = new Traffic(this.input.bigip, this.input.device, this.input.cluster);
     const members = omitRetiredMembers(membersInService, traffic, this.isSourceConfirmed);
@@ -156,10 +150,7 @@ export class SourceEvidence {
     if (members.length > 0) return { reason: 'members-in-use', members };
 
     // CIS removes a pod that restarts from its pool, so a source that agrees with no route is checked even without such a member.
-    const subnets = [
-      ...this.traces.map(({ subnet }) => subnet),
-      ...contradictedRoutes.flatMap((route) => route.subnets),
-    ];
+    const subnets = [...this.traces.map(({ subnet }) => subnet), ...contradictedSubnets];
     const mayBeOtherOutage =
       !this.isSourceConfirmed || this.listMembersIn(subnets, family).some(isMarkedDown);
     return mayBeOtherOutage ? this.checkPodsAreMembers(contradictedRoutes, family) : null;
@@ -264,8 +255,10 @@ export class SourceEvidence {
   /** Two clusters can share one node's address and subnet. If that subnet has members, one of them must be a working pod of this cluster. */
   private isConfirmedBySingleNode(traces: readonly Reachability[], pods: ListedPods): boolean {
     if (traces.length === 0) return false;
-    const findTrace = createSubnetLookup(traces, ({ subnet }) => subnet);
-    const members = this.scopedDevice.members.filter(({ address }) => findTrace(address));
+    const members = filterMembersIn(
+      this.scopedDevice.members,
+      traces.map(({ subnet }) => subnet),
+    );
     const isWorkingPod = (member: PoolMember) =>
       !isMarkedDown(member) && matchesPodAddressAndPort(member, pods);
     return members.length === 0 || members.some(isWorkingPod);
@@ -274,10 +267,12 @@ export class SourceEvidence {
   /** Lists the pools that may have clients, and have a member behind the routes that may only be restarting. */
   private listPoolsInUseBehind(routes: readonly ComparedRoute[]): string[] {
     const { bigip, device } = this.input;
-    const findRoute = createLeaseLookupByAddress(routes);
     const longDownMembers = this.cluster.longDownMembers?.get(bigip.name);
-    const pools = this.scopedDevice.members
-      .filter((member) => findRoute(member.address) && !member.isForcedOffline)
+    const pools = filterMembersIn(
+      this.scopedDevice.members,
+      routes.map(({ destination }) => destination),
+    )
+      .filter((member) => !member.isForcedOffline)
       .filter((member) => !longDownMembers?.has(formatMemberKey(member)))
       .map(({ pool }) => pool);
 
@@ -286,14 +281,8 @@ export class SourceEvidence {
   }
 
   private listMembersIn(subnets: readonly Subnet[], family: Family): readonly PoolMember[] {
-    const findSubnet = createSubnetLookup(subnets, (subnet) => subnet);
-    return this.listMembers(family).filter(({ address }) => findSubnet(address));
-  }
-
-  private listMembers(family: Family): readonly PoolMember[] {
-    return this.scopedDevice.members.filter(
-      ({ address }) => address.includes(':') === (family === 6),
-    );
+    const subnetsOfFamily = subnets.filter((subnet) => subnet.family === family);
+    return filterMembersIn(this.scopedDevice.members, subnetsOfFamily);
   }
 
   /**
@@ -342,10 +331,10 @@ export class SourceEvidence {
       const podSubnet = findPodSubnet(route.network, knownSubnets);
       const { target, vtepMac: mac } = resolver.resolveRoute(route);
       const trace = traceBySubnet.get(podSubnet);
-      const compared = { podSubnet, subnets: [destination], isLeased: trace !== undefined, target };
+      const compared = { podSubnet, destination, isLeased: trace !== undefined, target };
       if (target === null) return [{ ...compared, status: 'dead' }];
 
-      const differingAddresses = this.listAddressesNotLeased(target, mac, trace);
+      const differingAddresses = this.listAddressesNotLeased(podSubnet, target, mac, trace);
       if (differingAddresses.length === 0) return [{ ...compared, status: 'agrees' }];
 
       // Another cluster's node can have the same IP, so events must explain every address that differs.
@@ -358,29 +347,15 @@ export class SourceEvidence {
 
   /** Lists those of a route's next hop and VTEP MAC that the subnet's node does not have. */
   private listAddressesNotLeased(
+    network: string,
     target: string,
     mac: string | null,
     trace: Reachability | undefined,
   ): string[] {
-    const hasIP = trace !== undefined && isNextHopOfNode(target, trace, this.input);
+    const hasIP = trace !== undefined && leadsToNode({ network, target }, trace.lease, this.input);
     const hasMac = mac === null || (trace !== undefined && !isOtherMac(mac, trace.lease));
     return [hasIP ? [] : target, hasMac ? [] : mac].flat();
   }
-}
-
-/** Returns whether a route's target is an address that the lease or the site file gives for the subnet's node. */
-export function isNextHopOfNode(
-  target: string,
-  { lease, subnet }: Pick<Reachability, 'lease' | 'subnet'>,
-  { bigip, site }: Pick<EvidenceInput, 'bigip' | 'site'>,
-): boolean {
-  const subnetGateway =
-    bigip.mode === 'static-routes' ? bigip.gateways.get(formatSubnet(subnet)) : undefined;
-  const declared = [
-    subnetGateway && addressToString(subnetGateway),
-    site.kubernetes.nodes?.[lease.object],
-  ];
-  return declared.includes(target) || listLeaseNodeIps(lease).includes(target);
 }
 
 /** Two clusters can share a node address, but their nodes have different VTEP MACs. */

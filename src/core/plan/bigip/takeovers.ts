@@ -2,12 +2,7 @@
 // subnet is more specific, so it takes over that traffic at once, often with another source address.
 
 import { groupBy } from '../../../util/group-by.ts';
-import {
-  addressToString,
-  type Family,
-  formatSubnet,
-  parseAddress,
-} from '../../../util/net/address.ts';
+import { type Family, formatSubnet, parseAddress } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import {
   isAddressInSubnet,
@@ -23,8 +18,8 @@ import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import { isUntested, provesPath } from '../../traffic/member-state.ts';
 import type { CoveredSubnet } from '../../traffic/paths/wider-routes.ts';
-import { listLeaseNodeAddresses } from '../../traffic/routing/connected-networks.ts';
 import { type ForwardingEntry, ForwardingTable } from '../../traffic/routing/forwarding-table.ts';
+import { leadsToNode } from '../../traffic/routing/next-hops.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { assessDivertedForeignMembers } from './foreign-member-risks.ts';
 import { formatRouteWithNextHop } from './path-wording.ts';
@@ -55,7 +50,7 @@ export function assessWiderRouteTakeovers(
   const movedSubnets = coveredSubnets.flatMap((covered) => {
     const newEntry = tableAfter.lookup(covered.address);
     if (newEntry === undefined || newEntry.object.path === covered.route.path) return [];
-    return isWiderRouteViaOwnNode(covered) && newEntry.kind === 'route'
+    return isWiderRouteViaOwnNode(covered, traffic) && newEntry.kind === 'route'
       ? []
       : { ...covered, newEntry };
   });
@@ -107,9 +102,12 @@ function createTakeoverRisks(
 }
 
 /** Returns whether the route that covers a pod subnet already has that subnet's node as its gateway. A new route then changes nothing. */
-function isWiderRouteViaOwnNode({ lease, subnet, route }: CoveredSubnet): boolean {
-  const nodeAddresses = listLeaseNodeAddresses(lease, subnet.family).map(addressToString);
-  return nodeAddresses.includes(stripRouteDomainAndMask(route.gateway ?? ''));
+function isWiderRouteViaOwnNode(
+  { lease, subnet, route }: CoveredSubnet,
+  { bigip, cluster }: Traffic,
+): boolean {
+  const nextHop = { network: formatSubnet(subnet), target: route.gateway };
+  return leadsToNode(nextHop, lease, { bigip, site: cluster.site });
 }
 
 /**

@@ -8,10 +8,10 @@ import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { Site } from '../../site/site.ts';
 import { mayCarryTraffic, provesPath } from '../../traffic/member-state.ts';
+import { groupMembersByNetwork } from '../../traffic/members-by-subnet.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../options.ts';
 import { classifyNewRoutes, type RouteMove } from './route-moves.ts';
-import { findNetworksWithPoolMembers } from './routes/route-steps.ts';
 
 /** Reports new static routes to subnets in which pool members are up without one. */
 export function assessUnknownPaths(input: DevicePlanInput, moves: readonly RouteMove[]): Risk[] {
@@ -38,10 +38,7 @@ export function assessUnknownPaths(input: DevicePlanInput, moves: readonly Route
     ];
   }
 
-  const networksInUse = findNetworksWithPoolMembers(
-    device.members.filter(provesPath),
-    new Set(uncovered),
-  );
+  const networksInUse = groupMembersByNetwork(device.members.filter(provesPath), uncovered);
   const objects = uncovered.filter((network) => networksInUse.has(network)).map(stripRouteDomain);
   if (objects.length === 0) return [];
 
@@ -59,10 +56,6 @@ export function assessUnknownPaths(input: DevicePlanInput, moves: readonly Route
 }
 
 function doesSiteRouteMembers(device: DeviceState, site: Site): boolean {
-  const networks = new Set(listOwnedRoutes(device, site).map(({ network }) => network));
-  const networksWithMembers = findNetworksWithPoolMembers(
-    device.members.filter(mayCarryTraffic),
-    networks,
-  );
-  return [...networksWithMembers].some((network) => network !== null);
+  const networks = listOwnedRoutes(device, site).map(({ network }) => network);
+  return groupMembersByNetwork(device.members.filter(mayCarryTraffic), networks).size > 0;
 }

@@ -2,9 +2,9 @@
 // produce a plausible plan, which only its scale gives away. Each guard holds for as long as `SourceEvidence` supports it.
 
 import { groupBy } from '../../../util/group-by.ts';
-import { addressToString, type Family, formatSubnet } from '../../../util/net/address.ts';
+import { type Family, formatSubnet } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { indexLeasesBySubnet, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import {
   parseBigipSubnet,
   stripRouteDomain,
@@ -12,7 +12,8 @@ import {
 } from '../../model/bigip/addresses.ts';
 import type { FdbRecord, StaticRoute } from '../../model/bigip/objects.ts';
 import type { Suspicion } from '../../model/risk.ts';
-import { listLeaseNodeAddresses } from '../../traffic/routing/connected-networks.ts';
+import { findPodSubnet } from '../../traffic/route-subnets.ts';
+import { createSameNodePredicate, leadsToNode } from '../../traffic/routing/next-hops.ts';
 import { Resolver } from '../../traffic/routing/resolver.ts';
 import {
   listOwnedFdbRecords,
@@ -20,9 +21,7 @@ import {
   listRoutesBypassingTunnel,
 } from '../../traffic/site-objects.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
-import { createSameNodePredicate } from './redirect-risks.ts';
 import type { RouteMove } from './route-moves.ts';
-import { findPodSubnet } from './routes/route-steps.ts';
 
 /** Reports a risk if no route matches a Node, so that the Nodes may belong to another cluster. */
 export function assessWrongCluster(impact: PlanImpact): BigipRisk[] {
@@ -195,21 +194,11 @@ function findRoutesBypassingTunnelToWrongNode({
   const routes = bigip.mode === 'vxlan' ? listRoutesBypassingTunnel(site, after) : [];
   if (routes.length === 0) return [];
 
-  const addressesBySubnet = new Map(
-    nodes.flatMap((lease) =>
-      lease.subnets.map((subnet) => [
-        formatSubnet(subnet),
-        listLeaseNodeAddresses(lease, subnet.family).map(addressToString),
-      ]),
-    ),
-  );
+  const leaseBySubnet = indexLeasesBySubnet(nodes);
   const contradictsLease = ({ network, gateway }: StaticRoute) => {
-    const addresses = addressesBySubnet.get(stripRouteDomain(network));
-    return (
-      gateway !== null &&
-      addresses !== undefined &&
-      !addresses.includes(stripRouteDomainAndMask(gateway))
-    );
+    const lease = leaseBySubnet.get(stripRouteDomain(network));
+    if (gateway === null || lease === undefined) return false;
+    return !leadsToNode({ network, target: gateway }, lease, { bigip, site });
   };
   return routes.filter(contradictsLease);
 }

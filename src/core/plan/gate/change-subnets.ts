@@ -9,7 +9,7 @@ import type { ResourceKind } from '../../model/bigip/kinds.ts';
 import type { Named } from '../../model/bigip/objects.ts';
 import { type Change, type DeviceChange, filterDeviceChanges } from '../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { findEnclosingNetwork } from '../bigip/routes/route-steps.ts';
+import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 
 /** The pod subnets whose traffic each change affects. Only changes to routes, ARP entries and FDB records have any. */
 export type SubnetsByChange = ReadonlyMap<Change, readonly string[]>;

@@ -3,7 +3,7 @@
 
 import type { Finding } from '../../model/finding.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';
-import { findPodSubnet } from '../bigip/routes/route-steps.ts';
+import { findPodSubnet } from '../../traffic/route-subnets.ts';
 import type { SubnetFact } from './approval.ts';
 
 interface Exception {

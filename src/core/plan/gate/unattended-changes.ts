@@ -8,8 +8,8 @@ import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
 import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
 import { type Change, isDeviceChange } from '../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 import { findRouteSite } from '../../traffic/site-objects.ts';
-import { findEnclosingNetwork } from '../bigip/routes/route-steps.ts';
 import { findArpAndFdbDeletionsOfRoutes } from '../bigip/vxlan/entries-only.ts';
 import type { UnattendedApproval } from './approval.ts';
 

@@ -1,9 +1,8 @@
 // Decides whether Nodes with pod subnets belong to the cluster for which a site's BIG-IPs are already set up.
 
-import { formatSubnet } from '../../../util/net/address.ts';
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, isBigipLease } from '../../leases/bigip-lease.ts';
-import { getObservedLeases } from '../../leases/leases.ts';
+import { getObservedLeases, indexLeasesBySubnet } from '../../leases/leases.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
 import {
   isAddressInSubnet,
@@ -14,8 +13,8 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import { leadsToNode } from '../../traffic/routing/next-hops.ts';
 import { listOwnedRoutes, parseOwnerTag } from '../../traffic/site-objects.ts';
-import { isNextHopOfNode } from '../bigip/source-evidence.ts';
 import { formatLeasePublicIP } from './match-nodes.ts';
 
 /** Returns whether a Node matches a static route, an FDB record of the site's tunnel, or the tunnel itself as the BIG-IP's lease. */
@@ -57,18 +56,10 @@ function hasRouteToNode(
   );
   const ownedRoutes = listOwnedRoutes({ routes }, site);
   const untaggedRoutes = routes.filter(({ description }) => parseOwnerTag(description) === null);
-  const holderBySubnet = new Map(
-    leases.flatMap((lease) =>
-      lease.subnets.map((subnet) => [formatSubnet(subnet), { lease, subnet }]),
-    ),
-  );
+  const leaseBySubnet = indexLeasesBySubnet(leases);
 
   return (ownedRoutes.length > 0 ? ownedRoutes : untaggedRoutes).some(({ network, gateway }) => {
-    const holder = holderBySubnet.get(stripRouteDomain(network));
-    return (
-      holder &&
-      gateway &&
-      isNextHopOfNode(stripRouteDomainAndMask(gateway), holder, { bigip, site })
-    );
+    const lease = leaseBySubnet.get(stripRouteDomain(network));
+    return lease !== undefined && leadsToNode({ network, target: gateway }, lease, { bigip, site });
   });
 }

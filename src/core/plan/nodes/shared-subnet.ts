@@ -6,6 +6,7 @@ import { KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { storesSubnetsInKubernetes, usesPodCidr } from '../../leases/leases.ts';
 import { dropSubnetsOfSuccessors, linkLeftoverNodes } from '../../leases/leftover-nodes.ts';
+import { listLeaseNodeIps } from '../../leases/node-addresses.ts';
 import {
   findOwnersOfSharedSubnets,
   type SharedSubnetOwnership,
@@ -14,7 +15,6 @@ import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Pod } from '../../model/pod.ts';
 import type { Site } from '../../site/site.ts';
-import { listLeaseNodeIps } from '../../traffic/routing/connected-networks.ts';
 
 /**
  * Returns the fix for a pod subnet that is assigned to several nodes. The steps move one node to a new subnet while the

@@ -1,7 +1,6 @@
 // A BIG-IP's configuration does not show whether a wider route (such as a /16 to a router) reaches the pods, nor which routes a
 // routing protocol has supplied. Pool monitors do: a member that is up proves that a path to its subnet exists.
 
-import { groupBy } from '../../../util/group-by.ts';
 import {
   clearHostBits,
   type Family,
@@ -9,7 +8,6 @@ import {
   type Subnet,
 } from '../../../util/net/address.ts';
 import type { Lease } from '../../flannel/lease.ts';
-import { createSubnetLookup } from '../../leases/pod-placement.ts';
 import {
   type DeviceState,
   listRoutingProtocols,
@@ -19,6 +17,7 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { isMarkedDown, provesPath } from '../member-state.ts';
+import { groupMembersBySubnet } from '../members-by-subnet.ts';
 import { ForwardingTable, wouldLearnedRouteTakePrecedence } from '../routing/forwarding-table.ts';
 import type { IndirectPath } from '../routing/reachability.ts';
 import { findSubnetsBehindWiderRoutes } from './wider-routes.ts';
@@ -88,9 +87,8 @@ function listSubnetsLeftToRoutingProtocols(
     .flatMap((lease) => lease.subnets.map(clearHostBits))
     .filter(hasNoStaticRoute);
 
-  const findSubnet = createSubnetLookup(subnets, (subnet) => subnet);
   const { members } = scopeToRouteDomain(device, routeDomain);
-  const membersBySubnet = groupBy(members, ({ address }) => findSubnet(address));
+  const membersBySubnet = groupMembersBySubnet(members, subnets, (subnet) => subnet);
   return subnets.map((subnet) => ({
     subnet,
     carrier: subnet.family,

@@ -11,6 +11,7 @@ import type { BigipPingResults } from '../../model/state.ts';
 import type { BigIp } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { hasAnsweredMonitor, isMarkedDown } from '../member-state.ts';
+import { groupMembersBySubnet } from '../members-by-subnet.ts';
 import type { PoolMemory } from '../pools/pool-memory.ts';
 import type { Member } from '../pools/pools.ts';
 import { isReached, NO_ROUTE, type Reachability } from '../routing/reachability.ts';
@@ -95,7 +96,7 @@ export function evaluateSubnetPaths(
   const { cluster, device, scale, members } = input;
   const findTrace = once(() => createSubnetLookup(traces, ({ subnet }) => subnet));
   const podMembers = members.filter(({ kind }) => kind === 'pod');
-  const membersByTrace = groupBy(podMembers, ({ address }) => findTrace()(address));
+  const membersByTrace = groupMembersBySubnet(podMembers, traces, ({ subnet }) => subnet);
   const pingedIPsByTrace = groupBy(scale.listPingedPodAddresses(), (ip) => findTrace()(ip));
   const routeByPath = new Map(device.routes.map((route) => [route.path, route]));
   const findMaintainer = createMaintainerLookup(input.bigip, device);

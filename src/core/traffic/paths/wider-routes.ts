@@ -17,6 +17,7 @@ import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-s
 import type { Named, PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
+import { groupMembersBySubnet } from '../members-by-subnet.ts';
 import { ForwardingTable } from '../routing/forwarding-table.ts';
 import { listOwnedRoutes } from '../site-objects.ts';
 
@@ -57,8 +58,8 @@ export function findSubnetsBehindWiderRoutes(
     const destination = parseRouteDestination(entry.object.network);
     return destination !== null && destination.length < subnet.length ? entry.object : null;
   };
-  const getMemberLookup = once(() =>
-    createMemberLookup(scopeToRouteDomain(device, routeDomain).members),
+  const getMembersBySubnet = once(() =>
+    indexMembersByPodSubnet(scopeToRouteDomain(device, routeDomain).members, leases),
   );
 
   return leases.flatMap((lease) =>
@@ -66,31 +67,23 @@ export function findSubnetsBehindWiderRoutes(
       const address = table.sampleAddresses(subnet).find((part) => findWiderRoute(part, subnet));
       const route = address && findWiderRoute(address, subnet);
       if (!address || !route) return [];
-      const listMembersIn = getMemberLookup();
-      const members = listMembersIn(subnet)
-        .filter((entry) => findWiderRoute(entry.address, subnet) === route)
-        .map(({ member }) => member);
+      const members = (getMembersBySubnet().get(formatSubnet(subnet)) ?? []).filter((member) => {
+        const memberAddress = parseAddress(stripRouteDomainAndMask(member.address));
+        return memberAddress !== null && findWiderRoute(memberAddress, subnet) === route;
+      });
       return { lease, subnet, route, address, members };
     }),
   );
 }
 
-/** Creates a function that lists the pool members in a subnet. It indexes them once for each prefix length, because there may be thousands. */
-function createMemberLookup(members: readonly PoolMember[]) {
-  const entries = members.flatMap((member) => {
-    const address = parseAddress(stripRouteDomainAndMask(member.address));
-    return address === null ? [] : { member, address };
-  });
-  const indexByLength = new Map<string, ReadonlyMap<string, readonly (typeof entries)[number][]>>();
-  return (subnet: Subnet) => {
-    const { family, length } = subnet;
-    const index =
-      indexByLength.get(`${family}/${length}`) ??
-      groupBy(
-        entries.filter(({ address }) => address.family === family),
-        ({ address }) => formatSubnet(clearHostBits({ family, base: address.value, length })),
-      );
-    indexByLength.set(`${family}/${length}`, index);
-    return index.get(formatSubnet(subnet)) ?? [];
-  };
+/**
+ * Lists the members in each pod subnet, by its CIDR notation. If one node's subnet contains another's, a route to either one would
+ * divert the members of the smaller subnet. Each prefix length is therefore grouped separately.
+ */
+function indexMembersByPodSubnet(members: readonly PoolMember[], leases: readonly Lease[]) {
+  const subnets = leases.flatMap((lease) => lease.subnets.map(clearHostBits));
+  const groups = [...groupBy(subnets, ({ length }) => length).values()].flatMap((sameSize) => [
+    ...groupMembersBySubnet(members, sameSize, (subnet) => subnet),
+  ]);
+  return new Map(groups.map(([subnet, group]) => [formatSubnet(subnet), group]));
 }

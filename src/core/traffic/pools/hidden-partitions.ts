@@ -3,6 +3,7 @@
 
 import { truncatedList } from '../../../util/wording.ts';
 import { doesCisTarget, listPartitionNames } from '../../cis/partitions.ts';
+import { listNodeIps } from '../../leases/node-addresses.ts';
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getPartition } from '../../model/bigip/full-paths.ts';
@@ -80,12 +81,7 @@ export function createHiddenPartitionTest({
 }
 
 function hasClusterMember({ members }: DeviceState, site: Site, { nodes }: ClusterState): boolean {
-  const nodeIPs = new Set(
-    getKnownNodes(nodes).flatMap(({ internalIPs, externalIPs }) => [
-      ...internalIPs,
-      ...externalIPs,
-    ]),
-  );
+  const nodeIPs = new Set(getKnownNodes(nodes).flatMap((node) => listNodeIps(node)));
   return members.some(
     ({ address }) =>
       nodeIPs.has(stripRouteDomainAndMask(address)) ||

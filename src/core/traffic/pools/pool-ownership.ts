@@ -6,6 +6,7 @@ import { once } from '../../../util/once.ts';
 import type { PoolScope } from '../../cis/multi-cluster.ts';
 import { collectCisPartitions, doesCisTarget } from '../../cis/partitions.ts';
 import type { Lease } from '../../flannel/lease.ts';
+import { listLeaseNodeIps } from '../../leases/node-addresses.ts';
 import {
   appendRouteDomain,
   isAddressInSubnet,
@@ -20,7 +21,6 @@ import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { provesPath } from '../member-state.ts';
-import { listLeaseNodeIps } from '../routing/connected-networks.ts';
 import { isDefaultEntry } from '../routing/forwarding-table.ts';
 import { PacketTracer } from '../routing/packet-tracer.ts';
 import { isReached, type Reachability } from '../routing/reachability.ts';

@@ -8,11 +8,11 @@ import {
   clearHostBits,
   type Family,
   formatSubnet,
-  sameAddress,
   subnetRange,
 } from '../../../util/net/address.ts';
-import { type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import type { Lease } from '../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { isInNodeStatus, listLeaseNodeAddresses } from '../../leases/node-addresses.ts';
 import {
   appendRouteDomain,
   isAddressInSubnet,
@@ -204,22 +204,4 @@ export function selectAddressesInNetworks(
   );
   const fromStatus = inNetworks.filter((address) => isInNodeStatus(address, lease));
   return fromStatus.length > 0 ? fromStatus : inNetworks;
-}
-
-/** Lists the addresses of a lease's node in one family: first those in the Node's status, then flannel's public IP. */
-export function listLeaseNodeAddresses(lease: Lease, family: Family): readonly Address[] {
-  const flannelAddresses = leasePublicIPs(lease).filter(
-    (address) => !isInNodeStatus(address, lease),
-  );
-  return [...lease.addresses, ...flannelAddresses].filter((address) => address.family === family);
-}
-
-function isInNodeStatus(address: Address, lease: Lease): boolean {
-  return lease.addresses.some((statusAddress) => sameAddress(statusAddress, address));
-}
-
-/** Lists the IPv4 and IPv6 addresses of a lease's node as text. */
-export function listLeaseNodeIps(lease: Lease): string[] {
-  const addresses = [...listLeaseNodeAddresses(lease, 4), ...listLeaseNodeAddresses(lease, 6)];
-  return addresses.map(addressToString);
 }

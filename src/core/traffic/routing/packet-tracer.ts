@@ -1,19 +1,18 @@
 // Follows a BIG-IP's packets for each pod subnet with the resolver, and checks that they arrive at the node that has the subnet.
 
 import { groupBy } from '../../../util/group-by.ts';
-import { ownValue } from '../../../util/json-object.ts';
 import {
   type Address,
   addressToString,
   clearHostBits,
   containsAddress,
-  formatSubnet,
   parseAddress,
   type Subnet,
   sameAddress,
 } from '../../../util/net/address.ts';
 import { once } from '../../../util/once.ts';
 import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import { listLeaseNodeAddresses, listLeaseNodeIps } from '../../leases/node-addresses.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import {
   appendRouteDomain,
@@ -33,13 +32,10 @@ import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { mayCarryTraffic } from '../member-state.ts';
 import { isRouteTaggedFor } from '../site-objects.ts';
-import {
-  listLeaseNodeAddresses,
-  listLeaseNodeIps,
-  NodeAddressIndex,
-} from './connected-networks.ts';
+import { NodeAddressIndex } from './connected-networks.ts';
 import type { ForwardingEntry, ForwardingTable } from './forwarding-table.ts';
 import { wouldLearnedRouteTakePrecedence } from './forwarding-table.ts';
+import { listDeclaredNextHops } from './next-hops.ts';
 import {
   type IndirectPath,
   isReached,
@@ -310,10 +306,12 @@ export class PacketTracer {
   }
 
   /**
-   * Returns whether a route's gateway is an address of the lease's node.
+   * Returns whether packets to a route's gateway arrive at the lease's node. `leadsToNode` asks only whether the route and the node
+   * belong together, so the two differ on purpose:
    *
-   * A gateway that no node reports also counts if the route belongs to this site, because an earlier site file may have declared
-   * that gateway. It does not count if the node reports a different address in the same network.
+   * - An address that another node also reports does not count, because that node may receive the packets.
+   * - A gateway that no node reports counts if the route belongs to this site, because an earlier site file may have declared that
+   *   gateway. It does not count if the node reports a different address in the same network.
    */
   private isGatewayOfNode(
     gateway: Address,
@@ -322,13 +320,7 @@ export class PacketTracer {
     lease: Lease,
     subnet: Subnet,
   ): boolean {
-    const { bigip, site } = this;
-    const subnetGateway =
-      bigip.mode === 'static-routes' ? bigip.gateways.get(formatSubnet(subnet)) : undefined;
-    const nodeGateway = parseAddress(ownValue(site.kubernetes.nodes, lease.object) ?? '');
-    const declaredAddresses = [subnetGateway ?? null, nodeGateway].filter(
-      (address) => address !== null,
-    );
+    const declaredAddresses = listDeclaredNextHops(lease, subnet, this);
     if (declaredAddresses.some((address) => sameAddress(address, gateway))) return true;
 
     const belongsToOtherNode = (address: Address) =>
@@ -345,7 +337,7 @@ export class PacketTracer {
     );
     const isOnLink = ({ value }: Address) =>
       linkSubnet !== null && containsAddress(linkSubnet, value);
-    return isRouteTaggedFor(route, site.name) && !knownAddresses.some(isOnLink);
+    return isRouteTaggedFor(route, this.site.name) && !knownAddresses.some(isOnLink);
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { leasePublicIPs } from '../../../../core/flannel/lease.ts';
 import type { NetworkConfig } from '../../../../core/flannel/network-config.ts';
+import { listLeaseNodeAddresses } from '../../../../core/leases/node-addresses.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
@@ -10,7 +11,6 @@ import {
 } from '../../../../core/model/bigip/addresses.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
 import { LOCAL_FOLDER, type Named, type Tunnel } from '../../../../core/model/bigip/objects.ts';
-import { listLeaseNodeAddresses } from '../../../../core/traffic/routing/connected-networks.ts';
 import { parseOwnerTag } from '../../../../core/traffic/site-objects.ts';
 import { addressToString, type Family, findByFamily } from '../../../../util/net/address.ts';
 import type { InitFacts } from '../../../init/pure/answers.ts';

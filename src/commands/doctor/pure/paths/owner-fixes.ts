@@ -5,6 +5,7 @@
 
 import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
 import { CNI_DRIVERS } from '../../../../core/cni/registry.ts';
+import { listLeaseNodeAddresses } from '../../../../core/leases/node-addresses.ts';
 import {
   appendRouteDomain,
   stripRouteDomainAndMask,
@@ -24,7 +25,6 @@ import { resolveDeviceNames } from '../../../../core/site/route-domain.ts';
 import { canRunWatch, type RoutedBigIp, type Site } from '../../../../core/site/site.ts';
 import type { PathMaintainer } from '../../../../core/traffic/paths/path-maintainer.ts';
 import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
-import { listLeaseNodeAddresses } from '../../../../core/traffic/routing/connected-networks.ts';
 import { formatRouteNetwork, isAdoptableRoute } from '../../../../core/traffic/site-objects.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { addressToString } from '../../../../util/net/address.ts';

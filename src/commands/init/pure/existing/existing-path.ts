@@ -2,6 +2,10 @@
 
 import { isNodeLease, type Lease, leasePublicIPs } from '../../../../core/flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
+import {
+  listLeaseNodeAddresses,
+  listLeaseNodeIps,
+} from '../../../../core/leases/node-addresses.ts';
 import { createLeaseLookupByAddress } from '../../../../core/leases/pod-placement.ts';
 import {
   isAddressInSubnet,
@@ -13,10 +17,6 @@ import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
 import type { Named, StaticRoute, Tunnel } from '../../../../core/model/bigip/objects.ts';
 import { provesPath } from '../../../../core/traffic/member-state.ts';
-import {
-  listLeaseNodeAddresses,
-  listLeaseNodeIps,
-} from '../../../../core/traffic/routing/connected-networks.ts';
 import { Resolver } from '../../../../core/traffic/routing/resolver.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { addressToString } from '../../../../util/net/address.ts';

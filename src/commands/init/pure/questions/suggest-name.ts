@@ -1,5 +1,4 @@
-import { listLeaseNodeAddresses } from '../../../../core/traffic/routing/connected-networks.ts';
-import { addressToString } from '../../../../util/net/address.ts';
+import { listLeaseNodeIps } from '../../../../core/leases/node-addresses.ts';
 import type { InitFacts } from '../answers.ts';
 import { listNodeLeases } from '../node-addresses.ts';
 
@@ -39,9 +38,5 @@ export function suggestOtherSiteName(
 
 /** Collects the addresses of this cluster's nodes. The set is empty if the nodes were not read. */
 function collectNodeAddresses(facts: InitFacts): ReadonlySet<string> {
-  const addresses = listNodeLeases(facts).flatMap((lease) => [
-    ...listLeaseNodeAddresses(lease, 4),
-    ...listLeaseNodeAddresses(lease, 6),
-  ]);
-  return new Set(addresses.map(addressToString));
+  return new Set(listNodeLeases(facts).flatMap(listLeaseNodeIps));
 }

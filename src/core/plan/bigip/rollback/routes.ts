@@ -5,11 +5,11 @@ import { hasNextHop, matchesAttributes } from '../../../model/bigip/attributes.t
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { getObjectName, getParentFolder } from '../../../model/bigip/full-paths.ts';
 import { isCisRoute, LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
+import { findEnclosingNetwork } from '../../../traffic/route-subnets.ts';
 import { findRouteSite, formatOwnerTag, isRouteTaggedFor } from '../../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import {
   type DeviceRoute,
-  findEnclosingNetwork,
   mustRecreateRoute,
   type NetworkRoutes,
   planLocalFolderSteps,

@@ -1,16 +1,14 @@
-import { parseAddress, sameAddress } from '../../../../util/net/address.ts';
+import { parseAddress } from '../../../../util/net/address.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../../leases/pod-placement.ts';
-import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import type { StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
-import { listLeaseNodeAddresses } from '../../../traffic/routing/connected-networks.ts';
+import { collectClusterNextHops, leadsToNode } from '../../../traffic/routing/next-hops.ts';
 import { Resolver } from '../../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { collectKnownNodeAddresses } from '../routes/name-collisions.ts';
 import type { DeviceStep } from '../step.ts';
 
 /**
@@ -53,7 +51,7 @@ function describeRoutesContradictingNodes(
   const routes = listOwnedRoutes(device, site);
   const targets = routes.flatMap((route) => resolver.resolveRoute(route).target ?? []);
 
-  const nodeAddresses = collectKnownNodeAddresses(input, observed);
+  const nodeAddresses = collectClusterNextHops(input, observed);
   const matchesNoNode = targets.length > 0 && !targets.some((target) => nodeAddresses.has(target));
   if (matchesNoNode && storesSubnetsInKubernetes(site)) {
     return `None of the routes that ${bigip.name} has for site ${site.name} leads to one of these Nodes.`;
@@ -61,12 +59,10 @@ function describeRoutesContradictingNodes(
 
   const findLease = createLeaseLookupByAddress(filterPodLeases(leases ?? [], site));
   const leadsToOtherNode = (route: StaticRoute) => {
-    const target = parseAddress(resolver.resolveRoute(route).target ?? '');
-    const lease = findLease(stripRouteDomainAndMask(route.network));
-    if (target === null || lease === undefined) return false;
-    return !listLeaseNodeAddresses(lease, target.family).some((address) =>
-      sameAddress(address, target),
-    );
+    const { target } = resolver.resolveRoute(route);
+    const lease = findLease(route.network);
+    if (parseAddress(target ?? '') === null || lease === undefined) return false;
+    return !leadsToNode({ ...route, target }, lease, input);
   };
   const count = routes.filter(leadsToOtherNode).length;
   return count >= 2 && count * 2 > routes.length

@@ -1,7 +1,6 @@
 // Most clusters use the same cluster CIDR, so manually created routes to this cluster's subnets may belong to another cluster.
 // Only their gateways show the difference.
 
-import { groupBy } from '../../../../util/group-by.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { stripRouteDomain } from '../../../model/bigip/addresses.ts';
@@ -9,6 +8,8 @@ import type { Change, Plan } from '../../../model/change.ts';
 import type { Finding } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
+import { findEnclosingNetwork, groupTemporaryRoutes } from '../../../traffic/route-subnets.ts';
+import { collectClusterNextHops } from '../../../traffic/routing/next-hops.ts';
 import { Resolver } from '../../../traffic/routing/resolver.ts';
 import {
   collectLeasedNetworks,
@@ -16,8 +17,7 @@ import {
   listOwnedRoutes,
 } from '../../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import { collectKnownNodeAddresses } from './name-collisions.ts';
-import { type DeviceRoute, findEnclosingNetwork } from './route-steps.ts';
+import type { DeviceRoute } from './route-steps.ts';
 
 const CHECK_THE_CLUSTER =
   'Check that you are connected to the right cluster. The manually created routes may belong to another cluster, because none of their gateways is a node of this cluster. Clusters with the same cluster CIDR need separate route domains (management.routeDomain). If the routes are only outdated, correct their gateways.';
@@ -39,25 +39,21 @@ export function findRoutesOfOtherCluster(
   const manualRoutes = device.routes.filter(
     (route) => podSubnets.has(route.network) && isAdoptableRoute(route),
   );
-  const temporaryRoutes = groupBy(
-    listOwnedRoutes(device, site).filter(({ network }) => !podSubnets.has(network)),
-    (route) => findEnclosingNetwork(route, podSubnets) ?? '',
-  );
-  temporaryRoutes.delete('');
+  const temporaryRoutes = groupTemporaryRoutes(listOwnedRoutes(device, site), podSubnets);
   if (manualRoutes.length === 0 && temporaryRoutes.size === 0) return [];
 
-  const nodeAddresses = collectKnownNodeAddresses(input, observed);
+  const nodeAddresses = collectClusterNextHops(input, observed);
   const resolver = new Resolver(device);
-  const leadsToNode = (route: DeviceRoute) => nodeAddresses.has(resolver.identifyNode(route));
-  if (manualRoutes.some(leadsToNode)) return [];
+  const leadsToCluster = (route: DeviceRoute) => nodeAddresses.has(resolver.identifyNode(route));
+  if (manualRoutes.some(leadsToCluster)) return [];
 
   // After an interrupted `apply --adopt`, temporary routes may already send a subnet's traffic to this cluster's nodes. Adopting
   // the original route then adds no risk.
   const isRedirected = ({ network }: DeviceRoute) =>
-    temporaryRoutes.get(network)?.every(leadsToNode);
+    temporaryRoutes.get(network)?.every(leadsToCluster);
   return [
     ...manualRoutes.filter((route) => !isRedirected(route)),
-    ...findRoutesOfInterruptedRollback(input, temporaryRoutes, leadsToNode),
+    ...findRoutesOfInterruptedRollback(input, temporaryRoutes, leadsToCluster),
   ];
 }
 
@@ -70,12 +66,12 @@ export function findRoutesOfOtherCluster(
 function findRoutesOfInterruptedRollback(
   { site, device }: DevicePlanInput,
   temporaryRoutes: ReadonlyMap<string, readonly DeviceRoute[]>,
-  leadsToNode: (route: DeviceRoute) => boolean,
+  leadsToCluster: (route: DeviceRoute) => boolean,
 ): DeviceRoute[] {
   const routeByNetwork = new Map(device.routes.map((route) => [route.network, route]));
   const ownedRoutes = new Set(listOwnedRoutes(device, site));
   const isAnySubnetRedirectedToNode = [...temporaryRoutes.values()].some((routes) =>
-    routes.every(leadsToNode),
+    routes.every(leadsToCluster),
   );
 
   return [...temporaryRoutes].flatMap(([podSubnet, routes]) => {
@@ -83,9 +79,9 @@ function findRoutesOfInterruptedRollback(
     // If the subnet has only temporary routes, `apply --adopt` itself may have been interrupted, and the node's IP may have
     // changed since. That is assumed if the temporary routes of another subnet point at this cluster's nodes.
     const mayBeRollback = mainRoute
-      ? ownedRoutes.has(mainRoute) && leadsToNode(mainRoute)
+      ? ownedRoutes.has(mainRoute) && leadsToCluster(mainRoute)
       : !isAnySubnetRedirectedToNode;
-    return mayBeRollback ? routes.filter((route) => !leadsToNode(route)) : [];
+    return mayBeRollback ? routes.filter((route) => !leadsToCluster(route)) : [];
   });
 }
 

@@ -14,11 +14,11 @@ import { truncatedList } from '../../../../util/wording.ts';
 import type { Lease } from '../../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { collectLeftoverNames } from '../../../leases/leftover-nodes.ts';
+import { listLeaseNodeAddresses } from '../../../leases/node-addresses.ts';
 import type { Finding } from '../../../model/finding.ts';
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { suggestGatewayEdit, suggestSiteEdit } from '../../../site/snippets.ts';
 import {
-  listLeaseNodeAddresses,
   NODE_NETWORK_PREFIX_LENGTHS,
   NodeAddressIndex,
   selectAddressesInNetworks,

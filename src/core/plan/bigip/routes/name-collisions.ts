@@ -2,9 +2,7 @@
 // file keeps one site from deleting the routes of the other.
 
 import { groupBy } from '../../../../util/group-by.ts';
-import { addressToString, parseAddress } from '../../../../util/net/address.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
-import { isAddressInSubnet, parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import type { Named, StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
@@ -12,7 +10,9 @@ import type { ObservedState } from '../../../model/state.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { Site } from '../../../site/site.ts';
 import { provesPath } from '../../../traffic/member-state.ts';
-import { listLeaseNodeAddresses } from '../../../traffic/routing/connected-networks.ts';
+import { groupMembersByNetwork } from '../../../traffic/members-by-subnet.ts';
+import { isInSiteNetwork, isStaleRoute } from '../../../traffic/route-subnets.ts';
+import { collectClusterNextHops } from '../../../traffic/routing/next-hops.ts';
 import { Resolver } from '../../../traffic/routing/resolver.ts';
 import {
   collectLeasedNetworks,
@@ -23,7 +23,6 @@ import {
 import type { DevicePlanInput } from '../../options.ts';
 import { renderTmshShellCommands } from '../tmsh.ts';
 import { getStaleRouteWording } from './route-findings.ts';
-import { findEnclosingNetwork, findNetworksWithPoolMembers } from './route-steps.ts';
 
 /** A site for which a BIG-IP has routes, with the node addresses that those routes use. */
 export interface RoutedSite {
@@ -60,16 +59,13 @@ export function disownRoutesOfSameNamedSite(
   const { routeDomain } = resolveDeviceNames(bigip);
   const nodes = filterPodLeases(leases ?? [], site);
   const leasedNetworks = collectLeasedNetworks(nodes, routeDomain);
-  const isOutsideCluster = (address: string) =>
-    parseRouteDomain(address) !== routeDomain ||
-    !site.network.pods.some((cidr) => isAddressInSubnet(address, cidr));
+  const isOutsideCluster = (address: string) => !isInSiteNetwork(address, site, routeDomain);
 
-  const unleasedRoutes = listOwnedRoutes(device, site).filter(
-    (route) =>
-      !leasedNetworks.has(route.network) && findEnclosingNetwork(route, leasedNetworks) === null,
+  const staleRoutes = listOwnedRoutes(device, site).filter((route) =>
+    isStaleRoute(route, leasedNetworks),
   );
-  const outsideRoutes = unleasedRoutes.filter(({ network }) => isOutsideCluster(network));
-  const insideRoutes = unleasedRoutes.filter(({ network }) => !isOutsideCluster(network));
+  const outsideRoutes = staleRoutes.filter(({ network }) => isOutsideCluster(network));
+  const insideRoutes = staleRoutes.filter(({ network }) => !isOutsideCluster(network));
   // An empty list of leases may come from the wrong etcd or cluster. Every gateway would then look foreign, so none is checked.
   const routesInUse =
     nodes.length === 0 ? [] : findRoutesServingUnknownNodes(insideRoutes, input, observed);
@@ -95,23 +91,6 @@ export function disownRoutesOfSameNamedSite(
   };
 }
 
-/** Returns the addresses of this cluster's nodes, from their leases, their Node objects and the gateways in the site file. */
-export function collectKnownNodeAddresses(
-  { bigip, site, leases }: Pick<DevicePlanInput, 'bigip' | 'site' | 'leases'>,
-  { nodes }: Pick<ObservedState, 'nodes'>,
-): ReadonlySet<string> {
-  const leaseAddresses = (leases ?? []).flatMap((lease) => [
-    ...listLeaseNodeAddresses(lease, 4),
-    ...listLeaseNodeAddresses(lease, 6),
-  ]);
-  const declaredGateways = bigip.mode === 'static-routes' ? bigip.gateways.values() : [];
-  const nodeAddresses = [
-    ...Object.values(site.kubernetes.nodes ?? {}),
-    ...(nodes.state === 'read' ? nodes.value.flatMap(({ internalIPs }) => internalIPs) : []),
-  ].flatMap((text) => parseAddress(text) ?? []);
-  return new Set([...leaseAddresses, ...declaredGateways, ...nodeAddresses].map(addressToString));
-}
-
 /** Finds the routes that lead to healthy pool members through a node that is not in this cluster. */
 function findRoutesServingUnknownNodes(
   routes: readonly Named<StaticRoute>[],
@@ -120,14 +99,14 @@ function findRoutesServingUnknownNodes(
 ): readonly Named<StaticRoute>[] {
   if (routes.length === 0) return [];
   const { device } = input;
-  const nodeAddresses = collectKnownNodeAddresses(input, observed);
+  const nodeAddresses = collectClusterNextHops(input, observed);
   const resolver = new Resolver(device);
   const suspectRoutes = routes.filter((route) => !nodeAddresses.has(resolver.identifyNode(route)));
 
   const healthyMembers = device.members.filter(provesPath);
-  const networksInUse = findNetworksWithPoolMembers(
+  const networksInUse = groupMembersByNetwork(
     healthyMembers,
-    new Set(suspectRoutes.map(({ network }) => network)),
+    suspectRoutes.map(({ network }) => network),
   );
   return suspectRoutes.filter(({ network }) => networksInUse.has(network));
 }

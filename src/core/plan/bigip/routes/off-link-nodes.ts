@@ -14,6 +14,7 @@ import { CNI_DRIVERS } from '../../../cni/registry.ts';
 import type { Lease } from '../../../flannel/lease.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../../leases/leases.ts';
+import { listLeaseNodeAddresses } from '../../../leases/node-addresses.ts';
 import {
   appendRouteDomain,
   isAddressInSubnet,
@@ -27,10 +28,7 @@ import { getObservedDevice, isStateUnknown, type ObservedState } from '../../../
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { type RoutedBigIp, routedBigips, type Site } from '../../../site/site.ts';
 import { suggestRouteDomainEdit, suggestSiteEdit } from '../../../site/snippets.ts';
-import {
-  listLeaseNodeAddresses,
-  NODE_NETWORK_PREFIX_LENGTHS,
-} from '../../../traffic/routing/connected-networks.ts';
+import { NODE_NETWORK_PREFIX_LENGTHS } from '../../../traffic/routing/connected-networks.ts';
 import { Traffic } from '../../../traffic/traffic.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { formatRouteWithNextHop } from '../path-wording.ts';

@@ -7,7 +7,8 @@ import { getParentFolder } from '../../../model/bigip/full-paths.ts';
 import { LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
 import { type Change, isDeviceChange } from '../../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
-import { type DeviceRoute, findEnclosingNetwork, splitNetworkInHalf } from './route-steps.ts';
+import { findEnclosingNetwork } from '../../../traffic/route-subnets.ts';
+import { type DeviceRoute, splitNetworkInHalf } from './route-steps.ts';
 
 /** The routes that must exist on one BIG-IP before a route is deleted. */
 export interface RouteCover {

@@ -3,11 +3,7 @@
 
 import { dequal as isDeepEqual } from 'dequal';
 import { clearHostBits, subnetRange } from '../../../../util/net/address.ts';
-import {
-  parseBigipSubnet,
-  parseRouteDomain,
-  stripRouteDomain,
-} from '../../../model/bigip/addresses.ts';
+import { parseBigipSubnet, parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import {
   applyAttributes,
   hasNextHop,
@@ -227,50 +223,6 @@ export function splitNetworkInHalf(network: string): string[] {
   const length = subnet.length + 1;
   return [subnet.base, subnetRange(subnet).last].map((base) =>
     formatRouteNetwork(clearHostBits({ ...subnet, base, length }), parseRouteDomain(network)),
-  );
-}
-
-/** Finds the smallest of `candidates` that contains a route's network and is larger than it. Returns null if there is none. */
-export function findEnclosingNetwork(
-  { network }: Pick<StaticRoute, 'network'>,
-  candidates: { has(network: string): boolean; readonly size?: number },
-): string | null {
-  if (candidates.size === 0) return null;
-  const subnet = parseBigipSubnet(network);
-  if (subnet === null) return null;
-  for (let length = subnet.length - 1; length > 0; length--) {
-    const supernet = formatRouteNetwork(
-      clearHostBits({ ...subnet, length }),
-      parseRouteDomain(network),
-    );
-    if (candidates.has(supernet)) return supernet;
-  }
-  return null;
-}
-
-/**
- * Returns the pod subnet that a route serves, without its route domain. A temporary route serves the subnet that contains it. If
- * none of `podSubnets` matches, the result is the route's own destination.
- */
-export function findPodSubnet(
-  destination: string,
-  podSubnets: { has(subnet: string): boolean },
-): string {
-  const network = stripRouteDomain(destination);
-  if (podSubnets.has(network)) return network;
-  return findEnclosingNetwork({ network }, podSubnets) ?? network;
-}
-
-/** Finds the networks that contain at least one pool member. The result includes null if a member is in none of the networks. */
-export function findNetworksWithPoolMembers(
-  members: DeviceState['members'],
-  networks: ReadonlySet<string>,
-): ReadonlySet<string | null> {
-  const toHostNetwork = (address: string) => `${address}/${address.includes(':') ? 128 : 32}`;
-  return new Set(
-    members.map(({ address }) =>
-      findEnclosingNetwork({ network: toHostNetwork(address) }, networks),
-    ),
   );
 }
 

@@ -34,9 +34,12 @@ import { type Finding, liveWarning } from '../../../model/finding.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { hasAddressFamily, type RoutedBigIp, type Site } from '../../../site/site.ts';
 import {
-  listConnectedNetworks,
-  listLeaseNodeAddresses,
-} from '../../../traffic/routing/connected-networks.ts';
+  findLeasedNetwork,
+  groupTemporaryRoutes,
+  isStaleRoute,
+} from '../../../traffic/route-subnets.ts';
+import { listConnectedNetworks } from '../../../traffic/routing/connected-networks.ts';
+import { leadsToNode } from '../../../traffic/routing/next-hops.ts';
 import {
   buildOwnedObjectName,
   collectLeasedNetworks,
@@ -67,7 +70,6 @@ import {
   chooseNetworkRoutes,
   type DesiredRoute,
   type DeviceRoute,
-  findEnclosingNetwork,
   type NetworkRoutes,
   planLocalFolderSteps,
   planRouteSteps,
@@ -112,13 +114,10 @@ export function planRoutes(input: RoutesInput, receivesRoutesBySync = false): Ro
     partition === undefined ? chooseRouteFolder(device, currentRoutes) : `/${partition}`;
 
   const leasedNetworks = collectLeasedNetworks(nodes, resolveDeviceNames(bigip).routeDomain);
-  // A temporary route counts as a route to the leased subnet that contains it.
-  const findLeasedNetwork = (route: StaticRoute) =>
-    leasedNetworks.has(route.network) ? route.network : findEnclosingNetwork(route, leasedNetworks);
   // A file with a list of Nodes may be outdated, so stale routes are deleted only with --prune.
   const retainsStaleRoutes = site.kubernetes.nodeList !== undefined && !input.prune;
   const managedRoutes = retainsStaleRoutes
-    ? currentRoutes.filter((route) => findLeasedNetwork(route) !== null)
+    ? currentRoutes.filter((route) => !isStaleRoute(route, leasedNetworks))
     : currentRoutes;
 
   const podSubnets = listServedSubnets(nodes, bigip).filter(({ subnet }) =>
@@ -138,7 +137,7 @@ export function planRoutes(input: RoutesInput, receivesRoutesBySync = false): Ro
   // cluster.
   const directRoutes = subtract(currentRoutes, listTunnelRoutes(site, device)).map((route) => ({
     ...route,
-    network: findLeasedNetwork(route) ?? route.network,
+    network: findLeasedNetwork(route, leasedNetworks) ?? route.network,
   }));
 
   return {
@@ -151,9 +150,7 @@ export function planRoutes(input: RoutesInput, receivesRoutesBySync = false): Ro
       ...(partition === undefined ? checkRouteFolderSync(input, folder) : []),
       ...comparison.findings,
       ...reportRetainedStaleRoutes(subtract(currentRoutes, managedRoutes)),
-      ...(storesSubnetsInKubernetes(site)
-        ? checkRoutesMatchNodes(input, directRoutes, nodes, desired.routes)
-        : []),
+      ...(storesSubnetsInKubernetes(site) ? checkRoutesMatchNodes(input, directRoutes, nodes) : []),
     ],
     isWaitingForPeer: comparison.isWaitingForPeer,
     isWaitingForSync:
@@ -265,17 +262,16 @@ function checkRoutesMatchNodes(
   { bigip, site }: RoutesInput,
   currentRoutes: readonly Named<StaticRoute>[],
   nodes: readonly Lease[],
-  desiredRoutes: readonly DesiredRoute[],
 ): Finding[] {
-  // Every address of a Node counts, even if the Node gets no route because its gateway is ambiguous.
-  const plausibleRoutes = new Set([
-    ...desiredRoutes.map(({ network, gateway }) => `${network} ${gateway}`),
-    ...nodes.flatMap((lease) =>
-      listSubnetGatewayPairs(lease, resolveDeviceNames(bigip).routeDomain),
-    ),
-  ]);
+  const { routeDomain } = resolveDeviceNames(bigip);
+  // Two Nodes can have the same subnet, and a Node counts even if it gets no route because its gateway is ambiguous.
+  const holdersByNetwork = groupBy(listServedSubnets(nodes, bigip), ({ subnet }) =>
+    formatRouteNetwork(subnet, routeDomain),
+  );
   const hasMatch = currentRoutes.some(({ network, gateway }) =>
-    plausibleRoutes.has(`${network} ${gateway}`),
+    holdersByNetwork
+      .get(network)
+      ?.some(({ lease }) => leadsToNode({ network, target: gateway }, lease, { bigip, site })),
   );
   const [example] = currentRoutes;
   if (example === undefined || hasMatch) return [];
@@ -283,16 +279,6 @@ function checkRoutesMatchNodes(
   const message = `The Nodes may belong to another cluster. No Node matches any route that ${bigip.name} has for site ${site.name}, such as ${example.network} via ${example.gateway}.`;
   const fix = advise`Check the kubeconfig and its context, or the node list. If the cluster is correct, run ${citeCommand('apply')}.`;
   return [liveWarning('other-cluster', undefined, message, fix)];
-}
-
-/** Lists `NETWORK GATEWAY` for every combination of a lease's subnets and its node's addresses. */
-function listSubnetGatewayPairs(lease: Lease, routeDomain: number): string[] {
-  return lease.subnets.flatMap((subnet) =>
-    listLeaseNodeAddresses(lease, subnet.family).map(
-      (address) =>
-        `${formatRouteNetwork(subnet, routeDomain)} ${appendRouteDomain(addressToString(address), routeDomain)}`,
-    ),
-  );
 }
 
 /** The steps that turn a site's current routes on a BIG-IP into the desired ones. */
@@ -328,12 +314,8 @@ export function compareRoutes(
     device.selfIps.map((selfIp) => [formatSelfIpNetwork(selfIp), selfIp.path]),
   );
 
-  // A route that matches no node's subnet is temporary if it covers part of such a subnet, and stale otherwise.
-  const temporaryByNetwork = groupBy(
-    managedRoutes.filter(({ network }) => !leasedNetworks.has(network)),
-    (route) => findEnclosingNetwork(route, leasedNetworks) ?? '',
-  );
-  const staleRoutes = temporaryByNetwork.get('') ?? [];
+  const staleRoutes = managedRoutes.filter((route) => isStaleRoute(route, leasedNetworks));
+  const temporaryByNetwork = groupTemporaryRoutes(managedRoutes, leasedNetworks);
 
   const options: RouteOptions = {
     site,
