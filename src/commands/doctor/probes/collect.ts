@@ -28,7 +28,7 @@ import {
   selectsHostChecks,
 } from '../pure/check-selection.ts';
 import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
-import { type Diagnosis, diagnose, diagnoseWithoutSiteFile } from '../pure/diagnose.ts';
+import { type Diagnosis, diagnose } from '../pure/diagnose.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../pure/scope.ts';
 import { readCisDeployments, readCisResources } from './cis.ts';
 import type { ProbeContext } from './context.ts';
@@ -103,11 +103,11 @@ export async function diagnoseLive(
     };
   };
 
-  const diagnoseSite = context.hasSiteFile ? diagnose : diagnoseWithoutSiteFile;
+  const extent = { kind: context.hasSiteFile ? 'site' : 'host' } as const;
   const runChecks = (observations: Observations) =>
     derivation
       ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
-      : diagnoseSite(observations, formatCommand, { isSelected });
+      : diagnose(observations, formatCommand, { extent, isSelected });
   return withProviders(access, runtime, (providers) =>
     diagnoseUntilHealthy(providers, {
       observe: () => observe(providers),

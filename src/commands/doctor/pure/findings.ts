@@ -2,7 +2,7 @@
 // `assess.ts` then derives every status and root cause, and the verdict.
 
 import type { Finding } from '../../../core/model/finding.ts';
-import type { MemberKey, ReadResult } from '../../../core/model/state.ts';
+import type { MemberKey } from '../../../core/model/state.ts';
 import type { Check, CheckId, FixCommand } from './check.ts';
 
 /** One thing that a problem breaks. Nodes are named by their leases, and absent `nodes` stand for every node. */
@@ -99,8 +99,11 @@ export type CheckFinding = { readonly id: CheckId; readonly subjects: readonly s
 
 export type Problem = CheckFinding & { readonly kind: 'problem' };
 
-/** The leases are unknown if one of these checks has failed. */
-const UNKNOWN_LEASES = failureOf(['etcd-reachable', 'etcd-leases']);
+/** Describes a check that was skipped because the leases are unknown. */
+export function describeUnknownLeases(...subjects: readonly string[]): CheckDetails {
+  const causedBy = [failureOf(['etcd-reachable', 'etcd-leases'])];
+  return { message: 'Pod subnets are unknown', subjects, causedBy };
+}
 
 /** Takes the findings of the checks. It offers no way to read them. */
 export class Report {
@@ -112,16 +115,6 @@ export class Report {
     add: (finding: CheckFinding) => void,
   ) {
     this.#add = add;
-  }
-
-  /** Runs checks, and returns their findings in the order in which they were reported. */
-  static collect(
-    formatCommand: Report['formatCommand'],
-    runChecks: (report: Report) => void,
-  ): readonly CheckFinding[] {
-    const findings: CheckFinding[] = [];
-    runChecks(new Report(formatCommand, (finding) => findings.push(finding)));
-    return findings;
   }
 
   problem(id: CheckId, details: ProblemDetails): void {
@@ -181,40 +174,8 @@ export class Report {
     for (const id of ids) this.#add({ id, kind: 'not-applicable', message, subjects: [] });
   }
 
+  /** Skips the part of a check that needs the leases. `check-table.ts` skips whole checks. */
   skipWithoutLeases(ids: CheckId | readonly CheckId[], ...subjects: readonly string[]): void {
-    this.skip(ids, { message: 'Pod subnets are unknown', subjects, causedBy: [UNKNOWN_LEASES] });
-  }
-
-  /**
-   * Returns whether a system (etcd, Kubernetes, a BIG-IP or this host) was read successfully. If not, reports the reason and skips the
-   * checks that need its data.
-   */
-  ensureReadOrReport<T>(
-    id: CheckId,
-    result: ReadResult<T>,
-    dependentIds: readonly CheckId[],
-    ...subjects: readonly string[]
-  ): result is Extract<ReadResult<T>, { state: 'read' }> {
-    if (result.state === 'read') return true;
-
-    const prefix = subjects.map((subject) => `${subject}: `).join('');
-    const otherIds = dependentIds.filter((dependentId) => dependentId !== id);
-    if (result.state === 'failed') {
-      const { message, fix } = result.why;
-      this.problem(id, {
-        message: `${prefix}${message}`,
-        subjects,
-        advice: fix,
-        impact: BREAKS_CHECKS,
-      });
-      this.skip(otherIds, {
-        message: `${prefix}Not checked`,
-        subjects,
-        causedBy: [failureOf([id])],
-      });
-    } else {
-      this.skip([id, ...otherIds], { message: `${prefix}${result.why}`, subjects });
-    }
-    return false;
+    this.skip(ids, describeUnknownLeases(...subjects));
   }
 }

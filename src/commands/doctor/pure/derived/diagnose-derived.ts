@@ -4,10 +4,10 @@
 import type { ProviderFilter } from '../../../../core/plan/options.ts';
 import type { Observations } from '../check.ts';
 import { type Diagnosis, diagnose } from '../diagnose.ts';
+import type { Extent } from '../diagnosis-basis.ts';
 import type { Report } from '../findings.ts';
 import { inferMissingVxlanSettings } from './assumed-vxlan.ts';
 import type { Derivation } from './derivation.ts';
-import { diagnosePoolsOnly } from './diagnose-pools.ts';
 import { chooseNextStep, type NextStep } from './next-step.ts';
 
 /** Matches the arguments of the commands that take `--bigip` instead of a site file. */
@@ -43,10 +43,14 @@ export function diagnoseDerivedSite(
       : fixCommands;
 
   const observations = { ...input, site, assumptions, isSiteDerived: true };
-  const options = { isSelected, adaptCommands };
-  const diagnosis = derivation.unroutable
-    ? diagnosePoolsOnly(observations, derivation.unroutable, formatDerivedCommand, options)
-    : diagnose(observations, formatDerivedCommand, options);
+  const extent: Extent = derivation.unroutable
+    ? { kind: 'pools', routesUncheckedBecause: derivation.unroutable.message }
+    : { kind: 'site' };
+  const diagnosis = diagnose(observations, formatDerivedCommand, {
+    extent,
+    isSelected,
+    adaptCommands,
+  });
 
   const commands = {
     init: initCommand,

@@ -8,7 +8,7 @@ import {
   type Diagnosis,
   diagnose,
 } from '../../../../../src/commands/doctor/pure/diagnose.ts';
-import { Report } from '../../../../../src/commands/doctor/pure/findings.ts';
+import { type CheckFinding, Report } from '../../../../../src/commands/doctor/pure/findings.ts';
 import { buildFlannelAnnotations } from '../../../../../src/core/flannel/annotations.ts';
 import type { DecodedSnapshot, StoredKey } from '../../../../../src/core/flannel/snapshot.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
@@ -278,6 +278,13 @@ export function runChecks(
   run: (report: Report) => void,
   diagnosis: Diagnosis = { ...diagnoseSite({}), trafficByBigip: new Map() },
 ): readonly Check[] {
-  const { checks } = concludeDiagnosis(diagnosis, Report.collect(String, run), {});
+  const { checks } = concludeDiagnosis(diagnosis, collectFindings(run), {});
   return checks.filter(({ isNotApplicable }) => !isNotApplicable);
+}
+
+/** Runs checks, and returns their findings in the order in which they were reported. */
+export function collectFindings(runChecks: (report: Report) => void): readonly CheckFinding[] {
+  const findings: CheckFinding[] = [];
+  runChecks(new Report(String, (finding) => findings.push(finding)));
+  return findings;
 }

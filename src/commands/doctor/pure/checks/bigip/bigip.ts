@@ -7,8 +7,8 @@ import {
 } from '../../../../../core/model/bigip/device-state.ts';
 import type { Plan } from '../../../../../core/model/change.ts';
 import type { Finding } from '../../../../../core/model/finding.ts';
-import type { ObservedBigip, ReadResult } from '../../../../../core/model/state.ts';
 import { listObjectsDeletedByOnboarding } from '../../../../../core/plan/bigip/routes/onboarding.ts';
+import { checkAzureRouteTable } from '../../../../../core/plan/nodes/azure-route-table.ts';
 import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
 import { isUnallocatedSubnet } from '../../../../../core/site/allocated-subnet.ts';
 import {
@@ -47,26 +47,18 @@ const TUNNEL_CHECKS = ['bigip-tunnel', 'bigip-self-ip', 'bigip-fdb', 'bigip-arp'
 const TUNNEL_WITH_ROUTES_CHECKS = [...TUNNEL_CHECKS, 'bigip-routes'] as const;
 const STATIC_ROUTE_CHECKS = ['bigip-self-ip', 'bigip-routes'] as const;
 
-/** These checks test whether the BIG-IP reaches pods, and run in both modes. */
-const TRAFFIC_CHECKS = ['bigip-pools', 'bigip-pool-members', 'bigip-to-pods'] as const;
-
-/** The observed state of one BIG-IP, and the changes that `apply` would make on it. */
-export interface BigipCheckInput {
-  readonly name: string;
-  readonly readResult: ReadResult<ObservedBigip>;
-  readonly plan: Plan;
+/** Lists the checks of a BIG-IP's network objects, which depend on its mode. */
+export function listModeCheckIds(bigip: BigIp): readonly CheckId[] {
+  if (bigip.mode === 'static-routes') return STATIC_ROUTE_CHECKS;
+  return hasPodRoutes(bigip) ? TUNNEL_WITH_ROUTES_CHECKS : TUNNEL_CHECKS;
 }
 
 /** Checks a BIG-IP in VXLAN mode: its tunnel and self IP against the site file, and its FDB records, ARP entries and routes against the leases. */
-export function checkTunnelBigip(
-  bigip: TunnelBigIp,
-  input: BigipCheckInput,
-  context: CheckContext,
-): void {
+export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: CheckContext): void {
   const { leases, report } = context;
   const { name } = bigip;
-  const checkIds = hasPodRoutes(bigip) ? TUNNEL_WITH_ROUTES_CHECKS : TUNNEL_CHECKS;
-  const analysis = checkConnectionAndAnalyzePaths(input, checkIds, context);
+  const checkIds = listModeCheckIds(bigip);
+  const analysis = analyzeBigip(name, bigipPlan, context);
   if (analysis === null) return;
   const subnetProblem = describeUnusableSubnet(bigip, context.site);
   if (subnetProblem !== null) {
@@ -90,7 +82,7 @@ export function checkTunnelBigip(
         subjects: [name],
         impact: MAY_BREAK_ALL_PATHS,
       });
-    else reportMissingTunnel(input, report);
+    else reportMissingTunnel(name, bigipPlan, report);
     const causedBy = [
       failureOf(['bigip-tunnel'], name),
       ...(backendError ? [packetLossOn(name)] : []),
@@ -237,7 +229,7 @@ function reportFdbRecordsWithoutLease(
   });
 }
 
-function reportMissingTunnel({ name, plan }: BigipCheckInput, report: Report): void {
+function reportMissingTunnel(name: string, plan: Plan, report: Report): void {
   const onboardingWarning = plan.findings.find(({ rule }) => rule === 'onboarding-deletes');
   report.problem('bigip-tunnel', {
     subjects: [name],
@@ -268,30 +260,13 @@ function reportTunnelMustBeReplaced(
 }
 
 /** Checks a BIG-IP in static-routes mode: its routes to the pod subnets, and the source addresses that SNAT automap uses. */
-export function checkRoutedBigip(
-  bigip: RoutedBigIp,
-  input: BigipCheckInput,
-  context: CheckContext,
-): void {
+export function checkRoutedBigip(bigip: RoutedBigIp, bigipPlan: Plan, context: CheckContext): void {
   const { site, leases, report } = context;
-  const plan = discardChangesIfWrongCluster(input.plan);
-  const analysis = checkConnectionAndAnalyzePaths({ ...input, plan }, STATIC_ROUTE_CHECKS, context);
-  if (analysis === null) {
-    // Without a site file, the self IP of an unread BIG-IP is a placeholder.
-    if (context.isSiteDerived) return;
-    const gatewayFindings = input.plan.findings.filter(
-      ({ rule }) => rule === 'gateway-unreachable',
-    );
-    for (const finding of gatewayFindings) {
-      report.planFinding('bigip-routes', finding, {
-        subjects: [input.name],
-        impact: MAY_BREAK_ALL_PATHS,
-      });
-    }
-    return;
-  }
-
   const { name } = bigip;
+  const plan = discardChangesIfWrongCluster(bigipPlan);
+  const analysis = analyzeBigip(name, plan, context);
+  if (analysis === null) return;
+
   const { device } = analysis;
   const explainedPaths = reportPlanFindings(analysis, 'bigip-routes', context);
   reportStaleRoutes(analysis, context);
@@ -323,14 +298,37 @@ export function checkRoutedBigip(
   );
 }
 
+/** Reports the nodes that are outside the network of a BIG-IP's `publicIP`. The site file shows them even if the BIG-IP was not read. */
+export function reportUnreachableGateways(
+  name: string,
+  plan: Plan,
+  { report }: CheckContext,
+): void {
+  for (const finding of plan.findings.filter(({ rule }) => rule === 'gateway-unreachable')) {
+    report.planFinding('bigip-routes', finding, { subjects: [name], impact: MAY_BREAK_ALL_PATHS });
+  }
+}
+
+export function checkAzureRoutes({ site, observed, report }: CheckContext): void {
+  const subjects = site.bigips.map(({ name }) => name);
+  for (const finding of checkAzureRouteTable(site, observed)) {
+    report.planFinding('bigip-routes', finding, {
+      subjects,
+      isAside: true,
+      impact: MAY_BREAK_ALL_PATHS,
+    });
+  }
+}
+
 /** Reports that `doctor` could not tell whether F5 Declarative Onboarding is installed, which deletes tunnels and routes that it did not create. */
 export function reportUncheckedDeclarativeOnboarding(
   bigip: BigIp,
-  { name, readResult }: BigipCheckInput,
-  report: Report,
+  { observed, report }: CheckContext,
 ): void {
+  const { name } = bigip;
+  const readResult = observed.bigips.get(name);
   const reason =
-    readResult.state === 'read' ? readResult.value.onboardingUnknownBecause : undefined;
+    readResult?.state === 'read' ? readResult.value.onboardingUnknownBecause : undefined;
   const objectsAtRisk = listObjectsDeletedByOnboarding(bigip);
   if (reason === undefined || objectsAtRisk.length === 0) return;
 
@@ -342,23 +340,8 @@ export function reportUncheckedDeclarativeOnboarding(
   });
 }
 
-/** Runs the `bigip-reachable` check and analyses the BIG-IP's paths. If the BIG-IP was not read, it skips the dependent checks and returns null. */
-function checkConnectionAndAnalyzePaths(
-  { name, readResult, plan }: BigipCheckInput,
-  modeCheckIds: readonly CheckId[],
-  context: CheckContext,
-): PathAnalysis | null {
-  const { report, trafficByBigip } = context;
-  const dependentIds = [...modeCheckIds, ...TRAFFIC_CHECKS];
-  if (!report.ensureReadOrReport('bigip-reachable', readResult, dependentIds, name)) return null;
-
-  const { device } = readResult.value;
-  report.pass(
-    'bigip-reachable',
-    `Connected to ${name} (${device.hostname}, version ${device.version})`,
-    name,
-  );
-  const traffic = trafficByBigip.get(name);
+function analyzeBigip(name: string, plan: Plan, context: CheckContext): PathAnalysis | null {
+  const traffic = context.trafficByBigip.get(name);
   return traffic ? analyzePaths(traffic, plan, context) : null;
 }
 

@@ -16,9 +16,12 @@ const CHECK_ID = 'cis-running';
 /** An upgrade of CIS, or the drain of its node, takes less time than this. */
 const RESTART_TOLERANCE_MS = 5 * 60_000;
 
-export function checkCisIsRunning(context: CheckContext): void {
-  const { cisCalls: deployments, trafficByBigip, report } = context;
-  if (typeof deployments === 'string' || deployments.length === 0) {
+export function checkCisIsRunning(
+  deployments: readonly CisDeployment[],
+  context: CheckContext,
+): void {
+  const { trafficByBigip, report } = context;
+  if (deployments.length === 0) {
     reportNoVisibleCis(context);
     return;
   }
@@ -48,21 +51,13 @@ export function checkCisIsRunning(context: CheckContext): void {
   }
 }
 
-/** Many sites run no CIS. The check applies to a site only if CIS may be hidden, if a resource asks for CIS, or if nothing else is checked. */
-function reportNoVisibleCis({
-  cisCalls,
-  publications,
-  site,
-  observed,
-  report,
-}: CheckContext): void {
+/** Many sites run no CIS. The check applies to a site only if a resource asks for CIS, or if nothing else is checked. */
+function reportNoVisibleCis({ publications, site, observed, report }: CheckContext): void {
   const message =
     observed.nodes.state === 'read'
       ? 'No CIS Deployment is visible in this cluster'
       : 'The cluster was not read';
-  if (typeof cisCalls === 'string') {
-    report.skip(CHECK_ID, `Cannot read the CIS Deployments: ${cisCalls}`);
-  } else if (site.bigips.length === 0 || publications.some(({ isRelevant }) => isRelevant)) {
+  if (site.bigips.length === 0 || publications.some(({ isRelevant }) => isRelevant)) {
     report.skip(CHECK_ID, { message, causedBy: [failureOf(['nodes-reachable'])] });
   } else {
     report.skipNotApplicable([CHECK_ID], message);

@@ -1,6 +1,7 @@
 /** Reports the resources that ask CIS for something that the BIG-IP does not do. Every cluster has leftover resources, so this check only warns. */
 
 import { formatResource } from '../../../../../core/cis/publication.ts';
+import type { CisResources } from '../../../../../core/model/cis-resource.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -17,18 +18,9 @@ const CHECK_ID = 'cis-publications';
 /** One rejected declaration can affect thousands of resources. The JSON output lists all of them. */
 const MAX_WARNINGS_PER_CAUSE = 5;
 
-export function checkPublications(context: CheckContext): void {
-  const { cisResources, cisCalls, publications, report } = context;
+export function checkPublications(cisResources: CisResources, context: CheckContext): void {
+  const { publications, report } = context;
   const results = publications.filter(({ isRelevant }) => isRelevant);
-  const isCisAbsent = typeof cisCalls !== 'string' && cisCalls.length === 0;
-  if (results.length === 0 && isCisAbsent) {
-    report.skipNotApplicable([CHECK_ID], 'No CIS Deployment, and no resource for CIS, was found');
-    return;
-  }
-  if (cisResources === undefined) {
-    report.skip(CHECK_ID, 'The resources that CIS publishes were not read');
-    return;
-  }
 
   for (const [reason, unread] of groupBy(cisResources.unread, ({ reason }) => reason)) {
     const kinds = unread.map(({ kind }) => kind).join(', ');

@@ -27,6 +27,7 @@ import { findLink } from '../../../../../core/model/host.ts';
 import type { ObservedEtcd, ObservedState } from '../../../../../core/model/state.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
 import { formatFlannelDeviceName } from '../../../../../core/plan/host/pinned-device.ts';
+import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../core/plan/options.ts';
 import {
   managesNetworkConfig,
@@ -474,4 +475,13 @@ function selectCheckForEtcdFinding(
 ): CheckId {
   if (rule.startsWith('range-')) return 'etcd-range';
   return object === configKey(snapshot.prefix) ? 'etcd-config' : 'etcd-leases';
+}
+
+/** Reports the BIG-IPs in VXLAN mode whose nodes use another backend. */
+export function checkNodeBackends({ site, observed, report }: CheckContext): void {
+  for (const bigip of vxlanBigips(site)) {
+    const error = checkNodesRunVxlan(bigip, site, observed);
+    const details = { subjects: [bigip.name], impact: MAY_BREAK_ALL_PATHS };
+    if (error) report.planFinding('etcd-leases', error, details);
+  }
 }

@@ -1,0 +1,179 @@
+// The inputs that the steps in `check-table.ts` can need. Each is either a value, or the reason why the checks cannot run.
+
+import type { Lease } from '../../../core/flannel/lease.ts';
+import { isVxlan } from '../../../core/flannel/network-config.ts';
+import type { CisDeployment } from '../../../core/model/cis.ts';
+import type { ObservedBigip, ReadResult } from '../../../core/model/state.ts';
+import type { HostNode } from '../../../core/plan/host/host-node.ts';
+import { vxlanBigips } from '../../../core/site/site.ts';
+import type { CheckId } from './check.ts';
+import type { CheckContext } from './check-context.ts';
+import type { Input, MissingInput } from './check-steps.ts';
+import { isOutsideCluster, reportNotANode } from './checks/host/host.ts';
+import type { DiagnosisBasis } from './diagnosis-basis.ts';
+import {
+  BREAKS_CHECKS,
+  describeUnknownLeases,
+  failureOf,
+  MAY_BREAK_ALL_PATHS,
+  type Report,
+} from './findings.ts';
+
+const AVAILABLE: Input<null> = { value: null };
+
+/** Makes steps end without a result, because the user did not ask for them or another result says enough. */
+const OMITTED: MissingInput = {};
+
+type SuccessfulRead<Value> = Extract<ReadResult<Value>, { state: 'read' }>;
+
+export type CheckInputs = ReturnType<typeof collectCheckInputs>;
+
+export function collectCheckInputs(basis: DiagnosisBasis) {
+  const { observed, leases, comparison, localNode } = basis;
+  return {
+    comparison: requireValue(comparison, OMITTED),
+    etcd: requireRead('etcd-reachable', observed.etcd),
+    etcdInUse: requireEtcdInUse(basis),
+    networkConfig: requireNetworkConfig(basis),
+    nodes: requireRead('nodes-reachable', observed.nodes),
+    leases: requireLeases(leases),
+    host: requireHost(basis),
+    localNode: requireValue(localNode, { skip: describeUnknownLeases() }),
+    vxlanBackend: isVxlan(basis.site.network.config)
+      ? AVAILABLE
+      : markNotApplicable('The flannel backend is not vxlan'),
+    hostInCluster: requireHostInCluster(localNode),
+    pingSource: requirePingSource(basis),
+    cisDeployments: requireCisDeployments(basis),
+    cisInUse: requireCisInUse(basis),
+    cisResources: requireValue(basis.cisResources ?? null, {
+      skip: { message: 'The resources that CIS publishes were not read' },
+    }),
+    pods: requirePods(basis),
+  };
+}
+
+function requireValue<Value>(value: Value | null, missing: MissingInput): Input<Value> {
+  return value === null ? missing : { value };
+}
+
+function markNotApplicable(message: string): MissingInput {
+  return { skip: { message }, isNotApplicable: true };
+}
+
+/**
+ * Requires that a system was read: etcd, Kubernetes, a BIG-IP or this host.
+ *
+ * @param id the check that reports the failed or skipped read
+ */
+function requireRead<Value>(
+  id: CheckId,
+  result: ReadResult<Value>,
+  ...subjects: readonly string[]
+): Input<SuccessfulRead<Value>> {
+  if (result.state === 'read') return { value: result };
+
+  const prefix = subjects.map((subject) => `${subject}: `).join('');
+  if (result.state === 'failed') {
+    const { message, fix } = result.why;
+    const problem = {
+      message: `${prefix}${message}`,
+      subjects,
+      advice: fix,
+      impact: BREAKS_CHECKS,
+    };
+    return {
+      explanation: { id, report: (report) => report.problem(id, problem) },
+      skip: { message: `${prefix}Not checked`, subjects, causedBy: [failureOf([id])] },
+    };
+  }
+
+  const skip = { message: `${prefix}${result.why}`, subjects };
+  return { explanation: { id, report: (report) => report.skip(id, skip) }, skip };
+}
+
+export function requireBigip(
+  name: string,
+  { observed }: Pick<CheckContext, 'observed'>,
+): Input<SuccessfulRead<ObservedBigip>> {
+  const result = observed.bigips.get(name) ?? { state: 'skipped', why: 'Not read' };
+  return requireRead('bigip-reachable', result, name);
+}
+
+export function requireLeases(
+  leases: readonly Lease[] | null,
+  ...subjects: readonly string[]
+): Input<readonly Lease[]> {
+  return requireValue(leases, { skip: describeUnknownLeases(...subjects) });
+}
+
+/** The site file may expect flannel's leases in etcd, although the Nodes show that flannel stores them in Kubernetes. */
+function requireEtcdInUse({ comparison, observed: { etcd } }: DiagnosisBasis): Input<null> {
+  const finding = comparison?.etcdUnusedError;
+  if (!finding) return AVAILABLE;
+
+  const readError = etcd.state === 'failed' ? ` ${etcd.why.message}` : '';
+  const details = { message: `${finding.message}${readError}`, impact: MAY_BREAK_ALL_PATHS };
+  return {
+    explanation: {
+      id: 'etcd-leases',
+      report: (report) => report.planFinding('etcd-leases', finding, details),
+    },
+    skip: { message: 'flannel does not use etcd', causedBy: [failureOf(['etcd-leases'])] },
+  };
+}
+
+/** Without a site file, the host is compared with the network config in etcd. */
+function requireNetworkConfig({ observed: { etcd } }: DiagnosisBasis): Input<null> {
+  if (etcd.state !== 'read') return OMITTED;
+  if (etcd.value.keys.config !== null) return AVAILABLE;
+
+  const report = (target: Report) =>
+    target.problem('etcd-config', {
+      message: `There is no valid flannel network config in ${etcd.at}.`,
+      advice: 'Select the keys that flanneld uses with --endpoints, --prefix and --etcd-api.',
+      impact: BREAKS_CHECKS,
+    });
+  return {
+    explanation: { id: 'etcd-config', report },
+    skip: { message: 'Requires the network config', causedBy: [failureOf(['etcd-config'])] },
+  };
+}
+
+/** Without a tunnel, a BIG-IP needs nothing from a node's VXLAN device, so the host checks are optional. */
+function requireHost({ site, observed: { host } }: DiagnosisBasis): Input<unknown> {
+  const isOptional = host.state === 'skipped' && vxlanBigips(site).length === 0;
+  return isOptional ? markNotApplicable(host.why) : requireRead('linux-node', host);
+}
+
+function requireHostInCluster(node: HostNode | null): Input<null> {
+  if (node === null || !isOutsideCluster(node)) return AVAILABLE;
+  return { explanation: { id: 'linux-node', report: (report) => reportNotANode(node, report) } };
+}
+
+/** Only a node can ping a BIG-IP through the tunnel. */
+function requirePingSource({ site, localNode }: DiagnosisBasis): Input<HostNode> {
+  if (localNode && !isOutsideCluster(localNode)) return { value: localNode };
+  if (vxlanBigips(site).length === 0) return OMITTED;
+  return {
+    skip: { message: 'Runs only on a flannel node', causedBy: [failureOf(['linux-node'])] },
+  };
+}
+
+function requireCisDeployments({ cisCalls }: DiagnosisBasis): Input<readonly CisDeployment[]> {
+  if (typeof cisCalls !== 'string') return { value: cisCalls };
+  return { skip: { message: `Cannot read the CIS Deployments: ${cisCalls}` } };
+}
+
+function requireCisInUse({ cisCalls, publications }: DiagnosisBasis): Input<null> {
+  const isCisAbsent = typeof cisCalls !== 'string' && cisCalls.length === 0;
+  return isCisAbsent && !publications.some(({ isRelevant }) => isRelevant)
+    ? markNotApplicable('No CIS Deployment, and no resource for CIS, was found')
+    : AVAILABLE;
+}
+
+function requirePods({ observed: { pods }, trafficByBigip }: DiagnosisBasis): Input<null> {
+  if (typeof pods !== 'string') return AVAILABLE;
+  const subjects = [...trafficByBigip.keys()];
+  return { skip: { message: `Cannot list pods to ping: ${pods}`, subjects } };
+}
