@@ -2,6 +2,7 @@
 export const QUICK_INTEGRATION_TESTS: readonly string[] = [
   'test/cli/bigip-names.test.ts',
   'test/cli/commands.test.ts',
+  'test/docs/architecture.test.ts',
   'test/docs/command-lines.test.ts',
   'test/docs/commands.test.ts',
   'test/docs/doctor.test.ts',

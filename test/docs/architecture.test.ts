@@ -1,0 +1,25 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+
+/** Paths that the build creates, or that stand for a new file. */
+const UNTRACKED_PATHS = ['generated/', 'core/cni/NAME.ts'];
+
+it('docs/architecture.md names only files and folders that exist', () => {
+  const files = execFileSync('git', ['ls-files'], { encoding: 'utf8' }).split('\n');
+  const paths = [
+    ...readFileSync('docs/architecture.md', 'utf8').matchAll(
+      /`([\w./-]+(?:\/|\.(?:ts|mjs|json|yaml|md)))`/g,
+    ),
+  ].map(([, mentionedPath = '']) => mentionedPath);
+  // A path may be relative to the folder that its section is about.
+  const exists = (mentionedPath: string) =>
+    files.some((file) => `/${file}`.includes(`/${mentionedPath}`));
+
+  expect(paths.length).toBeGreaterThan(100);
+  expect(
+    paths.filter(
+      (mentionedPath) => !UNTRACKED_PATHS.includes(mentionedPath) && !exists(mentionedPath),
+    ),
+  ).toEqual([]);
+});
