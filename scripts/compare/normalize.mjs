@@ -1,0 +1,41 @@
+// Masks the values that vary between two runs of the same build. Each pattern is as narrow as possible, because a mask also hides
+// real differences.
+
+const MASKS = [
+  // The name of a backup starts with its time. For etcd, it ends with the process ID.
+  [/\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}Z-\d+\.json/g, 'TIME-PID.json'],
+  [/\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}Z/g, 'TIME'],
+
+  // Each format of a time has its own mask, so that a change of format is a difference.
+  [/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/g, 'ISO-TIME'],
+  [/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC/g, 'DATE TIME UTC'],
+
+  // The random ID of a run is in its backups and in `backup list`, where the process ID also sets the width of a column.
+  [/("run": ")[\da-f]{8}"/g, '$1RUN-ID"'],
+  [/^(ISO-TIME {2}.* )[\da-f]{8}$/gm, '$1RUN-ID'],
+  [/^(CREATED .* FILE) +/gm, '$1  '],
+
+  // The leases of the scenarios start with a TTL of 23 hours. Other TTLs are not masked.
+  [/("ttl": ?)8[12]\d{3}\b/g, '$1REMAINING-TTL'],
+  [/\b(?:22h[3-5]\d|23h00)m\b/g, 'REMAINING-TTL'],
+
+  // Nodes that are patched in parallel get their versions in any order. A patch with a wrong version shows as status 409.
+  [/(\{"metadata":\{"resourceVersion":")\d+/g, '$1NODE-VERSION'],
+];
+
+/** Returns a function that masks a text from one build in one site. */
+export function createNormalizer(build, site) {
+  const literals = [
+    [build.checkout, 'CHECKOUT'],
+    [build.version, 'VERSION'],
+    ...(site.apiServerHost ? [[site.apiServerHost, 'API-SERVER']] : []),
+  ];
+  const masks = [...literals.map(([text, mask]) => [matchWholeValue(text), mask]), ...MASKS];
+  return (text) => masks.reduce((masked, [pattern, mask]) => masked.replace(pattern, mask), text);
+}
+
+/** The pattern for the version 0.8.0 does not match the address 10.0.8.0. */
+function matchWholeValue(text) {
+  const escapedText = text.replace(/[^\w]/g, '\\$&');
+  return new RegExp(`(?<![\\d.])${escapedText}(?!\\.?\\d)`, 'g');
+}
