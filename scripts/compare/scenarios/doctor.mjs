@@ -12,23 +12,23 @@ const WORKER_ROUTES = [1, 2].map((number) => ({
   gw: `192.0.2.1${number}`,
 }));
 
-const EXIT_STATUS_BY_RECORDING = {
-  'ok-as3-configmap': 0,
-  'ok-ingress': 0,
-  'ok-loadbalancer': 0,
-  'ok-route-nextgen': 0,
-  'ok-ts-udp': 0,
-  'ok-vs-ab': 0,
-  'ok-vs-nodeport': 0,
-  'ok-vs-tls-passthrough': 0,
-  'bad-as3-422': 2,
-  'bad-clusterip-in-nodeport': 2,
-  'bad-ingress-wrong-class': 2,
-  'bad-missing-service': 2,
-  'bad-missing-tlsprofile': 2,
-  'later-address-taken': 2,
-  'later-cis-stopped': 2,
-};
+/** A resource that is not published is only a warning, so `doctor` exits with status 0 for all of these. */
+const RECORDINGS = [
+  'ok-as3-configmap',
+  'ok-ingress',
+  'ok-loadbalancer',
+  'ok-route-nextgen',
+  'ok-ts-udp',
+  'ok-vs-ab',
+  'ok-vs-nodeport',
+  'ok-vs-tls-passthrough',
+  'bad-as3-422',
+  'bad-ingress-wrong-class',
+  'bad-missing-service',
+  'bad-missing-tlsprofile',
+  'later-address-taken',
+  'later-cis-stopped',
+];
 
 const readCisData = (name) => JSON.parse(readRepositoryFile(`test/data/cis/${name}.json`));
 
@@ -104,12 +104,17 @@ export const DOCTOR_SCENARIOS = [
       { run: 'doctor trace shop/web-ui --from case.tar.gz', status: 2 },
     ],
   },
-  ...Object.entries(EXIT_STATUS_BY_RECORDING).map(([recording, status], index) => ({
+  ...RECORDINGS.map((recording, index) => ({
     name: `doctor-cis-${recording}`,
     ...buildRecordedSite(recording),
     // Alternating the formats covers both at half the cost.
-    steps: [{ run: `doctor ${FLAGS} -o ${index % 2 === 0 ? 'text' : 'json'}`, status }],
+    steps: [`doctor ${FLAGS} -o ${index % 2 === 0 ? 'text' : 'json'}`],
   })),
+  {
+    name: 'doctor-cis-bad-clusterip-in-nodeport',
+    ...buildRecordedSite('bad-clusterip-in-nodeport'),
+    steps: [{ run: `doctor ${FLAGS}`, status: 2 }],
+  },
   buildRestrictedScenario('all-but-nodes', { clusterFields: { user: 'reader' } }),
   buildRestrictedScenario('nodes', denyInCluster('/api/v1/nodes'), 1),
   buildRestrictedScenario(
@@ -117,7 +122,7 @@ export const DOCTOR_SCENARIOS = [
     denyInCluster('/apis/discovery.k8s.io/v1/endpointslices'),
   ),
   buildRestrictedScenario('cis-resources', denyInCluster('/apis/cis.f5.com/v1/virtualservers')),
-  buildRestrictedScenario('pools', denyOnBigip({ deniedPaths: ['ltm/pool'] })),
+  buildRestrictedScenario('pools', denyOnBigip({ deniedPaths: ['ltm/pool'] }), 2),
   buildRestrictedScenario('virtual-servers', denyOnBigip({ deniedPaths: ['ltm/virtual'] })),
-  buildRestrictedScenario('partition', denyOnBigip({ partitions: [] })),
+  buildRestrictedScenario('partition', denyOnBigip({ partitions: [] }), 2),
 ];
