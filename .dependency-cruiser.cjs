@@ -23,6 +23,13 @@ const COMMAND_USES = { watch: 'doctor', doctor: 'init' };
 
 const COMMAND = '^src/commands/[^/]+';
 const PURE_CODE = `^src/(core|util)/|${COMMAND}/pure/`;
+/** The files of a command that do its work. The others, directly in its folder, handle its command line. */
+const COMMAND_WORK = [
+  `${COMMAND}/[^/]+/`,
+  `${COMMAND}/[^/]*job\\.ts$`,
+  '^src/commands/watch/(?!command\\.ts$)',
+  '^src/commands/(diff/save-plan|restore/restore-files)\\.ts$',
+];
 const GENERATED = '^src/generated/';
 
 const forbid = (name, from, to) => ({ name, severity: 'error', from, to });
@@ -65,6 +72,11 @@ const commandRules = [
     { path: `${COMMAND}/command\\.ts$` },
   ),
   forbid(
+    'shared-command-files-import-no-command',
+    { path: '^src/commands/(?!index\\.ts$)[^/]+$' },
+    { path: `${COMMAND}/` },
+  ),
+  forbid(
     'watch-uses-only-the-diagnosis-and-its-output',
     { path: '^src/commands/watch/' },
     { path: '^src/commands/doctor/', pathNot: '^src/commands/doctor/(pure|output)/' },
@@ -91,16 +103,13 @@ const commandPartRules = [
     { path: '^src/commands/', pathNot: `${COMMAND}/($1|output|files|pure)/` },
   ),
   forbid(
+    'work-imports-no-command-line-code',
+    { path: COMMAND_WORK },
+    { path: ['^src/commands/[^/]+$', `${COMMAND}/[^/]+$`], pathNot: COMMAND_WORK },
+  ),
+  forbid(
     'only-command-definitions-read-flags',
-    {
-      path: [
-        '^src/engine/(?!connect/)',
-        '^src/providers/',
-        '^src/commands/watch/(?!command\\.ts$)',
-        `${COMMAND}/[^/]+/`,
-        `${COMMAND}/[^/]*job\\.ts$`,
-      ],
-    },
+    { path: ['^src/engine/(?!connect/)', '^src/providers/', ...COMMAND_WORK] },
     { path: '^src/(engine/connect|io/command-line)/' },
   ),
 ];

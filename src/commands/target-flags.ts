@@ -1,5 +1,5 @@
-// A suggested command repeats the flags that select the site file and the connections, as far as it has them. They are listed here, so
-// that suggesting a command does not load its code. A test compares this table with the commands' definitions.
+// A suggested command repeats the user's flags for the site file and the connections, if it accepts them. This table lists those flags,
+// so that suggesting a command does not load its code. A test compares this table with the commands' definitions.
 
 import {
   BIGIP_OPTIONS,

@@ -4,8 +4,10 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { BigIpSite } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
 import {
   findGateway,
+  replaceNodes,
   setMemberState,
   useWatchedSites,
 } from '../support/kubernetes/watched-site.ts';
@@ -90,4 +92,37 @@ describe.each([
     expect(stdout + stderr).toContain('10.244.23.5 (from 10.1.10.151 to 10.1.10.51)');
     expect(findGateway(device, 23)).toBe('10.1.10.151');
   });
+});
+
+it('does not let routes that follow gateways hide another cluster with the same subnets', async () => {
+  const device = await startDevice();
+  const { site, server } = await createSite([device]);
+  const subnets = [23, 61, 77, 80, 81];
+  const listNodes = (firstHost: number) =>
+    subnets.map((subnet, index) => leaseNode(firstHost + index, subnet));
+  await replaceNodes(server, listNodes(151));
+  addKey(site, GATEWAYS, 'management:');
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
+
+  await replaceNodes(server, listNodes(201));
+
+  expect((await site.run(['doctor'])).stdout).toContain('Is this the right');
+  const [backup = ''] = readdirSync(path.join(site.folder, 'state/flannel-bigip/backups'));
+  const restore = await site.run(['restore', backup, '--dry-run']);
+  expect(restore.stdout + restore.stderr).toContain('another cluster');
+});
+
+it('asks for confirmation before a mistyped gateway takes over from a wider route to a declared address', async () => {
+  const device = await startDevice();
+  const { site } = await createSite([device]);
+  device.put('net/route', { name: 'pods', network: '10.244.0.0/16', gw: '10.1.10.51' });
+  setMemberState(device, 23, 'up');
+  addKey(site, 'nodes: { node-151: 10.1.10.51 }', 'kubeconfig:');
+  addKey(site, 'gateways: { 10.244.23.0/24: 10.1.10.99 }', 'management:');
+
+  const { code, stdout, stderr } = await site.run(['apply', '--yes']);
+
+  expect(code).not.toBe(0);
+  expect(stdout + stderr).toContain('--confirm');
+  expect(findGateway(device, 23)).toBeUndefined();
 });

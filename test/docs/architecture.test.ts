@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
-/** Paths that the build creates, or that stand for a new file. */
-const UNTRACKED_PATHS = ['generated/', 'core/cni/NAME.ts'];
+/** Paths that the build creates, that stand for a new file, or that are in etcd. */
+const UNTRACKED_PATHS = ['generated/', 'core/cni/NAME.ts', 'subnets/'];
 
 it('docs/architecture.md names only files and folders that exist', () => {
   const files = execFileSync('git', ['ls-files'], { encoding: 'utf8' }).split('\n');

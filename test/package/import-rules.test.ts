@@ -47,6 +47,7 @@ const FORBIDDEN_IMPORTS: Record<string, [from: string, to: string][]> = {
   'only-the-index-imports-a-command-definition': [
     ['commands/watch/watch.ts', 'commands/watch/command.ts'],
   ],
+  'shared-command-files-import-no-command': [['commands/completion.ts', 'commands/apply/job.ts']],
   'watch-uses-only-the-diagnosis-and-its-output': [
     ['commands/watch/page.ts', 'commands/doctor/probes/collect.ts'],
   ],
@@ -62,7 +63,13 @@ const FORBIDDEN_IMPORTS: Record<string, [from: string, to: string][]> = {
     ['commands/doctor/probes/ping.ts', 'commands/init/wizard/context.ts'],
     ['commands/init/wizard/add.ts', 'commands/init/connect.ts'],
   ],
+  'work-imports-no-command-line-code': [
+    ['commands/diff/tmsh-job.ts', 'commands/diff/tmsh.ts'],
+    ['commands/watch/watch.ts', 'commands/descriptions.ts'],
+  ],
   'only-command-definitions-read-flags': [
+    ['commands/diff/save-plan.ts', 'engine/connect/providers.ts'],
+    ['commands/restore/restore-files.ts', 'engine/connect/providers.ts'],
     ['engine/run.ts', 'engine/connect/providers.ts'],
     ['providers/etcd/provider.ts', 'io/command-line/duration.ts'],
     ['commands/watch/watch.ts', 'engine/connect/providers.ts'],

@@ -32,7 +32,7 @@ export const calico: CniDriver = {
     ...node,
     podCIDR: null,
     podCIDRs: assignedSubnets,
-    internalIPs: listNodeIps(node),
+    internalIPs: listCalicoNodeIps(node),
   }),
   podCidrMode: {
     condition: 'Calico uses host-local IPAM',
@@ -76,7 +76,7 @@ function parseBlockAffinity({
  * Lists the node IPs from Calico's annotations, followed by the kubelet's InternalIPs. The two can differ, and either
  * can be in the BIG-IP's network.
  */
-function listNodeIps({ annotations, internalIPs }: KubeNode): readonly string[] {
+function listCalicoNodeIps({ annotations, internalIPs }: KubeNode): readonly string[] {
   const calicoIps = ADDRESS_ANNOTATIONS.flatMap(
     (key) => annotations[key]?.replace(/\/.*/, '') ?? [],
   );

@@ -38,7 +38,7 @@ export interface Lease {
   readonly hasPods?: false;
   /** True if Kubernetes reports that the Node is not Ready. */
   readonly isUnready?: true;
-  /** The NotReady Nodes that have the addresses or a pod subnet of this Ready Node. See `leases/leftover-nodes.ts`. */
+  /** The NotReady Nodes that have the addresses or a pod subnet of this Ready Node. See `core/leases/leftover-nodes.ts`. */
   readonly leftoverNodes?: readonly Lease[];
   /** The IPv4 and IPv6 addresses of the node or BIG-IP that holds the lease, with the preferred next hop first. */
   readonly addresses: readonly Address[];

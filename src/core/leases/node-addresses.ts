@@ -1,7 +1,8 @@
-// Answers which addresses a node has. A lease and a Node object each have an answer, because a lease in etcd has no Node.
+// Lists the addresses of a node. There is one function for a Node object and one for a lease, because a lease in etcd has no Node.
 
 import { ownValue } from '../../util/json-object.ts';
 import { type Address, addressToString, type Family, sameAddress } from '../../util/net/address.ts';
+import { oncePerObject } from '../../util/once-per-object.ts';
 import { type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import type { KubeNode } from '../model/kube-node.ts';
 import type { Site } from '../site/site.ts';
@@ -23,14 +24,15 @@ export function listNodeIps(
   { includesAnnotations, declaredIn }: AddressSources = {},
 ): string[] {
   const ips = [...internalIPs, ...externalIPs];
-  if (includesAnnotations) {
-    for (const [key, ip] of Object.entries(annotations)) {
-      if (/\/public-ip(v6)?$/.test(key)) ips.push(ip);
-    }
-  }
+  if (includesAnnotations) ips.push(...listAnnotatedIps(annotations));
   const declaredIp = ownValue(declaredIn?.kubernetes.nodes, name);
   return declaredIp === undefined ? ips : [...ips, declaredIp];
 }
+
+/** flanneld can be given any prefix for its annotations. */
+const listAnnotatedIps = oncePerObject((annotations: KubeNode['annotations']) =>
+  Object.entries(annotations).flatMap(([key, ip]) => (/\/public-ip(v6)?$/.test(key) ? [ip] : [])),
+);
 
 /** Lists the addresses of a lease's node in one family: first those in the Node's status, then flannel's public IP. */
 export function listLeaseNodeAddresses(lease: Lease, family: Family): readonly Address[] {

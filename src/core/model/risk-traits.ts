@@ -1,4 +1,4 @@
-/** States how the safety gate and `watch` treat each kind of risk. `plan/gate/exceptions.ts` lists when `watch` may take one. */
+/** States how the safety gate and `watch` treat each kind of risk. `core/plan/gate/exceptions.ts` lists when `watch` may take one. */
 
 import type { Risk, RiskId } from './risk.ts';
 

@@ -1,4 +1,4 @@
-/** Risks are the ways in which a plan could disrupt traffic. The safety gate (`plan/gate/`) decides which of them may be taken. */
+/** Risks are the ways in which a plan could disrupt traffic. The safety gate (`core/plan/gate/`) decides which of them may be taken. */
 
 import type { PoolMember } from './bigip/objects.ts';
 

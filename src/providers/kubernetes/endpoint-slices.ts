@@ -1,3 +1,4 @@
+import { listNodeIps } from '../../core/leases/node-addresses.ts';
 import type { KubeNode } from '../../core/model/kube-node.ts';
 import type { Pod, ServiceSlice } from '../../core/model/pod.ts';
 
@@ -127,7 +128,7 @@ export function selectPodNetworkPods(
 ): Pod[] {
   const pods = [...new Map(keyedPods).values()];
   const nodeNames = new Set(nodes.map(({ name }) => name));
-  const nodeIps = new Set(nodes.flatMap((node) => [...node.internalIPs, ...node.externalIPs]));
+  const nodeIps = new Set(nodes.flatMap((node) => listNodeIps(node)));
 
   // Host-network pods sometimes use an IP that is missing from their Node's status. They are then recognized by sharing
   // that IP.

@@ -31,6 +31,7 @@ export type CheckInputs = ReturnType<typeof collectCheckInputs>;
 export function collectCheckInputs(basis: DiagnosisBasis) {
   const { observed, leases, comparison, localNode } = basis;
   return {
+    /** The plan for the site. Only a diagnosis of a whole site has one, and the others omit the steps that need it. */
     comparison: requireValue(comparison, OMITTED),
     etcd: requireRead('etcd-reachable', observed.etcd),
     etcdInUse: requireEtcdInUse(basis),

@@ -197,6 +197,7 @@ function listBigipSteps(inputs: CheckInputs, context: Context): CheckStep[] {
   const { site, extent, report } = context;
   const { comparison } = inputs;
   const bigips = [...vxlanBigips(site), ...routedBigips(site)];
+  const routesUncheckedBecause = extent.kind === 'pools' ? extent.routesUncheckedBecause : '';
   return [
     ...bigips.flatMap((bigip) => listStepsOfBigip(bigip, inputs, context)),
     defineStep({
@@ -207,10 +208,10 @@ function listBigipSteps(inputs: CheckInputs, context: Context): CheckStep[] {
       },
     }),
     defineStep({
+      when: routesUncheckedBecause !== '',
       run() {
-        if (extent.kind !== 'pools') return;
         const subjects = bigips.map(({ name }) => name);
-        report.skip('bigip-routes', { message: extent.routesUncheckedBecause, subjects });
+        report.skip('bigip-routes', { message: routesUncheckedBecause, subjects });
       },
     }),
   ];
@@ -297,7 +298,7 @@ function listPoolSteps({ leases, pods }: CheckInputs, context: Context): CheckSt
       }),
     ]),
     defineStep({ run: () => checkPoolMembers(context) }),
-    // The pings were judged above. Without the pods, they had fewer targets, which this step only reports.
+    // An earlier step evaluated the pings. Without the pods, they had fewer targets, which this step only reports.
     defineStep({ when: trafficByBigip.size > 0, needs: { pods }, skips: ['bigip-to-pods'] }),
   ];
 }

@@ -5,7 +5,7 @@ import { doesCisTarget } from '../../../core/cis/partitions.ts';
 import { isBigipLease } from '../../../core/leases/bigip-lease.ts';
 import type { SubnetPath } from '../../../core/traffic/paths/paths.ts';
 import type { Pool } from '../../../core/traffic/pools/pools.ts';
-import { leadsToNode } from '../../../core/traffic/routing/next-hops.ts';
+import { findNextHopSource } from '../../../core/traffic/routing/next-hops.ts';
 import { isReached } from '../../../core/traffic/routing/reachability.ts';
 import type { Traffic } from '../../../core/traffic/traffic.ts';
 import { formatSubnet } from '../../../util/net/address.ts';
@@ -52,19 +52,22 @@ function matchesCluster(traffic: Traffic): boolean {
     device.tunnel !== null && cluster.allLeases.some((lease) => isBigipLease(lease, bigip));
   const gatewayByRoute = new Map(device.routes.map(({ path, gateway }) => [path, gateway]));
 
-  // `isReached` alone also accepts a route of this site whose gateway is unknown, which is how another cluster's routes look.
-  const isPathToNode = (path: SubnetPath) => {
-    if (!isReached(path)) return false;
-    const target = gatewayByRoute.get(path.viaObjects[0] ?? '') ?? null;
-    const nextHop = { network: formatSubnet(path.subnet), target };
-    return path.usesTunnel || leadsToNode(nextHop, path.lease, { bigip, site: cluster.site });
-  };
   // With leases in etcd, the Kubernetes context may be wrong although the leases are right.
-  const isKnownNode = ({ node }: SubnetPath) =>
-    cluster.state.nodes.state !== 'read' || cluster.hasNode(node);
-
-  const matches = paths.filter(
-    (path) => isKnownNode(path) && (hasJoinedOverlay || isPathToNode(path)),
+  const knownPaths = paths.filter(
+    ({ node }) => cluster.state.nodes.state !== 'read' || cluster.hasNode(node),
   );
-  return matches.length > paths.length / 2;
+  if (hasJoinedOverlay) return knownPaths.length > paths.length / 2;
+
+  // `isReached` alone also accepts a route of this site whose gateway is unknown, which is how another cluster's routes look.
+  const findSource = (path: SubnetPath) => {
+    if (path.usesTunnel) return 'node';
+    const target = gatewayByRoute.get(path.viaObjects[0] ?? '') ?? null;
+    const route = { network: formatSubnet(path.subnet), target };
+    return findNextHopSource(route, path.lease, { bigip, site: cluster.site });
+  };
+  const matches = knownPaths.filter((path) => isReached(path) && findSource(path) !== null);
+  const mismatches = paths.filter((path) => path.viaObjects.length > 0 && !findSource(path));
+  // A route that follows `gateways` fits any cluster, so it cannot outweigh a route that contradicts this one.
+  const identified = matches.filter((path) => findSource(path) !== 'gateways');
+  return matches.length > paths.length / 2 && identified.length >= mismatches.length;
 }

@@ -1,5 +1,5 @@
 // Records the history of the pod subnets on each BIG-IP, and derives facts from it. The safety gate normally withholds risky changes from
-// `watch`, but allows a few if these facts explain them (`plan/gate/exceptions.ts`).
+// `watch`, but allows a few if these facts explain them (`core/plan/gate/exceptions.ts`).
 
 import { filterPodLeases } from '../../../core/leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';

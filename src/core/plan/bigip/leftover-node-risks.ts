@@ -7,7 +7,7 @@ import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
 import { findPodSubnet } from '../../traffic/route-subnets.ts';
-import { leadsToNode } from '../../traffic/routing/next-hops.ts';
+import { findNextHopSource } from '../../traffic/routing/next-hops.ts';
 import { Resolver } from '../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
@@ -31,8 +31,10 @@ export function assessMembersOfLeftoverNodes(traffic: Traffic, after: DeviceStat
   );
   const doesRouteMatchNode = listOwnedRoutes(before, cluster.site).some((route) => {
     const lease = cluster.findLease(route.network);
+    if (lease === undefined) return false;
     const { target } = resolverBefore.resolveRoute(route);
-    return lease && leadsToNode({ ...route, target }, lease, { bigip, site: cluster.site });
+    const source = findNextHopSource({ ...route, target }, lease, { bigip, site: cluster.site });
+    return source !== null && source !== 'gateways';
   });
   const members = omitRetiredMembers(unidentifiedMembers, traffic, doesRouteMatchNode);
   const redirected = members.flatMap((member) => {

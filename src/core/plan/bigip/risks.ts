@@ -105,7 +105,7 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
       fallback?.kind === 'route'
         ? !fallback.object.blackhole
         : fallback && getPrefixLength(fallback.object.address) >= getPrefixLength(network);
-    // `assessLostReachability` covers the routes that are not stale.
+    // A temporary route, to part of a node's subnet, is not stale. `assessLostReachability` checks whether that node stays reachable.
     return !remainingPaths.has(path) && !isReplaced && isStaleRoute({ network }, leasedNetworks);
   };
 

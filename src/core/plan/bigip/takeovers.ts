@@ -19,7 +19,7 @@ import type { BigIp } from '../../site/site.ts';
 import { isUntested, provesPath } from '../../traffic/member-state.ts';
 import type { CoveredSubnet } from '../../traffic/paths/wider-routes.ts';
 import { type ForwardingEntry, ForwardingTable } from '../../traffic/routing/forwarding-table.ts';
-import { leadsToNode } from '../../traffic/routing/next-hops.ts';
+import { findNextHopSource } from '../../traffic/routing/next-hops.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { assessDivertedForeignMembers } from './foreign-member-risks.ts';
 import { formatRouteWithNextHop } from './path-wording.ts';
@@ -101,13 +101,16 @@ function createTakeoverRisks(
   });
 }
 
-/** Returns whether the route that covers a pod subnet already has that subnet's node as its gateway. A new route then changes nothing. */
+/**
+ * Returns whether the route that covers a pod subnet already has that subnet's node as its gateway. A new route then changes nothing.
+ * A declared next hop does not count, because the new route may follow another declaration, which may be mistyped.
+ */
 function isWiderRouteViaOwnNode(
   { lease, subnet, route }: CoveredSubnet,
   { bigip, cluster }: Traffic,
 ): boolean {
   const nextHop = { network: formatSubnet(subnet), target: route.gateway };
-  return leadsToNode(nextHop, lease, { bigip, site: cluster.site });
+  return findNextHopSource(nextHop, lease, { bigip, site: cluster.site }) === 'node';
 }
 
 /**

@@ -23,13 +23,13 @@ export function mapChangesToSubnets(
     const device = getObservedDevice(observed, name);
     const deviceChanges = filterDeviceChanges(changes, name);
     if (device === null || deviceChanges.length === 0) return [];
-    const listSubnets = createSubnetLookup(deviceChanges, device);
+    const listSubnets = createChangeSubnetLister(deviceChanges, device);
     return deviceChanges.map((change) => [change, [...new Set(listSubnets(change))]] as const);
   });
   return new Map(entries);
 }
 
-function createSubnetLookup(changes: readonly DeviceChange[], device: DeviceState) {
+function createChangeSubnetLister(changes: readonly DeviceChange[], device: DeviceState) {
   const routes = listCurrentAndPlannedObjects('route', device.routes, changes);
   const arpEntries = listCurrentAndPlannedObjects('arp-entry', device.arp, changes);
   const routesByPath = groupBy(routes, ({ path }) => path);

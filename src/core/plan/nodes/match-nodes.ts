@@ -219,6 +219,7 @@ export function createLeaseLookupByNode(
 
   return ({ name, internalIPs, externalIPs, annotations }) => {
     const declaredIP = Object.hasOwn(publicIPsByNode, name) ? publicIPsByNode[name] : undefined;
+    // These are the sources of `listNodeIps`, tried one at a time, because a match in an earlier source is more reliable.
     for (const addresses of [internalIPs, externalIPs, [annotations[PUBLIC_IP]], [declaredIP]]) {
       const ipMatches = findLeasesWithIPs(addresses);
       if (ipMatches.length > 0) return ipMatches;

@@ -271,6 +271,7 @@ export class PoolOwnershipRules {
 
   readonly #getNodeNetworks = once(() => {
     const { leases, state } = this.cluster;
+    // An external IP may be in a network that the nodes share with unrelated servers.
     const nodeIPs = [
       ...leases.flatMap(listLeaseNodeIps),
       ...getKnownNodes(state.nodes).flatMap(({ internalIPs }) => internalIPs),

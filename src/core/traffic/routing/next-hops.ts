@@ -21,27 +21,44 @@ interface Declarations {
   readonly site: Site;
 }
 
-interface NextHop {
+interface ResolvedRoute {
   /** The pod subnet, or the part of it that the route serves, in BIG-IP or CIDR notation. */
   readonly network: string;
   /** The address to which the BIG-IP sends the packets. Null if the route leads nowhere. */
   readonly target: string | null;
 }
 
+/**
+ * What ties a next hop to a node: the node reports the address, or a key of the site file declares it. `gateways` names a subnet and no
+ * node, so it fits every cluster that uses the subnet.
+ */
+type NextHopSource = 'node' | 'kubernetes.nodes' | 'gateways';
+
 /** Returns whether a route leads to the node that has a lease. */
 export function leadsToNode(
-  { network, target }: NextHop,
+  route: ResolvedRoute,
   lease: Lease,
   declarations: Declarations,
 ): boolean {
-  const nextHop = parseAddress(stripRouteDomainAndMask(target ?? ''));
-  if (nextHop === null) return false;
+  return findNextHopSource(route, lease, declarations) !== null;
+}
 
-  const isNextHop = (address: Address) => sameAddress(address, nextHop);
-  if (listLeaseNodeAddresses(lease, nextHop.family).some(isNextHop)) return true;
+/** Says how we know that a route leads to the node that has a lease. Returns null if it leads elsewhere. */
+export function findNextHopSource(
+  { network, target }: ResolvedRoute,
+  lease: Lease,
+  { bigip, site }: Declarations,
+): NextHopSource | null {
+  const nextHop = parseAddress(stripRouteDomainAndMask(target ?? ''));
+  if (nextHop === null) return null;
+
+  const isNextHop = (address: Address | null) => address !== null && sameAddress(address, nextHop);
+  if (listLeaseNodeAddresses(lease, nextHop.family).some(isNextHop)) return 'node';
 
   const subnet = lease.subnets.find((candidate) => isAddressInSubnet(network, candidate));
-  return subnet !== undefined && listDeclaredNextHops(lease, subnet, declarations).some(isNextHop);
+  if (subnet === undefined) return null;
+  if (isNextHop(findNodeGateway(lease, site))) return 'kubernetes.nodes';
+  return isNextHop(findSubnetGateway(subnet, bigip)) ? 'gateways' : null;
 }
 
 /** Lists the next hops of a pod subnet in the site file: first the one in the BIG-IP's `gateways`, then the one in `kubernetes.nodes`. */
@@ -50,15 +67,22 @@ export function listDeclaredNextHops(
   subnet: Subnet,
   { bigip, site }: Declarations,
 ): Address[] {
-  const subnetGateway =
-    bigip.mode === 'static-routes' ? bigip.gateways.get(formatSubnet(subnet)) : undefined;
-  const nodeGateway = parseAddress(ownValue(site.kubernetes.nodes, lease.object) ?? '');
-  return [subnetGateway ?? null, nodeGateway].filter((address) => address !== null);
+  const nextHops = [findSubnetGateway(subnet, bigip), findNodeGateway(lease, site)];
+  return nextHops.filter((address) => address !== null);
+}
+
+function findSubnetGateway(subnet: Subnet, bigip: BigIp): Address | null {
+  return bigip.mode === 'static-routes' ? (bigip.gateways.get(formatSubnet(subnet)) ?? null) : null;
+}
+
+function findNodeGateway(lease: Lease, site: Site): Address | null {
+  return parseAddress(ownValue(site.kubernetes.nodes, lease.object) ?? '');
 }
 
 /**
  * Collects the next hops that lead to any node of the cluster, for routes whose subnet has no lease or may have changed its node.
- * It includes the Nodes without a lease, whose flanneld may only have stopped.
+ * It includes the Nodes without a lease, whose flanneld may only have stopped. Of these Nodes, only the internal IPs count,
+ * because a route never gets an external IP as its gateway.
  */
 export function collectClusterNextHops(
   { bigip, site, leases }: Declarations & { readonly leases: readonly Lease[] | null },

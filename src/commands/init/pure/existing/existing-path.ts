@@ -99,7 +99,10 @@ function listTunnels({ tunnel, otherTunnels }: DeviceState): readonly Named<Tunn
   return tunnel ? [tunnel, ...otherTunnels] : otherTunnels;
 }
 
-/** Lists the routes to a node's pod subnet whose gateway is an address of one of the nodes. */
+/**
+ * Lists the routes to a node's pod subnet whose gateway is an address of one of the nodes. Unlike `leadsToNode`, it accepts any node,
+ * because an outdated route also shows that the BIG-IP uses static routes, and there is no site file yet.
+ */
 export function listPodRoutesViaNodes(
   { routes }: DeviceState,
   nodeLeases: readonly Lease[],

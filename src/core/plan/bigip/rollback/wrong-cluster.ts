@@ -5,7 +5,7 @@ import { createLeaseLookupByAddress } from '../../../leases/pod-placement.ts';
 import type { StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
-import { collectClusterNextHops, leadsToNode } from '../../../traffic/routing/next-hops.ts';
+import { collectClusterNextHops, findNextHopSource } from '../../../traffic/routing/next-hops.ts';
 import { Resolver } from '../../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../../options.ts';
@@ -58,14 +58,16 @@ function describeRoutesContradictingNodes(
   }
 
   const findLease = createLeaseLookupByAddress(filterPodLeases(leases ?? [], site));
-  const leadsToOtherNode = (route: StaticRoute) => {
+  const classifyRoute = (route: StaticRoute) => {
     const { target } = resolver.resolveRoute(route);
     const lease = findLease(route.network);
-    if (parseAddress(target ?? '') === null || lease === undefined) return false;
-    return !leadsToNode({ ...route, target }, lease, input);
+    if (parseAddress(target ?? '') === null || lease === undefined) return 'unknown';
+    return findNextHopSource({ ...route, target }, lease, input) ?? 'other-node';
   };
-  const count = routes.filter(leadsToOtherNode).length;
-  return count >= 2 && count * 2 > routes.length
+  // A route that follows `gateways` fits any cluster, so it counts neither for nor against this one.
+  const results = routes.map(classifyRoute).filter((result) => result !== 'gateways');
+  const count = results.filter((result) => result === 'other-node').length;
+  return count >= 2 && count * 2 > results.length
     ? `On ${bigip.name}, most routes of site ${site.name} have a gateway other than the node that owns the destination subnet.`
     : null;
 }

@@ -268,7 +268,10 @@ function checkRoutesMatchNodes(
   const holdersByNetwork = groupBy(listServedSubnets(nodes, bigip), ({ subnet }) =>
     formatRouteNetwork(subnet, routeDomain),
   );
-  const hasMatch = currentRoutes.some(({ network, gateway }) =>
+  const routesInDomain = currentRoutes.filter(
+    ({ gateway }) => parseRouteDomain(gateway ?? '') === routeDomain,
+  );
+  const hasMatch = routesInDomain.some(({ network, gateway }) =>
     holdersByNetwork
       .get(network)
       ?.some(({ lease }) => leadsToNode({ network, target: gateway }, lease, { bigip, site })),
