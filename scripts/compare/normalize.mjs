@@ -19,19 +19,15 @@ const MASKS = [
   [/("ttl": ?)8[12]\d{3}\b/g, '$1REMAINING-TTL'],
   [/\b(?:22h[3-5]\d|23h00)m\b/g, 'REMAINING-TTL'],
 
-  // The port of the API server varies, and with it the checksum of a saved plan that names the server.
-  [/(API-SERVER.*"checksum": ")[\da-f]{64}/s, '$1CHECKSUM'],
-
   // Nodes that are patched in parallel get their versions in any order. A patch with a wrong version shows as status 409.
   [/(\{"metadata":\{"resourceVersion":")\d+/g, '$1NODE-VERSION'],
 ];
 
-/** Returns a function that masks a text from one build in one site. */
-export function createNormalizer(build, site) {
+/** Returns a function that masks a text from one build. */
+export function createNormalizer(build) {
   const literals = [
     [build.checkout, 'CHECKOUT'],
     [build.version, 'VERSION'],
-    ...(site.apiServerHost ? [[site.apiServerHost, 'API-SERVER']] : []),
   ];
   const masks = [...literals.map(([text, mask]) => [matchWholeValue(text), mask]), ...MASKS];
   return (text) => masks.reduce((masked, [pattern, mask]) => masked.replace(pattern, mask), text);

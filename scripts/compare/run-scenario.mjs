@@ -11,7 +11,7 @@ import { describeChangedFiles, readStoredFiles } from './stored-files.mjs';
  */
 export function runScenario(scenario, build, location) {
   return withSite(scenario, location, async (site) => {
-    const normalize = createNormalizer(build, site);
+    const normalize = createNormalizer(build);
     const records = [];
     for (const entry of scenario.steps) {
       interruption.throwIfAborted();

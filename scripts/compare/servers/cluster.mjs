@@ -10,8 +10,8 @@ const BUILT_IN_LISTS = [
   '/apis/networking.k8s.io/v1/ingresses',
 ];
 
-export async function startCluster() {
-  const cluster = await startApiServer();
+export async function startCluster(port) {
+  const cluster = await startApiServer([], port);
   for (const listPath of BUILT_IN_LISTS) cluster.lists.set(listPath, []);
   return cluster;
 }

@@ -13,7 +13,8 @@ const BACKUP_FOLDER = 'state/flannel-bigip/backups';
 const RECORDED_BIGIP_HOST = '127.0.0.1:8443';
 
 export async function reserveScenarioPorts({ etcd, bigips = [] }) {
-  return { etcd: await freePorts(etcd ? 2 : 0), bigips: await freePorts(bigips.length) };
+  const [cluster] = await freePorts(1);
+  return { cluster, etcd: await freePorts(etcd ? 2 : 0), bigips: await freePorts(bigips.length) };
 }
 
 /** Sets up the initial state of a scenario, and removes the servers and the folder once `work` has finished. */
@@ -53,10 +54,6 @@ class Site {
     };
   }
 
-  get apiServerHost() {
-    return this.#cluster && new URL(this.#cluster.url).host;
-  }
-
   async start({ etcd, bigips = [], cluster }, ports) {
     mkdirSync(this.folder);
     if (etcd) {
@@ -68,7 +65,7 @@ class Site {
     for (const [index, { options }] of bigips.entries()) {
       await this.#startDevice(`bigip-${index + 1}`, { ...options, port: ports.bigips[index] });
     }
-    if (cluster) await this.#startCluster(cluster.user ?? 'admin');
+    if (cluster) await this.#startCluster(cluster.user ?? 'admin', ports.cluster);
   }
 
   async #startDevice(name, options) {
@@ -78,8 +75,8 @@ class Site {
     copyFileSync(device.ca, path.join(this.folder, 'ca.pem'));
   }
 
-  async #startCluster(user) {
-    this.#cluster = await startCluster();
+  async #startCluster(user, port) {
+    this.#cluster = await startCluster(port);
     const isWrite = ({ verb }) => ['create', 'patch', 'delete'].includes(verb);
     this.#recordServer('kubernetes', this.#cluster, isWrite);
     copyFileSync(this.#cluster.kubeconfig(user), path.join(this.folder, 'kubeconfig'));

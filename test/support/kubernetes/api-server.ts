@@ -94,8 +94,12 @@ export interface ApiServer {
   stop(): Promise<void>;
 }
 
-export async function startApiServer(nodes: readonly NodeObject[] = []): Promise<ApiServer> {
-  const server = new FakeApiServer();
+/** @param port 0 selects a free port */
+export async function startApiServer(
+  nodes: readonly NodeObject[] = [],
+  port = 0,
+): Promise<ApiServer> {
+  const server = new FakeApiServer(port);
   for (const node of nodes) server.store.create(node);
   await server.listen();
   return server;
@@ -118,7 +122,11 @@ class FakeApiServer implements ApiServer {
   readonly #watchClosers = new Set<() => void>();
   #hook: Hook | null = null;
   #server: https.Server | null = null;
-  #port = 0;
+  #port: number;
+
+  constructor(port: number) {
+    this.#port = port;
+  }
 
   get url(): string {
     return `https://127.0.0.1:${this.#port}`;
