@@ -19,6 +19,9 @@ const MASKS = [
   [/("ttl": ?)8[12]\d{3}\b/g, '$1REMAINING-TTL'],
   [/\b(?:22h[3-5]\d|23h00)m\b/g, 'REMAINING-TTL'],
 
+  // The checksum of a saved plan covers its time.
+  [/("checksum": ")[\da-f]{64}/g, '$1CHECKSUM'],
+
   // Nodes that are patched in parallel get their versions in any order. A patch with a wrong version shows as status 409.
   [/(\{"metadata":\{"resourceVersion":")\d+/g, '$1NODE-VERSION'],
 ];
