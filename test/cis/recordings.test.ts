@@ -4,6 +4,9 @@ import { loadRecording, RECORDING_NAMES } from '../support/cis/recordings.ts';
 import { parseDoctorReport } from './doctor-report.ts';
 import { type Causes, EXPECTED_RESULTS } from './expected-results.ts';
 
+/** Reading the BIG-IP and the cluster takes most of a command's time, so a recording is read once into this support bundle. */
+const BUNDLE_FILE = 'case.tar.gz';
+
 function mapTo<const Value>(keys: readonly string[], value: Value): Record<string, Value> {
   return Object.fromEntries(keys.map((key) => [key, value]));
 }
@@ -32,14 +35,22 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
   const hasProblem = Object.keys(causes).length > 0;
   const exitCode = expected.losesTraffic ? 2 : 0;
 
+  // A bundle omits the log of CIS, so each command reads the live site if the log matters. The text for a status may quote the log.
+  const causeIds = Object.values({ ...causes, ...suspected });
+  const mayQuoteLog = causeIds.includes('status') && expected.mentions !== undefined;
+  const usesBundle = !causeIds.includes('log') && !mayQuoteLog;
+
   let site: RecordedSite;
   beforeAll(async () => {
     site = await startRecordedSite(loadRecording(name));
+    if (usesBundle) expect(await site.run('doctor', 'bundle', BUNDLE_FILE)).toEndWith(0);
   });
   afterAll(() => site.stop());
+  const run = (...args: string[]) =>
+    usesBundle ? site.runOffline(...args, '--from', BUNDLE_FILE) : site.run(...args);
 
   it('doctor --bigip reports the state and cause of each resource', async () => {
-    const report = parseDoctorReport(await site.run('doctor', '-o', 'json'));
+    const report = parseDoctorReport(await run('doctor', '-o', 'json'));
 
     expect(report.states).toEqual(states);
     expect(report.causes).toEqual(causes);
@@ -53,7 +64,7 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
 
   if (hasProblem) {
     it('the text report names each affected resource', async () => {
-      const result = await site.run('doctor');
+      const result = await run('doctor');
 
       expect(result).toEndWith(exitCode, {
         stdout: [...Object.keys(causes), ...(expected.mentions ?? [])],
@@ -70,7 +81,7 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
   it.each(Object.entries(traces))('doctor trace %s exits with %i', async (target, code) => {
     // A target that matches nothing also exits with status 2, but does not name a resource on stdout.
     const stdout = target in causes ? [target] : [];
-    expect(await site.run('doctor', 'trace', target)).toEndWith(code, { stdout });
+    expect(await run('doctor', 'trace', target)).toEndWith(code, { stdout });
   });
 
   it('doctor --only cis warns of the known causes without a BIG-IP', async () => {

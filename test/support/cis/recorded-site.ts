@@ -19,6 +19,8 @@ export interface RecordedSite {
   runWithoutBigip(...args: string[]): Promise<CliResult>;
   /** Runs a command with `--bigip`, and with an export of the cluster as `--node-list`. */
   runWithExport(...args: string[]): Promise<CliResult>;
+  /** Runs a command with neither `--bigip` nor a cluster. */
+  runOffline(...args: string[]): Promise<CliResult>;
   stop(): Promise<void>;
 }
 
@@ -83,6 +85,7 @@ export async function connectCluster(
     run: (...args) => setup.run([...args, ...setup.flags, ...kubeconfigFlags]),
     runWithoutBigip: (...args) => setup.run([...args, ...kubeconfigFlags]),
     runWithExport: (...args) => setup.run([...args, ...setup.flags, '--node-list', EXPORT_FILE]),
+    runOffline: (...args) => setup.run(args),
     async stop() {
       await Promise.all([device.stop(), api.stop()]);
     },
