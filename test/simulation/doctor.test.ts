@@ -1,75 +1,13 @@
 import { expect, test } from 'vitest';
 import { importSimulation } from '../../scripts/test/import-simulation.mjs';
-import { testInBatches } from '../support/batches.ts';
 import type { SetupDiagnosis } from './doctor/diagnose-setup.ts';
+import { testRandomSetups } from './doctor/random-setups.ts';
 import type { Setup } from './doctor/setups.ts';
 
-const { diagnoseSetup, generateSetup } = await importSimulation();
+const simulation = await importSimulation();
+const { diagnoseSetup } = simulation;
 
-const SEED_COUNT = Number(process.env['DOCTOR_SEEDS'] ?? 50);
-
-/**
- * `untestable` is the one kind of working setup in which `doctor` may fail: a router forwards the packets, and neither a monitor
- * nor a ping can show that. Such a setup looks the same as one whose router drops them.
- */
-type Truth = 'lost' | 'reachable' | 'untestable';
-
-function classify({ site, mayPing }: Setup, { lostPods, dependsOnRouter }: SetupDiagnosis): Truth {
-  if (lostPods.length > 0) return 'lost';
-  const hasProbes = mayPing || site.members === 'monitored';
-  return dependsOnRouter && !hasProbes ? 'untestable' : 'reachable';
-}
-
-interface Sample {
-  readonly truth: Truth;
-  readonly setup: Setup;
-}
-
-testInBatches(
-  'doctor fails if a unit loses a pod, and not if every unit reaches every pod',
-  { caseCount: SEED_COUNT, batchSize: 2, checkCoverage },
-  async (seeds) => {
-    const samples: Sample[] = [];
-    for (const seed of seeds) {
-      const setup: Setup = generateSetup(seed);
-      const diagnosis: SetupDiagnosis = await diagnoseSetup(setup);
-      const truth = classify(setup, diagnosis);
-      samples.push({ truth, setup });
-
-      for (const { argv, exitCode, output } of diagnosis.runs) {
-        const report = `Seed ${seed}: ${JSON.stringify(setup)}\nLost pods: [${diagnosis.lostPods}]\n$ ${argv.join(' ')}\n${output}`;
-        // A failure to read a system would satisfy the first half of the property without any diagnosis.
-        expect.soft(/First failure: \w+-reachable/.test(output), report).toBe(false);
-        if (truth !== 'untestable') expect.soft(exitCode, report).toBe(truth === 'lost' ? 2 : 0);
-        if (truth !== 'lost') expect.soft(output.includes('Traffic is lost'), report).toBe(false);
-      }
-    }
-    return samples;
-  },
-);
-
-function checkCoverage(samples: readonly Sample[]): void {
-  for (const truth of ['lost', 'reachable']) {
-    const setups = samples.filter((sample) => sample.truth === truth).map(({ setup }) => setup);
-    expect(setups.filter(({ site }) => site.members !== 'none').length, truth).toBeGreaterThan(
-      SEED_COUNT / 4,
-    );
-    const features = setups.flatMap(({ site, hasCisRoutes, mayPing }) => [
-      site.mode,
-      site.units,
-      site.members,
-      hasCisRoutes ? 'cis' : site.start,
-      site.widerRoute,
-      mayPing ? 'pings' : 'no pings',
-    ]);
-    expect(features, truth).toEqual(
-      expect.arrayContaining([
-        ...['static-routes', 'vxlan', 'standalone', 'pair', 'monitored', 'unmonitored'],
-        ...['applied', 'manual', 'cis', 'default', 'working', 'bgp', 'pings', 'no pings'],
-      ]),
-    );
-  }
-}
+testRandomSetups(simulation, { caseCount: Number(process.env['DOCTOR_SEEDS'] ?? 10) });
 
 const APPLIED_SITE: Setup['site'] = {
   leases: 'etcd',

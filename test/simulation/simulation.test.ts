@@ -1,19 +1,10 @@
 import { build } from 'esbuild';
 import { describe, expect, test } from 'vitest';
 import { importSimulation } from '../../scripts/test/import-simulation.mjs';
+import { ALL_SEEDS, REGULAR_SEEDS, testInvariants, testRepeatability } from './random-histories.ts';
 
-const { EXAMPLES, explainFailure, formatOutcome, generateHistory, runHistory } =
-  await importSimulation();
-
-const SEED_COUNT = 200;
-const SEEDS_PER_TEST = 10;
-const FIRST_SEEDS = Array.from(
-  { length: SEED_COUNT / SEEDS_PER_TEST },
-  (_, index) => 1 + index * SEEDS_PER_TEST,
-);
-
-/** Shrinking a failure runs many more histories. */
-const TIMEOUT_MS = 300_000;
+const simulation = await importSimulation();
+const { EXAMPLES, formatOutcome, generateHistory, runHistory } = simulation;
 
 describe('named histories', () => {
   test.each(Object.entries(EXAMPLES))('%s', async (_title, history) => {
@@ -26,7 +17,7 @@ describe('named histories', () => {
 });
 
 describe('situations', () => {
-  const seeds = Array.from({ length: SEED_COUNT }, (_, index) => 1 + index);
+  const seeds = Array.from({ length: ALL_SEEDS.invariants }, (_, index) => 1 + index);
   const histories = JSON.stringify(seeds.map((seed) => generateHistory(seed)));
 
   test.each([
@@ -41,27 +32,8 @@ describe('situations', () => {
   });
 });
 
-describe('random histories', { timeout: TIMEOUT_MS }, () => {
-  test.each(FIRST_SEEDS)(
-    `${SEEDS_PER_TEST} seeds from %i violate no invariant`,
-    async (firstSeed) => {
-      for (let seed = firstSeed; seed < firstSeed + SEEDS_PER_TEST; seed++) {
-        const { violation } = await runHistory(generateHistory(seed));
-        expect(
-          violation,
-          violation ? await explainFailure(seed, violation.invariant) : '',
-        ).toBeNull();
-      }
-    },
-  );
-
-  test('a seed has the same events and writes at the same times in every run', async () => {
-    // Only the name of the temporary folder differs.
-    const trace = async (seed: number) =>
-      (await runHistory(generateHistory(seed))).trace.join('\n').replace(/simulation-\w+/g, '');
-    for (let seed = 1; seed <= 10; seed++) expect(await trace(seed)).toBe(await trace(seed));
-  });
-});
+testInvariants(simulation, { firstSeed: 1, lastSeed: REGULAR_SEEDS.invariants });
+testRepeatability(simulation, { firstSeed: 1, lastSeed: REGULAR_SEEDS.repeatability });
 
 test('the oracle and the world import nothing from src/', async () => {
   const { metafile } = await build({

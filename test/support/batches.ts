@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, it } from 'vitest';
 
-interface BatchOptions<Result> {
+export interface BatchOptions<Result> {
   readonly caseCount: number;
   /** Choose a size that takes about five seconds or less. */
   readonly batchSize: number;
