@@ -13,6 +13,7 @@ import path from 'node:path';
 import type { main } from '../../src/cli/main.ts';
 import { systemClock } from '../../src/system-clock.ts';
 import { runInProcess } from '../support/cli/in-process.ts';
+import '../support/network/fast-key-exchange.ts';
 import { pipeSockets } from './pipe.ts';
 
 /** A flannel-bigip command that the lab sends to an agent. */

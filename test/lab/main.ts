@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import '../support/network/fast-key-exchange.ts';
 import type { Flows, LabBase } from './base.ts';
 import { ETCD_EVENTS, type LabEvent, observeEvent } from './events.ts';
 import type { LabFault } from './faults/fault.ts';
