@@ -9,8 +9,8 @@ export interface EventResult extends EventOutcome {
     readonly code: number;
     readonly checks: readonly { readonly id: string; readonly status: string }[];
   };
-  /** The result of the `--shell` command. */
-  readonly shell?: { readonly code: number; readonly stdout: string };
+  /** The result of each `--shell` command. */
+  readonly shell: readonly { readonly code: number; readonly stdout: string }[];
 }
 
 /** Runs all events of a mode in one lab. */

@@ -22,8 +22,8 @@ interface DoctorResult {
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 
-/** How many labs run at the same time. A lab mostly waits for the pings of `doctor` to time out. */
-const LAB_COUNT = 7;
+/** How many labs run at the same time. A lab often waits for a ping, but each further lab has to start and warm up its own processes. */
+const LAB_COUNT = 3;
 
 const results = new Map<string | null, FaultResult>();
 

@@ -17,9 +17,12 @@ describe('a BIG-IP where leases are in a real Kubernetes', needsKubernetes, () =
   let results: readonly EventResult[];
   let tunnelResults: readonly EventResult[];
   beforeAll(async () => {
-    const command = `flannel-bigip list ${REQUEST_TIMEOUT_FLAG} -o json | jq -r .[].node; flannel-bigip diff ${REQUEST_TIMEOUT_FLAG} > /dev/null`;
+    // The lab runs a command in a node's agent if it has no shell syntax, which saves the start of a process.
+    const shellFlags = ['list -o json', 'diff'].map(
+      (args) => `--shell=flannel-bigip ${args} ${REQUEST_TIMEOUT_FLAG}`,
+    );
     [results, tunnelResults] = await Promise.all([
-      runEvents('kubernetes', '--shell', command),
+      runEvents('kubernetes', ...shellFlags),
       runEvents('kubernetes-tunnel'),
     ]);
   }, LAB_TIMEOUT_MS);
@@ -36,13 +39,14 @@ describe('a BIG-IP where leases are in a real Kubernetes', needsKubernetes, () =
     expect(result.routes).toEqual(['10.244.20.0/24', '10.244.21.0/24']);
     const untouched = name === 'node-rebooted' ? 'node-152' : 'node-151';
     expect(countLostPackets(result)[`BIG-IP to the pod of ${untouched}`]).toBe(0);
-    const { doctor, shell } = result;
-    expect(shell?.stdout.trim().split('\n')).toEqual([
+    const [list, diff] = result.shell;
+    const leases: readonly { readonly node: string }[] = JSON.parse(list?.stdout ?? '');
+    expect(leases.map(({ node }) => node)).toEqual([
       'node-151',
       ...(OTHER_NODES[name] ?? ['node-152']),
     ]);
     // Only `apply` deletes a route.
-    expect([doctor.code, listProblems(result), shell?.code]).toEqual(
+    expect([result.doctor.code, listProblems(result), diff?.code]).toEqual(
       name === 'node-left' ? [0, ['bigip-routes'], 2] : [0, [], 0],
     );
   });

@@ -46,7 +46,7 @@ Builds a site in network namespaces and runs doctor on it. Requires root.
   --release R      The flanneld release to run on the nodes, as flanneld-R on PATH (default: v0.28).
                    flanneld is simulated for faults, and if the default release is not installed
   --cure           Run the fix that doctor suggests, then run doctor again
-  --shell COMMAND  Run a command on a node. With --all, run it after each event
+  --shell COMMAND  Run a command on a node. With --all, run it after each event. Can be repeated
   --all            Run every fault or event in turn, and print one line of JSON for each
   --outages        Stop forwarding on one node and then on both, and print what watch reports as JSON
   --list           List the faults and events`;
@@ -66,7 +66,7 @@ function readOptions() {
         outages: { type: 'boolean' },
         list: { type: 'boolean' },
         help: { type: 'boolean' },
-        shell: { type: 'string' },
+        shell: { type: 'string', multiple: true, default: [] },
         root: { type: 'string', default: process.cwd() },
       },
     }).values;
@@ -204,7 +204,8 @@ async function showAllEvents(lab: LabBase): Promise<void> {
     await lab.switchToMode(mode);
     const outcome = await observeEvent(lab, event);
     const doctor = await runDoctorAsJson(lab);
-    const shell = options.shell && (await lab.runOnNode(lab.node, options.shell));
+    const shell = [];
+    for (const command of options.shell) shell.push(await lab.runOnNode(lab.node, command));
     console.log(JSON.stringify({ event: event.name, ...outcome, doctor, shell }));
     if (event !== selectedEvents.at(-1)) await lab.reset();
   }
@@ -241,9 +242,9 @@ flanneld is ${lab.flanneld ?? 'simulated'}.`);
   console.log(`\n${formatFlows(await lab.testFlows())}`);
   const doctorBefore = await lab.runDoctor('');
   console.log(`\n$ flannel-bigip doctor\n\n${doctorBefore.stdout}${doctorBefore.stderr}`);
-  if (options.shell !== undefined) {
-    const { stdout, stderr, code } = await lab.runOnNode(lab.node, options.shell);
-    console.log(`$ ${options.shell}\n${stdout}${stderr}(exit code ${code})`);
+  for (const command of options.shell) {
+    const { stdout, stderr, code } = await lab.runOnNode(lab.node, command);
+    console.log(`$ ${command}\n${stdout}${stderr}(exit code ${code})`);
   }
 
   if (!options.cure) return doctorBefore.code;
