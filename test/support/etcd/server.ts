@@ -73,8 +73,8 @@ export async function startEtcd(options: EtcdOptions = {}): Promise<Etcd> {
       `--initial-advertise-peer-urls=${peerUrl(i)}`,
       `--initial-cluster=${initialCluster}`,
       `--listen-metrics-urls=${healthUrl(i)}`,
-      // A single member has no peers to wait for, so short timeouts speed up its start.
-      ...(memberCount === 1 ? ['--heartbeat-interval=10', '--election-timeout=100'] : []),
+      // A single member has no peers to wait for, so short timeouts speed up its start. Shorter ones keep an idle member busy.
+      ...(memberCount === 1 ? ['--heartbeat-interval=50', '--election-timeout=250'] : []),
       ...v2Args,
       '--unsafe-no-fsync',
       ...(options.tls

@@ -1,6 +1,7 @@
 import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type CliProcess, startCli, temporaryFolder } from '../cli/process.ts';
+import { SHORT_PROCESS_OPTIONS } from '../node-options.ts';
 
 interface PodOptions {
   /** The contents of the mounted files, by absolute path. */
@@ -54,7 +55,7 @@ for place in / /etc /var /var/app /tmp; do mount -o remount,bind,ro $place; done
 for place in ${emptyDirs.join(' ')}; do mount -t tmpfs -o mode=777 tmpfs $place; done
 cd ${workingDir}
 exec setpriv --reuid=${user} --regid=${user} --clear-groups --no-new-privs --bounding-set=-all \\
-  /var/node /var/app/bin/flannel-bigip.js "$@"`;
+  /var/node ${SHORT_PROCESS_OPTIONS.join(' ')} /var/app/bin/flannel-bigip.js "$@"`;
   return startCli(args, {
     command: ['unshare', '-m', 'sh', '-c', script, 'sh'],
     cwd: '/',
