@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { connect, rootCertificates, type TLSSocket } from 'node:tls';
+import { connect, createSecureContext, rootCertificates, type TLSSocket } from 'node:tls';
 import { Agent, buildConnector } from 'undici';
 import { fileAccessError } from '../../core/model/errors.ts';
 import type { Transport } from '../../core/model/transport.ts';
@@ -57,7 +57,8 @@ export function createDeviceAgent(access: DeviceAccess): Agent {
   // A pinned certificate is verified after the handshake instead, by `checkPinnedCertificate`.
   const verifiesWithCa = fingerprint === null && !insecure;
   const connector = buildConnector({
-    ...(verifiesWithCa ? { ca: loadTrustedCas(access.ca) } : {}),
+    // Without a shared context, each connection would parse the CAs again.
+    secureContext: createSecureContext(verifiesWithCa ? { ca: loadTrustedCas(access.ca) } : {}),
     rejectUnauthorized: verifiesWithCa,
     // A resumed TLS session presents no certificate to compare with the fingerprint.
     maxCachedSessions: 0,

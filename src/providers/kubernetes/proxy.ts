@@ -1,3 +1,4 @@
+import { createSecureContext } from 'node:tls';
 import { SocksClient } from 'socks';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
 
@@ -5,9 +6,12 @@ import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
  * Creates the connection pool for an API server.
  *
  * @param proxy an `http:`, `https:` or `socks5:` URL, or null to connect directly
+ * @throws if a certificate or key is invalid
  */
 export function createKubeDispatcher(tlsOptions: object, proxy: string | null): Dispatcher {
-  const connect = { ...tlsOptions, keepAliveInitialDelay: 30_000 };
+  // Without a shared context, each connection would parse the certificates and the key again.
+  const secureContext = createSecureContext(tlsOptions);
+  const connect = { ...tlsOptions, secureContext, keepAliveInitialDelay: 30_000 };
   if (proxy === null) return new Agent({ connect });
 
   const url = new URL(proxy);

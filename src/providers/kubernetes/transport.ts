@@ -102,14 +102,12 @@ export class KubeTransport {
     const tlsKey = JSON.stringify(Object.values(tlsSettings).map(String));
 
     if (this.#pool?.tlsKey !== tlsKey) {
-      void this.#pool?.dispatcher.close();
       const definedSettings = Object.fromEntries(
         Object.entries(tlsSettings).filter(([, value]) => value !== undefined),
       );
-      this.#pool = {
-        tlsKey,
-        dispatcher: createKubeDispatcher(definedSettings, this.kubeconfig.proxy),
-      };
+      const dispatcher = createKubeDispatcher(definedSettings, this.kubeconfig.proxy);
+      void this.#pool?.dispatcher.close();
+      this.#pool = { tlsKey, dispatcher };
     }
     return this.#pool.dispatcher;
   }
