@@ -84,14 +84,14 @@ type Purpose = 'help' | 'completion' | 'run';
 function detectParsePurpose(argv: readonly string[]): Purpose {
   const [first] = argv;
   if (first === COMPLETION_FLAG) return 'completion';
-  const wantsHelp = argv.some((word) => /^(help|--help|-\w*h\w*)$/.test(word));
+  const wantsHelp = argv.some((word) => /^(help|--help(=.*)?|-\w*h\w*)$/.test(word));
   return first === undefined || wantsHelp ? 'help' : 'run';
 }
 
 /** Selects the options that help and completion show. Options without a description are never shown. */
 function prepareOptions(purpose: Purpose, options: OptionTable): OptionTable {
   const entries = Object.entries(options);
-  // yargs renders the help text on every run, even if it is not shown. Hiding all options makes that rendering faster.
+  // Hiding all options makes yargs render the unused help text faster.
   if (purpose === 'run') return setHidden(true, entries);
 
   const described = entries.filter(([, { describe }]) => describe !== undefined);
@@ -129,10 +129,13 @@ function addCommands(
       getCommandName(command),
       command.describe,
       (subparser) => {
-        const usage = `Usage: ${PROGRAM} ${parentPrefix}${command.usage} [options]`;
-        subparser
-          .usage(`${usage}\n\n${formatDescription(command)}`)
-          .epilogue(formatExamples(command));
+        // yargs renders the help text on every run, even if it is not shown.
+        if (purpose !== 'run') {
+          const usage = `Usage: ${PROGRAM} ${parentPrefix}${command.usage} [options]`;
+          subparser
+            .usage(`${usage}\n\n${formatDescription(command)}`)
+            .epilogue(formatExamples(command));
+        }
 
         const options = Object.entries(
           sortOptionsByGroup(prepareOptions(purpose, command.options)),
