@@ -77,7 +77,9 @@ describe('auto, where etcd offers both stores', () => {
       message:
         "Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under /neither. flannel uses the v2 store up to v0.17, and the v3 store since v0.18.",
       exit: 1,
-      fix: 'Check --prefix. Select a store with --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.',
+      fix: expect.stringMatching(
+        /^Check --prefix\..* restore BACKUP .* pass --etcd-api v2 or --etcd-api v3/,
+      ),
     });
   });
 });

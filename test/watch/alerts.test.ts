@@ -165,6 +165,12 @@ const SCENARIOS: readonly AlertScenario[] = [
   ),
   createTrafficScenario('PoolsUnknown', bigipSeries('pools_hidden'), 15),
   createProblemScenario('FlannelBigipChangesWithheld', bigipSeries('withheld_changes'), 3, 15),
+  createProblemScenario(
+    'FlannelBigipClusterIdDiffers',
+    'flannel_bigip_cluster_id_differs{job="a"}',
+    1,
+    15,
+  ),
   createProblemScenario('FlannelBigipPruningBlocked', bigipSeries('pruning_blocked'), 1, 60),
   {
     name: 'the pools cannot be read, and later can',

@@ -43,6 +43,17 @@ groups:
             flannel-bigip watch at {{ $labels.instance }} cannot read from {{ $labels.source }}.
             Read its /readyz endpoint for the cause, or run `flannel-bigip doctor` with the same credentials.
 
+      - alert: FlannelBigipClusterIdDiffers
+        expr: flannel_bigip_cluster_id_differs == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: flannel-bigip watch reads a cluster with another ID than its site file has.
+          description: >-
+            flannel-bigip watch at {{ $labels.instance }} may read the wrong cluster. If the cluster was only restored or rebuilt,
+            the outdated ID can block a repair later. Run `flannel-bigip diff`, which prints the edit that accepts the new ID.
+
       # The rules about traffic follow the verdict of `flannel-bigip doctor`. In their metrics, the state "lost" means that clients fail now,
       # "at-risk" that they would fail after a failover or another event, and "warning" that the application itself is the cause.
       # watch exports a problem of a pool only after two reads have shown it. The problem can change during an outage, so the rules drop

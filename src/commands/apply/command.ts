@@ -131,7 +131,7 @@ export const applyCommand = defineCommand({
     requireConnectableTarget(site, only);
 
     const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
-    const access = await openSiteProviders(flags, loaded, only, runtime);
+    const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
     const { entries = false, force = false } = flags;
     const request = { site, only, planOptions, entries, force };
     return applySite(request, requireSupportedCluster(access, site.cni), {

@@ -93,7 +93,7 @@ export const diffCommand = defineCommand({
     }
 
     requireConnectableTarget(site, only);
-    const access = await openSiteProviders(flags, loaded, only, runtime);
+    const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
     const request = { site, only, planOptions, flags };
     return diffSite(request, requireSupportedCluster(access, site.cni), {
       runtime,

@@ -40,8 +40,7 @@ export async function copyKeysBetweenStores(
   direction: MigrationDirection,
   siteName: string | null,
   access: EtcdProviderOptions,
-  options: RunOptions,
-  runtime: Runtime,
+  { options, runtime, qualifyAdvice }: JobContext,
 ): Promise<ExitCode> {
   const { to } = direction;
   let record: MigrationRecord | undefined;
@@ -61,7 +60,7 @@ export async function copyKeysBetweenStores(
         targetTtls: ttls,
         written: record.read(),
       });
-      return latestPlan;
+      return qualifyAdvice(latestPlan);
     },
     onChangeWritten({ change, revision = '' }) {
       record?.add(getNameInMigrationRecord(change as EtcdChange), revision);

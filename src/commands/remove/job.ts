@@ -102,10 +102,13 @@ function rejectMissingTargets(
   if (first === undefined) return;
 
   const address = findBigipAddressInBackups([first], flags, runtime);
+  const nodeNote = /^[\d/]/.test(first)
+    ? ''
+    : " A node's name selects no lease. Pass the subnet that `list` shows beside that name, and --force.";
   throw new CliError(`No lease was found for ${missing.join(', ')}. Nothing was changed.`, {
     // The fix suggests no similar BIG-IP name, because the user might then remove a BIG-IP that is in use.
     fix: address
       ? `The site file has no BIG-IP named ${first}. ${suggestRedeclaringBigip(address)}`
-      : 'Run `flannel-bigip list` to see all leases. To remove a BIG-IP by name, the name must be in the site file.',
+      : `Run \`flannel-bigip list\` to see all leases. To remove a BIG-IP by name, the name must be in the site file.${nodeNote}`,
   });
 }

@@ -66,7 +66,7 @@ export const restoreCommand = defineCommand({
 
     if (objects.length === 0) {
       const loaded = await loadOptionalSite(flags, runtime);
-      const access = await resolveEtcdAccess(flags, loaded, runtime);
+      const access = await resolveEtcdAccess(flags, loaded, runtime, { apiIfEmpty: backup?.api });
       return restoreEtcd(request, loaded?.site ?? null, access, context);
     }
 

@@ -29,6 +29,7 @@ export function createClusterIdReporter(session: WatchSession): Reconciler {
         await refreshClusterId(session);
       }
       const mismatches = checkClusterId(session.watched.site, session.observed);
+      session.metrics.hasOtherClusterId.set(mismatches.length);
       return { conditions: mismatches.map(describeMismatch), isDone: true };
     },
   };

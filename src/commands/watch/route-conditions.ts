@@ -64,12 +64,15 @@ export function describeWithheldChanges(
   }
 
   // If the plan also reports this risk as a finding, use the message of that finding, which includes the evidence.
+  // Another cluster ID is stronger evidence, and only the risk's message has the edit that accepts the ID.
   const finding = findings.find((candidate) => candidate.rule === id && candidate.place === place);
+  const hasOtherId = risk.suspicion?.reason === 'other-cluster-id';
+  const explanation = finding && !hasOtherId ? finding.message : risk.message;
   const about = CONDITION_KEYS.routes(place);
   return {
     about,
     message: `Failed to reconcile ${about}`,
-    reason: [finding?.message ?? risk.message, ...describeSuspicion(risk.suspicion)].join(' '),
+    reason: [explanation, ...describeSuspicion(risk.suspicion)].join(' '),
     fix:
       finding?.fix ??
       advise`Check that watch reads the right cluster. If it does, run ${citeApplyWithConfirmFlag(site)}.`,
@@ -88,8 +91,7 @@ function describeSuspicion(suspicion: Suspicion | undefined): string[] {
     'pools-without-pods': `watch waits until each of these pools has a pod of this cluster, or has been down for ${FORGOTTEN_POOL_MS / 60_000} minutes: ${truncatedList(suspicion?.pools ?? [])}.`,
     'other-nodes':
       'The current routes lead to Ready Nodes, and no lease in etcd has the IP of a Node. watch waits until a lease does, or those Nodes are not Ready.',
-    'other-cluster-id':
-      "The cluster's ID differs from clusterId in the site file. watch waits until they match.",
+    'other-cluster-id': 'watch waits until the IDs match.',
     'nothing-to-repair':
       'watch waits until a pool member on one of these Nodes is cut off because no route leads to its Node.',
   };

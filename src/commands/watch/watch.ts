@@ -16,6 +16,7 @@ import type { Diagnoser } from './diagnoser.ts';
 import { DiagnosisLoop } from './diagnosis-loop.ts';
 import { checkEmptyPrefix, checkUnreadableSubnetKeys } from './leases/etcd-conditions.ts';
 import { reconcileLeases } from './leases/lease-reconciler.ts';
+import { monitorOtherStore } from './leases/other-store-monitor.ts';
 import { recordLeases } from './ledger/origins.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
 import { ClusterSupportMonitor } from './nodes/cluster-support.ts';
@@ -188,6 +189,7 @@ async function runSession(
     await Promise.all([
       followFiles(session),
       followEtcd(session),
+      monitorOtherStore(session),
       poolMonitor.run(),
       ...pollers.map(({ pools }) => pools.run()),
       nodeFeed?.run(),

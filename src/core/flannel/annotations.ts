@@ -106,17 +106,23 @@ export function diffFlannelAnnotations(
 /**
  * Lists the annotations of a BIG-IP's Node that must change for flanneld to read the given IP and VTEP MAC. CIS does not need this
  * Node's `backend-data`, so any spelling that flanneld understands is correct.
+ *
+ * @param requiredVni the VNI that `backend-data` gets if it is written. By default, an existing VNI is kept.
+ * @param addsVni true to write `backend-data` even if its MAC is correct
  */
 export function diffBigipNodeAnnotations(
   annotations: Readonly<Record<string, string>>,
   publicIP: string,
   mac: string,
+  { requiredVni, addsVni }: { requiredVni?: number | undefined; addsVni?: boolean } = {},
 ): ReturnType<typeof diffFlannelAnnotations> {
-  const { vtepMAC, vni } = parseBackendData(annotations[BACKEND_DATA] ?? '');
-  return diffFlannelAnnotations(annotations, publicIP, mac).flatMap((change) => {
-    if (change.annotation !== BACKEND_DATA) return change;
-    // An existing VNI is kept, because Windows nodes ignore a VTEP without one.
-    const after = JSON.stringify({ VtepMAC: mac, VNI: vni ?? undefined });
-    return vtepMAC === mac ? [] : { ...change, after };
-  });
+  const before = annotations[BACKEND_DATA] ?? null;
+  const { vtepMAC, vni } = parseBackendData(before ?? '');
+  const otherChanges = diffFlannelAnnotations(annotations, publicIP, mac).filter(
+    ({ annotation }) => annotation !== BACKEND_DATA,
+  );
+  if (vtepMAC === mac && !addsVni) return otherChanges;
+
+  const after = JSON.stringify({ VtepMAC: mac, VNI: requiredVni ?? vni ?? undefined });
+  return [{ annotation: BACKEND_DATA, before, after }, ...otherChanges];
 }

@@ -6,6 +6,8 @@
 import { addressToString, findByFamily, sameAddress } from '../../util/net/address.ts';
 import { isNodeLease, type Lease, type LeaseValue, leasePublicIPs } from '../flannel/lease.ts';
 import { formatLeaseKey } from '../flannel/lease-key.ts';
+import type { NetworkConfig } from '../flannel/network-config.ts';
+import { findRequiredLeaseVni } from '../flannel/windows-vni.ts';
 import {
   type BigIp,
   listBigipPublicIPs,
@@ -82,21 +84,35 @@ export interface ReservationDocument {
   PublicIP: string;
   PublicIPv6?: string;
   BackendType: 'vxlan';
-  BackendData: { VtepMAC: string };
-  BackendV6Data?: { VtepMAC: string };
+  BackendData: BackendData;
+  BackendV6Data?: BackendData;
+}
+
+interface BackendData {
+  VNI?: number;
+  VtepMAC: string;
+}
+
+/** Builds the `BackendData` of a reservation. It has a VNI only if the network's nodes may need one. */
+export function buildBackendData(mac: string, config: NetworkConfig | null): BackendData {
+  const vni = findRequiredLeaseVni(config);
+  return vni === undefined ? { VtepMAC: mac } : { VNI: vni, VtepMAC: mac };
 }
 
 /**
  * Builds the value of a BIG-IP's reservation, with the placeholder `device` for a MAC that has not been read yet.
  * The value has either all IPv6 fields or none, because flanneld hangs or crashes on a partial set.
  */
-export function buildReservation({ ipv4, ipv6 }: TunnelBigIp): ReservationDocument {
+export function buildReservation(
+  { ipv4, ipv6 }: TunnelBigIp,
+  config: NetworkConfig | null,
+): ReservationDocument {
   return {
     PublicIP: addressToString(ipv4.publicIP),
     ...(ipv6 ? { PublicIPv6: addressToString(ipv6.publicIP) } : {}),
     BackendType: 'vxlan',
-    BackendData: { VtepMAC: ipv4.vtepMAC ?? MAC_FROM_DEVICE },
-    ...(ipv6 ? { BackendV6Data: { VtepMAC: ipv6.vtepMAC ?? MAC_FROM_DEVICE } } : {}),
+    BackendData: buildBackendData(ipv4.vtepMAC ?? MAC_FROM_DEVICE, config),
+    ...(ipv6 ? { BackendV6Data: buildBackendData(ipv6.vtepMAC ?? MAC_FROM_DEVICE, config) } : {}),
   };
 }
 

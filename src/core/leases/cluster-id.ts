@@ -7,6 +7,10 @@ import type { Site } from '../site/site.ts';
 import { suggestClusterIdEdit } from '../site/snippets.ts';
 import { getLeaseProviderName, storesSubnetsInKubernetes } from './leases.ts';
 
+/** A restored etcd continues at the snapshot's revision, while flanneld waits for the revision after the last one that it saw. */
+const RESTART_AFTER_RESTORE =
+  'If etcd was restored, also restart flanneld on every node, because a running flanneld misses later changes.';
+
 type ClusterIdSources = Pick<ObservedState, 'etcd' | 'kubernetesClusterId'>;
 
 /** Returns the connected cluster's ID if it differs from the site's `clusterId`. Returns null if they are equal, or if either is unknown. */
@@ -26,6 +30,11 @@ function isSameClusterId(declaredId: string, observedId: string): boolean {
   return spellings.map(normalize).includes(normalize(observedId));
 }
 
+/** Completes the message of a risk that holds only because the cluster's ID differs from the site file. */
+export function describeOtherClusterId(observedId: string): string {
+  return `The cluster's ID differs from clusterId in the site file. If this is the right cluster, accept its ID. ${suggestClusterIdEdit(observedId)}`;
+}
+
 /** A mismatch is only a warning, because restoring etcd or rebuilding a cluster also changes the ID. */
 export function checkClusterId(site: Site, observed: ClusterIdSources): Finding[] {
   const observedId = findUnexpectedClusterId(site, observed);
@@ -39,7 +48,11 @@ export function checkClusterId(site: Site, observed: ClusterIdSources): Finding[
       ]
     : ['etcd', 'the etcd endpoints', 'etcd was restored or rebuilt'];
   const message = `The ${system} cluster has the ID ${observedId}, but the site file has clusterId ${site.clusterId}. This may be the wrong cluster.`;
-  const fix = `Check ${settings}. If ${harmlessCause}, accept the new ID. ${suggestClusterIdEdit(observedId)}`;
+  // Without a network config, a restarted flanneld would hang.
+  const { etcd } = observed;
+  const hasConfigInEtcd = etcd.state === 'read' && etcd.value.keys.config !== null;
+  const restartNote = hasConfigInEtcd ? ` ${RESTART_AFTER_RESTORE}` : '';
+  const fix = `Check ${settings}. If ${harmlessCause}, accept the new ID. ${suggestClusterIdEdit(observedId)}${restartNote}`;
   const warning = liveWarning('cluster-id-differs', undefined, message, fix);
   return [{ ...warning, place: getLeaseProviderName(site) }];
 }

@@ -167,6 +167,13 @@ function checkLeaseValue(
   return findings;
 }
 
+/** Warns that Windows nodes skip a BIG-IP's lease. It is no drift, because a network with a high VNI need not have Windows nodes. */
+export function reportMissingVni(bigipName: string, object: string): Finding {
+  const message = `The lease of ${bigipName} does not have the network's VNI, so Windows nodes ignore it.`;
+  const fix = advise`Run ${citeCommand('apply', '--rewrite')} to add the VNI.`;
+  return liveWarning('lease-no-vni', object, message, fix);
+}
+
 /** Checks that a lease is dual-stack if, and only if, the network config is. */
 function checkAddressFamilies(
   lease: StoredLease,
@@ -290,29 +297,6 @@ function checkConflictsWithNodeLease(
     );
   }
   return findings;
-}
-
-/** Warns if the network config would be created in one etcd store (v2 or v3) while nodes have leases only in the other. */
-export function checkNodesUseSameEtcdStore(
-  store: DecodedSnapshot,
-  otherStore: DecodedSnapshot | null,
-  { bigips }: Pick<Site, 'bigips'>,
-): Finding[] {
-  if (store.snapshot.config !== null || otherStore === null) return [];
-  const nodeCount = filterNodeLeases(store.leases, bigips).length;
-  const otherNodeCount = filterNodeLeases(otherStore.leases, bigips).length;
-  if (otherNodeCount === 0 || nodeCount > 0) return [];
-
-  const { api } = otherStore.snapshot;
-  const subject =
-    otherNodeCount === 1
-      ? '1 running node has its lease'
-      : `${otherNodeCount} running nodes have their leases`;
-  const releases = api === 'v2' ? 'flannel v0.17 and earlier' : 'flannel v0.18 and later';
-  const message = `${subject} in etcd's ${api} store. Such nodes run ${releases}, which cannot read a network config in the ${store.snapshot.api} store.`;
-  const fix = `To configure these nodes, pass --etcd-api ${api}, or set etcd.api: ${api} in the site file.`;
-  // A flannel release reads only one store: v2 in `subnet/etcdv2`, or v3 in `subnet/etcd`.
-  return [liveWarning('other-store-in-use', undefined, message, fix)];
 }
 
 /**

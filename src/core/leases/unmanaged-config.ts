@@ -15,6 +15,7 @@ import { configKey, type DecodedSnapshot, formatEtcdPrefix } from '../flannel/sn
 import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
 import { managesNetworkConfig, type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
+import { addRestoreAdviceForV2 } from './lost-keys.ts';
 
 /** The fields of the network config that do not affect BIG-IPs. A separate check keeps BIG-IP subnets out of the allocation range. */
 const NODE_ONLY_FIELDS = [
@@ -70,8 +71,10 @@ export function checkUnmanagedConfig(site: Site, store: DecodedSnapshot): Findin
     if (exceededLimit !== null) return [liveError('network-differs', key, exceededLimit)];
 
     const message = `etcd has no valid network config under ${formatEtcdPrefix(prefix)}, and flannel-bigip does not create one because etcd.manageConfig is false.`;
-    const fix =
-      'Check --prefix and --endpoints. To create a new network, set etcd.manageConfig: true in the site file.';
+    const fix = addRestoreAdviceForV2(
+      'Check --prefix and --endpoints. To create a new network, set etcd.manageConfig: true in the site file.',
+      store.snapshot,
+    );
     return [liveError('network-differs', key, message, fix)];
   }
 

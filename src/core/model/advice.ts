@@ -5,7 +5,7 @@ import { PROGRAM } from '../../util/project.ts';
 
 /** A flannel-bigip command that advice recommends. */
 export interface AdvisedCommand {
-  readonly name: 'apply' | 'diff' | 'doctor' | 'init' | 'list' | 'remove' | 'restore';
+  readonly name: 'apply' | 'diff' | 'doctor' | 'init' | 'list' | 'migrate' | 'remove' | 'restore';
   /** Flags and arguments, already quoted for the shell. */
   readonly args: readonly string[];
 }

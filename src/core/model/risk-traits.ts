@@ -86,6 +86,7 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
   'tunnel-settings-change': NEEDS_USER,
   'other-prefix': NEEDS_USER,
   'reservation-pruned': NEEDS_USER,
+  'foreign-lease-changed': NEEDS_USER,
   'invalid-key-deleted': NEEDS_USER,
   'node-lease-deleted': NEEDS_USER,
   'lease-reclaimed': NEEDS_USER,

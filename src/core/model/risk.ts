@@ -26,6 +26,7 @@ export type RiskId =
   | 'tunnel-settings-change'
   | 'other-prefix'
   | 'reservation-pruned'
+  | 'foreign-lease-changed'
   | 'invalid-key-deleted'
   | 'node-lease-deleted'
   | 'lease-reclaimed'

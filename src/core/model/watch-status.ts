@@ -4,6 +4,7 @@ import type { RiskId } from './risk.ts';
 export const CONDITION_KEYS = {
   entries: 'unreadable entries',
   emptyPrefix: 'empty etcd prefix',
+  otherStore: 'other etcd store',
   lease: (bigip: string) => `the lease of ${bigip}`,
   routes: (bigip: string) => `the routes of ${bigip}`,
   oldRoutes: (bigip: string) => `old routes of ${bigip}`,

@@ -95,7 +95,14 @@ export function planApply(
     ...leasePlans,
     { ...EMPTY_PLAN, changes: deferred },
   ]);
-  return countNodesWithoutSubnet(plan, site, observed);
+  return countNodesWithoutSubnet(reportEmptyEtcdFirst(plan), site, observed);
+}
+
+/** If etcd has no flannel keys, that explains the other findings. */
+function reportEmptyEtcdFirst(plan: Plan): Plan {
+  const cause = plan.findings.find(({ rule }) => rule === 'new-network');
+  if (cause === undefined) return plan;
+  return { ...plan, findings: [cause, ...plan.findings.filter((finding) => finding !== cause)] };
 }
 
 /**

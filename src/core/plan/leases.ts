@@ -9,8 +9,9 @@ import { listOwnedFdbRecords, listOwnedRoutes } from '../traffic/site-objects.ts
 import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
 import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { type EtcdPlanOptions, planConfigAndReservations } from './etcd/declared-keys.ts';
-import { TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
+import { isVniField, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
 import { checkTunnelMacs, fillKnownTunnelMacs } from './etcd/macs.ts';
+import { assessForeignLeaseRisks } from './etcd/risks.ts';
 import { planAnnotations, planLeftoverAnnotations } from './nodes/annotations.ts';
 import { planBigipNodes, planLeftoverBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkSiteAgainstCluster } from './nodes/cluster-checks.ts';
@@ -66,7 +67,7 @@ function planKubernetesLeases(
   site: Site,
   observed: ObservedState,
   devicePlans: ReadonlyMap<string, Plan>,
-  { prune, bigipsNeedingOldLease }: LeaseOptions,
+  { prune, rewrite, bigipsNeedingOldLease }: LeaseOptions,
 ): Plan[] {
   // The plans of BIG-IPs with static routes also check the CNI plugin, so avoid reporting a
   // mismatch twice.
@@ -74,7 +75,7 @@ function planKubernetesLeases(
     findings.some(({ rule }) => rule === 'network-differs'),
   );
   const findings = checkSiteAgainstCluster(site, observed, isMismatchReported);
-  const nodesPlan = planBigipNodes(site, observed, findPendingTunnels(devicePlans));
+  const nodesPlan = planBigipNodes(site, observed, findPendingTunnels(devicePlans), rewrite);
   return [
     { ...EMPTY_PLAN, findings },
     {
@@ -136,7 +137,11 @@ function planEtcdLeases(
 
   return {
     ...plan,
-    risks: [...plan.risks, ...bigipsInUse.map(createWrongEtcdPrefixRisk)],
+    risks: [
+      ...plan.risks,
+      ...assessForeignLeaseRisks(plan.changes, site, observed),
+      ...bigipsInUse.map(createWrongEtcdPrefixRisk),
+    ],
     changes: plan.changes.map((change) =>
       change.about !== null && blockedChanges.has(change)
         ? { ...change, needs: [change.about] }
@@ -175,7 +180,7 @@ function changesLeaseEndpoint({ action, before, fields }: EtcdChange): boolean {
   return (
     action === 'update' &&
     isReadable &&
-    fields.some(({ field }) => field !== TTL_REMOVED_FIELD.field)
+    fields.some(({ field }) => field !== TTL_REMOVED_FIELD.field && !isVniField(field))
   );
 }
 

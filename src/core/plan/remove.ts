@@ -33,6 +33,7 @@ import { planRoutesRemoval, planVtepRemoval } from './bigip/removal-plan.ts';
 import { requireKnownPools } from './bigip/restricted-access.ts';
 import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
 import { buildLeaseRemoval, rewriteReservationsSharingMac } from './etcd/key-changes.ts';
+import { assessForeignLeaseRisks } from './etcd/risks.ts';
 import { checkRemovedBigipLeases } from './lease-warnings.ts';
 import { planBigipNodesRemoval } from './nodes/bigip-nodes.ts';
 import type { ProviderFilter } from './options.ts';
@@ -89,7 +90,8 @@ export function planRemoval(
   if (site && CNI_DRIVERS[site.cni].needsReturnPath && removedBigips.length > 0) {
     findings.push(createExternalGatewayWarning(removedBigips));
   }
-  return mergePlans([plan, { ...EMPTY_PLAN, findings }]);
+  const risks = site ? assessForeignLeaseRisks(leaseChanges, site, observed) : [];
+  return mergePlans([plan, { ...EMPTY_PLAN, findings, risks }]);
 }
 
 /** Returns the arguments of `remove` that match neither a BIG-IP nor a lease. Returns none if etcd was not read. */

@@ -11,7 +11,11 @@ import {
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
 import type { BIGIP_OPTIONS, KUBERNETES_OPTIONS } from '../../io/command-line/options.ts';
 import { type Runtime, writeLine } from '../../io/output/runtime.ts';
-import { EtcdProvider, type EtcdProviderOptions } from '../../providers/etcd/provider.ts';
+import {
+  EtcdProvider,
+  type EtcdProviderOptions,
+  type EtcdReadOptions,
+} from '../../providers/etcd/provider.ts';
 import { escapeUnprintable, escapeUnprintableLines } from '../../util/printable.ts';
 import { didYouMean } from '../../util/suggest.ts';
 import {
@@ -42,10 +46,7 @@ export async function resolveEtcdAccess(
   flags: EtcdFlags,
   loaded: LoadedSite | null,
   runtime: Runtime,
-  reads: Pick<EtcdProviderOptions, 'readOtherStore' | 'readTtls' | 'isInspectOnly'> = {
-    readOtherStore: hasNoNetworkConfig,
-    readTtls: false,
-  },
+  reads: Partial<EtcdReadOptions> = {},
 ): Promise<EtcdProviderOptions> {
   if (loaded && storesSubnetsInKubernetes(loaded.site))
     throw createLeasesNotInEtcdError(loaded.site);
@@ -60,7 +61,15 @@ export async function resolveEtcdAccess(
       writeLine(runtime.stderr, escapeUnprintable(`${option}: ${value} (${from})`));
     }
   }
-  return { connection, api, apiSource, retryLogin, ...reads };
+  return {
+    connection,
+    api,
+    apiSource,
+    retryLogin,
+    readOtherStore: hasNoNetworkConfig,
+    readTtls: false,
+    ...reads,
+  };
 }
 
 /** Creates the usage error for an etcd-only command on a site whose subnets are in Kubernetes. */
@@ -88,7 +97,10 @@ function hasNoNetworkConfig({ snapshot }: DecodedSnapshot): boolean {
 
 /** Lets a command such as `doctor` change what is read from etcd, the Nodes, the BIG-IPs and this host. */
 interface ProviderOverrides extends BigipReadOptions {
-  readonly etcd?: Pick<EtcdProviderOptions, 'readOtherStore' | 'readTtls' | 'isInspectOnly'>;
+  /** Also makes etcd read-only. */
+  readonly etcd?: EtcdReadOptions;
+  /** Always tries to read both of etcd's stores, so that the plan can warn about nodes that use the other one. */
+  readonly comparesStores?: true;
   readonly host?: ProviderAccess['host'];
   /** Reads all pods. By default, only enough pods are read to detect the CNI plugin. */
   readonly pods?: 'all';
@@ -132,8 +144,9 @@ export async function openSiteProviders(
 
   const chooseRole = (filter: ProviderFilter) => chooseEtcdAccessLevel(site, filter, flags.prune);
   const etcdRole = overrides.etcd ? 'read' : chooseRole(only);
+  const reads = overrides.comparesStores ? { readOtherStore: () => true } : overrides.etcd;
   const openEtcd = async () =>
-    new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime, overrides.etcd));
+    new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime, reads));
   const etcd: ProviderAccess['etcd'] = etcdRole
     ? { provider: await openEtcd(), role: etcdRole }
     : EXCLUDED_PROVIDER;

@@ -75,6 +75,8 @@ export class BigipProvider implements Provider<ObservedBigip> {
   #recordedReplies: StateReader | null = null;
   /** The requests of the last successful `readConfiguration`. */
   #configurationRequests: readonly ReadRequest[] = [];
+  /** True from the creation of the marker for unsaved changes until the first write has ended. */
+  #isMarkerUnused = false;
   readonly #partitionAccess = new PartitionAccessReader();
 
   constructor(
@@ -195,6 +197,7 @@ export class BigipProvider implements Provider<ObservedBigip> {
         ...(deviceLosingTunnel ? listTunnelSelfIps(deviceLosingTunnel) : []),
         ...(before?.unsaved?.selfIps ?? []),
       ];
+      this.#isMarkerUnused = before !== null && before.unsaved === null;
       await writeUnsavedMarker(unsavedStateFile, {
         url: this.at,
         tunnel: `/${partition}/${tunnel}`,
@@ -215,7 +218,9 @@ export class BigipProvider implements Provider<ObservedBigip> {
 
       const { unsavedStateFile } = this;
       const isSaved = isDeviceChange(change, 'saved-config') && result.status === 'done';
-      if (isSaved && unsavedStateFile !== null) clearUnsavedMarker(unsavedStateFile);
+      const hasNothingToSave = isSaved || (this.#isMarkerUnused && isRefusal(result));
+      if (hasNothingToSave && unsavedStateFile !== null) clearUnsavedMarker(unsavedStateFile);
+      this.#isMarkerUnused = false;
 
       yield result;
       if (result.status !== 'done') return;
@@ -327,6 +332,11 @@ async function detectOnboarding(
   const isDenied = status === 401 || status === 403;
   const cause = isDenied ? 'requires the Administrator role' : 'returned an error';
   return { unknownBecause: `its REST endpoint ${cause} (HTTP ${status})` };
+}
+
+/** Returns whether the BIG-IP has rejected a write, and so certainly has not made it. */
+function isRefusal({ error }: WriteResult): boolean {
+  return error instanceof DeviceError && (error.kind === 'role' || error.kind === 'refused');
 }
 
 async function applyChangeAndReportResult(

@@ -10,6 +10,8 @@ import {
   type Snapshot,
   type StoreApi,
 } from '../../core/flannel/snapshot.ts';
+import { RESTORE_LOST_KEYS } from '../../core/leases/lost-keys.ts';
+import { advise } from '../../core/model/advice.ts';
 import { CliError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
 import type { EtcdConnection } from './connection.ts';
@@ -19,15 +21,20 @@ import { StoreError } from './errors.ts';
 export interface OpenStore {
   readonly store: KeyStore;
   readonly snapshot: Snapshot;
-  /** True if both the v2 and the v3 store contain flannel's keys. Only set if both were read. */
-  readonly bothStoresHaveKeys?: boolean;
+}
+
+/** Lets `auto` choose a store although flannel's keys do not show which one is in use. */
+export interface StoreChoiceOptions {
+  /** True if nothing will be written. If both stores have flannel's keys, `auto` then takes the only one with a network config. */
+  readonly isInspectOnly?: boolean | undefined;
+  /** The store that `auto` takes if neither has flannel's keys. */
+  readonly apiIfEmpty?: StoreApi | undefined;
 }
 
 /**
  * Opens and reads the store that holds flannel's keys. With `auto`, it reads both of etcd's stores to decide.
  *
  * @param apiSource the flag or setting that selected `api`, for error messages
- * @param isInspectOnly true if nothing will be written, so that `auto` may guess if both stores or neither have flannel's keys
  * @throws StoreError if etcd cannot be reached or read
  * @throws CliError if `auto` cannot decide between the stores
  */
@@ -35,31 +42,25 @@ export async function openStore(
   connection: EtcdConnection,
   api: EtcdApi,
   apiSource?: string,
-  isInspectOnly = false,
+  { isInspectOnly, apiIfEmpty }: StoreChoiceOptions = {},
 ): Promise<OpenStore> {
   const [first, second] = await openAvailableStores(connection, api, apiSource);
   if (first === undefined) throw new Error("Neither etcd's v2 store nor its v3 store was opened.");
   if (second === undefined) return first;
 
-  const guess = isInspectOnly ? guessStoreToInspect(first, second) : undefined;
+  const isEmpty = [first, second].every(({ snapshot }) => !hasFlannelKeys(snapshot));
+  const defaultStore = [first, second].find(({ store }) => isEmpty && store.api === apiIfEmpty);
+  const guess =
+    defaultStore ?? (isInspectOnly ? findOnlyStoreWithConfig(first, second) : undefined);
   const choice = guess ?? selectStoreWithKeys(first, second, connection);
   for (const opened of [first, second]) {
     if (opened !== choice) opened.store.close();
   }
   if (choice instanceof Error) throw choice;
-  return {
-    ...choice,
-    bothStoresHaveKeys: hasFlannelKeys(first.snapshot) && hasFlannelKeys(second.snapshot),
-  };
+  return choice;
 }
 
-/**
- * Chooses between etcd's v2 and v3 stores for a read-only command. Returns the v3 store if both are empty, or the only
- * store with a network config. Otherwise, returns undefined.
- */
-function guessStoreToInspect(v2Store: OpenStore, v3Store: OpenStore): OpenStore | undefined {
-  const stores = [v2Store, v3Store];
-  if (!stores.some(({ snapshot }) => hasFlannelKeys(snapshot))) return v3Store;
+function findOnlyStoreWithConfig(...stores: readonly OpenStore[]): OpenStore | undefined {
   const storesWithConfig = stores.filter(({ snapshot }) => snapshot.config !== null);
   return storesWithConfig.length === 1 ? storesWithConfig[0] : undefined;
 }
@@ -198,12 +199,14 @@ function selectStoreWithKeys(
   if (hasV3Keys) return v3Store;
 
   // If no endpoint is configured, the user probably ran the command outside the site file's folder, and reached the wrong etcd.
-  const nextStep =
+  const endpointHint =
     defaultEndpointHint === undefined
-      ? SELECT_STORE_FIX
-      : `To use an endpoint other than the default, ${defaultEndpointHint}.`;
+      ? ''
+      : ` To use an endpoint other than the default, ${defaultEndpointHint}.`;
   return new CliError(
     `Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${formatEtcdPrefix(prefix)}. ${versionHint}`,
-    { fix: `Check --prefix. ${nextStep}` },
+    {
+      fix: advise`Check --prefix.${endpointHint} ${RESTORE_LOST_KEYS} To create a new network, pass --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.`,
+    },
   );
 }

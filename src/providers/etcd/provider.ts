@@ -23,10 +23,15 @@ import type {
 import type { BackupDocument } from '../../generated/documents.ts';
 import type { EtcdConnection } from './connection.ts';
 import { StoreError, V2UnavailableError } from './errors.ts';
-import { type OpenStore, openOtherStore, openStore } from './open-store.ts';
+import {
+  type OpenStore,
+  openOtherStore,
+  openStore,
+  type StoreChoiceOptions,
+} from './open-store.ts';
 import { watchStore } from './watch.ts';
 
-export interface EtcdProviderOptions {
+export interface EtcdProviderOptions extends StoreChoiceOptions {
   readonly connection: EtcdConnection;
   readonly api: EtcdApi;
   /** The flag or setting that selected `api`, for error messages. */
@@ -46,17 +51,18 @@ export interface EtcdProviderOptions {
   readonly readOtherStore: 'always' | ((keys: DecodedSnapshot) => boolean);
   /** Whether to read the remaining lifetime of each lease. On the v3 store this takes one request per lease. */
   readonly readTtls: boolean;
-  /**
-   * True for read-only commands, which may guess whether flannel uses etcd's v2 or v3 store. If such a command reads
-   * both stores, it also searches for flannel networks under other prefixes.
-   */
-  readonly isInspectOnly?: boolean;
+  /** Receives the selected store's keys, and returns true to search etcd for flannel networks under other prefixes. */
+  searchNetworks?(keys: DecodedSnapshot): boolean;
   /**
    * Set during a migration to this store. Returns the revision of each lease that the migration has written, by lease
    * name. Any other revision of a node's lease shows that a flanneld already uses this store.
    */
   migratedRevisions?(): Readonly<Record<string, string>>;
 }
+
+/** The options that select what a command reads from etcd, and which store it takes. */
+export type EtcdReadOptions = StoreChoiceOptions &
+  Pick<EtcdProviderOptions, 'readOtherStore' | 'readTtls' | 'searchNetworks'>;
 
 /** The number of writes after which a migration checks again whether any flanneld watches the store. */
 const WRITES_PER_DELAY_CHECK = 100;
@@ -68,8 +74,8 @@ const WRITES_PER_DELAY_CHECK = 100;
 export class EtcdProvider implements Provider<ObservedEtcd> {
   readonly name = 'etcd';
   #store: KeyStore | null = null;
-  /** True if both the v2 and the v3 store contained flannel's keys when the store was selected. */
-  #bothStoresHaveKeys = false;
+  /** True once an optional read of the other store has failed. Trying again could add a timeout to each read. */
+  #isOtherStoreUnreadable = false;
   /**
    * The revision at which this provider wrote the network config. Null if it deleted the config,
    * and undefined if it has not changed the config since the last read.
@@ -111,19 +117,18 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
 
   private async readStores(): Promise<ObservedEtcd> {
     this.#writtenConfigRevision = undefined;
-    const { store, snapshot, bothStoresHaveKeys } = this.#store
-      ? { store: this.#store, snapshot: await this.#store.read(), bothStoresHaveKeys: false }
+    const { store, snapshot } = this.#store
+      ? { store: this.#store, snapshot: await this.#store.read() }
       : await this.open();
     this.#store = store;
-    this.#bothStoresHaveKeys ||= bothStoresHaveKeys ?? false;
     const keys = decodeSnapshot(snapshot);
     return { keys, ...(await this.readOptionalState(store, keys)) };
   }
 
   private async open(): Promise<OpenStore> {
-    const { api, apiSource, isInspectOnly, retryLogin } = this.access;
+    const { api, apiSource, retryLogin } = this.access;
     try {
-      return await openStore(this.#connection, api, apiSource, isInspectOnly);
+      return await openStore(this.#connection, api, apiSource, this.access);
     } catch (error) {
       if (!retryLogin || !(error instanceof StoreError) || error.failure !== 'auth-failed')
         throw error;
@@ -140,12 +145,14 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     store: KeyStore,
     keys: DecodedSnapshot,
   ): Promise<Omit<ObservedEtcd, 'keys'>> {
-    const { readOtherStore, readTtls, isInspectOnly } = this.access;
+    const { readOtherStore, readTtls, searchNetworks } = this.access;
     const isOtherRequired = readOtherStore === 'always';
-    const needsOtherStore = isOtherRequired || this.#bothStoresHaveKeys || readOtherStore(keys);
+    const needsOtherStore =
+      isOtherRequired || (!this.#isOtherStoreUnreadable && readOtherStore(keys));
     const other = needsOtherStore
       ? await openOtherStore(this.#connection, store.api, isOtherRequired)
       : null;
+    if (needsOtherStore && other === null) this.#isOtherStoreUnreadable = true;
 
     const readLeaseTtls = async (source: OpenStore | null) => {
       if (!readTtls || source === null) return new Map<string, number>();
@@ -157,14 +164,20 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
         other: other && decodeSnapshot(other.snapshot),
         ttls: await readLeaseTtls({ store, snapshot: keys.snapshot }),
         otherTtls: await readLeaseTtls(other),
-        networks:
-          isInspectOnly && needsOtherStore
-            ? await findNetworkConfigs(other ? [store, other.store] : [store])
-            : [],
+        networks: searchNetworks?.(keys)
+          ? await findNetworkConfigs(other ? [store, other.store] : [store])
+          : [],
       };
     } finally {
       other?.store.close();
     }
+  }
+
+  /** Reads the store (v2 or v3) that was not selected. Returns null if it is disabled or unreadable. */
+  async readOtherStore(): Promise<DecodedSnapshot | null> {
+    const other = await openOtherStore(this.#connection, this.store.api, false);
+    other?.store.close();
+    return other && decodeSnapshot(other.snapshot);
   }
 
   async *follow(signal: AbortSignal): AsyncGenerator<ReadResult<ObservedEtcd>, void> {

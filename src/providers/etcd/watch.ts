@@ -50,7 +50,9 @@ export async function* watchStore(
       if (isConnectionLost) yield { kind: 'back' };
       isConnectionLost = false;
 
-      const isChanged = !haveSameKeys(result, latestSnapshot);
+      // A restored cluster has a new ID, even if its snapshot has the latest keys.
+      const isChanged =
+        !haveSameKeys(result, latestSnapshot) || result.clusterId !== latestSnapshot.clusterId;
       latestSnapshot = result;
       if (isChanged) yield { kind: 'changed', snapshot: latestSnapshot, isContinuation };
     }

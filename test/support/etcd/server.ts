@@ -14,6 +14,8 @@ export interface EtcdOptions {
   /** With `tls`, a server certificate to present instead of the valid one. */
   readonly server?: KeyPair;
   readonly members?: number;
+  /** A file from `etcdctl snapshot save`, from which each member is restored before it starts. */
+  readonly snapshotFile?: string;
   /** Additional arguments for each member, e.g. `--quota-backend-bytes=...`. */
   readonly args?: readonly string[];
 }
@@ -89,6 +91,18 @@ export async function startEtcd(options: EtcdOptions = {}): Promise<Etcd> {
     ];
     return spawn(ETCD_BINARY, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   };
+  for (const [i, name] of options.snapshotFile ? names.entries() : []) {
+    const args = [
+      `--name=${name}`,
+      `--data-dir=${path.join(folder, name)}`,
+      `--initial-advertise-peer-urls=${peerUrl(i)}`,
+      `--initial-cluster=${initialCluster}`,
+    ];
+    execFileSync('etcdctl', ['snapshot', 'restore', options.snapshotFile ?? '', ...args], {
+      env: { ...cleanEnvironment(), ETCDCTL_API: '3' },
+      stdio: 'ignore',
+    });
+  }
   const children = names.map(spawnMember);
   const killedMembers = new Set<number>();
   const logs = children.map(captureStderrTail);

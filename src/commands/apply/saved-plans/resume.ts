@@ -5,6 +5,7 @@
 // hashes in the saved plan's `inputs` are then compared instead. Nodes that have joined are tolerated if they only add changes, which
 // are left for the next plan.
 
+import { BACKEND_DATA } from '../../../core/flannel/annotations.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { RESOURCE_KINDS } from '../../../core/model/bigip/kinds.ts';
 import {
@@ -194,6 +195,7 @@ function listDifferingObjects(first: readonly Change[], second: readonly Change[
       changes
         .filter(isNotConfigSave)
         .flatMap(omitPortLockdown)
+        .map(omitVni)
         .map((change) => [fingerprintChangeContent(change), change]),
     );
   const firstByContent = indexByContent(first);
@@ -214,6 +216,18 @@ function omitPortLockdown(change: Change): Change[] {
   const fields = change.fields.filter(({ field }) => field !== 'allowService');
   // `fields` repeats the values of `before` and `after`.
   return fields.length === 0 ? [] : [{ ...change, fields, before: null, after: null }];
+}
+
+/** Removes the VNI from the change of a BIG-IP's lease. Releases up to 0.8 wrote none, and their saved plans are applied as reviewed. */
+function omitVni(change: Change): Change {
+  const strip = (json: string | null | undefined) =>
+    json?.replace(/"VNI":\d+,|,"VNI":\d+/g, '') ?? null;
+  // `fields` repeats the values of `before` and `after`, and in etcd so does `after` that of `value`.
+  if (change.kind === 'lease')
+    return { ...change, fields: [], after: null, value: strip(change.value) };
+  if (change.kind !== 'node' || change.about === null) return change;
+  const after = { ...change.after, [BACKEND_DATA]: strip(change.after[BACKEND_DATA]) };
+  return { ...change, fields: [], after };
 }
 
 /** Hashes what a change writes. The revisions on which the write is conditional and its dependencies (`needs`) are omitted. */

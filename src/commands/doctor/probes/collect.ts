@@ -178,9 +178,11 @@ async function openDoctorProviders(
   const isNeeded = (providerName: string) => isProviderNeededForChecks(providerName, isSelected);
   return context.openProviders(flags.only, isNeeded, {
     etcd: {
-      readOtherStore: (keys) => areExpectedLeasesMissing(keys, context.site),
+      readOtherStore: () => true,
+      searchNetworks: (keys) => areExpectedLeasesMissing(keys, context.site),
       readTtls: false,
       isInspectOnly: true,
+      apiIfEmpty: 'v3',
     },
     host: isNeeded('host') ? host : EXCLUDED_PROVIDER,
     pods: 'all',

@@ -4,7 +4,7 @@ import type { ProviderFilter } from '../../../core/plan/options.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { ProviderAccess } from '../../../engine/providers.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
-import type { EtcdProviderOptions } from '../../../providers/etcd/provider.ts';
+import type { EtcdReadOptions } from '../../../providers/etcd/provider.ts';
 import type { Derivation } from '../pure/derived/derivation.ts';
 
 /** The input that the `doctor` commands pass to the probes: a site file, which may be invalid, and access to its systems. */
@@ -37,7 +37,7 @@ export interface ProbeContext {
 
 /** Selects the data that `doctor` reads beyond what `plan` and `apply` read. */
 interface ProbeReads {
-  readonly etcd: Pick<EtcdProviderOptions, 'readOtherStore' | 'readTtls' | 'isInspectOnly'>;
+  readonly etcd: EtcdReadOptions;
   readonly host: ProviderAccess['host'];
   readonly pods: 'all';
   readonly isMacOptional: true;

@@ -168,9 +168,9 @@ function listNodeSteps(
       needs: { comparison, nodes, leases, etcd },
       skips: ['nodes-lease', 'nodes-annotations'],
       run({ comparison: { plan, unmatched }, nodes, etcd }) {
-        const { api } = etcd.value.keys.snapshot;
+        const { snapshot } = etcd.value.keys;
         const nodesPlan = filterPlanByProvider(plan, 'nodes');
-        checkNodesAgainstEtcd(nodes.value, unmatched, api, nodesPlan, localNode, context);
+        checkNodesAgainstEtcd(nodes.value, unmatched, snapshot, nodesPlan, localNode, context);
       },
     }),
     defineStep({

@@ -26,11 +26,7 @@ export function skipHostUnlessNode(
   return { ...observed, host: { state: 'skipped', why: reason } };
 }
 
-/**
- * Returns true if etcd holds no flannel lease for any node, or none for one of the BIG-IPs. The
- * caller should then look for the leases under the other etcd API version (v2 or v3) and under
- * other key prefixes.
- */
+/** Returns true if etcd holds no flannel lease for any node, or none for one of the BIG-IPs. They may be in the other store, or under another prefix. */
 export function areExpectedLeasesMissing({ leases }: DecodedSnapshot, site: Site): boolean {
   const hasNoLease = (bigip: BigIp) => !leases.some((lease) => hasReservationKey(lease, bigip));
   return filterPodLeases(leases, site).length === 0 || vxlanBigips(site).some(hasNoLease);

@@ -10,6 +10,7 @@ import {
   hasReservationKey,
   matchesReservation,
 } from '../../../core/leases/bigip-lease.ts';
+import { RESTORE_LOST_KEYS } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { Plan } from '../../../core/model/change.ts';
@@ -22,6 +23,7 @@ import {
 } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
 import { fillKnownTunnelMacs } from '../../../core/plan/etcd/macs.ts';
+import { assessForeignLeaseRisks } from '../../../core/plan/etcd/risks.ts';
 import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan/gate/gate.ts';
 import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
@@ -71,13 +73,18 @@ export function createLeaseTasks(site: Site, observed: ObservedState): LeaseTask
     const findings = plan.findings.filter(
       ({ object }) => !changes.some((change) => change.object === object),
     );
-    const leasePlan = { ...plan, changes, findings };
+    // The plan for a single BIG-IP takes the public IPs of the site's other BIG-IPs for those of another site.
+    const risks = [
+      ...plan.risks.filter(({ id }) => id !== 'foreign-lease-changed'),
+      ...assessForeignLeaseRisks(changes, site, observed),
+    ];
+    const leasePlan = { ...plan, changes, findings, risks };
     const decision = decideWrites(leasePlan, observed, { level: 'unattended' });
     const blocker =
       findNetworkConfigConflict(bigip, keys) ??
+      describeWithheldLease(decision) ??
       findTunnelMismatch(bigip, observed) ??
-      findBlockingError(leasePlan) ??
-      describeWithheldLease(decision);
+      findBlockingError(leasePlan);
     if (blocker === null) return { ...emptyTask, changes: decision.changes };
     return {
       ...emptyTask,
@@ -161,7 +168,8 @@ function findNetworkConfigConflict(
   { snapshot, config }: DecodedSnapshot,
 ): Blocker | null {
   if (snapshot.config === null) {
-    return { objection: `There is no network config under ${formatEtcdPrefix(snapshot.prefix)}.` };
+    const objection = `There is no network config under ${formatEtcdPrefix(snapshot.prefix)}.`;
+    return { objection, fix: RESTORE_LOST_KEYS };
   }
   if (config === null || (config.ipv6 === null) === (ipv6 === null)) return null;
   const objection =

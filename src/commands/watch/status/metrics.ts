@@ -74,6 +74,10 @@ export function createWatchMetrics() {
       'Whether etcd, the Kubernetes API or a BIG-IP is reachable (1) or not (0).',
       'source',
     ),
+    hasOtherClusterId: createGauge(
+      'cluster_id_differs',
+      "Whether the cluster's ID differs from clusterId in the site file (1) or not (0).",
+    ),
     credentialsRejected: createGauge(
       'login_refused',
       'Whether the BIG-IP rejects the credentials (1) or not (0).',

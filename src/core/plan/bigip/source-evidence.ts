@@ -23,7 +23,7 @@ import {
   isMarkedDown,
   isUntested,
 } from '../../traffic/member-state.ts';
-import { filterMembersIn } from '../../traffic/members-by-subnet.ts';
+import { filterMembersIn, groupMembersBySubnet } from '../../traffic/members-by-subnet.ts';
 import { PoolUsage } from '../../traffic/pools/pool-usage.ts';
 import { toCanonicalIP } from '../../traffic/pools/service-index.ts';
 import { findPodSubnet } from '../../traffic/route-subnets.ts';
@@ -124,6 +124,24 @@ export class SourceEvidence {
       .filter((subnet) => formerAddresses?.has(subnet));
   }
 
+  /** The ID of the connected cluster if it differs from the site file, and otherwise null. */
+  get otherClusterId(): string | null {
+    return findUnexpectedClusterId(this.input.site, this.cluster);
+  }
+
+  /** In a cluster with another ID, lists the routed pod subnets that the cluster does not know, although members in them are in service. */
+  listUnknownSubnetsInService(family: Family): string[] {
+    if (this.otherClusterId === null) return [];
+    const unknownRoutes = this.listContradictedRoutes().filter(({ isLeased }) => !isLeased);
+    const members = this.listMembersInService(unknownRoutes, family);
+    const membersByRoute = groupMembersBySubnet(
+      members,
+      unknownRoutes,
+      (route) => route.destination,
+    );
+    return [...membersByRoute.keys()].map(({ podSubnet }) => podSubnet);
+  }
+
   /** Lists the addresses that nodes had before an event changed or ended their lease. */
   listFormerNodeAddresses(): ReadonlySet<string> {
     const addressSets = this.cluster.leaseEvents?.formerAddresses.values() ?? [];
@@ -132,24 +150,18 @@ export class SourceEvidence {
 
   /** Returns the reason to distrust the leases of an address family, or null if following them has nothing to lose. */
   findSuspicion(family: Family): Suspicion | null {
-    const hasOtherId = findUnexpectedClusterId(this.input.site, this.cluster) !== null;
+    const hasOtherId = this.otherClusterId !== null;
     if (this.input.poolsUnknownBecause !== undefined && !hasOtherId) return NOT_READ;
 
-    const contradictedRoutes = this.routes.filter(
-      ({ status, podSubnet }) => status === 'contradicted' && !this.isExplainedByEvents(podSubnet),
-    );
-    const contradictedSubnets = contradictedRoutes.map(({ destination }) => destination);
-    const membersInService = this.listMembersIn(contradictedSubnets, family).filter(
-      (member) => isInService(member) && !this.hasMoved(member),
-    );
-    const traffic = new Traffic(this.input.bigip, this.input.device, this.input.cluster);
-    const members = omitRetiredMembers(membersInService, traffic, this.isSourceConfirmed);
+    const contradictedRoutes = this.listContradictedRoutes();
+    const members = this.listMembersInService(contradictedRoutes, family);
     if (hasOtherId) return { reason: 'other-cluster-id', members };
     if (members.length > 0 && members.every(isUntested) && this.input.cluster.areEndpointsPending)
       return NOT_READ;
     if (members.length > 0) return { reason: 'members-in-use', members };
 
     // CIS removes a pod that restarts from its pool, so a source that agrees with no route is checked even without such a member.
+    const contradictedSubnets = contradictedRoutes.map(({ destination }) => destination);
     const subnets = [...this.traces.map(({ subnet }) => subnet), ...contradictedSubnets];
     const mayBeOtherOutage =
       !this.isSourceConfirmed || this.listMembersIn(subnets, family).some(isMarkedDown);
@@ -163,6 +175,26 @@ export class SourceEvidence {
     if (members.some((member) => isMarkedDown(member) || this.hasMoved(member))) return null;
     const mayHaveMoved = members.some(isUntested) && this.input.cluster.areEndpointsPending;
     return mayHaveMoved ? NOT_READ : { reason: 'nothing-to-repair', members: [] };
+  }
+
+  /** Lists the routes that the leases contradict without an event that explains it. */
+  private listContradictedRoutes(): ComparedRoute[] {
+    return this.routes.filter(
+      ({ status, podSubnet }) => status === 'contradicted' && !this.isExplainedByEvents(podSubnet),
+    );
+  }
+
+  /** Lists the pool members whose clients may depend on the routes. */
+  private listMembersInService(
+    routes: readonly ComparedRoute[],
+    family: Family,
+  ): readonly PoolMember[] {
+    const subnets = routes.map(({ destination }) => destination);
+    const members = this.listMembersIn(subnets, family).filter(
+      (member) => isInService(member) && !this.hasMoved(member),
+    );
+    const traffic = new Traffic(this.input.bigip, this.input.device, this.input.cluster);
+    return omitRetiredMembers(members, traffic, this.isSourceConfirmed);
   }
 
   /** A member without a monitor is never marked down. Only Kubernetes can show that its pod runs on the node that now has the subnet. */

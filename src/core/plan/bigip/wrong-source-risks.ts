@@ -4,6 +4,7 @@
 import { groupBy } from '../../../util/group-by.ts';
 import { type Family, formatSubnet } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
+import { describeOtherClusterId } from '../../leases/cluster-id.ts';
 import { indexLeasesBySubnet, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import {
   parseBigipSubnet,
@@ -22,6 +23,7 @@ import {
 } from '../../traffic/site-objects.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 import type { RouteMove } from './route-moves.ts';
+import type { SourceEvidence } from './source-evidence.ts';
 
 /** Reports a risk if no route matches a Node, so that the Nodes may belong to another cluster. */
 export function assessWrongCluster(impact: PlanImpact): BigipRisk[] {
@@ -42,11 +44,11 @@ export function assessWrongCluster(impact: PlanImpact): BigipRisk[] {
 
   return suspicions.flatMap((suspicion) => {
     if (suspicion === null) return [];
-    if (trustedFamilies.length === 0) return addSuspicion(risk, suspicion);
+    if (trustedFamilies.length === 0) return addSuspicion(risk, suspicion, evidence);
     const objects = moves
       .filter((move) => !trustedFamilies.includes(getRouteFamily(move)))
       .map(({ network }) => stripRouteDomain(network));
-    return objects.length > 0 ? addSuspicion({ ...risk, objects }, suspicion) : [];
+    return objects.length > 0 ? addSuspicion({ ...risk, objects }, suspicion, evidence) : [];
   });
 }
 
@@ -75,7 +77,8 @@ export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
     const redirected = listCountedSubnets(redirections).filter(isRouted);
     const contradicted = listCountedSubnets(bypassingRoutes).filter(isRouted);
     const abandoned = (evidence?.listSubnetsLeftByOtherNode() ?? []).filter(isRouted);
-    const countedSubnets = new Set([...redirected, ...contradicted, ...abandoned]);
+    const unknown = (evidence?.listUnknownSubnetsInService(family) ?? []).filter(isRouted);
+    const countedSubnets = new Set([...redirected, ...contradicted, ...abandoned, ...unknown]);
     const count = countedSubnets.size;
     // `watch` wrote the routes of new nodes from the same source, so those routes must not outvote the others.
     const total = [...routedSubnets].filter(
@@ -87,7 +90,11 @@ export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
       contradicted.length > 0
         ? ` The routes to ${truncatedList(contradicted)} bypass the tunnel, and also lead to nodes that do not have those subnets.`
         : '';
-    const message = `${bigip.name} would point ${redirected.length} of its ${total} routes at different nodes: ${truncatedList(redirected)}.${bypassNote} If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
+    const unknownNote =
+      unknown.length > 0
+        ? ` The cluster has no node for ${truncatedList(unknown)}, where pool members are in service.`
+        : '';
+    const message = `${bigip.name} would point ${redirected.length} of its ${total} routes at different nodes: ${truncatedList(redirected)}.${bypassNote}${unknownNote} If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
     const objects = listCountedSubnets(impact.moves.filter(isInFamily));
     return keepWhileSuspected({ id: 'most-routes-redirected', objects, message }, impact, family);
   });
@@ -155,13 +162,22 @@ function keepWhileSuspected(
 ): BigipRisk[] {
   if (evidence === undefined) return [risk];
   const suspicion = evidence.findSuspicion(family);
-  return suspicion === null ? [] : [addSuspicion(risk, suspicion)];
+  return suspicion === null ? [] : [addSuspicion(risk, suspicion, evidence)];
 }
 
-function addSuspicion(risk: BigipRisk, suspicion: Suspicion): BigipRisk {
-  if (suspicion.pools === undefined) return { ...risk, suspicion };
-  const message = `${risk.message} The current routes serve ${truncatedList(suspicion.pools)}, where no member is a pod of this cluster.`;
-  return { ...risk, message, suspicion };
+function addSuspicion(
+  risk: BigipRisk,
+  suspicion: Suspicion,
+  { otherClusterId }: SourceEvidence,
+): BigipRisk {
+  const sentences = [risk.message];
+  if (suspicion.pools !== undefined) {
+    sentences.push(
+      `The current routes serve ${truncatedList(suspicion.pools)}, where no member is a pod of this cluster.`,
+    );
+  }
+  if (otherClusterId !== null) sentences.push(describeOtherClusterId(otherClusterId));
+  return { ...risk, message: sentences.join(' '), suspicion };
 }
 
 /** Lists the routes that lead to another node after the plan. */

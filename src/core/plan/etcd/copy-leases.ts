@@ -21,6 +21,8 @@ export interface LeaseCopyPolicy {
   readonly mayReplace: (existing: StoredLease, copy: StoredLease) => boolean;
   /** Creates the finding for a lease that is not copied because another lease in the target has its key or addresses. */
   readonly reportConflict: (copy: StoredLease, existing: StoredLease) => Finding;
+  /** Reports a node's lease that is not copied because its node has a key without a TTL in the target. By default, that key counts as newer. */
+  readonly reportKeyWithoutTtl?: (copy: StoredLease, existing: StoredLease) => Finding[];
 }
 
 /** A lease that was already copied is written again if the original's TTL exceeds the copy's by more than this. */
@@ -96,12 +98,9 @@ function planCopyUnlessConflicting(
   policy: LeaseCopyPolicy,
 ): KeyPlan {
   const { target, mayReplace, reportConflict } = policy;
-  const { name, stored } = copy;
   if (existing !== undefined && !mayReplace(existing, copy)) {
     if (!isNodeLease(copy)) return planSkippingKey(reportConflict(copy, existing));
-    const message = `Lease ${name} is skipped, because etcd already has a newer lease for this subnet.`;
-    // In all flannel versions, flanneld rewrites its own lease, so the stored lease is the current one.
-    return planSkippingKey(liveWarning('newer-lease', stored.key, message));
+    return planKeepingLeaseOfNode(copy, existing, policy);
   }
 
   const overlapping = target.leases.find(
@@ -110,11 +109,26 @@ function planCopyUnlessConflicting(
   if (overlapping !== undefined) return planSkippingKey(reportConflict(copy, overlapping));
 
   const newerLease = isNodeLease(copy) ? findOtherLeaseOfSameNode(copy, policy) : undefined;
-  if (newerLease !== undefined) {
-    const message = `Lease ${name} is skipped, because its node now has the newer lease ${newerLease.name}.`;
-    return planSkippingKey(liveWarning('newer-lease', newerLease.stored.key, message));
-  }
+  if (newerLease !== undefined) return planKeepingLeaseOfNode(copy, newerLease, policy);
   return { changes: [buildLeaseCopy(copy, existing, target, ttl)], findings: [] };
+}
+
+/** Skips the copy of a node's lease, because the target already has a lease for its subnet or its node. */
+function planKeepingLeaseOfNode(
+  copy: StoredLease,
+  existing: StoredLease,
+  { reportKeyWithoutTtl }: LeaseCopyPolicy,
+): KeyPlan {
+  if (reportKeyWithoutTtl && !isNodeLease(existing))
+    return { changes: [], findings: reportKeyWithoutTtl(copy, existing) };
+
+  // In all flannel versions, flanneld rewrites its own lease, so the stored lease is the current one.
+  const reason =
+    existing.name === copy.name
+      ? 'etcd already has a newer lease for this subnet'
+      : `its node now has the newer lease ${existing.name}`;
+  const message = `Lease ${copy.name} is skipped, because ${reason}.`;
+  return planSkippingKey(liveWarning('newer-lease', existing.stored.key, message));
 }
 
 /**

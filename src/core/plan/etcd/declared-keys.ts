@@ -4,6 +4,7 @@ import { overlapsAllocationRange } from '../../flannel/allocation.ts';
 import { isEquivalentConfig } from '../../flannel/compare-config.ts';
 import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
+import type { NetworkConfig } from '../../flannel/network-config.ts';
 import {
   type DecodedSnapshot,
   decodeSnapshot,
@@ -11,6 +12,7 @@ import {
   hasFlannelKeys,
   type StoredLease,
 } from '../../flannel/snapshot.ts';
+import { isSkippedByWindowsNodes } from '../../flannel/windows-vni.ts';
 import {
   buildReservation,
   filterNodeLeases,
@@ -23,14 +25,16 @@ import {
 } from '../../leases/bigip-lease.ts';
 import { checkLeasesForConflicts } from '../../leases/conflicts.ts';
 import { checkFreeSubnetCount } from '../../leases/free-subnets.ts';
+import { addRestoreAdviceForV2 } from '../../leases/lost-keys.ts';
+import { checkNodesUseSameEtcdStore, checkStoresAgree } from '../../leases/other-store.ts';
 import {
   checkLeases,
   checkNodeConflictsWithBigips,
   checkNodesFitConfig,
-  checkNodesUseSameEtcdStore,
   filterFindingsThatNeedRestart,
   findBigipSubnetHeldByNode,
   findReservationsNotInSiteFile,
+  reportMissingVni,
 } from '../../leases/rules.ts';
 import { checkUnmanagedConfig } from '../../leases/unmanaged-config.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
@@ -52,6 +56,7 @@ import {
   buildConfigChange,
   buildLeaseChange,
   buildLeaseRemoval,
+  isVniField,
   listLeaseMacs,
   rewriteReservationsSharingMac,
   TTL_REMOVED_FIELD,
@@ -81,7 +86,7 @@ export function planConfigAndReservations(
   const { bigipsNeedingOldLease } = options;
   const configChange = managesNetworkConfig(site) ? planConfig(site, store) : undefined;
   const reservationChanges = vxlanBigips(site).flatMap((bigip) =>
-    planReservation(bigip, store, options),
+    planReservation(bigip, site.network.config, store, options),
   );
 
   const undeclared = findPrunableReservations(site, store, options.nodes);
@@ -119,6 +124,7 @@ export function planConfigAndReservations(
     ...checkFlanneldRestartNeeded(configChange, store, configRisks),
     ...checkNewNetwork(configChange, store),
     ...(configChange ? checkNodesUseSameEtcdStore(store, otherStore, site) : []),
+    ...checkStoresAgree(store, otherStore, site),
   ];
 
   const nodeLeases = filterNodeLeases(store.leases, site.bigips);
@@ -166,6 +172,7 @@ function planConfig(site: Site, store: DecodedSnapshot): EtcdChange | undefined 
 
 function planReservation(
   bigip: TunnelBigIp,
+  config: NetworkConfig,
   store: DecodedSnapshot,
   options: EtcdPlanOptions,
 ): EtcdChange[] {
@@ -187,18 +194,20 @@ function planReservation(
   const isInSync = isEquivalent && !current.stored.expires && !awaitsTunnel;
   if (isInSync && !options.rewrite) return [];
 
-  const desired = buildReservation(bigip);
+  const desired = buildReservation(bigip, config);
+  const gainsVni = current !== undefined && lacksVni(current, config);
   const change = buildLeaseChange(store, current, {
     object: `${store.snapshot.prefix}/subnets/${formatReservationKey(bigip)}`,
     about: name,
     after: desired,
     value: JSON.stringify(desired),
-    ...(isInSync ? { action: 'rewrite' } : {}),
+    ...(isInSync && !gainsVni ? { action: 'rewrite' } : {}),
     ...(awaitsTunnel ? { awaits: name } : {}),
   });
   // Differences in formatting alone are not shown.
   const fields = change.fields.filter(
-    ({ field }) => !isEquivalent || field === TTL_REMOVED_FIELD.field,
+    ({ field }) =>
+      !isEquivalent || field === TTL_REMOVED_FIELD.field || (gainsVni && isVniField(field)),
   );
   return [{ ...change, fields }];
 }
@@ -229,6 +238,7 @@ function checkEtcdAfterChanges(
       .filter(({ stored }) => !changedKeys.has(stored.key))
       .map((lease) => reportReservationNotInSiteFile(lease, podLeases, bigipsNeedingOldLease)),
     ...checkStaleFdbEntries(site, store),
+    ...checkReservationVnis(site, store, changedKeys),
   ];
 }
 
@@ -236,7 +246,10 @@ function checkEtcdAfterChanges(
 function checkNewNetwork(configChange: EtcdChange | undefined, store: DecodedSnapshot): Finding[] {
   if (configChange === undefined || hasFlannelKeys(store.snapshot)) return [];
   const message = `This plan creates a new flannel network, because etcd has no keys under ${formatEtcdPrefix(store.snapshot.prefix)}.`;
-  const fix = 'If you meant to use an existing network, check --prefix and --endpoints.';
+  const fix = addRestoreAdviceForV2(
+    'If you meant to use an existing network, check --prefix and --endpoints.',
+    store.snapshot,
+  );
   return [liveWarning('new-network', configChange.object, message, fix)];
 }
 
@@ -298,6 +311,22 @@ function reportReservationNotInSiteFile(
     : 'Declare the BIG-IP that uses the reservation under bigips.';
   const fix = advise`${declareOwner} Leave the reservation if another site file declares it. Otherwise, run ${prune} to delete it.`;
   return liveWarning('undeclared-reservation', lease.stored.key, message, fix);
+}
+
+function lacksVni({ value }: StoredLease, config: NetworkConfig): boolean {
+  return typeof value !== 'string' && isSkippedByWindowsNodes(value.vni, config);
+}
+
+function checkReservationVnis(
+  site: Site,
+  store: DecodedSnapshot,
+  changedKeys: ReadonlySet<string>,
+): Finding[] {
+  return vxlanBigips(site).flatMap((bigip) => {
+    const lease = store.leases.find((candidate) => isBigipLease(candidate, bigip));
+    if (lease === undefined || changedKeys.has(lease.object)) return [];
+    return lacksVni(lease, site.network.config) ? reportMissingVni(bigip.name, lease.object) : [];
+  });
 }
 
 /** Warns if a reservation's MAC changes, because flanneld does not delete the FDB entry of the old MAC. */

@@ -24,6 +24,11 @@ export const EMPTY_KEY_PLAN: KeyPlan = { changes: [], findings: [] };
 /** The line in a plan that shows that a lease's TTL is removed, so that the lease no longer expires. */
 export const TTL_REMOVED_FIELD: FieldChange = { field: 'expires', before: true, after: false };
 
+/** Returns whether a field of a lease is the VNI of its IPv4 or IPv6 backend. */
+export function isVniField(field: string): boolean {
+  return field.endsWith('.VNI');
+}
+
 /** Returns a plan that leaves a key unchanged, with a finding that explains why. */
 export function planSkippingKey(reason: Finding): KeyPlan {
   return { changes: [], findings: [reason] };

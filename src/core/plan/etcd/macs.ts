@@ -10,6 +10,7 @@ import { BACKEND_DATA, diffBigipNodeAnnotations } from '../../flannel/annotation
 import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import {
+  buildBackendData,
   findBigipForLease,
   formatReservationKey,
   type ReservationDocument,
@@ -193,12 +194,18 @@ export function alignLeasesWithTunnelMacs(
     return alignNodesWithTunnelMacs(plan, [...tunnelsByPublicIP.values()], observed);
   }
 
+  const { keys: store } = observed.etcd.value;
   const alignChange = (change: EtcdChange): EtcdChange[] => {
     const reservation = getPlannedReservation(change);
     const tunnel = change.ttl === null ? tunnelsByPublicIP.get(reservation.PublicIP) : undefined;
     if (tunnel === undefined) return [change];
 
-    const after = { ...reservation, BackendData: { VtepMAC: tunnel.mac } };
+    const hasMac = reservation.BackendData?.VtepMAC === tunnel.mac;
+    const backendData = {
+      ...reservation.BackendData,
+      ...buildBackendData(tunnel.mac, store.config),
+    };
+    const after = hasMac ? reservation : { ...reservation, BackendData: backendData };
     const fields = diffLeaseFields(change.before, after);
     if (fields.length === 0) return [];
     const value = JSON.stringify(after);
@@ -210,7 +217,6 @@ export function alignLeasesWithTunnelMacs(
     change.kind === 'lease' && change.value !== null ? alignChange(change) : [change],
   );
 
-  const { keys: store } = observed.etcd.value;
   const changedKeys = new Set(plan.changes.map(({ object }) => object));
   const addedChanges = store.leases
     .filter((lease) => !isNodeLease(lease) && !changedKeys.has(lease.stored.key))
@@ -327,7 +333,8 @@ function fillMacIntoLeaseChange(
 ): EtcdChange {
   const current = store.leases.find(({ stored }) => stored.key === change.object);
   const before = current === undefined ? null : decodeLeaseDocument(current);
-  const after = { ...getPlannedReservation(change), BackendData: { VtepMAC: mac } };
+  const planned = getPlannedReservation(change);
+  const after = { ...planned, BackendData: { ...planned.BackendData, VtepMAC: mac } };
   return { ...change, after, value: JSON.stringify(after), fields: diffLeaseFields(before, after) };
 }
 

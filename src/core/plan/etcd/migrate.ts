@@ -4,9 +4,12 @@
  */
 
 import { formatSubnet } from '../../../util/net/address.ts';
+import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { describeConfigLimit, isRejectedByFlannel } from '../../flannel/exceeded-limits.ts';
 import { ipv4Subnet, isNodeLease } from '../../flannel/lease.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
+import { formatLeaseArgument } from '../../leases/rules.ts';
+import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { EMPTY_PLAN, type EtcdChange, type Plan } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
@@ -48,7 +51,8 @@ export function planMigration(input: MigrationInput): Plan<EtcdChange> {
     targetTtls,
     getTtl: ({ stored }) => stored.ttl ?? sourceTtls.get(stored.key) ?? 0,
     mayReplace: ({ name, stored }) => written[name] === stored.revision,
-    reportConflict,
+    reportConflict: (copy, existing) => reportConflict(copy, existing, target),
+    reportKeyWithoutTtl: (copy, existing) => reportKeyWithoutTtl(copy, existing, target),
   });
 }
 
@@ -66,20 +70,49 @@ function planConfigCopy({ source, target, written }: MigrationInput): KeyPlan {
   }
   if (targetKey !== null && written[CONFIG_NAME] !== targetKey.revision) {
     const message = `flannel's network config is not copied, because etcd's ${target.snapshot.api} store already has a different one.`;
-    return planSkippingKey(liveError('target-differs', targetKey.key, message, TARGET_DIFFERS_FIX));
+    const { api } = target.snapshot;
+    const etcdctl = api === 'v2' ? 'ETCDCTL_API=2 etcdctl rm' : 'ETCDCTL_API=3 etcdctl del';
+    const fix = `If no flanneld uses the ${api} store yet, delete the config there with \`${etcdctl} ${quoteShellWord(targetKey.key)}\`. Otherwise, make the key identical in both stores.`;
+    return planSkippingKey(liveError('target-differs', targetKey.key, message, fix));
   }
 
   const desired = { text: sourceKey.value, config: source.config };
   return { changes: [buildConfigChange(desired, target)], findings: [] };
 }
 
-function reportConflict({ name, stored }: StoredLease, existing: StoredLease): Finding {
+function reportConflict(
+  { name, stored }: StoredLease,
+  existing: StoredLease,
+  target: DecodedSnapshot,
+): Finding {
+  const removalFix = isNodeLease(existing) ? undefined : suggestRemovingKey(existing, target);
   if (existing.name === name) {
     const message = `Lease ${name} is not copied, because the target store already has a different lease for this subnet.`;
-    return liveError('target-differs', stored.key, message, TARGET_DIFFERS_FIX);
+    return liveError('target-differs', stored.key, message, removalFix ?? TARGET_DIFFERS_FIX);
   }
   const message = `Lease ${name} is not copied, because it overlaps lease ${existing.name} in the target store.`;
-  return liveWarning('subnets-overlap', existing.stored.key, message);
+  return liveWarning('subnets-overlap', existing.stored.key, message, removalFix);
+}
+
+/** `etcdctl migrate` copies leases without their TTL. An identical copy is harmless, because the node's flanneld takes it over. */
+function reportKeyWithoutTtl(
+  copy: StoredLease,
+  existing: StoredLease,
+  target: DecodedSnapshot,
+): Finding[] {
+  if (isSameLease(copy, existing)) return [];
+  const message = `Lease ${copy.name} is not copied, because it conflicts with the key ${existing.name} in the ${target.snapshot.api} store. That key has no TTL, so it may be an old copy that no node renews.`;
+  const fix = suggestRemovingKey(existing, target);
+  return [liveWarning('target-differs', existing.stored.key, message, fix)];
+}
+
+function isSameLease(a: StoredLease, b: StoredLease): boolean {
+  return a.name === b.name && a.stored.value === b.stored.value;
+}
+
+function suggestRemovingKey(lease: StoredLease, { snapshot }: DecodedSnapshot): Advice {
+  const remove = citeCommand('remove', formatLeaseArgument(lease), '--etcd-api', snapshot.api);
+  return advise`If the key in the ${snapshot.api} store is outdated, delete it with ${remove}. Then run migrate again.`;
 }
 
 /** Returns the name under which `migrate` records that it wrote a key: `config`, or the part of a lease's key after `subnets/`. */
@@ -150,11 +183,11 @@ export interface CutoverNode {
   readonly subnet: string;
   readonly publicIP: string | null;
   /**
-   * `upgraded` means that the node renews its lease in the new store. `copied` means that the new store has only the copy
-   * that flannel-bigip wrote, and `missing` that it has no lease for the node.
+   * `upgraded` means that the node renews its lease in the new store. `copied` means that the new store has only a copy,
+   * and `missing` that it has no current lease for the node.
    */
   readonly state: 'upgraded' | 'copied' | 'missing';
-  /** The remaining TTL in seconds of the node's lease: in the new store if `state` is `copied`, and otherwise in the old store. */
+  /** The remaining TTL in seconds of the node's lease: in the new store if flannel-bigip copied it there, and otherwise in the old store. */
   readonly ttl: number | null;
 }
 
@@ -191,6 +224,11 @@ export function assessCutover(
     const node = { subnet: formatSubnet(subnet), publicIP: formatLeasePublicIP(lease) };
     const newLease = to.live.leases.find(({ name }) => name === lease.name);
     if (newLease === undefined) return [{ ...node, state: 'missing', ttl: getTtl(from, lease) }];
+    // flanneld gives its lease a TTL, so a key without one shows no renewal.
+    if (!isNodeLease(newLease)) {
+      const isCopied = isSameLease(lease, newLease);
+      return [{ ...node, state: isCopied ? 'copied' : 'missing', ttl: getTtl(from, lease) }];
+    }
     const isCopy = written[lease.name] === newLease.stored.revision;
     if (isCopy) return [{ ...node, state: 'copied', ttl: getTtl(to, newLease) }];
     return [{ ...node, state: 'upgraded', ttl: getTtl(from, lease) }];

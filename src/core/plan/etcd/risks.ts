@@ -1,11 +1,16 @@
+import { addressToString } from '../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
-import type { Lease } from '../../flannel/lease.ts';
+import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
-import type { EtcdChange } from '../../model/change.ts';
+import { hasBigipPublicIP } from '../../leases/bigip-lease.ts';
+import { describeOtherClusterId, findUnexpectedClusterId } from '../../leases/cluster-id.ts';
+import type { Change, EtcdChange } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';
+import type { ObservedState } from '../../model/state.ts';
+import type { Site } from '../../site/site.ts';
 
 /** Describes how a new network config would disrupt the running nodes. Returns an empty list if it would not. */
 export function assessConfigRisks(
@@ -58,6 +63,31 @@ export function assessNodeLeaseOverwriteRisks(
     if (lease === undefined) return [];
     const message = `flannel has allocated the subnet of ${bigipName} to a node. This plan overwrites that node's lease ${lease.name} to get the subnet back. Pods that the node has started in that subnet become unreachable.`;
     return [{ id: 'lease-reclaimed', place: 'etcd', objects: [object], message }];
+  });
+}
+
+/**
+ * Describes the risk of replacing or deleting a reservation with an unknown public IP, in an etcd whose ID differs from the site file.
+ * Another site may use the same BIG-IP subnet. A node's lease does not count, so that a restored etcd can get the BIG-IP's lease back.
+ */
+export function assessForeignLeaseRisks(
+  changes: readonly Change[],
+  site: Site,
+  observed: ObservedState,
+): Risk[] {
+  const otherClusterId = findUnexpectedClusterId(site, observed);
+  if (otherClusterId === null || observed.etcd.state !== 'read') return [];
+
+  const changedKeys = new Set(
+    changes.filter(({ action }) => action !== 'rewrite').map(({ object }) => object),
+  );
+  return observed.etcd.value.keys.leases.flatMap((lease): Risk[] => {
+    const [publicIP] = leasePublicIPs(lease);
+    if (!changedKeys.has(lease.object) || isNodeLease(lease) || publicIP === undefined) return [];
+    if (hasBigipPublicIP(lease, site.bigips)) return [];
+
+    const message = `Lease ${lease.name} has the public IP ${addressToString(publicIP)}, which belongs to no BIG-IP of site ${site.name}. If another site's BIG-IP holds the lease, that BIG-IP would no longer reach its pods. ${describeOtherClusterId(otherClusterId)}`;
+    return [{ id: 'foreign-lease-changed', place: 'etcd', objects: [lease.object], message }];
   });
 }
 

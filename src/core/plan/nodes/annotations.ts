@@ -37,7 +37,7 @@ export function planAnnotations(
   isPartial = false,
 ): Plan {
   const leases = getObservedLeases(observed, site);
-  const { nodes } = observed;
+  const { nodes, etcd } = observed;
   if (nodes.state !== 'read' || leases === null) return EMPTY_PLAN;
 
   if (!isPartial && isWaitingForFlanneld(nodes.value, leases, site)) {
@@ -58,10 +58,20 @@ export function planAnnotations(
   // Stale ARP entries of CIS need no warning if every BIG-IP has routes to the pods, because traffic then does not use them.
   const bigips = site ? vxlanBigips(site) : [];
   const usesCisArpEntries = bigips.length === 0 || !bigips.every(hasPodRoutes);
+  const isConfigMissing = etcd.state === 'read' && etcd.value.keys.snapshot.config === null;
   return buildNodesPlan(
     outdatedNodes.map(({ node, changes }) => buildNodeChange(node, changes)),
-    [...findings, ...(usesCisArpEntries ? checkStaleArpEntries(outdatedNodes) : [])],
+    [
+      ...(isConfigMissing ? findings.map(deferToMissingConfig) : findings),
+      ...(usesCisArpEntries ? checkStaleArpEntries(outdatedNodes) : []),
+    ],
   );
+}
+
+function deferToMissingConfig(finding: Finding): Finding {
+  const fix =
+    'First restore the network config in etcd. flanneld cannot acquire a lease without it.';
+  return finding.rule === 'node-without-lease' ? { ...finding, fix } : finding;
 }
 
 /**

@@ -8,10 +8,12 @@ import { isAssignableMac } from '../../../util/net/mac.ts';
 import {
   BACKEND_DATA,
   diffBigipNodeAnnotations,
-  diffFlannelAnnotations,
   FLANNEL_ANNOTATION_PREFIX,
 } from '../../flannel/annotations.ts';
 import { parseBackendData } from '../../flannel/lease.ts';
+import type { NetworkConfig } from '../../flannel/network-config.ts';
+import { findRequiredLeaseVni, isSkippedByWindowsNodes } from '../../flannel/windows-vni.ts';
+import { reportMissingVni } from '../../leases/rules.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
 import { liveWarning } from '../../model/finding.ts';
@@ -51,11 +53,13 @@ import { checkNodesRunVxlan } from './node-backend.ts';
  *
  * @param declaredSite the site as in its file, without the subnets that Kubernetes has allocated
  * @param pendingTunnels the names of the BIG-IPs whose tunnel this plan creates
+ * @param rewrite true to add the network's VNI to a Node that lacks it
  */
 export function planBigipNodes(
   declaredSite: Site,
   observed: ObservedState,
   pendingTunnels: ReadonlySet<string>,
+  rewrite = false,
 ): Plan {
   if (observed.nodes.state !== 'read') return EMPTY_PLAN;
   const nodes = observed.nodes.value;
@@ -64,7 +68,10 @@ export function planBigipNodes(
 
   const plans = vxlanBigips(site).map((bigip) => {
     const { name } = bigip;
-    const plan = planBigipNode(bigip, site, nodes, observed, pendingTunnels.has(name));
+    const plan = planBigipNode(bigip, site, nodes, observed, {
+      isTunnelPending: pendingTunnels.has(name),
+      rewrite,
+    });
     return { ...plan, findings: plan.findings.map((finding) => ({ ...finding, about: name })) };
   });
   const changes = plans.flatMap((plan) => plan.changes);
@@ -89,7 +96,7 @@ function planBigipNode(
   site: Site,
   nodes: readonly KubeNode[],
   observed: ObservedState,
-  isTunnelPending: boolean,
+  { isTunnelPending, rewrite }: { readonly isTunnelPending: boolean; readonly rewrite: boolean },
 ): Plan {
   const node = findBigipNode(bigip, nodes);
   const error =
@@ -111,20 +118,17 @@ function planBigipNode(
     about: bigip.name,
     ...(mac === MAC_FROM_DEVICE ? { awaits: bigip.name } : {}),
   };
+  const { config } = site.network;
   if (node !== undefined && hasDesiredSubnet(bigip, node)) {
-    const annotationChanges = diffBigipNodeAnnotations(
-      node.annotations,
-      formatPublicIP(bigip),
-      mac,
-    );
-    const changes =
-      annotationChanges.length === 0
-        ? []
-        : [{ ...buildNodeChange(node, annotationChanges), ...bigipFields }];
-    return { ...EMPTY_PLAN, changes };
+    const { changes, findings } = planAnnotationUpdate(bigip, node, mac, config, rewrite);
+    return {
+      ...EMPTY_PLAN,
+      changes: changes.map((change) => ({ ...change, ...bigipFields })),
+      findings,
+    };
   }
 
-  const creation = { ...buildNodeCreation(bigip, mac), ...bigipFields };
+  const creation = { ...buildNodeCreation(bigip, mac, config), ...bigipFields };
   if (node === undefined) {
     const findings = [
       ...checkUnknownCloudProvider(bigip, nodes),
@@ -144,6 +148,24 @@ function planBigipNode(
     changes: [buildNodeDeletion(node, bigip.name), creation],
     risks,
   };
+}
+
+function planAnnotationUpdate(
+  bigip: TunnelBigIp,
+  node: KubeNode,
+  mac: string,
+  config: NetworkConfig,
+  rewrite: boolean,
+): Pick<Plan<NodeChange>, 'changes' | 'findings'> {
+  const { vni } = parseBackendData(node.annotations[BACKEND_DATA] ?? '');
+  const lacksVni = isSkippedByWindowsNodes(vni, config);
+  const differences = diffBigipNodeAnnotations(node.annotations, formatPublicIP(bigip), mac, {
+    requiredVni: findRequiredLeaseVni(config),
+    addsVni: lacksVni && rewrite,
+  });
+  if (differences.length > 0)
+    return { changes: [buildNodeChange(node, differences)], findings: [] };
+  return { changes: [], findings: lacksVni ? [reportMissingVni(bigip.name, node.name)] : [] };
 }
 
 /**
@@ -216,10 +238,11 @@ function buildNodeDeletion(node: KubeNode, bigipName: string): NodeChange {
   };
 }
 
-function buildNodeCreation(bigip: TunnelBigIp, mac: string): NodeChange {
+function buildNodeCreation(bigip: TunnelBigIp, mac: string, config: NetworkConfig): NodeChange {
   const { subnet } = bigip.ipv4;
   const podCIDR = isUnallocatedSubnet(subnet) ? null : formatSubnet(subnet);
-  const annotations = diffFlannelAnnotations({}, formatPublicIP(bigip), mac);
+  const requiredVni = findRequiredLeaseVni(config);
+  const annotations = diffBigipNodeAnnotations({}, formatPublicIP(bigip), mac, { requiredVni });
   const change = buildNodeChange({ name: bigip.name, resourceVersion: '' }, annotations);
   const subnetField = {
     field: 'podCIDR',

@@ -52,6 +52,8 @@ export function matchNodesToLeases(
   }
 
   const findLeases = createLeaseLookupByNode([...usableLeases.keys()], publicIPsByNode);
+  const unusableLeases = candidates.filter((lease) => !usableLeases.has(lease));
+  const findUnusableLeases = createLeaseLookupByNode(unusableLeases, publicIPsByNode);
   const matched: MatchedNode[] = [];
   const matchedKeys = new Set<string>();
   const unmatchedNodeFindings: Finding[] = [];
@@ -62,8 +64,12 @@ export function matchNodesToLeases(
     for (const { key } of matches) matchedKeys.add(key);
 
     const [lease] = matches;
-    if (lease && matches.length === 1) matched.push({ node, lease });
-    else unmatchedNodeFindings.push(reportNoUniqueLease(node, matches));
+    if (lease && matches.length === 1) {
+      matched.push({ node, lease });
+      continue;
+    }
+    const [unusableLease] = lease ? [] : findUnusableLeases(node);
+    unmatchedNodeFindings.push(reportUnmatchedNode(node, matches, unusableLease));
   }
 
   // If two Nodes share a lease or MAC, either could be the real holder, so neither counts as matched.
@@ -94,10 +100,20 @@ export function toValidVxlanLease(lease: Lease): ValidVxlanLease | null {
   return { key: object, name, publicIP, mac };
 }
 
-function reportNoUniqueLease(
+function reportUnusableLease(node: string, { name, value }: Lease): Finding {
+  const isVxlanLease = typeof value !== 'string' && value.backendType === 'vxlan';
+  const defect = isVxlanLease ? 'has no valid VTEP MAC' : 'is not for the vxlan backend';
+  const message = `Node ${node} cannot be annotated, because its lease ${name} ${defect}.`;
+  const fix = `Restart flanneld on ${node}, which then writes its lease again.`;
+  return liveError('node-without-lease', node, message, fix);
+}
+
+function reportUnmatchedNode(
   { name: node }: KubeNode,
   leases: readonly ValidVxlanLease[],
+  unusableLease: Lease | undefined,
 ): Finding {
+  if (unusableLease) return reportUnusableLease(node, unusableLease);
   if (leases.length === 0) {
     const message = `Node ${node} has no flannel lease, so it cannot be annotated. If a pod that CIS exposes runs on this Node, CIS stops writing ARP entries for all nodes.`;
     const fix =
@@ -180,8 +196,9 @@ function checkLeasesWithoutNode(
         ? `Lease ${lease.name} (${usable.publicIP}) matches no Kubernetes Node.`
         : `Lease ${lease.name} has no valid public IP or VTEP MAC.`;
       const message = `${problem} CIS creates no FDB record for it, so the BIG-IP cannot reach pods in this subnet.`;
-      const fix =
-        "If the lease belongs to a Kubernetes Node, add the lease's public IP under kubernetes.nodes.";
+      const fix = usable
+        ? "If the lease belongs to a Kubernetes Node, add the lease's public IP under kubernetes.nodes."
+        : "Restart flanneld on the lease's node, which then writes the lease again.";
       // CIS 1.4 to 2.20 creates FDB records only from Nodes (`vxlanMgr.go`).
       return liveWarning('lease-without-node', lease.object, message, fix);
     });

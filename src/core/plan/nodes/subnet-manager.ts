@@ -22,8 +22,10 @@ export function checkForKubeSubnetManager(
   if (leases !== null && filterNodeLeases(leases, bigips).length > 0) return null;
 
   const writers = new Set(
-    nodes.map(({ annotations, hasFlanneld }) => {
+    nodes.map(({ annotations, hasFlanneld, podCIDR }) => {
       const writer = detectAnnotationWriter(annotations);
+      // With `--kube-subnet-mgr`, flanneld does not annotate a Node without a pod CIDR.
+      if (writer === 'unknown' && !hasFlanneld && podCIDR === null) return null;
       return writer && hasFlanneld ? 'flanneld' : writer;
     }),
   );
@@ -37,8 +39,8 @@ export function checkForKubeSubnetManager(
   }
 
   if (!writers.has('unknown')) return null;
-  const message = `flannel may store its leases in Kubernetes in this cluster. The Nodes have flannel annotations, and ${etcdStatus}.`;
-  const fix = `Check whether flanneld runs with --kube-subnet-mgr. If it does, do not change etcd or the Nodes, and update the site file instead. ${suggestSubnetManagerEdit(bigips)}`;
+  const message = `The Nodes have flannel annotations, and ${etcdStatus}. Either flannel-bigip wrote the annotations before etcd lost its keys, or flannel stores its leases in Kubernetes in this cluster.`;
+  const fix = `Check whether flanneld runs with --kube-subnet-mgr. Only if it does, leave etcd and the Nodes unchanged, and update the site file instead. ${suggestSubnetManagerEdit(bigips)}`;
   return liveWarning(rule, undefined, message, fix);
 }
 

@@ -25,13 +25,13 @@ function read(text: string): LeaseValue {
 
 describe('the value of a reservation', () => {
   it('has exactly these bytes', () => {
-    expect(JSON.stringify(buildReservation(bigip))).toBe(
+    expect(JSON.stringify(buildReservation(bigip, null))).toBe(
       '{"PublicIP":"10.1.10.245","BackendType":"vxlan","BackendData":{"VtepMAC":"00:0c:29:2e:db:2e"}}',
     );
   });
 
   it('of a dual-stack BIG-IP has both families', () => {
-    expect(JSON.stringify(buildReservation(dualBigip))).toBe(
+    expect(JSON.stringify(buildReservation(dualBigip, null))).toBe(
       '{"PublicIP":"10.1.10.245","PublicIPv6":"fd00:10:1::245","BackendType":"vxlan","BackendData":{"VtepMAC":"00:0c:29:2e:db:2e"},"BackendV6Data":{"VtepMAC":"00:0c:29:2e:db:2f"}}',
     );
   });
@@ -52,7 +52,7 @@ describe('the value of a reservation', () => {
               }
             : null,
         };
-        const document = buildReservation(changedBigip);
+        const document = buildReservation(changedBigip, null);
         const value = read(JSON.stringify(document));
         expect(value).toEqual({
           publicIPs: [{ family: 4, value: ip }, ...(dual ? [{ family: 6, value: ipv6 }] : [])],

@@ -257,6 +257,7 @@ describe('the rules for leases in etcd', () => {
     const below = ['key-unreadable', 'value-unreadable', 'lease-expires', 'other-store-in-use'];
     expect(LIVE_RULES.filter((rule) => !covered.includes(rule) && !below.includes(rule))).toEqual([
       'cluster-id-differs',
+      'lease-no-vni',
       'vtep-mac-unverified',
       'bigip-lease-removed',
       'still-declared',
@@ -352,9 +353,14 @@ describe("creating a network in one of etcd's two stores", () => {
       { config: null, leases: [node(20)] },
       { api: 'v2', leases: [node(20)] },
     ],
-    ['the network config already exists', { config: '{}' }, { api: 'v2', leases: [node(20)] }],
   ])('does not warn if %s', (_, snapshotParts, other) => {
     expect(listFindings(snapshotParts, other)).toEqual([]);
+  });
+
+  it("warns only about the BIG-IP's lease if the network config already exists", () => {
+    expect(listFindings({ config: '{}' }, { api: 'v2', leases: [node(20)] })).toMatchObject([
+      { message: expect.stringContaining('The v2 store has no lease for bigip-1') },
+    ]);
   });
 });
 

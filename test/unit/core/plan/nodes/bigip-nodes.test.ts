@@ -277,3 +277,24 @@ describe('the placeholder Node of a BIG-IP', () => {
     expect(risks).toHaveLength(1);
   });
 });
+
+describe('in a network with the VNI of Windows nodes', () => {
+  const network = { ...NETWORK, Backend: { Type: 'vxlan', VNI: 4096 } };
+  const site = buildSite({ subnetManager: 'kubernetes', network, bigips: [UNIT] });
+  const planNodes = (nodes: readonly KubeNode[], rewrite = false) =>
+    planBigipNodes(site, buildObservedState(nodes, '10.244.0.0/16'), new Set(), rewrite);
+  const BACKEND_DATA = 'flannel.alpha.coreos.com/backend-data';
+
+  it('a new Node has the VNI, and an existing one gets it only with --rewrite', () => {
+    const after = { [BACKEND_DATA]: '{"VtepMAC":"00:0c:29:2e:db:2e","VNI":4096}' };
+    expect(planNodes([machine(11)]).changes).toMatchObject([{ action: 'create', after }]);
+
+    const annotations = buildFlannelAnnotations('10.1.10.245', '00:0c:29:2e:db:2e');
+    const nodes = [machine(11), buildManualNode({ annotations })];
+    expect(planNodes(nodes)).toMatchObject({ changes: [], findings: [{ rule: 'lease-no-vni' }] });
+    expect(planNodes(nodes, true)).toMatchObject({
+      changes: [{ action: 'update', after }],
+      findings: [],
+    });
+  });
+});

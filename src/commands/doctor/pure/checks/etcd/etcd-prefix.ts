@@ -6,6 +6,8 @@ import {
   formatEtcdPrefix,
   type Snapshot,
 } from '../../../../../core/flannel/snapshot.ts';
+import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
+import { renderAdvice } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
 import { managesNetworkConfig } from '../../../../../core/site/site.ts';
 import { escapeUnprintable } from '../../../../../util/printable.ts';
@@ -86,12 +88,16 @@ export function reportEmptyPrefix(
     const creationAdvice = canCreateConfig
       ? ` To create a new flannel network, run \`${formatApply()}\`.`
       : '';
+    const mayHaveLostKeys = otherConfigs === null && (api === 'v2' || hasBothStores);
+    const restoreAdvice = mayHaveLostKeys
+      ? ` ${renderAdvice(RESTORE_LOST_KEYS, report.formatCommand)}`
+      : '';
     report.problem('etcd-config', {
       message: otherConfigs
         ? `${message}, but it has a network config ${otherConfigs.locations}.`
         : `${message}.`,
       remediation: otherConfigs?.remediation,
-      advice: `Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}`,
+      advice: `Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${restoreAdvice}${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}`,
       impact: MAY_BREAK_ALL_PATHS,
     });
   }

@@ -10,7 +10,6 @@ import {
   type StoredLease,
 } from '../../../../../core/flannel/snapshot.ts';
 import {
-  filterNodeLeases,
   filterPodLeases,
   findBigipForLease,
   formatReservationKey,
@@ -37,13 +36,12 @@ import {
 } from '../../../../../core/site/site.ts';
 import { suggestBackendEdit } from '../../../../../core/site/snippets.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
-import { pluralize, truncatedList } from '../../../../../util/wording.ts';
+import { pluralize } from '../../../../../util/wording.ts';
 import type { CheckId, Remediation } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails, Report } from '../../findings.ts';
 import {
   BREAKS_ALL_PATHS,
-  BREAKS_CHECKS,
   BREAKS_LATER,
   BREAKS_NOTHING,
   failureOf,
@@ -52,18 +50,14 @@ import {
 } from '../../findings.ts';
 import {
   createFlanneldRestartFix,
-  createNonDisruptiveFix,
   formatExpectedAndFound,
   selectNodesForRestart,
   suggestApply,
 } from '../../fixes/remediation.ts';
 import { reachesEveryNode } from '../../paths/pod-paths.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
-import {
-  ETCD_STORE_BY_FLANNEL_VERSION,
-  reportEmptyPrefix,
-  reportNoNodeLeases,
-} from './etcd-prefix.ts';
+import { reportEmptyPrefix, reportNoNodeLeases } from './etcd-prefix.ts';
+import { checkEtcdV2AndV3Stores } from './etcd-stores.ts';
 import { checkRangeExhaustion } from './range-exhaustion.ts';
 import { findTakenBigipSubnets, reportTakenBigipSubnets } from './taken-subnet.ts';
 import { reportMatchingBigipLease } from './unread-mac.ts';
@@ -170,75 +164,6 @@ function checkBigipLeasesExist(
       });
     }
   }
-}
-
-/** Checks that flanneld uses the selected etcd store (v2 or v3), and that the other store holds no flannel keys. */
-function checkEtcdV2AndV3Stores(
-  selectedStore: DecodedSnapshot,
-  otherStore: DecodedSnapshot | null,
-  plan: Plan,
-  { site: { bigips }, isSiteDerived, report }: CheckContext,
-): void {
-  const { api } = selectedStore.snapshot;
-  const hasNodes = filterNodeLeases(selectedStore.leases, bigips).length > 0;
-  if (otherStore === null || !hasFlannelKeys(otherStore.snapshot)) {
-    if (hasNodes) report.pass('etcd-store', `Node leases are in the ${api} store`);
-    else
-      report.inconclusive('etcd-store', {
-        message: 'Cannot tell whether flanneld uses etcd v2 or v3, because no node has a lease',
-      });
-    return;
-  }
-
-  const otherApi = otherStore.snapshot.api;
-  const otherStoreHasNodes = filterNodeLeases(otherStore.leases, bigips).length > 0;
-  if (otherStoreHasNodes && !hasNodes) {
-    report.problem('etcd-store', {
-      impact: [...BREAKS_CHECKS, ...MAY_BREAK_ALL_PATHS],
-      message: `flannel-bigip is using the etcd ${api} store, but flanneld stores the node leases in the ${otherApi} store.`,
-      remediation: createNonDisruptiveFix(report.formatCommand(`doctor --etcd-api ${otherApi}`)),
-      advice: isSiteDerived
-        ? ETCD_STORE_BY_FLANNEL_VERSION
-        : `Set etcd.api: ${otherApi} in the site file. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
-    });
-    return;
-  }
-
-  const strayLeases = otherStore.leases.filter((lease) => findBigipForLease(lease, bigips));
-  const leaseArguments = strayLeases.map(formatLeaseArgument).join(' ');
-  // Nodes that still use the other store also need the BIG-IP's lease in that store.
-  const canRemove = strayLeases.length > 0 && !otherStoreHasNodes;
-  const removeCommands = canRemove
-    ? [report.formatCommand(`remove ${leaseArguments} --etcd-api ${otherApi}`)]
-    : [];
-
-  const onlyInOtherStore = strayLeases.filter(
-    ({ name }) => !selectedStore.leases.some((lease) => lease.name === name),
-  );
-  if (onlyInOtherStore.length > 0) {
-    const { remediation, advice = ETCD_STORE_BY_FLANNEL_VERSION } = suggestApply(plan, report);
-    report.problem('etcd-store', {
-      message: `The BIG-IP lease ${truncatedList(strayLeases.map(({ name }) => name))} is in the etcd ${otherApi} store. Nodes cannot see it, because flanneld uses ${api}.`,
-      subjects: onlyInOtherStore.flatMap((lease) => findBigipForLease(lease, bigips)?.name ?? []),
-      remediation: remediation && {
-        ...remediation,
-        commands: [...remediation.commands, ...removeCommands],
-      },
-      advice,
-      impact: MAY_BREAK_ALL_PATHS,
-    });
-    return;
-  }
-
-  const upgradeNote =
-    otherApi === 'v2'
-      ? ' etcd 3.6 does not start while the v2 store has keys (see `etcdutl check v2store`).'
-      : '';
-  report.warn('etcd-store', {
-    message: `flanneld uses the etcd ${api} store, but the ${otherApi} store also has flannel keys.${upgradeNote}`,
-    ...(canRemove ? { remediation: createNonDisruptiveFix(...removeCommands) } : {}),
-    advice: `When no flanneld uses the ${otherApi} store any more, run \`${report.formatCommand(`migrate --retire ${otherApi}`)}\` to delete those keys.`,
-  });
 }
 
 /** Returns whether the local flanneld has already started with a VNI from etcd that differs from the site file. */

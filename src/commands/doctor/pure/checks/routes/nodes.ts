@@ -9,7 +9,7 @@ import {
   parseVtepMacAsJson,
   parseVtepMacByQuotes,
 } from '../../../../../core/flannel/annotations.ts';
-import type { StoreApi } from '../../../../../core/flannel/snapshot.ts';
+import type { Snapshot } from '../../../../../core/flannel/snapshot.ts';
 import { filterManagedNodes } from '../../../../../core/leases/from-nodes.ts';
 import type { NodeChange, Plan } from '../../../../../core/model/change.ts';
 import { type Finding, liveError } from '../../../../../core/model/finding.ts';
@@ -36,7 +36,7 @@ const RULES_ABOUT_CIS: readonly Finding['rule'][] = ['node-without-lease', 'leas
 export function checkNodesAgainstEtcd(
   nodes: readonly KubeNode[],
   unmatched: UnmatchedNodes,
-  api: StoreApi,
+  snapshot: Snapshot,
   plan: Plan,
   localNode: HostNode | null,
   context: CheckContext,
@@ -69,7 +69,7 @@ export function checkNodesAgainstEtcd(
   for (const finding of findings) {
     if (!isCurrentProblem(finding, context) || alreadyReported.has(finding.object ?? '')) continue;
     const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
-    reportNodeFinding(finding, impact, finding.object === localNodeName, api, report);
+    reportNodeFinding(finding, impact, finding.object === localNodeName, snapshot, report);
   }
 
   if (nodes.length === 0) {
@@ -132,16 +132,17 @@ function reportNodeFinding(
   finding: Finding,
   impact: Impact,
   isLocalNode: boolean,
-  api: StoreApi,
+  snapshot: Snapshot,
   report: Report,
 ): void {
   const { rule, object: nodeName = '' } = finding;
   const isLeaseMissing = rule === 'node-without-lease';
   const causedBy = [
     ...(isLeaseMissing ? [failureOf(['etcd-range'])] : []),
+    ...(isLeaseMissing && snapshot.config === null ? [failureOf(['etcd-config'])] : []),
     ...(isLocalNode ? [failureOf(['linux-flanneld', 'linux-node'])] : []),
   ];
-  const fix = isLeaseMissing ? suggestLeaseRecovery(nodeName, api, report) : {};
+  const fix = isLeaseMissing ? suggestLeaseRecovery(nodeName, snapshot, report) : {};
   report.planFinding('nodes-lease', finding, { subjects: [nodeName], impact, causedBy, ...fix });
 }
 
@@ -151,9 +152,13 @@ function reportNodeFinding(
  */
 function suggestLeaseRecovery(
   nodeName: string,
-  api: StoreApi,
+  { api, config }: Snapshot,
   report: Report,
 ): Partial<CheckDetails> {
+  if (config === null)
+    return {
+      advice: 'First restore the network config in etcd. A restarted flanneld would wait for it.',
+    };
   if (api === 'v3') return { remediation: createFlanneldRestartFix([], { on: nodeName }) };
   const advice = `Compare /run/flannel/subnet.env on ${nodeName} with the output of \`${report.formatCommand('list')}\`. If another node now holds that subnet, delete the file, because flannel v0.8 to v0.17 would reclaim the subnet. Then restart flanneld on ${nodeName}.`;
   return { advice };

@@ -1,0 +1,141 @@
+// The site file has the ID of `own`. `other` is another site's etcd, or the same one after a restore.
+import { beforeEach, describe, expect, it } from 'vitest';
+import { listWriteRequests } from '../support/bigip/site.ts';
+import {
+  BIGIP_LEASE_KEY,
+  buildFlannelKeys,
+  readClusterId,
+  useEtcdSites,
+} from '../support/etcd/etcd-site.ts';
+import { createEtcdTestClient } from '../support/etcd/test-client.ts';
+import { useEtcd } from '../support/etcd/use-etcd.ts';
+import {
+  findGateway,
+  setMemberState,
+  useWatchedSites,
+} from '../support/kubernetes/watched-site.ts';
+import { nodeLease } from '../support/sites.ts';
+
+const own = useEtcd();
+const other = useEtcd();
+const ownClient = createEtcdTestClient(own, 'v3');
+const otherClient = createEtcdTestClient(other, 'v3');
+const createSite = useEtcdSites();
+const { startWatch } = useWatchedSites();
+
+const SIX_NODES = { 11: 151, 12: 152, 13: 153, 14: 154, 15: 155, 16: 156 };
+const FOREIGN_LEASE =
+  '{"PublicIP":"10.9.10.245","BackendType":"vxlan","BackendData":{"VtepMAC":"00:0c:29:00:00:01"}}';
+
+const matchEdit = () =>
+  new RegExp(`Set clusterId: \\W*${readClusterId(other)}\\W* in the site file`);
+const readOtherLease = async () => (await otherClient.all())[BIGIP_LEASE_KEY]?.value;
+
+beforeEach(() => ownClient.fill(buildFlannelKeys(SIX_NODES)));
+
+/** Sets a site up in its own etcd, and then points its site file at the other one. */
+async function createMisdirectedSite(settings: { mode?: 'static-routes'; cis?: false } = {}) {
+  const created = await createSite({ etcd: own, clusterId: readClusterId(own), ...settings });
+  expect(await created.run('apply', '--yes')).toEndWith(0);
+  created.editSiteFile({ etcd: other });
+  return created;
+}
+
+describe("another site's lease for the same BIG-IP subnet", () => {
+  beforeEach(async () => {
+    await otherClient.fill(buildFlannelKeys({ 11: 201 }));
+    await otherClient.put(BIGIP_LEASE_KEY, FOREIGN_LEASE);
+  });
+
+  it.each(['apply', 'remove bigip-1 --only etcd', 'remove 10.244.100.0/24'])(
+    'is changed by %s only with --confirm',
+    async (command) => {
+      const { run } = await createMisdirectedSite();
+
+      const refused = await run(...command.split(' '), '--yes');
+      expect(refused.code).not.toBe(0);
+      expect(refused.output).toContain('10.9.10.245, which belongs to no BIG-IP of site site-a');
+      expect(await readOtherLease()).toBe(FOREIGN_LEASE);
+
+      expect(await run(...command.split(' '), '--confirm', 'site-a')).toEndWith(0);
+      expect(await readOtherLease()).not.toBe(FOREIGN_LEASE);
+    },
+  );
+
+  it('is withheld by watch, which names the edit and raises its metric, until the ID is accepted', async () => {
+    const { site, editSiteFile } = await createMisdirectedSite();
+    const watch = await startWatch(site);
+
+    const record = await watch.untilLogged('Failed to reconcile the lease of bigip-1');
+    expect(record['reason']).toMatch(matchEdit());
+    await watch.untilMetric('cluster_id_differs 1');
+    expect(await readOtherLease()).toBe(FOREIGN_LEASE);
+
+    editSiteFile({ etcd: other, clusterId: readClusterId(other) });
+    await watch.until('the lease', async () => (await readOtherLease()) !== FOREIGN_LEASE);
+    await watch.untilMetric('cluster_id_differs 0');
+  });
+
+  it('needs no confirmation if the site file has the ID of that etcd', async () => {
+    const { run } = await createSite({ etcd: other, clusterId: readClusterId(other) });
+    expect(await run('apply', '--yes')).toEndWith(0);
+    expect(await readOtherLease()).toContain('10.1.10.245');
+  });
+});
+
+describe('a cluster with three nodes in place of six', () => {
+  it.each([
+    ['static routes', { mode: 'static-routes' }],
+    ['a tunnel', { cis: false }],
+  ] as const)('takes no route with %s, however often it is tried', async (_, settings) => {
+    await otherClient.fill(buildFlannelKeys({ 11: 201, 12: 202, 13: 203 }));
+    const { site, device, run } = await createMisdirectedSite(settings);
+    for (const subnet of Object.keys(SIX_NODES))
+      setMemberState(device, Number(subnet), 'unchecked');
+    const writes = listWriteRequests(device);
+
+    for (const _attempt of [1, 2]) {
+      const watch = await startWatch(site, '--prune-after', '1m');
+      const record = await watch.untilLogged('The cluster has no node for 10.244.14.0/24');
+      expect(record['reason']).toMatch(matchEdit());
+      watch.clock.advance(70_000);
+      await watch.untilMetric('pruning_blocked{bigip="bigip-1"} 1');
+      expect((await watch.fetchReadiness()).status).toBe(503);
+      await watch.stop();
+
+      expect((await run('apply', '--yes')).code).not.toBe(0);
+      expect(listWriteRequests(device)).toEqual(writes);
+    }
+  });
+});
+
+describe('a restored etcd', () => {
+  it('heals after all MACs have changed', async () => {
+    await otherClient.fill(buildFlannelKeys(SIX_NODES, '01'));
+    const { site, device, run } = await createMisdirectedSite({ cis: false });
+    for (const subnet of Object.keys(SIX_NODES))
+      setMemberState(device, Number(subnet), 'unchecked');
+
+    const watch = await startWatch(site);
+    await watch.until('no drift', async () => (await run('diff')).code === 0);
+  });
+
+  it('follows a node beside stale routes', async () => {
+    await otherClient.fill(buildFlannelKeys({ 11: 151, 12: 202 }));
+    const { site, device } = await createMisdirectedSite({ mode: 'static-routes' });
+    for (const subnet of [11, 12]) setMemberState(device, subnet, 'unchecked');
+    for (const subnet of [13, 14, 15]) setMemberState(device, subnet, 'down');
+
+    const watch = await startWatch(site);
+    await watch.until('the route', () => findGateway(device, 12) === '10.1.10.202');
+  });
+
+  it("gets the BIG-IP's lease back from a node", async () => {
+    await otherClient.fill(buildFlannelKeys(SIX_NODES));
+    await otherClient.put(BIGIP_LEASE_KEY, nodeLease('10.1.10.157', '5a:7d:2e:91:00:9d'), 3600);
+    const { site } = await createMisdirectedSite();
+
+    const watch = await startWatch(site);
+    await watch.until('the lease', async () => (await readOtherLease())?.includes('10.1.10.245'));
+  });
+});
