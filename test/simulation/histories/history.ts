@@ -41,8 +41,10 @@ export interface SiteOptions {
   readonly hasClusterId?: boolean;
 }
 
-/** Describes the cluster that `store-serves-other-cluster` shows. It has the same pod subnets as the site's cluster. */
+/** Describes the cluster that `store-serves-other-cluster` shows. Its pod subnets are among those of the site's cluster. */
 interface OtherClusterOptions {
+  /** The most nodes that it has. By default, it has as many as the site's cluster. */
+  readonly nodeCount?: number;
   /** How many of its pods have the IP of a pod in the site's cluster. By default, none does. */
   readonly sharedPodIps?: 'one' | 'all';
   /** By default, the pods of both clusters listen on the same port. */

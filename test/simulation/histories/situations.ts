@@ -92,6 +92,21 @@ export const SITUATIONS = {
   'other-cluster-pool': outlineWrongCluster(
     fc.record({ hasPool: fc.constant(true), podPort: oneOf(8080, 80) }),
   ),
+  'smaller-cluster': {
+    typicalEvent: anyOtherCluster,
+    site: workingSite({
+      nodeCount: oneOf(6, 4, 5),
+      members: oneOf('unmonitored', 'unmonitored', 'monitored'),
+      otherCluster: fc.record({ nodeCount: oneOf(3, 2, 1) }),
+      hasClusterId: fc.constant(true),
+    }),
+    steps: [
+      [SOON, anyWatch],
+      [anyDelay, anyOtherCluster],
+      [anyDelay, anyApply],
+      [anyDelay, anyWriter],
+    ],
+  },
   'leftover-node': {
     typicalEvent: anyRejoin,
     site: workingSite({ leases: oneOf('kubernetes', 'calico') }),

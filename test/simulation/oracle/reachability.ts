@@ -196,7 +196,8 @@ function wasMember({ write, pod }: Loss): boolean {
  * Allowance (docs/safety.md): a few wrong leases among right ones look like nodes that have moved, so only a
  * member that is up protects their routes. The same holds for the only lease in etcd.
  */
-function isPlainlyWrong({ world, write, subnet }: Loss, { since, records, source }: View): boolean {
+function isPlainlyWrong({ world, write, subnet }: Loss, view: View): boolean {
+  const { since, records, source } = view;
   const { actor, unit } = write;
   const leases = records ?? [];
   const isStale = !findLease(leases, subnet);
@@ -207,13 +208,20 @@ function isPlainlyWrong({ world, write, subnet }: Loss, { since, records, source
     listPodAddresses(other).some(
       (pod) => (unit.monitors.members.get(pod)?.state ?? 'down') !== 'down',
     );
+  // A cluster with another ID also contradicts a route by not knowing a subnet in which the BIG-IP serves clients.
+  const isUnknownButServed = (other: string) =>
+    source === 'other-cluster' &&
+    world.showsUnexpectedId(view) &&
+    listPodAddresses(other).some((pod) => {
+      const member = unit.monitors.members.get(pod);
+      return member && member.state !== 'down' && member.since < actor.waitEndedAt;
+    });
   const isContradicted = (entries: Entries) => {
     const routes = listSiteRoutes(entries).filter(({ match }) => isSameFamily(match, subnet));
     const wrongRoutes = routes.filter((route) => {
       const [lease, hop] = [findLease(leases, route.match), resolveRoute(entries, route)];
-      return isStale
-        ? !lease && !isRetained(route.match)
-        : lease && hop && hop.address !== lease.address;
+      if (isStale) return !lease && !isRetained(route.match);
+      return lease ? hop && hop.address !== lease.address : isUnknownButServed(route.match);
     });
     const otherCount = routes.length - wrongRoutes.length;
     if (wrongRoutes.length === 1) return otherCount === 0 && world.options.leases !== 'etcd';

@@ -36,6 +36,7 @@ export class LeaseSource {
   constructor(
     private readonly clock: FakeClock,
     private readonly cluster: Cluster,
+    private readonly maxOtherNodeCount = Number.POSITIVE_INFINITY,
   ) {}
 
   get view(): View {
@@ -116,7 +117,7 @@ export class LeaseSource {
       subnets: isLeftover ? [] : record.subnets,
       isReady: true,
     }));
-    return records.filter(({ subnets }) => subnets.length > 0);
+    return records.filter(({ subnets }) => subnets.length > 0).slice(0, this.maxOtherNodeCount);
   }
 
   #serveFalseRecords(

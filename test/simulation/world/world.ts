@@ -39,7 +39,7 @@ export class World {
     const { clock } = this;
     const cluster = new Cluster(clock, '10.244', 10, options.isDualStack);
     const workload = new Workload(options, cluster, () => this.now);
-    const leaseSource = new LeaseSource(clock, cluster);
+    const leaseSource = new LeaseSource(clock, cluster, options.otherCluster?.nodeCount);
     this.cluster = cluster;
     this.workload = workload;
     this.foreignServer = options.foreignServer ? createForeignServer(options.foreignServer) : null;

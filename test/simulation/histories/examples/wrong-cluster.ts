@@ -1,6 +1,6 @@
 /** Each guard against a wrong cluster, and the opposite case in which the same guard must not prevent a repair. */
 import type { History } from '../history.ts';
-import { apply, history, nodeChangesAddress, nodeJoins, watch } from './shorthand.ts';
+import { apply, history, nodeChangesAddress, nodeJoins, pruningWatch, watch } from './shorthand.ts';
 
 const monitored = { members: 'monitored', poolSelection: 'default-pool' } as const;
 const withId = { ...monitored, hasClusterId: true } as const;
@@ -81,6 +81,20 @@ export const WRONG_CLUSTER_EXAMPLES: Readonly<Record<string, History>> = {
     [1, watch],
     [3, otherCluster],
     [25, apply],
+  ),
+  'a smaller cluster with another ID takes no route in several attempts': history(
+    {
+      ...withId,
+      members: 'unmonitored',
+      leases: 'etcd',
+      nodeCount: 6,
+      otherCluster: { nodeCount: 3 },
+    },
+    [1, pruningWatch],
+    [3, otherCluster],
+    [25, apply],
+    [25, apply],
+    [25, pruningWatch],
   ),
   'an etcd with another ID takes no FDB record while the pods restart': history(
     { ...withId, leases: 'etcd', mode: 'vxlan' },
