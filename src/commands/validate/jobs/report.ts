@@ -4,18 +4,20 @@ import { isUnusedAllocationKeyWarning } from '../../../core/site/rules/unused-al
 import { printNextStep } from '../../../io/output/next-step.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectStyle } from '../../../io/output/terminal/style.ts';
+import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import type { Subnet } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { REPORT_FORMATTERS } from '../output/index.ts';
 import { chooseStepAfterValidation, formatRuleFlags, type RuleFlags } from '../output/next-step.ts';
 import { isFreeOfErrors } from '../output/report.ts';
-import { formatValidationSummary } from '../output/text.ts';
+import { describeUnfixedErrors, formatValidationSummary } from '../output/text.ts';
 import { checkBigipSubnetFlagApplies, checkValidateArguments } from '../pure/notices.ts';
 import type { CheckedFiles, FileSkipReason } from './files.ts';
 
 interface ReportOptions extends RuleFlags {
   readonly output: keyof typeof REPORT_FORMATTERS;
   readonly verbose: boolean | undefined;
+  readonly fix: boolean | undefined;
 }
 
 /** Prints the report of `validate`. Returns exit code 3 if a file or an argument has an error. */
@@ -57,6 +59,11 @@ export async function reportValidation(
       runtime.stderr,
       formatValidationSummary(validation, detectStyle(runtime.stderr, runtime.env)),
     );
+  }
+
+  const unfixedNote = options.fix ? describeUnfixedErrors(validation) : null;
+  if (unfixedNote !== null && options.output === 'text') {
+    writeWrapped(runtime.stdout, unfixedNote, runtime.env);
   }
 
   const step =

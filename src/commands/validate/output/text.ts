@@ -26,6 +26,15 @@ export function formatValidationSummary(validation: ValidationResult, style: Sty
   return omissions.length === 0 ? counts : `${counts}. ${omissions.join(' ')}`;
 }
 
+/** Says how many errors `--fix` cannot correct. Returns null if there are none. */
+export function describeUnfixedErrors({ files }: ValidationResult): string | null {
+  const count = files
+    .flatMap(({ findings }) => findings)
+    .filter(({ severity, edits }) => severity === 'error' && edits === undefined).length;
+  if (count === 0) return null;
+  return `--fix cannot correct ${pluralize(count, 'error')} above. Make the changes manually, and run the command again.`;
+}
+
 function formatCounts(validation: ValidationResult, style: Style): string {
   const counts = summarizeValidation(validation);
   const { files, warnings, ignored, skipped } = counts;

@@ -174,10 +174,11 @@ export function checkBackendIsVxlan(
   decoded: DecodedConfig,
   { withBigip, base: configPath, tunnelled: vxlanEntries = [] }: VxlanCheckOptions,
 ): FileFinding[] {
-  if (isVxlan(config)) return [];
+  // `checkBackend` reports a missing or misspelt type, with which flanneld cannot start in any mode.
+  if (isVxlan(config) || findBackendKeys(config.backendType) === undefined) return [];
 
   const backend = decoded.Backend.at(-1)?.entry;
-  const backendName = backend === undefined ? 'udp (the default)' : config.backendType || 'not set';
+  const backendName = backend === undefined ? 'udp (the default)' : config.backendType;
   const path = `${configPath}${backend ? formatPointerSegment(backend.key) : ''}`;
   const message = `flannel's backend is ${backendName}, but a BIG-IP tunnel requires vxlan. Static routes work with every backend.`;
   const staticRoutesFix =

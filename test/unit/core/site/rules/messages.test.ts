@@ -30,6 +30,12 @@ describe('the message of a finding', () => {
     );
   });
 
+  it('for a misspelt backend suggests the spelling, and not static routes', () => {
+    expect(listMessages(SITE, [['{ Type: vxlan }', '{ Type: vxlna }']])).toEqual([
+      expect.stringMatching(/^flannel-rejects: .* Did you mean vxlan\?$/),
+    ]);
+  });
+
   it.each(['host-gw', 'udp', 'wireguard', 'ipip'])(
     'for a tunnel with the backend %s suggests static routes, which are valid',
     (type) => {
