@@ -9,7 +9,7 @@ import { PROGRAM } from '../util/project.ts';
 import { formatLegacyCompletions, translateLegacyCompletionRequest } from './legacy/completion.ts';
 import { createArgumentParser, type MatchedCommand } from './parser.ts';
 import { reportError } from './report-error.ts';
-import { formatSuggestedCommand } from './suggested-command.ts';
+import { buildCommandArguments, formatSuggestedCommand } from './suggested-command.ts';
 import {
   createUnknownCommandError,
   GENERAL_HELP_HINT,
@@ -39,8 +39,12 @@ async function runCommandLine(argv: readonly string[], runtime: Runtime): Promis
   // or it would be mistaken for an error.
   if (notice && runtime.stderr.isTTY) writeWrapped(runtime.stderr, notice, runtime.env);
 
-  const formatCommand = (words: string) => formatSuggestedCommand(words, flags);
-  const exitCode = await command.run(flags as never, { runtime, formatCommand });
+  const exitCode = await command.run(flags as never, {
+    runtime,
+    formatCommand: (words) => formatSuggestedCommand(words, flags),
+    runCommand: (name, overrides) =>
+      runCommandLine(buildCommandArguments(name, { ...flags, ...overrides }), runtime),
+  });
   return next && exitCode === EXIT.done ? runCommandLine(next, runtime) : exitCode;
 }
 

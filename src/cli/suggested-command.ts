@@ -17,16 +17,30 @@ export function formatSuggestedCommand(
   words: string,
   flags: Readonly<Record<string, unknown>>,
 ): string {
-  const repeatedFlags = listTargetFlags(words.split(' '))
+  const repeatedFlags = listRepeatedFlags(words, flags).map(([flag, value]) =>
+    value === true
+      ? `--${flag}`
+      : formatShellOption(flag, stripPasswordFromFlag(flag, String(value))),
+  );
+  return [PROGRAM, words, ...repeatedFlags].join(' ');
+}
+
+/** Builds the arguments that run another command with the same site file and connections as the current run. */
+export function buildCommandArguments(
+  name: string,
+  flags: Readonly<Record<string, unknown>>,
+): readonly string[] {
+  const repeatedFlags = listRepeatedFlags(name, flags).map(([flag, value]) =>
+    value === true ? `--${flag}` : `--${flag}=${value}`,
+  );
+  return [name, ...repeatedFlags];
+}
+
+function listRepeatedFlags(words: string, flags: Readonly<Record<string, unknown>>) {
+  return listTargetFlags(words.split(' '))
     .filter((flag) => !words.includes(`--${flag}`))
     .map((flag) => [flag, flags[Parser.camelCase(flag)]] as const)
-    .filter(([, value]) => value !== undefined && value !== false)
-    .map(([flag, value]) =>
-      value === true
-        ? `--${flag}`
-        : formatShellOption(flag, stripPasswordFromFlag(flag, String(value))),
-    );
-  return [PROGRAM, words, ...repeatedFlags].join(' ');
+    .filter(([, value]) => value !== undefined && value !== false);
 }
 
 /**

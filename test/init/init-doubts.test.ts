@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { BigIpSite } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runWithPromptsInProcess } from '../support/cli/built-cli.ts';
-import { ENTER, INTERRUPT } from '../support/cli/prompts.ts';
+import { DECLINE_APPLY, ENTER, INTERRUPT } from '../support/cli/prompts.ts';
 import { freePorts } from '../support/network/ports.ts';
 
 const device = useBigipSimulators();
@@ -27,6 +27,11 @@ describe('init asks for confirmation', () => {
 
   it("of a self IP that is outside the BIG-IP's networks", async () => {
     const bigip = await device();
+    bigip.put('net/self', {
+      name: 'external',
+      address: '192.168.5.10/24',
+      vlan: '/Common/external',
+    });
     const site = new BigIpSite([bigip]);
     const unit = `${bigip.url},fingerprint=${bigip.fingerprint},name=f5`;
     expect(
@@ -41,6 +46,7 @@ describe('init asks for confirmation', () => {
             `${CLEAR}10.1.10.245${ENTER}`,
           ],
           ['Write new.yaml?', ENTER],
+          DECLINE_APPLY,
         ],
         { env: site.env },
       ),

@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runBuiltCli, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
-import { DOWN, ENTER, type PromptResponse } from '../support/cli/prompts.ts';
+import { DECLINE_APPLY, DOWN, ENTER, type PromptResponse } from '../support/cli/prompts.ts';
 import { readCaseKeys } from '../support/etcd/case-keys.ts';
 import { createEtcdTestClient, type Keyspace } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -117,6 +117,7 @@ describe("a node's lease without TTL", () => {
       ['Which BIG-IP do you want to add?', `${DOWN}${ENTER}`],
       ['Add another BIG-IP?', `${DOWN}${DOWN}${ENTER}`],
       ['Write flannel-bigip.yaml?', ENTER],
+      DECLINE_APPLY,
     ]);
 
     expect(result).toEndWith(0);

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runWithPromptsInProcess } from '../support/cli/built-cli.ts';
-import { ENTER } from '../support/cli/prompts.ts';
+import { DECLINE_APPLY, ENTER } from '../support/cli/prompts.ts';
 import { useWatch } from '../support/cli/watch.ts';
 import { ExistingSetup, putPool, serveFlannelCluster } from '../support/existing-setup.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
@@ -94,13 +94,12 @@ it('an interactive init shows ignoreNodes and the reason before it writes the fi
     ['init', '--name', 'site-a', ...setup.flags],
     setup.folder,
     [
-      ['Cluster CIDR (pod network):', ENTER],
       ['BIG-IP 1: mode:', ENTER],
       ['BIG-IP 1: name:', ENTER],
-      ["self IP in the nodes' network:", ENTER],
       ['ignoreNodes: edge!=yes', ''],
       ['CIS ignores node-152', ''],
       ['Write flannel-bigip.yaml?', ENTER],
+      DECLINE_APPLY,
     ],
     { env: setup.env },
   );

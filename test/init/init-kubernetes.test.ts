@@ -11,7 +11,8 @@ import { systemClock } from '../../src/system-clock.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { BigIpSite, bigipStoreJson } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
-import { ENTER, INTERRUPT, runWithPrompts } from '../support/cli/prompts.ts';
+import { runWithPromptsInProcess } from '../support/cli/built-cli.ts';
+import { DECLINE_APPLY, ENTER, INTERRUPT, runWithPrompts } from '../support/cli/prompts.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import type { NodeObject } from '../support/kubernetes/node-store.ts';
 import { leaseNode, nodeObject } from '../support/kubernetes/nodes.ts';
@@ -77,13 +78,29 @@ describe('init when flannel stores its leases in Kubernetes', () => {
       await runWithPrompts(line, site.folder, [
         ['API server URL:', `${api.url}${ENTER}`],
         ['Site name:', ENTER],
-        ['Cluster CIDR (pod network):', ENTER],
         ['Write new.yaml?', ENTER],
+        DECLINE_APPLY,
       ]),
     ).toEndWith(0);
     const { kubernetes } = parse(readFileSync(path.join(site.folder, 'new.yaml'), 'utf8'));
     expect(kubernetes.server).toEqual(api.url);
     expect(await site.run(['list', '-f', 'new.yaml'])).toEndWith(0);
+  });
+
+  it("prompts for another subnet if the one from a flag is a Node's", async () => {
+    const entry = `${bigip.url},ca=${bigip.ca},name=f5,subnet=10.244.23.0/24`;
+    const line = ['init', '--kubeconfig', api.kubeconfig('admin'), '--name', 'a', '--bigip', entry];
+    expect(
+      await runWithPromptsInProcess(
+        line,
+        site.folder,
+        [
+          ['Subnet 10.244.23.0/24 of f5 is already in use as the podCIDR of Node node-151', ''],
+          ['f5: pod subnet to reserve: (10.244.255.0/24)', INTERRUPT],
+        ],
+        { env: site.env },
+      ),
+    ).toEndWith(130);
   });
 
   it("warns if kubectl's context is a different cluster than the site file's", async () => {

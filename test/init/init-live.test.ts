@@ -68,12 +68,20 @@ describe('init with an etcd that serves both v2 and v3', () => {
     const unusedPrefixResult = await init('/unused', ...BIGIP);
     const explicitApiResult = await init('/both', ...BIGIP, '--etcd-api', 'v2');
 
-    const missing = (flags: string) =>
-      `error: Missing required values in non-interactive mode: ${flags}. Nothing was written. Pass the missing values as flags.\n`;
+    const missing = (flags: string, cause: string) =>
+      `error: Missing required values in non-interactive mode: ${flags}. Nothing was written. Pass the missing values as flags.\n${cause} flannel keys, so init cannot tell which one flanneld uses. Choose v2 for flannel up to 0.17, or v3 for later releases.\n`;
     expect(bothApisResult).toEndWith(64);
-    expect(bothApisResult.stderr.endsWith(missing('--etcd-api'))).toBe(true);
+    expect(
+      bothApisResult.stderr.endsWith(
+        missing('--etcd-api', "Both of etcd's stores, v2 and v3, have"),
+      ),
+    ).toBe(true);
     expect(unusedPrefixResult).toEndWith(64);
-    expect(unusedPrefixResult.stderr.endsWith(missing('--etcd-api, --network'))).toBe(true);
+    expect(
+      unusedPrefixResult.stderr.endsWith(
+        missing('--etcd-api, --network', "Neither of etcd's stores, v2 and v3, has"),
+      ),
+    ).toBe(true);
     expect(explicitApiResult).toEndWith(0);
     expect(parse(explicitApiResult.stdout).etcd.api).toBe('v2');
   });

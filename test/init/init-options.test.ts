@@ -12,7 +12,7 @@ import {
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runBuiltCli, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
-import { DOWN, ENTER, type PromptResponse } from '../support/cli/prompts.ts';
+import { DECLINE_APPLY, DOWN, ENTER, type PromptResponse } from '../support/cli/prompts.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import type { NodeObject } from '../support/kubernetes/node-store.ts';
 import { leaseNode, nodeObject } from '../support/kubernetes/nodes.ts';
@@ -251,12 +251,13 @@ describe('Node annotations for CIS, with leases in etcd', () => {
       folder,
       [
         ['BIG-IP 1: name:', ENTER],
-        ['pod subnet to reserve:', ENTER],
+        ["The BIG-IP's lease in etcd reserves", ''],
         ['overlay self IP', ENTER],
         ['Does F5 Container Ingress Services (CIS)', ENTER],
         ['Path of the kubeconfig', `missing.conf${ENTER}`],
         ['does not exist', `\u0015admin.conf${ENTER}`],
         [`Write ${FILE}?`, ENTER],
+        DECLINE_APPLY,
       ],
     );
     expect(siteIn(folder).kubernetes).toEqual({ kubeconfig: 'admin.conf', context: 'lab' });
@@ -276,6 +277,7 @@ describe('Node annotations for CIS, with leases in etcd', () => {
       [
         ['already defines the site', ENTER],
         [`Write these changes to ${FILE}?`, ENTER],
+        DECLINE_APPLY,
       ],
     );
     expect(siteIn(folder).kubernetes).toEqual({
@@ -319,6 +321,7 @@ describe("flannel's VXLAN port, with leases in Kubernetes", () => {
       ['from 1 to 65535', `\u00154789${ENTER}`],
       ['Does F5 Container Ingress Services (CIS)', ENTER],
       [`Write ${FILE}?`, ENTER],
+      DECLINE_APPLY,
     ];
     const line = `init ${NODE_LIST} --name a --bigip name=f5,publicIP=10.1.10.245`;
     const { screen } = await runWithPromptsInProcess(line.split(' '), folder, exchanges);

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { runBuiltCli, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { runCli, temporaryFolder } from '../support/cli/process.ts';
-import { ENTER } from '../support/cli/prompts.ts';
+import { DECLINE_APPLY, ENTER } from '../support/cli/prompts.ts';
 
 const INIT = ['init', '--offline', '--endpoints', 'file:store.json', '--network', '10.244.0.0/16'];
 
@@ -36,6 +36,7 @@ it('init asks again if a placeholder is typed at a prompt', async () => {
     ['Site name:', `<cluster>${ENTER}`],
     ['Replace the placeholder <cluster>', `${backspaces}berlin${ENTER}`],
     ['Write flannel-bigip.yaml?', ENTER],
+    DECLINE_APPLY,
   ]);
   expect(result).toEndWith(0);
   expect(result.screen).toContain('name: berlin');

@@ -6,7 +6,7 @@ import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { BigIpSite } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runBuiltCli, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
-import { DOWN, ENTER, INTERRUPT, UP } from '../support/cli/prompts.ts';
+import { DECLINE_APPLY, DOWN, ENTER, INTERRUPT, UP } from '../support/cli/prompts.ts';
 
 const device = useBigipSimulators();
 const INIT = ['init', '--endpoints', 'file:store.json', '--yes', '--force', '--name', 'site-a'];
@@ -40,7 +40,6 @@ describe('init', () => {
       site.folder,
       [
         ['Site name:', ENTER],
-        ['Cluster CIDR (pod network):', ENTER],
         ['fingerprint to the site file? (y/N)', input],
       ],
       { env: site.env },
@@ -58,7 +57,6 @@ describe('init', () => {
       site.folder,
       [
         ['Site name:', ENTER],
-        ['Cluster CIDR (pod network):', ENTER],
         ['Trust this certificate', `y${ENTER}`],
         ['BIG-IP 1: mode:', INTERRUPT],
       ],
@@ -107,16 +105,14 @@ describe('init', () => {
         site.folder,
         [
           ['Site name:', ENTER],
-          ['Cluster CIDR (pod network):', ENTER],
           ['BIG-IP 1: mode:', ENTER],
           ['BIG-IP 1: name: (bigip-1)', ENTER],
-          ["bigip-1: self IP in the nodes' network: (10.1.10.245)", ENTER],
           [`The BIG-IP at ${first.url} can fail over to its HA peer ${b}`, ''],
           ['Add another BIG-IP?', ENTER],
           ['Trust this certificate', `y${ENTER}`],
           ['BIG-IP 2: name: (lb2)', ENTER],
-          ["lb2: self IP in the nodes' network: (10.1.10.246)", ENTER],
           ['Write new.yaml?', ENTER],
+          DECLINE_APPLY,
         ],
         { env: site.env },
       ),
@@ -156,9 +152,9 @@ describe('init', () => {
           ['❯ VXLAN tunnel', UP],
           ['❯ Static routes', ENTER],
           ['BIG-IP 2: name: (lb2)', ENTER],
-          ["self IP in the nodes' network: (10.1.10.246)", ENTER],
           ['Add another BIG-IP?', ENTER],
           ['Write these changes to flannel-bigip.yaml?', ENTER],
+          DECLINE_APPLY,
         ],
         { env: site.env },
       ),
@@ -179,7 +175,6 @@ describe('init', () => {
     );
     const typed = await runWithPromptsInProcess(['init'], site.folder, [
       ['already defines the site site-a, with bigip-1.', ENTER],
-      ['Which BIG-IP do you want to add?', ENTER],
       ['BIG-IP 2: management address', `${bigip.url}${ENTER}`],
       [`${bigip.url} has already been added as bigip-1`, INTERRUPT],
     ]);
@@ -205,7 +200,6 @@ describe('init', () => {
       site.folder,
       [
         ['Site name:', ENTER],
-        ['Cluster CIDR (pod network):', ENTER],
         ['Trust this certificate', `y${ENTER}`],
         [question, `wrong${ENTER}`],
         [next, ENTER],
@@ -220,8 +214,8 @@ describe('init', () => {
         ["is in the nodes' network, so both modes work", ''],
         ["❯ Static routes: requires a self IP in the nodes' network (recommended)", ENTER],
         ['BIG-IP 1: name: (bigip-1)', ENTER],
-        ["bigip-1: self IP in the nodes' network: (10.1.10.245)", ENTER],
         ['Write new.yaml?', ENTER],
+        DECLINE_APPLY,
       ],
       { env: { BIGIP_USERNAME: bigip.user } },
     );
@@ -247,19 +241,17 @@ describe('init', () => {
       site.folder,
       [
         ['Site name:', ENTER],
-        ['Cluster CIDR (pod network):', ENTER],
         [question, ENTER],
         ['How do you want to continue?', `${DOWN}${DOWN}${ENTER}`],
         ['BIG-IP 1: mode:', `${UP}${ENTER}`],
-        ['Cluster CIDR (pod network):', ENTER],
+        ['Site name:', ENTER],
         [question, `${first.password}${ENTER}`],
         ['BIG-IP 1: mode:', ENTER],
         ['BIG-IP 1: name: (bigip-1)', ENTER],
-        ["bigip-1: self IP in the nodes' network: (10.1.10.245)", ENTER],
         ['BIG-IP 2: mode:', ENTER],
         ['BIG-IP 2: name:', ENTER],
-        ["self IP in the nodes' network: (10.1.10.246)", ENTER],
         ['Write new.yaml?', ENTER],
+        DECLINE_APPLY,
       ],
       { env: { BIGIP_USERNAME: first.user } },
     );

@@ -1,9 +1,16 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { runWithPromptsInProcess } from '../support/cli/built-cli.ts';
+import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
-import { DOWN, ENTER, INTERRUPT, type PromptResponse, UP } from '../support/cli/prompts.ts';
+import {
+  DECLINE_APPLY,
+  DOWN,
+  ENTER,
+  INTERRUPT,
+  type PromptResponse,
+  UP,
+} from '../support/cli/prompts.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { getTestCertificates } from '../support/network/certificates.ts';
@@ -30,7 +37,6 @@ const NEW_SITE: readonly PromptResponse[] = [
   ["flannel's key prefix in etcd:", ENTER],
   ['Site name:', `berlin${ENTER}`],
   ['Cluster CIDR (pod network): (10.244.0.0/16)', ENTER],
-  ['Which BIG-IP do you want to add?', ENTER],
   ['BIG-IP 1: management address', ENTER],
   ['BIG-IP 1: mode:', ENTER],
   ['BIG-IP 1: name: (bigip-1)', `f5-a${ENTER}`],
@@ -42,6 +48,7 @@ const NEW_SITE: readonly PromptResponse[] = [
   ['Path of the kubeconfig', ENTER],
   ['Add another BIG-IP?', ENTER],
   [`Write ${FILE}?`, ENTER],
+  DECLINE_APPLY,
 ];
 
 const NEW_DOCUMENT = {
@@ -90,7 +97,7 @@ describe('init at a terminal', () => {
 
   it('suggests diff --tmsh for a BIG-IP without a management URL', async () => {
     const { screen } = await runWithPromptsInProcess(['init'], temporaryFolder(), [
-      ...NEW_SITE.slice(0, 6),
+      ...NEW_SITE.slice(0, 5),
       ['BIG-IP 1: mode:', `${UP}${ENTER}`],
       ['BIG-IP 1: name: (bigip-1)', ENTER],
       ["bigip-1: self IP in the nodes' network:", `10.1.10.245${ENTER}`],
@@ -101,7 +108,7 @@ describe('init at a terminal', () => {
     expect(screen).toContain('Next: flannel-bigip diff --tmsh ');
   });
 
-  it.each([0, 4, 9, 15])('writes no file after Ctrl-C at prompt %i', async (questionIndex) => {
+  it.each([0, 4, 8, 14])('writes no file after Ctrl-C at prompt %i', async (questionIndex) => {
     const folder = temporaryFolder();
     const [question = ''] = NEW_SITE[questionIndex] ?? [];
     expect(
@@ -116,9 +123,9 @@ describe('init at a terminal', () => {
 
   it('prints a command that resumes with the entered values after Ctrl-C', async () => {
     const folder = temporaryFolder();
-    const [question = ''] = NEW_SITE[15] ?? [];
+    const [question = ''] = NEW_SITE[14] ?? [];
     const { screen } = await runWithPromptsInProcess(['init'], folder, [
-      ...NEW_SITE.slice(0, 15),
+      ...NEW_SITE.slice(0, 14),
       [question, INTERRUPT],
     ]);
     const [, line = ''] =
@@ -128,6 +135,7 @@ describe('init at a terminal', () => {
       ['Does F5 Container Ingress Services (CIS)', ENTER],
       ['Path of the kubeconfig', ENTER],
       [`Write ${FILE}?`, ENTER],
+      DECLINE_APPLY,
     ];
     expect(await runWithPromptsInProcess(words, folder, rest)).toEndWith(0);
     expect(siteIn(folder)).toEqual(NEW_DOCUMENT);
@@ -174,30 +182,91 @@ describe('init at a terminal', () => {
     expect(siteIn(folder)).toEqual(NEW_DOCUMENT);
   });
 
-  it('keeps all values when one is changed at the confirmation', async () => {
+  /** Answers every prompt, and then selects a line of the list of values. */
+  const changeValue = (line: number, text: string): PromptResponse[] => [
+    ...NEW_SITE.slice(0, -2),
+    [`Write ${FILE}?`, `${DOWN}${ENTER}`],
+    ['Which value do you want to change?', DOWN.repeat(line)],
+    [`❯ ${text}`, ENTER],
+  ];
+  const [bigip] = NEW_DOCUMENT.bigips;
+
+  it.each<[string, PromptResponse[], object]>([
+    [
+      'the site name',
+      [...changeValue(2, 'Site name: berlin'), ['Site name: (berlin)', `potsdam${ENTER}`]],
+      { name: 'potsdam' },
+    ],
+    [
+      'a choice that makes a later prompt unnecessary',
+      [...changeValue(12, 'Does F5 Container'), ['❯ Yes: CIS', `${DOWN}${ENTER}`]],
+      { bigips: [{ ...bigip, cis: false }] },
+    ],
+    [
+      'the subnet, and the self IP that depends on it',
+      [
+        ...changeValue(10, 'f5-a: pod subnet to reserve: 10.244.255.0/24'),
+        ['f5-a: pod subnet to reserve: (10.244.255.0/24)', `10.244.254.0/24${ENTER}`],
+        ['f5-a: overlay self IP on the tunnel: (10.244.254.1)', ENTER],
+      ],
+      {
+        network: { ...NEW_DOCUMENT.network, SubnetMax: '10.244.253.0' },
+        bigips: [{ ...bigip, subnet: '10.244.254.0/24', selfIP: '10.244.254.1' }],
+      },
+    ],
+    [
+      'a choice that was not asked for',
+      [
+        ...changeValue(4, 'Which BIG-IP do you want to add? A new BIG-IP'),
+        ['None', `${DOWN}${ENTER}`],
+      ],
+      { network: { Network: '10.244.0.0/16', Backend: { Type: 'vxlan' } }, bigips: undefined },
+    ],
+  ])('asks only for %s after "change a value"', async (_, exchanges, changes) => {
+    const folder = temporaryFolder();
+    expect(
+      await runWithPromptsInProcess(['init'], folder, [...exchanges, ...NEW_SITE.slice(-2)]),
+    ).toEndWith(0);
+
+    expect(siteIn(folder)).toEqual({ ...NEW_DOCUMENT, ...changes });
+  });
+
+  it('includes the later values in the resume command after Ctrl-C during a change', async () => {
+    expect(
+      await runWithPromptsInProcess(['init'], temporaryFolder(), [
+        ...changeValue(2, 'Site name: berlin'),
+        ['Site name: (berlin)', INTERRUPT],
+      ]),
+    ).toEndWith(130, { screen: ['--name berlin', 'vtepMAC=00:0c:29:2e:db:2e'] });
+  });
+
+  it('prompts for the value of a flag that no longer fits after a change', async () => {
+    const folder = temporaryFolder();
+    const entry = 'name=f5,publicIP=10.1.10.245,vtepMAC=00:0c:29:2e:db:2e,selfIP=10.244.255.9';
+    const args = `init --offline --endpoints a --name a --network 10.244.0.0/16 --without-cis --bigip ${entry}`;
+    await runWithPromptsInProcess(args.split(' '), folder, [
+      ['pod subnet to reserve:', ENTER],
+      [`Write ${FILE}?`, `${DOWN}${ENTER}`],
+      ['❯ f5: pod subnet to reserve', ENTER],
+      ['(10.244.255.0/24)', `10.244.254.0/24${ENTER}`],
+      ["warning: The self IP 10.244.255.9 is outside the BIG-IP's subnet", ''],
+      ['overlay self IP on the tunnel: (10.244.254.1)', ENTER],
+      ...NEW_SITE.slice(-2),
+    ]);
+
+    expect(siteIn(folder).bigips).toMatchObject([{ selfIP: '10.244.254.1' }]);
+  });
+
+  it('says that the file was written after Ctrl-C at the offer to apply it', async () => {
     const folder = temporaryFolder();
     expect(
       await runWithPromptsInProcess(['init'], folder, [
         ...NEW_SITE.slice(0, -1),
-        [`Write ${FILE}?`, `${DOWN}${ENTER}`],
-        ['Site name: (berlin)', `potsdam${ENTER}`],
-        ['Cluster CIDR (pod network): (10.244.0.0/16)', ENTER],
-        ['Which BIG-IP do you want to add?', ENTER],
-        ['BIG-IP 1: management address', ENTER],
-        ['❯ VXLAN tunnel', ENTER],
-        ['BIG-IP 1: name: (f5-a)', ENTER],
-        ['local address): (10.1.10.245)', ENTER],
-        ['all-properties): (00:0c:29:2e:db:2e)', ENTER],
-        ['f5-a: pod subnet to reserve: (10.244.255.0/24)', ENTER],
-        ['f5-a: overlay self IP on the tunnel: (10.244.255.1)', ENTER],
-        ['Does F5 Container Ingress Services (CIS)', `${DOWN}${ENTER}`],
-        ['Add another BIG-IP?', ENTER],
-        [`Write ${FILE}?`, ENTER],
+        ['Continue with apply?', INTERRUPT],
       ]),
-    ).toEndWith(0);
+    ).toEndWith(130, { screen: [`${FILE} was written, but not applied.`] });
 
-    const bigips = [{ ...NEW_DOCUMENT.bigips[0], cis: false }];
-    expect(siteIn(folder)).toEqual({ ...NEW_DOCUMENT, name: 'potsdam', bigips });
+    expect(readdirSync(folder)).toEqual([FILE]);
   });
 
   it('does not prompt for the MAC if a management address is given', async () => {
@@ -206,22 +275,21 @@ describe('init at a terminal', () => {
     const url = `https://127.0.0.1:${port}`;
 
     await runWithPromptsInProcess(['init'], folder, [
-      ...NEW_SITE.slice(0, 5),
+      ...NEW_SITE.slice(0, 4),
       ['BIG-IP 1: management address', `127.0.0.1:${port}/mgmt${ENTER}`],
       ['Use a URL such as https://10.1.1.245', `${CLEAR}127.0.0.1:${port}${ENTER}`],
       [`No BIG-IP responds at ${url}. Press Enter again to use this value anyway.`, ENTER],
       ['BIG-IP 1: mode:', `${DOWN}${ENTER}`],
-      ...NEW_SITE.slice(7, 9),
-      ...NEW_SITE.slice(10),
+      ...NEW_SITE.slice(6, 8),
+      ...NEW_SITE.slice(9),
     ]);
 
-    const { vtepMAC: _, ...bigip } = NEW_DOCUMENT.bigips[0] ?? {};
-    expect(siteIn(folder).bigips).toEqual([{ ...bigip, management: { url } }]);
+    expect(siteIn(folder).bigips).toEqual([{ ...bigip, vtepMAC: undefined, management: { url } }]);
   });
 });
 
 describe('init at a terminal, for a file that exists', () => {
-  const before = NEW_SITE.slice(0, -1);
+  const before = NEW_SITE.slice(0, -2);
   const existingSitePrompt = `${FILE} already defines the site site-a, with bigip-1.`;
   const replaceResponse: PromptResponse = [existingSitePrompt, `${DOWN}${ENTER}`];
 
@@ -243,7 +311,11 @@ describe('init at a terminal, for a file that exists', () => {
     const folder = temporaryFolder();
     writeFileSync(`${folder}/${FILE}`, Buffer.from([0xff, 0xfe, 0x41]));
     expect(
-      await runWithPromptsInProcess(['init'], folder, [...before, [`Replace ${FILE}?`, ENTER]]),
+      await runWithPromptsInProcess(['init'], folder, [
+        ...before,
+        [`Replace ${FILE}?`, ENTER],
+        DECLINE_APPLY,
+      ]),
     ).toEndWith(0);
     expect(siteIn(folder)).toEqual(NEW_DOCUMENT);
   });
@@ -256,6 +328,7 @@ describe('init at a terminal, for a file that exists', () => {
         ...before,
         [`The new file omits bigip-1, which the current ${FILE} declares`, ''],
         [`Replace ${FILE}?`, ENTER],
+        DECLINE_APPLY,
       ]),
     ).toEndWith(0);
 
@@ -268,7 +341,6 @@ describe('init at a terminal, extending a site file', () => {
   const existingSitePrompt = `${FILE} already defines the site site-a, with bigip-1.`;
   const second: readonly PromptResponse[] = [
     [existingSitePrompt, ENTER],
-    ['Which BIG-IP do you want to add?', ENTER],
     ['BIG-IP 2: management address', ENTER],
     ['BIG-IP 2: mode:', ENTER],
     ['BIG-IP 2: name: (bigip-2)', ENTER],
@@ -289,7 +361,7 @@ describe('init at a terminal, extending a site file', () => {
       const { code, screen } = await runWithPromptsInProcess(
         ['init'],
         temporaryFolder({ [FILE]: text }),
-        [...second, [`Write these changes to ${FILE}?`, ENTER]],
+        [...second, [`Write these changes to ${FILE}?`, ENTER], DECLINE_APPLY],
       );
       expect(code).toBe(0);
       expect(screen.includes('etcd.manageConfig is false')).toBe(!manageConfig);
@@ -303,6 +375,7 @@ describe('init at a terminal, extending a site file', () => {
         ...second,
         ['+  - name: bigip-2', ''],
         [`Write these changes to ${FILE}?`, ENTER],
+        DECLINE_APPLY,
       ]),
     ).toEndWith(0);
 
@@ -319,12 +392,12 @@ describe('init at a terminal, extending a site file', () => {
     expect(readFileSync(`${folder}/${FILE}`, 'utf8')).toBe(expected);
   });
 
-  it('returns to the first BIG-IP prompt if the change is declined', async () => {
+  it("offers only the new BIG-IP's values if the change is declined", async () => {
     expect(
       await runWithPromptsInProcess(['init'], temporaryFolder({ [FILE]: file }), [
         ...second,
         [`Write these changes to ${FILE}?`, `${DOWN}${ENTER}`],
-        ['Which BIG-IP do you want to add?', INTERRUPT],
+        ['Which value do you want to change? ❯ BIG-IP 2: management address', INTERRUPT],
       ]),
     ).toEndWith(130);
   });
@@ -359,7 +432,6 @@ describe('init at a terminal, for a running cluster', () => {
           'The network config in etcd is {"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}',
           '',
         ],
-        [network, ENTER],
         ['❯ The lease for 10.244.100.0/24 (IP 10.1.10.245, MAC 00:0c:29:2e:db:2e)', ENTER],
         ['BIG-IP 1: management address', ENTER],
         ['BIG-IP 1: name:', ENTER],
@@ -368,6 +440,7 @@ describe('init at a terminal, for a running cluster', () => {
         ['Path of the kubeconfig', ENTER],
         ['Add another BIG-IP?', ENTER],
         [`Write ${FILE}?`, ENTER],
+        DECLINE_APPLY,
       ]),
     ).toEndWith(0);
 
@@ -393,7 +466,7 @@ describe('init at a terminal, for a running cluster', () => {
       await runWithPromptsInProcess(args, folder, [
         [`flannel's key prefix in etcd: (${ETCD_PREFIX})`, ENTER],
         [network, ENTER],
-        ['Which BIG-IP do you want to add?', `${DOWN}${DOWN}${ENTER}`],
+        ['BIG-IP 1: management address', `<${ENTER}`],
         [network, `<${ENTER}`],
         [`flannel's key prefix in etcd: (${ETCD_PREFIX})`, `/atomic.io/network${ENTER}`],
         ['Cluster CIDR (pod network): (172.30.0.0/16)', INTERRUPT],
@@ -404,11 +477,39 @@ describe('init at a terminal, for a running cluster', () => {
   it('warns at the prompt if a CIDR would disrupt running nodes', async () => {
     const folder = liveFolder();
     expect(
-      await runWithPromptsInProcess(args, folder, [
+      await runWithPromptsInProcess([...args, '--without-bigip'], folder, [
+        [`Write ${FILE}?`, `${DOWN}${ENTER}`],
+        ['❯ Cluster CIDR (pod network): 10.244.0.0/16', ENTER],
         [network, `10.9.0.0/16${ENTER}`],
         ['1 running node would get a different subnet', ''],
         ['Press Enter again to use this value anyway.', ENTER],
-        ['Which BIG-IP do you want to add?', INTERRUPT],
+        ['Network: 10.9.0.0/16', ''],
+        [`Write ${FILE}?`, INTERRUPT],
+      ]),
+    ).toEndWith(130);
+  });
+
+  it('rejects VXLAN mode at its prompt if the backend is not vxlan', async () => {
+    const config = '{"Network":"10.244.0.0/16","Backend":{"Type":"host-gw"}}';
+    const folder = temporaryFolder({ 'store.json': storeWith({ config }) });
+    const error = "VXLAN mode requires flannel's vxlan backend, but the backend is host-gw.";
+    expect(
+      await runWithPromptsInProcess([...args, '--bigip', 'mode=vxlan'], folder, [
+        [`warning: ${error}`, ''],
+        ['❯ Static routes', `${DOWN}${ENTER}`],
+        [`error: ${error}`, ''],
+        ['❯ Static routes', ENTER],
+        ['BIG-IP 1: name:', INTERRUPT],
+      ]),
+    ).toEndWith(130);
+  });
+
+  it('does not ask for the subnet that the lease of a BIG-IP reserves', async () => {
+    const entry = 'name=f5,publicIP=10.1.10.245,vtepMAC=00:0c:29:2e:db:2e';
+    expect(
+      await runWithPromptsInProcess([...args, '--bigip', entry], liveFolder(), [
+        ["The BIG-IP's lease in etcd reserves 10.244.100.0/24.", ''],
+        ['f5: overlay self IP', INTERRUPT],
       ]),
     ).toEndWith(130);
   });
@@ -416,7 +517,6 @@ describe('init at a terminal, for a running cluster', () => {
   it('rejects the IP, MAC and subnet of a running node', async () => {
     expect(
       await runWithPromptsInProcess(args, liveFolder(), [
-        [network, ENTER],
         ['Which BIG-IP do you want to add?', `${DOWN}${ENTER}`],
         ['BIG-IP 1: management address', ENTER],
         ['mode:', ENTER],
@@ -462,14 +562,56 @@ describe('init at a terminal, with a real etcd', () => {
     ];
 
     await runWithPromptsInProcess([...args, '--without-bigip'], folder, [
-      ['v3 (flannel 0.18 and later): has a network config, 0 node leases, 0 reservations', DOWN],
-      ['❯ v2 (flannel up to 0.17): has a network config, 0 node leases, 0 reservations', ENTER],
-      ['Cluster CIDR (pod network): (10.244.0.0/16)', ENTER],
+      [
+        'v3 (flannel 0.18 and later): has a network config, 0 node leases, 0 leases without TTL',
+        DOWN,
+      ],
+      [
+        '❯ v2 (flannel up to 0.17): has a network config, 0 node leases, 0 leases without TTL',
+        ENTER,
+      ],
       [`Write ${FILE}?`, ENTER],
+      DECLINE_APPLY,
     ]);
 
     const { etcd, network } = siteIn(folder);
     expect({ api: etcd.api, network }).toEqual({ api: 'v2', network: JSON.parse(CONFIG_VALUE) });
+  });
+
+  it('says why it needs --etcd-api if v3 has copies of the leases without TTL', async () => {
+    const lease = nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44');
+    for (const [api, ttl] of [
+      ['v2', 3600],
+      ['v3', undefined],
+    ] as const) {
+      const store = createEtcdTestClient(dualApiEtcd, api);
+      await store.put('/copied/config', CONFIG_VALUE);
+      await store.put('/copied/subnets/10.244.23.0-24', lease, ttl);
+    }
+    const cwd = temporaryFolder();
+    const args = [
+      'init',
+      '--from-live',
+      '--endpoints',
+      dualApiEtcd.endpoints.join(),
+      '--prefix',
+      '/copied',
+    ];
+
+    const refused = await runCliFast([...args, '--yes'], { cwd });
+    expect(refused).toEndWith(64, {
+      stderr: [
+        "Both of etcd's stores, v2 and v3, have flannel keys",
+        'Only v2 has node leases with a TTL, so --etcd-api v2 is probably right',
+      ],
+    });
+    expect(refused.stderr).not.toContain('is a BIG-IP');
+    expect(await runCliFast([...args, '--yes', '--etcd-api', 'v2'], { cwd })).toEndWith(0);
+    await runWithPromptsInProcess(args, temporaryFolder(), [
+      ['etcdctl migrate', ''],
+      ['v3 (flannel 0.18 and later): has a network config, 0 node leases, 1 lease without TTL', ''],
+      ['❯ v2 (flannel up to 0.17): has a network config, 1 node lease', INTERRUPT],
+    ]);
   });
 
   it('asks for the etcd API if neither has flannel keys, and defaults to v3', async () => {
@@ -482,6 +624,7 @@ describe('init at a terminal, with a real etcd', () => {
       [
         ['Which etcd API version does flanneld use?', ENTER],
         [`Write ${FILE}?`, ENTER],
+        DECLINE_APPLY,
       ],
     );
 
@@ -517,6 +660,7 @@ describe('init at a terminal, with a real etcd', () => {
         ['etcd client key (PEM file):', `${client.key}${ENTER}`],
         ["flannel's key prefix in etcd:", ENTER],
         [`Write ${FILE}?`, ENTER],
+        DECLINE_APPLY,
       ],
     );
 
@@ -548,6 +692,7 @@ describe('init at a terminal, with a real etcd', () => {
         ['etcd client key (PEM file):', `~/key.pem${ENTER}`],
         ["flannel's key prefix in etcd:", ENTER],
         [`Write ${FILE}?`, ENTER],
+        DECLINE_APPLY,
       ],
       { env: { HOME } },
     );

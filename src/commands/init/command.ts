@@ -21,6 +21,7 @@ export const initCommand = defineCommand({
     runWizard(flags, {
       runtime: context.runtime,
       formatCommand: context.formatCommand,
+      runApply: (overrides) => context.runCommand('apply', overrides),
       optionNames: Object.keys(INIT_OPTIONS),
       providers: WIZARD_PROVIDERS,
     }),

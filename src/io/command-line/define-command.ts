@@ -21,6 +21,19 @@ export interface CommandContext {
   readonly formatCommand: (words: string) => string;
 }
 
+/** The context that the CLI passes to the command that the user has invoked. */
+export interface InvocationContext extends CommandContext {
+  /**
+   * Runs another command in this process, with the flags that `formatCommand` would repeat.
+   *
+   * @param overrides values that replace those of the current run, keyed in camelCase
+   */
+  readonly runCommand: (
+    name: string,
+    overrides: Readonly<Record<string, string | undefined>>,
+  ) => Promise<ExitCode>;
+}
+
 /** The definition of a command, which drives parsing, `--help` and the generated documentation. */
 export interface Command {
   /** The command name and its positional arguments in yargs syntax, such as `remove <what..>`. */
@@ -30,7 +43,7 @@ export interface Command {
   readonly options: OptionTable;
   readonly examples: readonly (readonly [command: string, explanation: string])[];
   readonly subcommands: readonly Command[];
-  readonly run: (flags: never, context: CommandContext) => Promise<ExitCode>;
+  readonly run: (flags: never, context: InvocationContext) => Promise<ExitCode>;
 }
 
 /** Defines a command, and infers the type of its flags from `arguments` and `options`. */
@@ -45,7 +58,7 @@ export function defineCommand<
   readonly examples: Command['examples'];
   readonly subcommands?: readonly Command[];
   /** Runs the command. A command that only groups subcommands omits this function. */
-  readonly run?: (flags: ParsedFlags<O & A>, context: CommandContext) => Promise<ExitCode>;
+  readonly run?: (flags: ParsedFlags<O & A>, context: InvocationContext) => Promise<ExitCode>;
 }): Command {
   return { arguments: {}, subcommands: [], run: throwMissingSubcommand, ...definition };
 }

@@ -8,6 +8,8 @@ const parsedCommandLines = new Map<string, ReturnType<typeof parseCommandLine>>(
 /** Advice then names commands without the flags of this run. */
 const formatCommand = (words: string) => `flannel-bigip ${words}`;
 
+const rejectNestedCommand = () => Promise.reject(new Error('Only init runs another command.'));
+
 export async function runCommand(argv: readonly string[], runtime: Runtime): Promise<number> {
   const key = argv.join(' ');
   const parsed = parsedCommandLines.get(key) ?? parseCommandLine(argv, runtime);
@@ -17,6 +19,6 @@ export async function runCommand(argv: readonly string[], runtime: Runtime): Pro
   const invocation = await parsed;
   if (!('command' in invocation)) throw new Error(`${key} is not a command.`);
   return invocation.command
-    .run(invocation.flags as never, { runtime, formatCommand })
+    .run(invocation.flags as never, { runtime, formatCommand, runCommand: rejectNestedCommand })
     .catch((error: unknown) => reportError(error, argv, runtime));
 }

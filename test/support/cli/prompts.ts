@@ -8,6 +8,9 @@ export const INTERRUPT = '\u0003';
 export const UP = '\u001b[A';
 export const DOWN = '\u001b[B';
 
+/** Accepts the default at the last prompt of `init`. */
+export const DECLINE_APPLY: PromptResponse = ['Continue with apply?', ENTER];
+
 /** Runs the CLI in a pseudo-terminal and responds to each prompt when it appears. */
 export async function runWithPrompts(
   args: readonly string[],

@@ -10,6 +10,7 @@ import { listPodRoutesViaNodes } from './existing/existing-path.ts';
 import { findUnmanageableTunnelWarning } from './existing/existing-tunnels.ts';
 import { listNodeLeases } from './node-addresses.ts';
 import type { InitOptions } from './options.ts';
+import { describePodCidrConflict } from './pod-cidr-conflict.ts';
 import { isVxlanPortUnknown } from './questions/questions.ts';
 import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
 import { listUnusedOptionWarnings } from './unused-options.ts';
@@ -44,6 +45,7 @@ export function listNewSiteWarnings(
     ...(needsAnnotations && !hasKubeconfig ? [UNMANAGED_ANNOTATIONS_WARNING] : []),
     ...(isPortAssumed ? [ASSUMED_PORT_WARNING] : []),
     ...(isRangeChanged && !managesNetworkConfig(draft) ? [UNMANAGED_RANGE_WARNING] : []),
+    ...tunnelBigips.flatMap((bigip) => describePodCidrConflict(bigip, facts) ?? []),
     ...listFullRangeWarnings(draft, facts),
     ...listCisRouteWarnings(draft, facts),
     ...listUnmanageableTunnelWarnings(draft, answers, facts),

@@ -5,14 +5,15 @@ import { replaceFileIfUnchanged } from '../../../io/files/replace-file.ts';
 import { formatUnifiedDiff } from '../../../io/output/formats/unified-diff.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
-import { reviewNewSiteFile, suggestDiff } from '../output/new-site-file.ts';
+import { reviewNewSiteFile } from '../output/new-site-file.ts';
 import { addBigipsToSiteText } from '../pure/add-bigips.ts';
 import type { NewSite } from '../pure/new-site.ts';
 import type { InitOptions } from '../pure/options.ts';
 import type { Question } from '../pure/questions/question.ts';
 import type { WizardContext } from './context.ts';
 import { runResumableInterview } from './continuation.ts';
-import { GO_BACK } from './interview.ts';
+import { CHANGE_A_VALUE } from './interview.ts';
+import { offerApply } from './next-step.ts';
 import type { OpenedSite } from './open-site.ts';
 import { prepareInterview } from './script.ts';
 
@@ -39,26 +40,22 @@ export async function addBigipsInteractively(
   const newText = renderExtendedFile(site, opened);
   await runtime.whileWriting(() => replaceFileIfUnchanged(file, runtime.cwd, text, newText));
   writeLine(runtime.stdout, escapeUnprintable(`Wrote ${file}`));
-  if (reviewNewSiteFile(newText, site, file, runtime).isValid) suggestDiff(file, runtime);
-  return EXIT.done;
+  const { isValid } = reviewNewSiteFile(newText, site, file, runtime);
+  return isValid ? offerApply({ file }, context) : EXIT.done;
 }
 
 /** Builds the final question, which shows the diff of the site file and asks whether to write it. */
 function buildConfirmation(site: NewSite, opened: OpenedSite, runtime: Runtime): Question {
-  const { file, text, facts } = opened;
+  const { file, text } = opened;
   const newText = renderExtendedFile(site, opened);
   const findings = reviewNewSiteFile(newText, site, file, runtime);
   const diff = formatUnifiedDiff(file, text, newText, detectStyle(runtime.stderr, runtime.env));
-  const startOver = `${GO_BACK}bigips.${facts.existing.bigips.length}`;
   return {
     id: 'write',
     message: `Write these changes to ${file}?`,
     preview: `\n${diff}\n${findings.text}`,
-    initial: findings.isValid ? 'yes' : startOver,
-    choices: [
-      { value: 'yes', name: 'Yes' },
-      { value: startOver, name: 'No, change a value (Ctrl-C exits without writing)' },
-    ],
+    initial: findings.isValid ? 'yes' : CHANGE_A_VALUE.value,
+    choices: [{ value: 'yes', name: 'Yes' }, CHANGE_A_VALUE],
   };
 }
 

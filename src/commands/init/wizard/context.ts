@@ -1,4 +1,5 @@
 import type { EtcdApi } from '../../../core/flannel/snapshot.ts';
+import type { ExitCode } from '../../../core/model/errors.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { EtcdSettings } from '../../../core/site/site.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
@@ -14,6 +15,8 @@ export interface WizardContext {
   readonly providers: WizardProviders;
   /** Formats a suggested command line, repeating this run's connection flags. */
   readonly formatCommand: (commandArguments: string) => string;
+  /** Runs `apply` with this run's connection flags, except for those in `overrides`. */
+  readonly runApply: (overrides: Pick<InitOptions, 'file' | 'endpoints'>) => Promise<ExitCode>;
 }
 
 /** Connects to etcd, Kubernetes and BIG-IPs with the same flags and environment as other commands. */

@@ -61,7 +61,8 @@ function formatResumeArguments(
 function formatBigipFlags(answers: Answers): readonly string[] {
   const bigipFlags: string[] = [];
   for (let index = 0; ; index++) {
-    const selection = answers.get(`bigips.${index}`) ?? '';
+    // `init` does not ask which BIG-IP to add first if only a new one is possible.
+    const selection = answers.get(`bigips.${index}`) ?? (index === 0 ? 'new' : '');
     const isHaPeer = selection.startsWith('https:');
     // No flag can select a BIG-IP by its existing lease in etcd, so the resumed run prompts for that BIG-IP again.
     if (selection !== 'new' && !isHaPeer) return bigipFlags;

@@ -5,7 +5,7 @@ import { tryReadSiteFile } from '../../../io/files/read-site-file.ts';
 import { canPrompt, type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { backUpSiteFile, siteFileExists, writeSiteFile } from '../files/new-site-file.ts';
-import { DEFAULT_SITE_FILE_NAME, reviewNewSiteFile, suggestDiff } from '../output/new-site-file.ts';
+import { DEFAULT_SITE_FILE_NAME, reviewNewSiteFile } from '../output/new-site-file.ts';
 import type { NewSite } from '../pure/new-site.ts';
 import type { InitOptions } from '../pure/options.ts';
 import { rejectPlaceholderFlags } from '../pure/questions/placeholders.ts';
@@ -15,7 +15,8 @@ import type { SiteDraft } from '../pure/site-draft.ts';
 import { addBigipsInteractively } from './add.ts';
 import type { WizardContext } from './context.ts';
 import { runResumableInterview } from './continuation.ts';
-import { GO_BACK } from './interview.ts';
+import { CHANGE_A_VALUE } from './interview.ts';
+import { continueWithNewSite } from './next-step.ts';
 import { offerToExtendSite } from './open-site.ts';
 import { prepareInterview } from './script.ts';
 
@@ -65,16 +66,7 @@ export async function runWizard(flags: InitOptions, context: WizardContext): Pro
     return EXIT.done;
   }
   await saveSite(site, file, fileExists, runtime);
-  if (findings.isValid) suggestDiff(file, runtime, selectNextCommand(site.draft));
-  return EXIT.done;
-}
-
-/** Returns the command to suggest next: `diff --tmsh` if all BIG-IPs use static routes and have no management URL, otherwise `diff`. */
-function selectNextCommand({ bigips }: SiteDraft): string {
-  const hasOnlyUnmanagedRoutes = bigips.every(
-    ({ mode, management }) => mode === 'static-routes' && !management?.url,
-  );
-  return bigips.length > 0 && hasOnlyUnmanagedRoutes ? 'diff --tmsh' : 'diff';
+  return findings.isValid ? continueWithNewSite(site.draft, file, flags, context) : EXIT.done;
 }
 
 function maskDraftSecrets(draft: SiteDraft): SiteDraft {
@@ -98,7 +90,6 @@ function buildConfirmation(
   const { bold } = detectStyle(runtime.stderr, runtime.env).colour;
   const text = renderSiteFile(draft, site.notes);
   const findings = reviewNewSiteFile(text, site, file, runtime, DEFAULT_SITE_FILE_NAME);
-  const startOver = `${GO_BACK}name`;
   return {
     id: 'write',
     message: `${fileExists ? 'Replace' : 'Write'} ${file}?`,
@@ -106,10 +97,10 @@ function buildConfirmation(
     ...(droppedBigips && {
       warning: `The new file omits ${droppedBigips}, which the current ${file} declares. Copy the missing entries from the old file, or add the new BIG-IP to the old file instead.`,
     }),
-    initial: findings.isValid ? 'yes' : startOver,
+    initial: findings.isValid ? 'yes' : CHANGE_A_VALUE.value,
     choices: [
       { value: 'yes', name: fileExists ? 'Yes, and keep a backup of the old file' : 'Yes' },
-      { value: startOver, name: 'No, change a value (Ctrl-C exits without writing)' },
+      CHANGE_A_VALUE,
     ],
   };
 }

@@ -3,7 +3,6 @@
 
 import path from 'node:path';
 import type { FlanneldSettings } from '../../../core/flannel/flanneld-environment.ts';
-import { isNodeLease } from '../../../core/flannel/lease.ts';
 import {
   decodeSnapshot,
   type EtcdApi,
@@ -18,9 +17,9 @@ import { readFileText } from '../../../io/files/text-file.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { StoreError } from '../../../providers/etcd/errors.ts';
 import { type OpenStore, openAvailableStores } from '../../../providers/etcd/open-store.ts';
-import { pluralize } from '../../../util/wording.ts';
 import type { Answers, InitFacts } from '../pure/answers.ts';
 import type { InitOptions } from '../pure/options.ts';
+import { buildEtcdApiQuestion } from '../pure/questions/etcd-api-question.ts';
 import type { Question } from '../pure/questions/question.ts';
 import type { ResolvedEtcd, WizardProviders } from './context.ts';
 import { GO_BACK } from './interview.ts';
@@ -137,7 +136,10 @@ export class EtcdQuestions {
       const note = `etcd has no flannel keys under ${formatEtcdPrefix(prefix)} yet.`;
       yield { id: 'prefix', message: "flannel's key prefix in etcd:", initial: prefix, note };
     }
-    if (stores.length > 1) yield buildEtcdApiQuestion(stores);
+    if (stores.length > 1) {
+      const snapshots = stores.map(({ store, snapshot }) => [store.api, snapshot] as const);
+      yield buildEtcdApiQuestion(new Map(snapshots));
+    }
   }
 
   private async *generateTlsQuestions(answers: Answers): AsyncGenerator<Question> {
@@ -270,26 +272,4 @@ function buildSkipEtcdQuestion(error: CliError): Question {
       { value: 'yes', name: 'Yes, without checking the current config and leases' },
     ],
   };
-}
-
-/** Asks which etcd API flanneld uses. The v2 and v3 APIs have separate key spaces. */
-function buildEtcdApiQuestion(stores: readonly OpenStore[]): Question {
-  const flannelReleases = { v3: 'flannel 0.18 and later', v2: 'flannel up to 0.17' };
-  const choices = (['v3', 'v2'] as const).flatMap((api) => {
-    const opened = stores.find(({ store }) => store.api === api);
-    if (!opened) return [];
-    return [
-      { value: api, name: `${api} (${flannelReleases[api]}): has ${summarizeStore(opened)}` },
-    ];
-  });
-  const message = 'Which etcd API version does flanneld use?';
-  return { id: 'etcd-api', message, initial: 'v3', isGuess: true, choices };
-}
-
-function summarizeStore({ snapshot, store }: OpenStore): string {
-  if (!hasFlannelKeys(snapshot)) return `no flannel keys under ${formatEtcdPrefix(store.prefix)}`;
-  const { leases } = decodeSnapshot(snapshot);
-  const nodeCount = leases.filter(isNodeLease).length;
-  const config = snapshot.config === null ? 'no network config' : 'a network config';
-  return `${config}, ${pluralize(nodeCount, 'node lease')}, ${pluralize(leases.length - nodeCount, 'reservation')}`;
 }

@@ -3,6 +3,7 @@ import type { Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { type AnsweredQuestion, AnswerHistory } from '../pure/answer-history.ts';
 import type { Answers } from '../pure/answers.ts';
 import { findPlaceholderError } from '../pure/questions/placeholders.ts';
 import type { Question } from '../pure/questions/question.ts';
@@ -14,6 +15,8 @@ export interface InterviewScript {
   findNextQuestion(answers: Answers): Promise<Question | null>;
   /** Returns the error message for invalid input, or null if the input is valid. */
   validate(question: Question, input: string, answers: Answers): Promise<string | null>;
+  /** Returns an error message if valid input would cause an error elsewhere in the site file. Only interactive runs check this. */
+  findConflict(question: Question, input: string, answers: Answers): Promise<string | null>;
   /** Returns a warning if valid input is probably a mistake or would disrupt nodes, otherwise null. */
   findWarning(question: Question, input: string, answers: Answers): Promise<string | null>;
   /** Formats the flag for a question, with the value that was passed or else with a placeholder. */
@@ -25,24 +28,24 @@ export interface InterviewScript {
 /** The input that returns to the previous prompt. In a menu choice, `<ID` returns to the prompt with that id. */
 export const GO_BACK = '<';
 
-/** A request to return to an earlier prompt. Only input at a prompt creates such a request, never a flag or a default. */
-interface BackRequest {
-  /** The id of the prompt to return to. An empty id means the last prompt. */
-  readonly targetId: string;
-}
+const BACK_CHOICE = { value: GO_BACK, name: '(go back)' } as const;
+
+/** The choice of the final confirmation that asks which value to change. */
+export const CHANGE_A_VALUE = {
+  value: `${GO_BACK}?`,
+  name: 'No, change a value (Ctrl-C exits without writing)',
+} as const;
 
 /**
  * Runs the prompts of `init`. Each value comes from a flag, from the user's input, or from the
  * prompt's default.
  */
 export class Interview {
-  readonly #answers: Map<string, string>;
+  readonly #history: AnswerHistory;
   /** The user's earlier input by question id, if it differed from the default. It is offered again if the user returns to that question. */
   readonly #previousInput = new Map<string, string>();
-  /** The ids of the questions that the user was prompted for, in order. */
-  #promptedIds: string[] = [];
-  /** The ids of the questions at which the user accepted a certificate. */
-  readonly #confirmedIds = new Set<string>();
+  /** The questions to which the user has returned. They are prompted for even if `init` knows the answer. */
+  readonly #reopenedIds = new Set<string>();
   /** The required questions for which there was neither a flag, a prompt nor a reliable default. */
   readonly #unanswered: Question[] = [];
   /** The question id and input of the last warning. Entering the same input again confirms it. */
@@ -59,13 +62,15 @@ export class Interview {
     readonly runtime: Runtime,
     initialAnswers: Answers = new Map(),
   ) {
-    this.#answers = new Map(initialAnswers);
+    this.#history = new AnswerHistory(initialAnswers);
   }
 
-  /** The values that the user has entered at prompts, as opposed to those from flags or defaults. */
   get promptedAnswers(): Answers {
-    const ids = [...this.#promptedIds, ...this.#confirmedIds];
-    return new Map([...this.#answers].filter(([id]) => ids.includes(id)));
+    return this.#history.promptedAnswers;
+  }
+
+  get #answers(): Answers {
+    return this.#history.answers;
   }
 
   /**
@@ -79,25 +84,42 @@ export class Interview {
     for (;;) {
       const question = await this.script.findNextQuestion(this.#answers);
       if (question === null) break;
-      if (question.warning !== undefined) this.print(`warning: ${question.warning}`);
+      if (question.choices?.includes(CHANGE_A_VALUE)) this.#history.forgetSetAside();
 
       const answer =
-        (await this.getValidatedFlagValue(question)) ?? (await this.obtainAnswer(question));
-      if (typeof answer === 'string') this.#answers.set(question.id, answer);
-      else this.goBack(answer.targetId);
+        (await this.findReusableAnswer(question)) ?? (await this.obtainAnswer(question));
+      if (!isBackRequest(answer)) this.#history.add(answer);
+      else if (answer.value === CHANGE_A_VALUE.value) await this.askWhichValueToChange();
+      else this.goBack(answer.value.slice(GO_BACK.length) || (this.#history.lastPromptId ?? ''));
     }
 
     if (this.#unanswered.length > 0) throw this.createMissingValuesError();
     return this.#answers;
   }
 
-  /** Discards the values of a question and of all later ones. An empty id means the last prompt. */
   private goBack(questionId: string): void {
-    const targetId = questionId || this.#promptedIds.at(-1);
-    const ids = [...this.#answers.keys()];
-    for (const id of ids.slice(ids.indexOf(targetId ?? ''))) this.#answers.delete(id);
-    this.#promptedIds = this.#promptedIds.filter((id) => this.#answers.has(id));
-    if (targetId !== undefined) this.flagAnswers.delete(targetId);
+    this.#history.discardFrom(questionId);
+    this.#reopenedIds.add(questionId);
+    this.flagAnswers.delete(questionId);
+  }
+
+  private async askWhichValueToChange(): Promise<void> {
+    const choices = this.#history.changeable.map((answer) => ({
+      value: answer.question.id,
+      name: escapeUnprintable(summarizeAnswer(answer)),
+    }));
+    const message = 'Which value do you want to change?';
+    const questionId = await askChoice(this.runtime, message, [...choices, BACK_CHOICE], '');
+    if (questionId === GO_BACK) return;
+    this.#history.setAsideFrom(questionId);
+    this.#reopenedIds.add(questionId);
+  }
+
+  /** After the user has changed one value, returns the earlier answer to a later question if that answer still fits. */
+  private async findReusableAnswer(question: Question): Promise<AnsweredQuestion | null> {
+    const answer = this.#history.findReusable(question);
+    if (answer === undefined) return null;
+    return (await this.findError(question, answer.value)) === null ? { ...answer, question } : null;
   }
 
   private print(text: string): void {
@@ -110,13 +132,15 @@ export class Interview {
     // Validation depends on the earlier answers, so it is skipped if one of them is missing.
     if (value === undefined || this.#unanswered.length > 0) return value;
 
+    // If the user has changed an earlier value, the flag may no longer fit. A prompt then saves the other answers.
     const error = await this.validate(question, value);
-    if (error !== null) {
+    if (error !== null && this.#reopenedIds.size === 0) {
       const flag = this.script.formatFlag(question, value);
       throw new CliError(`Cannot use ${flag}. ${error}`, { exit: EXIT.usage });
     }
 
-    const warning = await this.findNewWarning(question, value);
+    const warning =
+      (await this.findError(question, value)) ?? (await this.findNewWarning(question, value));
     if (warning === null) return value;
     this.print(`warning: ${warning}`);
     this.flagAnswers.delete(question.id);
@@ -130,6 +154,12 @@ export class Interview {
     return validateChoice(choices, input);
   }
 
+  private async findError(question: Question, input: string): Promise<string | null> {
+    const error = await this.validate(question, input);
+    if (error !== null || !this.isInteractive) return error;
+    return this.script.findConflict(question, input, this.#answers);
+  }
+
   /** Returns a warning about suspicious input, but only in interactive runs and not twice in a row. */
   private async findNewWarning(question: Question, input: string): Promise<string | null> {
     const key = `${question.id} ${input}`;
@@ -139,36 +169,46 @@ export class Interview {
     return warning;
   }
 
-  private async obtainAnswer(question: Question): Promise<string | BackRequest> {
-    if (this.isInteractive && question.isSettled && question.note) this.print(question.note);
-    if (!this.isInteractive || question.isSettled) return this.useDefaultOrRecordMissing(question);
-    if (question.confirmsCertificate) return this.confirmFingerprint(question);
+  private async obtainAnswer(question: Question): Promise<AnsweredQuestion> {
+    if (question.warning !== undefined) this.print(`warning: ${question.warning}`);
+    const flagValue = await this.getValidatedFlagValue(question);
+    if (flagValue !== undefined) return { question, value: flagValue, source: 'flag' };
+    if (!this.isInteractive) {
+      return { question, value: await this.useDefaultOrRecordMissing(question), source: 'default' };
+    }
 
-    const answer = await this.prompt(question);
-    const isBackRequest = question.choices ? answer.startsWith(GO_BACK) : answer === GO_BACK;
-    if (isBackRequest) return { targetId: answer.slice(GO_BACK.length) };
+    if (question.note !== undefined) this.print(question.note);
+    if (await this.canSkipPrompt(question)) {
+      return { question, value: question.initial ?? '', source: 'default' };
+    }
+    const value = question.confirmsCertificate
+      ? await this.confirmFingerprint(question)
+      : await this.prompt(question);
+    const answer = { question, value, source: 'prompt' } as const;
 
     // An accepted default is not stored as earlier input, because the default may change when the user goes back and edits
     // another answer.
-    if (answer === question.initial) this.#previousInput.delete(question.id);
-    else this.#previousInput.set(question.id, answer);
-    this.#promptedIds.push(question.id);
+    if (value === question.initial) this.#previousInput.delete(question.id);
+    else if (!isBackRequest(answer)) this.#previousInput.set(question.id, value);
     return answer;
   }
 
+  private async canSkipPrompt(question: Question): Promise<boolean> {
+    const { id, isSettled, isGuess, initial = '' } = question;
+    const isOverridden = this.#reopenedIds.has(id) || this.#previousInput.has(id);
+    if (!isSettled || isGuess || isOverridden) return false;
+    return (await this.findError(question, initial)) === null;
+  }
+
   /**
-   * Returns the fingerprint of a certificate that the user has accepted. Going back skips this prompt, because a yes/no
-   * prompt cannot go back any further.
+   * Returns the fingerprint of a certificate that the user has accepted.
    *
    * @throws CliError (exit status 64) if the user declines
    */
-  private async confirmFingerprint({ id, message, initial = '' }: Question): Promise<string> {
+  private async confirmFingerprint({ message, initial = '' }: Question): Promise<string> {
     const fix =
       'Verify the fingerprint and run init again, or pass the CA with --bigip URL,ca=FILE.';
-    if (await askConfirmation(this.runtime, message, fix)) {
-      this.#confirmedIds.add(id);
-      return initial;
-    }
+    if (await askConfirmation(this.runtime, message, fix)) return initial;
     throw new CliError("The BIG-IP's certificate was not accepted. Nothing was written.", {
       exit: EXIT.usage,
       fix,
@@ -187,27 +227,33 @@ export class Interview {
   }
 
   private async prompt(question: Question): Promise<string> {
-    if (question.note !== undefined) this.print(question.note);
     if (question.guidance !== undefined) this.print(question.guidance.join('\n'));
     if (question.preview !== undefined) this.runtime.stderr.write(question.preview);
 
     const previous = this.#previousInput.get(question.id);
-    const isPreviousValid = previous && (await this.validate(question, previous)) === null;
+    const isPreviousValid = previous && (await this.findError(question, previous)) === null;
     const initial = isPreviousValid ? previous : question.initial;
     const message = escapeUnprintable(
       initial ? question.message : formatMessageWithEnterHint(question),
     );
-    if (question.choices !== undefined) {
-      return askChoice(this.runtime, message, this.formatChoices(question.choices), initial ?? '');
+    if (question.choices === undefined) {
+      const check = (input: string) => this.checkPromptInput(question, input);
+      return askText(this.runtime, { message, initial, check });
     }
-    const check = (input: string) => this.checkPromptInput(question, input);
-    return askText(this.runtime, { message, initial, check });
+
+    const choices = this.formatChoices(question.choices);
+    for (;;) {
+      const choice = await askChoice(this.runtime, message, choices, initial ?? '');
+      const error = choice === GO_BACK ? null : await this.findError(question, choice);
+      if (error === null) return choice;
+      this.print(`error: ${error}`);
+    }
   }
 
   private formatChoices(choices: NonNullable<Question['choices']>) {
     const hasBackChoice = choices.some(({ value }) => value.startsWith(GO_BACK));
-    const needsBackChoice = this.#promptedIds.length > 0 && !hasBackChoice;
-    const backChoices = needsBackChoice ? [{ value: GO_BACK, name: '(go back)' }] : [];
+    const needsBackChoice = this.#history.lastPromptId !== undefined && !hasBackChoice;
+    const backChoices = needsBackChoice ? [BACK_CHOICE] : [];
     return [...choices, ...backChoices].map(({ value, name }) => ({
       value,
       name: escapeUnprintable(name),
@@ -217,9 +263,9 @@ export class Interview {
   /** Returns the error or warning to show below a text prompt, or null to accept the input. */
   private async checkPromptInput(question: Question, input: string): Promise<string | null> {
     if (input === GO_BACK) {
-      return this.#promptedIds.length > 0 ? null : 'Cannot go back from the first prompt.';
+      return this.#history.lastPromptId ? null : 'Cannot go back from the first prompt.';
     }
-    const error = findPlaceholderError(input) ?? (await this.validate(question, input));
+    const error = findPlaceholderError(input) ?? (await this.findError(question, input));
     if (error !== null) return escapeUnprintable(error);
     const warning = await this.findNewWarning(question, input);
     return warning && escapeUnprintable(`${warning} Press Enter again to use this value anyway.`);
@@ -245,6 +291,16 @@ export class Interview {
       },
     );
   }
+}
+
+/** Only input at a prompt can go back, never a flag or a default. */
+function isBackRequest({ question, value, source }: AnsweredQuestion): boolean {
+  return source === 'prompt' && (question.choices ? value.startsWith(GO_BACK) : value === GO_BACK);
+}
+
+function summarizeAnswer({ question, value }: AnsweredQuestion): string {
+  const choice = question.choices?.find((candidate) => candidate.value === value);
+  return `${question.message} ${choice?.name ?? (value || `(${question.enterHint ?? 'none'})`)}`;
 }
 
 /** Adds a hint such as "(Enter: assume 8472)" to a question's message, before the final colon. */

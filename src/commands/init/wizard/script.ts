@@ -23,6 +23,7 @@ import {
   addInferredNetworkWarning,
   skipAddBigipPromptIfFlagsListBigips,
 } from '../pure/questions/adjust-question.ts';
+import { findAnswerConflict } from '../pure/questions/answer-conflicts.ts';
 import { addTunnelCommandsPreview, suggestHostnameAsName } from '../pure/questions/hints.ts';
 import type { Question } from '../pure/questions/question.ts';
 import { findNextSiteQuestion } from '../pure/questions/questions.ts';
@@ -157,6 +158,11 @@ class InitScript implements InterviewScript {
       return this.#etcd.validate(question, input);
     }
     return validateAnswer(question, input, answers, await this.gatherFacts(answers));
+  }
+
+  async findConflict(question: Question, input: string, answers: Answers): Promise<string | null> {
+    if (!question.id.startsWith('bigips.')) return null;
+    return findAnswerConflict(question, input, answers, await this.gatherFacts(answers));
   }
 
   async findWarning(question: Question, input: string, answers: Answers): Promise<string | null> {

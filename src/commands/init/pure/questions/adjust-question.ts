@@ -33,7 +33,7 @@ export function skipAddBigipPromptIfFlagsListBigips(
       ? { warning: `${haPeerNote} Add the peer with another --bigip flag.` }
       : {}),
     initial: hasUndeclaredPeer || hasBigipFlags ? 'none' : question.initial,
-    isSettled: hasBigipFlags,
+    ...(hasBigipFlags && { isSettled: true }),
   };
 }
 

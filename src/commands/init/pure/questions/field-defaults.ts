@@ -3,6 +3,7 @@ import {
   isAddressInSubnet,
   stripRouteDomainAndMask,
 } from '../../../../core/model/bigip/addresses.ts';
+import { isFloating } from '../../../../core/model/bigip/objects.ts';
 import { BIGIP_KEYS_BY_FAMILY } from '../../../../core/site/read-bigip.ts';
 import {
   addressToString,
@@ -14,6 +15,7 @@ import {
 } from '../../../../util/net/address.ts';
 import {
   type BigipField,
+  type DiscoveredBigip,
   type DiscoveredTunnel,
   type InitFacts,
   listDraftBigipSubnets,
@@ -38,10 +40,10 @@ export function suggestBigipField(
   const { etcdState } = facts;
   const reservation =
     etcdState === null ? undefined : findMatchingReservation(draft, etcdState, bigip);
-  // A BIG-IP with a lease already has a self IP on its tunnel. Suggest none, because a suggestion could differ
-  // from it.
+  // A BIG-IP with a lease usually has a self IP on its tunnel. Suggest none, because a suggestion could differ from it.
   const isConfigured = reservation !== undefined && reservation.subnet === bigip.subnet;
-  const selfIps = facts.bigipsByUrl.get(bigip.management?.url ?? '')?.selfIps ?? [];
+  const discovered = facts.bigipsByUrl.get(bigip.management?.url ?? '');
+  const selfIps = discovered?.selfIps ?? [];
 
   switch (field) {
     case 'name':
@@ -55,12 +57,45 @@ export function suggestBigipField(
     case 'publicIPv6':
       return findSoleIpv6Address(selfIps);
     case 'selfIP':
-      return isConfigured ? undefined : suggestOverlaySelfIP(bigip, draft, 4);
+      return isConfigured && mayHaveOverlaySelfIP(discovered, draft)
+        ? undefined
+        : suggestOverlaySelfIP(bigip, draft, 4);
     case 'selfIPv6':
       return isConfigured ? undefined : suggestOverlaySelfIP(bigip, draft, 6);
     default:
       return undefined;
   }
+}
+
+/**
+ * Says where a suggested value comes from if it is the only candidate, so that `init` need not prompt for it. Returns undefined otherwise.
+ *
+ * @param draft the site with only the BIG-IPs that precede the new one
+ */
+export function describeKnownValue(
+  field: BigipField,
+  value: string | undefined,
+  bigip: PartialBigip,
+  draft: SiteDraft,
+  { etcdState, bigipsByUrl }: InitFacts,
+): string | undefined {
+  if (value === undefined) return undefined;
+  if (field === 'subnet' || field === 'ipv6Subnet') {
+    const reservation = etcdState && findMatchingReservation(draft, etcdState, bigip);
+    return reservation?.[field] === value
+      ? `The BIG-IP's lease in etcd reserves ${value}.`
+      : undefined;
+  }
+  if (field !== 'publicIP') return undefined;
+
+  const { selfIps, device } = bigipsByUrl.get(bigip.management?.url ?? '') ?? {};
+  const candidates = (device?.selfIps ?? [])
+    .filter((selfIp) => selfIps?.includes(selfIp.address) && !isFloating(selfIp))
+    .map(({ address }) => stripRouteDomainAndMask(address));
+  const isOnlyCandidate = candidates.length === 1 && candidates[0] === value;
+  return isOnlyCandidate
+    ? `The BIG-IP's only non-floating self IP on a VLAN is ${value}.`
+    : undefined;
 }
 
 /**
@@ -88,6 +123,15 @@ export function readFieldFromTunnel(
     .map((address) => parseIpv4(address) ?? 0n)
     .map((base) => formatSubnet(clearHostBits({ family: 4, base, length: range.subnetLen })));
   return subnets.find((subnet) => subnet === preferredSubnet) ?? subnets[0];
+}
+
+/** Returns false if the BIG-IP was read and has no self IP in the cluster CIDR, as after the device was replaced. */
+function mayHaveOverlaySelfIP(discovered: DiscoveredBigip | undefined, draft: SiteDraft): boolean {
+  const clusterCidr = parseDraftNetworkConfig(draft)?.ipv4?.network ?? null;
+  return (
+    discovered?.device?.selfIps.some(({ address }) => isAddressInSubnet(address, clusterCidr)) ??
+    true
+  );
 }
 
 function findSoleIpv6Address(selfIps: readonly string[]): string | undefined {

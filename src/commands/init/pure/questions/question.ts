@@ -12,7 +12,7 @@ export interface Question {
   /** True if the default is only a guess that the user has to confirm. A non-interactive run cannot use such a default. */
   readonly isGuess?: boolean;
   readonly isOptional?: boolean;
-  /** True if the default is used without prompting. */
+  /** True if the default is used without prompting, unless it is invalid. The user can still change it before the file is written. */
   readonly isSettled?: boolean;
   /**
    * True if `init` needs this value to connect to the BIG-IP, from which it can then read the

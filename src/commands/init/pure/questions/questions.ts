@@ -28,7 +28,7 @@ import {
   describeUntrustedCertificate,
   TRUST_AND_STORE_QUESTION,
 } from '../untrusted-certificate.ts';
-import { readFieldFromTunnel, suggestBigipField } from './field-defaults.ts';
+import { describeKnownValue, readFieldFromTunnel, suggestBigipField } from './field-defaults.ts';
 import { buildModeQuestion } from './mode-question.ts';
 import type { Question } from './question.ts';
 import { suggestOtherSiteName } from './suggest-name.ts';
@@ -175,11 +175,11 @@ function listFieldsToAsk(
   }
   if (!facts.cluster) return Object.keys(FIELD_PROMPTS) as BigipField[];
 
-  // Do not prompt for `subnet` and `selfIP`, because Kubernetes allocates the subnet. Flags may still set them.
-  const fieldsFromFlags = (['subnet', 'selfIP'] as const).filter((field) =>
-    facts.flagAnswers.has(`bigips.${index}.${field}`),
-  );
-  return ['name', 'publicIP', 'vtepMAC', ...fieldsFromFlags];
+  // Kubernetes allocates the subnet, and `apply` chooses a self IP in it. If a flag sets the subnet, the site file needs a self IP too.
+  const hasFlag = (field: BigipField) => facts.flagAnswers.has(`bigips.${index}.${field}`);
+  const fields = ['name', 'publicIP', 'vtepMAC'] as const;
+  if (hasFlag('subnet')) return [...fields, 'subnet', 'selfIP'];
+  return hasFlag('selfIP') ? [...fields, 'selfIP'] : fields;
 }
 
 /**
@@ -212,16 +212,16 @@ function buildNetworkQuestion({ etcdState, cluster }: InitFacts): Question {
     return { ...NETWORK_QUESTION, initial: COMMON_CLUSTER_CIDR, isGuess: true };
   }
 
-  const note = `The network config in etcd is ${JSON.stringify(maskConfigSecrets(imported.network))}. Press Enter to keep it.`;
-  return { ...NETWORK_QUESTION, initial: formatSubnet(liveCidr), note };
+  const note = `The network config in etcd is ${JSON.stringify(maskConfigSecrets(imported.network))}.`;
+  return { ...NETWORK_QUESTION, initial: formatSubnet(liveCidr), note, isSettled: true };
 }
 
 /** Takes the default CIDR from flannel's ConfigMap, or else infers it from the nodes' pod subnets. */
 function buildClusterNetworkQuestion({ cni, network, nodes }: DiscoveredCluster): Question {
   if (network !== null) {
-    const note = `The network config in flannel's ConfigMap is ${JSON.stringify(maskConfigSecrets(network))}. Press Enter to keep it.`;
+    const note = `The network config in flannel's ConfigMap is ${JSON.stringify(maskConfigSecrets(network))}.`;
     const initial = String(network['Network'] ?? network['IPv6Network']);
-    return { ...NETWORK_QUESTION, initial, note };
+    return { ...NETWORK_QUESTION, initial, note, isSettled: true };
   }
 
   const isFlannel = cni === 'flannel';
@@ -259,11 +259,13 @@ function buildBigipSelectionQuestion(index: number, answers: Answers, facts: Ini
   const isFirst = index === countExistingBigips(facts);
   // A user who chose to extend an existing site file has to add at least one BIG-IP.
   const isRequired = isFirst && facts.existing !== undefined;
+  const isOnlyCandidate = isFirst && !peer && reservationChoices.length === 0;
 
   return {
     id: `bigips.${index}`,
     message: isFirst ? 'Which BIG-IP do you want to add?' : 'Add another BIG-IP?',
     initial: peer?.url ?? reservationChoices[0]?.value ?? (isFirst ? 'new' : 'none'),
+    isSettled: isOnlyCandidate,
     ...(peer && {
       note: `The BIG-IP at ${peer.reportedBy} can fail over to its HA peer ${peer.hostname}. The peer can reach pods only if it is also in the site file.`,
     }),
@@ -298,11 +300,14 @@ function* generateFieldQuestion(
   const routedPrompt = isRouted ? STATIC_ROUTES_FIELD_PROMPTS[field] : undefined;
   const isOptionalIpv6 = isRouted && field === 'publicIPv6';
   const initial = tunnelValue ?? suggestion;
+  const knownValueNote = describeKnownValue(field, initial, bigip, precedingDraft, facts);
   const isNetworkFull = /subnet/i.test(field) && !initial && !facts.flagAnswers.has(id);
   yield {
     id,
     message: `${bigip.name ?? `BIG-IP ${index + 1}`}: ${routedPrompt ?? FIELD_PROMPTS[field]}:`,
     initial,
+    note: knownValueNote,
+    isSettled: knownValueNote !== undefined,
     guidance: findFieldGuidance(field, isRouted),
     ...(isNetworkFull && { warning: NO_FREE_SUBNET_WARNING }),
     isOptional: /^selfIP/.test(field) || isOptionalIpv6,

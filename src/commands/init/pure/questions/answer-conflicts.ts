@@ -1,0 +1,56 @@
+// Some values are valid in themselves, but cause an error in another part of the site file. A prompt rejects such a value at once. A
+// non-interactive run reports the problem with the finished file instead.
+
+import { isVxlan } from '../../../../core/flannel/network-config.ts';
+import { type Answers, buildSiteDraft, type InitFacts } from '../answers.ts';
+import { keepRangeAroundEnclosedSubnets } from '../existing/enclosed-subnets.ts';
+import { describePodCidrConflict } from '../pod-cidr-conflict.ts';
+import { correctRangeAdvice } from '../range-advice.ts';
+import { formatFindingWithFix, parseDraftNetworkConfig, validateDraft } from '../site-draft.ts';
+import type { Question } from './question.ts';
+
+/** Returns the error that a BIG-IP's mode or subnet would cause. Returns null if there is none, and for all other prompts. */
+export function findAnswerConflict(
+  { id, initial }: Question,
+  input: string,
+  answers: Answers,
+  facts: InitFacts,
+): string | null {
+  if (id.endsWith('.mode')) return input === 'vxlan' ? findVxlanModeError(answers, facts) : null;
+  if (!/\.(subnet|ipv6Subnet)$/.test(id) || initial === undefined) return null;
+
+  const findError = (subnet: string) => findSubnetError(new Map(answers).set(id, subnet), facts);
+  const error = findError(input);
+  // If the suggested subnet fails too, perhaps no subnet works. Rejecting the input would then leave no way to continue.
+  if (error === null || findError(initial) !== null) return null;
+  return `${error} The subnet ${initial} is usable.`;
+}
+
+function findVxlanModeError(answers: Answers, facts: InitFacts): string | null {
+  const draft = buildSiteDraft(answers, facts);
+  const config = parseDraftNetworkConfig(draft);
+  const reject = (requirement: string) =>
+    `VXLAN mode requires ${requirement}. Choose static routes.`;
+
+  if ((draft.cni ?? 'flannel') !== 'flannel')
+    return reject(`flannel, but this cluster uses ${draft.cni}`);
+  if (config === null) return null;
+  if (!isVxlan(config))
+    return reject(`flannel's vxlan backend, but the backend is ${config.backendType}`);
+  if (config.ipv4 === null) return reject('an IPv4 pod network');
+  const isDualStackInKubernetes = config.ipv6 !== null && facts.cluster !== null;
+  return isDualStackInKubernetes
+    ? reject('an IPv4-only pod network if the leases are in Kubernetes')
+    : null;
+}
+
+function findSubnetError(answers: Answers, facts: InitFacts): string | null {
+  const { draft } = keepRangeAroundEnclosedSubnets(buildSiteDraft(answers, facts), facts);
+  if (facts.cluster) return describePodCidrConflict(draft.bigips.at(-1) ?? {}, facts);
+
+  const { findings, draft: site } = validateDraft(draft);
+  const finding = findings.find(({ rule }) => rule === 'range-includes-bigip');
+  if (finding === undefined) return null;
+  const leases = facts.etcdState?.leases ?? [];
+  return formatFindingWithFix(site ? correctRangeAdvice(finding, site, leases) : finding);
+}

@@ -1,0 +1,53 @@
+import path from 'node:path';
+import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import { canPrompt } from '../../../io/output/runtime.ts';
+import { askConfirmation } from '../../../io/output/terminal/ask.ts';
+import { suggestDiff } from '../output/new-site-file.ts';
+import type { InitOptions } from '../pure/options.ts';
+import type { SiteDraft } from '../pure/site-draft.ts';
+import type { WizardContext } from './context.ts';
+
+/** Offers `apply` for a valid new site file, or suggests `diff` if the run is not interactive. */
+export async function continueWithNewSite(
+  { bigips, etcd }: SiteDraft,
+  file: string,
+  flags: InitOptions,
+  context: WizardContext,
+): Promise<ExitCode> {
+  const { runtime, providers } = context;
+  // `apply` can do nothing for BIG-IPs with static routes and no management URL.
+  const isManualSetup =
+    bigips.length > 0 &&
+    bigips.every(({ mode, management }) => mode === 'static-routes' && !management?.url);
+  if (isManualSetup || flags.yes || !canPrompt(runtime)) {
+    suggestDiff(file, runtime, isManualSetup ? 'diff --tmsh' : 'diff');
+    return EXIT.done;
+  }
+  if (!providers.hasEtcdSetting('endpoints', flags, runtime)) return offerApply({ file }, context);
+
+  // The flag or variable would override the site file in `apply`, although the user may have corrected the endpoints at a prompt.
+  const resolveFileStore = (store: string) => path.resolve(runtime.cwd, path.dirname(file), store);
+  const endpoints = etcd.endpoints?.join(',').replace(/(?<=^file:)[^~].*/, resolveFileStore);
+  return offerApply({ file, endpoints }, context);
+}
+
+/**
+ * Asks whether to continue with `apply`, after an interactive run has written a valid site file.
+ *
+ * @returns the exit status of `apply`, or 0 if the user declines
+ */
+export async function offerApply(
+  target: Pick<InitOptions, 'endpoints'> & { readonly file: string },
+  { runtime, runApply }: WizardContext,
+): Promise<ExitCode> {
+  const message = 'Continue with apply? It shows the plan, and asks before it changes anything.';
+  const isAccepted = await askConfirmation(runtime, message, 'Run apply.').catch((error) => {
+    if (!(error instanceof CliError) || error.exit !== EXIT.interrupted) throw error;
+    const interruption = `Interrupted at the prompt. ${target.file} was written, but not applied.`;
+    throw new CliError(interruption, { exit: error.exit });
+  });
+  if (isAccepted) return runApply(target);
+
+  suggestDiff(target.file, runtime);
+  return EXIT.done;
+}
