@@ -125,7 +125,7 @@ async function findReturnSubnet({ store, api, bigip }: Site): Promise<string | u
   const [key] =
     Object.entries(await store.all()).find(([, { value }]) => value.includes(mac)) ?? [];
   const node = api.store.all().find(({ metadata }) => JSON.stringify(metadata).includes(mac));
-  return key?.replace(/.*\//, '') ?? (node?.spec as { podCIDR?: string } | undefined)?.podCIDR;
+  return key?.replace(/.*\//, '') ?? (node?.['spec'] as { podCIDR?: string } | undefined)?.podCIDR;
 }
 
 /** Follows a packet to a node and back through the objects that `apply` has left. It shares no code with the planner. */

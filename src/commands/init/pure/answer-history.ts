@@ -23,8 +23,8 @@ export class AnswerHistory {
 
   /** The values that the user has entered at prompts, as opposed to those from flags or defaults. */
   get promptedAnswers(): Answers {
-    const all = [...this.#current, ...this.#setAside.values()];
-    return new Map(all.filter(({ source }) => source === 'prompt').map(toMapEntry));
+    const answered = [...this.#current, ...this.#setAside.values()];
+    return new Map(answered.filter(({ source }) => source === 'prompt').map(toMapEntry));
   }
 
   /** The answers that the user can change. Flags are omitted, because they describe a BIG-IP only together. */
