@@ -18,7 +18,6 @@ import {
   getLastSubnetBase,
   spanSubnets,
   toAddressSet,
-  toCidrRange,
 } from '../../util/net/cidr.ts';
 import {
   formatPointerSegment,
@@ -304,8 +303,8 @@ export function isVxlan(config: NetworkConfig): boolean {
 /** Returns the range that flannel uses without `SubnetMin` and `SubnetMax`: all subnets of the network except the first. */
 export function getDefaultAllocationRange(network: Subnet, subnetLen: number): AllocationRange {
   const { family } = network;
-  const base = toCidrRange(network).getFirst().getValue();
-  const firstSubnet = toCidrRange({ family, base, length: subnetLen });
+  const base = toAddressSet(network).getFirst().getValue();
+  const firstSubnet = toAddressSet({ family, base, length: subnetLen });
   const subnetMin = firstSubnet.getLast().nextIPNumber().getValue();
   const subnetMax = getLastSubnetBase(network, subnetLen);
   return { family, network, subnetLen, subnetMin, subnetMax };

@@ -1,5 +1,5 @@
 import { type Subnet, subnetContains } from '../../util/net/address.ts';
-import { getLastSubnetBase, toCidrRange } from '../../util/net/cidr.ts';
+import { getLastSubnetBase, toAddressSet } from '../../util/net/cidr.ts';
 import type { Lease } from '../flannel/lease.ts';
 import type { AllocationRange } from '../flannel/network-config.ts';
 import type { ObservedState } from '../model/state.ts';
@@ -58,7 +58,7 @@ function buildKubernetesChartInput(
   const configuredRange = family === 4 ? config.ipv4 : config.ipv6;
   const subnetLen = Math.max(sample?.length ?? configuredRange?.subnetLen ?? 0, network.length);
 
-  const subnetMin = toCidrRange(network).getFirst().getValue();
+  const subnetMin = toAddressSet(network).getFirst().getValue();
   const subnetMax = getLastSubnetBase(network, subnetLen);
   return { range: { family, network, subnetLen, subnetMin, subnetMax }, leases };
 }

@@ -16,20 +16,28 @@ import type { Subnet } from './address.ts';
 /** Consecutive addresses, which need not form a subnet. ip-num compares them by value, so callers must not mix address families. */
 export type AddressSet = RangedSet<AbstractIPNum>;
 
-/** Converts a subnet to ip-num's type, whose first and last address ignore any host bits. */
-export function toCidrRange({ family, base, length }: Subnet): IPv4CidrRange | IPv6CidrRange {
+function toCidrRange({ family, base, length }: Subnet): IPv4CidrRange | IPv6CidrRange {
   return family === 4
     ? new IPv4CidrRange(new IPv4(base), new IPv4Prefix(BigInt(length)))
     : new IPv6CidrRange(new IPv6(base), new IPv6Prefix(BigInt(length)));
 }
 
+/** `init` validates its draft for every question, and so converts the same few subnets thousands of times. */
+const addressSetCache = new Map<string, AddressSet>();
+const MAX_CACHED_SETS = 1_000;
+
+/** Returns the addresses of a subnet, whose host bits are ignored. */
 export function toAddressSet(subnet: Subnet): AddressSet {
-  return toCidrRange(subnet).toRangeSet();
+  const key = `${subnet.family} ${subnet.base}/${subnet.length}`;
+  const addresses = addressSetCache.get(key) ?? toCidrRange(subnet).toRangeSet();
+  if (addressSetCache.size >= MAX_CACHED_SETS) addressSetCache.clear();
+  addressSetCache.set(key, addresses);
+  return addresses;
 }
 
 /** Returns all addresses from the start of one subnet to the end of another, which must not be lower. */
 export function spanSubnets(lowest: Subnet, highest: Subnet): AddressSet {
-  return new RangedSet(toCidrRange(lowest).getFirst(), toCidrRange(highest).getLast());
+  return new RangedSet(toAddressSet(lowest).getFirst(), toAddressSet(highest).getLast());
 }
 
 /**
@@ -44,7 +52,7 @@ export function subtractAddresses(addresses: AddressSet, removed: AddressSet): A
 
 /** Divides a network into subnets with the given prefix length, and returns the base address of the last one. */
 export function getLastSubnetBase(network: Subnet, length: number): bigint {
-  const base = toCidrRange(network).getLast().getValue();
-  const lastSubnet = toCidrRange({ family: network.family, base, length });
+  const base = toAddressSet(network).getLast().getValue();
+  const lastSubnet = toAddressSet({ family: network.family, base, length });
   return lastSubnet.getFirst().getValue();
 }

@@ -4,7 +4,7 @@ import {
   formatSubnet,
   type Subnet,
 } from '../../../util/net/address.ts';
-import { subtractAddresses, toAddressSet, toCidrRange } from '../../../util/net/cidr.ts';
+import { subtractAddresses, toAddressSet } from '../../../util/net/cidr.ts';
 import { isBigipSubnetInRange } from '../../flannel/allocation.ts';
 import type { ConfigField } from '../../flannel/config-fields.ts';
 import {
@@ -107,7 +107,7 @@ export function findRangeGaps(subnets: readonly Subnet[], range: AllocationRange
   }
 
   return gaps.map((gap) => {
-    const lastSubnet = toCidrRange({ family, base: gap.getLast().getValue(), length: subnetLen });
+    const lastSubnet = toAddressSet({ family, base: gap.getLast().getValue(), length: subnetLen });
     return { subnetMin: gap.getFirst().getValue(), subnetMax: lastSubnet.getFirst().getValue() };
   });
 }
