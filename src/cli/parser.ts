@@ -70,6 +70,7 @@ export async function createArgumentParser(
       `Exit codes: 0 success, 1 failure, 2 drift or failed check, 3 invalid input, 64 usage error\nManual: ${START_PAGE_URL}`,
     );
 
+  if (purpose === 'run') parser.hide('help').hide('version').hide('verbose');
   if (purpose === 'completion') {
     // The completer is imported lazily, because it needs the site file's parsers and validators.
     const { createNameCompleter } = await import('./complete.ts');

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+import { SHORT_PROCESS_OPTIONS } from '../support/node-options.ts';
 import { nodeLease, storeWith } from '../support/sites.ts';
 import type { TestContext } from './assumption.ts';
 import { CLUSTER_CIDR, NODE } from './network.ts';
@@ -48,19 +49,23 @@ export async function runCliInFolder(
 ): Promise<CliRun> {
   signal.throwIfAborted();
   const executable = path.join(root, 'bin/flannel-bigip.js');
-  const child = spawn(process.execPath, [executable, ...args, `--timeout=${access.timeout}ms`], {
-    cwd: folder,
-    // The user's environment is not inherited, because it may select a real etcd.
-    env: {
-      BIGIP_USERNAME: access.user,
-      BIGIP_PASSWORD: access.password,
-      SSL_CERT_FILE: process.env['SSL_CERT_FILE'],
-      HOME: folder,
+  const child = spawn(
+    process.execPath,
+    [...SHORT_PROCESS_OPTIONS, executable, ...args, `--timeout=${access.timeout}ms`],
+    {
+      cwd: folder,
+      // The user's environment is not inherited, because it may select a real etcd.
+      env: {
+        BIGIP_USERNAME: access.user,
+        BIGIP_PASSWORD: access.password,
+        SSL_CERT_FILE: process.env['SSL_CERT_FILE'],
+        HOME: folder,
+      },
+      stdio: ['ignore', 'pipe', 'pipe'],
+      // In its own process group, the CLI gets exactly one signal and finishes its current write.
+      detached: true,
     },
-    stdio: ['ignore', 'pipe', 'pipe'],
-    // In its own process group, the CLI gets exactly one signal and finishes its current write.
-    detached: true,
-  });
+  );
 
   const stop = () => child.kill('SIGTERM');
   signal.addEventListener('abort', stop);

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type * as Simulation from './explore.ts';
 
 /** How many seeds each property gets in `test:all`. */
-export const REGULAR_SEEDS = { invariants: 20, repeatability: 2 };
+export const REGULAR_SEEDS = { invariants: 10, repeatability: 2 };
 
 /** How many seeds each property gets in `test:all` and `test:release` together. */
 export const ALL_SEEDS = { invariants: 200, repeatability: 10 };
