@@ -32,6 +32,7 @@ const EXEMPTIONS = {
   'If the node no longer exists, wait': 'a lease in etcd',
   'If ... is wrong, delete it': 'a lease in etcd',
   'Delete the reservation if it is unused': 'a lease in etcd',
+  'If no flanneld uses the ... store yet': 'a network config in etcd',
   'Delete the unused lease': 'a lease in etcd',
 };
 

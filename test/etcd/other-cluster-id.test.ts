@@ -4,6 +4,7 @@ import { listWriteRequests } from '../support/bigip/site.ts';
 import {
   BIGIP_LEASE_KEY,
   buildFlannelKeys,
+  formatLeaseKey,
   readClusterId,
   useEtcdSites,
 } from '../support/etcd/etcd-site.ts';
@@ -106,6 +107,26 @@ describe('a cluster with three nodes in place of six', () => {
       expect((await run('apply', '--yes')).code).not.toBe(0);
       expect(listWriteRequests(device)).toEqual(writes);
     }
+  });
+});
+
+describe('a cluster with other subnets, whose new node gets a subnet of the site', () => {
+  it.each([
+    ['while watch runs', false],
+    ['while watch restarts', true],
+  ])('takes no route %s', async (_, restarts) => {
+    await otherClient.fill(buildFlannelKeys({ 21: 201, 22: 202, 23: 203 }));
+    const { site, device } = await createMisdirectedSite({ mode: 'static-routes' });
+    for (const subnet of [11, 12, 13, 14]) setMemberState(device, subnet, 'unchecked');
+    let watch = await startWatch(site);
+    await watch.until("the other cluster's routes", () => findGateway(device, 23));
+
+    if (restarts) await watch.stop();
+    await otherClient.put(formatLeaseKey(11), nodeLease('10.1.10.204', '5a:7d:2e:91:00:cc'), 3600);
+    if (restarts) watch = await startWatch(site);
+
+    await watch.untilLogged('most-routes-redirected');
+    expect(findGateway(device, 11)).toBe('10.1.10.151');
   });
 });
 

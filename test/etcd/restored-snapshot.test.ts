@@ -1,6 +1,11 @@
 import path from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { buildFlannelKeys, readClusterId, useEtcdSites } from '../support/etcd/etcd-site.ts';
+import {
+  buildFlannelKeys,
+  formatLeaseKey,
+  readClusterId,
+  useEtcdSites,
+} from '../support/etcd/etcd-site.ts';
 import { type Etcd, startEtcd } from '../support/etcd/server.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -51,6 +56,23 @@ it.each(['v2', 'auto'] as const)(
     expect(await run(...command.replace('BACKUP', 'keys.json').split(' '), '--yes')).toEndWith(0);
     expect(await client.all()).toEqual(keys);
     expect(await run('diff')).toEndWith(0);
+  },
+);
+
+it(
+  'names the restore command after one node has renewed its v2 lease',
+  skipWithoutV2Store(),
+  async () => {
+    const { run, keys, client } = await createRestoredSite('v2', 'v2');
+    await client.put(formatLeaseKey(11), keys[formatLeaseKey(11)]?.value ?? '', 3600);
+
+    const { problems } = JSON.parse((await run('diff', '-o', 'json')).stdout);
+    expect(problems[0]).toMatchObject({ rule: 'config-missing' });
+    const command = 'restore BACKUP --include-nodes --other-cluster';
+    expect(problems[0].fix).toContain(command);
+    expect((await run('doctor')).output).toContain(command);
+    expect(await run(...command.replace('BACKUP', 'keys.json').split(' '), '--yes')).toEndWith(0);
+    expect(await client.all()).toEqual(keys);
   },
 );
 

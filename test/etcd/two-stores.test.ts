@@ -119,7 +119,10 @@ describe('copies without a TTL, as `etcdctl migrate` leaves them', skipWithoutV2
   it('say how to remove a network config that differs', async () => {
     await v3.put(CONFIG_KEY, '{"Network":"10.9.0.0/16"}');
     const { output } = await site.run(...MIGRATE, '--yes');
-    expect(output).toContain(`ETCDCTL_API=3 etcdctl del ${CONFIG_KEY}`);
+    const [, args = ''] = /ETCDCTL_API=3 etcdctl --endpoints URL ([^`]+)`/.exec(output) ?? [];
+    etcd.etcdctl(3, ...args.split(' '));
+    expect(await site.run(...MIGRATE, '--yes')).toEndWith(0);
+    expect((await v3.all())[CONFIG_KEY]).toEqual(KEYS[CONFIG_KEY]);
   });
 });
 

@@ -42,14 +42,17 @@ it("writes the VNI with a new tunnel's MAC, in an update, and when watch restore
   expect(await watch.until('the lease', readLease)).toBe(LEASE_WITH_VNI);
 });
 
-it('warns about a lease without the VNI, and adds it only with --rewrite', async () => {
-  await client.put(BIGIP_LEASE_KEY, LEASE_VALUE);
+it.each([
+  ['no', LEASE_VALUE],
+  ['another', LEASE_WITH_VNI.replace('4096', '4097')],
+])('warns about a lease with %s VNI, and corrects it only with --rewrite', async (_, value) => {
+  await client.put(BIGIP_LEASE_KEY, value);
   for (const args of [['diff'], ['apply', '--yes'], ['doctor']]) {
     const result = await site.run(...args);
     expect(result).toEndWith(0);
     expect(result.output).toContain('flannel-bigip apply --rewrite');
   }
-  expect(await readLease()).toBe(LEASE_VALUE);
+  expect(await readLease()).toBe(value);
 
   expect(await site.run('apply', '--rewrite', '--yes')).toEndWith(0, { stdout: ['VNI'] });
   expect(await readLease()).toBe(LEASE_WITH_VNI);

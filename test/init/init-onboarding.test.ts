@@ -116,3 +116,25 @@ describe('a bare init', () => {
     expect(await store.all()).toHaveProperty([BIGIP_LEASE_KEY]);
   });
 });
+
+it('prompts for the self IP too if the subnet in --bigip is corrected at its prompt', async () => {
+  const { bigip, env, cwd } = await createSite();
+  const flag = `${bigip.url},ca=${bigip.ca},mode=vxlan,name=bigip-1,subnet=10.244.40.0/24,selfIP=10.244.40.9`;
+  const args = [
+    'init',
+    '--name=berlin',
+    `--endpoints=${etcd.endpoints[0]}`,
+    '--without-cis',
+    '--bigip',
+    flag,
+  ];
+  const responses: PromptResponse[] = [
+    ['bigip-1: pod subnet to reserve:', `${CLEAR}10.244.255.0/24${ENTER}`],
+    ['bigip-1: overlay self IP on the tunnel:', ENTER],
+    ['Write flannel-bigip.yaml?', ENTER],
+    DECLINE_APPLY,
+  ];
+  expect(await runWithPromptsInProcess(args, cwd, responses, { env })).toEndWith(0, {
+    screen: ['selfIP: 10.244.255.1'],
+  });
+});

@@ -13,7 +13,8 @@ const DATA = 'flannel.alpha.coreos.com/backend-data';
 
 /** A Node as kubeadm and flanneld leave it, or with other data of its backend. */
 function createNode(n: number, data = `{"VNI":1,"VtepMAC":"5a:7d:2e:91:00:0${n}"}`) {
-  return nodeObject(n, { annotations: { ...expectedNodeAnnotations(n), [DATA]: data } });
+  const node = nodeObject(n, { annotations: { ...expectedNodeAnnotations(n), [DATA]: data } });
+  return { ...node, spec: { podCIDR: `10.244.${n}.0/24` } };
 }
 
 describe('when flannel stores its leases in Kubernetes', () => {

@@ -102,9 +102,9 @@ function rejectMissingTargets(
   if (first === undefined) return;
 
   const address = findBigipAddressInBackups([first], flags, runtime);
-  const nodeNote = /^[\d/]/.test(first)
+  const nodeNote = first.includes('/')
     ? ''
-    : " A node's name selects no lease. Pass the subnet that `list` shows beside that name, and --force.";
+    : " A node's name selects no lease. If you meant a node, pass the subnet that `list` shows beside its name, with --force and --confirm.";
   throw new CliError(`No lease was found for ${missing.join(', ')}. Nothing was changed.`, {
     // The fix suggests no similar BIG-IP name, because the user might then remove a BIG-IP that is in use.
     fix: address

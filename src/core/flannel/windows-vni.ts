@@ -10,7 +10,8 @@ export function findRequiredLeaseVni(config: NetworkConfig | null): number | und
   return config !== null && config.vxlan.vni >= MIN_WINDOWS_VNI ? config.vxlan.vni : undefined;
 }
 
-/** Returns whether the network can have Windows nodes, and they would skip a lease with this VNI. */
-export function isSkippedByWindowsNodes(leaseVni: number | null, config: NetworkConfig): boolean {
-  return findRequiredLeaseVni(config) !== undefined && (leaseVni ?? 0) < MIN_WINDOWS_VNI;
+/** Returns whether the network can have Windows nodes, and a lease does not have its VNI. */
+export function lacksRequiredVni(leaseVni: number | null, config: NetworkConfig): boolean {
+  const requiredVni = findRequiredLeaseVni(config);
+  return requiredVni !== undefined && leaseVni !== requiredVni;
 }

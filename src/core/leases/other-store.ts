@@ -60,10 +60,12 @@ export function checkStoresAgree(
     );
   }
   if (nodesWithOtherMac.length > 0) {
-    sentences.push(`The stores have different VTEP MACs for ${truncatedList(nodesWithOtherMac)}.`);
+    sentences.push(
+      `The stores have different VTEP MACs for ${truncatedList(nodesWithOtherMac)}. If such a node uses the ${otherApi} store, a tunnel cannot reach its pods.`,
+    );
   }
   const migrate = citeCommand('migrate', '--from', api, '--to', otherApi);
-  const fix = advise`If nodes have moved to the ${otherApi} store, run ${migrate}, upgrade the remaining nodes, and set etcd.api: ${otherApi} in the site file. If all nodes use the ${api} store, the other leases are left over, and expire within 24 hours.`;
+  const fix = advise`If all nodes use the ${api} store, the other leases are left over, and expire within 24 hours. If nodes are moving to the ${otherApi} store, run ${migrate}, move the remaining nodes, set etcd.api: ${otherApi} in the site file, and run ${citeCommand('apply')}.`;
   return [liveWarning('other-store-in-use', undefined, sentences.join(' '), fix)];
 }
 

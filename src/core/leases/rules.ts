@@ -167,9 +167,9 @@ function checkLeaseValue(
   return findings;
 }
 
-/** Warns that Windows nodes skip a BIG-IP's lease. It is no drift, because a network with a high VNI need not have Windows nodes. */
+/** Warns about a BIG-IP's lease without the VNI. It is no drift, because a network with a high VNI need not have Windows nodes. */
 export function reportMissingVni(bigipName: string, object: string): Finding {
-  const message = `The lease of ${bigipName} does not have the network's VNI, so Windows nodes ignore it.`;
+  const message = `The lease of ${bigipName} does not have the network's VNI, which Windows nodes need.`;
   const fix = advise`Run ${citeCommand('apply', '--rewrite')} to add the VNI.`;
   return liveWarning('lease-no-vni', object, message, fix);
 }

@@ -95,12 +95,14 @@ export function planApply(
     ...leasePlans,
     { ...EMPTY_PLAN, changes: deferred },
   ]);
-  return countNodesWithoutSubnet(reportEmptyEtcdFirst(plan), site, observed);
+  return countNodesWithoutSubnet(reportMissingConfigFirst(plan), site, observed);
 }
 
-/** If etcd has no flannel keys, that explains the other findings. */
-function reportEmptyEtcdFirst(plan: Plan): Plan {
-  const cause = plan.findings.find(({ rule }) => rule === 'new-network');
+/** If etcd has no network config, that explains the other findings. */
+function reportMissingConfigFirst(plan: Plan): Plan {
+  const cause = plan.findings.find(
+    ({ rule }) => rule === 'new-network' || rule === 'config-missing',
+  );
   if (cause === undefined) return plan;
   return { ...plan, findings: [cause, ...plan.findings.filter((finding) => finding !== cause)] };
 }

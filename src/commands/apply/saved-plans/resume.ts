@@ -225,7 +225,7 @@ function omitVni(change: Change): Change {
   // `fields` repeats the values of `before` and `after`, and in etcd so does `after` that of `value`.
   if (change.kind === 'lease')
     return { ...change, fields: [], after: null, value: strip(change.value) };
-  if (change.kind !== 'node' || change.about === null) return change;
+  if (change.kind !== 'node' || !change.about) return change;
   const after = { ...change.after, [BACKEND_DATA]: strip(change.after[BACKEND_DATA]) };
   return { ...change, fields: [], after };
 }

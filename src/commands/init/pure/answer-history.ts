@@ -23,7 +23,9 @@ export class AnswerHistory {
 
   /** The values that the user has entered at prompts, as opposed to those from flags or defaults. */
   get promptedAnswers(): Answers {
-    const answered = [...this.#current, ...this.#setAside.values()];
+    // Once the value has been changed, the answers that were set aside may no longer fit it.
+    const isChangePending = this.#setAside.has(this.#changedId ?? '');
+    const answered = [...this.#current, ...(isChangePending ? this.#setAside.values() : [])];
     return new Map(answered.filter(({ source }) => source === 'prompt').map(toMapEntry));
   }
 

@@ -17,5 +17,5 @@ export function describePodCidrConflict(
     );
   });
   if (holder === undefined) return null;
-  return `Subnet ${subnet} of ${name} is already in use as the podCIDR of Node ${holder.name}. Choose another subnet, or omit it so that Kubernetes allocates one.`;
+  return `Subnet ${subnet} of ${name} is already in use as the podCIDR of Node ${holder.name}. Choose another subnet. Without subnet= in --bigip, Kubernetes allocates one.`;
 }

@@ -143,6 +143,7 @@ export class Interview {
       (await this.findError(question, value)) ?? (await this.findNewWarning(question, value));
     if (warning === null) return value;
     this.print(`warning: ${warning}`);
+    this.#reopenedIds.add(question.id);
     this.flagAnswers.delete(question.id);
     this.#previousInput.set(question.id, value);
     return undefined;

@@ -155,7 +155,8 @@ function findBlockingError({ changes, findings }: Plan): Blocker | null {
 
 function describeWithheldLease({ withheld }: WriteDecision): Blocker | null {
   const objection = listRiskMessages(withheld.map(({ risk }) => risk)).join(' ');
-  return objection === '' ? null : { objection, fix: RUN_APPLY_FIX };
+  const fix = advise`Check that watch reads the right etcd. If it does, run ${citeCommand('apply')}.`;
+  return objection === '' ? null : { objection, fix };
 }
 
 function isLeaseInSync({ stored, value }: StoredLease, bigip: TunnelBigIp): boolean {

@@ -142,6 +142,15 @@ export class SourceEvidence {
     return [...membersByRoute.keys()].map(({ podSubnet }) => podSubnet);
   }
 
+  /** Lists the pod subnets whose routes agree with the leases, but have no member in service. They may have been written for this source. */
+  listIdleAgreeingSubnets(family: Family): string[] {
+    const routes = this.routes.filter(({ status }) => status === 'agrees');
+    const subnets = routes.map(({ destination }) => destination);
+    const members = this.listMembersIn(subnets, family).filter(isInService);
+    const membersByRoute = groupMembersBySubnet(members, routes, (route) => route.destination);
+    return routes.filter((route) => !membersByRoute.has(route)).map(({ podSubnet }) => podSubnet);
+  }
+
   /** Lists the addresses that nodes had before an event changed or ended their lease. */
   listFormerNodeAddresses(): ReadonlySet<string> {
     const addressSets = this.cluster.leaseEvents?.formerAddresses.values() ?? [];
@@ -318,8 +327,8 @@ export class SourceEvidence {
   }
 
   /**
-   * Lists the subnets that an event has leased. If the source contradicts the route of one of its other nodes, a new node may not
-   * take over an existing route either.
+   * Lists the subnets that an event has leased. If the source has another ID, or contradicts the route of one of its other nodes, a
+   * new node may not take over an existing route.
    */
   private listSubnetsLeasedByEvents(): string[] {
     const { newSubnets = [], formerAddresses } = this.cluster.leaseEvents ?? {};
@@ -329,8 +338,9 @@ export class SourceEvidence {
       ({ status, podSubnet, isLeased }) =>
         status === 'contradicted' && isLeased && !this.isNewSubnet(podSubnet),
     );
+    const mayTakeOverRoutes = this.otherClusterId === null && !contradictsOtherNode;
     return [
-      ...[...newSubnets].filter((subnet) => hasNoRoute(subnet) || !contradictsOtherNode),
+      ...[...newSubnets].filter((subnet) => hasNoRoute(subnet) || mayTakeOverRoutes),
       ...[...(formerAddresses?.keys() ?? [])].filter(hasNoRoute),
     ];
   }

@@ -80,9 +80,14 @@ export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
     const unknown = (evidence?.listUnknownSubnetsInService(family) ?? []).filter(isRouted);
     const countedSubnets = new Set([...redirected, ...contradicted, ...abandoned, ...unknown]);
     const count = countedSubnets.size;
-    // `watch` wrote the routes of new nodes from the same source, so those routes must not outvote the others.
+    // `watch` wrote the routes of new nodes from the same source, so those routes must not outvote the others. After a restart, it no
+    // longer knows which routes those are. Against unknown routes in service, a route therefore counts only if it has members too.
+    const idleSubnets = new Set(
+      unknown.length > 0 ? evidence?.listIdleAgreeingSubnets(family) : [],
+    );
+    const mayVouch = (subnet: string) => !evidence?.isNewSubnet(subnet) && !idleSubnets.has(subnet);
     const total = [...routedSubnets].filter(
-      (subnet) => countedSubnets.has(subnet) || !evidence?.isNewSubnet(subnet),
+      (subnet) => countedSubnets.has(subnet) || mayVouch(subnet),
     ).length;
     if (redirected.length === 0 || count < 2 || count * 2 <= total) return [];
 

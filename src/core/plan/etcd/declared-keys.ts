@@ -12,7 +12,7 @@ import {
   hasFlannelKeys,
   type StoredLease,
 } from '../../flannel/snapshot.ts';
-import { isSkippedByWindowsNodes } from '../../flannel/windows-vni.ts';
+import { lacksRequiredVni } from '../../flannel/windows-vni.ts';
 import {
   buildReservation,
   filterNodeLeases,
@@ -25,7 +25,7 @@ import {
 } from '../../leases/bigip-lease.ts';
 import { checkLeasesForConflicts } from '../../leases/conflicts.ts';
 import { checkFreeSubnetCount } from '../../leases/free-subnets.ts';
-import { addRestoreAdviceForV2 } from '../../leases/lost-keys.ts';
+import { addRestoreAdviceForV2, RESTORE_LOST_KEYS } from '../../leases/lost-keys.ts';
 import { checkNodesUseSameEtcdStore, checkStoresAgree } from '../../leases/other-store.ts';
 import {
   checkLeases,
@@ -123,6 +123,7 @@ export function planConfigAndReservations(
     ...checkBigipsAreNotNodes(site.bigips, nodeReservations),
     ...checkFlanneldRestartNeeded(configChange, store, configRisks),
     ...checkNewNetwork(configChange, store),
+    ...checkLostConfig(configChange, store),
     ...(configChange ? checkNodesUseSameEtcdStore(store, otherStore, site) : []),
     ...checkStoresAgree(store, otherStore, site),
   ];
@@ -253,6 +254,17 @@ function checkNewNetwork(configChange: EtcdChange | undefined, store: DecodedSna
   return [liveWarning('new-network', configChange.object, message, fix)];
 }
 
+/** After a snapshot was restored, running nodes write their leases to the v2 store again one by one, but not the network config. */
+function checkLostConfig(
+  configChange: EtcdChange | undefined,
+  { snapshot, leases }: DecodedSnapshot,
+): Finding[] {
+  const hasOnlyLeases = snapshot.config === null && leases.some(isNodeLease);
+  if (configChange === undefined || !hasOnlyLeases || snapshot.api !== 'v2') return [];
+  const message = 'etcd has node leases, but no network config, so flanneld cannot start.';
+  return [liveWarning('config-missing', configChange.object, message, RESTORE_LOST_KEYS)];
+}
+
 /** Reports public IPs and MACs that the planned leases would share with each other or with unchanged reservations. */
 function checkPlannedDuplicates(changes: readonly EtcdChange[], store: DecodedSnapshot): Finding[] {
   const leaseChanges = changes.filter(({ kind }) => kind === 'lease');
@@ -314,7 +326,7 @@ function reportReservationNotInSiteFile(
 }
 
 function lacksVni({ value }: StoredLease, config: NetworkConfig): boolean {
-  return typeof value !== 'string' && isSkippedByWindowsNodes(value.vni, config);
+  return typeof value !== 'string' && lacksRequiredVni(value.vni, config);
 }
 
 function checkReservationVnis(

@@ -71,8 +71,11 @@ function planConfigCopy({ source, target, written }: MigrationInput): KeyPlan {
   if (targetKey !== null && written[CONFIG_NAME] !== targetKey.revision) {
     const message = `flannel's network config is not copied, because etcd's ${target.snapshot.api} store already has a different one.`;
     const { api } = target.snapshot;
-    const etcdctl = api === 'v2' ? 'ETCDCTL_API=2 etcdctl rm' : 'ETCDCTL_API=3 etcdctl del';
-    const fix = `If no flanneld uses the ${api} store yet, delete the config there with \`${etcdctl} ${quoteShellWord(targetKey.key)}\`. Otherwise, make the key identical in both stores.`;
+    const etcdctl =
+      api === 'v2'
+        ? 'ETCDCTL_API=2 etcdctl --endpoints URL rm'
+        : 'ETCDCTL_API=3 etcdctl --endpoints URL del';
+    const fix = `If no flanneld uses the ${api} store yet, delete the config there with \`${etcdctl} ${quoteShellWord(targetKey.key)}\`, using this etcd's URL and credentials. Otherwise, make the key identical in both stores.`;
     return planSkippingKey(liveError('target-differs', targetKey.key, message, fix));
   }
 

@@ -12,7 +12,7 @@ import {
 } from '../../flannel/annotations.ts';
 import { parseBackendData } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
-import { findRequiredLeaseVni, isSkippedByWindowsNodes } from '../../flannel/windows-vni.ts';
+import { findRequiredLeaseVni, lacksRequiredVni } from '../../flannel/windows-vni.ts';
 import { reportMissingVni } from '../../leases/rules.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
@@ -158,7 +158,7 @@ function planAnnotationUpdate(
   rewrite: boolean,
 ): Pick<Plan<NodeChange>, 'changes' | 'findings'> {
   const { vni } = parseBackendData(node.annotations[BACKEND_DATA] ?? '');
-  const lacksVni = isSkippedByWindowsNodes(vni, config);
+  const lacksVni = lacksRequiredVni(vni, config);
   const differences = diffBigipNodeAnnotations(node.annotations, formatPublicIP(bigip), mac, {
     requiredVni: findRequiredLeaseVni(config),
     addsVni: lacksVni && rewrite,

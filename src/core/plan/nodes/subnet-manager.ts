@@ -39,7 +39,7 @@ export function checkForKubeSubnetManager(
   }
 
   if (!writers.has('unknown')) return null;
-  const message = `The Nodes have flannel annotations, and ${etcdStatus}. Either flannel-bigip wrote the annotations before etcd lost its keys, or flannel stores its leases in Kubernetes in this cluster.`;
+  const message = `The Nodes have flannel annotations, and ${etcdStatus}. flannel-bigip may have written the annotations, or flannel may store its leases in Kubernetes.`;
   const fix = `Check whether flanneld runs with --kube-subnet-mgr. Only if it does, leave etcd and the Nodes unchanged, and update the site file instead. ${suggestSubnetManagerEdit(bigips)}`;
   return liveWarning(rule, undefined, message, fix);
 }

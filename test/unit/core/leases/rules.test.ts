@@ -258,6 +258,7 @@ describe('the rules for leases in etcd', () => {
     expect(LIVE_RULES.filter((rule) => !covered.includes(rule) && !below.includes(rule))).toEqual([
       'cluster-id-differs',
       'lease-no-vni',
+      'config-missing',
       'vtep-mac-unverified',
       'bigip-lease-removed',
       'still-declared',

@@ -1,6 +1,7 @@
 // Some values are valid in themselves, but cause an error in another part of the site file. A prompt rejects such a value at once. A
 // non-interactive run reports the problem with the finished file instead.
 
+import { findBackendKeys } from '../../../../core/flannel/backends.ts';
 import { isVxlan } from '../../../../core/flannel/network-config.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from '../answers.ts';
 import { keepRangeAroundEnclosedSubnets } from '../existing/enclosed-subnets.ts';
@@ -34,7 +35,8 @@ function findVxlanModeError(answers: Answers, facts: InitFacts): string | null {
 
   if ((draft.cni ?? 'flannel') !== 'flannel')
     return reject(`flannel, but this cluster uses ${draft.cni}`);
-  if (config === null) return null;
+  // The review of the site file reports a misspelt backend, with which no mode works.
+  if (config === null || findBackendKeys(config.backendType) === undefined) return null;
   if (!isVxlan(config))
     return reject(`flannel's vxlan backend, but the backend is ${config.backendType}`);
   if (config.ipv4 === null) return reject('an IPv4 pod network');

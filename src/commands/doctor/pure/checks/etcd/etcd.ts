@@ -15,11 +15,13 @@ import {
   formatReservationKey,
   hasReservationKey,
 } from '../../../../../core/leases/bigip-lease.ts';
+import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
 import {
   affectsBigips,
   findBigipInAllocationRange,
 } from '../../../../../core/leases/unmanaged-config.ts';
+import { renderAdvice } from '../../../../../core/model/advice.ts';
 import type { EtcdChange, Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
@@ -204,7 +206,10 @@ function reportConfigDrift(
       : applyFix;
   if (liveValue === null) {
     const message = 'etcd has no flannel network config, so flanneld cannot start.';
-    report.problem('etcd-config', { message, ...fix, impact: MAY_BREAK_ALL_PATHS });
+    const restoreAdvice = `${renderAdvice(RESTORE_LOST_KEYS, report.formatCommand)} Otherwise, run \`${report.formatCommand('apply')}\`.`;
+    // `apply` would write the config without the lost leases, whose nodes could then take new subnets.
+    const missingConfigFix = keys.snapshot.api === 'v2' ? { advice: restoreAdvice } : fix;
+    report.problem('etcd-config', { message, ...missingConfigFix, impact: MAY_BREAK_ALL_PATHS });
     return;
   }
 

@@ -14,10 +14,11 @@ export function checkBigipNodes(plan: Plan, context: CheckContext): void {
   const bigips = vxlanBigips(site);
   if (bigips.length === 0) return;
 
-  const bigipErrors = plan.findings.filter(
-    ({ severity, about }) => severity === 'error' && about !== undefined,
+  const bigipFindings = plan.findings.filter(
+    ({ severity, rule, about }) =>
+      about !== undefined && (severity === 'error' || rule === 'lease-no-vni'),
   );
-  for (const finding of bigipErrors) {
+  for (const finding of bigipFindings) {
     report.planFinding('nodes-annotations', finding, {
       subjects: [finding.object ?? ''],
       impact: MAY_BREAK_ALL_PATHS,
