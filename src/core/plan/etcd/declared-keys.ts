@@ -254,7 +254,7 @@ function checkNewNetwork(configChange: EtcdChange | undefined, store: DecodedSna
   return [liveWarning('new-network', configChange.object, message, fix)];
 }
 
-/** After a snapshot was restored, running nodes write their leases to the v2 store again one by one, but not the network config. */
+/** After a snapshot was restored, running nodes may renew their leases in the v2 store, but none writes the network config. */
 function checkLostConfig(
   configChange: EtcdChange | undefined,
   { snapshot, leases }: DecodedSnapshot,
