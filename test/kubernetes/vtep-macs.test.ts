@@ -5,7 +5,7 @@ import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { useWatch } from '../support/cli/watch.ts';
-import { createEtcdTestClient } from '../support/etcd/test-client.ts';
+import { createEtcdTestClient, emptyBothStores } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
@@ -29,6 +29,7 @@ async function startSite(store: 'v2' | 'v3', { cis }: { cis: boolean }) {
   const client = createEtcdTestClient(etcd, store);
   const putLease = (n: number, mac: string) =>
     client.put(`${ETCD_PREFIX}/subnets/10.244.${n}.0-24`, nodeLease(`10.1.10.${n}`, mac), 3600);
+  await emptyBothStores(etcd);
   await client.fill({
     [`${ETCD_PREFIX}/config`]: { value: CONFIG_VALUE, expires: false },
     [`${ETCD_PREFIX}/subnets/10.244.100.0-24`]: { value: LEASE_VALUE, expires: false },

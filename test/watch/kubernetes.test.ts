@@ -7,7 +7,11 @@ import { buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { type CliProcess, startCli, temporaryFolder } from '../support/cli/process.ts';
 import { type RunningWatch, startWatch } from '../support/cli/watch.ts';
-import { createEtcdTestClient, type EtcdTestClient } from '../support/etcd/test-client.ts';
+import {
+  createEtcdTestClient,
+  type EtcdTestClient,
+  emptyBothStores,
+} from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
@@ -52,7 +56,8 @@ async function setUp(store: 'v2' | 'v3') {
   etcdClient = createEtcdTestClient(etcd, store);
   folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
   const node = (n: number) => ({ value: nodeLease(`10.1.10.${n}`, nodeMac(n)), expires: true });
-  await createEtcdTestClient(etcd, store).fill({
+  await emptyBothStores(etcd);
+  await etcdClient.fill({
     [`${ETCD_PREFIX}/config`]: { value: CONFIG_VALUE, expires: false },
     [LEASE]: { value: LEASE_VALUE, expires: false },
     [nodeLeaseKey(21)]: node(21),

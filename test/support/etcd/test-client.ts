@@ -85,6 +85,12 @@ export function createEtcdTestClient(
   return api === 'v2' ? new V2TestClient(etcd, login) : new V3Hand(etcd, login);
 }
 
+/** Removes the keys of earlier tests. Node leases that remain in the unused store would cause a warning. */
+export async function emptyBothStores(etcd: Pick<Etcd, 'endpoints' | 'tls'>): Promise<void> {
+  await createEtcdTestClient(etcd, 'v2').fill({});
+  await createEtcdTestClient(etcd, 'v3').fill({});
+}
+
 /** The fields of a v2 store node that tests use. */
 interface V2Node {
   readonly key?: string;
