@@ -16,7 +16,7 @@ import {
   warnAboutInsecureTls,
 } from '../../engine/connect/bigips.ts';
 import { describeProvider, openForReading, type ProviderSlot } from '../../engine/providers.ts';
-import { parseDuration } from '../../io/command-line/duration.ts';
+import { parseTimeout } from '../../io/command-line/duration.ts';
 import { canPrompt, type Runtime } from '../../io/output/runtime.ts';
 import { showWhileWaiting } from '../../io/output/terminal/progress.ts';
 import { fetchServerCertificate } from '../../providers/bigip/connection.ts';
@@ -153,7 +153,7 @@ export async function requireTrustedCertificates(
     return flagValues;
   }
 
-  const timeout = parseDuration(flags.timeout ?? '10s', 'timeout');
+  const timeout = parseTimeout(flags.timeout);
   const certificates = await Promise.all(
     endpoints.map((endpoint) => findUntrustedCertificate(endpoint, timeout)),
   );

@@ -18,7 +18,7 @@ import { createCredentialPluginContext } from '../../engine/connect/nodes.ts';
 import { openSiteProviders } from '../../engine/connect/providers.ts';
 import { loadSite } from '../../engine/connect/site-file.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
-import { parseDuration } from '../../io/command-line/duration.ts';
+import { parseTimeout } from '../../io/command-line/duration.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { readDeviceFromPastedOutput } from '../../providers/bigip/tmsh/listed-bigip.ts';
 import {
@@ -37,7 +37,7 @@ export const WIZARD_PROVIDERS: WizardProviders = {
   resolveEtcd: resolveEtcdConnection,
   openCluster,
   readPodSubnets,
-  bigipTimeout: parseBigipTimeout,
+  bigipTimeout: ({ timeout }) => parseTimeout(timeout),
   canGetBigipCredentials,
   promptForUsername: promptForBigipUser,
   warnInsecure: warnAboutInsecureTls,
@@ -57,7 +57,7 @@ export function createFillProviders(
       requireBigipCredentials(flags, runtime);
 
       const { fetchServerCertificate } = await import('../../providers/bigip/connection.ts');
-      const certificate = await fetchServerCertificate(url, parseBigipTimeout(flags));
+      const certificate = await fetchServerCertificate(url, parseTimeout(flags.timeout));
       if (certificate === null || certificate.isTrusted) return null;
       const options = { yes: flags.yes, scope: 'site-file' } as const;
       const isAccepted = await confirmCertificate(url, certificate.fingerprint, options, runtime);
@@ -75,10 +75,6 @@ export function createFillProviders(
       return withProviders({ ...NO_PROVIDERS, bigips }, runtime, (providers) => providers.read());
     },
   };
-}
-
-function parseBigipTimeout({ timeout = '10s' }: Pick<InitOptions, 'timeout'>): number {
-  return parseDuration(timeout, 'timeout');
 }
 
 async function readPodSubnets(flags: InitOptions, runtime: Runtime): Promise<ObservedState> {
@@ -99,7 +95,7 @@ function openCluster(
   if (!kubeconfigFlag && !exists) return null;
 
   const kubeconfig = kubeconfigFlag ? resolveKubeconfigList(kubeconfigFlag, cwd, env) : list;
-  const requestedTimeout = parseDuration(timeout, 'timeout');
+  const requestedTimeout = parseTimeout(timeout);
   // If no flag selects a cluster, kubectl's current cluster may be unrelated or unreachable, so `init` waits at most 3s for it.
   const effectiveTimeout = hasClusterFlag(flags)
     ? requestedTimeout

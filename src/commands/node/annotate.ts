@@ -3,7 +3,7 @@ import { createCredentialPluginContext, isRunningInPod } from '../../engine/conn
 import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
 import { loadOptionalSite } from '../../engine/connect/site-file.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
-import { parseDuration } from '../../io/command-line/duration.ts';
+import { parseDuration, parseTimeout } from '../../io/command-line/duration.ts';
 import {
   DRY_RUN_OPTION,
   defineOutputOption,
@@ -90,7 +90,7 @@ export function openLocalNode(flags: LocalNodeFlags, runtime: Runtime): Kubernet
       ? null
       : path.resolve(runtime.cwd, flags.kubeconfig ?? KUBELET_KUBECONFIG),
     context: flags.context,
-    ...createCredentialPluginContext(runtime, parseDuration(flags.timeout ?? '10s', 'timeout')),
+    ...createCredentialPluginContext(runtime, parseTimeout(flags.timeout)),
     names: flags.node ?? [runtime.env['NODE_NAME'] ?? ''].filter(Boolean),
   });
 }

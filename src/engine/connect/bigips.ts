@@ -9,7 +9,7 @@ import {
   vxlanBigips,
 } from '../../core/site/site.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
-import { parseDuration } from '../../io/command-line/duration.ts';
+import { parseTimeout } from '../../io/command-line/duration.ts';
 import type { BIGIP_OPTIONS, ETCD_OPTIONS } from '../../io/command-line/options.ts';
 import { resolveUserPath } from '../../io/files/home-folder.ts';
 import { readBigipPasswordVariable, readPasswordFile } from '../../io/files/password-file.ts';
@@ -120,7 +120,7 @@ export function createBigipProviderFactory(
   { hasWarnedAboutInsecure = false } = {},
 ): (bigip: ManagedBigip) => BigipProvider {
   const { insecure = false } = flags;
-  const timeout = parseDuration(flags.timeout ?? '10s', 'timeout');
+  const timeout = parseTimeout(flags.timeout);
   const sharedCredentials = createSharedCredentials(flags.bigipPasswordFile, runtime);
 
   return ({ name, names, needsMac, needsTunnel = true, management: { url, ca, fingerprint } }) => {

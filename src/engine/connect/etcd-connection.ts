@@ -5,7 +5,7 @@ import type { CliError } from '../../core/model/errors.ts';
 import { usageError } from '../../core/model/errors.ts';
 import type { EtcdSettings } from '../../core/site/site.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
-import { parseDuration } from '../../io/command-line/duration.ts';
+import { parseDuration, parseTimeout } from '../../io/command-line/duration.ts';
 import {
   ETCD_ENVIRONMENT_VARIABLES,
   type ETCD_OPTIONS,
@@ -125,7 +125,7 @@ export async function resolveEtcdConnection(
     endpoints: endpointUrls,
     ...(endpoints === undefined ? { defaultEndpointHint: formatEndpointHint(site) } : {}),
     prefix: normalizePrefix(resolveSetting('prefix', etcd.prefix)?.value ?? DEFAULT_ETCD_PREFIX),
-    timeout: parseDuration(flags.timeout ?? '10s', 'timeout'),
+    timeout: parseTimeout(flags.timeout),
     settle: parseDuration(flags.settle ?? '500ms', 'settle'),
     tls,
     credentials: sharedCredentials && (await sharedCredentials.get()),

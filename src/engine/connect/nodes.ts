@@ -3,7 +3,7 @@ import path from 'node:path';
 import { usageError } from '../../core/model/errors.ts';
 import { usesDefaultKubeconfig, vxlanBigips } from '../../core/site/site.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
-import { parseDuration } from '../../io/command-line/duration.ts';
+import { parseTimeout } from '../../io/command-line/duration.ts';
 import type { KUBERNETES_OPTIONS } from '../../io/command-line/options.ts';
 import { resolveUserPath } from '../../io/files/home-folder.ts';
 import { canPrompt, type Runtime } from '../../io/output/runtime.ts';
@@ -184,7 +184,7 @@ function describeMissingDefaultKubeconfig(
  * @param isRequired whether the command cannot work without a cluster
  */
 function resolveClusterAccess(
-  { kubeconfig, context, timeout = '10s' }: KubernetesFlags,
+  { kubeconfig, context, timeout }: KubernetesFlags,
   loaded: LoadedSite | null,
   runtime: Runtime,
   isRequired: boolean,
@@ -199,7 +199,7 @@ function resolveClusterAccess(
     context,
     recordedContext,
     transport: runtime.transport,
-    ...createCredentialPluginContext(runtime, parseDuration(timeout, 'timeout')),
+    ...createCredentialPluginContext(runtime, parseTimeout(timeout)),
   };
   if (kubeconfig) return { ...access, kubeconfig: resolveKubeconfigList(kubeconfig, cwd, env) };
 

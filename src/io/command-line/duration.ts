@@ -31,6 +31,11 @@ export function parseDuration(text: string, flag: string): number {
   return milliseconds;
 }
 
+/** Parses `--timeout`, the time to wait for a server, into milliseconds. */
+export function parseTimeout(text = '10s'): number {
+  return parseDuration(text, 'timeout');
+}
+
 /**
  * Parses an age, such as `10m` or `30d`, into milliseconds. Unlike `parseDuration`, it accepts values above the limit of
  * Node.js timers.
