@@ -132,7 +132,7 @@ function checkPinnedCertificate(
  * Loads the trusted CA certificates from the first source that exists: `caFile`, `SSL_CERT_FILE`,
  * the system's bundle, or the runtime's built-in CAs.
  */
-function loadTrustedCas(caFile: string | null): string | string[] {
+export function loadTrustedCas(caFile: string | null): string | string[] {
   if (caFile !== null) return readCaFile(caFile);
 
   const envBundle = process.env['SSL_CERT_FILE'];

@@ -2,6 +2,7 @@ import type { Diagnosis } from '../pure/diagnose.ts';
 import { toPublicationRow } from '../pure/publications/rows.ts';
 import { describeScope } from '../pure/report/scope-summary.ts';
 import { describeHops } from '../pure/trace/hops.ts';
+import type { ProbeResult } from '../pure/trace/probe/probe-result.ts';
 import type { Trace } from '../pure/trace/trace.ts';
 import { checkToJson } from './json.ts';
 
@@ -16,8 +17,31 @@ export function traceToJson(trace: Trace, diagnosis: Diagnosis): Record<string, 
     message,
     notes,
     curl: curlCommands,
+    ...(trace.probes && { probes: trace.probes.map(probeResultToJson) }),
     publications: [...results].map((result) => toPublicationRow(result)),
     pools: pools.map(describeHops),
     checks: causes.map(checkToJson),
+  };
+}
+
+function probeResultToJson({
+  probe,
+  status,
+  message,
+  attempts,
+}: ProbeResult): Record<string, unknown> {
+  const { target, virtualServer, address, port } = probe;
+  return {
+    target,
+    virtualServer,
+    address,
+    port,
+    status,
+    message,
+    attempts: attempts.map(({ outcome, httpStatus, milliseconds }) => ({
+      outcome,
+      httpStatus: httpStatus ?? null,
+      milliseconds: Math.round(milliseconds),
+    })),
   };
 }

@@ -2,19 +2,27 @@ import type { Style } from '../../../io/output/terminal/style.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { describeHops, type PoolHops, type VirtualServerHop } from '../pure/trace/hops.ts';
+import type { Trace } from '../pure/trace/trace.ts';
 import type { TracedPool } from '../pure/trace/traced-pools.ts';
 import { formatHops, type Hop } from './trace-hop.ts';
 import { listMemberHops } from './trace-members.ts';
-import { listResourceHops, listRuleHops, listSelectionHops } from './trace-requests.ts';
+import {
+  listResourceHops,
+  listRuleHops,
+  listSelectionHops,
+  listTlsHops,
+} from './trace-requests.ts';
 
 const SNAT_LABELS = { automap: 'Automap', pool: 'SNAT pool', none: 'None' };
 
 /** Formats the hops of one pool, from its resources to its Services. */
-export function formatTracedPool(tracedPool: TracedPool, isTraceOk: boolean, style: Style): string {
+export function formatTracedPool(tracedPool: TracedPool, trace: Trace, style: Style): string {
+  const { areHopsOk: isTraceOk, probes } = trace;
   const pool = describeHops(tracedPool);
   const hops = [
     ...listResourceHops(tracedPool.requests),
     ...listVirtualServerHops(pool, isTraceOk),
+    ...listTlsHops(tracedPool, probes),
     ...listRuleHops(pool.iRules),
     ...listSelectionHops(tracedPool),
     ...listSnatHops(pool),

@@ -5,7 +5,9 @@ import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { PublicationResult } from '../pure/publications/results.ts';
 import { describeEntryPoint, describeGap } from '../pure/publications/wording.ts';
+import { isTlsUnchecked, type TlsSubject } from '../pure/trace/probe/unchecked-tls.ts';
 import { isMissingOnBigip, type TracedRequest } from '../pure/trace/requests.ts';
+import type { Trace } from '../pure/trace/trace.ts';
 import type { TracedPool } from '../pure/trace/traced-pools.ts';
 import type { Hop } from './trace-hop.ts';
 
@@ -53,13 +55,18 @@ export function listSelectionHops({ requests, application }: TracedPool): Hop[] 
   return [...new Map(hops.map((hop) => [hop.text, hop])).values()];
 }
 
+export function listTlsHops(subject: TlsSubject, probes: Trace['probes']): Hop[] {
+  if (!isTlsUnchecked(subject, probes)) return [];
+  return [{ status: 'skip', label: 'TLS', text: 'Not checked: the profiles and the certificate' }];
+}
+
 export function listRuleHops(rules: readonly string[]): Hop[] {
   if (rules.length === 0) return [];
   return [{ status: 'skip', label: 'iRules', text: `Not checked: ${rules.join(', ')}` }];
 }
 
 /** Lists the hops of a request that reaches no pool, up to the hop at which it ends. */
-export function listUnservedHops(request: TracedRequest, isTraceOk: boolean): Hop[] {
+export function listUnservedHops(request: TracedRequest, { areHopsOk, probes }: Trace): Hop[] {
   const { result, listener, selection } = request;
   if (result?.match?.state === 'published')
     return [
@@ -71,7 +78,7 @@ export function listUnservedHops(request: TracedRequest, isTraceOk: boolean): Ho
   const doubt = selection?.doubt ? `: ${DOUBT_LABELS[selection.doubt]}` : '';
   const label = listener || result?.publication.poolPath ? 'Pool' : 'Virtual server';
   const lastHop: Hop = isBroken
-    ? { status: isTraceOk ? 'warn' : 'fail', label, text: describeBreak(result) }
+    ? { status: areHopsOk ? 'warn' : 'fail', label, text: describeBreak(result) }
     : { status: 'skip', label, text: `Not checked${doubt}` };
   if (listener === null) return [...listResourceHops([request]), lastHop];
 
@@ -81,7 +88,8 @@ export function listUnservedHops(request: TracedRequest, isTraceOk: boolean): Ho
     label: 'Virtual server',
     text: `${path} (${destination})${isDisabled ? ' is disabled' : ''}`,
   };
-  return [...listResourceHops([request]), serverHop, ...listRuleHops(rules), lastHop];
+  const tlsHops = listTlsHops({ requests: [request], virtualServers: [] }, probes);
+  return [...listResourceHops([request]), serverHop, ...tlsHops, ...listRuleHops(rules), lastHop];
 }
 
 function describeBreak(result: PublicationResult | null): string {

@@ -1,6 +1,8 @@
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
+import { planProbes } from '../pure/trace/probe/probe-plan.ts';
+import type { ProbeResult } from '../pure/trace/probe/probe-result.ts';
 import { listResourceProblems, type ResourceProblem } from '../pure/trace/request-wording.ts';
 import type { Trace } from '../pure/trace/trace.ts';
 import { formatScope } from './text.ts';
@@ -9,35 +11,51 @@ import { formatHops } from './trace-hop.ts';
 import { formatTracedPool } from './trace-pool.ts';
 import { listUnservedHops } from './trace-requests.ts';
 
-/** Formats the output of `doctor trace`: the hops of each pool, the checks that explain a problem, and the verdict on the last line. */
-export function formatTrace(trace: Trace, diagnosis: Diagnosis, style: Style): string {
+/**
+ * Formats the output of `doctor trace`: the hops of each pool, the checks that explain a problem, and the verdict on the last line.
+ *
+ * @param canProbe whether the same command accepts `--probe`, which a trace in a support bundle does not
+ */
+export function formatTrace(
+  trace: Trace,
+  diagnosis: Diagnosis,
+  style: Style,
+  { canProbe = false }: { readonly canProbe?: boolean } = {},
+): string {
   const { colour } = style;
   const formatSentence = (text: string) => wrapLine(escapeUnprintable(text), style, 2);
   const verdict = (trace.ok ? colour.green : colour.red)(formatSentence(trace.message));
 
   const parts = [
     formatScope(diagnosis, style),
-    ...trace.pools.map((pool) => formatTracedPool(pool, trace.ok, style)),
+    ...trace.pools.map((pool) => formatTracedPool(pool, trace, style)),
     ...formatUnservedRequests(trace, style),
+    ...(trace.probes ?? []).map((result) => formatProbeResult(result, style)),
     ...listResourceProblems(trace.requests).map((problem) => formatResourceProblem(problem, style)),
     ...trace.causes.map((check) => formatCheckDetails(check, style, 'Failed check')),
-    [...formatRequestHint(trace), ...trace.notes.map(formatSentence), verdict].join('\n'),
+    [...formatRequestHint(trace, canProbe), ...trace.notes.map(formatSentence), verdict].join('\n'),
   ];
   return parts.filter((part) => part !== '').join('\n\n');
 }
 
-function formatUnservedRequests({ requests, ok }: Trace, style: Style): string[] {
-  return requests
+function formatUnservedRequests(trace: Trace, style: Style): string[] {
+  return trace.requests
     .filter(({ pools }) => pools.length === 0)
     .map((request) => {
       const publication = request.result?.publication;
       const name = publication?.service ?? publication?.resource.name ?? request.host;
       return formatHops(
         `${name} on ${request.traffic.bigip.name}`,
-        listUnservedHops(request, ok),
+        listUnservedHops(request, trace),
         style,
       );
     });
+}
+
+function formatProbeResult({ probe, status, message }: ProbeResult, style: Style): string {
+  const label = probe.request ? 'Request' : 'Connection';
+  const title = `From this host to ${probe.target} (${probe.virtualServer})`;
+  return formatHops(title, [{ status, label, text: message }], style);
 }
 
 function formatResourceProblem(problem: ResourceProblem, style: Style): string {
@@ -48,10 +66,19 @@ function formatResourceProblem(problem: ResourceProblem, style: Style): string {
 }
 
 /** The commands are not wrapped, so that they can be copied. */
-function formatRequestHint({ curlCommands }: Trace): string[] {
-  if (curlCommands.length === 0) return ['No client request was sent.'];
+function formatRequestHint(trace: Trace, canProbe: boolean): string[] {
+  const { curlCommands, probes } = trace;
+  if (probes?.length === 0)
+    return ['No client request was sent, because the trace has no virtual server.'];
+  if (probes) return [];
+
+  const offersProbe = canProbe && planProbes(trace).some(({ count }) => count > 0);
+  if (curlCommands.length === 0)
+    return [
+      `No client request was sent.${offersProbe ? ' To open a connection, add --probe.' : ''}`,
+    ];
   return [
-    'No client request was sent. To send one:',
+    `No client request was sent. To send one${offersProbe ? ', add --probe or run' : ''}:`,
     ...curlCommands.map((command) => `  ${escapeUnprintable(command)}`),
   ];
 }

@@ -1,5 +1,5 @@
 // A traced request is the first part of a trace: which virtual server of one BIG-IP would accept a client, and which pools it would
-// select. No request is ever sent.
+// select.
 
 import type { Listener, Selection } from '../../../../core/traffic/requests/selection.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';

@@ -12,6 +12,7 @@ import {
   describeUnreadSystems,
   describeUntracedPools,
 } from './notes.ts';
+import type { ProbeResult } from './probe/probe-result.ts';
 import type { TracedRequest } from './requests.ts';
 import { startsFromRequests, type TraceSubject } from './subject.ts';
 import { resolveTarget } from './target.ts';
@@ -30,6 +31,10 @@ export interface Trace extends TraceVerdict {
   /** The results of `doctor` that explain the problems of `pools`. */
   readonly causes: readonly Check[];
   readonly curlCommands: readonly string[];
+  /** Like `ok`, but a failed probe does not change it, because a probe does not show which hop is broken. */
+  readonly areHopsOk: boolean;
+  /** The results of `--probe`. Absent without that flag. */
+  readonly probes?: readonly ProbeResult[];
 }
 
 /**
@@ -57,9 +62,11 @@ export function traceApplication(diagnosis: Diagnosis, targetText: string): Trac
   const causes = pools
     .filter(({ isIdleInSplit }) => !isIdleInSplit)
     .flatMap(({ application, traffic }) => findCauses(application, traffic.bigip.name, diagnosis));
+  const verdict = decideTraceVerdict(findings, units, untracedNotes);
   return {
     ...findings,
-    ...decideTraceVerdict(findings, units, untracedNotes),
+    ...verdict,
+    areHopsOk: verdict.ok,
     causes: diagnosis.checks.filter((check) => causes.includes(check)),
     notes: [
       ...describeRedirects(requests),

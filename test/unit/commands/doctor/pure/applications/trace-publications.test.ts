@@ -156,6 +156,14 @@ describe('tracing a URL, host or resource', () => {
     expect(text + JSON.stringify(json)).not.toContain('secret');
   });
 
+  it('lists TLS as not checked only where clients may use it', () => {
+    const onPort80 = { automap: [{ ...SERVER, destination: '10.2.1.5:80' }] };
+    const plainShop = { resources: [buildFront({ tlsProfileName: undefined })], device: onPort80 };
+    expect(trace(HOST).text).toMatch(/TLS +Not checked/);
+    expect(trace(WEB, { resources: [] }).text).toMatch(/TLS +Not checked/);
+    expect(trace(HOST, plainShop).text).not.toContain('TLS');
+  });
+
   it('says which resources were not read', () => {
     const shop: Shop = {
       resources: [],

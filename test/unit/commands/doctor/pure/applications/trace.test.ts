@@ -3,6 +3,9 @@ import { formatTrace } from '../../../../../../src/commands/doctor/output/trace.
 import { traceToJson } from '../../../../../../src/commands/doctor/output/trace-json.ts';
 import type { Diagnosis } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import { listPoolRows } from '../../../../../../src/commands/doctor/pure/report/pool-table.ts';
+import { planProbes } from '../../../../../../src/commands/doctor/pure/trace/probe/probe-plan.ts';
+import { evaluateProbe } from '../../../../../../src/commands/doctor/pure/trace/probe/probe-result.ts';
+import { addProbeResults } from '../../../../../../src/commands/doctor/pure/trace/probe/probed-trace.ts';
 import { traceApplication } from '../../../../../../src/commands/doctor/pure/trace/trace.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../../../src/core/model/bigip/objects.ts';
@@ -337,6 +340,7 @@ describe('the output of doctor trace', () => {
 
       shop/web on bigip-1
         ✓ Virtual server  /k8s/Shared/web_vs (10.2.1.5:443)
+        – TLS             Not checked: the profiles and the certificate
         ✓ SNAT            Automap
         ✓ Pool            /k8s/Shared/web_pool, 2/2 serving
         ✓ Member          10.244.1.5:8080 (up)
@@ -359,6 +363,7 @@ describe('the output of doctor trace', () => {
 
       shop/api on bigip-1
         ✓ Virtual server  /k8s/Shared/api_vs (10.2.1.6:443)
+        – TLS             Not checked: the profiles and the certificate
         ✓ SNAT            Automap
         ✗ Pool            /k8s/Shared/api_pool, 0/1 serving. No correct route to node-3
         ✗ Member          10.244.3.6:8080 (down). No path to the node
@@ -377,6 +382,30 @@ describe('the output of doctor trace', () => {
       No client request was sent.
       Service shop/api loses all requests. No correct route to node-3."
     `);
+  });
+
+  it('marks no other hop as broken if a probe fails', () => {
+    const unusedMember = {
+      pool: '/k8s/Shared/old_pool',
+      address: '10.244.1.5',
+      port: 8080,
+      monitored: 'up',
+    } as const;
+    const diagnosis = diagnoseShop({
+      device: { members: [...(DEVICE.members ?? []), unusedMember] },
+    });
+    const plainTrace = traceApplication(diagnosis, 'shop/web');
+    const results = planProbes(plainTrace).map((probe) =>
+      evaluateProbe(probe, [{ outcome: 'not-connected', milliseconds: 1 }]),
+    );
+
+    const text = formatTrace(
+      addProbeResults(plainTrace, results),
+      diagnosis,
+      detectStyle({}, { LANG: 'C.UTF-8' }),
+    );
+    expect(text).toMatch(/! Virtual server +None is known/);
+    expect(text.match(/✗ \w+/g)).toEqual(['✗ Connection']);
   });
 
   it('stays short for 200 members', () => {

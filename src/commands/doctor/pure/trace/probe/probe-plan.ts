@@ -1,0 +1,135 @@
+// Decides what `doctor trace --probe` sends: a request wherever the trace has a `curl` command, and otherwise only a connection.
+
+import { listAllVirtualServers } from '../../../../../core/model/bigip/device-state.ts';
+import { parseDestination } from '../../../../../core/traffic/requests/destination.ts';
+import type { Listener } from '../../../../../core/traffic/requests/selection.ts';
+import { groupBy } from '../../../../../util/group-by.ts';
+import { type DirectRequest, toDirectRequest } from '../curl.ts';
+import type { TracedRequest } from '../requests.ts';
+import type { TracedPool } from '../traced-pools.ts';
+import { formatWebTarget } from '../web-target.ts';
+import { findReasonToRefuse } from './refused-addresses.ts';
+
+/** A BIG-IP gives each connection to the next member, so several requests are needed to meet a member that fails. */
+const REQUESTS_PER_MEMBER = 2;
+const MIN_REQUESTS = 2;
+const MAX_REQUESTS = 10;
+const MAX_TOTAL_REQUESTS = 50;
+
+export interface Probe {
+  /** The URL, or the virtual server's destination if there is no request. */
+  readonly target: string;
+  readonly virtualServer: string;
+  readonly address: string;
+  readonly port: number;
+  readonly routeDomain: number;
+  /** Null if the probe only opens a connection. */
+  readonly request: DirectRequest | null;
+  /** The number of connections. It is 0 if the probe is skipped. */
+  readonly count: number;
+  readonly skippedBecause: string | null;
+}
+
+interface TracedObjects {
+  readonly requests: readonly TracedRequest[];
+  readonly pools: readonly TracedPool[];
+}
+
+/** A virtual server and request, with the pools that may serve it. */
+interface EntryPoint {
+  readonly listener: Listener;
+  readonly request: DirectRequest | null;
+  readonly pools: readonly TracedPool[];
+}
+
+export function planProbes(trace: TracedObjects): Probe[] {
+  const entryPointsByTarget = groupBy(
+    listEntryPoints(trace),
+    ({ listener, request }) =>
+      `${listener.destination} ${listener.protocol} ${request && formatWebTarget(request)}`,
+  );
+  const probes = [...entryPointsByTarget.values()].flatMap(([first, ...others]) =>
+    first ? buildProbe({ ...first, pools: [first, ...others].flatMap(({ pools }) => pools) }) : [],
+  );
+  return limitTotal(probes);
+}
+
+/** A virtual server that only may select a pool is left out, because it may belong to another application. */
+function listEntryPoints({ requests, pools }: TracedObjects): EntryPoint[] {
+  const requestEntryPoints = requests.flatMap((traced): EntryPoint[] => {
+    const { listener } = traced;
+    const servingPools = pools.filter((pool) => pool.requests.includes(traced));
+    return listener ? [{ listener, request: toDirectRequest(traced), pools: servingPools }] : [];
+  });
+
+  const coveredPaths = new Set(requestEntryPoints.map(({ listener }) => listener.path));
+  const poolEntryPoints = pools.flatMap((pool) => {
+    const paths = pool.virtualServers.map(({ path }) => path);
+    return listAllVirtualServers(pool.traffic.device)
+      .filter(({ path }) => paths.includes(path) && !coveredPaths.has(path))
+      .map((listener) => ({ listener, request: null, pools: [pool] }));
+  });
+  return [...requestEntryPoints, ...poolEntryPoints];
+}
+
+function buildProbe(entryPoint: EntryPoint): Probe {
+  const { listener, request, pools } = entryPoint;
+  const destination = parseDestination(listener.destination ?? '');
+  const address = destination?.ip ?? '';
+  const port = Number(destination?.port) || 0;
+  const skippedBecause = findReasonToSkip(entryPoint, address, port);
+  const wantedCount = request === null ? 1 : countRequests(pools);
+  return {
+    target: request ? formatWebTarget(request) : (listener.destination ?? listener.path),
+    virtualServer: listener.path,
+    address,
+    port,
+    routeDomain: destination?.routeDomain ?? 0,
+    request,
+    count: skippedBecause === null ? wantedCount : 0,
+    skippedBecause,
+  };
+}
+
+function findReasonToSkip(
+  { listener, request }: EntryPoint,
+  address: string,
+  port: number,
+): string | null {
+  const { protocol = 'tcp', isDisabled } = listener;
+  if (protocol !== 'tcp' && protocol !== 'any')
+    return `the virtual server uses ${protocol.toUpperCase()}`;
+  if (isDisabled) return 'the virtual server is disabled';
+  if (request && !URL.canParse(formatWebTarget(request))) return 'the host is not valid in a URL';
+  return (
+    findReasonToRefuse(address) ?? (port === 0 ? 'the virtual server listens on all ports' : null)
+  );
+}
+
+/** A node port leads to any of the pods, so a pool can have more pods than members. */
+function countRequests(pools: readonly TracedPool[]): number {
+  const serverCounts = [...new Set(pools)].map(({ application: { members, pods } }) =>
+    Math.max(members.length, pods?.filter(({ isReady }) => isReady).length ?? 0),
+  );
+  const total = serverCounts.reduce((sum, count) => sum + count, 0) * REQUESTS_PER_MEMBER;
+  return Math.min(Math.max(total, MIN_REQUESTS), MAX_REQUESTS);
+}
+
+/** Lowers the highest counts until all fit into the total. If that is not enough, the last probes are skipped. */
+function limitTotal(probes: readonly Probe[]): Probe[] {
+  const sumCappedAt = (cap: number) =>
+    probes.reduce((sum, { count }) => sum + Math.min(count, cap), 0);
+  let cap = MAX_REQUESTS;
+  while (cap > MIN_REQUESTS && sumCappedAt(cap) > MAX_TOTAL_REQUESTS) cap--;
+
+  let remaining = MAX_TOTAL_REQUESTS;
+  return probes.map((probe) => {
+    const count = Math.min(probe.count, cap);
+    if (count > remaining) {
+      const skippedBecause = `a trace sends at most ${MAX_TOTAL_REQUESTS} requests`;
+      return { ...probe, count: 0, skippedBecause };
+    }
+    remaining -= count;
+    return { ...probe, count };
+  });
+}

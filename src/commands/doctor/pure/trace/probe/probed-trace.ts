@@ -1,0 +1,30 @@
+// An answer proves only itself, so a probe can fail a trace, but never clears a broken hop.
+
+import { formatUrlHost } from '../../../../../util/net/address.ts';
+import { truncatedList } from '../../../../../util/wording.ts';
+import { nameSubject } from '../subject.ts';
+import type { Trace } from '../trace.ts';
+import { hasFailed, hasNoConnection, type ProbeResult } from './probe-result.ts';
+
+/** Adds the results of `--probe` to a trace. If the trace has already failed, its verdict keeps the cause. */
+export function addProbeResults(trace: Trace, probes: readonly ProbeResult[]): Trace {
+  const failedProbes = probes.filter(({ status }) => status === 'fail');
+  if (!trace.ok || failedProbes.length === 0) return { ...trace, probes };
+
+  const message = `${nameSubject(trace.subject)} has no broken hop in its configuration, but ${describeFailure(failedProbes)}.`;
+  return { ...trace, probes, ok: false, message };
+}
+
+function describeFailure(failedProbes: readonly ProbeResult[]): string {
+  const reachedProbes = failedProbes.filter(({ attempts }) => !hasNoConnection(attempts));
+  if (reachedProbes.length === 0) {
+    const addresses = new Set(
+      failedProbes.map(({ probe }) => `${formatUrlHost(probe.address)}:${probe.port}`),
+    );
+    return `no connection to ${truncatedList([...addresses])} opened. This host may be unable to reach the address`;
+  }
+
+  const attempts = reachedProbes.flatMap((result) => result.attempts);
+  const targets = truncatedList(reachedProbes.map(({ probe }) => probe.target));
+  return `${attempts.filter(hasFailed).length} of ${attempts.length} requests to ${targets} failed`;
+}
