@@ -43,6 +43,7 @@ const PROGRAMS = [
   ['iptables', 'iptables', 'lab', 'linux'],
   ['nft', 'nftables', 'lab'],
   ['sysctl', 'procps', 'lab'],
+  ['haproxy', 'haproxy', 'lab/probe'],
   ['jq', 'jq', 'lab'],
   ['man', 'man-db', 'release/'],
   ['rpmbuild', 'rpm', 'release/'],

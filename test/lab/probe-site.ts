@@ -1,0 +1,194 @@
+/**
+ * A site for `doctor trace --probe`. The BIG-IP simulator has a correct configuration for each application, and HAProxy listens on the
+ * addresses of the virtual servers, in its own network namespace. The pods are servers in the lab's namespace.
+ */
+
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import http from 'node:http';
+import path from 'node:path';
+import {
+  buildForwardingRule,
+  putPolicyRules,
+  putPool,
+  putVirtualServer,
+} from '../support/bigip/applications.ts';
+import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { sliceOf } from '../support/kubernetes/slices.ts';
+import { type CertificateOptions, issueCertificate } from '../support/network/issue-certificate.ts';
+import { runInNamespaceOrThrow } from './shell.ts';
+
+const PROXY_NAMESPACE = 'proxy';
+const POOL = '/Common/web';
+const POD_IPS = ['10.244.23.5', '10.244.23.6'] as const;
+const POD_PORT = 8080;
+
+interface Application {
+  readonly scheme: 'http' | 'https';
+  /** The options of HAProxy's `bind` line. */
+  readonly bind?: string;
+  /** By default, the backend `pods` serves the application. */
+  readonly backend?: 'one-dead-pod' | 'reset' | 'by-sni';
+  readonly isIpv6?: boolean;
+  /** True if HAProxy does not listen on the application's address. */
+  readonly isClosed?: boolean;
+}
+
+const TLS = 'ssl crt valid.pem';
+const CLIENT_CERTIFICATE = `${TLS} ca-file ca.pem verify`;
+
+/** Each application has its own address, and the host `NAME.example.test`. */
+const APPLICATIONS = {
+  http: { scheme: 'http' },
+  ipv6: { scheme: 'https', bind: TLS, isIpv6: true },
+  'dead-member': { scheme: 'http', backend: 'one-dead-pod' },
+  closed: { scheme: 'https', isClosed: true },
+  reset: { scheme: 'http', backend: 'reset' },
+  tls: { scheme: 'https', bind: TLS, backend: 'by-sni' },
+  'tls-reset': { scheme: 'https', bind: TLS, backend: 'reset' },
+  'no-profile': { scheme: 'https' },
+  expired: { scheme: 'https', bind: 'ssl crt expired.pem' },
+  mismatched: { scheme: 'https', bind: 'ssl crt mismatched.pem' },
+  untrusted: { scheme: 'https', bind: 'ssl crt untrusted.pem' },
+  'mutual-tls12': { scheme: 'https', bind: `${CLIENT_CERTIFICATE} required ssl-max-ver TLSv1.2` },
+  'mutual-tls13': { scheme: 'https', bind: `${CLIENT_CERTIFICATE} required ssl-min-ver TLSv1.3` },
+  'optional-mutual': { scheme: 'https', bind: `${CLIENT_CERTIFICATE} optional`, backend: 'reset' },
+} satisfies Record<string, Application>;
+
+export type ApplicationName = keyof typeof APPLICATIONS;
+
+const LISTENERS = Object.entries<Application>(APPLICATIONS).map(([name, application], index) => ({
+  ...application,
+  name,
+  address: application.isIpv6 ? `2001:db8::${index + 10}` : `198.51.100.${index + 10}`,
+  port: application.scheme === 'https' ? 443 : 80,
+}));
+
+/** In TCP mode, HAProxy closes the client's connection if a member refuses its own, as a BIG-IP does. */
+const PROXY_BACKENDS = `
+backend pods
+  server first ${POD_IPS[0]}:${POD_PORT}
+  server second ${POD_IPS[1]}:${POD_PORT}
+backend one-dead-pod
+  mode tcp
+  server first ${POD_IPS[0]}:${POD_PORT}
+  server dead ${POD_IPS[1]}:1
+backend reset
+  http-request reject
+backend by-sni
+  http-request deny unless { ssl_fc_sni tls.example.test } { req.hdr(host) tls.example.test }
+  server first ${POD_IPS[0]}:${POD_PORT}
+`;
+
+export function formatApplicationUrl(name: ApplicationName): string {
+  return `${APPLICATIONS[name].scheme}://${name}.example.test`;
+}
+
+/** Returns the flags and the environment with which `doctor` reads the site. The site runs until the lab's process exits. */
+export async function startProbeSite(folder: string, servePod: http.RequestListener) {
+  await createNetwork();
+  await once(http.createServer(servePod).listen(POD_PORT), 'listening');
+  const ca = issueCertificates(folder);
+  await startProxy(folder);
+
+  const [device, api] = await Promise.all([startBigIp(), startApiServer([leaseNode(151, 23)])]);
+  configureBigip(device);
+  const nodeByIp = Object.fromEntries(POD_IPS.map((ip) => [ip, 'node-151']));
+  api.lists.set('/apis/discovery.k8s.io/v1/endpointslices', [sliceOf('web', nodeByIp)]);
+
+  return {
+    flags: [
+      '--bigip',
+      `${device.url},fingerprint=${device.fingerprint}`,
+      '--kubeconfig',
+      api.kubeconfig('admin'),
+    ],
+    env: { BIGIP_USERNAME: device.user, BIGIP_PASSWORD: device.password, SSL_CERT_FILE: ca },
+  };
+}
+
+async function createNetwork(): Promise<void> {
+  await runInNamespaceOrThrow(
+    null,
+    `mount -t tmpfs tmpfs /run; ip netns add ${PROXY_NAMESPACE}; ip link set lo up
+     ip link add lab0 up type veth peer name eth0 netns ${PROXY_NAMESPACE}
+     ip addr add 198.51.100.1/24 dev lab0; ip addr add 2001:db8::1/64 dev lab0 nodad
+     ${POD_IPS.map((ip) => `ip addr add ${ip}/32 dev lab0`).join('\n')}`,
+  );
+  const addressCommands = LISTENERS.map(({ address, isIpv6 }) =>
+    isIpv6 ? `ip addr add ${address}/64 dev eth0 nodad` : `ip addr add ${address}/24 dev eth0`,
+  );
+  await runInNamespaceOrThrow(
+    PROXY_NAMESPACE,
+    `ip link set lo up; ip link set eth0 up
+     ${addressCommands.join('\n')}
+     ip route add default via 198.51.100.1`,
+  );
+}
+
+/** Writes each certificate into one file with its key, as HAProxy expects. Returns the path of the CA. */
+function issueCertificates(folder: string): string {
+  const issuer = issueCertificate(folder, 'ca', { isCa: true });
+  const hosts = ['*.example.test'];
+  const optionsByName: Record<string, CertificateOptions> = {
+    valid: { issuer, hosts },
+    expired: { issuer, hosts, isExpired: true },
+    // This certificate is valid for every virtual server's address, but for none of their hosts.
+    mismatched: { issuer, hosts: LISTENERS.map(({ address }) => address) },
+    untrusted: { hosts },
+  };
+  for (const [name, options] of Object.entries(optionsByName)) {
+    const { cert, key } = issueCertificate(folder, name, options);
+    writeFileSync(cert, `${readFileSync(cert)}${readFileSync(key)}`);
+  }
+  return issuer.cert;
+}
+
+async function startProxy(folder: string): Promise<void> {
+  const frontends = LISTENERS.filter(({ isClosed }) => !isClosed).map(
+    ({ name, address, port, bind = '', backend = 'pods' }) => `
+frontend ${name}-clients
+  mode ${backend === 'one-dead-pod' ? 'tcp' : 'http'}
+  bind ${address}:${port} ${bind}
+  default_backend ${backend}`,
+  );
+  const config = `
+global
+  maxconn 100
+  nbthread 1
+defaults
+  mode http
+  balance roundrobin
+  retries 0
+  timeout connect 30s
+  timeout client 30s
+  timeout server 30s
+${frontends.join('')}${PROXY_BACKENDS}`;
+  writeFileSync(path.join(folder, 'haproxy.cfg'), config);
+  // HAProxy binds its ports before it becomes a daemon.
+  await runInNamespaceOrThrow(PROXY_NAMESPACE, `cd '${folder}'; haproxy -D -f haproxy.cfg`);
+}
+
+function configureBigip(device: BigIpSimulator): void {
+  device.put('net/route', { name: 'node-151', network: '10.244.23.0/24', gw: '10.1.10.151' });
+  putPool(
+    device,
+    POOL,
+    POD_IPS.map((address) => ({ address, port: POD_PORT, state: 'up' })),
+  );
+  for (const { name, address, port, isIpv6 } of LISTENERS) {
+    const policy = `/Common/${name}_policy`;
+    const isHost = {
+      httpHost: true,
+      host: true,
+      equals: true,
+      request: true,
+      values: [`${name}.example.test`],
+    };
+    putPolicyRules(device, policy, [buildForwardingRule(POOL, isHost)]);
+    const destination = `${address}${isIpv6 ? '.' : ':'}${port}`;
+    putVirtualServer(device, `/Common/${name}_vs`, { destination, policies: [policy] });
+  }
+}
