@@ -87,6 +87,17 @@ it.each([
   ]);
 });
 
+it.each([
+  [['gateway_icmp', 'custom'], 0, 'confirmed'],
+  [['custom'], 2, 'refuted'],
+  [['gateway_icmp', 'http'], 2, 'refuted'],
+])('icmp-monitor-list judges the list %j', async (names, code, result) => {
+  const device = await startLabDevice();
+  device.drop('ltm/monitor/gateway-icmp/~Common~gateway_icmp');
+  for (const name of names) device.put('ltm/monitor/gateway-icmp', { name });
+  expect(await runTest(device, 'icmp-monitor-list')).toEqual([code, result, expect.any(String)]);
+});
+
 describe('member-of-down-node', () => {
   it.each([
     ['address-down', { state: 'down', isNodeDown: true }, 0, 'confirmed'],

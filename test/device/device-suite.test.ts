@@ -60,6 +60,7 @@ describe('without the opt-in', () => {
     expect(listIds(stdout, 'not testable')).toEqual([
       'member-of-down-node',
       'udp-monitor-without-reply',
+      'icmp-monitor-list',
       'mac-from-rest',
       'route-beats-connected-network',
       'static-arp-is-used',
@@ -74,6 +75,9 @@ describe('without the opt-in', () => {
       'ping-locked-self-ip',
       'ping-without-arp',
       'member-counter-direction',
+      'reset-counts-as-reply',
+      'unanswered-with-automap',
+      'accepts-before-member',
       'no-probes-through-management',
       'fqdn-template',
     ]);

@@ -2,13 +2,15 @@
 import { getStringField } from '../../src/providers/bigip/objects.ts';
 import { readPools } from '../../src/providers/bigip/read-pools.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
-import { poolMembersUrl, VIRTUAL_ADDRESSES_URL } from '../../src/providers/bigip/urls.ts';
+import { poolMembersUrl, TM_URL, VIRTUAL_ADDRESSES_URL } from '../../src/providers/bigip/urls.ts';
 import { type Assumption, confirmed, confirmedIf, notTestable, refuted } from './assumption.ts';
 import { inRouteDomain, NODE } from './network.ts';
 import { nameObject, PARTITION, pathInPartition, type TestPartition } from './partition.ts';
 
 /** The built-in `udp` monitor has a timeout of 16 seconds. */
 const MONITOR_WAIT_SECONDS = 25;
+
+const ICMP_MONITORS_URL = `${TM_URL}/ltm/monitor/gateway-icmp?$select=fullPath`;
 
 const WEB_PATH = pathInPartition('web');
 const POOL_OBJECTS = [nameObject('ltm/node', 'silent'), nameObject('ltm/pool', 'web')];
@@ -44,6 +46,23 @@ export const POOL_ASSUMPTIONS: readonly Assumption[] = [
       const detail = `The state is "${state}".`;
       if (state === 'up') return confirmed(detail);
       return state === 'down' ? refuted(detail) : notTestable(detail);
+    },
+  },
+  {
+    id: 'icmp-monitor-list',
+    statement: '`ltm/monitor/gateway-icmp` lists the ICMP monitors of pools, and no HTTP monitor',
+    creates: [],
+    simulatorGap: 'The simulator has no built-in monitors.',
+    async test({ client }) {
+      const monitors = await client.list(ICMP_MONITORS_URL);
+      const paths = monitors.map((monitor) => getStringField(monitor, 'fullPath'));
+      const builtInPaths = ['/Common/gateway_icmp', '/Common/http'].filter((path) =>
+        paths.includes(path),
+      );
+      return confirmedIf(
+        builtInPaths.join() === '/Common/gateway_icmp',
+        `Of \`gateway_icmp\` and \`http\`, the list has [${builtInPaths.join(', ')}].`,
+      );
     },
   },
   {

@@ -249,6 +249,24 @@ export const MANUAL_ASSUMPTIONS: readonly Assumption[] = [
     'It needs client traffic.',
   ),
   manualAssumption(
+    'reset-counts-as-reply',
+    "If a member responds to a SYN with a reset, the member's packet counters grow in both directions",
+    'It needs client traffic.',
+  ),
+  manualAssumption(
+    'unanswered-with-automap',
+    'Client packets that get no reply increase only `serverside.pktsIn`, with SNAT automap as without it',
+    'It needs client traffic.',
+  ),
+  {
+    ...manualAssumption(
+      'accepts-before-member',
+      'A standard virtual server accepts a TCP connection before it chooses a member',
+      'It needs client traffic.',
+    ),
+    isHarmless: true,
+  },
+  manualAssumption(
     'no-probes-through-management',
     'Neither a monitor nor `util/ping` reaches an address through the management interface',
     'It needs packets in route domain 0 that leave the BIG-IP.',

@@ -62,6 +62,7 @@ const KINDS: Readonly<Record<string, CollectionSchema>> = {
   'cm/device': { type: 'device', fields: [] },
   'cm/device-group': { type: 'device group', fields: [] },
   'ltm/data-group/internal': { type: 'value list', fields: ['type', 'records'] },
+  'ltm/monitor/gateway-icmp': { type: 'monitor', fields: [] },
   'ltm/monitor/udp': { type: 'monitor', fields: ['recv'] },
   'ltm/node': { type: 'Node', fields: ['address', 'monitor'] },
   'ltm/policy': { type: 'Policy', fields: ['legacy', 'strategy', 'controls', 'requires', 'rules'] },

@@ -38,6 +38,7 @@ export function useLabDevices(): (options?: BigIpOptions) => Promise<BigIpSimula
   return async (options = {}) => {
     const device = await startSimulator({ hostname: HOSTNAME, macDelay: 0, ...options });
     device.put('net/route', { name: 'existing', network: '198.51.100.32/27', gw: '10.1.10.1' });
+    device.put('ltm/monitor/gateway-icmp', { name: 'gateway_icmp' });
     device.save();
     return device;
   };
