@@ -69,7 +69,7 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
       expect(result).toEndWith(exitCode, {
         stdout: [...Object.keys(causes), ...(expected.mentions ?? [])],
       });
-      expect(result.stdout).not.toContain('Nothing to do');
+      expect(result.stdout).not.toContain('No check failed, but');
     });
   }
 

@@ -141,7 +141,7 @@ describe('doctor --bigip and doctor trace', () => {
 
     expect(report).toMatchObject({ code: 0, verdict: { unpublished: 1 } });
     expect(report.causes).toEqual({ [WEB_RESOURCE]: 'no-node-port' });
-    expect(text).not.toContain('Nothing to do');
+    expect(text).not.toContain('No check failed, but');
     expect(trace).toEndWith(2, { stdout: [WEB_RESOURCE, 'node port'] });
   });
 
@@ -168,7 +168,7 @@ describe('doctor --bigip and doctor trace', () => {
       'VirtualServer/shop/cart': 'status',
     });
     expect(text).toContain('empty schemaVersion');
-    expect(text).not.toContain('Nothing to do');
+    expect(text).not.toContain('No check failed, but');
     expect(trace).toEndWith(2, { stdout: [WEB_RESOURCE, 'empty schemaVersion'] });
   });
 });

@@ -2,15 +2,17 @@
 import { getStringField } from '../../src/providers/bigip/objects.ts';
 import { readPools } from '../../src/providers/bigip/read-pools.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
-import { poolMembersUrl, TM_URL, VIRTUAL_ADDRESSES_URL } from '../../src/providers/bigip/urls.ts';
+import {
+  ICMP_MONITORS_URL,
+  poolMembersUrl,
+  VIRTUAL_ADDRESSES_URL,
+} from '../../src/providers/bigip/urls.ts';
 import { type Assumption, confirmed, confirmedIf, notTestable, refuted } from './assumption.ts';
 import { inRouteDomain, NODE } from './network.ts';
 import { nameObject, PARTITION, pathInPartition, type TestPartition } from './partition.ts';
 
 /** The built-in `udp` monitor has a timeout of 16 seconds. */
 const MONITOR_WAIT_SECONDS = 25;
-
-const ICMP_MONITORS_URL = `${TM_URL}/ltm/monitor/gateway-icmp?$select=fullPath`;
 
 const WEB_PATH = pathInPartition('web');
 const POOL_OBJECTS = [nameObject('ltm/node', 'silent'), nameObject('ltm/pool', 'web')];

@@ -99,7 +99,10 @@ describe('the site that doctor --bigip derives', () => {
   it('ignores the lease of a BIG-IP that is not named', async () => {
     const store = bigipStoreJson({ '10.244.100.0': MAC, '10.244.101.0': OTHER_MAC });
     const report = await connectThroughTunnel(await startBigip(), store).diagnose();
-    expect(report).toMatchObject({ failures: [], nextStep: 'Nothing to do.' });
+    expect(report).toMatchObject({
+      failures: [],
+      nextStep: expect.stringMatching(/^No check failed, but doctor sent no client request/),
+    });
   });
 
   it('fails if the lease has another MAC than the tunnel', async () => {
@@ -373,7 +376,7 @@ describe('doctor --bigip with an etcd that serves both v2 and v3', () => {
 
   it.each(['v2', 'v3'] as const)('finds the leases in %s', async (api) => {
     const setup = await createSetup(`/${api}`, [api]);
-    expect(await setup.doctor()).toEndWith(0, { stdout: [`etcd ${api}`, 'Nothing to do.'] });
+    expect(await setup.doctor()).toEndWith(0, { stdout: [`etcd ${api}`, 'No check failed, but'] });
   });
 
   it('requires --etcd-api if both stores have keys', async () => {

@@ -103,7 +103,10 @@ describe('the report of doctor --bigip', () => {
     for (const args of commands) expect(await setup.run([...args, '--yes'])).toEndWith(0);
 
     putPool(bigip, 'web', Object.keys(PODS), 'up');
-    expect(await setup.diagnose()).toMatchObject({ code: 0, nextStep: 'Nothing to do.' });
+    expect(await setup.diagnose()).toMatchObject({
+      code: 0,
+      nextStep: expect.stringMatching(/^No check failed, but doctor sent no client request/),
+    });
   });
 
   it('is the same from a support bundle, and has the next step in text and HTML', async () => {
@@ -168,7 +171,10 @@ describe('the report of doctor --bigip', () => {
 
     putPool(bigip, 'web', podIPs, 'up');
     const healthy = await setup.diagnose();
-    expect(healthy).toMatchObject({ code: 0, nextStep: 'Nothing to do.' });
+    expect(healthy).toMatchObject({
+      code: 0,
+      nextStep: expect.stringMatching(/^No check failed, but doctor sent no client request/),
+    });
     expect(healthy.find('bigip-pools')?.status).toBe('pass');
     expect(healthy.find('bigip-routes')?.message).toContain(name);
 

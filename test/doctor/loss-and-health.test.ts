@@ -44,7 +44,10 @@ type Scene = Awaited<ReturnType<typeof createScene>>;
 
 async function expectDoctor({ site }: Scene, isLost: boolean): Promise<void> {
   const { code, stdout } = await site.run(['doctor', '--only', 'bigip,nodes']);
-  expect([code, stdout.includes('Traffic is lost')], stdout).toEqual([isLost ? 2 : 0, isLost]);
+  expect([code, /Traffic (is|may be) lost:/.test(stdout)], stdout).toEqual([
+    isLost ? 2 : 0,
+    isLost,
+  ]);
 }
 
 async function expectDoctorAndWatch(scene: Scene, isLost: boolean): Promise<void> {

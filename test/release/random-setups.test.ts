@@ -20,11 +20,14 @@ function checkCoverage(samples: readonly Sample[]): void {
       hasCisRoutes ? 'cis' : site.start,
       site.widerRoute,
       mayPing ? 'pings' : 'no pings',
+      site.hasClients && 'counters',
+      site.hasIcmpMonitors && 'ICMP monitors',
     ]);
     expect(features, truth).toEqual(
       expect.arrayContaining([
         ...['static-routes', 'vxlan', 'standalone', 'pair', 'monitored', 'unmonitored'],
         ...['applied', 'manual', 'cis', 'default', 'working', 'bgp', 'pings', 'no pings'],
+        ...['counters', 'ICMP monitors'],
       ]),
     );
   }

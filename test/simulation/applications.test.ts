@@ -36,6 +36,7 @@ const REQUIRED_FEATURES = [
   ),
   ...['only-common', 'no-pools', 'no-virtual-servers'].map((access) => `access ${access}`),
   ...['paths bgp', 'iRule', 'failing application: named', 'failing application: denied read named'],
+  ...['ICMP monitor', 'problem one-way'],
   ...['no failure', 'only at risk', 'exit 0', 'exit 2', 'loss all', 'loss some'],
 ];
 
@@ -159,6 +160,7 @@ function listFeatures(recipe: Recipe, world: World, diagnosis: Diagnosis): strin
     `publishing ${recipe.setup.publishing}`,
     ...world.applications.map(({ sharedWith }) => `shared with ${sharedWith}`),
     ...world.applications.flatMap(({ isSelectedByIrule }) => (isSelectedByIrule ? 'iRule' : [])),
+    ...world.applications.flatMap(({ hasIcmpMonitor }) => (hasIcmpMonitor ? 'ICMP monitor' : [])),
     `verdict ${traffic}`,
     `exit ${isHealthy(diagnosis.checks) ? 0 : 2}`,
     ...(atRisk && traffic !== 'lost' ? ['only at risk'] : []),

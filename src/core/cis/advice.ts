@@ -11,6 +11,10 @@ import { getCisBehavior } from './releases.ts';
 
 export const FIND_CIS_COMMAND = `kubectl get deployments -A -o wide | grep -E '${CIS_IMAGES.join('|')}'`;
 
+/** Follows all advice to start or restart CIS. */
+export const CIS_START_WARNING =
+  'When CIS starts, it replaces its whole partition, so make sure that no other cluster uses that partition.';
+
 /** Explains how to restart CIS when the name of its Deployment is unknown. It follows a sentence such as "Restart CIS.". */
 export const RESTART_CIS_HINT = `Find the namespace and name of its Deployment with the first command, and use them in the second:\n  ${FIND_CIS_COMMAND}\n  kubectl -n NAMESPACE rollout restart deployment/NAME`;
 

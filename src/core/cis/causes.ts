@@ -6,8 +6,10 @@ import type { CisDeployment } from '../model/cis.ts';
 import type { CisResource, ResourceKind } from '../model/cis-resource.ts';
 import type { KubeService, KubeServicePort } from '../model/service.ts';
 import { type Conflict, ConflictIndex } from './conflicts.ts';
-import { formatDeploymentName, isUnavailable } from './deployment.ts';
+import { isUnavailable } from './deployment.ts';
 import {
+  collectLoggedErrors,
+  MAX_QUOTED_LINES,
   mentionsResource,
   mentionsService,
   reportsInvalidConfigMap,
@@ -29,15 +31,25 @@ export interface CisExclusion {
   readonly exclusion: Exclusion;
 }
 
+/** The resources show no cause, so CIS itself has not done its work. */
+export interface CisStateCause {
+  readonly id: 'cis-unavailable' | 'unknown';
+  readonly watchers: readonly CisDeployment[];
+  readonly isLogRead?: boolean;
+  /** A partition of the watchers that another cluster may serve. Only the BIG-IP can show that. */
+  readonly contestedPartition?: string | null;
+}
+
 export type PublicationCause =
   | {
       readonly id: 'not-watched' | 'service-not-watched';
       readonly exclusions: readonly CisExclusion[];
     }
   | {
-      readonly id: 'cis-unavailable' | 'no-node-port' | 'no-address' | 'unknown';
+      readonly id: 'no-node-port' | 'no-address';
       readonly watchers: readonly CisDeployment[];
     }
+  | CisStateCause
   | { readonly id: 'service-missing' }
   | {
       readonly id: 'port-missing';
@@ -50,8 +62,6 @@ export type PublicationCause =
       readonly watchers: readonly CisDeployment[];
       readonly lines: readonly string[];
     };
-
-const MAX_QUOTED_LINES = 5;
 
 const IPAM_PENDING_ERROR = 'IP address requested';
 
@@ -80,27 +90,22 @@ export class CauseFinder {
     publication: Publication,
     watchers: readonly CisDeployment[] = publication.watchers,
   ): PublicationCause {
-    const lines = this.#listLogLines(watchers);
+    const { errors: lines, areAllRead } = collectLoggedErrors(watchers, this.#cluster.logs);
     const lastLines = lines.filter(
       (line, index) =>
         index >= lines.length - MAX_QUOTED_LINES || mentionsResource(line, publication.resource),
     );
     const [cause] = this.#listCauses(publication, watchers, lastLines);
-    return cause ?? { id: 'unknown', watchers };
+    return cause ?? { id: 'unknown', watchers, isLogRead: areAllRead };
   }
 
   /** Returns the first cause that the cluster alone shows, or null if the publication may work. */
   findWithoutBigip(publication: Publication): PublicationCause | null {
     const { resource, watchers } = publication;
-    const lines = this.#listLogLines(watchers).filter((line) => mayConcern(line, publication));
+    const { errors } = collectLoggedErrors(watchers, this.#cluster.logs);
+    const lines = errors.filter((line) => mayConcern(line, publication));
     const causes = this.#listCauses(publication, watchers, lines.slice(-MAX_QUOTED_LINES));
     return causes.find((cause) => isEvidentWithoutBigip(cause, resource)) ?? null;
-  }
-
-  #listLogLines(watchers: readonly CisDeployment[]): string[] {
-    const { logs } = this.#cluster;
-    const lines = watchers.flatMap((cis) => logs?.get(formatDeploymentName(cis)) ?? []);
-    return [...new Set(lines)];
   }
 
   /** Lists the causes that apply, in the order in which they should be fixed. */

@@ -1,6 +1,10 @@
 import { redactText } from '../../util/redact.ts';
-import type { CisResource } from '../model/cis-resource.ts';
+import type { CisDeployment } from '../model/cis.ts';
+import type { CisLogs, CisResource } from '../model/cis-resource.ts';
+import { formatDeploymentName } from './deployment.ts';
 import { extractNamespace } from './publication.ts';
+
+export const MAX_QUOTED_LINES = 5;
 
 const MAX_LINES = 10;
 const MAX_LINE_LENGTH = 400;
@@ -20,6 +24,18 @@ export function selectErrorLines(logText: string): string[] {
     if (errors.size === MAX_LINES) break;
   }
   return [...errors.values()].reverse();
+}
+
+/** Collects the errors that some CIS instances have logged. `areAllRead` tells a log without errors from one that was not read. */
+export function collectLoggedErrors(
+  instances: readonly CisDeployment[],
+  logs: CisLogs | undefined,
+): { readonly errors: readonly string[]; readonly areAllRead: boolean } {
+  const instanceLogs = instances.map((cis) => logs?.get(formatDeploymentName(cis)));
+  return {
+    errors: [...new Set(instanceLogs.flatMap((lines) => lines ?? []))],
+    areAllRead: instances.length > 0 && !instanceLogs.includes(undefined),
+  };
 }
 
 /** Returns whether a log line of CIS names a resource. CIS often leaves out the namespace. */

@@ -69,5 +69,5 @@ export interface CisResources {
   readonly unread: readonly { readonly kind: ResourceKind; readonly reason: string }[];
 }
 
-/** The last error lines of each CIS Deployment, by its `NAMESPACE/NAME`. */
+/** The last error lines of each CIS Deployment, by its `NAMESPACE/NAME`. A log that was not read has no entry. */
 export type CisLogs = ReadonlyMap<string, readonly string[]>;

@@ -247,6 +247,8 @@ export interface BigipPingResults {
   readonly replyingPools?: readonly string[];
   /** The BIG-IP's own explanations for a sample of the members that are down. Absent in support bundles up to 0.6. */
   readonly downReasons?: readonly DownReason[];
+  /** The number of pools whose counters the limit on requests left unread. Absent if there are none, and in support bundles up to 0.8. */
+  readonly unsampledPoolCount?: number;
   /** A sentence that names the denied request for statistics. Absent if none was denied. */
   readonly statisticsDenial?: string;
   /** The firewall rules that may have dropped pings to a pod on this host. Null if no ping was lost. */

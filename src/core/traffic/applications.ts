@@ -63,10 +63,11 @@ const MEMBER_PROBLEMS: readonly MemberProblem[] = [
   'closed-node-port',
   'not-ready',
   'node-not-ready',
+  'unused-node-port',
 ];
 
 /** Members with these problems do no harm once a monitor has marked them as down. */
-const HARMLESS_IF_DOWN: readonly (MemberProblem | null)[] = [
+export const HARMLESS_IF_DOWN: readonly (PoolProblem | null)[] = [
   'stale',
   'closed-node-port',
   'not-ready',
@@ -80,6 +81,7 @@ const OBSTRUCTION_SYMPTOMS: readonly (MemberProblem | null)[] = [
   'one-way',
   'wrong-port',
   'monitor-down',
+  'unused-node-port',
 ];
 
 /** Returns whether something that the model cannot see keeps clients from a member. */

@@ -131,8 +131,13 @@ export class ClusterView {
 
   /** Returns whether a Node is the node that the model calls `node`. With leases in etcd, that is the name of its lease. */
   isSameNode(nodeName: string, node: string): boolean {
+    return nodeName === node || this.listNodeAliases(nodeName).includes(node);
+  }
+
+  /** Lists the names that the model may use for a Node. */
+  listNodeAliases(nodeName: string): string[] {
     const ips = this.#getNodeIPsByName().get(nodeName) ?? [];
-    return nodeName === node || ips.some((ip) => this.findNodeByAddress(ip) === node);
+    return [nodeName, ...ips.flatMap((ip) => this.findNodeByAddress(ip) ?? [])];
   }
 
   /** Returns whether a Node object exists for `node`, which is either the name of a Node or the name of a lease in etcd. */

@@ -35,6 +35,21 @@ export function hasAnsweredMonitor(member: PoolMember): boolean {
   return provesPath(member) && !member.hasUdpMonitor;
 }
 
+/** Returns whether a monitor has had an answer from the member's port. An ICMP monitor tests only the path. */
+export function provesPort(member: PoolMember): boolean {
+  return hasAnsweredMonitor(member) && !member.hasIcmpMonitor;
+}
+
+/** Returns whether a monitor would have noticed a closed port, and has not. An ICMP error marks a UDP monitor as down. */
+export function rulesOutClosedPort(member: PoolMember): boolean {
+  return provesPath(member) && !member.hasIcmpMonitor;
+}
+
+/** Returns whether members belong to several pods or nodes. One pod can be a member on several ports, and in several pools. */
+export function haveSeveralAddresses(members: readonly PoolMember[]): boolean {
+  return members.some(({ address }) => address !== members[0]?.address);
+}
+
 export function isMarkedDown({ monitored }: PoolMember): boolean {
   return monitored === 'down';
 }

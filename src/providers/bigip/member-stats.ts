@@ -22,8 +22,10 @@ const MAX_REASON_LENGTH = 200;
 const REASON_TIMESTAMP = / ?@\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d\.?/g;
 
 export interface PoolsToSample {
-  /** The pools whose client traffic is measured, with up to two requests each. */
+  /** The pools whose client traffic is measured, with up to three requests each. */
   readonly forTraffic: readonly string[];
+  /** In these pools, replies can take another way, so two samples suffice to show that they are missing. */
+  readonly withoutSnat: readonly string[];
   /** Further pools, which are read once to learn why their members are down. */
   readonly forDownReasons: readonly string[];
 }
@@ -55,10 +57,13 @@ interface MemberSample {
   readonly downReason: DownReason | null;
 }
 
-/** Samples the members of some pools twice, a short interval apart. Members whose statistics cannot be read are omitted. */
+/**
+ * Samples the members of some pools twice, a short interval apart. With SNAT, a third sample must confirm that packets get no reply,
+ * because a burst of resets from the BIG-IP gets none either. Members whose statistics cannot be read are omitted.
+ */
 export async function readMemberStatistics(
   client: DeviceClient,
-  { forTraffic, forDownReasons }: PoolsToSample,
+  { forTraffic, withoutSnat, forDownReasons }: PoolsToSample,
 ): Promise<MemberStatistics> {
   const { samples: firstSamples, denial } = await sampleMembers(client, [
     ...forTraffic,
@@ -71,38 +76,60 @@ export async function readMemberStatistics(
       .filter(({ packetsToMember, packetsFromMember }) => packetsToMember + packetsFromMember > 0)
       .map(({ member }) => member.pool),
   );
-  const poolsToRepeat = forTraffic.filter((pool) => usedPools.has(pool));
-  if (poolsToRepeat.length > 0) await client.sleep(SAMPLE_INTERVAL_MS);
+  const secondSamples = await sampleAgain(
+    client,
+    forTraffic.filter((pool) => usedPools.has(pool)),
+  );
+  const isUnanswered = ([url, sample]: [string, MemberSample]) =>
+    hasUnansweredPackets(firstSamples.get(url) ?? sample, sample);
+  const suspects = [...secondSamples].filter(isUnanswered);
 
-  const activeMembers: MemberKey[] = [];
-  const oneWayMembers: MemberKey[] = [];
-  const replyingPools = new Set<string>();
-  for (const [url, after] of (await sampleMembers(client, poolsToRepeat)).samples) {
-    const before = firstSamples.get(url) ?? after;
-    if (after.packetsFromMember > before.packetsFromMember) replyingPools.add(after.member.pool);
-    const traffic = classifyTraffic(before, after);
-    if (traffic === 'two-way') activeMembers.push(after.member);
-    if (traffic === 'one-way') oneWayMembers.push(after.member);
-  }
+  const suspectPools = new Set(suspects.map(([, { member }]) => member.pool));
+  const poolsToConfirm = [...suspectPools].filter((pool) => !withoutSnat.includes(pool));
+  const thirdSamples = await sampleAgain(client, poolsToConfirm);
+  const isConfirmed = ([url, second]: [string, MemberSample]) => {
+    if (withoutSnat.includes(second.member.pool)) return true;
+    const { packets, replies } = countNewPackets(second, thirdSamples.get(url) ?? second);
+    return packets > 0 && replies === 0;
+  };
+
+  const changes = [...new Map([...secondSamples, ...thirdSamples])].map(([url, last]) => ({
+    member: last.member,
+    ...countNewPackets(firstSamples.get(url) ?? last, last),
+  }));
+  const replying = changes.filter(({ replies }) => replies > 0);
   return {
-    activeMembers,
-    oneWayMembers,
-    replyingPools: [...replyingPools],
+    activeMembers: replying.filter(({ packets }) => packets > 0).map(({ member }) => member),
+    oneWayMembers: suspects.filter(isConfirmed).map(([, { member }]) => member),
+    replyingPools: [...new Set(replying.map(({ member }) => member.pool))],
     downReasons,
     ...(denial && { denial }),
   };
 }
 
-/** Returns null if the samples prove nothing, as for an idle member or after a reset of the statistics. */
-function classifyTraffic(before: MemberSample, after: MemberSample): 'two-way' | 'one-way' | null {
-  const newPackets = after.packetsToMember - before.packetsToMember;
-  const newReplies = after.packetsFromMember - before.packetsFromMember;
-  if (newPackets <= 0 || newReplies < 0) return null;
-  if (newReplies > 0) return 'two-way';
+async function sampleAgain(
+  client: DeviceClient,
+  pools: readonly string[],
+): Promise<ReadonlyMap<string, MemberSample>> {
+  if (pools.length > 0) await client.sleep(SAMPLE_INTERVAL_MS);
+  return (await sampleMembers(client, pools)).samples;
+}
+
+/** The counts are negative after a reset of the statistics. */
+function countNewPackets(before: MemberSample, after: MemberSample) {
+  return {
+    packets: after.packetsToMember - before.packetsToMember,
+    replies: after.packetsFromMember - before.packetsFromMember,
+  };
+}
+
+function hasUnansweredPackets(before: MemberSample, after: MemberSample): boolean {
+  const { packets, replies } = countNewPackets(before, after);
+  if (packets <= 0 || replies !== 0) return false;
 
   // If the member has never replied, its earlier packets count too. That reveals the problem in a pool with few clients.
-  const unansweredPackets = after.packetsFromMember === 0 ? after.packetsToMember : newPackets;
-  return unansweredPackets >= MIN_UNANSWERED_PACKETS ? 'one-way' : null;
+  const unansweredPackets = after.packetsFromMember === 0 ? after.packetsToMember : packets;
+  return unansweredPackets >= MIN_UNANSWERED_PACKETS;
 }
 
 /** Reads the statistics of pool members, keyed by their URL. Stops at the first pool that cannot be read. */

@@ -2,12 +2,12 @@ import type { PoolListing } from '../../core/model/bigip/device-state.ts';
 import { getPartition } from '../../core/model/bigip/full-paths.ts';
 import type { Named, Policy, PoolMember } from '../../core/model/bigip/objects.ts';
 import type { DeviceReader } from './client.ts';
+import { classifyMonitorRule, readWeakMonitors, type WeakMonitors } from './monitors.ts';
 import { getStringField, getSubcollectionItems, parseRestAddress } from './objects.ts';
 import { TruncatedListError } from './paging.ts';
 import { parsePolicy } from './parse-policy.ts';
 import { parseWithDefaultRouteDomains } from './read-collection.ts';
 import type { RestObject } from './reply.ts';
-import { listMonitors, selectUdpMonitors } from './udp-monitors.ts';
 import { POLICIES_URL, POOLS_URL, poolMembersUrl } from './urls.ts';
 
 /** `address-down` is the monitor status of a member whose LTM node is down. It is unconfirmed whether `state` can have that value too. */
@@ -32,12 +32,13 @@ export async function readPools(
   obtainPolicies: PolicySource = (read) => read(),
 ): Promise<PoolListing> {
   const { bodies, poolsIncompleteBecause } = await listPools(client);
-  const monitors = bodies.flatMap((pool) =>
-    [pool, ...getSubcollectionItems(pool, 'members')].flatMap(listMonitors),
-  );
-  const udpMonitors = await selectUdpMonitors(client, monitors);
+  const poolsAndMembers = bodies.flatMap((pool) => [
+    pool,
+    ...getSubcollectionItems(pool, 'members'),
+  ]);
+  const weakMonitors = await readWeakMonitors(client, poolsAndMembers);
   const pools = await parseWithDefaultRouteDomains(client, bodies, (pool, defaultDomain) =>
-    parsePool(pool, defaultDomain, udpMonitors),
+    parsePool(pool, defaultDomain, weakMonitors),
   );
 
   const fqdnTemplates = pools.flatMap((pool) => pool.fqdnTemplates);
@@ -65,7 +66,7 @@ async function listPools(
   }
 }
 
-function parsePool(pool: RestObject, defaultDomain: number, udpMonitors: ReadonlySet<string>) {
+function parsePool(pool: RestObject, defaultDomain: number, weakMonitors: WeakMonitors) {
   const path = getStringField(pool, 'fullPath') || getStringField(pool, 'name');
   const bodies = getSubcollectionItems(pool, 'members');
   const usesPriorityGroups = Number(pool['minActiveMembers']) > 0;
@@ -74,13 +75,10 @@ function parsePool(pool: RestObject, defaultDomain: number, udpMonitors: Readonl
     .filter((body) => !isFqdnTemplate(body))
     .map((body): PoolMember => {
       const inheritsMonitors = ['', 'default'].includes(getStringField(body, 'monitor').trim());
-      const monitors = listMonitors(inheritsMonitors ? pool : body);
-      const hasUdpMonitor =
-        monitors.length > 0 && monitors.every((monitor) => udpMonitors.has(monitor));
       return {
         ...parsePoolMember(body, path, defaultDomain),
         ...(usesPriorityGroups && { priorityGroup: Number(body['priorityGroup']) || 0 }),
-        ...(hasUdpMonitor && { hasUdpMonitor }),
+        ...classifyMonitorRule(inheritsMonitors ? pool : body, weakMonitors),
       };
     });
   const fqdnTemplates = bodies
@@ -112,7 +110,7 @@ async function readPoolPolicies(client: DeviceReader): Promise<Named<Policy>[] |
 
 /**
  * Reads the members of some pools, with one request for each. A pool that no longer exists has no members. The result omits
- * `priorityGroup` and `hasUdpMonitor`, which depend on the pool's settings.
+ * the priority group and the kind of monitor, which depend on the pool's settings.
  */
 export async function readMembersOfPools(
   client: DeviceReader,

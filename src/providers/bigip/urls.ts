@@ -14,6 +14,7 @@ export const DEVICE_GROUPS_URL = `${TM_URL}/cm/device-group?expandSubcollections
 export const PARTITIONS_URL = `${TM_URL}/auth/partition?$select=name,fullPath,defaultRouteDomain`;
 export const ROUTE_DOMAINS_URL = `${TM_URL}/net/route-domain?$select=name,fullPath,id,vlans,routingProtocol`;
 export const POOLS_URL = `${TM_URL}/ltm/pool?expandSubcollections=true`;
+export const ICMP_MONITORS_URL = `${TM_URL}/ltm/monitor/gateway-icmp?$select=fullPath`;
 export const UDP_MONITORS_URL = `${TM_URL}/ltm/monitor/udp?$select=fullPath,recv`;
 export const POLICIES_URL = `${TM_URL}/ltm/policy?expandSubcollections=true`;
 export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,ipProtocol,disabled,pool,rules,ipForward,l2Forward,sourceAddressTranslation`;

@@ -9,12 +9,12 @@ const MAX_LOG_LINES = 1_000;
 const MAX_LOG_BYTES = 4 * MIB;
 const MAX_PODS = 20;
 
-/** Reads the last errors in the log of one pod of CIS. The log is only a hint, so any failure gives an empty list. */
+/** Reads the last errors in the log of one pod of CIS. The log is only a hint, so any failure gives null. */
 export async function readCisErrorLines(
   client: KubernetesClient,
   { namespace, podSelector }: CisDeployment,
-): Promise<string[]> {
-  if (!namespace || !podSelector) return [];
+): Promise<string[] | null> {
+  if (!namespace || !podSelector) return null;
   const podsPath = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods`;
   try {
     const podList = await requestOnce(client, podsPath, {
@@ -24,7 +24,7 @@ export async function readCisErrorLines(
     });
     const { items } = JSON.parse(await readBoundedReply(podList)) as V1PodList;
     const [source] = items.flatMap(listCisContainers);
-    if (source === undefined) return [];
+    if (source === undefined) return null;
 
     const log = await requestOnce(client, `${podsPath}/${encodeURIComponent(source.pod)}/log`, {
       container: source.container,
@@ -34,7 +34,7 @@ export async function readCisErrorLines(
     // Kubernetes may return slightly more than `limitBytes`.
     return selectErrorLines(await readBoundedText(log, MAX_LOG_BYTES + MIB));
   } catch {
-    return [];
+    return null;
   }
 }
 

@@ -32,6 +32,7 @@ interface ApplicationRecipe
     'isManagedByCis' | 'exposure' | 'hasMonitor' | 'hasSnat' | 'isSelectedByIrule' | 'sharedWith'
   > {
   readonly hasNetworkPolicy: boolean;
+  readonly prefersIcmpMonitor: boolean;
   /** The index of each pod's node. */
   readonly placement: readonly number[];
 }
@@ -79,9 +80,10 @@ const anySetup = fc
 const anyApplication = fc.record<ApplicationRecipe>({
   isManagedByCis: mostly,
   exposure: fc.constantFrom('pods', 'pods', 'pods', 'pods', 'node-ports', 'local-node-ports'),
-  hasMonitor: fc.constantFrom(true, true, false),
+  hasMonitor: fc.boolean(),
   hasSnat: mostly,
   hasNetworkPolicy: rarely,
+  prefersIcmpMonitor: fc.boolean(),
   isSelectedByIrule: rarely,
   sharedWith: fc.oneof(
     fc.constant('nothing'),
@@ -146,7 +148,7 @@ export function buildWorld({ setup, nodeCount, unitCount, applications, faults }
 }
 
 function buildApplication(
-  { placement, hasNetworkPolicy, ...options }: ApplicationRecipe,
+  { placement, hasNetworkPolicy, prefersIcmpMonitor, ...options }: ApplicationRecipe,
   index: number,
   nodeIds: readonly number[],
   setup: Setup,
@@ -182,6 +184,8 @@ function buildApplication(
     isDeployed: true,
     nodePort,
     hasMonitor,
+    hasIcmpMonitor: prefersIcmpMonitor && !hasMonitor,
+    dropsClients: false,
     // Without a monitor, nothing tells a pod that drops pings from one that is cut off.
     dropsPings: hasNetworkPolicy && hasMonitor,
     hasReturnRoute: !options.hasSnat,

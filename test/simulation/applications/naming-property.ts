@@ -126,5 +126,6 @@ function repairUnlistedFaults(world: World, unit: Unit, application: WorldApplic
     for (const node of world.nodes) node.isRunning ||= node.isReady;
   if (failsWith('pod-not-listening'))
     for (const pod of application.pods.filter(({ state }) => state === 'hung')) pod.state = 'ready';
-  if (failsWith('no-reply')) application.hasReturnRoute = true;
+  if (failsWith('no-reply'))
+    Object.assign(application, { hasReturnRoute: true, dropsClients: false });
 }

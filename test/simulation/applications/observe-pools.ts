@@ -49,13 +49,14 @@ export function observePools(world: World, unit: Unit): Partial<DeviceState> {
 }
 
 function observeMembers(world: World, unit: Unit, application: WorldApplication): PoolMember[] {
-  const { pool, sharedWith, hasMonitor } = application;
+  const { pool, sharedWith, hasMonitor, hasIcmpMonitor } = application;
   const members = application.members.map(
     (member): PoolMember => ({
       pool,
       address: member.address,
       port: member.port,
       monitored: runMonitor(world, unit, application, member),
+      ...(hasIcmpMonitor && { hasIcmpMonitor }),
       ...(member.session === 'disabled' && { isDisabled: true }),
       ...(member.session === 'forced-offline' && { isForcedOffline: true }),
     }),
@@ -65,7 +66,7 @@ function observeMembers(world: World, unit: Unit, application: WorldApplication)
       pool,
       address: '10.43.1.5',
       port: TARGET_PORT,
-      monitored: hasMonitor ? 'up' : null,
+      monitored: hasMonitor || hasIcmpMonitor ? 'up' : null,
     });
   return members;
 }

@@ -23,7 +23,7 @@ import {
 import { DENIALS, observeCis, observeCisResources, observeServices } from './observe-cluster.ts';
 import { getUnitAddresses, observeDevice } from './observe-device.ts';
 import { BIGIP_DENIAL } from './observe-pools.ts';
-import { selectMembers, sendPing, sendRequest } from './requests.ts';
+import { readCounters, sendPing } from './requests.ts';
 import { type Unit, usesTunnel, type World } from './world.ts';
 
 export const formatCommand = (args: string) => `flannel-bigip ${args}`;
@@ -80,7 +80,7 @@ export function runDoctor({ setup }: World, observations: Observations): Diagnos
 }
 
 function fakeBigip(world: World, unit: Unit): Pick<BigipProvider, 'ping' | 'readMemberStatistics'> {
-  const { canPing, hasClients } = world.setup;
+  const { canPing } = world.setup;
   return {
     ping: async (addresses) => ({
       answers: Object.fromEntries(
@@ -89,23 +89,20 @@ function fakeBigip(world: World, unit: Unit): Pick<BigipProvider, 'ping' | 'read
       failure: canPing ? null : DENIALS.canPing,
     }),
     readMemberStatistics: async ({ forTraffic }) => {
-      const isBusy = hasClients && unit === world.units[0];
-      const requests = world.applications
-        .filter(({ pool, isEnabled }) => isBusy && isEnabled && forTraffic.includes(pool))
-        .flatMap((application) =>
-          selectMembers(world, unit, application).map((member) => ({
-            key: { pool: application.pool, address: member.address, port: member.port },
-            errors: sendRequest(world, unit, application, member),
-          })),
-        );
-      const listMembersWith = (...results: unknown[]) =>
-        requests.flatMap(({ key, errors }) =>
-          errors.some((error) => results.includes(error)) ? key : [],
+      const pools = world.applications
+        .filter(({ pool }) => forTraffic.includes(pool))
+        .map((application) => ({
+          pool: application.pool,
+          ...readCounters(world, unit, application),
+        }));
+      const listMembers = (kind: 'replying' | 'unanswered') =>
+        pools.flatMap(({ pool, [kind]: members }) =>
+          members.map(({ address, port }) => ({ pool, address, port })),
         );
       return {
-        activeMembers: listMembersWith(null, 'other-service'),
-        oneWayMembers: listMembersWith('no-reply'),
-        replyingPools: [...new Set(listMembersWith(null, 'other-service').map(({ pool }) => pool))],
+        activeMembers: listMembers('replying'),
+        oneWayMembers: listMembers('unanswered'),
+        replyingPools: pools.filter(({ hasAnyReply }) => hasAnyReply).map(({ pool }) => pool),
         downReasons: [],
       };
     },

@@ -9,6 +9,7 @@ import type { BigipPingResults } from '../../../src/core/model/state.ts';
 import {
   hasPathToPods,
   type RequestError,
+  readCounters,
   runMonitor,
   selectMembers,
   sendRequest,
@@ -188,6 +189,9 @@ function revealError(scene: Scene, member: WorldMember, error: RequestError): Fa
   const { world, unit, application } = scene;
   if (!isPoolRecognizable(scene)) return 'nothing';
 
+  const revealedByCounters = revealUnansweredClients(scene, member, error);
+  if (revealedByCounters !== null) return revealedByCounters;
+
   const isMarkedDown = runMonitor(world, unit, application, member) === 'down';
   const isUnreadyPod = application.pods.some(
     (pod) => pod.ip === member.address && !isPodReady(world, pod),
@@ -200,6 +204,39 @@ function revealError(scene: Scene, member: WorldMember, error: RequestError): Fa
   // Without the Service, a node port that is down looks like one that `externalTrafficPolicy: Local` closes.
   if (application.exposure !== 'pods') return world.setup.canReadServices ? 'symptom' : 'nothing';
   return hasPodUpBeside(scene, member) ? 'warning' : 'symptom';
+}
+
+/** Returns null if the member's counters were not read, show replies, or have a harmless explanation. */
+function revealUnansweredClients(
+  scene: Scene,
+  member: WorldMember,
+  error: RequestError,
+): Failure['revealed'] | null {
+  const { world, unit, application, answers } = scene;
+  const { unanswered, hasAnyReply } = readCounters(world, unit, application);
+  if (answers === undefined || !unanswered.includes(member)) return null;
+  // An address outside the cluster may be another owner's.
+  if (findNodeOfAddress(world, member.address) === undefined) return null;
+  // Behind an iRule, only the Service shows that the clients use TCP.
+  if (application.isSelectedByIrule && !(arePodsKnown(scene) && world.setup.canReadServices))
+    return null;
+
+  if (mayBeInRollout(scene, member)) return null;
+  if (error === 'no-endpoint' && revealLackOfPods(scene) !== null) return null;
+
+  const isMonitorUp =
+    application.hasMonitor && runMonitor(world, unit, application, member) === 'up';
+  const mayUseSnat = application.hasSnat || application.isSelectedByIrule;
+  return isMonitorUp && hasAnyReply && mayUseSnat ? 'symptom' : 'loss';
+}
+
+function mayBeInRollout(
+  { world, application: { pods } }: Scene,
+  { address }: WorldMember,
+): boolean {
+  const pod = pods.find(({ ip }) => ip === address);
+  if (pod !== undefined) return pod.state === 'terminating';
+  return isPodAddress(address) && pods.some((other) => !isPodReady(world, other));
 }
 
 /** Returns whether the monitor of some pod proves the path to a member's node. */
@@ -252,11 +289,8 @@ const REVEAL_BY_ERROR: Record<
     if (!arePodsKnown(scene)) return 'nothing';
     return revealLackOfPods(scene) ?? 'loss';
   },
-  'no-reply': ({ world, unit, application, answers }) => {
-    const hasClients = world.setup.hasClients && application.isEnabled && unit === world.units[0];
-    // Behind an iRule, the pool's SNAT setting is unknown.
-    return hasClients && answers && !application.isSelectedByIrule ? 'loss' : 'nothing';
-  },
+  // Only the counters show this.
+  'no-reply': () => 'nothing',
 };
 
 function revealMissingPod(scene: Scene, { address }: WorldMember): Failure['revealed'] {

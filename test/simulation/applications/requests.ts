@@ -40,7 +40,8 @@ export function sendRequest(
   return connect(world, unit, application, member).map((result) => {
     if (typeof result === 'string') return result;
     if (!application.pods.includes(result)) return 'other-service';
-    return application.hasSnat || application.hasReturnRoute ? null : 'no-reply';
+    const hasReturnPath = application.hasSnat || application.hasReturnRoute;
+    return hasReturnPath && !application.dropsClients ? null : 'no-reply';
   });
 }
 
@@ -58,16 +59,42 @@ export function listClientErrors(
     .filter((error) => error !== null);
 }
 
-/** The monitor opens a TCP connection from the self IP. One success in several attempts keeps the member up. */
+/** The monitor pings the member, or opens a TCP connection from the self IP. One success in several attempts keeps the member up. */
 export function runMonitor(
   world: World,
   unit: Unit,
   application: WorldApplication,
   member: WorldMember,
 ): MonitorResult {
-  if (!application.hasMonitor || member.session === 'forced-offline') return null;
+  if (member.session === 'forced-offline') return null;
+  if (application.hasIcmpMonitor) return sendPing(world, unit, member.address) ? 'up' : 'down';
+  if (!application.hasMonitor) return null;
   const results = connect(world, unit, application, member);
   return results.some((result) => typeof result !== 'string') ? 'up' : 'down';
+}
+
+/** A host that refuses a connection sends a reset, which the counters take as a reply. kube-proxy drops or rejects with ICMP. */
+const RESULTS_WITH_REPLY: readonly (RequestError | null)[] = [
+  null,
+  'other-service',
+  'wrong-port',
+  'pod-not-listening',
+];
+
+/** Sorts the members that get clients by whether any packet comes back from them. */
+export function readCounters(world: World, unit: Unit, application: WorldApplication) {
+  const hasClients = world.setup.hasClients && unit === world.units[0] && application.isEnabled;
+  const members = hasClients ? selectMembers(world, unit, application) : [];
+  const replying = members.filter((member) =>
+    sendRequest(world, unit, application, member).some((result) =>
+      RESULTS_WITH_REPLY.includes(result),
+    ),
+  );
+  return {
+    replying,
+    unanswered: members.filter((member) => !replying.includes(member)),
+    hasAnyReply: replying.length > 0 || (hasClients && application.sharedWith === 'other-cluster'),
+  };
 }
 
 export function sendPing(world: World, unit: Unit, address: string): boolean {

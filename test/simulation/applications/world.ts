@@ -93,7 +93,12 @@ export interface WorldApplication {
     | 'other-cluster';
   /** False if the BIG-IPs have neither the pool nor its virtual servers. */
   isDeployed: boolean;
+  /** True if a monitor connects to the port of each member. */
   hasMonitor: boolean;
+  /** True if the pool has a monitor that pings its members instead. */
+  hasIcmpMonitor: boolean;
+  /** True if a network policy drops the packets of clients, but not those of monitors. */
+  dropsClients: boolean;
   /** True if a network policy drops pings to the pods. */
   dropsPings: boolean;
   hasSnat: boolean;

@@ -30,6 +30,7 @@ interface DoctorRun {
 export interface SetupDiagnosis {
   /** The pods that some unit truly does not reach. A standby unit counts, because it takes over in a failover. */
   readonly lostPods: readonly string[];
+  readonly doesActiveUnitLosePods: boolean;
   /** True if some unit reaches a pod only through a router, whose routes no BIG-IP shows. */
   readonly dependsOnRouter: boolean;
   /** The runs with the site file and with `--bigip`. */
@@ -86,6 +87,10 @@ function traceForwarding({ units, cluster }: World): Omit<SetupDiagnosis, 'runs'
   const pods = cluster.subnets.flatMap(listPodAddresses);
   return {
     lostPods: pods.filter((pod) => units.some(({ entries }) => !reachesPod(entries, pod, cluster))),
+    doesActiveUnitLosePods: units.some(
+      ({ role, entries }) =>
+        role === 'active' && pods.some((pod) => !reachesPod(entries, pod, cluster)),
+    ),
     dependsOnRouter: units.some(({ entries }) =>
       pods.some((pod) => findNextHop(entries, pod)?.address === POD_ROUTER),
     ),

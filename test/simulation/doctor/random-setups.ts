@@ -36,6 +36,9 @@ async function checkSetup(
     expect.soft(/First failure: \w+-reachable/.test(output), report).toBe(false);
     if (truth !== 'untestable') expect.soft(exitCode, report).toBe(truth === 'lost' ? 2 : 0);
     if (truth !== 'lost') expect.soft(output.includes('Traffic is lost'), report).toBe(false);
+    const { hasClients, members } = setup.site;
+    if (hasClients && members === 'unmonitored' && diagnosis.doesActiveUnitLosePods)
+      expect.soft(output, report).toContain('Traffic is lost');
   }
   return { truth, setup };
 }

@@ -57,6 +57,8 @@ const anySite: fc.Arbitrary<SiteOptions> = fc.record({
   widerRoute: fc.constantFrom('none', 'none', 'default', 'default', 'working', 'bgp'),
   start: fc.constantFrom('applied', 'applied', 'applied', 'manual', 'manual', 'empty'),
   hasNeighbour: fc.constant(false),
+  hasIcmpMonitors: fc.boolean(),
+  hasClients: fc.boolean(),
 });
 
 /** Most combinations of options require static routes, so sites with a tunnel would otherwise be rare. */
@@ -76,6 +78,15 @@ export function generateSetup(seed: number): Setup {
   const [setup] = fc.sample(anySetup, { seed, numRuns: 1, unbiased: true });
   if (setup === undefined) throw new Error(`Seed ${seed} generated no setup.`);
   // CIS routes to the subnets in Kubernetes, so it cannot maintain a cluster whose leases are in etcd.
-  const { start, leases } = setup.site;
-  return { ...setup, hasCisRoutes: setup.hasCisRoutes && start === 'manual' && leases !== 'etcd' };
+  const { start, leases, members, hasIcmpMonitors, hasClients } = setup.site;
+  const site: SiteOptions = {
+    ...setup.site,
+    hasIcmpMonitors: hasIcmpMonitors === true && members === 'monitored',
+    poolSelection: hasClients ? 'default-pool' : undefined,
+  };
+  return {
+    ...setup,
+    site,
+    hasCisRoutes: setup.hasCisRoutes && start === 'manual' && leases !== 'etcd',
+  };
 }

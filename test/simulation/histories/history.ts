@@ -9,6 +9,10 @@ export interface SiteOptions {
   readonly nodeCount: number;
   /** Whether the pods are pool members, and whether those have monitors. */
   readonly members: 'none' | 'monitored' | 'unmonitored';
+  /** Whether the monitors of the pods only ping them. */
+  readonly hasIcmpMonitors?: boolean;
+  /** Whether clients use the pods through the active unit, so that its counters grow. */
+  readonly hasClients?: boolean;
   /** Which pods are pool members. By default, all are. */
   readonly pooledPods?: 'all' | 'ipv4' | 'one';
   /** Whether a controller removes the members of a node that has left. Otherwise, they stay in the pool. */

@@ -72,16 +72,24 @@ export class LocalTraffic {
   }
 
   /** Copies the members and their states into the simulator. That is slow, so it is done only before the pools are read. */
-  updatePools(): void {
-    if (!this.#arePoolsOutdated) return;
+  updatePools(entries: Entries, isActive: boolean): void {
+    const { hasClients, hasIcmpMonitors } = this.options;
+    if (!this.#arePoolsOutdated && !hasClients) return;
     this.#arePoolsOutdated = false;
     for (const { name, port, routeDomain, listMembers } of this.#pools) {
       const members = [...listMembers()].map(({ address, state }) => ({
         address: addRouteDomain(address, routeDomain),
         port,
         state,
+        ...(hasClients &&
+          isActive &&
+          name === 'web' &&
+          state !== 'down' && {
+            traffic: reachesPod(entries, address, this.servers.cluster) ? 'both' : 'unanswered',
+          }),
       }));
-      this.objects.put('ltm/pool', { name, members });
+      const monitor = hasIcmpMonitors && name === 'web' && { monitor: '/Common/gateway_icmp' };
+      this.objects.put('ltm/pool', { name, members, ...monitor });
     }
   }
 

@@ -138,7 +138,8 @@ export class Unit {
     const failure = this.#takeFailure(request);
     if (failure !== null && failure !== 'reply-lost') return FAILURE_REPLIES[failure];
 
-    if (REQUEST_FILTERS.pools(request)) this.#localTraffic.updatePools();
+    if (REQUEST_FILTERS.pools(request))
+      this.#localTraffic.updatePools(this.entries, this.role === 'active');
     const saveCount = this.#backend.configuration.saves;
     const pendingReply = this.#backend.handle(request, request.headers);
     if (this.#backend.configuration.saves > saveCount) this.savedEntries = this.entries;

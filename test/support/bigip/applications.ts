@@ -18,6 +18,8 @@ interface TestMember {
   /** Makes the counters increase with every read: in both directions, or only towards the member. */
   readonly traffic?: 'both' | 'unanswered';
   readonly packetsPerRead?: number;
+  /** The counters stop increasing after this many reads. */
+  readonly busyReads?: number;
 }
 
 interface TestVirtualServer {

@@ -20,7 +20,10 @@ const REASON_BY_MONITOR_STATUS: Readonly<Record<string, string>> = {
 export function memberStats(name: string, pool: JsonFields, time: number): object {
   const entries = describePoolMembers(pool).map((member) => {
     const { address, state, connections = 0, traffic, isNodeDown, downReason } = member;
-    const newPackets = traffic ? time * Number(member['packetsPerRead'] ?? PACKETS_PER_READ) : 0;
+    const busyTime = Math.min(time, Number(member['busyReads'] ?? time));
+    const newPackets = traffic
+      ? busyTime * Number(member['packetsPerRead'] ?? PACKETS_PER_READ)
+      : 0;
     const newReplies = traffic === 'both' ? newPackets : 0;
     const monitorStatus = isNodeDown ? 'address-down' : String(state);
     const stats = {

@@ -30,7 +30,7 @@ const PATH_LABELS = {
 
 const MEMBER_PROBLEM_LABELS: Record<MemberProblem, string> = {
   'no-path': 'No path to the node',
-  'node-silent': 'Nothing responds on the node',
+  'node-silent': 'The pods on the node fail their monitors or pings',
   obstructed: 'Cut off by a failed check',
   'one-way': 'Replies do not return',
   misplaced: 'In another route domain',
@@ -41,6 +41,7 @@ const MEMBER_PROBLEM_LABELS: Record<MemberProblem, string> = {
   'not-ready': 'The pod is not ready',
   'node-not-ready': 'The node is NotReady',
   'closed-node-port': 'The node port is closed (no ready pod, or externalTrafficPolicy: Local)',
+  'unused-node-port': 'No Service has the node port',
   disabled: 'Gets no new clients',
 };
 

@@ -61,7 +61,9 @@ function nameVirtualServer({ name, destination }: VirtualServerHop): string {
 }
 
 function listSnatHops({ virtualServers, members }: PoolHops): Hop[] {
-  const isOneWay = members.some(({ problem }) => problem === 'one-way');
+  const isOneWay = members.some(
+    ({ problem, losesTraffic }) => problem === 'one-way' && losesTraffic,
+  );
   const serversBySnat = groupBy(virtualServers, ({ snat }) => snat);
   return [...serversBySnat].map(([snat, servers]) => {
     const names = truncatedList(servers.map(({ name }) => name));

@@ -12,6 +12,7 @@ import {
 } from '../../../engine/providers.ts';
 import { explainListError } from '../../../providers/kubernetes/provider.ts';
 import type { Observations } from '../pure/check.ts';
+import { listCisOfOutdatedPools } from '../pure/checks/connectivity/outdated-pools.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
 import { listCisLogsToRead } from '../pure/publications/results.ts';
 
@@ -54,17 +55,23 @@ export async function readCisResources(
   return { ...resources, unread };
 }
 
-/** Reads the logs that may explain what a diagnosis could not. Returns null if no log is needed, or none shows an error. */
+/** Reads the logs that may explain what a diagnosis could not. Returns null if no log is needed, or none can be read. */
 export async function readNeededCisLogs(
   providers: ProviderSet,
-  { publications }: Diagnosis,
+  diagnosis: Diagnosis,
 ): Promise<CisLogs | null> {
   const kubernetes = getKubernetesProvider(providers.access);
   if (kubernetes === null) return null;
 
-  const reads = listCisLogsToRead(publications).map(
-    async (cis) => [formatDeploymentName(cis), await kubernetes.readCisErrorLines(cis)] as const,
-  );
-  const logs = await providers.waitWithProgress(kubernetes, Promise.all(reads));
-  return logs.some(([, lines]) => lines.length > 0) ? new Map(logs) : null;
+  const instances = [
+    ...listCisLogsToRead(diagnosis.publications),
+    ...listCisOfOutdatedPools(diagnosis),
+  ];
+  const instancesByName = new Map(instances.map((cis) => [formatDeploymentName(cis), cis]));
+  const reads = [...instancesByName].map(async ([name, cis]) => {
+    const lines = await kubernetes.readCisErrorLines(cis);
+    return lines === null ? [] : [[name, lines] as const];
+  });
+  const logs = (await providers.waitWithProgress(kubernetes, Promise.all(reads))).flat();
+  return logs.length > 0 ? new Map(logs) : null;
 }

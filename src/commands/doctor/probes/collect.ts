@@ -22,6 +22,7 @@ import { HostProvider } from '../../../providers/host/provider.ts';
 import type { TraceTarget } from '../../../providers/host/trace.ts';
 import { addressToString } from '../../../util/net/address.ts';
 import type { Observations } from '../pure/check.ts';
+import { isHealthy } from '../pure/check.ts';
 import {
   isProviderNeededForChecks,
   selectsCisChecks,
@@ -29,6 +30,7 @@ import {
 } from '../pure/check-selection.ts';
 import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose } from '../pure/diagnose.ts';
+import { describeGreenResult, offerProbe } from '../pure/probe-offer.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../pure/scope.ts';
 import { readCisDeployments, readCisResources } from './cis.ts';
 import type { ProbeContext } from './context.ts';
@@ -44,6 +46,8 @@ interface DoctorFlags {
   readonly onNode?: boolean | undefined;
   /** The support bundle to create. It stores the report, so the logs of CIS are then not read. */
   readonly archive?: string | undefined;
+  /** The argument of `doctor trace`. */
+  readonly target?: string | undefined;
 }
 
 interface ProbeOptions {
@@ -92,7 +96,12 @@ export async function diagnoseLive(
       : undefined;
 
     const readings = { site, observed, cisCalls, cisResources };
-    const pingOutcome = await pingPodsFromBigips(providers, readings, pingOptions.targets);
+    const pingOutcome = await pingPodsFromBigips(
+      providers,
+      readings,
+      pingOptions.targets,
+      flags.target?.trim(),
+    );
     return {
       ...readings,
       ...pingOutcome,
@@ -104,10 +113,12 @@ export async function diagnoseLive(
   };
 
   const extent = { kind: context.hasSiteFile ? 'site' : 'host' } as const;
-  const runChecks = (observations: Observations) =>
-    derivation
-      ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
-      : diagnose(observations, formatCommand, { extent, isSelected });
+  const runChecks = (observations: Observations): Diagnosis => {
+    if (derivation) return diagnoseDerivedSite(observations, derivation, isSelected, formatCommand);
+    const diagnosis = diagnose(observations, formatCommand, { extent, isSelected });
+    const probeOffer = isHealthy(diagnosis.checks) ? offerProbe(diagnosis, formatCommand) : null;
+    return probeOffer ? { ...diagnosis, nextStep: describeGreenResult(probeOffer) } : diagnosis;
+  };
   return withProviders(access, runtime, (providers) =>
     diagnoseUntilHealthy(providers, {
       observe: () => observe(providers),

@@ -22,7 +22,9 @@ import {
   selectPoolsForStatistics,
   selectProbeTargets,
 } from '../pure/paths/probe-targets.ts';
+import { selectSampledPools } from '../pure/paths/sampled-pools.ts';
 import { modelSiteTraffic, type SiteTraffic } from '../pure/site-traffic.ts';
+import { listTargetPools } from '../pure/trace/target.ts';
 import { sampleClusterMembers } from './sample-members.ts';
 
 /**
@@ -39,6 +41,7 @@ interface BigipProbe {
   readonly routeDomain: number;
   /** Lists the pod IPs that the user named. */
   readonly requestedIPs: readonly string[];
+  readonly tracedPools: readonly string[];
   /** Selects the addresses to ping on each node, with the evidence that these pings add to the monitors. */
   selectTargets(pings?: BigipPingResults): readonly ProbeTarget[];
 }
@@ -47,11 +50,13 @@ interface BigipProbe {
  * Makes every BIG-IP ping a sample of pods, in parallel, and returns the results by BIG-IP name, with the models that chose the pods.
  *
  * @param requestedTargets destinations that the user named; the pods among them are always pinged
+ * @param traceTarget the argument of `doctor trace`, whose pools' counters are always read
  */
 export async function pingPodsFromBigips(
   providers: ProviderSet,
   observations: Pick<Observations, 'site' | 'observed' | 'cisCalls' | 'cisResources'>,
   requestedTargets: readonly TraceTarget[] = [],
+  traceTarget?: string,
 ): Promise<{ pings: Map<string, BigipPingResults>; trafficBeforePings: SiteTraffic }> {
   const { bigips, host } = providers.access;
   const { observed } = observations;
@@ -63,6 +68,10 @@ export async function pingPodsFromBigips(
   const requestedPodIPs = requestedTargets
     .filter(({ publicIP }) => publicIP === null)
     .map(({ selfIP }) => selfIP);
+  const tracedPools =
+    traceTarget === undefined
+      ? []
+      : listTargetPools(traceTarget, [...trafficByBigip.values()], observations);
   const probes = [...bigips].flatMap(([name, { provider }]): BigipProbe[] => {
     const traffic = trafficByBigip.get(name);
     if (traffic === undefined || provider === undefined) return [];
@@ -73,7 +82,7 @@ export async function pingPodsFromBigips(
     );
     const selectTargets = (pings?: BigipPingResults) =>
       selectProbeTargets(pings ? traffic.withPings(pings) : traffic, observed);
-    return [{ name, provider, traffic, routeDomain, requestedIPs, selectTargets }];
+    return [{ name, provider, traffic, routeDomain, requestedIPs, tracedPools, selectTargets }];
   });
 
   const pendingResults = probes.map(async (probe) => {
@@ -101,13 +110,11 @@ async function measureTrafficAndPingPods({
   routeDomain,
   selectTargets,
   requestedIPs,
+  tracedPools,
 }: BigipProbe): Promise<BigipPingResults> {
   const targets = selectTargets();
-  const statistics = await sampleClusterMembers(
-    provider,
-    traffic,
-    selectPoolsForStatistics(targets),
-  );
+  const pools = selectSampledPools(traffic, selectPoolsForStatistics(targets), tracedPools);
+  const statistics = await sampleClusterMembers(provider, traffic, pools);
 
   const initialIPs = [...requestedIPs, ...selectInitialPings(targets), ...selectNodePings(traffic)];
   const { answers, failure } = await provider.ping(initialIPs, routeDomain);

@@ -5,6 +5,7 @@ import type { ProviderFilter } from '../../../core/plan/options.ts';
 import type { BigIp } from '../../../core/site/site.ts';
 import { type Application, addObstructions } from '../../../core/traffic/applications.ts';
 import type { Member } from '../../../core/traffic/pools/pools.ts';
+import type { Traffic } from '../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { withFullStop } from '../../../util/wording.ts';
 import { concernsBigip, type Failure, findCause } from './causes/causes.ts';
@@ -188,11 +189,8 @@ function findEffect(
   const losesTrafficOn = ({ name }: BigIp) => {
     const traffic = input.trafficByBigip.get(name);
     if (!concernsBigip(problem, name) || traffic?.isActive === false) return false;
-    if (traffic === undefined || !arePoolsKnown(name, input.observed)) {
-      // A network policy may drop pings to pods whose unread monitors are up.
-      if (problem.id === 'bigip-to-pods') return false;
-      return kinds.has('paths') || kinds.has('missing-paths');
-    }
+    if (traffic === undefined || !arePoolsKnown(name, input.observed))
+      return showsLossWithoutPools(problem, traffic);
     if (kinds.has('applications')) return true;
 
     const isObstructed = createObstructionFinder(problem, traffic, input);
@@ -205,6 +203,14 @@ function findEffect(
     );
   };
   return input.site.bigips.some(losesTrafficOn) ? 'lost' : 'broken';
+}
+
+function showsLossWithoutPools({ id, impact }: Problem, traffic: Traffic | undefined): boolean {
+  // A network policy may drop pings to pods whose unread monitors are up.
+  if (id === 'bigip-to-pods') return false;
+  // The partitions that the account cannot see may hold the missing objects, or pools that need none.
+  if (traffic?.device.partitionAccess) return false;
+  return impact.some(({ what }) => what === 'paths' || what === 'missing-paths');
 }
 
 function toCheck(

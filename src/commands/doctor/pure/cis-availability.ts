@@ -2,6 +2,7 @@ import { isUnavailable } from '../../../core/cis/deployment.ts';
 import { collectCisPartitions, doesCisTarget } from '../../../core/cis/partitions.ts';
 import { getPartition } from '../../../core/model/bigip/full-paths.ts';
 import type { CisDeployment } from '../../../core/model/cis.ts';
+import type { Pool } from '../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../core/traffic/traffic.ts';
 import { oncePerObject } from '../../../util/once-per-object.ts';
 
@@ -22,6 +23,17 @@ export function filterStoppedCis(deployments: readonly CisDeployment[]): CisDepl
 export function isUpdatedByRunningCis(poolPath: string, traffic: Traffic): boolean {
   const running = listPossibleCis(traffic).filter((cis) => !isUnavailable(cis));
   return collectCisPartitions(running).has(getPartition(poolPath));
+}
+
+/** Lists the instances that fill some pools. A resource or an AS3 declaration can put a pool into any partition, where its name or labels identify it. */
+export function listMaintainingCis(pools: readonly Pool[], traffic: Traffic): CisDeployment[] {
+  const instances = listPossibleCis(traffic);
+  const maintainers = pools.flatMap(({ path, service }) => {
+    const owners = instances.filter((cis) => collectCisPartitions([cis]).has(getPartition(path)));
+    const isDeclaredForCis = service !== null && service.foundBy !== 'members';
+    return owners.length === 0 && isDeclaredForCis ? instances : owners;
+  });
+  return [...new Set(maintainers)];
 }
 
 /**

@@ -20,7 +20,7 @@ export interface Diagnosis extends Observations, Assessment {
   readonly localNode: HostNode | null;
   readonly trafficByBigip: CheckContext['trafficByBigip'];
   readonly publications: CheckContext['publications'];
-  /** Tells the user what to do next, as text with indented commands. It is set only if `doctor` ran without a site file. */
+  /** Tells the user what to do next, as text with indented commands. With a site file, it is set only if no check failed. */
   readonly nextStep?: string | undefined;
 }
 

@@ -8,7 +8,7 @@ import {
 } from '../../../core/model/bigip/restricted-access.ts';
 import type { ObservedBigip } from '../../../core/model/state.ts';
 import { explainHiddenPools } from '../../../core/traffic/pools/hidden-partitions.ts';
-import { truncatedList } from '../../../util/wording.ts';
+import { pluralize, truncatedList } from '../../../util/wording.ts';
 import type { CheckId, Observations } from './check.ts';
 import { BREAKS_CHECKS, BREAKS_NOTHING, type CheckFinding, failureOf } from './findings.ts';
 
@@ -63,7 +63,7 @@ export function accountForUnreadParts(
     for (const unread of unreadParts)
       adjusted = [...skipDependentChecks(adjusted, name, unread), reportUnreadPart(name, unread)];
   }
-  return [...adjusted, ...reportLimitedPartitions(observed), ...reportDeniedStatistics(pings)];
+  return [...adjusted, ...reportLimitedPartitions(observed), ...reportUnreadStatistics(pings)];
 }
 
 /** Even if the account sees some pools of this cluster, other partitions may hold more. */
@@ -77,10 +77,12 @@ function reportLimitedPartitions({ bigips }: Observations['observed']): CheckFin
   });
 }
 
-function reportDeniedStatistics(pings: Observations['pings']): CheckFinding[] {
-  return [...pings].flatMap(([name, { statisticsDenial }]): CheckFinding[] => {
-    if (statisticsDenial === undefined) return [];
-    const message = `The client traffic of pool members on ${name} was not checked. ${statisticsDenial}`;
+function reportUnreadStatistics(pings: Observations['pings']): CheckFinding[] {
+  return [...pings].flatMap(([name, { statisticsDenial, unsampledPoolCount }]): CheckFinding[] => {
+    if (statisticsDenial === undefined && unsampledPoolCount === undefined) return [];
+    const message = statisticsDenial
+      ? `The client traffic of pool members on ${name} was not checked. ${statisticsDenial}`
+      : `The client traffic of ${pluralize(unsampledPoolCount ?? 0, 'pool')} on ${name} was not checked, to limit the number of requests. doctor trace checks that of its target.`;
     return [{ id: 'bigip-pools', kind: 'skip', subjects: [name], message, isAside: true }];
   });
 }

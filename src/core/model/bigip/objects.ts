@@ -103,6 +103,8 @@ export interface PoolMember {
   readonly priorityGroup?: number;
   /** Present if all the member's monitors are known or presumed to be UDP monitors that can stay up without a reply. */
   readonly hasUdpMonitor?: true;
+  /** Present if ICMP monitors alone can keep the member up. Absent in support bundles up to 0.8. */
+  readonly hasIcmpMonitor?: true;
 }
 
 /** An LTM policy (`ltm policy`). */

@@ -1,3 +1,4 @@
+import { CIS_START_WARNING } from '../../cis/advice.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, isBigipLease } from '../../leases/bigip-lease.ts';
 import { areLeasesUnknown } from '../../leases/leases.ts';
@@ -257,6 +258,6 @@ function explainWhyPruningIsUnsafe(
   const message = `${warning.message} Pruning them would make ${nodes} unreachable, because the BIG-IP is missing ${describeMissingObject(example)}.`;
   if (bigip.mode !== 'vxlan' || !bigip.cis) return { ...warning, message };
 
-  const fix = advise`Restart CIS with --flannel-name, so that it writes the missing FDB records and ARP entries. Then run ${citeCommand('apply', '--prune')}.`;
+  const fix = advise`Restart CIS with --flannel-name, so that it writes the missing FDB records and ARP entries. ${CIS_START_WARNING} Then run ${citeCommand('apply', '--prune')}.`;
   return { ...warning, message, fix };
 }

@@ -4,7 +4,7 @@
  */
 
 import { truncatedList } from '../../../util/wording.ts';
-import { RESTART_CIS_HINT } from '../../cis/advice.ts';
+import { CIS_START_WARNING, RESTART_CIS_HINT } from '../../cis/advice.ts';
 import {
   BACKEND_DATA,
   diffFlannelAnnotations,
@@ -199,7 +199,7 @@ function checkStaleArpEntries(
   if (names.length === 0) return [];
 
   const message = `The VTEP MAC of ${truncatedList(names, 5)} changes while the Node is Ready. CIS will keep the old MAC in the BIG-IP's ARP entries for the pods on that Node.`;
-  const fix = `Restart CIS after this change. ${RESTART_CIS_HINT}`;
+  const fix = `Restart CIS after this change. ${CIS_START_WARNING} ${RESTART_CIS_HINT}`;
   // CIS up to 2.20.2 updates its ARP entries only when pool members change (`vxlanMgr.go`).
   return [liveWarning('stale-arp-entry', names[0], message, fix)];
 }

@@ -10,7 +10,13 @@ import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { BigipPingResults } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import { hasAnsweredMonitor, isMarkedDown, mayCarryTraffic, provesPath } from '../member-state.ts';
+import {
+  hasAnsweredMonitor,
+  haveSeveralAddresses,
+  isMarkedDown,
+  mayCarryTraffic,
+  provesPath,
+} from '../member-state.ts';
 import type { Member } from '../pools/pools.ts';
 
 /** The kinds of evidence that prove a path, strongest first. */
@@ -132,7 +138,7 @@ export class EvidenceScale {
   private arePodsAtFault(downMembers: readonly Member[]): boolean {
     const repliesToPings = ({ address }: Member) => this.#answers[stripRouteDomainAndMask(address)];
     const isUpElsewhere = (member: Member) => this.#getWorkingPorts().has(formatPoolPort(member));
-    const isNodeSuspect = downMembers.length > 1 && downMembers.some(isUpElsewhere);
+    const isNodeSuspect = haveSeveralAddresses(downMembers) && downMembers.some(isUpElsewhere);
     return this.#isAnyMemberUp && downMembers.some(repliesToPings) && !isNodeSuspect;
   }
 

@@ -1,20 +1,20 @@
 // Decides whether one pool member serves clients, and what is wrong with it otherwise.
 
-import { parseRouteDomain, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import { type DeviceState, mayRunRoutingProtocol } from '../../model/bigip/device-state.ts';
 import {
-  formatMemberKey,
   hasAnsweredMonitor,
+  haveSeveralAddresses,
   isMarkedDown,
   isSelectable,
-  provesPath,
+  rulesOutClosedPort,
 } from '../member-state.ts';
 import type { AddressPath } from '../paths/address-paths.ts';
 import { createUntestedCarrierLookup } from '../paths/untested-paths.ts';
 import { Resolver } from '../routing/resolver.ts';
 import type { Traffic } from '../traffic.ts';
 import { listDownNodes } from '../traffic.ts';
-import type { PoolFrontend } from './pool-usage.ts';
+import { createEvidenceLookup, type MemberEvidence } from './member-evidence.ts';
 import type { Member, Pool } from './pools.ts';
 import { type ServicePod, toCanonicalIP } from './service-index.ts';
 
@@ -25,7 +25,7 @@ export type MemberProblem =
   | 'node-silent'
   /** A fault that the BIG-IP's routes do not show, such as a missing return path, keeps clients from the member. */
   | 'obstructed'
-  /** Client packets leave for the member without SNAT or from a SNAT pool, and no reply returns to the BIG-IP. */
+  /** Client packets leave for the member, and no reply returns to the BIG-IP. */
   | 'one-way'
   | 'misplaced'
   | 'monitor-down'
@@ -39,6 +39,8 @@ export type MemberProblem =
   | 'node-not-ready'
   /** The node port is closed, because the Service has no ready pod, or with `externalTrafficPolicy: Local` none on the node. */
   | 'closed-node-port'
+  /** No Service has the member's node port, although a process on the host may listen on it. */
+  | 'unused-node-port'
   | 'disabled';
 
 export interface MemberService {
@@ -60,19 +62,27 @@ export interface PoolBackend {
   readonly pods: readonly ServicePod[] | null;
 }
 
+/** A member, with everything that was observed about it and its pool. */
+interface ObservedMember extends PoolBackend, MemberEvidence {
+  readonly member: Member;
+}
+
+/** The default of kube-apiserver's `--service-node-port-range`. Any other port may be a host port. */
+const NODE_PORT_RANGE = { first: 30000, last: 32767 };
+
 export class MemberEvaluator {
   readonly #findUntestedCarrier: ReturnType<typeof createUntestedCarrierLookup>;
   readonly #addressPaths: ReadonlyMap<string, AddressPath>;
   readonly #silentNodes: ReadonlySet<string>;
   readonly #poolsWithMemberUp: ReadonlySet<string>;
-  readonly #oneWayMembers: ReadonlySet<string>;
+  readonly #findEvidence: ReturnType<typeof createEvidenceLookup>;
   readonly #poolsOnClosedPort: ReadonlySet<string>;
   readonly #resolver: Resolver;
 
   constructor(readonly traffic: Traffic) {
     this.#findUntestedCarrier = createUntestedCarrierLookup(traffic);
     this.#addressPaths = new Map(traffic.addressPaths.map((path) => [path.address, path]));
-    this.#oneWayMembers = new Set(traffic.options.pings?.oneWayMembers?.map(formatMemberKey));
+    this.#findEvidence = createEvidenceLookup(traffic);
     this.#poolsWithMemberUp = new Set(
       traffic.clusterMembers.filter(hasAnsweredMonitor).map(({ pool }) => pool),
     );
@@ -81,10 +91,12 @@ export class MemberEvaluator {
     );
     this.#resolver = new Resolver(traffic.device);
 
-    // A single member that is down does not condemn its node, because the pod itself may be broken.
-    const downNodes = listDownNodes(traffic).filter(({ evidence }) => evidence.members.length > 1);
+    // A single pod that is down does not condemn its node, because the pod itself may be broken.
+    const downNodes = listDownNodes(traffic).filter(({ evidence }) =>
+      haveSeveralAddresses(evidence.members),
+    );
     const unansweredNodes = [...traffic.nodes.values()].filter(
-      ({ evidence, cause }) => evidence.unansweredPing === 'lost' || cause === 'no-reply',
+      ({ evidence }) => evidence.unansweredPing === 'lost',
     );
     this.#silentNodes = new Set([...downNodes, ...unansweredNodes].map(({ node }) => node));
   }
@@ -100,47 +112,67 @@ export class MemberEvaluator {
       return { member, problem: 'misplaced', isServing: !isCutOff, losesTraffic: isCutOff };
     }
 
-    const absence = this.findWhyPodIsAbsent(member, backend);
-    if (absence !== null) {
-      const isDead = isSelected && this.isCertainlyDead(member, absence, backend);
+    const { pool, pods } = backend;
+    const observed = { member, pool, pods, ...this.#findEvidence(member, pool) };
+    const absence = this.findWhyPodIsAbsent(observed);
+    if (absence !== null && !this.isReadinessOutweighed(observed, absence)) {
+      const isDead = isSelected && this.isCertainlyDead(observed, absence);
       const isRollout =
         isDead && OUTDATED_MEMBER_PROBLEMS.includes(absence) && this.isRollingOut(backend);
       const isServing = isSelected && absence === 'stale' && !isDead;
-      const losesTraffic = isDead && !isRollout && !hasOnlyDisabledVirtualServers(backend.pool);
+      const losesTraffic = isDead && !isRollout && !hasOnlyDisabledVirtualServers(pool);
       return { member, problem: absence, isServing, losesTraffic };
     }
 
-    const breakage = this.findBreakage(member, backend.pool);
+    const breakage = this.findBreakage(observed);
     if (breakage !== null)
       return { member, problem: breakage, isServing: false, losesTraffic: true };
 
-    return this.evaluateReachableMember(member, backend);
-  }
-
-  private evaluateReachableMember(member: Member, backend: PoolBackend): MemberService {
-    const isSelected = isSelectable(member);
-    if (isSelected && this.#poolsOnClosedPort.has(backend.pool.path)) {
-      const losesTraffic = !hasOnlyDisabledVirtualServers(backend.pool);
+    if (isSelected && this.#poolsOnClosedPort.has(pool.path)) {
+      const losesTraffic = !hasOnlyDisabledVirtualServers(pool);
       return { member, problem: 'wrong-port', isServing: false, losesTraffic };
     }
-
-    const portProblem = hasWrongPort(member, backend.pool, this.traffic) ? 'wrong-port' : null;
     return {
       member,
-      problem: portProblem ?? (isSelected ? null : this.explainDownMember(member)),
+      problem: this.findDoubt(observed),
       isServing: isSelected,
       losesTraffic: false,
     };
   }
 
+  /** Finds a problem of a reachable member that does not prove a loss. */
+  private findDoubt({
+    member,
+    pool,
+    answersOnPort,
+    clientLoss,
+  }: ObservedMember): MemberProblem | null {
+    if (hasWrongPort(member, pool, this.traffic)) return 'wrong-port';
+    if (!isSelectable(member)) return this.explainDownMember(member);
+    if (clientLoss === 'suspected') return 'one-way';
+    return !answersOnPort && hasUnusedNodePort(member, this.traffic) ? 'unused-node-port' : null;
+  }
+
+  /** A pod that is not ready may still respond, so only unanswered clients show that it does not. A pod that shuts down is part of a rollout. */
+  private isReadinessOutweighed(
+    { member, pods, clientLoss }: ObservedMember,
+    absence: MemberProblem,
+  ): boolean {
+    if (clientLoss !== 'certain' || !isSelectable(member)) return false;
+    if (absence !== 'not-ready') return absence === 'node-not-ready';
+    const pod = pods?.find(({ ip }) => ip === toCanonicalIP(member.address));
+    return pod === undefined || !this.isShuttingDown(pod);
+  }
+
+  private isShuttingDown({ isTerminating, node = '' }: ServicePod): boolean {
+    return isTerminating === true && this.traffic.cluster.isNodeReady(node) === true;
+  }
+
   /** One pod that never becomes ready must not excuse any number of stale members, nor must a pod that is stuck on a lost node. */
   private isRollingOut({ pool, pods }: PoolBackend): boolean {
-    const { cluster } = this.traffic;
     const unreadyPods = pods?.filter(({ isReady }) => !isReady) ?? [];
     if (unreadyPods.length === 0) return false;
-    const isTerminatingOnReadyNode = ({ isTerminating, node = '' }: ServicePod) =>
-      isTerminating && cluster.isNodeReady(node);
-    if (unreadyPods.some(isTerminatingOnReadyNode)) return true;
+    if (unreadyPods.some((pod) => this.isShuttingDown(pod))) return true;
 
     const outdatedMembers = pool.clusterMembers
       .filter(isSelectable)
@@ -149,8 +181,8 @@ export class MemberEvaluator {
   }
 
   /** A firewall may drop pings to all nodes, so a missing reply counts only if another node replies. */
-  private isNodeSilent(member: Member): boolean {
-    if (member.kind !== 'node' || this.findPingReply(member) !== false) return false;
+  private isNodeSilent({ member, answersAtAddress }: ObservedMember): boolean {
+    if (member.kind !== 'node' || answersAtAddress !== false) return false;
     const { cluster, options } = this.traffic;
     return Object.entries(options.pings?.answers ?? {}).some(
       ([ip, hasReplied]) => hasReplied && cluster.findNodeByAddress(ip) !== undefined,
@@ -164,20 +196,21 @@ export class MemberEvaluator {
     return isNodePort && !areServicesKnown ? 'closed-node-port' : 'monitor-down';
   }
 
-  /** Finds the reason why no ready pod of the pool's Service is behind a member. A member that responds is taken at its word. */
-  private findWhyPodIsAbsent(member: Member, backend: PoolBackend): MemberProblem | null {
-    if (this.belongsToOtherService(member, backend.pool)) return 'other-service';
-    if (hasAnsweredMonitor(member)) return null;
-    if (member.endpoint === 'not-ready') return 'not-ready';
-    if (member.endpoint === 'stale') return this.findPingReply(member) ? null : 'stale';
-    if (member.kind === 'node') return this.findWhyNodePortIsClosed(member, backend);
+  /** Finds the reason why no ready pod of the pool's Service is behind a member. An answer on the port outweighs what Kubernetes says. */
+  private findWhyPodIsAbsent(observed: ObservedMember): MemberProblem | null {
+    const { member, pool, answersOnPort } = observed;
+    if (this.belongsToOtherService(member, pool)) return 'other-service';
+    if (answersOnPort) return null;
+    if (member.endpoint === 'not-ready' || member.endpoint === 'stale') return member.endpoint;
+    if (member.kind === 'node') return this.findWhyNodePortIsClosed(member, observed);
     return member.kind === 'pod' && member.endpoint === 'unknown'
-      ? this.inferAbsenceFromNode(member, backend.pool)
+      ? this.inferAbsenceFromNode(observed)
       : null;
   }
 
   /** Without the EndpointSlices, the Nodes still show that a pod's node is NotReady, or was removed. */
-  private inferAbsenceFromNode(member: Member, pool: Pool): MemberProblem | null {
+  private inferAbsenceFromNode(observed: ObservedMember): MemberProblem | null {
+    const { member, answersAtAddress } = observed;
     const { cluster } = this.traffic;
     const ip = toCanonicalIP(member.address);
     if (!cluster.isPodNetworkAddress(ip)) {
@@ -185,8 +218,8 @@ export class MemberEvaluator {
       const isInUse = cluster.isListedByService(ip);
       return isInUse ? null : 'stale';
     }
-    if (cluster.isNodeReady(member.node ?? '') !== false || this.findPingReply(member)) return null;
-    const losesClients = isSelectable(member) && this.findBreakage(member, pool) !== null;
+    if (cluster.isNodeReady(member.node ?? '') !== false || answersAtAddress) return null;
+    const losesClients = isSelectable(member) && this.findBreakage(observed) !== null;
     return losesClients ? null : 'node-not-ready';
   }
 
@@ -218,39 +251,27 @@ export class MemberEvaluator {
     return !pool.members.some((other) => hasLowerPriority(member, other));
   }
 
-  /** A stale member of a pool without a Service may be a pod that no Service selects. A pod that is not ready may still respond. */
-  private isCertainlyDead(member: Member, absence: MemberProblem, backend: PoolBackend): boolean {
-    const { pool, pods } = backend;
-    if (absence === 'node-not-ready') return !member.isChecking && this.isNodeSilent(member);
-    if (this.traffic.cluster.state.areSlicesFromExport) return false;
+  /** A stale member may be a pod that no Service selects. A pod that is not ready may still respond. */
+  private isCertainlyDead(observed: ObservedMember, absence: MemberProblem): boolean {
+    const { member, pool, pods, answersAtAddress, clientLoss } = observed;
+    const { cluster } = this.traffic;
+    if (absence === 'node-not-ready') return !member.isChecking && this.isNodeSilent(observed);
     // If the Service has no ready pod at all, the pool is not at fault.
-    if (absence === 'closed-node-port')
-      return !member.isChecking && (pods?.some(({ isReady }) => isReady) ?? false);
-    if (absence !== 'stale') return absence === 'other-service';
-    const hasPod =
-      this.traffic.cluster.findLease(member.address) !== undefined &&
-      this.findPingReply(member) !== false;
-    return pool.service !== null || !hasPod || !this.hasPath(member);
+    if (absence === 'closed-node-port' && !pods?.some(({ isReady }) => isReady)) return false;
+    if (absence === 'not-ready') return false;
+    if (clientLoss === 'certain') return true;
+
+    if (cluster.state.areSlicesFromExport) return false;
+    if (absence === 'closed-node-port') return !member.isChecking;
+    if (absence === 'other-service') return true;
+    if (answersAtAddress !== undefined) return !answersAtAddress;
+    return pool.service !== null || !cluster.findLease(member.address) || !this.hasPath(member);
   }
 
-  private findBreakage(member: Member, pool: Pool): MemberProblem | null {
+  private findBreakage({ member, clientLoss }: ObservedMember): MemberProblem | null {
     if (!this.hasPath(member)) return 'no-path';
     if (this.isOnSilentNode(member)) return 'node-silent';
-    return this.losesReplies(member, pool) ? 'one-way' : null;
-  }
-
-  /** All members see the same addresses of a SNAT pool, so one that replies shows that those addresses have a return path. */
-  private losesReplies(member: Member, pool: Pool): boolean {
-    if (!this.#oneWayMembers.has(formatMemberKey(member)) || this.mayNeverReply(pool)) return false;
-    if (usesSnat(pool, 'none')) return true;
-
-    const { replyingPools = [], activeMembers = [] } = this.traffic.options.pings ?? {};
-    const hasReplied = (other: Member) =>
-      !this.#oneWayMembers.has(formatMemberKey(other)) &&
-      activeMembers.includes(toCanonicalIP(other.address));
-    return (
-      usesSnat(pool, 'pool') && !replyingPools.includes(pool.path) && !pool.members.some(hasReplied)
-    );
+    return clientLoss === 'certain' && isSelectable(member) ? 'one-way' : null;
   }
 
   private isOnSilentNode(member: Member): boolean {
@@ -264,20 +285,6 @@ export class MemberEvaluator {
       evidence.unansweredPing !== null ||
       evidence.members.some(({ pool }) => this.#poolsWithMemberUp.has(pool));
     return evidence.proof === null && isNodeAtFault;
-  }
-
-  /** A UDP application, such as syslog, may never reply. The Service decides only if the virtual servers do not name their protocol. */
-  private mayNeverReply({ path, service, virtualServers }: Pool): boolean {
-    const protocols = virtualServers
-      .filter(({ isEnabled }) => isEnabled)
-      .map(({ protocol }) => protocol);
-    if (protocols.includes('udp')) return true;
-    if (protocols.every((protocol) => protocol === 'tcp')) return false;
-
-    const ports = service
-      ? this.traffic.cluster.getServiceDirectory().listPortsNamedByPool(path, service)
-      : [];
-    return ports.length > 0 && ports.every(({ protocol }) => protocol === 'UDP');
   }
 
   private hasPath(member: Member): boolean {
@@ -294,35 +301,27 @@ export class MemberEvaluator {
 
     // A single neighbour that is down may be broken itself, so it does not test a path that only monitors can show.
     const downMembers = path.members.filter(isMarkedDown);
-    const witnesses = downMembers.length > 1 ? downMembers : [member];
+    const witnesses = haveSeveralAddresses(downMembers) ? downMembers : [member];
     if (this.#findUntestedCarrier({ ...path, members: witnesses }) !== null) return true;
     return (
       path.reaches === 'some' &&
       (hasAnsweredMonitor(member) || (!isMarkedDown(member) && traffic.reachesAddress(path, ip)))
     );
   }
-
-  private findPingReply({ address }: Member): boolean | undefined {
-    return this.traffic.options.pings?.answers[stripRouteDomainAndMask(address)];
-  }
 }
 
 /**
  * Returns whether all members of a pool are pods of its Service, on a port that no EndpointSlice lists. A pod can listen on such a port, so
- * one member that responds, or a Service that only the members suggest, leaves the question open.
+ * one member whose port is open, or a Service that only the members suggest, leaves the question open.
  */
-function usesClosedPort(
-  { service, services, members }: Pool,
-  { cluster, options }: Traffic,
-): boolean {
+function usesClosedPort({ service, services, members }: Pool, { cluster }: Traffic): boolean {
   if (service === null || service.foundBy === 'members') return false;
   const endpoints = cluster.getEndpoints();
   return members.every((member) => {
     if (member.kind !== 'pod' || member.endpoint === 'ready') return false;
     const ip = toCanonicalIP(member.address);
     const isPodOfService = endpoints?.listServicesOfPod(ip).some((name) => services.includes(name));
-    const responds = provesPath(member) || options.pings?.activeMembers?.includes(ip);
-    return isPodOfService && endpoints?.isWrongPort(ip, member.port) && !responds;
+    return isPodOfService && endpoints?.isWrongPort(ip, member.port) && !rulesOutClosedPort(member);
   });
 }
 
@@ -346,6 +345,18 @@ export function hasWrongPort(
   return kind !== 'load-balancer' && areKnown && !expectedPorts.includes(port);
 }
 
+/** Returns whether a member has a node port that no Service has. That is false if the current Services are unknown. */
+export function hasUnusedNodePort(
+  { kind, endpoint, port = 0 }: Member,
+  { cluster }: Traffic,
+): boolean {
+  const { services, areSlicesFromExport } = cluster.state;
+  if (typeof services !== 'object' || areSlicesFromExport) return false;
+  if (kind !== 'node' || endpoint !== 'unknown') return false;
+  const isInRange = port >= NODE_PORT_RANGE.first && port <= NODE_PORT_RANGE.last;
+  return isInRange && !cluster.getServiceDirectory().isNodePort(port);
+}
+
 export function hasLowerPriority(member: Member, other: Member): boolean {
   return (member.priorityGroup ?? 0) < (other.priorityGroup ?? 0);
 }
@@ -359,8 +370,4 @@ function isUnroutable(address: string, resolver: Resolver, device: DeviceState):
   const egress = resolver.resolveAddress(address);
   if (egress !== null) return egress.target === null && !egress.isInTunnel;
   return !mayRunRoutingProtocol(device, parseRouteDomain(address));
-}
-
-export function usesSnat({ virtualServers }: Pool, kind: PoolFrontend['snat']): boolean {
-  return virtualServers.some(({ snat, isEnabled }) => isEnabled && snat === kind);
 }

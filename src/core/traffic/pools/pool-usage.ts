@@ -126,3 +126,11 @@ export class PoolUsage {
 function isCustomRule(path: string): boolean {
   return path !== SNAT_RULE && !isCisRule(path) && !getObjectName(path).startsWith('_sys_');
 }
+
+/** Returns whether an enabled virtual server of a pool uses a kind of SNAT. */
+export function usesSnat(
+  { virtualServers }: { readonly virtualServers: readonly PoolFrontend[] },
+  kind: PoolFrontend['snat'],
+): boolean {
+  return virtualServers.some(({ snat, isEnabled }) => isEnabled && snat === kind);
+}

@@ -91,7 +91,7 @@ test.each([
   ['bad-as3-configmap-json', /CIS logged .*unexpected end of JSON input/],
   [
     'bad-route-nextgen-named-port',
-    /cause is unknown.*names its port.*\n {2}kubectl -n \S+ logs deployment/,
+    /cause is unknown.*names its port.*\n {2}kubectl -n \S+ rollout restart deployment/,
   ],
   ['later-bigip-down-edited', /without a message.*REST call error/],
   ['later-cis-stopped', '--replicas=1'],

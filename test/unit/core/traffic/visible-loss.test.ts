@@ -183,7 +183,7 @@ describe('a member of lower priority', () => {
 
   it.each(['10.9.0.2', CART_POD])('at %s does not hide that all ready pods are down', (address) => {
     expect(diagnoseWith(address, 'down', 1).text).toMatch(
-      /sorry server.*all requests to shop\/web fail/s,
+      /FAIL bigip-pools.*sorry page.*may be lost: shop\/web is served only by members of lower priority/s,
     );
     expect(diagnoseWith(address, 'up', 1).traffic).toBe('verified');
   });

@@ -2,7 +2,11 @@ import { expect, it } from 'vitest';
 import type { DeviceReader } from '../../../../src/providers/bigip/client.ts';
 import { readMembersOfPools, readPools } from '../../../../src/providers/bigip/read-pools.ts';
 import type { RestObject } from '../../../../src/providers/bigip/reply.ts';
-import { POOLS_URL, UDP_MONITORS_URL } from '../../../../src/providers/bigip/urls.ts';
+import {
+  ICMP_MONITORS_URL,
+  POOLS_URL,
+  UDP_MONITORS_URL,
+} from '../../../../src/providers/bigip/urls.ts';
 
 const POOL = '/Common/web';
 const MEMBER = {
@@ -16,6 +20,7 @@ const MONITORS = [
   { fullPath: '/Common/syslog' },
   { fullPath: '/Common/echo_udp', recv: 'pong' },
 ];
+const ICMP_MONITORS = [{ fullPath: '/Common/gateway_icmp' }, { fullPath: '/Common/pinger' }];
 
 function createReader(
   settings: RestObject,
@@ -25,7 +30,10 @@ function createReader(
   const reader: Partial<DeviceReader> = {
     list: async (url) =>
       url === POOLS_URL ? [{ fullPath: POOL, ...settings, membersReference: { items } }] : items,
-    listIfAvailable: async (url) => (url === UDP_MONITORS_URL ? monitors : []),
+    listIfAvailable: async (url) => {
+      if (url === ICMP_MONITORS_URL) return ICMP_MONITORS;
+      return url === UDP_MONITORS_URL ? monitors : [];
+    },
     defaultRouteDomain: async () => 0,
   };
   return reader as DeviceReader;
@@ -44,6 +52,18 @@ it.each([
     createReader({ monitor }, [MEMBER, overridingMember], monitors),
   );
   expect(members.map(({ hasUdpMonitor }) => hasUdpMonitor)).toEqual([expected, undefined]);
+});
+
+it.each([
+  ['/Common/gateway_icmp', true],
+  ['/Common/pinger', true],
+  ['/Common/gateway_icmp and /Common/tcp', undefined],
+  ['min 1 of { /Common/gateway_icmp /Common/tcp }', true],
+  ['min 2 of { /Common/gateway_icmp /Common/tcp /Common/http }', undefined],
+  ['/k8s/icmp_exporter_shop', undefined],
+])('the monitor rule %s sets hasIcmpMonitor to %s', async (monitor, expected) => {
+  const { members } = await readPools(createReader({ monitor }, [MEMBER]));
+  expect(members[0]?.hasIcmpMonitor).toBe(expected);
 });
 
 it.each([

@@ -7,10 +7,12 @@ import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { isBigipLease } from '../../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { formatFlannelDeviceName } from '../../../../core/plan/host/pinned-device.ts';
+import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import { isDefaultEntry } from '../../../../core/traffic/routing/forwarding-table.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../util/wording.ts';
+import { formatProbeCommand } from '../fixes/probe-command.ts';
 
 /** What is known about the pods that do not respond. */
 export interface Silence {
@@ -24,6 +26,8 @@ export interface Silence {
   readonly services: readonly string[];
   /** The address of one of the pods. */
   readonly exampleIP: string | undefined;
+  /** A pool of these pods that may still serve its clients. */
+  readonly servingPool: Pool | undefined;
 }
 
 interface SilenceCause {
@@ -129,7 +133,22 @@ export function adviseOnSilence(silence: Silence, formatCommand: (args: string) 
           `  ${formatCommand(`doctor ping ${quoteShellWord(exampleIP)}`)}`,
         ]
       : []),
+    ...describeHarmlessReading(silence, formatCommand),
   ].join('\n');
+}
+
+/** A working application can fail monitors or ignore pings on purpose. */
+function describeHarmlessReading(
+  { traffic, servingPool, areMonitorsDown, doPodsAnswerPings }: Silence,
+  formatCommand: (args: string) => string,
+): string[] {
+  if (servingPool === undefined || (areMonitorsDown && !doPodsAnswerPings)) return [];
+  const reading = areMonitorsDown
+    ? 'The monitor may also accept only some pods on purpose, such as the leader of a database.'
+    : 'The pods may also serve their clients, and only ignore pings.';
+  return [
+    `${reading} To find out, send real requests:${formatProbeCommand(servingPool, traffic, formatCommand)}`,
+  ];
 }
 
 /** If the pods reply to pings while other pods pass their monitors, the application is more likely at fault than the path. */

@@ -6,6 +6,7 @@ import type { Observations } from '../check.ts';
 import { type Diagnosis, diagnose } from '../diagnose.ts';
 import type { Extent } from '../diagnosis-basis.ts';
 import type { Report } from '../findings.ts';
+import { offerProbe } from '../probe-offer.ts';
 import { inferMissingVxlanSettings } from './assumed-vxlan.ts';
 import type { Derivation } from './derivation.ts';
 import { chooseNextStep, type NextStep } from './next-step.ts';
@@ -56,6 +57,7 @@ export function diagnoseDerivedSite(
     init: initCommand,
     hasVxlanFlags: initFlags.length > 0,
     doctor: formatDerivedCommand('doctor'),
+    probeOffer: offerProbe(diagnosis, formatDerivedCommand),
     needingSiteFile: siteFileCommands,
   };
   return { ...diagnosis, ...chooseNextStep(diagnosis, derivation, commands) };

@@ -3,6 +3,7 @@ import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { type Check, findFirstFailure, isReadFailure } from '../check.ts';
 import { mayBeWrongCluster } from '../cluster-identity.ts';
 import type { Diagnosis } from '../diagnose.ts';
+import { describeGreenResult } from '../probe-offer.ts';
 import type { Derivation } from './derivation.ts';
 
 interface NextCommands {
@@ -12,6 +13,8 @@ interface NextCommands {
   readonly hasVxlanFlags: boolean;
   /** The command line that repeats this run. */
   readonly doctor: string;
+  /** The offer to send real requests. Null if no application could get one. */
+  readonly probeOffer: string | null;
   /** The suggested command lines that read a site file. */
   readonly needingSiteFile: ReadonlySet<string>;
 }
@@ -77,9 +80,10 @@ function chooseStepWithoutFailure(
     return `Set BIGIP_USERNAME and BIGIP_PASSWORD, and ${runAgain}`;
   }
   if (checks.some(({ status }) => status === 'warn')) {
-    return ['No check failed. Review the warnings.', unroutable ? undefined : initHint]
+    const step = ['No check failed. Review the warnings.', unroutable ? undefined : initHint]
       .filter(Boolean)
       .join(' ');
+    return [step, commands.probeOffer].filter(Boolean).join('\n');
   }
 
   if (verdict.unpublished > 0)
@@ -91,7 +95,7 @@ function chooseStepWithoutFailure(
     verdict.traffic === 'not-verified';
   return lacksEvidence
     ? `No check failed. To verify traffic, add a health monitor to a pool or use a BIG-IP account with permission to run ping, and ${runAgain}`
-    : 'Nothing to do.';
+    : describeGreenResult(commands.probeOffer);
 }
 
 /** The fix may write to the BIG-IP, which would be wrong for another cluster. */

@@ -31,6 +31,7 @@ import { addressToString } from '../../../../util/net/address.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
+import { guardCisStartOnSite } from '../fixes/cis-start.ts';
 import { createNonDisruptiveFix, formatCisLogsCommand } from '../fixes/remediation.ts';
 
 type OtherOwner = Exclude<PathMaintainer, 'flannel-bigip'>;
@@ -97,11 +98,14 @@ function explainWrongCisSubnets(
   ];
 }
 
-function adviseOnCisRoutes({ cisCalls }: CheckContext): string {
-  const deployments = listCisDeployments(cisCalls);
+function adviseOnCisRoutes(context: CheckContext): string {
+  const deployments = listCisDeployments(context.cisCalls);
   const routeWriters = deployments.filter(({ makesRoutes }) => makesRoutes);
   if (deployments.length > 0 && routeWriters.length === 0) {
-    return 'CIS created the routes, but no longer updates them. Restart CIS with --static-routing-mode.';
+    return guardCisStartOnSite(
+      'CIS created the routes, but no longer updates them. Restart CIS with --static-routing-mode.',
+      context,
+    );
   }
 
   const checklist =

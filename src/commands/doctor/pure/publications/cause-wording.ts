@@ -1,5 +1,4 @@
-import { FIND_CIS_COMMAND } from '../../../../core/cis/advice.ts';
-import type { PublicationCause } from '../../../../core/cis/causes.ts';
+import type { CisStateCause, PublicationCause } from '../../../../core/cis/causes.ts';
 import type { Conflict } from '../../../../core/cis/conflicts.ts';
 import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
 import {
@@ -9,8 +8,15 @@ import {
 } from '../../../../core/cis/publication.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import type { CisResource, ResourceKind } from '../../../../core/model/cis-resource.ts';
-import { escapeUnprintable } from '../../../../util/printable.ts';
 import { truncatedList } from '../../../../util/wording.ts';
+import {
+  LOG_WITHOUT_ERRORS,
+  quoteCisText,
+  quoteLog,
+  recommendReadingLog,
+  recommendRestart,
+} from '../fixes/cis-log.ts';
+import { describeContestedPartition, guardCisStart } from '../fixes/cis-start.ts';
 import { type CauseWording, describeExclusions } from './exclusion-wording.ts';
 import { formatNamespaceCommand, formatObjectCommand } from './kubectl-command.ts';
 
@@ -27,7 +33,7 @@ export function describeCause(cause: PublicationCause, publication: Publication)
       return { message: `No CIS watches this ${resource.kind}. ${message}`, advice };
     }
     case 'cis-unavailable':
-      return describeUnavailableCis(cause.watchers);
+      return describeUnavailableCis(cause);
     case 'service-missing':
       return describeMissingService(publication);
     case 'port-missing': {
@@ -66,14 +72,27 @@ export function describeCause(cause: PublicationCause, publication: Publication)
     case 'log':
       return { message: quoteLog(cause.lines), advice: recommendLog(publication, cause.watchers) };
     case 'unknown':
-      return {
-        message: 'The cause is unknown.',
-        advice: recommendLog(publication, cause.watchers),
-      };
+      return describeUnknownCause(cause, publication);
   }
 }
 
-function describeUnavailableCis(watchers: readonly CisDeployment[]): CauseWording {
+function describeUnknownCause(
+  { watchers, isLogRead, contestedPartition }: CisStateCause,
+  publication: Publication,
+): CauseWording {
+  const message = `The cause is unknown. ${isLogRead ? LOG_WITHOUT_ERRORS : 'The log of CIS was not read.'}`;
+  if (contestedPartition)
+    return { message, advice: describeContestedPartition(contestedPartition) };
+  if (!isLogRead) return { message, advice: recommendLog(publication, watchers) };
+
+  const restart = guardCisStart(recommendRestart(watchers), null);
+  return { message, advice: [...listHints(publication, watchers), restart].join(' ') };
+}
+
+function describeUnavailableCis({
+  watchers,
+  contestedPartition = null,
+}: CisStateCause): CauseWording {
   const messages = watchers.map(
     (cis) => `CIS ${formatDeploymentName(cis)} has no available replica.`,
   );
@@ -83,7 +102,10 @@ function describeUnavailableCis(watchers: readonly CisDeployment[]): CauseWordin
       ? `CIS is scaled to zero. If it should run, start it:${formatObjectCommand('scale', 'deployment', name, '--replicas=1')}`
       : `Find out why CIS is not running:${formatObjectCommand('describe', 'deployment', name)}${formatObjectCommand('logs', 'deployment', name)}`;
   });
-  return { message: messages.join(' '), advice: fixes.join('\n') };
+  return {
+    message: messages.join(' '),
+    advice: guardCisStart(fixes.join('\n'), contestedPartition),
+  };
 }
 
 function describeMissingService({ resource, service }: Publication): CauseWording {
@@ -171,28 +193,11 @@ function quoteStatus({ statusError }: CisResource): string {
     : 'CIS reports an error in the status, without a message.';
 }
 
-function quoteLog(lines: readonly string[]): string {
-  return lines.length === 0
-    ? ''
-    : `CIS logged these errors, which may be outdated or unrelated: ${lines.map(quoteCisText).join(', ')}.`;
-}
-
-function quoteCisText(text: string): string {
-  return `"${escapeUnprintable(text.trim())}"`;
-}
-
 function recommendLog(publication: Publication, watchers: readonly CisDeployment[]): string {
-  const commands = watchers.map((cis) =>
-    formatObjectCommand('logs', 'deployment', formatDeploymentName(cis)),
-  );
-  const advice =
-    commands.length > 0
-      ? `Read the log of CIS:${commands.join('')}`
-      : `Find the Deployment of CIS, and read its log:\n  ${FIND_CIS_COMMAND}\n  kubectl -n NAMESPACE logs deployment/NAME`;
-  return [...listHints(publication, watchers), advice].join(' ');
+  return [...listHints(publication, watchers), recommendReadingLog(watchers)].join(' ');
 }
 
-/** Points to likely causes in the places that are not read. */
+/** Points to possible causes in the places that are not read. */
 function listHints(
   { resource, address, poolPath, servicePort }: Publication,
   watchers: readonly CisDeployment[],

@@ -5,11 +5,13 @@ import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
 import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
 import { formatResource, type Publication } from '../../../../core/cis/publication.ts';
 import { type CisCluster, listPublications } from '../../../../core/cis/publications.ts';
+import { getPartition } from '../../../../core/model/bigip/full-paths.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import type { PublicationMatch } from '../../../../core/traffic/requests/publication-match.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Observations } from '../check.ts';
 import { listPossibleCis } from '../cis-availability.ts';
+import { findContestedPartition } from '../fixes/cis-start.ts';
 
 /** One publication on one BIG-IP. */
 export interface PublicationResult {
@@ -104,9 +106,22 @@ function evaluateOnUnit(traffic: Traffic, causes: CauseFinder): PublicationResul
       cause:
         isEmpty && isExplainedByLackOfPods(cause, publication, traffic)
           ? findStatusError(publication)
-          : cause,
+          : addContestedPartition(cause, match, traffic),
     };
   });
+}
+
+function addContestedPartition(
+  cause: PublicationCause | null,
+  { gap, pools: [pool] }: PublicationMatch,
+  traffic: Traffic,
+): PublicationCause | null {
+  if (cause?.id !== 'unknown' && cause?.id !== 'cis-unavailable') return cause;
+  const contestedPartition =
+    gap === 'foreign-pool' && pool
+      ? getPartition(pool)
+      : findContestedPartition(cause.watchers, traffic);
+  return { ...cause, contestedPartition };
 }
 
 /** The pool of a Service without ready pods is rightly empty, whatever the log of CIS says. */

@@ -45,7 +45,7 @@ export function describeGap({
     case 'other-service':
       return `Requests for ${entryPoint} go to ${selectedPools}, which belongs to another Service or port.`;
     case 'foreign-pool':
-      return `The members of ${selectedPools} are not in this cluster.`;
+      return `The members of ${selectedPools} are not in this cluster, so another cluster may serve ${entryPoint}.`;
     case null:
       return describeDoubt(publication, selection);
   }

@@ -3,10 +3,8 @@
 import type { Application, PoolProblem } from '../../../../core/traffic/applications.ts';
 import { isMarkedDown } from '../../../../core/traffic/member-state.ts';
 import { findCniTunnel } from '../../../../core/traffic/paths/untested-paths.ts';
-import {
-  hasOnlyDisabledVirtualServers,
-  usesSnat,
-} from '../../../../core/traffic/pools/member-service.ts';
+import { hasOnlyDisabledVirtualServers } from '../../../../core/traffic/pools/member-service.ts';
+import { usesSnat } from '../../../../core/traffic/pools/pool-usage.ts';
 import type { Member } from '../../../../core/traffic/pools/pools.ts';
 import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
@@ -15,6 +13,11 @@ import { pluralize, truncatedList } from '../../../../util/wording.ts';
 /** Names an application by its Service, or by its pool if the Service is unknown. */
 export function nameApplication({ pool }: Pick<Application, 'pool'>): string {
   return pool.service?.name ?? pool.path;
+}
+
+/** Returns whether monitors mark all pods as down, so that members of lower priority get the clients. They may be a sorry server, or another site. */
+export function isServedByLowerPriority({ servingCount, members }: Application): boolean {
+  return servingCount === 0 && members.some(({ isServing }) => isServing);
 }
 
 /**
@@ -29,7 +32,10 @@ export function describeLostMembers(losingPools: readonly Application[]): string
     !hasOnlyDisabledVirtualServers(pool) &&
     members.every(({ member, losesTraffic }) => !losesTraffic || isMarkedDown(member));
   const [first, ...otherPools] = losingPools;
-  if (first === undefined || !losingPools.every(servesAllRequests)) return null;
+  if (first === undefined) return null;
+  if (losingPools.every(isServedByLowerPriority))
+    return 'is served only by members of lower priority';
+  if (!losingPools.every(servesAllRequests)) return null;
   // Several pools may hold the same pods, so their members cannot be added up.
   if (otherPools.length > 0) return 'has lost some members';
 
@@ -45,19 +51,23 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     .map(({ member }) => member);
   const count = (verbs: readonly [singular: string, plural: string]) =>
     `${pluralize(affected.length, 'member')} ${verbs[affected.length === 1 ? 0 : 1]}`;
-  const nodes = () =>
-    truncatedList([...new Set(affected.map((member) => nameNodeOfMember(member, traffic)))], 3);
+  const nodes = () => truncatedList(listDistinctNodes(affected, traffic), 3);
+  const answersPings = ({ node }: Member) =>
+    traffic.nodes.get(node ?? '')?.evidence.proof === 'pings';
   const readyCount = pods?.filter(({ isReady }) => isReady).length ?? 0;
   const emptiness = members.length > 0 ? 'No member is in this cluster' : 'The pool is empty';
 
   const descriptions: Record<PoolProblem, () => string> = {
     'no-path': () => `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${nodes()}`,
-    'node-silent': () => `Nothing responds on ${nodes()}`,
+    'node-silent': () =>
+      affected.some(answersPings)
+        ? `The pods on ${nodes()} answer pings, but fail their monitors`
+        : `Nothing responds on ${nodes()}`,
     obstructed: () => `The path to ${nodes()} is broken`,
     'one-way': () =>
       usesSnat(pool, 'none')
         ? 'Replies do not return, and there is no SNAT'
-        : 'Replies do not return to the SNAT pool',
+        : `Clients get no replies from ${nodes()}`,
     misplaced: () => `${count(['is', 'are'])} in another route domain`,
     'monitor-down': () => `${count(['is', 'are'])} down on ${nodes()}`,
     stale: () => `${count(['has', 'have'])} no pod`,
@@ -66,6 +76,7 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     'not-ready': () => `${count(['is', 'are'])} not ready, but still selected`,
     'node-not-ready': () => `Members on NotReady nodes are still selected: ${nodes()}`,
     'closed-node-port': () => `Closed node ports are still selected: ${nodes()}`,
+    'unused-node-port': () => 'No Service has the node port',
     disabled: () => 'The members are disabled',
     retired: () => describeRetirement(pool),
     'virtual-server-disabled': () => 'The virtual server is disabled',
@@ -75,8 +86,8 @@ export function describePoolProblem(application: Application, traffic: Traffic):
       `${emptiness}, but ${pluralize(readyCount, 'pod')} ${readyCount === 1 ? 'is' : 'are'} ready`,
     'empty-without-service': () => `${emptiness}, and no Service was found for it`,
     'all-down': () => {
-      if (members.some(({ isServing }) => isServing))
-        return 'The pods are down, and only a sorry server responds';
+      if (isServedByLowerPriority(application))
+        return 'The pods are down, and only members of lower priority respond';
       return members.some(({ member }) => isMarkedDown(member))
         ? 'Every member is down'
         : 'No member serves';
@@ -90,6 +101,10 @@ export function describePoolProblem(application: Application, traffic: Traffic):
 
 function usesTunnel(traffic: Traffic): boolean {
   return traffic.bigip.mode === 'vxlan' || findCniTunnel(traffic.paths, traffic) !== null;
+}
+
+export function listDistinctNodes(members: readonly Member[], traffic: Traffic): string[] {
+  return [...new Set(members.map((member) => nameNodeOfMember(member, traffic)))];
 }
 
 /** Names a member's Node if that is known, and otherwise its lease or its address. */

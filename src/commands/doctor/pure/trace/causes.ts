@@ -1,4 +1,4 @@
-// Selects the results of `doctor` that explain why one application does not work.
+// Selects the results of `doctor` that concern one application.
 
 import type { Application } from '../../../../core/traffic/applications.ts';
 import type { MemberProblem } from '../../../../core/traffic/pools/member-service.ts';
@@ -14,8 +14,6 @@ export function findCauses(
   bigipName: string,
   { checks, site }: Pick<Diagnosis, 'checks' | 'site'>,
 ): Check[] {
-  if (application.problem === null) return [];
-
   const isAboutOtherBigip = ({ subjects }: Check) =>
     !subjects.includes(bigipName) && site.bigips.some(({ name }) => subjects.includes(name));
   // A trace reports the problems of resources itself, and only those of its target.

@@ -3,6 +3,7 @@
 import { listAllVirtualServers } from '../../../../core/model/bigip/device-state.ts';
 import type { ObservedState } from '../../../../core/model/state.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import type { Diagnosis } from '../diagnose.ts';
 
 export interface NamedObject {
   readonly path: string;
@@ -23,3 +24,6 @@ export function listServiceNames({ services, serviceSlices }: ObservedState): st
 export function listPaths(objects: readonly NamedObject[]): string[] {
   return [...new Set(objects.map(({ path }) => path))];
 }
+
+/** The parts of a diagnosis in which a target is searched, apart from the BIG-IPs. */
+export type TargetSources = Pick<Diagnosis, 'observed' | 'publications' | 'cisResources'>;

@@ -27,7 +27,7 @@ export type DeclaredRequest = TracedRequest & { readonly result: PublicationResu
 /** Lists one request for each publication, including the publications that `doctor` does not mention. */
 export function listDeclaredRequests(
   traffic: Traffic,
-  { publications }: Diagnosis,
+  { publications }: Pick<Diagnosis, 'publications'>,
 ): DeclaredRequest[] {
   return publications
     .filter(({ bigip }) => bigip === traffic.bigip.name)

@@ -10,8 +10,12 @@ import {
 } from '../../../../core/traffic/requests/destination.ts';
 import { findClosestWord } from '../../../../util/suggest.ts';
 import { truncatedList } from '../../../../util/wording.ts';
-import type { Diagnosis } from '../diagnose.ts';
-import { listPaths, listServiceNames, type NamedObject } from './known-targets.ts';
+import {
+  listPaths,
+  listServiceNames,
+  type NamedObject,
+  type TargetSources,
+} from './known-targets.ts';
 import { describeUnreadResources } from './notes.ts';
 import { formatWebTarget, parseWebTarget } from './web-target.ts';
 
@@ -32,7 +36,7 @@ export function createUnknownTargetError(
   target: string,
   servers: readonly NamedObject[],
   pools: readonly Pool[],
-  { observed, publications, cisResources }: Diagnosis,
+  { observed, publications, cisResources }: TargetSources,
 ): CliError {
   const webTarget = parseWebTarget(target);
   const shownTarget = webTarget?.path ? formatWebTarget(webTarget) : target;
@@ -91,7 +95,7 @@ function findNearMatches(
 }
 
 /** Lists the declared URLs of the same host, or else of the host that resembles it most. */
-function findSimilarUrls(wantedHost: string, results: Diagnosis['publications']): string[] {
+function findSimilarUrls(wantedHost: string, results: TargetSources['publications']): string[] {
   const urls = results.flatMap(({ publication: { scheme, host, port, path } }) =>
     host === null ? [] : { scheme, host, port, path },
   );

@@ -2,21 +2,25 @@
 
 import { formatResource } from '../../../../core/cis/publication.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
+import { CliError } from '../../../../core/model/errors.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import {
   filterByDestination,
   parseDestination,
 } from '../../../../core/traffic/requests/destination.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
-import type { Diagnosis } from '../diagnose.ts';
+import type { Observations } from '../check.ts';
+import { evaluatePublications } from '../publications/results.ts';
 import {
   listPaths,
   listServiceNames,
   listVirtualServers,
   type NamedObject,
+  type TargetSources,
 } from './known-targets.ts';
 import { type DeclaredRequest, listDeclaredRequests } from './requests.ts';
 import type { ResolvedTarget, TraceSubject } from './subject.ts';
+import { selectPools } from './subject.ts';
 import { createAmbiguityError, createUnknownTargetError } from './target-errors.ts';
 import { findWebRequests } from './web-requests.ts';
 import { formatWebTarget, parseWebTarget } from './web-target.ts';
@@ -25,7 +29,7 @@ import { formatWebTarget, parseWebTarget } from './web-target.ts';
 export function resolveTarget(
   target: string,
   units: readonly Traffic[],
-  diagnosis: Diagnosis,
+  diagnosis: TargetSources,
 ): ResolvedTarget {
   const pools = units.flatMap((traffic) => traffic.pools);
   const servers = listVirtualServers(units);
@@ -44,6 +48,22 @@ export function resolveTarget(
   return resolved;
 }
 
+/** Lists the pools of a target before the diagnosis. If the target cannot be resolved, the trace reports that later. */
+export function listTargetPools(
+  targetText: string,
+  units: readonly Traffic[],
+  readings: Pick<Observations, 'observed' | 'cisCalls' | 'cisResources'>,
+): string[] {
+  try {
+    const publications = evaluatePublications(readings, units);
+    const target = resolveTarget(targetText, units, { ...readings, publications });
+    return units.flatMap((traffic) => selectPools(target, traffic)).map(({ path }) => path);
+  } catch (error) {
+    if (error instanceof CliError) return [];
+    throw error;
+  }
+}
+
 function concernsSubject(
   { result, listener, pools }: DeclaredRequest,
   { kind, names }: TraceSubject,
@@ -56,7 +76,7 @@ function concernsSubject(
 }
 
 /** A Service that does not exist is also found if a resource names it, so that the trace can report that cause. */
-function findService(name: string, { observed, publications }: Diagnosis): TraceSubject | null {
+function findService(name: string, { observed, publications }: TargetSources): TraceSubject | null {
   const isKnown =
     listServiceNames(observed).includes(name) ||
     publications.some(({ publication }) => publication.service === name);
@@ -64,7 +84,7 @@ function findService(name: string, { observed, publications }: Diagnosis): Trace
 }
 
 /** As in kubectl, the case of the kind does not matter. `Service/NAMESPACE/NAME` also names a Service that publishes nothing itself. */
-function findResource(target: string, diagnosis: Diagnosis): TraceSubject | null {
+function findResource(target: string, diagnosis: TargetSources): TraceSubject | null {
   const name = diagnosis.publications
     .map(({ publication }) => formatResource(publication.resource))
     .find((candidate) => candidate.toLowerCase() === target.toLowerCase());

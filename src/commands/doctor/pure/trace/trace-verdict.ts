@@ -77,9 +77,9 @@ function describePoolFailure(allPools: readonly TracedPool[]): string | null {
     const { application, traffic } = failingPool;
     const isPartlyServed = exposedPools.some((pool) => pool.application.servingCount > 0);
     const losingPools = pools.map((pool) => pool.application).filter(({ loss }) => loss !== null);
-    const loss = isPartlyServed
-      ? (describeLostMembers(losingPools) ?? 'loses some requests')
-      : 'loses all requests';
+    const loss =
+      describeLostMembers(losingPools) ??
+      (isPartlyServed ? 'loses some requests' : 'loses all requests');
     const effect = application.loss === null ? 'has no serving member in a pool' : loss;
     const problem = describePoolProblem(application, traffic) ?? 'No member serves';
     return `${effect}. ${problem}.`;

@@ -95,7 +95,7 @@ function listPossibleServers(
 /** CIS's iRule skips a pool without active members, so an empty pool loses no request even if it has a weight. */
 function isIdleInSplit(
   application: Application,
-  { listener, selection, traffic }: TracedRequest,
+  { listener, selection, traffic, result }: TracedRequest,
   applications: readonly Application[],
 ): boolean {
   if (!selection?.isSplit || listener?.isDisabled) return false;
@@ -108,7 +108,12 @@ function isIdleInSplit(
     );
   };
   const weightedPools = selection.pools.filter(({ share }) => share !== 0).map(({ path }) => path);
+  const isOnlyInOtherClusters =
+    application.problem === 'empty-without-service' &&
+    result?.publication.watchers.some(({ multiCluster }) => multiCluster);
   const expectsNoClients =
-    application.problem === 'no-endpoints' || !weightedPools.includes(application.pool.path);
+    application.problem === 'no-endpoints' ||
+    isOnlyInOtherClusters ||
+    !weightedPools.includes(application.pool.path);
   return expectsNoClients && weightedPools.some(serves);
 }

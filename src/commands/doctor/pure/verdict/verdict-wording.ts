@@ -7,7 +7,11 @@ import { groupBy } from '../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import { type Check, type CheckId, findFirstFailure } from '../check.ts';
 import { listBigipsWithoutPools } from '../cluster-identity.ts';
-import { describeLostMembers, nameApplication } from '../report/application-wording.ts';
+import {
+  describeLostMembers,
+  isServedByLowerPriority,
+  nameApplication,
+} from '../report/application-wording.ts';
 import {
   countServingPools,
   hasEvidence,
@@ -38,6 +42,8 @@ export const APPLICATION_WARNINGS: Partial<Record<PoolProblem, string>> = {
   'not-ready': 'has members that are not ready',
   'node-not-ready': 'has members on NotReady nodes',
   'closed-node-port': 'has members whose node port is closed',
+  'unused-node-port': 'uses a node port that no Service has',
+  'one-way': 'has members that do not reply to clients',
 };
 
 /** These checks report the monitors and pings that verify traffic. */
@@ -119,7 +125,8 @@ export function describeLosses(
   const isTotal = applications.every(
     ({ servingCount, pool }) => servingCount === 0 || pool.isRetired || pool.isControlPlane,
   );
-  if (isTotal && losses.length > 1) return ': no pool of this cluster serves its clients';
+  if (isTotal && losses.length > 1 && !losses.some(isServedByLowerPriority))
+    return ': no pool of this cluster serves its clients';
 
   // A Service may have several pools, or a pool on several active units.
   const services = [...groupBy(losses, nameApplication)].map(([name, pools]) => ({
@@ -207,6 +214,8 @@ export function describeRisk(
   const hasActiveUnit = [...trafficByBigip.values()].some(({ isActive }) => isActive);
   const isOnStandby =
     subjects.length > 0 && subjects.every((name) => trafficByBigip.get(name)?.isActive === false);
+  if (hasActiveUnit && !isOnStandby && !isVerified && effect === 'broken')
+    return [`Traffic may be lost, because ${id} failed.`];
   if (!isOnStandby) return [`Traffic may be lost later, because ${id} failed.`];
   const risk = `failover to ${truncatedList(subjects)} would lose traffic, because ${id} failed there.`;
   return [hasActiveUnit && isVerified ? `Clients are served now, but a ${risk}` : `A ${risk}`];

@@ -7,6 +7,7 @@ import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { findFirstFailure } from '../check.ts';
 import { mayRepliesBeForeign } from '../cluster-identity.ts';
+import { isServedByLowerPriority } from '../report/application-wording.ts';
 import {
   hasDownMemberThatReplies,
   hasEvidence,
@@ -61,12 +62,13 @@ function summarizeTraffic(input: VerdictInput): Verdict {
   const losses = liveApplications.filter(({ loss }) => loss !== null);
   // Without the pools, only the checks can show a loss.
   if (losses.length > 0 || failures.some(({ effect }) => effect === 'lost')) {
+    const isUncertain = losses.length > 0 && losses.every(isServedByLowerPriority);
     return {
       traffic: 'lost',
       atRisk,
       unpublished: unpublished.length,
       message: [
-        `Traffic is lost${describeLosses(losses, liveApplications)}.`,
+        `Traffic ${isUncertain ? 'may be' : 'is'} lost${describeLosses(losses, liveApplications)}.`,
         ...unpublishedNote,
         ...describePossiblePools(testedUnits),
         pointToCauseOfLoss(input),

@@ -9,6 +9,7 @@ import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { filterStoppedCis, listPossibleCis, listStoppedCis } from '../../cis-availability.ts';
 import { BREAKS_LATER, BREAKS_NOTHING, failureOf } from '../../findings.ts';
+import { findContestedPartition, guardCisStart } from '../../fixes/cis-start.ts';
 import { formatCisLogsCommand } from '../../fixes/remediation.ts';
 
 const CHECK_ID = 'cis-running';
@@ -73,9 +74,14 @@ function reportStoppedCis(
     .filter(({ bigip, device }) => doesCisTarget(cis, bigip, device))
     .map(({ bigip }) => bigip.name);
   const label = `CIS is not running: the Deployment ${formatDeploymentName(cis)}`;
+  const contestedPartition =
+    units.map((unit) => findContestedPartition([cis], unit)).find(Boolean) ?? null;
   const consequence = 'Its pools and virtual servers no longer follow the cluster.';
   if (cis.replicas?.desired === 0) {
-    const advice = 'Scale the Deployment up again, unless it was stopped on purpose.';
+    const advice = guardCisStart(
+      'Scale the Deployment up again, unless it was stopped on purpose.',
+      contestedPartition,
+    );
     report.warn(CHECK_ID, {
       message: `${label} is scaled to zero. ${consequence}`,
       subjects,
@@ -93,7 +99,10 @@ function reportStoppedCis(
   report.problem(CHECK_ID, {
     message: `${label} has no available replica. ${explanation}`,
     subjects,
-    advice: `Find out why its pod does not start:\n${formatCisLogsCommand(cis)}`,
+    advice: guardCisStart(
+      `Find out why its pod does not start:\n${formatCisLogsCommand(cis)}`,
+      contestedPartition,
+    ),
     impact: isRecent || subjects.length === 0 ? BREAKS_NOTHING : BREAKS_LATER,
   });
 }

@@ -1,65 +1,111 @@
-/** Explains the members of node-port pools that match no node or no Service of this cluster. */
+/** Compares the members of node-port pools with the nodes of this cluster. */
 
-import { hasAnsweredMonitor, isSelectable } from '../../../../../core/traffic/member-state.ts';
+import { filterManagedNodes } from '../../../../../core/leases/from-nodes.ts';
+import { getKnownNodes } from '../../../../../core/model/state.ts';
+import { isSelectable, provesPort } from '../../../../../core/traffic/member-state.ts';
 import type { Member, Pool } from '../../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
-import { formatPools } from './pool-members.ts';
-
-/** The default of kube-apiserver's `--service-node-port-range`. Any other port may be a host port. */
-const NODE_PORT_RANGE = { first: 30000, last: 32767 };
+import { listMaintainingCis } from '../../cis-availability.ts';
+import { adviseOnOutdatedPools } from './outdated-pools.ts';
+import { formatPoolsOfMembers } from './pool-members.ts';
 
 /**
- * Reports the members that match no node or no Service, in pools that still get clients. The result is inconclusive, because such a member
- * may belong to another cluster or to a process on the host.
+ * Reports the members that match no node, in pools that still get clients. CIS adds only this cluster's nodes, unless it runs in
+ * multi-cluster mode. In any other pool, such a member may belong to another cluster, so the result is inconclusive.
  */
-export function reportUnmatchedNodeMembers(traffic: Traffic, { report }: CheckContext): void {
+export function reportUnmatchedNodeMembers(traffic: Traffic, context: CheckContext): void {
   const { name } = traffic.bigip;
   const pools = traffic.ownPools.filter(
-    ({ isRetired, members }) => !isRetired && members.some(isSelectable),
+    (pool) =>
+      !pool.isRetired &&
+      pool.members.some(isSelectable) &&
+      listStrayMembers(pool, traffic).length > 0,
   );
-  const untestedMembers = pools
-    .flatMap(({ clusterMembers }) => clusterMembers)
-    .filter((member) => isSelectable(member) && !hasAnsweredMonitor(member));
+  const cisPools = pools.filter((pool) => isFilledByLocalCis(pool, traffic));
+  const difference = describeMembersWithoutNode(cisPools, traffic);
+  if (difference !== null) {
+    context.report.warn('bigip-pool-members', {
+      message: `${name}: ${difference}`,
+      subjects: [name],
+      pools: cisPools.map(({ path }) => path),
+      advice: adviseOnOutdatedPools(cisPools, traffic, context),
+    });
+  }
 
-  const notes = [
-    describeMembersWithoutNode(pools, traffic),
-    ...describeUnusedNodePorts(selectUnusedNodePorts(untestedMembers, traffic)),
-  ].filter((note) => note !== null);
-  for (const note of notes)
-    report.inconclusive('bigip-pools', { message: `${name}: ${note}`, subjects: [name] });
+  const doubt = describeMembersWithoutNode(
+    pools.filter((pool) => !cisPools.includes(pool)),
+    traffic,
+  );
+  if (doubt !== null)
+    context.report.inconclusive('bigip-pools', { message: `${name}: ${doubt}`, subjects: [name] });
 }
 
-/** Describes the members that use a node port of their pool's Service at an address that no node has, unless they respond. Null if there are none. */
+function isFilledByLocalCis(pool: Pool, traffic: Traffic): boolean {
+  const instances = listMaintainingCis([pool], traffic);
+  return instances.length > 0 && instances.every(({ multiCluster }) => !multiCluster);
+}
+
+/** Lists the members that use a node port of their pool's Service at an address that no node has. */
+function listStrayMembers(pool: Pool, traffic: Traffic): Member[] {
+  const foreignMembers = pool.members.filter(({ kind }) => kind === 'foreign');
+  if (foreignMembers.length === 0) return [];
+
+  const directory = traffic.cluster.getServiceDirectory();
+  const ports = pool.services.flatMap((service) => directory.get(service)?.ports ?? []);
+  const nodePorts = ports.flatMap(({ nodePort }) => nodePort ?? []);
+  return foreignMembers
+    .filter(({ port = 0 }) => nodePorts.includes(port))
+    .filter((member) => !provesPort(member) || isFilledByLocalCis(pool, traffic));
+}
+
+/** Names the stray members of some pools, and the Ready nodes that those pools lack. Returns null if there is no stray member. */
 export function describeMembersWithoutNode(
   pools: readonly Pool[],
-  { cluster }: Traffic,
+  traffic: Traffic,
 ): string | null {
-  const directory = cluster.getServiceDirectory();
-  const strayMembers = pools.flatMap(({ members, services }) => {
-    const ports = services.flatMap((service) => directory.get(service)?.ports ?? []);
-    const nodePorts = ports.flatMap(({ nodePort }) => nodePort ?? []);
-    return members
-      .filter(({ kind, port = 0 }) => kind === 'foreign' && nodePorts.includes(port))
-      .filter((member) => !hasAnsweredMonitor(member));
-  });
-  if (strayMembers.length === 0) return null;
+  const affectedPools = pools.filter((pool) => listStrayMembers(pool, traffic).length > 0);
+  if (affectedPools.length === 0) return null;
+
+  const { site, state } = traffic.cluster;
+  const readyNodes = filterManagedNodes(getKnownNodes(state.nodes), site)
+    .filter(({ isReady }) => isReady)
+    .map(({ name }) => name);
+  const missingNodes = affectedPools.flatMap((pool) => selectNonMembers(readyNodes, pool, traffic));
+  const strayMembers = affectedPools.flatMap((pool) => listStrayMembers(pool, traffic));
 
   const addresses = truncatedList([...new Set(strayMembers.map(({ address }) => address))]);
-  return `These members of ${formatPoolsOfMembers(strayMembers)} are not nodes of this cluster: ${addresses}. If nodes were replaced, the members need the addresses of the new nodes.`;
+  const strayNote = `These members of ${formatPoolsOfMembers(strayMembers)} are not nodes of this cluster: ${addresses}.`;
+  return missingNodes.length === 0
+    ? strayNote
+    : `${strayNote} These Ready nodes are not members: ${truncatedList([...new Set(missingNodes)])}.`;
 }
 
-/** Selects the members whose node port no Service has. The list is empty if the current Services are unknown. */
-export function selectUnusedNodePorts(members: readonly Member[], { cluster }: Traffic): Member[] {
-  const { services, areSlicesFromExport } = cluster.state;
-  if (typeof services !== 'object' || areSlicesFromExport) return [];
+/** With `externalTrafficPolicy: Local`, only the nodes that run a ready pod answer. Returns a paragraph for each pool that lacks such a node. */
+export function describeMissingPodNodes(pools: readonly Pool[], traffic: Traffic): string[] {
+  const { cluster } = traffic;
+  return pools.flatMap((pool) => {
+    const service = cluster.getServiceDirectory().get(pool.service?.name ?? '');
+    if (!service?.isTrafficPolicyLocal) return [];
 
-  const usedPorts = new Set(services.flatMap(({ ports }) => ports.map(({ nodePort }) => nodePort)));
-  const isUnused = (port: number) =>
-    port >= NODE_PORT_RANGE.first && port <= NODE_PORT_RANGE.last && !usedPorts.has(port);
-  return members.filter(
-    ({ kind, endpoint, port = 0 }) => kind === 'node' && endpoint === 'unknown' && isUnused(port),
+    const pods = cluster.getEndpoints()?.listPods(service.name) ?? [];
+    const podNodes = new Set(pods.flatMap(({ isReady, node }) => (isReady && node) || []));
+    const missingNodes = selectNonMembers([...podNodes], pool, traffic);
+    if (missingNodes.length === 0) return [];
+    return `${service.name} has externalTrafficPolicy: Local, so only the nodes that run one of its pods answer. These nodes have a ready pod, but are not members of pool ${pool.path}: ${truncatedList(missingNodes)}. Add them to the pool, or change the policy to Cluster.`;
+  });
+}
+
+/** @param nodeNames the names of Nodes, which differ from the members' `node` if the leases are in etcd */
+function selectNonMembers(
+  nodeNames: readonly string[],
+  { clusterMembers }: Pool,
+  { cluster }: Traffic,
+): string[] {
+  const memberNodes = new Set(clusterMembers.map(({ node }) => node));
+  return nodeNames.filter(
+    (name) => !cluster.listNodeAliases(name).some((alias) => memberNodes.has(alias)),
   );
 }
 
@@ -69,8 +115,4 @@ export function describeUnusedNodePorts(members: readonly Member[]): string[] {
   return [
     `No Service has node ${ports.length === 1 ? 'port' : 'ports'} ${truncatedList(ports)}, which the members of ${formatPoolsOfMembers(members)} use. A Service that is recreated gets new node ports, unless its manifest sets them.`,
   ];
-}
-
-function formatPoolsOfMembers(members: readonly Member[]): string {
-  return formatPools([...new Set(members.map(({ pool }) => pool))]);
 }

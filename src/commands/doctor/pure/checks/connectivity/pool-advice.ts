@@ -7,14 +7,18 @@ import {
   isMarkedDown,
   provesPath,
 } from '../../../../../core/traffic/member-state.ts';
-import { hasWrongPort } from '../../../../../core/traffic/pools/member-service.ts';
+import {
+  hasUnusedNodePort,
+  hasWrongPort,
+} from '../../../../../core/traffic/pools/member-service.ts';
 import type { Member, Pool } from '../../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import { adviseOnSilence, type Silence } from '../../causes/silence-causes.ts';
 import type { CheckContext } from '../../check-context.ts';
-import { describeUnusedNodePorts, selectUnusedNodePorts } from './node-members.ts';
-import { suggestCisTroubleshooting, WRONG_PORT_ADVICE } from './pool-members.ts';
+import { describeMissingPodNodes, describeUnusedNodePorts } from './node-members.ts';
+import { adviseOnOutdatedPools } from './outdated-pools.ts';
+import { WRONG_PORT_ADVICE } from './pool-members.ts';
 
 const NODE_MEMBER_ADVICE =
   "For members with node addresses, check that the Service has ready pods, that the members use its current node port or host port, and that the nodes' firewall allows the BIG-IP.";
@@ -25,7 +29,7 @@ const NODE_FORWARDING_ADVICE =
 /** This reason only repeats that the member is down. */
 const GENERIC_REASON = 'Pool member has been marked down by a monitor';
 
-/** Returns one paragraph for each likely reason why the members are down. */
+/** Returns one paragraph for each possible reason why the members are down. */
 export function suggestFixForDownMembers(
   members: readonly Member[],
   traffic: Traffic,
@@ -85,7 +89,7 @@ function adviseOnFailedMonitors(
   }
   // If every pod is unready, this advice is requested only when the Service has other, ready pods. CIS should have added those.
   if (stale.length > 0 || notReady.length === members.length) {
-    paragraphs.push(suggestCisTroubleshooting(context.cisCalls));
+    paragraphs.push(adviseOnOutdatedPools([...poolByPath.values()], traffic, context));
   }
   if (wrongPort.length > 0) paragraphs.push(adviseOnWrongPorts(wrongPort, traffic));
   if (unexplained.length > 0) {
@@ -101,7 +105,10 @@ function adviseOnFailedMonitors(
 }
 
 function adviseOnNodeMembers(members: readonly Member[], traffic: Traffic): string[] {
-  const withoutService = selectUnusedNodePorts(members, traffic);
+  const missingNodes = describeMissingPodNodes(listPoolsOf(members, traffic), traffic);
+  if (missingNodes.length > 0) return missingNodes;
+
+  const withoutService = members.filter((member) => hasUnusedNodePort(member, traffic));
   const paragraphs = describeUnusedNodePorts(withoutService);
   if (withoutService.length === members.length) return paragraphs;
 
@@ -146,7 +153,8 @@ function findDownReasons(members: readonly Member[], { options }: Traffic): read
 
 function describeSilence(members: readonly Member[], traffic: Traffic): Silence {
   const ips = members.map(({ address }) => stripRouteDomainAndMask(address));
-  const services = listPoolsOf(members, traffic).flatMap(({ service }) => service?.name ?? []);
+  const pools = listPoolsOf(members, traffic);
+  const services = pools.flatMap(({ service }) => service?.name ?? []);
   const replies = ips.flatMap((ip) => traffic.options.pings?.answers[ip] ?? []);
   return {
     traffic,
@@ -155,6 +163,7 @@ function describeSilence(members: readonly Member[], traffic: Traffic): Silence 
     doPodsAnswerPings: replies.length > 0 && replies.every(Boolean),
     services: [...new Set(services)],
     exampleIP: ips[0],
+    servingPool: pools.find((pool) => pool.clusterMembers.some(provesPath)),
   };
 }
 

@@ -1,18 +1,16 @@
-/** Reports pools whose members differ from the pods of their Service. Differences are normal during a rollout, so this check never fails. */
-
-import { formatDeploymentName, isUnavailable } from '../../../../../core/cis/deployment.ts';
-import { type KnownCis, listCisDeployments } from '../../../../../core/cis/known-deployments.ts';
+import { listCisDeployments } from '../../../../../core/cis/known-deployments.ts';
 import { parseRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
 import type { PoolDifference } from '../../../../../core/traffic/pools/pool-differences.ts';
-import { hasOnlyNodeMembers } from '../../../../../core/traffic/pools/pools.ts';
+import { hasOnlyNodeMembers, type Member } from '../../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { failureOf } from '../../findings.ts';
-import { formatCisLogsCommand } from '../../fixes/remediation.ts';
+import { formatProbeCommand } from '../../fixes/probe-command.ts';
 import { isUnpublished } from '../../publications/results.ts';
+import { adviseOnOutdatedPools } from './outdated-pools.ts';
 
 const CHECK_ID = 'bigip-pool-members';
 const MAX_DESCRIBED_DIFFERENCES = 5;
@@ -97,7 +95,6 @@ function describePoolComparison(
   differences: readonly PoolDifference[],
   context: CheckContext,
 ): Outcome[] {
-  const { cisCalls: cisDeployments } = context;
   const siteDomain = resolveDeviceNames(traffic.bigip).routeDomain;
   const wrongDomainMembers = traffic.pools
     .flatMap(({ members, isIgnored }) => (isIgnored ? [] : members))
@@ -117,20 +114,18 @@ function describePoolComparison(
     warnings.push({
       status: 'warn',
       message: describeDifferences(differences),
-      advice: suggestFixForDifferences(differences, cisDeployments),
+      advice: suggestFixForDifferences(differences, traffic, context),
       pools: differences.map(({ pool }) => pool),
     });
   }
-  warnings.push(...compareLocalNodePorts(traffic, cisDeployments));
+  warnings.push(...compareLocalNodePorts(traffic, context));
   return warnings.length > 0 ? warnings : [summarizeMatchingPools(traffic, context)];
 }
 
 /** With Antrea's NodePortLocal, each pod has its own port on its node, so a pool has one member for each pod. */
-function compareLocalNodePorts(
-  { clusterPools, cluster }: Traffic,
-  cisDeployments: KnownCis['cisCalls'],
-): Outcome[] {
-  const types = listCisDeployments(cisDeployments).map(({ poolMemberType }) => poolMemberType);
+function compareLocalNodePorts(traffic: Traffic, context: CheckContext): Outcome[] {
+  const { clusterPools, cluster } = traffic;
+  const types = listCisDeployments(context.cisCalls).map(({ poolMemberType }) => poolMemberType);
   if (types.length === 0 || types.some((type) => type !== 'nodeportlocal')) return [];
 
   const sentences = clusterPools.flatMap(({ path, service, clusterMembers }) => {
@@ -145,7 +140,7 @@ function compareLocalNodePorts(
     {
       status: 'warn',
       message: `With NodePortLocal, a pool needs one member for each pod. ${sentences.slice(0, MAX_DESCRIBED_DIFFERENCES).join(' ')}`,
-      advice: suggestCisTroubleshooting(cisDeployments),
+      advice: adviseOnOutdatedPools(clusterPools, traffic, context),
     },
   ];
 }
@@ -197,13 +192,21 @@ function summarizeMatchingPools(
 
 function suggestFixForDifferences(
   differences: readonly PoolDifference[],
-  cisDeployments: KnownCis['cisCalls'],
+  traffic: Traffic,
+  context: CheckContext,
 ): string {
+  const outdatedPaths = new Set(
+    differences
+      .filter(({ stale, missing }) => stale.length > 0 || missing.length > 0)
+      .map(({ pool }) => pool),
+  );
+  const pools = traffic.clusterPools.filter(({ path }) => outdatedPaths.has(path));
   const lines: string[] = [];
-  if (differences.some(({ stale, missing }) => stale.length > 0 || missing.length > 0)) {
+  if (pools[0] !== undefined) {
+    const command = formatProbeCommand(pools[0], traffic, context.report.formatCommand);
     lines.push(
-      suggestCisTroubleshooting(cisDeployments),
-      'Differences are normal during a rollout, and for pods without a Service.',
+      `Differences are normal during a rollout, and for pods without a Service. But a pod may also be stuck, and the pool outdated. To find out, send real requests:${command}`,
+      `If the differences last, the pool is outdated. ${adviseOnOutdatedPools(pools, traffic, context)}`,
     );
   }
   if (differences.some(({ wrongPort }) => wrongPort !== null)) lines.push(WRONG_PORT_ADVICE);
@@ -257,24 +260,13 @@ function describeDifference(
   return sentences;
 }
 
-/** Names the likely cause of outdated pool members, and where to look for details. */
-export function suggestCisTroubleshooting(
-  cisDeployments: KnownCis['cisCalls'],
-  cause = 'The likely cause is that CIS has stopped updating the pool.',
-): string {
-  if (typeof cisDeployments === 'string' || cisDeployments.length === 0) {
-    return `${cause} Check that CIS is running, and look for errors in its log.`;
-  }
-  if (cisDeployments.every(isUnavailable))
-    return `CIS is not running, so nothing updates the pool. Start the Deployment ${truncatedList(cisDeployments.map(formatDeploymentName))}.`;
-
-  const commands = cisDeployments.map(formatCisLogsCommand);
-  return [`${cause} Look for errors in its log:`, ...commands].join('\n');
-}
-
 /** Names the first few pools, e.g. `pools /k8s/a, /k8s/b`. */
 export function formatPools(pools: readonly string[]): string {
   return `${pools.length === 1 ? 'pool' : 'pools'} ${truncatedList(pools)}`;
+}
+
+export function formatPoolsOfMembers(members: readonly Member[]): string {
+  return formatPools([...new Set(members.map(({ pool }) => pool))]);
 }
 
 function formatAddresses(addresses: readonly string[]): string {

@@ -6,23 +6,27 @@ import { AUDITOR_ADVICE } from '../../../../../core/model/bigip/restricted-acces
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
 import type { Application, PoolProblem } from '../../../../../core/traffic/applications.ts';
 import { isMarkedDown } from '../../../../../core/traffic/member-state.ts';
-import { usesSnat } from '../../../../../core/traffic/pools/member-service.ts';
 import type { Member } from '../../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
 import { describeCause } from '../../publications/cause-wording.ts';
-import { nameApplication } from '../../report/application-wording.ts';
-import { describeMembersWithoutNode } from './node-members.ts';
+import { isServedByLowerPriority, nameApplication } from '../../report/application-wording.ts';
+import {
+  describeMembersWithoutNode,
+  describeMissingPodNodes,
+  describeUnusedNodePorts,
+} from './node-members.ts';
+import { adviseOnOutdatedPools, describeUnitWithRightMembers } from './outdated-pools.ts';
 import { adviseOnWrongPorts, suggestFixForDownMembers } from './pool-advice.ts';
 import {
   AS3_LABELS_ADVICE,
   formatPools,
-  suggestCisTroubleshooting,
   suggestMovingMembersToRouteDomain,
 } from './pool-members.ts';
 import { suggestIgnoringPools } from './possible-pools.ts';
+import { describeUnansweredClients } from './unanswered-clients.ts';
 
 interface AffectedPools {
   readonly applications: readonly Application[];
@@ -44,10 +48,13 @@ export function describeProblem(
   const servicesHave = `${services} ${serviceNames.length === 1 ? 'has' : 'have'}`;
   const poolsServeNoClient = `${pools} ${applications.length === 1 ? 'serves' : 'serve'} no client`;
   const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
-  const cisAdvice = suggestCisTroubleshooting(context.cisCalls);
+  const affectedPools = applications.map(({ pool }) => pool);
+  const adviseOnOutdated = () => adviseOnOutdatedPools(affectedPools, traffic, context);
   const downMembers = applications.flatMap(({ pool }) => pool.clusterMembers.filter(isMarkedDown));
   const adviseOnIdleMembers = () =>
-    downMembers.length > 0 ? suggestFixForDownMembers(downMembers, traffic, context) : cisAdvice;
+    downMembers.length > 0
+      ? suggestFixForDownMembers(downMembers, traffic, context)
+      : adviseOnOutdated();
   const noMember = applications.some(({ pool }) => pool.members.length > 0)
     ? 'no member of this cluster'
     : 'no member';
@@ -62,10 +69,7 @@ export function describeProblem(
     case 'misplaced':
       return describeMisplacedPools(pools, members, traffic);
     case 'one-way':
-      return describeLostReplies(
-        `${name} sends client packets to ${addresses} in ${pools}, but gets none back.`,
-        applications,
-      );
+      return describeUnansweredClients(applications, members, traffic);
     case 'monitor-down':
       return {
         message: `${name} marks ${addresses} in ${pools} as down. Other members serve.`,
@@ -74,12 +78,12 @@ export function describeProblem(
     case 'stale':
       return {
         message: `${name} sends clients of ${pools} to members whose pods are gone: ${addresses}. No monitor marks them as down.`,
-        advice: cisAdvice,
+        advice: adviseOnOutdated(),
       };
     case 'other-service':
       return {
         message: `${name} sends clients of ${services} to pods of another Service: ${addresses} in ${pools}.`,
-        advice: cisAdvice,
+        advice: adviseOnOutdated(),
       };
     case 'wrong-port':
       return {
@@ -89,21 +93,22 @@ export function describeProblem(
     case 'not-ready':
       return {
         message: `${name} still selects members of ${pools} whose pods are not ready: ${addresses}.`,
-        advice: suggestCisTroubleshooting(
-          context.cisCalls,
-          'That is normal for a moment during a rollout. If it lasts, CIS has probably stopped updating the pool.',
-        ),
+        advice: `That is normal for a moment during a rollout. If it lasts, the pool is outdated. ${adviseOnOutdated()}`,
       };
     case 'node-not-ready':
       return {
         message: `${name} still selects members on nodes that are NotReady, in ${pools}: ${addresses}.`,
-        advice: MONITOR_ADVICE,
+        advice: adviseOnMonitor(members),
       };
     case 'closed-node-port':
       return {
         message: `${name} sends clients of ${services} to nodes without one of its pods: ${addresses}. With externalTrafficPolicy: Local, these nodes drop the connections.`,
-        advice: MONITOR_ADVICE,
+        advice: [...describeMissingPodNodes(affectedPools, traffic), adviseOnMonitor(members)].join(
+          '\n',
+        ),
       };
+    case 'unused-node-port':
+      return { message: `${name}: ${describeUnusedNodePorts(members).join(' ')}` };
     case 'disabled':
       return {
         message: `${name}: every available member of ${pools} in this cluster is disabled or forced offline.`,
@@ -119,18 +124,15 @@ export function describeProblem(
       return describeRetiredPools(affected);
     case 'served-elsewhere':
       return {
-        message: `${name}: no member of ${pools} in this cluster is available. Only members outside the cluster serve clients.`,
+        message: `${name}: no member of ${pools} in this cluster is available. Only members outside the cluster serve clients, so another cluster may serve the pool: ${truncatedList(listServingAddresses(applications))}.`,
         advice: adviseOnIdleMembers(),
       };
     case 'empty':
       return {
         message: `${name} has ${noMember} in ${pools}, although ${servicesHave} ready pods.`,
         advice:
+          describeUnitWithRightMembers(affectedPools, traffic, context) ??
           adviseFromPublication(affected) ??
-          describeMembersWithoutNode(
-            applications.map(({ pool }) => pool),
-            traffic,
-          ) ??
           adviseOnEmptyPools(applications, traffic, context),
       };
     case 'empty-without-service':
@@ -160,14 +162,21 @@ export function describeProblem(
       };
     default:
       return {
-        message: `${name}: ${poolsServeNoClient}.`,
+        message: applications.every(isServedByLowerPriority)
+          ? `${name}: only members of lower priority serve the clients of ${pools}.`
+          : `${name}: ${poolsServeNoClient}.`,
         advice: adviseOnIdleMembers(),
       };
   }
 }
 
-const MONITOR_ADVICE =
-  'Add a health monitor to the pool, so that the BIG-IP stops selecting these members.';
+function adviseOnMonitor(members: readonly Member[]): string {
+  if (members.every(({ isChecking }) => isChecking))
+    return "The pool's health monitor has no result for these members yet, and the BIG-IP selects them until it has one. Run doctor again after the monitor's timeout.";
+  return members.some(({ hasIcmpMonitor }) => hasIcmpMonitor)
+    ? "The pool's monitor only pings the members. Add a TCP or HTTP monitor, so that the BIG-IP stops selecting them."
+    : 'Add a health monitor to the pool, so that the BIG-IP stops selecting these members.';
+}
 
 function describeMisplacedPools(
   pools: string,
@@ -206,9 +215,16 @@ function adviseFromPublication({
 /** In NodePort mode, CIS leaves the pool of a Service without node ports empty. */
 function adviseOnEmptyPools(
   applications: readonly Application[],
-  { cluster }: Traffic,
-  { cisCalls }: CheckContext,
+  traffic: Traffic,
+  context: CheckContext,
 ): string {
+  const { cluster } = traffic;
+  const { cisCalls } = context;
+  const pools = applications.map(({ pool }) => pool);
+  const strayMembers = describeMembersWithoutNode(pools, traffic);
+  if (strayMembers !== null)
+    return `${strayMembers} ${adviseOnOutdatedPools(pools, traffic, context)}`;
+
   const isNodePortMode =
     typeof cisCalls !== 'string' && cisCalls.length > 0 && cisCalls.every(usesNodesAsMembers);
   const services = applications.flatMap(
@@ -219,28 +235,7 @@ function adviseOnEmptyPools(
     .map(({ name }) => name);
   if (isNodePortMode && names.length > 0)
     return `CIS runs in NodePort mode, but ${truncatedList([...new Set(names)])} has no node ports. Change its type to NodePort.`;
-  return suggestCisTroubleshooting(
-    cisCalls,
-    'Check that the resource which declares the pool names a port of the Service. If it does, CIS has failed to fill the pool.',
-  );
-}
-
-function describeLostReplies(
-  symptom: string,
-  applications: readonly Application[],
-): Pick<CheckDetails, 'message' | 'advice'> {
-  if (!applications.some(({ pool }) => usesSnat(pool, 'none'))) {
-    return {
-      message: `${symptom} The virtual server uses a SNAT pool, whose addresses the monitors and pings do not test.`,
-      advice:
-        'Make the nodes route the addresses of the SNAT pool to the BIG-IP, and allow those addresses in network policies and firewalls.',
-    };
-  }
-  return {
-    message: `${symptom} The virtual server has no SNAT, so the replies probably take the nodes' default route instead.`,
-    advice:
-      'Enable SNAT automap on the virtual server, or in the CIS resource that declares it. To keep the client addresses, make the nodes route them through the BIG-IP.',
-  };
+  return `Check that the resource which declares the pool names a port of the Service. ${adviseOnOutdatedPools(pools, traffic, context)}`;
 }
 
 function describeRetiredPools({
@@ -267,6 +262,13 @@ function describeRetiredPools({
     message: `${message} An iRule may still select such a pool, which was not checked.`,
     advice: `Search the iRules for the pool's name, to find out whether the pool has clients.${alternative}`,
   };
+}
+
+function listServingAddresses(applications: readonly Application[]): string[] {
+  const services = applications.flatMap(({ members }) =>
+    members.filter(({ isServing }) => isServing),
+  );
+  return [...new Set(services.map(({ member }) => member.address))];
 }
 
 export function formatPoolsOf(applications: readonly Application[]): string {

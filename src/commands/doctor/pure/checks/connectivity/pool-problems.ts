@@ -2,7 +2,12 @@
 
 import { CNI_DRIVERS } from '../../../../../core/cni/registry.ts';
 import type { Application, PoolProblem } from '../../../../../core/traffic/applications.ts';
-import { isInService, isMarkedDown } from '../../../../../core/traffic/member-state.ts';
+import { HARMLESS_IF_DOWN } from '../../../../../core/traffic/applications.ts';
+import {
+  isInService,
+  isMarkedDown,
+  isSelectable,
+} from '../../../../../core/traffic/member-state.ts';
 import type { Member } from '../../../../../core/traffic/pools/pools.ts';
 import { listDownNodes, type Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
@@ -17,6 +22,8 @@ import {
   failureOf,
   packetLossOn,
 } from '../../findings.ts';
+import { isServedByLowerPriority } from '../../report/application-wording.ts';
+import { describeOtherReadings } from './other-readings.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
 import { describeProblem, formatPoolsOf, listPoolPaths } from './pool-problem-messages.ts';
 
@@ -114,17 +121,19 @@ function reportDownPools(
   const nodeNote =
     silentNodes.length > 0 ? ` No pod on ${truncatedList(silentNodes)} is up in any pool.` : '';
 
-  const hasSorryServer = applications.some((application) =>
-    application.members.some(({ isServing }) => isServing),
-  );
-  const exception = hasSorryServer ? ', except a sorry server of lower priority' : '';
+  const exception = applications.some(isServedByLowerPriority)
+    ? ', except those of lower priority'
+    : '';
 
   const kind = applications[0] && classifyDownPool(applications[0], traffic);
   const causeIds = kind === 'beside-working-pods' ? PER_POD_CAUSES : undefined;
   context.report.problem('bigip-pools', {
     message: `${bigipName} marks every member of ${formatPoolsOf(applications)} as down${exception}.${nodeNote}`,
     subjects: [bigipName],
-    advice: suggestFixForDownMembers(members, traffic, context),
+    advice: [
+      suggestFixForDownMembers(members, traffic, context),
+      ...describeOtherReadings(applications, traffic, context),
+    ].join('\n'),
     pools: listPoolPaths(applications),
     impact: BREAKS_APPLICATIONS,
     causedBy: [
@@ -148,7 +157,8 @@ function reportProblem(
   const members = applications.flatMap((application) =>
     application.members
       .filter((service) => service.problem === problem)
-      .map(({ member }) => member),
+      .map(({ member }) => member)
+      .filter((member) => isSelectable(member) || !HARMLESS_IF_DOWN.includes(problem)),
   );
   const pathFailure =
     members.length > 0 && members.every(({ kind, node }) => kind === 'pod' && node !== null)
@@ -156,8 +166,11 @@ function reportProblem(
       : [];
   // A pod that is not ready is selected for a moment during every rollout.
   const id = problem === 'not-ready' ? 'bigip-pool-members' : 'bigip-pools';
+  const { message, advice } = describeProblem(problem, { applications, members, traffic, context });
+  const paragraphs = [advice ?? [], describeOtherReadings(applications, traffic, context)].flat();
   context.report.problem(id, {
-    ...describeProblem(problem, { applications, members, traffic, context }),
+    message,
+    advice: paragraphs.join('\n') || undefined,
     subjects: [bigipName],
     pools: listPoolPaths(applications),
     impact: loss === null ? BREAKS_NOTHING : BREAKS_APPLICATIONS,

@@ -4,6 +4,7 @@ import { parseRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
 import { getRouteDomain } from '../../../../../core/site/route-domain.ts';
 import type { Application } from '../../../../../core/traffic/applications.ts';
 import {
+  haveSeveralAddresses,
   isMarkedDown,
   type MemberState,
   provesPath,
@@ -17,7 +18,7 @@ import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_NOTHING, packetLossOn } from '../../findings.ts';
 import { reportUnmatchedNodeMembers } from './node-members.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
-import { formatPools } from './pool-members.ts';
+import { formatPools, formatPoolsOfMembers } from './pool-members.ts';
 import { isEveryMemberDown, reportPoolProblems } from './pool-problems.ts';
 import { reportPossiblePools, reportUnreadServices } from './possible-pools.ts';
 
@@ -79,9 +80,9 @@ function reportDownNodes(
     evidence.members.some(({ pool }) => !downPools.has(pool)),
   );
 
-  // A single member that is down does not condemn its node, because the pod itself may be broken.
+  // A single pod that is down does not condemn its node, because the pod itself may be broken.
   const classify = ({ cause, evidence }: NodePaths) =>
-    cause === 'no-path' || evidence.members.length > 1 ? cause : 'single-member';
+    cause === 'no-path' || haveSeveralAddresses(evidence.members) ? cause : 'single-pod';
   for (const [kind, nodes] of groupBy(reportedNodes, classify)) {
     const members = nodes.flatMap(({ evidence }) => evidence.members);
     const nodeNames = nodes.map(({ node }) => node);
@@ -91,7 +92,7 @@ function reportDownNodes(
       pools: [...new Set(members.map(({ pool }) => pool))],
       advice: suggestFixForDownMembers(members, traffic, context),
       impact:
-        kind === 'single-member' ? BREAKS_NOTHING : [{ what: 'missing-paths', nodes: nodeNames }],
+        kind === 'single-pod' ? BREAKS_NOTHING : [{ what: 'missing-paths', nodes: nodeNames }],
       causedBy: [packetLossOn(bigipName, nodeNames)],
     });
   }
@@ -108,6 +109,12 @@ function reportPoolsWithoutMonitorResults(traffic: Traffic, { report }: CheckCon
   const unmonitoredPools = listPoolNames(traffic, 'unmonitored');
   if (unmonitoredPools.length > 0) {
     const message = `${bigipName}: no health monitors for members of ${formatPools(unmonitoredPools)}`;
+    report.skip(CHECK_ID, { message, subjects: [bigipName] });
+  }
+
+  const pingedMembers = traffic.clusterMembers.filter(({ hasIcmpMonitor }) => hasIcmpMonitor);
+  if (pingedMembers.length > 0) {
+    const message = `${bigipName}: the monitors of ${formatPoolsOfMembers(pingedMembers)} only ping the members, and do not test their ports`;
     report.skip(CHECK_ID, { message, subjects: [bigipName] });
   }
 }

@@ -1,5 +1,5 @@
 import { suggestIgnorePoolsEdit } from '../../../../../core/site/snippets.ts';
-import { provesPath } from '../../../../../core/traffic/member-state.ts';
+import { provesPath, rulesOutClosedPort } from '../../../../../core/traffic/member-state.ts';
 import type { Pool } from '../../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -42,7 +42,7 @@ export function reportUnreadServices(
 function needsServices({ reason, members, isIgnored }: Pool): boolean {
   if (isIgnored) return false;
   if (reason === 'not-in-cluster') return !members.some(provesPath);
-  return reason === 'node-address' && members.some((member) => !provesPath(member));
+  return reason === 'node-address' && members.some((member) => !rulesOutClosedPort(member));
 }
 
 export function suggestIgnoringPools(

@@ -10,7 +10,11 @@ import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import { explainForwardDrop } from '../../causes/packet-drops.ts';
-import { adviseOnSilence, describeDistantEndpoints } from '../../causes/silence-causes.ts';
+import {
+  adviseOnSilence,
+  describeDistantEndpoints,
+  type Silence,
+} from '../../causes/silence-causes.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { Report } from '../../findings.ts';
 import { failureOf, MAY_BREAK_LOCAL_NODE, packetLossOn } from '../../findings.ts';
@@ -93,23 +97,8 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
       causedBy,
     });
   };
-  const adviseOn = (unreachable: readonly ProbeTarget[]) => {
-    const pods = unreachable
-      .flatMap((target) => target.pods)
-      .filter(({ ip }) => pings.answers[ip] === false);
-    const services = [
-      ...new Set(pods.flatMap(({ ip }) => traffic.cluster.findPod(ip)?.service ?? [])),
-    ];
-    const silence = {
-      traffic,
-      services,
-      exampleIP: pods[0]?.ip,
-      doNeighboursRespond: false,
-      areMonitorsDown: false,
-      doPodsAnswerPings: false,
-    };
-    return adviseOnSilence(silence, report.formatCommand);
-  };
+  const adviseOn = (unreachable: readonly ProbeTarget[]) =>
+    adviseOnSilence(describeIgnoredPings(unreachable, traffic, context), report.formatCommand);
   if (lost.length > 0) {
     const message = `${bigipName} gets no reply from any pod on ${formatNodeNames(lost)}.`;
     reportLoss(lost, message, suggestFixForSilentNodes(lost, pings) ?? adviseOn(lost));
@@ -138,6 +127,29 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
     const message = `Pool members on ${formatNodeNames(unconfirmed)} are up, but do not reply to pings from ${bigipName}. Either pings are blocked, or the path broke in the last 16 seconds and the monitors have not noticed yet`;
     report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
   }
+}
+
+function describeIgnoredPings(
+  targets: readonly ProbeTarget[],
+  traffic: Traffic,
+  { applications }: CheckContext,
+): Silence {
+  const pods = targets
+    .flatMap((target) => target.pods)
+    .filter(({ ip }) => traffic.options.pings?.answers[ip] === false);
+  const pools = new Set(targets.flatMap(({ members }) => members.map(({ service }) => service)));
+  const servingApplication = applications
+    .get(traffic.bigip.name)
+    ?.find(({ pool, loss }) => pools.has(pool.path) && loss === null);
+  return {
+    traffic,
+    services: [...new Set(pods.flatMap(({ ip }) => traffic.cluster.findPod(ip)?.service ?? []))],
+    exampleIP: pods[0]?.ip,
+    servingPool: servingApplication?.pool,
+    doNeighboursRespond: false,
+    areMonitorsDown: false,
+    doPodsAnswerPings: false,
+  };
 }
 
 function adviseOnSilentNodeNetwork(traffic: Traffic): string {

@@ -1,4 +1,4 @@
-import { usesNodesAsMembers } from '../../../../../core/cis/deployment.ts';
+import { formatDeploymentName, usesNodesAsMembers } from '../../../../../core/cis/deployment.ts';
 import { listCisDeploymentsUsingTunnel } from '../../../../../core/cis/known-deployments.ts';
 import { getCisBehavior } from '../../../../../core/cis/releases.ts';
 import type { CisDeployment } from '../../../../../core/model/cis.ts';
@@ -8,6 +8,7 @@ import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { Report } from '../../findings.ts';
 import { BREAKS_LATER, failureOf } from '../../findings.ts';
+import { guardCisStartOnSite } from '../../fixes/cis-start.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import { findPathOwner } from '../../paths/path-owner.ts';
 
@@ -44,7 +45,10 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
       : observedDeployment;
     const { name, tunnel, makesRoutes } = deployment;
     const label = `The CIS Deployment ${formatDeploymentName(deployment)}`;
-    const advice = suggestCisRestartWithNewArguments(deployment, hasPendingBigipChanges, report);
+    const advice = guardCisStartOnSite(
+      suggestCisRestartWithNewArguments(deployment, hasPendingBigipChanges, report),
+      context,
+    );
     const details = { subjects: [name], advice };
     if (tunnel !== null) {
       report.warn('nodes-cis', {
@@ -76,8 +80,9 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
 export function checkCisTunnelFlag(
   { name, cis }: TunnelBigIp,
   { device: { tunnel }, missingPaths }: PathAnalysis,
-  { cisCalls, report }: CheckContext,
+  context: CheckContext,
 ): void {
+  const { cisCalls, report } = context;
   if (!cis || tunnel === null || missingPaths.length > 0 || typeof cisCalls === 'string') return;
   if (cisCalls.length === 0 || listCisDeploymentsUsingTunnel(tunnel.path, cisCalls).length > 0)
     return;
@@ -85,15 +90,16 @@ export function checkCisTunnelFlag(
   report.warn('nodes-cis', {
     message: `No CIS Deployment runs with --flannel-name=${tunnel.path}, so nothing in the cluster updates the FDB records and ARP entries on ${name}.`,
     subjects: [name],
-    advice: `Run CIS with --flannel-name=${quoteShellWord(tunnel.path)}, unless a CIS outside the cluster already does.`,
+    advice: guardCisStartOnSite(
+      `Run CIS with --flannel-name=${quoteShellWord(tunnel.path)}, unless a CIS outside the cluster already does.`,
+      context,
+    ),
   });
 }
 
 /** Warns if no CIS Deployment puts pod IPs into pools. One such Deployment is enough, because others may serve NodePort Services on purpose. */
-function checkPoolMemberTypes(
-  deployments: readonly CisDeployment[],
-  { report, isSiteDerived }: CheckContext,
-): void {
+function checkPoolMemberTypes(deployments: readonly CisDeployment[], context: CheckContext): void {
+  const { report, isSiteDerived } = context;
   const nodePortDeployments = deployments.filter(usesNodesAsMembers);
   if (nodePortDeployments.length < deployments.length) {
     const exceptions = nodePortDeployments.map(
@@ -116,8 +122,10 @@ function checkPoolMemberTypes(
     report.warn('nodes-cis', {
       message: `The CIS Deployment ${formatDeploymentName(deployment)} runs ${describePoolMemberType(deployment)}. Its pools send traffic to nodes instead of pods. Routes to pods matter only with --pool-member-type=cluster.`,
       subjects: [deployment.name],
-      advice:
+      advice: guardCisStartOnSite(
         'To send traffic directly to pods, restart CIS with --pool-member-type=cluster after the routes exist. To keep sending traffic to nodes, change nothing. You do not need flannel-bigip for that.',
+        context,
+      ),
     });
   }
 }
@@ -126,10 +134,6 @@ function describePoolMemberType({ poolMemberType }: CisDeployment): string {
   return poolMemberType === null
     ? 'without --pool-member-type, which defaults to nodeport'
     : `with --pool-member-type=${poolMemberType}`;
-}
-
-function formatDeploymentName({ namespace = 'kube-system', name }: CisDeployment): string {
-  return `${namespace}/${name}`;
 }
 
 function doesCisAgentRequireTunnel({ agent, version }: CisDeployment): boolean {

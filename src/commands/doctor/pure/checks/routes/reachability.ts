@@ -1,6 +1,10 @@
 /** Reports the nodes that a BIG-IP does not reach. The suggested fix depends on who maintains the routes. */
 
-import { recommendCisRestart, recommendCisStart } from '../../../../../core/cis/advice.ts';
+import {
+  CIS_START_WARNING,
+  recommendCisRestart,
+  recommendCisStart,
+} from '../../../../../core/cis/advice.ts';
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
@@ -40,6 +44,7 @@ import {
   packetLossOn,
   type Report,
 } from '../../findings.ts';
+import { describeContestedPartition, findContestedPartitionOnSite } from '../../fixes/cis-start.ts';
 import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
 import { describeRouteTakeover, suggestOwnerFix } from '../../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
@@ -359,16 +364,28 @@ function suggestCisFix(
     const nextStep = context.isSiteDerived
       ? 'To check them, run doctor again with --kubeconfig.'
       : `The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run \`${context.report.formatCommand('apply')}\`.`;
-    const advice = `The likely cause is stale or missing flannel annotations on the Nodes, from which CIS writes FDB records and ARP entries. ${nextStep}`;
+    const advice = `CIS writes FDB records and ARP entries from the flannel annotations of the Nodes, which were not read. ${nextStep}`;
     return { advice: isNewTunnel ? `${advice}\n${alternative}` : advice };
   }
 
-  const tunnel = device.tunnel?.path ?? '';
-  const hasCisWritten =
-    !isNewTunnel || device.arp.some(({ path }) => getObjectName(path).startsWith('k8s-'));
-  const startAdvice = hasCisWritten ? null : recommendCisStart(tunnel, context);
-  if (startAdvice !== null) return { advice: `${startAdvice}\n${alternative}`.trim() };
-
-  const { remediation, advice } = recommendCisRestart(tunnel, context);
+  const { remediation, advice } = suggestCisStart(device, context);
   return { remediation, advice: [advice, alternative].filter(Boolean).join('\n') };
+}
+
+function suggestCisStart(
+  { tunnel, fdb, arp }: DeviceState,
+  context: CheckContext,
+): Pick<CheckDetails, 'remediation' | 'advice'> {
+  const contestedPartition = findContestedPartitionOnSite(context);
+  if (contestedPartition !== null)
+    return { advice: describeContestedPartition(contestedPartition) };
+
+  const tunnelPath = tunnel?.path ?? '';
+  const hasCisWritten =
+    fdb.length > 0 || arp.some(({ path }) => getObjectName(path).startsWith('k8s-'));
+  const startAdvice = hasCisWritten ? null : recommendCisStart(tunnelPath, context);
+  if (startAdvice !== null) return { advice: `${startAdvice}\n${CIS_START_WARNING}` };
+
+  const { remediation, advice } = recommendCisRestart(tunnelPath, context);
+  return { remediation, advice: [advice, CIS_START_WARNING].filter(Boolean).join('\n') };
 }

@@ -4,6 +4,7 @@ import { formatRouteWithNextHop } from '../../../../../core/plan/bigip/path-word
 import { isInMaintenance, isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import type { CheckContext } from '../../check-context.ts';
+import { guardCisStartOnSite } from '../../fixes/cis-start.ts';
 import { describeRouteTakeover } from '../../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import { describePathOwner } from '../../paths/path-owner.ts';
@@ -36,7 +37,7 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
     report.warn('bigip-routes', {
       message: `CIS created the routes on ${name}, but no CIS Deployment runs with --static-routing-mode. A new node would get no route.`,
       subjects,
-      advice: `Restart CIS with --static-routing-mode.\nAlternatively, ${describeRouteTakeover(owner, context)}`,
+      advice: `${guardCisStartOnSite('Restart CIS with --static-routing-mode.', context)}\nAlternatively, ${describeRouteTakeover(owner, context)}`,
     });
   } else if (owner === 'manual' && !paths.every(({ widerRoute }) => widerRoute)) {
     report.warn('bigip-routes', {

@@ -34,7 +34,7 @@ describe('pools of pods', () => {
       observed: { serviceSlices: [slice] },
     });
     expect(text).toContain('No member serves');
-    expect(fix).toContain('CIS has stopped updating the pool');
+    expect(fix).toContain('CIS maintains the pool, and its log was not read');
   });
 
   it('tells the Services that select the same pods apart by the port of the members', () => {
@@ -62,7 +62,7 @@ describe('pools of pods', () => {
     const { traffic, problem, fix } = diagnoseApplications({ device });
     expect(traffic).toBe('lost');
     expect(problem?.message).toContain('whose pods are gone: 10.244.11.40, 10.244.12.41');
-    expect(fix).toContain('CIS has stopped updating the pool');
+    expect(fix).toContain('CIS maintains the pool, and its log was not read');
   });
 
   it("names members that are another Service's pods, and does not say that they match", () => {

@@ -127,7 +127,11 @@ describe('a pool whose members are all down', () => {
 
   it.each([
     ['only some pods are not ready', [slice('cms', [B2], [A2])], 'listen on the monitored port'],
-    ['ready pods are not members', [slice('cms', [A3], [A2, B2])], 'CIS has stopped'],
+    [
+      'ready pods are not members',
+      [slice('cms', [A3], [A2, B2])],
+      'Correct the members where the pool is declared',
+    ],
     [
       'ready pods reuse the addresses of terminating ones',
       [slice('cms', [A2, B2], [A2, B2])],

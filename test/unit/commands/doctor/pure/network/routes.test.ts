@@ -6,6 +6,7 @@ import {
   selectInitialPings,
 } from '../../../../../../src/commands/doctor/pure/paths/ping-rounds.ts';
 import { selectProbeTargets } from '../../../../../../src/commands/doctor/pure/paths/probe-targets.ts';
+import { CIS_START_WARNING } from '../../../../../../src/core/cis/advice.ts';
 import type { ObservedState } from '../../../../../../src/core/model/state.ts';
 import { routedBigips } from '../../../../../../src/core/site/site.ts';
 import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
@@ -266,7 +267,10 @@ describe('a BIG-IP with static routes', () => {
   ])('suggests a single restart of a CIS that used a tunnel, %s', (_what, bigip, advice) => {
     const cisCalls = [{ ...call, tunnel: 'fl-tunnel', agent: 'cccl' }];
     const { checks } = diagnoseSite({ ...parts, nodes: read([kubeNode(11)]), cisCalls, bigip });
-    expect(checks.find(({ id }) => id === 'nodes-cis')).toMatchObject({ status: 'warn', advice });
+    expect(checks.find(({ id }) => id === 'nodes-cis')).toMatchObject({
+      status: 'warn',
+      advice: `${advice}\n${CIS_START_WARNING}`,
+    });
   });
 });
 

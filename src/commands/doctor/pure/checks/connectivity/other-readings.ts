@@ -1,0 +1,53 @@
+// A healthy and a broken site can give the same observations. The result then stays a failure or a warning, and the advice names the
+// harmless reading too, with the way to tell the two apart.
+
+import type { Application } from '../../../../../core/traffic/applications.ts';
+import type { Traffic } from '../../../../../core/traffic/traffic.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { formatProbeCommand } from '../../fixes/probe-command.ts';
+import { isServedByLowerPriority } from '../../report/application-wording.ts';
+import { formatPools } from './pool-members.ts';
+import { suggestIgnoringPools } from './possible-pools.ts';
+
+/** Returns a paragraph for each harmless reading that fits some of the applications. */
+export function describeOtherReadings(
+  applications: readonly Application[],
+  traffic: Traffic,
+  context: CheckContext,
+): string[] {
+  const paragraphs: string[] = [];
+  const addProbeReading = (matches: (application: Application) => boolean, text: string) => {
+    const pool = applications.find(matches)?.pool;
+    if (pool === undefined) return;
+    const command = formatProbeCommand(pool, traffic, context.report.formatCommand);
+    paragraphs.push(`${text} To find out, send real requests:${command}`);
+  };
+
+  addProbeReading(
+    isServedByLowerPriority,
+    'Either the pods have failed and clients get a sorry page, or this cluster was drained on purpose and another site serves them.',
+  );
+  addProbeReading(
+    ({ problem }) => problem === 'wrong-port',
+    'Either the requests fail, or the pods also listen on a port that their Service does not list.',
+  );
+  addProbeReading(
+    ({ problem }) => problem === 'unused-node-port',
+    'Either the requests fail, or a process on the nodes listens on that port.',
+  );
+  addProbeReading(
+    ({ problem, loss }) => problem === 'one-way' && loss === null,
+    'Other members reply, so either some requests fail, or the packets belong to connections that have ended.',
+  );
+
+  const areServicesKnown = typeof traffic.cluster.state.services === 'object';
+  const orphanedPaths = applications
+    .filter(({ pool, loss }) => areServicesKnown && pool.service === null && loss === 'all')
+    .map(({ pool }) => pool.path);
+  if (orphanedPaths.length > 0) {
+    paragraphs.push(
+      `No Service belongs to ${formatPools(orphanedPaths)}. Either the application is broken, or it was uninstalled and its pool and virtual server are left over. Such a pool can be deleted or ignored. ${suggestIgnoringPools(orphanedPaths, context)}`,
+    );
+  }
+  return paragraphs;
+}

@@ -1,0 +1,40 @@
+/** Says what the log of CIS showed, and what to do next. */
+
+import { FIND_CIS_COMMAND } from '../../../../core/cis/advice.ts';
+import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
+import type { CisDeployment } from '../../../../core/model/cis.ts';
+import { escapeUnprintable } from '../../../../util/printable.ts';
+import { formatNamespaceCommand, formatObjectCommand } from '../publications/kubectl-command.ts';
+
+export const LOG_WITHOUT_ERRORS = 'The last lines of the log of CIS have no error.';
+
+export function quoteLog(lines: readonly string[]): string {
+  return lines.length === 0
+    ? ''
+    : `CIS logged these errors, which may be outdated or unrelated: ${lines.map(quoteCisText).join(', ')}.`;
+}
+
+export function quoteCisText(text: string): string {
+  return `"${escapeUnprintable(text.trim())}"`;
+}
+
+export function recommendReadingLog(instances: readonly CisDeployment[]): string {
+  const commands = instances.map((cis) =>
+    formatObjectCommand('logs', 'deployment', formatDeploymentName(cis)),
+  );
+  return commands.length > 0
+    ? `Read the log of CIS:${commands.join('')}`
+    : `Find the Deployment of CIS, and read its log:\n  ${FIND_CIS_COMMAND}\n  kubectl -n NAMESPACE logs deployment/NAME`;
+}
+
+export function recommendRestart(instances: readonly CisDeployment[]): string {
+  const commands = instances.map((cis) =>
+    formatNamespaceCommand(
+      formatDeploymentName(cis),
+      'rollout',
+      'restart',
+      `deployment/${cis.name}`,
+    ),
+  );
+  return `To make CIS read all resources and pods again, restart it:${commands.join('')}`;
+}

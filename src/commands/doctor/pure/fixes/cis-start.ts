@@ -1,0 +1,69 @@
+// CIS replaces its whole partition when it starts. A standby cluster often has the same manifests as the primary one, and a stopped CIS.
+// Starting that CIS would overwrite the primary's applications.
+
+import { CIS_START_WARNING } from '../../../../core/cis/advice.ts';
+import { collectCisPartitions } from '../../../../core/cis/partitions.ts';
+import { getPartition } from '../../../../core/model/bigip/full-paths.ts';
+import type { CisDeployment } from '../../../../core/model/cis.ts';
+import { isInService } from '../../../../core/traffic/member-state.ts';
+import type { Member } from '../../../../core/traffic/pools/pools.ts';
+import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import { groupBy } from '../../../../util/group-by.ts';
+import { oncePerObject } from '../../../../util/once-per-object.ts';
+import { listPossibleCis } from '../cis-availability.ts';
+
+interface Units {
+  readonly trafficByBigip: ReadonlyMap<string, Traffic>;
+}
+
+/** Returns a partition of these CIS instances that another cluster may serve, or null if there is none. */
+export function findContestedPartition(
+  instances: readonly CisDeployment[],
+  traffic: Traffic,
+): string | null {
+  const partitions = collectCisPartitions(instances.filter(({ multiCluster }) => !multiCluster));
+  return (
+    [...partitions].find((partition) => collectForeignPartitions(traffic).has(partition)) ?? null
+  );
+}
+
+/** A majority decides, because two clusters with the same pod network share some addresses by coincidence. */
+const collectForeignPartitions = oncePerObject((traffic: Traffic): ReadonlySet<string> => {
+  const members = traffic.pools.flatMap((pool) => pool.members.filter(isInService));
+  const isMostlyForeign = (group: readonly Member[]) =>
+    group.filter((member) => mayBeInOtherCluster(member, traffic)).length * 2 > group.length;
+  const membersByPartition = groupBy(members, ({ pool }) => getPartition(pool));
+  return new Set(
+    [...membersByPartition].filter(([, group]) => isMostlyForeign(group)).map(([name]) => name),
+  );
+});
+
+function mayBeInOtherCluster({ kind, address }: Member, traffic: Traffic): boolean {
+  const ip = toCanonicalIP(address);
+  if (kind === 'foreign') return !traffic.cluster.isListedByService(ip);
+  return kind === 'pod' && traffic.findPath(ip)?.routeDoubt === 'unknown-host';
+}
+
+/** Adds the consequence to advice that starts or restarts CIS, or replaces the advice if another cluster may serve the partition. */
+export function guardCisStart(advice: string, contestedPartition: string | null): string {
+  return contestedPartition === null
+    ? `${advice}\n${CIS_START_WARNING}`
+    : describeContestedPartition(contestedPartition);
+}
+
+export function guardCisStartOnSite(advice: string, context: Units): string {
+  return guardCisStart(advice, findContestedPartitionOnSite(context));
+}
+
+export function describeContestedPartition(partition: string): string {
+  return `Another cluster may serve the partition ${partition}, because most of its pool members are not in this cluster. This cluster's CIS would replace that whole partition, so find out first which cluster should serve it.`;
+}
+
+/** Returns a partition of any CIS of this cluster that another cluster may serve, on any BIG-IP. */
+export function findContestedPartitionOnSite({ trafficByBigip }: Units): string | null {
+  const partitions = [...trafficByBigip.values()].flatMap(
+    (traffic) => findContestedPartition(listPossibleCis(traffic), traffic) ?? [],
+  );
+  return partitions[0] ?? null;
+}

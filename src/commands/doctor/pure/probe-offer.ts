@@ -1,0 +1,21 @@
+import type { Diagnosis } from './diagnose.ts';
+import type { Report } from './findings.ts';
+import { formatProbeCommand } from './fixes/probe-command.ts';
+
+/** Says that passed checks prove no client request, and offers to send some. Returns null if no application could get one. */
+export function offerProbe(
+  { trafficByBigip, applications }: Pick<Diagnosis, 'trafficByBigip' | 'applications'>,
+  formatCommand: Report['formatCommand'],
+): string | null {
+  const traffic = [...trafficByBigip.values()].find(({ isActive }) => isActive);
+  const exposed = (applications.get(traffic?.bigip.name ?? '') ?? []).filter(
+    ({ pool }) => !pool.isControlPlane && pool.virtualServers.some(({ isEnabled }) => isEnabled),
+  );
+  const example = exposed.find(({ servingCount }) => servingCount > 0);
+  if (traffic === undefined || example === undefined) return null;
+  return `doctor sent no client request. To test an application with real requests, run:${formatProbeCommand(example.pool, traffic, formatCommand)}`;
+}
+
+export function describeGreenResult(probeOffer: string | null): string {
+  return `No check failed, but ${probeOffer ?? 'doctor sent no client request.'}`;
+}

@@ -1,0 +1,64 @@
+// A member has two questions: does the path to its address work, and does its port answer? Each observation proves one thing.
+//
+//   A monitor that connects is up     The path works, and the port answers.
+//   A ping or an ICMP monitor passes  The path works.
+//   Counters grow in both directions  The path works. A reset is a reply too, so the port may be closed.
+//   Counters grow towards the member  Client packets get no answer, whatever monitors and pings from another address show.
+
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import { formatMemberKey, hasAnsweredMonitor, provesPort } from '../member-state.ts';
+import type { Traffic } from '../traffic.ts';
+import { usesSnat } from './pool-usage.ts';
+import type { Member, Pool } from './pools.ts';
+import { toCanonicalIP } from './service-index.ts';
+
+export interface MemberEvidence {
+  readonly answersOnPort: boolean;
+  /** Whether some host replies at the member's address, to a ping or to a monitor. Undefined if that was not tested. */
+  readonly answersAtAddress: boolean | undefined;
+  /** `suspected`: client packets get no answer, but the member's monitor and the clients of another member do. */
+  readonly clientLoss: 'certain' | 'suspected' | null;
+}
+
+export function createEvidenceLookup(
+  traffic: Traffic,
+): (member: Member, pool: Pool) => MemberEvidence {
+  const { pings } = traffic.options;
+  const oneWayMembers = new Set(pings?.oneWayMembers?.map(formatMemberKey));
+  const isOneWay = (member: Member) =>
+    oneWayMembers.size > 0 && oneWayMembers.has(formatMemberKey(member));
+
+  // Support bundles up to 0.7 have only `activeMembers`.
+  const hasReplyingMember = ({ path, members }: Pool) =>
+    pings?.replyingPools?.includes(path) ||
+    members.some(
+      (member) =>
+        !isOneWay(member) && pings?.activeMembers?.includes(toCanonicalIP(member.address)),
+    );
+
+  const findClientLoss = (member: Member, pool: Pool): MemberEvidence['clientLoss'] => {
+    if (!isOneWay(member) || !expectsReplies(pool, traffic)) return null;
+    // Without SNAT, the return path differs from node to node, so another member proves nothing.
+    const isContradicted = !usesSnat(pool, 'none') && provesPort(member) && hasReplyingMember(pool);
+    return isContradicted ? 'suspected' : 'certain';
+  };
+
+  return (member, pool) => ({
+    answersOnPort: provesPort(member),
+    answersAtAddress:
+      hasAnsweredMonitor(member) || pings?.answers[stripRouteDomainAndMask(member.address)],
+    clientLoss: findClientLoss(member, pool),
+  });
+}
+
+/** A UDP application, such as syslog, may never reply. The Service decides only if no virtual server names the protocol. */
+function expectsReplies({ path, service, virtualServers }: Pool, { cluster }: Traffic): boolean {
+  const protocols = virtualServers
+    .filter(({ isEnabled }) => isEnabled)
+    .map(({ protocol }) => protocol);
+  if (protocols.includes('udp')) return false;
+  if (protocols.length > 0 && protocols.every((protocol) => protocol === 'tcp')) return true;
+
+  const ports = service ? cluster.getServiceDirectory().listPortsNamedByPool(path, service) : [];
+  return ports.length > 0 ? ports.some(({ protocol }) => protocol !== 'UDP') : protocols.length > 0;
+}
