@@ -244,7 +244,22 @@ async function printNodeListCost() {
 /** Prints what a publication for each pool adds to `doctor`. On a busy machine, only the CPU time is reliable. */
 async function printPublicationCost() {
   const size = { nodeCount: DOCTOR_NODE_COUNT, poolCount: POOL_COUNT };
-  const { runs, baselineRuns } = await benchPublications(npmBuild, folder, size);
+  const release = await buildEarlierRelease('0.8.0', folder);
+  const { runs, baselineRuns, releaseRuns } = await benchPublications(
+    npmBuild,
+    release,
+    folder,
+    size,
+  );
+  const [cpuTime, releaseCpuTime] = [runs, releaseRuns].map((series) =>
+    median(series.map((run) => run.cpuTime)),
+  );
+  printResult(
+    `doctor --bigip, CPU time with ${POOL_COUNT} pools`,
+    `${(cpuTime / releaseCpuTime).toFixed(2)} x that of 0.8.0 (${cpuTime.toFixed(0)} ms)`,
+    '1.1 x',
+  );
+
   const getMedians = (field) =>
     [runs, baselineRuns].map((series) => median(series.map((run) => run[field])));
   const formatRatio = (field) => {

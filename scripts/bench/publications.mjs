@@ -149,12 +149,12 @@ async function measureDoctor([command, ...programArgs], device, site, { user, pu
   return { duration, cpuTime, megabytes, bigipRequests, apiRequests: requests - bigipRequests };
 }
 
-/** @returns the measurements of runs with and without publications, which alternate. Times are in milliseconds. */
-export function benchPublications(program, parentFolder, size) {
+/** @returns the measurements of runs with and without publications, and of an earlier release. The three alternate. Times are in milliseconds. */
+export function benchPublications(program, release, parentFolder, size) {
   return withCluster(parentFolder, size, async (site) => {
     const device = await startDevice({ ...size, poolCount: 0 }, true);
-    const measure = (user, publicationCount) =>
-      measureDoctor(program, device, site, { user, publicationCount });
+    const measure = (user, publicationCount, measured = program) =>
+      measureDoctor(measured, device, site, { user, publicationCount });
     try {
       const apiGroups = ['', 'apps', 'discovery.k8s.io', 'crd.projectcalico.org'];
       await site.kubernetes.cluster.allow(BASELINE_USER, [
@@ -164,11 +164,13 @@ export function benchPublications(program, parentFolder, size) {
 
       const runs = [];
       const baselineRuns = [];
+      const releaseRuns = [];
       while (runs.length < RUNS) {
         baselineRuns.push(await measure(BASELINE_USER, 0));
         runs.push(await measure('admin', size.poolCount));
+        releaseRuns.push(await measure('admin', size.poolCount, release));
       }
-      return { runs, baselineRuns };
+      return { runs, baselineRuns, releaseRuns };
     } finally {
       await device.stop();
     }
