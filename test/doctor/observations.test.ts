@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { putVirtualServer } from '../support/bigip/applications.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { createScene, type Scene } from '../support/cis/scene.ts';
+import { serviceOf } from '../support/kubernetes/services.ts';
+import { sliceOf } from '../support/kubernetes/slices.ts';
 
 const WEB_PODS = ['10.244.11.5', '10.244.12.5'];
 const API_PODS = ['10.244.11.6', '10.244.12.6', '10.244.13.6'];
@@ -117,6 +119,37 @@ describe('client packets that get no answer', () => {
     expect(await scene.readVerdict()).toMatchObject({ code: 0, traffic: 'verified' });
   });
 
+  it('do not turn a rollout into a loss while the monitor of a terminating pod lags', async () => {
+    const scene = await createScene();
+    scene.addService('web', ['10.244.11.5', '10.244.12.99']);
+    publish(scene.device, WEB_POOL, [
+      ...toMembers(['10.244.11.5'], UP),
+      ...toMembers(['10.244.12.99'], UP, UNANSWERED),
+    ]);
+    expect(await scene.readVerdict()).toMatchObject({ code: 0, traffic: 'verified' });
+  });
+
+  it.each([
+    ['is not ready', WEB_PODS, {}, 'Their pods are not ready'],
+    ['is gone', ['10.244.11.5'], UP, 'members whose pods are gone'],
+  ])('blame no firewall if the pod %s', async (_, pods, monitorState, cause) => {
+    const scene = await createScene({ cisReplicas: 0 });
+    scene.addService('web', pods, { conditions: { '10.244.12.5': NOT_READY } });
+    publish(scene.device, WEB_POOL, [
+      ...toMembers(['10.244.11.5'], monitorState),
+      ...toMembers(['10.244.12.5'], monitorState, UNANSWERED),
+    ]);
+    await expectReport(scene, [], 2, [cause, 'CIS is not running'], ['firewall']);
+  });
+
+  it('are a loss in a pool of CIS that has only the addresses of replaced nodes', async () => {
+    const scene = await createScene({ cisReplicas: 0 });
+    scene.addService('web', WEB_PODS, { nodePort: 30080 });
+    const members = toMembers(['10.1.10.91', '10.1.10.92'], UNANSWERED, { port: 30080 });
+    publish(scene.device, WEB_POOL, members);
+    await expectReport(scene, [], 2, ['all requests to shop/web fail']);
+  });
+
   it.each([
     ['a TCP monitor', 0, '/Common/tcp', 'has members that do not reply to clients'],
     ['an ICMP monitor', 2, '/Common/gateway_icmp', 'some requests to shop/web fail'],
@@ -143,6 +176,21 @@ describe('client packets that get no answer', () => {
     const scene = await createShop();
     publish(scene.device, WEB_POOL, toMembers(WEB_PODS, UNANSWERED), { ipProtocol: 'udp' });
     await expectReport(scene, [], 0, ['Traffic is verified'], ['gets none back']);
+  });
+
+  it('are ignored on the UDP port of a Service, if the virtual server takes any protocol', async () => {
+    const scene = await createScene();
+    const ports = [
+      { name: 'syslog', protocol: 'UDP', port: 514, targetPort: 514, nodePort: 30514 },
+      { name: 'metrics', protocol: 'TCP', port: 9100, targetPort: 9100, nodePort: 30100 },
+    ];
+    scene.api.addObjects([
+      serviceOf('syslog', { type: 'NodePort', ports }),
+      sliceOf('syslog', { '10.244.11.5': 'node-11' }),
+    ]);
+    const members = toMembers(NODE_IPS, UNANSWERED, { port: 30514 });
+    publish(scene.device, '/Common/syslog', members, { ipProtocol: 'any' });
+    await expectReport(scene, [], 0, ['1 pool serves all its members'], ['gets none back']);
   });
 
   it('are sampled in a bounded number of pools, and always in those of a trace', async () => {
@@ -296,6 +344,35 @@ describe('the report shows the difference that it read', () => {
     },
   );
 
+  it('does not recommend a ConfigSync from a standby whose members are no pods', async () => {
+    const scene = await createShop({
+      units: [
+        { hostname: 'a.example.com', peer: 'b.example.com' },
+        {
+          hostname: 'b.example.com',
+          peer: 'a.example.com',
+          failoverState: 'standby',
+          underlay: '10.1.10.246/24',
+        },
+      ],
+    });
+    const [active, standby] = scene.devices as [BigIpSimulator, BigIpSimulator];
+    publish(active, WEB_POOL, toMembers(['10.244.11.5'], UP));
+    publish(standby, WEB_POOL, toMembers(['10.244.11.77', '10.244.12.77'], UP));
+    await expectReport(scene, [], 0, ['is missing from pool'], ['has the right members']);
+  });
+
+  it.each([UP, DOWN])(
+    'does not recommend starting CIS if one pool of its partition has foreign members that are $state',
+    async (state) => {
+      const scene = await createShop({ cisReplicas: 0 });
+      publish(scene.device, WEB_POOL, toMembers(['10.42.1.5', '10.42.2.5'], state));
+      const { text } = await scene.run('-o', 'json');
+      expect(text).toContain('Another cluster may serve the partition k8s');
+      expect(text).not.toMatch(/Start the|Scale the|rollout restart/);
+    },
+  );
+
   it("says what starting CIS does, if the partition is this cluster's", async () => {
     const scene = await createShop({ cisReplicas: 0 });
     await expectReport(scene, [], 0, [
@@ -336,6 +413,7 @@ describe('false alarms', () => {
     publish(scene.device, WEB_POOL, toMembers(WEB_PODS));
     expect(await scene.readVerdict()).toMatchObject({ code: 2, traffic: 'not-verified' });
     await expectReport(scene, [], 2, ['only ignore pings', '--probe'], ['Traffic is lost']);
+    await expectReport(scene, TRACE, 2, ['is not verified', 'only ignore pings']);
   });
 
   it("an account that cannot see CIS's partition leaves the traffic unverified", async () => {
@@ -373,8 +451,8 @@ describe('observations with two readings', () => {
         scene,
         args,
         2,
-        ['answer pings', 'the leader of a database', '--probe'],
-        ['Nothing responds'],
+        ['answer pings', 'the leader of a database', 'own client', ':5432/ --probe'],
+        ['Nothing responds', 'Traffic is lost'],
       );
   });
 

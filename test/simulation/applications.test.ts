@@ -19,7 +19,7 @@ import { observeWorld, probeWorld, runDoctor } from './applications/observe.ts';
 import { checkPoolRows, checkVerdict, listOutcomes } from './applications/verdict-properties.ts';
 import type { Unit, World } from './applications/world.ts';
 
-const SEED_COUNT = Number(process.env['APPLICATION_SEEDS'] ?? 60);
+const SEED_COUNT = Number(process.env['APPLICATION_SEEDS'] ?? 100);
 
 /** A run must meet each of these, so that no property holds only because its condition never does. */
 const REQUIRED_FEATURES = [

@@ -11,7 +11,7 @@ import { getCisBehavior } from './releases.ts';
 
 export const FIND_CIS_COMMAND = `kubectl get deployments -A -o wide | grep -E '${CIS_IMAGES.join('|')}'`;
 
-/** Follows all advice to start or restart CIS. */
+/** Follows the advice to start or restart CIS as a repair. */
 export const CIS_START_WARNING =
   'When CIS starts, it replaces its whole partition, so make sure that no other cluster uses that partition.';
 

@@ -28,7 +28,10 @@ export function checkTrace(world: World, diagnosis: Diagnosis): string[] {
     // Allowance: a trace cannot follow an iRule, so it may find no virtual server for a working pool.
     const seemsEnabled = application.isEnabled || application.isSelectedByIrule;
     const isWorking = seemsEnabled && row?.loss === null && row.serving > 0;
-    const hasOnlyThisPool = rows.filter(({ service }) => service === row?.service).length === 1;
+    const poolsOfService = diagnosis.applications
+      .get(activeUnit.name)
+      ?.filter(({ pool }) => pool.services.includes(row?.service ?? ''));
+    const hasOnlyThisPool = poolsOfService?.length === 1;
     const targets = [
       application.pool,
       ...(row?.virtualServers ?? []),

@@ -19,7 +19,13 @@ import {
   mayDoubtLearnedRoutes,
   reveals,
 } from './verdict-properties.ts';
-import { formatNodeName, type Unit, type World } from './world.ts';
+import {
+  findNodeOfAddress,
+  formatNodeName,
+  type Unit,
+  type World,
+  type WorldApplication,
+} from './world.ts';
 
 /** Returns the metrics about traffic that `watch --dry-run` exports after it has read an unchanged world twice. */
 export function scrapeDryRun(world: World): Promise<string> {
@@ -110,7 +116,7 @@ function checkNodeAlerts(world: World, unit: Unit, alerts: readonly Alert[]): st
     .map(({ id }) => formatNodeName(id));
   const hasOnlyNodePorts =
     world.applications.every(({ exposure }) => exposure !== 'pods') &&
-    world.applications.some(({ members }) => members.length > 0);
+    world.applications.some((application) => showsNodePorts(world, application));
   return [
     ...listRevealedCutOffNodes(world, unit)
       .filter((id) => unit.pathFaults.get(id) !== 'detour')
@@ -120,6 +126,18 @@ function checkNodeAlerts(world: World, unit: Unit, alerts: readonly Alert[]): st
       .filter((node) => hasOnlyNodePorts || !faultyNodes.includes(node ?? ''))
       .map((node) => `alert for a node whose path works or is not needed: ${unit.name} ${node}`),
   ];
+}
+
+/** Allowance: a pool of replaced nodes shows nothing about this cluster if another cluster serves it, or if its port is no node port. */
+function showsNodePorts(
+  world: World,
+  { members, nodePort, sharedWith }: WorldApplication,
+): boolean {
+  return members.some(
+    ({ address, port }) =>
+      findNodeOfAddress(world, address) !== undefined ||
+      (port === nodePort && sharedWith !== 'other-cluster'),
+  );
 }
 
 function checkStandbyAlerts(world: World, unit: Unit, alerts: readonly Alert[]): string[] {

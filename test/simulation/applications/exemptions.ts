@@ -37,9 +37,9 @@ const EXEMPTIONS: Record<string, (failing: FailingApplication) => boolean> = {
     !application.isManagedByCis && errors.every((error) => error === 'other-service'),
 
   /** The pod's counters stand still, like those of any idle pod. A node port also responds through the other pods. */
-  'hung pod without its own monitor': ({ application, errors }) =>
+  'hung pod without its own monitor': ({ world, application, errors }) =>
     !hasPodMonitor(application) &&
-    application.pods.some(({ state }) => state === 'hung') &&
+    listPodsBehindPool(world, application).some(({ state }) => state === 'hung') &&
     errors.every((error) => error === 'pod-not-listening'),
 
   /** This lasts until Kubernetes notices the dead node, usually within a minute. */
@@ -55,6 +55,14 @@ function hasCurrentMember(world: World, { members, pods }: WorldApplication): bo
       ? pods.some(({ ip }) => ip === address)
       : findNodeOfAddress(world, address) !== undefined,
   );
+}
+
+/** A pool may also hold the pod of another application. */
+function listPodsBehindPool({ applications }: World, { pods, members }: WorldApplication) {
+  const memberPods = applications
+    .flatMap((application) => application.pods)
+    .filter(({ ip }) => members.some(({ address }) => address === ip));
+  return [...pods, ...memberPods];
 }
 
 function hasPodMonitor({ hasMonitor, exposure }: WorldApplication): boolean {

@@ -126,6 +126,7 @@ function repairUnlistedFaults(world: World, unit: Unit, application: WorldApplic
     for (const node of world.nodes) node.isRunning ||= node.isReady;
   if (failsWith('pod-not-listening'))
     for (const pod of application.pods.filter(({ state }) => state === 'hung')) pod.state = 'ready';
+  if (failsWith('wrong-port') && !application.isManagedByCis) application.hasHostListener = true;
   if (failsWith('no-reply'))
     Object.assign(application, { hasReturnRoute: true, dropsClients: false });
 }

@@ -139,7 +139,8 @@ function connect(
     return [port === TARGET_PORT ? connectToPod(world, pod) : 'wrong-port'];
   }
 
-  if (port !== application.nodePort) return ['wrong-port'];
+  if (port !== application.nodePort)
+    return application.hasHostListener ? application.pods.slice(0, 1) : ['wrong-port'];
   const node = findNodeOfAddress(world, address);
   const endpoints = application.pods.filter(
     (pod) =>

@@ -71,13 +71,23 @@ function checkPoolRow(world: World, outcome: Outcome, row: PoolRow | undefined):
   if (loss === null && reveals(outcome, 'loss')) return 'row without its loss';
   if (loss !== null && !mayBeLost(world, outcome)) return 'row with a false loss';
   if (mayDoubtDetour(world, outcome) || mayBlameNeighbour(world, outcome)) return null;
-  if (loss === 'all' && outcome.servesClients) return 'row exaggerates the loss';
+  if (loss === 'all' && outcome.servesClients && !isServedOnlyByLeavingPods(outcome))
+    return 'row exaggerates the loss';
 
   const isAllRevealed = outcome.failures.every(({ revealed }) => revealed === 'loss');
   if (loss === 'some' && !outcome.servesClients && isAllRevealed) return 'row understates the loss';
   if (row?.state === 'ok' && reveals(outcome, 'own-state', 'warning', 'symptom'))
     return 'row without its problem';
   return null;
+}
+
+/** Allowance: a terminating pod still answers for a few seconds, which only a monitor of its port would show. */
+function isServedOnlyByLeavingPods({ application, failures }: Outcome): boolean {
+  const { members, pods, hasMonitor, sharedWith } = application;
+  const isLeavingOrFailing = ({ address }: { readonly address: string }) =>
+    failures.some(({ member }) => member === address) ||
+    pods.some(({ ip, state }) => ip === address && state === 'terminating');
+  return !hasMonitor && sharedWith !== 'other-cluster' && members.every(isLeavingOrFailing);
 }
 
 export function reveals({ failures }: Outcome, ...levels: Failure['revealed'][]): boolean {

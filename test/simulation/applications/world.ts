@@ -101,6 +101,8 @@ export interface WorldApplication {
   dropsClients: boolean;
   /** True if a network policy drops pings to the pods. */
   dropsPings: boolean;
+  /** True if a process on each node serves the application on the members' port, without a Service. */
+  hasHostListener?: boolean;
   hasSnat: boolean;
   /** True if the nodes route the clients' addresses through the BIG-IP, so that replies need no SNAT. */
   hasReturnRoute: boolean;

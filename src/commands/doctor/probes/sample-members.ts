@@ -18,14 +18,15 @@ export async function sampleClusterMembers(
   const activeIPs = statistics.activeMembers
     .filter(({ address }) => parseRouteDomain(address) === routeDomain)
     .map(({ address }) => stripRouteDomainAndMask(address));
-  const { clusterMembers } = traffic;
-  const oneWayMembers = keepMembers(statistics.oneWayMembers, clusterMembers);
+  const { clusterMembers, ownPools } = traffic;
+  const ownPoolMembers = ownPools.flatMap(({ members }) => members);
+  const oneWayMembers = keepMembers(statistics.oneWayMembers, ownPoolMembers);
   const downReasons = keepMembers(statistics.downReasons, clusterMembers.filter(isMarkedDown));
   const { replyingPools } = statistics;
   return {
     activeMembers: [...new Set(activeIPs)],
     ...(oneWayMembers.length > 0 && { oneWayMembers }),
-    ...(replyingPools.length > 0 && { replyingPools }),
+    replyingPools,
     ...(downReasons.length > 0 && { downReasons }),
     ...(omittedCount > 0 && { unsampledPoolCount: omittedCount }),
     ...(statistics.denial && { statisticsDenial: statistics.denial }),

@@ -1,6 +1,6 @@
 import type { Diagnosis } from './diagnose.ts';
 import type { Report } from './findings.ts';
-import { formatProbeCommand } from './fixes/probe-command.ts';
+import { suggestRealRequests } from './fixes/probe-command.ts';
 
 /** Says that passed checks prove no client request, and offers to send some. Returns null if no application could get one. */
 export function offerProbe(
@@ -11,9 +11,10 @@ export function offerProbe(
   const exposed = (applications.get(traffic?.bigip.name ?? '') ?? []).filter(
     ({ pool }) => !pool.isControlPlane && pool.virtualServers.some(({ isEnabled }) => isEnabled),
   );
-  const example = exposed.find(({ servingCount }) => servingCount > 0);
+  const serving = exposed.filter(({ servingCount }) => servingCount > 0);
+  const example = serving.find(({ problem }) => problem !== null) ?? serving[0];
   if (traffic === undefined || example === undefined) return null;
-  return `doctor sent no client request. To test an application with real requests, run:${formatProbeCommand(example.pool, traffic, formatCommand)}`;
+  return `doctor sent no client request. To test an application, ${suggestRealRequests(example.pool, traffic, formatCommand)}`;
 }
 
 export function describeGreenResult(probeOffer: string | null): string {

@@ -28,16 +28,16 @@ export function createEvidenceLookup(
   const isOneWay = (member: Member) =>
     oneWayMembers.size > 0 && oneWayMembers.has(formatMemberKey(member));
 
-  // Support bundles up to 0.7 have only `activeMembers`.
+  // Older support bundles may have only `activeMembers`, which lacks the ports.
   const hasReplyingMember = ({ path, members }: Pool) =>
-    pings?.replyingPools?.includes(path) ||
+    pings?.replyingPools?.includes(path) ??
     members.some(
       (member) =>
         !isOneWay(member) && pings?.activeMembers?.includes(toCanonicalIP(member.address)),
     );
 
   const findClientLoss = (member: Member, pool: Pool): MemberEvidence['clientLoss'] => {
-    if (!isOneWay(member) || !expectsReplies(pool, traffic)) return null;
+    if (!isOneWay(member) || !expectsReplies(member, pool, traffic)) return null;
     // Without SNAT, the return path differs from node to node, so another member proves nothing.
     const isContradicted = !usesSnat(pool, 'none') && provesPort(member) && hasReplyingMember(pool);
     return isContradicted ? 'suspected' : 'certain';
@@ -52,7 +52,8 @@ export function createEvidenceLookup(
 }
 
 /** A UDP application, such as syslog, may never reply. The Service decides only if no virtual server names the protocol. */
-function expectsReplies({ path, service, virtualServers }: Pool, { cluster }: Traffic): boolean {
+function expectsReplies({ port }: Member, pool: Pool, { cluster }: Traffic): boolean {
+  const { path, service, virtualServers } = pool;
   const protocols = virtualServers
     .filter(({ isEnabled }) => isEnabled)
     .map(({ protocol }) => protocol);
@@ -60,5 +61,10 @@ function expectsReplies({ path, service, virtualServers }: Pool, { cluster }: Tr
   if (protocols.length > 0 && protocols.every((protocol) => protocol === 'tcp')) return true;
 
   const ports = service ? cluster.getServiceDirectory().listPortsNamedByPool(path, service) : [];
-  return ports.length > 0 ? ports.some(({ protocol }) => protocol !== 'UDP') : protocols.length > 0;
+  const memberPorts = ports.filter(({ targetPort, nodePort }) =>
+    [targetPort, nodePort].includes(port),
+  );
+  const candidates = memberPorts.length > 0 ? memberPorts : ports;
+  if (candidates.length === 0) return usesSnat(pool, 'none');
+  return candidates.every(({ protocol }) => protocol !== 'UDP');
 }

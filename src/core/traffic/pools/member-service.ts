@@ -103,8 +103,11 @@ export class MemberEvaluator {
 
   evaluate(member: Member, backend: PoolBackend): MemberService {
     const isSelected = isSelectable(member);
-    if (member.kind === 'foreign')
-      return { member, problem: null, isServing: isSelected, losesTraffic: false };
+    if (member.kind === 'foreign') {
+      const isServing =
+        isSelected && this.#findEvidence(member, backend.pool).clientLoss !== 'certain';
+      return { member, problem: null, isServing, losesTraffic: false };
+    }
     if (member.isDisabled || member.isForcedOffline)
       return { member, problem: 'disabled', isServing: false, losesTraffic: false };
     if (member.kind === 'misplaced') {
@@ -196,11 +199,11 @@ export class MemberEvaluator {
     return isNodePort && !areServicesKnown ? 'closed-node-port' : 'monitor-down';
   }
 
-  /** Finds the reason why no ready pod of the pool's Service is behind a member. An answer on the port outweighs what Kubernetes says. */
+  /** Finds the reason why no ready pod of the pool's Service is behind a member. An answer on the port outweighs what Kubernetes says, unless clients get none: a monitor may lag. */
   private findWhyPodIsAbsent(observed: ObservedMember): MemberProblem | null {
-    const { member, pool, answersOnPort } = observed;
+    const { member, pool, answersOnPort, clientLoss } = observed;
     if (this.belongsToOtherService(member, pool)) return 'other-service';
-    if (answersOnPort) return null;
+    if (answersOnPort && clientLoss !== 'certain') return null;
     if (member.endpoint === 'not-ready' || member.endpoint === 'stale') return member.endpoint;
     if (member.kind === 'node') return this.findWhyNodePortIsClosed(member, observed);
     return member.kind === 'pod' && member.endpoint === 'unknown'

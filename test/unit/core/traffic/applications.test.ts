@@ -171,7 +171,9 @@ describe('traffic is lost', () => {
       'some',
     ],
   ])('if %s', (_, changes, problem, loss) => {
-    const message = containing(`${loss} requests to shop/web fail`);
+    const message = containing(
+      `${loss} requests to shop/web ${problem === 'wrong-port' ? 'may fail' : 'fail'}`,
+    );
     expect(judge(changes)).toMatchObject({ traffic: 'lost', ok: false, problem, loss, message });
   });
 

@@ -12,7 +12,7 @@ import { isDefaultEntry } from '../../../../core/traffic/routing/forwarding-tabl
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../util/wording.ts';
-import { formatProbeCommand } from '../fixes/probe-command.ts';
+import { suggestRealRequests } from '../fixes/probe-command.ts';
 
 /** What is known about the pods that do not respond. */
 export interface Silence {
@@ -146,9 +146,7 @@ function describeHarmlessReading(
   const reading = areMonitorsDown
     ? 'The monitor may also accept only some pods on purpose, such as the leader of a database.'
     : 'The pods may also serve their clients, and only ignore pings.';
-  return [
-    `${reading} To find out, send real requests:${formatProbeCommand(servingPool, traffic, formatCommand)}`,
-  ];
+  return [`${reading} To find out, ${suggestRealRequests(servingPool, traffic, formatCommand)}`];
 }
 
 /** If the pods reply to pings while other pods pass their monitors, the application is more likely at fault than the path. */

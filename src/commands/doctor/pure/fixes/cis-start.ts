@@ -5,11 +5,9 @@ import { CIS_START_WARNING } from '../../../../core/cis/advice.ts';
 import { collectCisPartitions } from '../../../../core/cis/partitions.ts';
 import { getPartition } from '../../../../core/model/bigip/full-paths.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
-import { isInService } from '../../../../core/traffic/member-state.ts';
-import type { Member } from '../../../../core/traffic/pools/pools.ts';
+import type { Member, Pool } from '../../../../core/traffic/pools/pools.ts';
 import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
-import { groupBy } from '../../../../util/group-by.ts';
 import { oncePerObject } from '../../../../util/once-per-object.ts';
 import { listPossibleCis } from '../cis-availability.ts';
 
@@ -28,15 +26,11 @@ export function findContestedPartition(
   );
 }
 
-/** A majority decides, because two clusters with the same pod network share some addresses by coincidence. */
+/** One pool is enough. Within a pool, a majority decides, because two clusters with the same pod network share some addresses by coincidence. */
 const collectForeignPartitions = oncePerObject((traffic: Traffic): ReadonlySet<string> => {
-  const members = traffic.pools.flatMap((pool) => pool.members.filter(isInService));
-  const isMostlyForeign = (group: readonly Member[]) =>
-    group.filter((member) => mayBeInOtherCluster(member, traffic)).length * 2 > group.length;
-  const membersByPartition = groupBy(members, ({ pool }) => getPartition(pool));
-  return new Set(
-    [...membersByPartition].filter(([, group]) => isMostlyForeign(group)).map(([name]) => name),
-  );
+  const isMostlyForeign = ({ members }: Pool) =>
+    members.filter((member) => mayBeInOtherCluster(member, traffic)).length * 2 > members.length;
+  return new Set(traffic.pools.filter(isMostlyForeign).map(({ path }) => getPartition(path)));
 });
 
 function mayBeInOtherCluster({ kind, address }: Member, traffic: Traffic): boolean {
@@ -57,7 +51,7 @@ export function guardCisStartOnSite(advice: string, context: Units): string {
 }
 
 export function describeContestedPartition(partition: string): string {
-  return `Another cluster may serve the partition ${partition}, because most of its pool members are not in this cluster. This cluster's CIS would replace that whole partition, so find out first which cluster should serve it.`;
+  return `Another cluster may serve the partition ${partition}, because it has a pool whose members are mostly not in this cluster. This cluster's CIS would replace that whole partition, so find out first which cluster should serve it.`;
 }
 
 /** Returns a partition of any CIS of this cluster that another cluster may serve, on any BIG-IP. */

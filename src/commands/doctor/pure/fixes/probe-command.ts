@@ -1,4 +1,3 @@
-import { listAllVirtualServers } from '../../../../core/model/bigip/device-state.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import { parseDestination } from '../../../../core/traffic/requests/destination.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
@@ -8,25 +7,31 @@ import type { Report } from '../findings.ts';
 
 const SCHEME_BY_PORT: Readonly<Record<string, string>> = { 80: 'http', 443: 'https' };
 
-/** Formats the command that sends real requests to a pool, on an indented line of its own. */
-export function formatProbeCommand(
+/** Says how to send real requests to a pool, as the end of a sentence. The command is on an indented line of its own. */
+export function suggestRealRequests(
   pool: Pool,
-  traffic: Traffic,
+  { publications }: Traffic,
   formatCommand: Report['formatCommand'],
 ): string {
-  return `\n  ${formatCommand(`doctor trace ${quoteShellWord(chooseTarget(pool, traffic))} --probe`)}`;
-}
+  const formatProbe = (target: string) =>
+    `\n  ${formatCommand(`doctor trace ${quoteShellWord(target)} --probe`)}`;
+  const isDeclaredAsHttp = publications.some(
+    ({ pools, publication }) => publication.scheme !== null && pools.includes(pool.path),
+  );
+  if (isDeclaredAsHttp) return `send real requests:${formatProbe(pool.path)}`;
 
-/** Without a resource, only a URL makes `--probe` send requests instead of just connecting. */
-function chooseTarget({ path }: Pool, { publications, device }: Traffic): string {
-  if (publications.some(({ pools }) => pools.includes(path))) return path;
+  // Otherwise, only a URL makes `--probe` send requests instead of just connecting.
+  const destinations = pool.virtualServers
+    .filter(({ isEnabled, protocol = 'tcp' }) => isEnabled && ['tcp', 'any'].includes(protocol))
+    .flatMap(({ destination = '' }) => parseDestination(destination) ?? []);
+  for (const { ip, port = '' } of destinations) {
+    const scheme = SCHEME_BY_PORT[port];
+    if (scheme) return `send real requests:${formatProbe(`${scheme}://${formatUrlHost(ip)}/`)}`;
+  }
 
-  const [url] = listAllVirtualServers(device)
-    .filter(({ pool, isDisabled }) => pool === path && !isDisabled)
-    .flatMap(({ destination = '' }) => {
-      const { ip = '', port = '' } = parseDestination(destination) ?? {};
-      const scheme = SCHEME_BY_PORT[port];
-      return scheme ? `${scheme}://${formatUrlHost(ip)}/` : [];
-    });
-  return url ?? path;
+  const advice = "send requests with the application's own client.";
+  const destination = destinations.find(({ port }) => Number(port) > 0);
+  if (destination === undefined) return advice;
+  const url = `http://${formatUrlHost(destination.ip)}:${destination.port}/`;
+  return `${advice} If it speaks HTTP, run:${formatProbe(url)}`;
 }

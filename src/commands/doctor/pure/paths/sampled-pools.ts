@@ -33,17 +33,17 @@ export function selectSampledPools(
   tracedPools: readonly string[],
 ): SampledPools {
   const sampled = new Set(selectPoolsForPaths(traffic, evidencePools));
-  for (const { path } of traffic.clusterPools) if (tracedPools.includes(path)) sampled.add(path);
-  const candidates = traffic.clusterPools.filter(
-    ({ path, isRetired, clusterMembers }) =>
-      !sampled.has(path) && !isRetired && clusterMembers.some(isSelectable),
+  const pools = traffic.ownPools.filter(({ members }) => members.length > 0);
+  for (const { path } of pools) if (tracedPools.includes(path)) sampled.add(path);
+  const candidates = pools.filter(
+    ({ path, isRetired, members }) =>
+      !sampled.has(path) && !isRetired && members.some(isSelectable),
   );
 
-  const isMonitored = ({ clusterMembers }: Pool) =>
-    clusterMembers.filter(isSelectable).every(provesPort);
+  const isMonitored = ({ members }: Pool) => members.filter(isSelectable).every(provesPort);
   const unmonitoredPools = candidates.filter((pool) => !isMonitored(pool));
-  const suspectPools = unmonitoredPools.filter(({ clusterMembers }) =>
-    clusterMembers.some((member) => isSuspect(member, traffic)),
+  const suspectPools = unmonitoredPools.filter(({ members }) =>
+    members.some((member) => isSuspect(member, traffic)),
   );
   const addedPools = [
     ...[...new Set([...suspectPools, ...unmonitoredPools])].slice(0, MAX_UNMONITORED_POOLS),
@@ -62,7 +62,8 @@ export function selectSampledPools(
 }
 
 /** Returns whether Kubernetes gives a reason to doubt that a member answers. */
-function isSuspect({ endpoint, node }: Member, { cluster }: Traffic): boolean {
+function isSuspect({ kind, endpoint, node }: Member, { cluster }: Traffic): boolean {
+  if (kind === 'foreign') return true;
   return !['ready', 'unknown'].includes(endpoint) || cluster.isNodeReady(node ?? '') === false;
 }
 

@@ -85,10 +85,22 @@ function describePoolFailure(allPools: readonly TracedPool[]): string | null {
     return `${effect}. ${problem}.`;
   }
 
-  if (exposedPools.length > 0) return null;
+  if (exposedPools.length > 0) return describeSilentNodes(exposedPools);
   return pools.some(({ virtualServers }) => virtualServers.length > 0)
     ? 'accepts no clients, because the virtual server is disabled.'
     : 'has no virtual server. If an iRule selects the pool, doctor cannot follow it.';
+}
+
+/** No pod on these nodes responds to anything, which proves neither a working nor a broken path. */
+function describeSilentNodes(pools: readonly TracedPool[]): string | null {
+  const nodes = pools.flatMap(({ application, traffic }) =>
+    application.members
+      .filter(({ member, isServing }) => isServing && member.kind === 'pod')
+      .flatMap(({ member }) => member.node ?? [])
+      .filter((node) => traffic.nodes.get(node)?.cause === 'no-reply'),
+  );
+  if (nodes.length === 0) return null;
+  return `is not verified, because no pod on ${truncatedList([...new Set(nodes)])} answers pings. Either the path is broken, or the pods only ignore pings. Real requests tell which.`;
 }
 
 function isExposed({ virtualServers, possibleServers }: TracedPool): boolean {

@@ -5,11 +5,13 @@ import type { ProviderFilter } from '../../../../core/plan/options.ts';
 import type { Application } from '../../../../core/traffic/applications.ts';
 import { isMarkedDown, provesPath } from '../../../../core/traffic/member-state.ts';
 import { hasOnlyDisabledVirtualServers } from '../../../../core/traffic/pools/member-service.ts';
+import type { Member } from '../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Check } from '../check.ts';
 import type { CheckContext } from '../check-context.ts';
 import { isProviderNeededForChecks } from '../check-selection.ts';
 import { isUnpublished, listResourceNames } from '../publications/results.ts';
+import { isServedByLowerPriority } from '../report/application-wording.ts';
 
 export interface VerdictInput
   extends Pick<CheckContext, 'site' | 'observed' | 'trafficByBigip' | 'publications'> {
@@ -28,6 +30,17 @@ export function listUnpublishedResources(
   return listResourceNames(
     results.filter((result) => units.some(({ bigip }) => bigip.name === result.bigip)),
   );
+}
+
+/** Returns whether a healthy application gives the same observations as this loss. The advice then names both readings. */
+export function mayStillServe(application: Application, units: readonly Traffic[]): boolean {
+  const { problem, members } = application;
+  const answersPings = ({ node }: Member) =>
+    units.every(({ nodes }) => nodes.get(node ?? '')?.evidence.proof === 'pings');
+  const losingMembers = members.filter(({ losesTraffic }) => losesTraffic);
+  if (problem === 'node-silent') return losingMembers.every(({ member }) => answersPings(member));
+  if (problem === 'wrong-port') return !members.some(({ member }) => isMarkedDown(member));
+  return isServedByLowerPriority(application);
 }
 
 export function servesClients({ pool, servingCount }: Application): boolean {

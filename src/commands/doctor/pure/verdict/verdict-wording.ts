@@ -120,12 +120,13 @@ export function describePossiblePools(units: readonly Traffic[]): string[] {
 export function describeLosses(
   losses: readonly Application[],
   applications: readonly Application[],
+  isUncertain: boolean,
 ): string {
   if (losses.length === 0) return '';
   const isTotal = applications.every(
     ({ servingCount, pool }) => servingCount === 0 || pool.isRetired || pool.isControlPlane,
   );
-  if (isTotal && losses.length > 1 && !losses.some(isServedByLowerPriority))
+  if (isTotal && losses.length > 1 && !isUncertain && !losses.some(isServedByLowerPriority))
     return ': no pool of this cluster serves its clients';
 
   // A Service may have several pools, or a pool on several active units.
@@ -142,9 +143,10 @@ export function describeLosses(
   const partlyServedNames = failingNames.filter((name) => servedNames.has(name));
 
   const clauses: string[] = [];
-  if (deadNames.length > 0) clauses.push(`all requests to ${truncatedList(deadNames)} fail`);
+  const fail = isUncertain ? 'may fail' : 'fail';
+  if (deadNames.length > 0) clauses.push(`all requests to ${truncatedList(deadNames)} ${fail}`);
   if (partlyServedNames.length > 0)
-    clauses.push(`some requests to ${truncatedList(partlyServedNames)} fail`);
+    clauses.push(`some requests to ${truncatedList(partlyServedNames)} ${fail}`);
   if (degradedServices.length > 0) {
     const names = degradedServices.map(({ name }) => name);
     const predicate =

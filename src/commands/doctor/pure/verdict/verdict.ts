@@ -7,12 +7,12 @@ import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { findFirstFailure } from '../check.ts';
 import { mayRepliesBeForeign } from '../cluster-identity.ts';
-import { isServedByLowerPriority } from '../report/application-wording.ts';
 import {
   hasDownMemberThatReplies,
   hasEvidence,
   listUnpublishedResources,
   listUnreadBigips,
+  mayStillServe,
   type VerdictInput,
 } from './verdict-evidence.ts';
 import {
@@ -62,13 +62,14 @@ function summarizeTraffic(input: VerdictInput): Verdict {
   const losses = liveApplications.filter(({ loss }) => loss !== null);
   // Without the pools, only the checks can show a loss.
   if (losses.length > 0 || failures.some(({ effect }) => effect === 'lost')) {
-    const isUncertain = losses.length > 0 && losses.every(isServedByLowerPriority);
+    const isUncertain =
+      losses.length > 0 && losses.every((loss) => mayStillServe(loss, activeUnits));
     return {
       traffic: 'lost',
       atRisk,
       unpublished: unpublished.length,
       message: [
-        `Traffic ${isUncertain ? 'may be' : 'is'} lost${describeLosses(losses, liveApplications)}.`,
+        `Traffic ${isUncertain ? 'may be' : 'is'} lost${describeLosses(losses, liveApplications, isUncertain)}.`,
         ...unpublishedNote,
         ...describePossiblePools(testedUnits),
         pointToCauseOfLoss(input),

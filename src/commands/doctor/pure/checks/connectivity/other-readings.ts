@@ -4,7 +4,7 @@
 import type { Application } from '../../../../../core/traffic/applications.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import type { CheckContext } from '../../check-context.ts';
-import { formatProbeCommand } from '../../fixes/probe-command.ts';
+import { suggestRealRequests } from '../../fixes/probe-command.ts';
 import { isServedByLowerPriority } from '../../report/application-wording.ts';
 import { formatPools } from './pool-members.ts';
 import { suggestIgnoringPools } from './possible-pools.ts';
@@ -19,8 +19,8 @@ export function describeOtherReadings(
   const addProbeReading = (matches: (application: Application) => boolean, text: string) => {
     const pool = applications.find(matches)?.pool;
     if (pool === undefined) return;
-    const command = formatProbeCommand(pool, traffic, context.report.formatCommand);
-    paragraphs.push(`${text} To find out, send real requests:${command}`);
+    const test = suggestRealRequests(pool, traffic, context.report.formatCommand);
+    paragraphs.push(`${text} To find out, ${test}`);
   };
 
   addProbeReading(

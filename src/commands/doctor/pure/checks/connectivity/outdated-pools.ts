@@ -4,7 +4,7 @@ import { CIS_START_WARNING } from '../../../../../core/cis/advice.ts';
 import { formatDeploymentName, isUnavailable } from '../../../../../core/cis/deployment.ts';
 import { collectLoggedErrors, MAX_QUOTED_LINES } from '../../../../../core/cis/log.ts';
 import type { CisDeployment } from '../../../../../core/model/cis.ts';
-import type { PoolProblem } from '../../../../../core/traffic/applications.ts';
+import type { Application, PoolProblem } from '../../../../../core/traffic/applications.ts';
 import { formatMemberKey } from '../../../../../core/traffic/member-state.ts';
 import type { Pool } from '../../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
@@ -33,7 +33,7 @@ export function adviseOnOutdatedPools(
   );
 }
 
-/** Returns null unless another unit has other members in one of the pools, and no problem with them. */
+/** Returns null unless another unit has other members in some of the pools, and those match the cluster. */
 export function describeUnitWithRightMembers(
   pools: readonly Pool[],
   traffic: Traffic,
@@ -43,12 +43,16 @@ export function describeUnitWithRightMembers(
   const keysByPool = new Map(pools.map((pool) => [pool.path, listKeys(pool)]));
   const differs = (pool: Pool) =>
     keysByPool.has(pool.path) && keysByPool.get(pool.path) !== listKeys(pool);
+  const hasRightMembers = (unit: Traffic) => {
+    const peerApplications = (applications.get(unit.bigip.name) ?? []).filter(({ pool }) =>
+      differs(pool),
+    );
+    const matchesCluster = ({ pool, problem }: Application) =>
+      problem === null && unit.poolDifferences?.every((other) => other.pool !== pool.path);
+    return peerApplications.length > 0 && peerApplications.every(matchesCluster);
+  };
   const peer = [...trafficByBigip.values()].find(
-    (unit) =>
-      unit !== traffic &&
-      applications
-        .get(unit.bigip.name)
-        ?.some(({ pool, problem }) => problem === null && differs(pool)),
+    (unit) => unit !== traffic && hasRightMembers(unit),
   );
   if (peer === undefined) return null;
 

@@ -8,7 +8,7 @@ import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { failureOf } from '../../findings.ts';
-import { formatProbeCommand } from '../../fixes/probe-command.ts';
+import { suggestRealRequests } from '../../fixes/probe-command.ts';
 import { isUnpublished } from '../../publications/results.ts';
 import { adviseOnOutdatedPools } from './outdated-pools.ts';
 
@@ -203,9 +203,9 @@ function suggestFixForDifferences(
   const pools = traffic.clusterPools.filter(({ path }) => outdatedPaths.has(path));
   const lines: string[] = [];
   if (pools[0] !== undefined) {
-    const command = formatProbeCommand(pools[0], traffic, context.report.formatCommand);
+    const test = suggestRealRequests(pools[0], traffic, context.report.formatCommand);
     lines.push(
-      `Differences are normal during a rollout, and for pods without a Service. But a pod may also be stuck, and the pool outdated. To find out, send real requests:${command}`,
+      `Differences are normal during a rollout, and for pods without a Service. But a pod may also be stuck, and the pool outdated. To find out, ${test}`,
       `If the differences last, the pool is outdated. ${adviseOnOutdatedPools(pools, traffic, context)}`,
     );
   }

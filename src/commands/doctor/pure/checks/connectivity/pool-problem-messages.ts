@@ -69,7 +69,7 @@ export function describeProblem(
     case 'misplaced':
       return describeMisplacedPools(pools, members, traffic);
     case 'one-way':
-      return describeUnansweredClients(applications, members, traffic);
+      return describeUnansweredClients(applications, members, traffic, adviseOnOutdated);
     case 'monitor-down':
       return {
         message: `${name} marks ${addresses} in ${pools} as down. Other members serve.`,

@@ -21,6 +21,7 @@ export function describeUnansweredClients(
   applications: readonly Application[],
   members: readonly Member[],
   traffic: Traffic,
+  adviseOnOutdated: () => string,
 ): Required<Pick<CheckDetails, 'message' | 'advice'>> {
   const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
   const symptom = `${traffic.bigip.name} sends client packets to ${addresses} in ${formatPoolsOfMembers(members)}, but gets none back.`;
@@ -33,6 +34,13 @@ export function describeUnansweredClients(
       message: `${symptom} These nodes are NotReady: ${truncatedList(listDistinctNodes(onLostNodes, traffic))}.`,
       advice:
         'Restore the nodes, or remove their members from the pool. A health monitor would make the BIG-IP skip such members.',
+    };
+  }
+
+  if (members.every(({ endpoint }) => endpoint === 'not-ready')) {
+    return {
+      message: `${symptom} Their pods are not ready.`,
+      advice: adviseOnOutdated(),
     };
   }
 

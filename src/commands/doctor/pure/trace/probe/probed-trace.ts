@@ -9,10 +9,21 @@ import { hasFailed, hasNoConnection, type ProbeResult } from './probe-result.ts'
 /** Adds the results of `--probe` to a trace. If the trace has already failed, its verdict keeps the cause. */
 export function addProbeResults(trace: Trace, probes: readonly ProbeResult[]): Trace {
   const failedProbes = probes.filter(({ status }) => status === 'fail');
-  if (!trace.ok || failedProbes.length === 0) return { ...trace, probes };
+  if (!trace.ok) return { ...trace, probes };
+  if (failedProbes.length === 0)
+    return { ...trace, probes, message: [trace.message, ...describeCaveats(probes)].join(' ') };
 
   const message = `${nameSubject(trace.subject)} has no broken hop in its configuration, but ${describeFailure(failedProbes)}.`;
   return { ...trace, probes, ok: false, message };
+}
+
+function describeCaveats(probes: readonly ProbeResult[]): string[] {
+  const describe = (wantedStatus: ProbeResult['status'], predicate: string) => {
+    const results = probes.filter(({ status }) => status === wantedStatus);
+    const targets = truncatedList(results.map(({ probe }) => probe.target));
+    return results.length > 0 ? [`The probe of ${targets} ${predicate}.`] : [];
+  };
+  return [...describe('warn', 'has a warning'), ...describe('skip', 'was skipped')];
 }
 
 function describeFailure(failedProbes: readonly ProbeResult[]): string {
