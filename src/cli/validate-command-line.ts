@@ -71,7 +71,8 @@ function validateOptions(
     const option = Parser.decamelize(name);
     const flag = option.length === 1 ? `-${option}` : `--${option}`;
     const definition = ownValue(knownOptions, option);
-    if (definition === undefined) throw createUnknownOptionError(flag, knownOptions, helpHint);
+    if (definition === undefined)
+      throw createUnknownOptionError(flag, flags, knownOptions, helpHint);
 
     if (definition.requiresArg !== false) requireOptionValue(flag, value, helpHint);
     // With `strip-dashed`, yargs does not check the choices of options whose names contain a dash.
@@ -106,9 +107,20 @@ export function requireOptionValue(flag: string, value: unknown, helpHint: strin
 
 function createUnknownOptionError(
   flag: string,
+  givenFlags: Readonly<Record<string, unknown>>,
   knownOptions: OptionTable,
   helpHint: string,
 ): CliError {
+  // The closest options would be those of etcd.
+  const isCredential = /^--(bigip-)?(pass|passwd|password|user|username)$/.test(flag);
+  const isForBigip = givenFlags['bigip'] !== undefined || flag.startsWith('--bigip-');
+  if (isCredential && isForBigip && 'bigip-password-file' in knownOptions) {
+    return usageError(
+      `Unknown option ${flag}.`,
+      'To log in to the BIG-IP, set the environment variables BIGIP_USERNAME and BIGIP_PASSWORD. For the password, --bigip-password-file works too.',
+    );
+  }
+
   const suggestion = findClosestWord(flag.replace(/^-+/, ''), Object.keys(knownOptions));
   return usageError(
     `Unknown option ${flag}.`,
@@ -163,7 +175,7 @@ export function createUnknownCommandError(word: string | undefined): CliError {
   return createMisspelledCommandError(word, Object.keys(COMMAND_LOADERS), GENERAL_HELP_HINT);
 }
 
-/** Maps command names from other tools to their flannel-bigip equivalents. */
+/** Maps command names from other tools, and likely guesses, to their flannel-bigip equivalents. */
 const COMMAND_SYNONYMS: Readonly<Record<string, string>> = {
   status: 'doctor',
   check: 'doctor',
@@ -172,6 +184,14 @@ const COMMAND_SYNONYMS: Readonly<Record<string, string>> = {
   rollback: 'restore',
   version: '--version',
   uninstall: 'remove (for a BIG-IP) or node service uninstall (for a node)',
+  trace: 'doctor trace',
+  ping: 'doctor ping',
+  bundle: 'doctor bundle',
+  'doctor cis': 'doctor --only cis',
+  'doctor etcd': 'doctor --only etcd',
+  'doctor host': 'doctor --only host',
+  'doctor nodes': 'doctor --only nodes',
+  'doctor bigip': 'doctor --only bigip',
 };
 
 /** Creates the error for an unknown command or subcommand, with a suggestion if there is one. */
@@ -181,8 +201,7 @@ function createMisspelledCommandError(
   helpHint: string,
 ): CliError {
   const word = words.replace(/^.* /, '');
-  const suggestion =
-    words === word && Object.hasOwn(COMMAND_SYNONYMS, word) ? COMMAND_SYNONYMS[word] : undefined;
+  const suggestion = ownValue(COMMAND_SYNONYMS, words);
   const fix = suggestion ? `Did you mean ${suggestion}?` : didYouMean(word, commands);
   return usageError(`Unknown command ${words}.`, fix ?? helpHint);
 }

@@ -145,7 +145,7 @@ describe('data groups', () => {
       [buildForwardingRule('/k8s/api', matchHost('off.test'), matchSegment(1, 'api'))],
       [rule],
     );
-    putDataGroup(bigip, `${prefix}ssl_passthrough_servername_dg`, { '*.tls.test': 'tls' });
+    putDataGroup(bigip, `${prefix}ssl_passthrough_servername_dg`, { '.tls.test': 'tls' });
     putDataGroup(bigip, `${prefix}ab_deployment_dg`, {
       'a.test/cart': 'a,0.800;/k8s/b,1.000',
       'off.test': '',

@@ -11,6 +11,8 @@ export interface ExpectedResult {
   readonly servingWithError?: readonly string[];
   /** Resources that are not on the BIG-IP. */
   readonly unpublished?: Causes;
+  /** Unpublished resources of which another port is on the BIG-IP. */
+  readonly partlyPublished?: readonly string[];
   /** Resources that are on the BIG-IP, but have an empty pool. */
   readonly empty?: Causes;
   /** Resources whose pool is rightly empty. CIS is not to blame. */
@@ -87,6 +89,22 @@ export const EXPECTED_RESULTS: Readonly<Record<string, ExpectedResult>> = {
     unpublished: { [FRONT]: 'no-address', [DB]: 'no-address' },
     mentions: ['--ipam'],
   },
+  'bad-il-unlabelled-no-service': { unpublished: { [GATE]: 'service-missing' } },
+  // CIS gives the virtual servers for TCP and UDP the same name, so only one of them exists.
+  'bad-lb-tcp-and-udp': { unpublished: { [SERVICE]: 'unknown' }, partlyPublished: [SERVICE] },
+  'bad-vs-no-service-port': {
+    unpublished: { [FRONT]: 'status' },
+    mentions: ['ServicePort is not provided'],
+  },
+  'bad-vs-own-partition-no-label': {
+    healthy: [FRONT],
+    unpublished: { 'VirtualServer/shop/cart': 'not-watched' },
+  },
+  'bad-vs-wildcard-ab': {
+    unpublished: { [FRONT]: 'unknown' },
+    mentions: ['does not match wildcard hosts'],
+    traces: { [HTTP_URL]: 2 },
+  },
   'bad-no-f5cr-label': {
     unpublished: { [FRONT]: 'not-watched' },
     mentions: ['f5cr'],
@@ -154,23 +172,41 @@ export const EXPECTED_RESULTS: Readonly<Record<string, ExpectedResult>> = {
 
   'ok-as3-configmap': { healthy: [SERVICE] },
   'ok-as3-configmap-nodeport': { healthy: [SERVICE] },
+  'ok-derived-2204-route-domain': { healthy: [FRONT], traces: { [HTTP_URL]: 0 } },
+  'ok-il-unlabelled': { healthy: [GATE], traces: { [HTTPS_URL]: 0 } },
+  'ok-ing-clientssl': { healthy: [INGRESS], traces: { [HTTPS_URL]: 0 } },
   'ok-ingress': { healthy: [INGRESS], traces: { [`${HTTP_URL}cart`]: 0 } },
   'ok-ingresslink': { healthy: [GATE], traces: { [HTTPS_URL]: 0 } },
   'ok-loadbalancer': { healthy: [SERVICE] },
   'ok-multicluster-ratio': { healthy: [FRONT], traces: { [HTTP_URL]: 0, 'shop/web-ui': 0 } },
   'ok-route-legacy': { healthy: [ROUTE], traces: { [HTTP_URL]: 0 } },
+  'ok-route-legacy-passthrough': { healthy: [ROUTE], traces: { [HTTPS_URL]: 0 } },
   'ok-route-nextgen': { healthy: [ROUTE], traces: { [HTTP_URL]: 0 } },
   'ok-ts-tcp': { healthy: [DB] },
+  'ok-ts-tls': { healthy: [DB] },
   'ok-ts-udp': { healthy: ['TransportServer/shop/dns'] },
   'ok-two-tenants': { healthy: [FRONT, BASKET, DB] },
   'ok-vs-ab': { healthy: [FRONT], traces: { [HTTP_URL]: 0, 'shop/web-next': 0 } },
   'ok-vs-and-ts': { healthy: [FRONT, DB] },
+  'ok-vs-blue-green': { healthy: [FRONT], traces: { [HTTP_URL]: 0 } },
   'ok-vs-default-pool': { healthy: [FRONT], traces: { [`${HTTP_URL}other`]: 0 } },
+  'ok-vs-external-endpoints': { healthy: [FRONT], traces: { [HTTP_URL]: 0 } },
+  'ok-vs-group-mixed-tls': {
+    healthy: [FRONT, 'VirtualServer/depot/stock'],
+    traces: { [HTTPS_URL]: 0, 'https://stock.example.test': 0 },
+  },
   'ok-vs-host-group': { healthy: [FRONT, BASKET], traces: { [CART_HOST]: 0 } },
   'ok-vs-nodeport': { healthy: [FRONT] },
   'ok-vs-one-path': { healthy: [FRONT], traces: { [HTTP_URL]: 0, [HTTPS_URL]: 2 } },
+  'ok-vs-redirect': {
+    healthy: [FRONT],
+    traces: { [HTTPS_URL]: 0, [HTTP_URL]: 0, [SHOP_HOST]: 0, '198.51.100.10': 0 },
+  },
+  'ok-vs-reencrypt': { healthy: [FRONT], traces: { [HTTPS_URL]: 0 } },
   'ok-vs-service-namespace': { healthy: [FRONT], traces: { 'depot/stock': 0 } },
   'ok-vs-several-paths': { healthy: [FRONT], traces: { [`${HTTP_URL}cart/v1`]: 0 } },
+  'ok-vs-static-members-no-pods': { healthy: [FRONT], traces: { [HTTP_URL]: 0 } },
   'ok-vs-tls-edge': { healthy: [FRONT], traces: { [HTTPS_URL]: 0 } },
   'ok-vs-tls-passthrough': { healthy: [FRONT], traces: { [HTTPS_URL]: 0, 'shop/web-ui': 0 } },
+  'ok-vs-wildcard-passthrough': { healthy: [FRONT], traces: { [HTTPS_URL]: 0 } },
 };

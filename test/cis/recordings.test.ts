@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { AccountRestrictions } from '../support/bigip/restrictions.ts';
 import { type RecordedSite, startRecordedSite } from '../support/cis/recorded-site.ts';
 import { loadRecording, RECORDING_NAMES } from '../support/cis/recordings.ts';
 import { parseDoctorReport } from './doctor-report.ts';
@@ -11,6 +12,10 @@ function mapTo<const Value>(keys: readonly string[], value: Value): Record<strin
   return Object.fromEntries(keys.map((key) => [key, value]));
 }
 
+/** The routes of a recorded site are created manually, which is worth a warning of its own. */
+const omitManualRoutes = (checkIds: readonly string[]) =>
+  checkIds.filter((id) => id !== 'bigip-routes');
+
 it('has an expected result for each recording', () => {
   expect(Object.keys(EXPECTED_RESULTS).sort()).toEqual(RECORDING_NAMES);
 });
@@ -20,6 +25,7 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
     healthy = [],
     servingWithError = [],
     withoutReadyPods = [],
+    partlyPublished = [],
     unpublished = {},
     empty = {},
     suspected = {},
@@ -29,7 +35,9 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
   const unpublishedResources = Object.keys(unpublished);
   const causes: Causes = { ...unpublished, ...empty, ...mapTo(servingWithError, 'status') };
   const states = new Set([
-    ...[...servingResources, ...emptyResources].map((resource) => `${resource} published`),
+    ...[...servingResources, ...emptyResources, ...partlyPublished].map(
+      (resource) => `${resource} published`,
+    ),
     ...unpublishedResources.map((resource) => `${resource} unpublished`),
   ]);
   const hasProblem = Object.keys(causes).length > 0;
@@ -40,9 +48,10 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
   const mayQuoteLog = causeIds.includes('status') && expected.mentions !== undefined;
   const usesBundle = !causeIds.includes('log') && !mayQuoteLog;
 
+  const restrictions: AccountRestrictions = {};
   let site: RecordedSite;
   beforeAll(async () => {
-    site = await startRecordedSite(loadRecording(name));
+    site = await startRecordedSite(loadRecording(name), restrictions);
     if (usesBundle) expect(await site.run('doctor', 'bundle', BUNDLE_FILE)).toEndWith(0);
   });
   afterAll(() => site.stop());
@@ -60,6 +69,21 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
     expect([...report.warnedIds, ...report.failedIds].includes('cis-publications')).toBe(
       hasProblem,
     );
+    if (name.startsWith('ok-')) expect(omitManualRoutes(report.warnedIds)).toEqual([]);
+  });
+
+  it('doctor --bigip reports the same causes with a remote account', async () => {
+    restrictions.isRemote = true;
+    onTestFinished(() => {
+      restrictions.isRemote = false;
+    });
+    const report = parseDoctorReport(await site.run('doctor', '-o', 'json'));
+
+    expect(report.causes).toMatchObject(causes);
+    if (name.startsWith('ok-')) {
+      expect(omitManualRoutes(report.warnedIds)).toEqual([]);
+      expect(report.code).toBe(0);
+    }
   });
 
   if (hasProblem) {
@@ -95,6 +119,7 @@ describe.each(Object.entries(EXPECTED_RESULTS))('%s', (name, expected) => {
       ...Object.fromEntries(knownCauses),
     });
     expect(report.warnedIds.length > 0).toBe(Object.keys(report.causes).length > 0);
+    expect(report.verdict.unpublished).toBeLessThanOrEqual(unpublishedResources.length);
     expect(report.code).toBe(0);
   });
 

@@ -2,20 +2,15 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { putPool } from '../support/bigip/applications.ts';
 import { type RecordedSite, startRecordedSite } from '../support/cis/recorded-site.ts';
-import { loadRecording, type RecordedObject, type Recording } from '../support/cis/recordings.ts';
+import {
+  loadRecording,
+  type RecordedObject,
+  type Recording,
+  vary,
+} from '../support/cis/recordings.ts';
 import { parseDoctorReport } from './doctor-report.ts';
 
 const FRONT = 'VirtualServer/shop/front';
-
-/** Replaces text in the JSON form of a value. */
-function vary<Value>(value: Value, replacements: Record<string, string>): Value {
-  let text = JSON.stringify(value);
-  for (const [original, replacement] of Object.entries(replacements)) {
-    expect(text).toContain(original);
-    text = text.replaceAll(original, replacement);
-  }
-  return JSON.parse(text);
-}
 
 function listObjects({ objects }: Recording, ...kinds: string[]): RecordedObject[] {
   return objects.filter(({ kind }) => kinds.includes(kind));

@@ -1,3 +1,4 @@
+import { usageError } from '../../core/model/errors.ts';
 import { openClusterWithoutSite } from '../../engine/connect/nodes.ts';
 import { loadPlaceholderSite } from '../../engine/connect/site-file.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
@@ -6,28 +7,53 @@ import { parseCheckFilter } from './connect.ts';
 import type { DiagnosisFlags } from './options.ts';
 import { observeCisOnly } from './probes/cis-only.ts';
 import { diagnoseUntilHealthy } from './probes/recheck.ts';
+import type { Observations } from './pure/check.ts';
 import { type Diagnosis, diagnose } from './pure/diagnose.ts';
 
-/** Implements `doctor --only cis` for a user who has neither a site file nor access to a BIG-IP. */
+interface CisOnlyOptions {
+  readonly timeLimitMs?: number;
+  /** Whether to read the EndpointSlices too, which only a trace needs. */
+  readonly readsPods?: boolean;
+}
+
+const NAMESPACE_NAME = /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/;
+
+/** Checks CIS and its resources, for a user who has neither a site file nor access to a BIG-IP. */
 export async function diagnoseCisWithoutSite(
   flags: DiagnosisFlags,
   { runtime, formatCommand }: CommandContext,
-  timeLimitMs: number,
+  { timeLimitMs = 0, readsPods = false }: CisOnlyOptions,
 ): Promise<Diagnosis> {
+  const { namespace, ignore: ignoredNames } = flags;
+  if (namespace !== undefined && !NAMESPACE_NAME.test(namespace)) {
+    throw usageError(
+      `${JSON.stringify(namespace)} is not the name of a namespace.`,
+      'Pass one name, which consists of lower-case letters, digits and hyphens.',
+    );
+  }
+
   const { site } = await loadPlaceholderSite('kubernetes', flags, runtime);
-  const isSelected = parseCheckFilter(flags.only, site);
+  const isSelected = parseCheckFilter(flags.only ?? 'cis', site);
   const nodes = openForReading(openClusterWithoutSite(flags, runtime));
   const options = { extent: { kind: 'cis' }, isSelected } as const;
-  const nextStep = `Only the BIG-IP shows whether the virtual servers and pools exist, and whether it reaches the pods. To check that too, run:\n  ${formatCommand('doctor --bigip https://BIGIP-ADDRESS')}`;
   return withProviders({ ...NO_PROVIDERS, nodes }, runtime, (providers) =>
     diagnoseUntilHealthy(providers, {
-      observe: () => observeCisOnly(providers, site),
+      observe: () => observeCisOnly(providers, site, { namespace, readsPods }),
       runChecks: (observations) => ({
-        ...diagnose(observations, formatCommand, options),
-        nextStep,
+        ...diagnose({ ...observations, ignoredNames }, formatCommand, options),
+        nextStep: chooseNextStep(observations, formatCommand),
       }),
       timeLimitMs,
       mayReadCisLogs: true,
     }),
   );
+}
+
+function chooseNextStep(
+  { observed, cisResources }: Observations,
+  formatCommand: CommandContext['formatCommand'],
+): string {
+  if (observed.areServicesDenied && cisResources?.namespace === undefined)
+    return `The account may not read all namespaces. To check one of them, run:\n  ${formatCommand('doctor --only cis --namespace NAMESPACE')}`;
+  return `Only the BIG-IP shows whether the virtual servers and pools exist, and whether it reaches the pods. To check that too, run:\n  ${formatCommand('doctor --bigip https://BIGIP-ADDRESS')}`;
 }

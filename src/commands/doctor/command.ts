@@ -4,7 +4,7 @@ import { parseDuration } from '../../io/command-line/duration.ts';
 import { defineOutputOption } from '../../io/command-line/options.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
 import { doctorBundleCommand } from './bundle.ts';
-import { DIAGNOSIS_OPTIONS } from './options.ts';
+import { DIAGNOSIS_OPTIONS, IGNORE_OPTION, NAMESPACE_OPTION } from './options.ts';
 import { writeDiagnosis } from './output/write.ts';
 import { doctorPingCommand } from './ping.ts';
 import { isHealthy } from './pure/check.ts';
@@ -16,6 +16,8 @@ export const doctorCommand = defineCommand({
   describe: COMMAND_DESCRIPTIONS.doctor,
   options: {
     ...DIAGNOSIS_OPTIONS,
+    ...IGNORE_OPTION,
+    ...NAMESPACE_OPTION,
     wait: {
       type: 'string',
       describe: 'Retry until no check fails, for at most this long, e.g. 2m',

@@ -42,8 +42,16 @@ export async function loadProbeContext(
   flags: ConnectionFlags & SiteFlags,
   context: CommandContext,
 ): Promise<ProbeContext> {
+  return openProbeContext(flags, await loadOptionalSiteDraft(flags, context.runtime), context);
+}
+
+/** Works like `loadProbeContext` for a caller that has loaded the site file, which may be a pipe. */
+export async function openProbeContext(
+  flags: ConnectionFlags & SiteFlags,
+  loaded: LoadedSiteDraft | null,
+  context: CommandContext,
+): Promise<ProbeContext> {
   const { runtime } = context;
-  const loaded = await loadOptionalSiteDraft(flags, runtime);
   if (!isSiteFileOptional(flags.only)) {
     if (loaded === null) throwMissingSiteFile(runtime, suggestFormsWithoutSiteFile(context));
     return createProbeContext(flags, loaded, context);

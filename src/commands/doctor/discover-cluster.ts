@@ -7,7 +7,6 @@ import { replaceSubnetsWithPodIps } from '../../core/leases/pod-addresses.ts';
 import { CliError, usageError } from '../../core/model/errors.ts';
 import { getKnownPods } from '../../core/model/pod.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { StoreError } from '../../providers/etcd/errors.ts';
 import type { InitFacts } from '../init/pure/answers.ts';
 import { PLACEHOLDER_CIDR } from '../init/pure/node-addresses.ts';
 import { convertFlagsToAnswers, type InitOptions } from '../init/pure/options.ts';
@@ -35,8 +34,6 @@ export async function discoverCluster(
   runtime: Runtime,
   providers: WizardProviders,
 ): Promise<ClusterDiscovery> {
-  await rejectUserWithoutEtcd(flags, runtime, providers);
-
   const { cwd } = runtime;
   const { etcd, clusterReader } = createLeaseStoreReaders(flags, cwd, runtime, providers, {
     isQuiet: true,
@@ -74,41 +71,6 @@ export async function discoverCluster(
     facts: { ...baseFacts, ...etcdFacts, cluster: null, annotatedCluster },
     unroutable: null,
   };
-}
-
-/**
- * Beside `--bigip`, `--user` is easily mistaken for the BIG-IP's account. If nothing else points to etcd, the flag makes sense only for
- * an etcd at the default endpoint, which is tried without a login.
- */
-async function rejectUserWithoutEtcd(
-  flags: InitOptions & { readonly passwordFile?: string | undefined },
-  runtime: Runtime,
-  providers: WizardProviders,
-): Promise<void> {
-  const { cwd, env } = runtime;
-  const hasEtcdPassword =
-    flags.passwordFile || env['ETCDCTL_PASSWORD'] || env['FLANNELD_ETCD_PASSWORD'];
-  if (flags.user === undefined || hasEtcdPassword) return;
-
-  const flagsWithoutUser = { ...flags, user: undefined };
-  const { etcd, clusterReader } = createLeaseStoreReaders(
-    flagsWithoutUser,
-    cwd,
-    runtime,
-    providers,
-  );
-  if (clusterReader.etcdSelectedBy !== null) return;
-
-  const error = await etcd.findConnectionError(new Map());
-  const needsLogin =
-    error instanceof StoreError &&
-    ['auth-needed', 'auth-failed', 'permission-denied'].includes(error.failure);
-  if (error === null || needsLogin) return;
-
-  throw usageError(
-    '--user sets the user for etcd, but no etcd was found.',
-    'To select the BIG-IP account, set the environment variable BIGIP_USERNAME and omit --user. To use etcd, pass --endpoints.',
-  );
 }
 
 /** @param clusterFailure explains why Kubernetes was not used, or is null if the user selected etcd */

@@ -26,6 +26,7 @@ import { formatShellOption } from '../../util/shell-quote.ts';
 import { type InitOptions, parseBigipOption } from '../init/pure/options.ts';
 import { describeUntrustedCertificate } from '../init/pure/untrusted-certificate.ts';
 import { confirmCertificate } from '../init/wizard/confirm-certificate.ts';
+import { BIGIP_CA_ADVICE } from './mistaken-flags.ts';
 
 const UNTRUSTED_CERTIFICATE =
   "Cannot verify the BIG-IP's certificate, so no credentials were sent.";
@@ -143,7 +144,7 @@ export class ExistingBigips {
  * @throws CliError (exit 64) if a certificate is neither trusted nor accepted
  */
 export async function requireTrustedCertificates(
-  flags: BigipFlags & Pick<InitOptions, 'bigip'>,
+  flags: BigipFlags & Pick<InitOptions, 'bigip' | 'cacert'>,
   runtime: Runtime,
 ): Promise<string[]> {
   const flagValues = [...(flags.bigip ?? [])];
@@ -159,7 +160,9 @@ export async function requireTrustedCertificates(
   );
   const untrustedCertificates = certificates.filter((certificate) => certificate !== null);
   if (untrustedCertificates.length > 0 && !canPrompt(runtime)) {
-    throw usageError(UNTRUSTED_CERTIFICATE, untrustedCertificates.map(explainPinning).join('\n'));
+    const caNote = flags.cacert ? [`--cacert applies only to etcd. ${BIGIP_CA_ADVICE}`] : [];
+    const fixes = [...caNote, ...untrustedCertificates.map(explainPinning)];
+    throw usageError(UNTRUSTED_CERTIFICATE, fixes.join('\n'));
   }
 
   for (const { url, fingerprint } of untrustedCertificates) {

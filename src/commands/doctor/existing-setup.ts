@@ -16,6 +16,7 @@ import type { WizardProviders } from '../init/wizard/context.ts';
 import { createProbeContext } from './connect.ts';
 import { discoverCluster } from './discover-cluster.ts';
 import { ExistingBigips, requireTrustedCertificates } from './existing-bigips.ts';
+import { rejectEtcdFlagsWithoutEtcd } from './mistaken-flags.ts';
 import type { DiagnosisFlags } from './options.ts';
 import { diagnoseLive } from './probes/collect.ts';
 import type { ProbeContext } from './probes/context.ts';
@@ -88,6 +89,7 @@ async function withSiteDeriver<T>(
   work: (deriveSite: SiteDeriver) => Promise<T>,
 ): Promise<T> {
   const { runtime } = context;
+  await rejectEtcdFlagsWithoutEtcd(givenFlags, runtime);
   const flags = { ...givenFlags, bigip: await requireTrustedCertificates(givenFlags, runtime) };
   const bigips = new ExistingBigips(flags, runtime);
   try {

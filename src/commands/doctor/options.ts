@@ -17,6 +17,36 @@ export const BIGIP_OPTION = {
   },
 } as const;
 
+/** The checks of CIS need more kinds than the export that the other commands describe. */
+export const DOCTOR_CONNECTION_OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  'node-list': {
+    ...CONNECTION_OPTIONS['node-list'],
+    describe:
+      'Export to use without cluster access: `kubectl get nodes,namespaces,services,endpointslices,deployments,ingresses,ingressclasses -A -o json`, with the custom resources of CIS added to the list',
+  },
+} as const;
+
+export const NAMESPACE_OPTION = {
+  namespace: {
+    type: 'string',
+    alias: 'n',
+    group: 'Kubernetes:',
+    conflicts: ['bigip', 'from'],
+    describe: 'Read only this namespace, in a run without a BIG-IP (default: all namespaces)',
+  },
+} as const;
+
+export const IGNORE_OPTION = {
+  ignore: {
+    type: 'string',
+    array: true,
+    requiresArg: true,
+    describe:
+      'Do not count the problems of this pool, or of this resource as KIND/NAMESPACE/NAME (repeatable)',
+  },
+} as const;
+
 export const DIAGNOSIS_OPTIONS = {
   ...SITE_FILE_OPTION,
   ...BIGIP_OPTION,
@@ -38,10 +68,12 @@ export const DIAGNOSIS_OPTIONS = {
     describe:
       "Path of flanneld's --subnet-file (default: from the running flanneld, or /run/flannel/subnet.env)",
   },
-  ...CONNECTION_OPTIONS,
+  ...DOCTOR_CONNECTION_OPTIONS,
   // `--on-node` runs the host checks even if this host does not look like a node. It implements `doctor --host` of release 0.1.
   'on-node': { type: 'boolean' },
 } as const;
 
 /** `doctor trace` and `doctor ping` have only some of the options. */
-export type DiagnosisFlags = Partial<ParsedFlags<typeof DIAGNOSIS_OPTIONS>>;
+export type DiagnosisFlags = Partial<
+  ParsedFlags<typeof DIAGNOSIS_OPTIONS & typeof NAMESPACE_OPTION & typeof IGNORE_OPTION>
+>;

@@ -1,7 +1,14 @@
-import { parseBundledSiteDraft } from '../../engine/connect/site-file.ts';
+import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import { usageError } from '../../core/model/errors.ts';
+import { hasClusterWithoutSite, isRunningInPod } from '../../engine/connect/nodes.ts';
+import {
+  type LoadedSiteDraft,
+  loadOptionalSiteDraft,
+  parseBundledSiteDraft,
+} from '../../engine/connect/site-file.ts';
 import type { CommandContext } from '../../io/command-line/define-command.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
-import { loadProbeContext, parseCheckFilter } from './connect.ts';
+import { openProbeContext, parseCheckFilter } from './connect.ts';
 import { readSupportBundle } from './files/support-bundle.ts';
 import type { DiagnosisFlags } from './options.ts';
 import { diagnoseLive } from './probes/collect.ts';
@@ -19,27 +26,59 @@ export async function runDiagnosis(
   context: CommandContext,
   timeLimitMs = 0,
 ): Promise<Diagnosis> {
-  if (flags.from !== undefined) return diagnoseBundleFile(flags.from, flags.only, context);
+  if (flags.from !== undefined) return diagnoseBundleFile(flags.from, flags, context);
   if (flags.bigip !== undefined) {
     const { diagnoseExistingSetup } = await import('./existing-setup.ts');
     return (await diagnoseExistingSetup(flags, context, timeLimitMs)).diagnosis;
   }
 
-  const siteFile = flags.file ?? findDefaultSiteFile(context.runtime.cwd);
-  if (siteFile === null && selectsOnlyCisChecks(flags.only)) {
+  const loaded = await loadOptionalSiteDraft(flags, context.runtime);
+  if (selectsOnlyCisChecks(flags.only) && usesClusterOfKubectl(flags, loaded, context)) {
     const { diagnoseCisWithoutSite } = await import('./cis-only.ts');
-    return diagnoseCisWithoutSite(flags, context, timeLimitMs);
+    return diagnoseCisWithoutSite(flags, context, { timeLimitMs });
   }
-  return diagnoseLive(flags, await loadProbeContext(flags, context), { limit: timeLimitMs });
+  if (flags.namespace !== undefined) {
+    throw usageError(
+      '--namespace works only without a BIG-IP, whose pools belong to all namespaces.',
+      'Use it with `doctor --only cis` or `doctor trace`, in a folder without a site file.',
+    );
+  }
+  return diagnoseLive(flags, await openProbeContext(flags, loaded, context), {
+    limit: timeLimitMs,
+  });
+}
+
+export function hasSiteFile({ file }: DiagnosisFlags, { runtime }: CommandContext): boolean {
+  return (file ?? findDefaultSiteFile(runtime.cwd)) !== null;
+}
+
+/** If neither the site file nor a flag names a cluster, kubectl's may not be the site's. It is then checked without the BIG-IPs. */
+function usesClusterOfKubectl(
+  flags: DiagnosisFlags,
+  loaded: LoadedSiteDraft | null,
+  { runtime }: CommandContext,
+): boolean {
+  if (loaded === null) return true;
+
+  const { kubeconfig, context: kubeContext, nodeList } = loaded.site.kubernetes;
+  const runsInSiteCluster = storesSubnetsInKubernetes(loaded.site) && isRunningInPod(runtime);
+  const namesCluster = flags.kubeconfig || kubeconfig || kubeContext || nodeList;
+  return !namesCluster && !runsInSiteCluster && hasClusterWithoutSite(flags, runtime);
 }
 
 async function diagnoseBundleFile(
   archive: string,
-  only: string | undefined,
+  { only, ignore }: DiagnosisFlags,
   { runtime, formatCommand }: CommandContext,
 ): Promise<Diagnosis> {
   const bundle = await readSupportBundle(archive, runtime.cwd);
   const draft = await parseBundledSiteDraft(bundle.site, archive);
   const filter = parseCheckFilter(only, draft.site);
-  return diagnoseSupportBundle(archive, bundle, draft, filter, formatCommand);
+  return diagnoseSupportBundle(
+    archive,
+    bundle,
+    { ...draft, ignoredNames: ignore },
+    filter,
+    formatCommand,
+  );
 }

@@ -1,21 +1,25 @@
 import { EXIT, usageError } from '../../core/model/errors.ts';
-import { defineCommand } from '../../io/command-line/define-command.ts';
+import { hasClusterWithoutSite } from '../../engine/connect/nodes.ts';
+import { type CommandContext, defineCommand } from '../../io/command-line/define-command.ts';
 import { parseTimeout } from '../../io/command-line/duration.ts';
-import {
-  CONNECTION_OPTIONS,
-  defineOutputOption,
-  SITE_FILE_OPTION,
-} from '../../io/command-line/options.ts';
+import { defineOutputOption, SITE_FILE_OPTION } from '../../io/command-line/options.ts';
 import { writeDocument } from '../../io/output/formats/json-yaml.ts';
-import { type Runtime, writeLine } from '../../io/output/runtime.ts';
+import { writeLine } from '../../io/output/runtime.ts';
 import { detectStyle } from '../../io/output/terminal/style.ts';
-import { BIGIP_OPTION } from './options.ts';
-import { formatTrace } from './output/trace.ts';
-import { traceToJson } from './output/trace-json.ts';
-import { planProbes } from './pure/trace/probe/probe-plan.ts';
+import {
+  BIGIP_OPTION,
+  type DiagnosisFlags,
+  DOCTOR_CONNECTION_OPTIONS,
+  NAMESPACE_OPTION,
+} from './options.ts';
+import { formatClusterTrace, formatTrace } from './output/trace.ts';
+import { clusterTraceToJson, traceToJson } from './output/trace-json.ts';
+import { decideClusterVerdict, traceInCluster } from './pure/trace/cluster/cluster-trace.ts';
+import { type Probe, planProbes } from './pure/trace/probe/probe-plan.ts';
+import type { ProbeResult } from './pure/trace/probe/probe-result.ts';
 import { addProbeResults } from './pure/trace/probe/probed-trace.ts';
-import { type Trace, traceApplication } from './pure/trace/trace.ts';
-import { runDiagnosis } from './run-diagnosis.ts';
+import { traceApplication } from './pure/trace/trace.ts';
+import { hasSiteFile, runDiagnosis } from './run-diagnosis.ts';
 
 export const doctorTraceCommand = defineCommand({
   usage: 'trace <target>',
@@ -43,7 +47,8 @@ export const doctorTraceCommand = defineCommand({
       conflicts: 'from',
     },
     ...defineOutputOption('text', 'json'),
-    ...CONNECTION_OPTIONS,
+    ...NAMESPACE_OPTION,
+    ...DOCTOR_CONNECTION_OPTIONS,
   },
   examples: [
     [
@@ -59,9 +64,12 @@ export const doctorTraceCommand = defineCommand({
       'flannel-bigip doctor trace 10.2.1.5:443 --bigip https://10.1.1.245',
       'Trace a virtual server without a site file',
     ],
+    [
+      'flannel-bigip doctor trace shop/web -n shop --probe',
+      'Without a site file, trace with only a kubeconfig for one namespace',
+    ],
   ],
   async run(flags, context) {
-    const { stdout, env } = context.runtime;
     const target = flags.target.trim();
     if (target === '')
       throw usageError(
@@ -69,20 +77,63 @@ export const doctorTraceCommand = defineCommand({
         'Pass a URL, a host, a resource, a Service, a pool or a virtual server.',
       );
 
-    const diagnosis = await runDiagnosis(flags, context);
-    const plainTrace = traceApplication(diagnosis, target);
-    const trace = flags.probe
-      ? await probeTrace(plainTrace, parseTimeout(flags.timeout), context.runtime)
-      : plainTrace;
-
-    const canProbe = flags.from === undefined;
-    if (flags.output === 'json') await writeDocument(stdout, 'json', traceToJson(trace, diagnosis));
-    else writeLine(stdout, formatTrace(trace, diagnosis, detectStyle(stdout, env), { canProbe }));
-    return trace.ok ? EXIT.done : EXIT.found;
+    const hasBigip =
+      flags.from !== undefined || flags.bigip !== undefined || hasSiteFile(flags, context);
+    const isClusterOnly = !hasBigip && hasClusterWithoutSite(flags, context.runtime);
+    const isWorking = isClusterOnly
+      ? await traceWithoutBigip(target, flags, context)
+      : await traceThroughBigip(target, flags, context);
+    return isWorking ? EXIT.done : EXIT.found;
   },
 });
 
-async function probeTrace(trace: Trace, timeoutMs: number, { clock }: Runtime): Promise<Trace> {
+interface TraceFlags extends DiagnosisFlags {
+  readonly from?: string | undefined;
+  readonly probe?: boolean | undefined;
+  readonly output?: string | undefined;
+}
+
+async function traceThroughBigip(
+  target: string,
+  flags: TraceFlags,
+  context: CommandContext,
+): Promise<boolean> {
+  const { stdout, env } = context.runtime;
+  const diagnosis = await runDiagnosis(flags, context);
+  const plainTrace = traceApplication(diagnosis, target);
+  const trace = flags.probe
+    ? addProbeResults(plainTrace, await runProbes(planProbes(plainTrace), flags, context))
+    : plainTrace;
+
+  const canProbe = flags.from === undefined;
+  if (flags.output === 'json') await writeDocument(stdout, 'json', traceToJson(trace, diagnosis));
+  else writeLine(stdout, formatTrace(trace, diagnosis, detectStyle(stdout, env), { canProbe }));
+  return trace.ok;
+}
+
+async function traceWithoutBigip(
+  target: string,
+  flags: TraceFlags,
+  context: CommandContext,
+): Promise<boolean> {
+  const { stdout, env } = context.runtime;
+  const { diagnoseCisWithoutSite } = await import('./cis-only.ts');
+  const diagnosis = await diagnoseCisWithoutSite(flags, context, { readsPods: true });
+  const hops = traceInCluster(diagnosis, target);
+  const probes = flags.probe ? await runProbes(hops.plannedProbes, flags, context) : undefined;
+  const trace = { ...hops, ...decideClusterVerdict(hops, probes), ...(probes && { probes }) };
+
+  if (flags.output === 'json')
+    await writeDocument(stdout, 'json', clusterTraceToJson(trace, diagnosis));
+  else writeLine(stdout, formatClusterTrace(trace, diagnosis, detectStyle(stdout, env)));
+  return trace.ok;
+}
+
+async function runProbes(
+  probes: readonly Probe[],
+  { timeout }: TraceFlags,
+  { runtime }: CommandContext,
+): Promise<ProbeResult[]> {
   const { sendProbes } = await import('./probes/send-probes.ts');
-  return addProbeResults(trace, await sendProbes(planProbes(trace), timeoutMs, clock));
+  return sendProbes(probes, parseTimeout(timeout), runtime.clock);
 }

@@ -3,7 +3,7 @@ import { readInteger } from './fields.ts';
 import { type CisContainer, CisFlags } from './flags.ts';
 import { DEFAULT_INGRESS_CLASS } from './ingress-class.ts';
 
-const DEFAULT_CUSTOM_RESOURCE_LABEL = 'f5cr=true';
+export const DEFAULT_CUSTOM_RESOURCE_LABEL = 'f5cr=true';
 
 /** Reads the arguments of a CIS container. Only the flags that flannel-bigip needs are kept, because others may hold secrets. */
 export function readCisArguments(container: CisContainer): Omit<CisDeployment, 'name' | 'version'> {

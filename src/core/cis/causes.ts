@@ -15,7 +15,12 @@ import {
   reportsInvalidConfigMap,
   reportsRejectedDeclaration,
 } from './log.ts';
-import { extractNamespace, findServicePort, type Publication } from './publication.ts';
+import {
+  extractNamespace,
+  findServicePort,
+  type Publication,
+  wasNamespaceRead,
+} from './publication.ts';
 import type { CisCluster } from './publications.ts';
 import { listSelectedServices } from './readers/ingress-link.ts';
 import {
@@ -67,6 +72,13 @@ const IPAM_PENDING_ERROR = 'IP address requested';
 
 /** The status of these kinds reports success even after AS3 has rejected them. */
 const KINDS_WITHOUT_AS3_STATUS: readonly ResourceKind[] = ['Ingress', 'Route', 'Service'];
+
+/** With any other cause, the BIG-IP may still have the virtual server: from an earlier declaration, or with an empty pool. */
+export function preventsPublication(cause: PublicationCause, { resource }: Publication): boolean {
+  if (cause.id === 'conflict') return cause.over === 'host';
+  if (cause.id === 'service-missing') return resource.kind === 'IngressLink';
+  return cause.id === 'not-watched' || cause.id === 'no-address';
+}
 
 export class CauseFinder {
   readonly #cluster: CisCluster;
@@ -143,10 +155,11 @@ export class CauseFinder {
     publication: Publication,
     watchers: readonly CisDeployment[],
   ): PublicationCause | null {
-    const { resource, service: serviceName } = publication;
-    const mayBeInOtherCluster =
-      publication.cluster === undefined && watchers.some(({ multiCluster }) => multiCluster);
-    const areServicesKnown = this.#cluster.services !== null && !mayBeInOtherCluster;
+    const { resource, service: serviceName, weight } = publication;
+    // A backend without weight gets no request, so it needs no Service.
+    if (weight === 0) return null;
+
+    const areServicesKnown = this.#canProveAbsence(publication, watchers);
 
     if (serviceName === null) {
       if (!areServicesKnown || resource.serviceSelector === undefined) return null;
@@ -167,6 +180,21 @@ export class CauseFinder {
       if (exclusions) return { id: 'service-not-watched', exclusions };
     }
     return service ? findPortCause(publication, service, watchers) : null;
+  }
+
+  /** Returns whether the Service of a publication would be among those that were read, if it existed. */
+  #canProveAbsence(
+    { resource, service, cluster }: Publication,
+    watchers: readonly CisDeployment[],
+  ): boolean {
+    const { services, resources } = this.#cluster;
+    const mayBeInOtherCluster =
+      cluster === undefined && watchers.some(({ multiCluster }) => multiCluster);
+    return (
+      services !== null &&
+      wasNamespaceRead(resources, service ?? resource.name) &&
+      !mayBeInOtherCluster
+    );
   }
 }
 

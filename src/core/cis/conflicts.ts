@@ -2,9 +2,9 @@ import { groupBy } from '../../util/group-by.ts';
 import type { CisResource } from '../model/cis-resource.ts';
 import { extractNamespace, formatResource, type Publication } from './publication.ts';
 
-/** Two resources ask for the same address and port, for the same host and path, or for different addresses for one host. */
+/** Two resources ask for the same address and port, for the same host and path, for different addresses for one host, or for the same AS3 pool. */
 export interface Conflict {
-  readonly over: 'address' | 'path' | 'host';
+  readonly over: 'address' | 'path' | 'host' | 'pool';
   readonly other: Publication;
   /** False if CIS may be able to serve both resources. */
   readonly isCertain: boolean;
@@ -30,6 +30,12 @@ const CONFLICT_RULES: readonly ConflictRule[] = [
     getGroup: ({ resource }) => formatResource(resource),
   },
   { over: 'host', getSubject: getHostSubject, getGroup: ({ resource }) => resource.address ?? '' },
+  {
+    over: 'pool',
+    getSubject: ({ poolPath, resource }) =>
+      poolPath ? `${poolPath} ${resource.poolPriority}` : null,
+    getGroup: ({ resource }) => resource.name,
+  },
 ];
 
 /** Finds the resources that compete with a publication. */

@@ -18,6 +18,13 @@ export function isCisRule(rulePath: string): boolean {
   return [TLS_RULE, SPLIT_RULE, REDIRECT_RULE].some((pattern) => pattern.test(rulePath));
 }
 
+/** Only the TLS iRule looks up wildcard hosts. The iRule for A/B over plain HTTP does not. */
+export function looksUpWildcardHosts({
+  rules = [],
+}: Partial<Pick<VirtualServer, 'rules'>>): boolean {
+  return rules.some((rule) => TLS_RULE.test(rule));
+}
+
 /** Returns whether CIS created a data group, for whatever purpose. */
 export function isCisDataGroup(path: string): boolean {
   return CIS_DATA_GROUP.test(path);

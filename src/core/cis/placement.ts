@@ -5,6 +5,7 @@ import type { CisDeployment, CisSettings } from '../model/cis.ts';
 import type { CisResource } from '../model/cis-resource.ts';
 import { readInteger } from './fields.ts';
 import type { Publication } from './publication.ts';
+import { getCisBehavior } from './releases.ts';
 
 export type Placement = Pick<
   Publication,
@@ -59,8 +60,14 @@ function findImplicitRouteDomain(
   { routeDomain }: CisResource,
   cis: CisDeployment | undefined,
 ): number | null {
-  // CIS ignores `bigipRouteDomain` in cluster mode.
-  if (routeDomain !== undefined && cis?.poolMemberType !== 'cluster') return routeDomain;
+  if (routeDomain !== undefined) {
+    if (cis?.poolMemberType !== 'cluster') return routeDomain;
+
+    // In cluster mode, `bigipRouteDomain` needs static routes. Whether routes that CIS does not create count is not documented.
+    const isSupported = getCisBehavior(cis.version)?.setsRouteDomainWithRoutes;
+    if (isSupported && cis.makesRoutes) return routeDomain;
+    if (isSupported !== false && cis.tunnel === null) return null;
+  }
   // The cccl agent uses the default route domain that the partition already has.
   return cis?.agent === 'cccl' ? null : (cis?.settings?.defaultRouteDomain ?? null);
 }

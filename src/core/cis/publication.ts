@@ -1,5 +1,5 @@
 import type { CisDeployment } from '../model/cis.ts';
-import type { CisResource, ResourceRule } from '../model/cis-resource.ts';
+import type { CisResource, CisResources, ResourceRule } from '../model/cis-resource.ts';
 import type { KubeService, KubeServicePort } from '../model/service.ts';
 
 /** A publication says that a resource wants an address, port, host and path to reach a Service. A port that only redirects has none. */
@@ -26,6 +26,19 @@ export function formatResource({ kind, name }: CisResource): string {
 /** Extracts the namespace from `NAMESPACE/NAME`. */
 export function extractNamespace(qualifiedName: string): string {
   return qualifiedName.slice(0, qualifiedName.indexOf('/'));
+}
+
+/** Returns whether the namespace of `NAMESPACE/NAME` is among those that were read. */
+export function wasNamespaceRead(
+  { namespace }: Pick<CisResources, 'namespace'>,
+  qualifiedName: string,
+): boolean {
+  return namespace === undefined || namespace === extractNamespace(qualifiedName);
+}
+
+/** Returns whether a name that the user typed is `KIND/NAMESPACE/NAME` of a resource. As in kubectl, the case does not matter. */
+export function isNameOfResource(name: string, resource: CisResource): boolean {
+  return name.toLowerCase() === formatResource(resource).toLowerCase();
 }
 
 /** Finds a port by its number, its name or its target port. A resource that names no port gets the first one. */

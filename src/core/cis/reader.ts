@@ -16,7 +16,10 @@ export type ResourceFields = Omit<CisResource, 'kind' | 'name'>;
 /** Extracts what one kind of resource asks of CIS. Returns null if the resource asks for nothing. */
 export type ResourceReader = (parts: ResourceParts) => ResourceFields | null;
 
-export type Backend = Pick<ResourceRule, 'service' | 'servicePort' | 'weight' | 'cluster'>;
+export type Backend = Pick<
+  ResourceRule,
+  'service' | 'servicePort' | 'weight' | 'cluster' | 'staticAddresses'
+>;
 
 /** A rule that says nothing. Readers override the fields that they know. */
 export const EMPTY_RULE: ResourceRule = {

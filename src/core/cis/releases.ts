@@ -27,6 +27,8 @@ interface CisBehavior {
   readonly needsIngressClass: boolean;
   /** CIS ignores a Service with another `loadBalancerClass` (since 2.18.0). */
   readonly readsLoadBalancerClass: boolean;
+  /** `bigipRouteDomain` also applies in cluster mode with static routes (since 2.20.4). */
+  readonly setsRouteDomainWithRoutes: boolean;
 }
 
 /** Returns the version-dependent behaviour of a CIS release, or null if the version is unknown or not a release number. */
@@ -47,5 +49,6 @@ export function getCisBehavior(version: string | null): CisBehavior | null {
     readsIngressClasses: !isBefore(2, 5, 0),
     needsIngressClass: !isBefore(2, 13, 1),
     readsLoadBalancerClass: !isBefore(2, 18, 0),
+    setsRouteDomainWithRoutes: !isBefore(2, 20, 4),
   };
 }

@@ -10,6 +10,7 @@ import type {
   ResourceKind,
 } from '../model/cis-resource.ts';
 import { listSelectorKeys, parseLabelSelector } from '../site/label-selector.ts';
+import { DEFAULT_CUSTOM_RESOURCE_LABEL } from './arguments.ts';
 import { CIS_INGRESS_CONTROLLER } from './ingress-class.ts';
 import { extractNamespace } from './publication.ts';
 import { getCisBehavior } from './releases.ts';
@@ -47,7 +48,7 @@ const AS3_SERVICE_RULE: WatchRule = {
 const WATCH_RULES: Readonly<Record<ResourceKind, WatchRule>> = {
   VirtualServer: CUSTOM_RESOURCE_RULE,
   TransportServer: CUSTOM_RESOURCE_RULE,
-  IngressLink: CUSTOM_RESOURCE_RULE,
+  IngressLink: { ...CUSTOM_RESOURCE_RULE, checkResource: checkIngressLinkLabel },
   Ingress: {
     isEnabled: ({ mode, managesIngresses }) => mode === 'legacy' && managesIngresses,
     checkResource: checkIngressClass,
@@ -67,6 +68,10 @@ export function isExclusion(result: WatchResult): result is Exclusion {
 
 export function mayWatchKind(cis: CisDeployment, kind: ResourceKind): boolean {
   return !isExclusion(checkMode(cis, WATCH_RULES[kind]));
+}
+
+export function mayWatchConfigMaps(cis: CisDeployment): boolean {
+  return !isExclusion(checkMode(cis, AS3_SERVICE_RULE));
 }
 
 /** Lists the label keys by which these CIS instances select namespaces. */
@@ -124,6 +129,13 @@ function checkLabels(
   const matches = parseLabelSelector(selector);
   if (matches === null) return 'unknown';
   return matches(labels) ? 'watched' : { by, selector };
+}
+
+/** An IngressLink needs a label only if `--custom-resource-label` is not the default. */
+function checkIngressLinkLabel({ settings }: CisDeployment, { labels }: CisResource): WatchResult {
+  const selector = settings?.customResourceLabel;
+  const isDefault = selector === DEFAULT_CUSTOM_RESOURCE_LABEL || selector === 'f5cr in (true)';
+  return isDefault ? 'watched' : checkLabels('label', selector, labels);
 }
 
 function checkIngressClass(

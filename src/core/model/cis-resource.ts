@@ -31,6 +31,8 @@ export interface CisResource {
   readonly serviceSelector?: Labels;
   /** The pool that the AS3 labels of a Service name. */
   readonly poolPath?: string;
+  /** The priority group of that pool which the Service fills. */
+  readonly poolPriority?: string | undefined;
   readonly rules: readonly ResourceRule[];
 }
 
@@ -51,6 +53,8 @@ export interface ResourceRule {
   readonly weight?: number;
   /** The cluster of the Service, if a multi-cluster resource names one. */
   readonly cluster?: string;
+  /** The addresses that the resource adds to the pool, beside the Service's endpoints. */
+  readonly staticAddresses?: readonly string[];
 }
 
 export interface IngressClass {
@@ -59,14 +63,24 @@ export interface IngressClass {
   readonly isDefault: boolean;
 }
 
+export interface UnreadKind {
+  readonly kind: ResourceKind;
+  /** A phrase that follows a colon. */
+  readonly reason: string;
+  /** The service account that lacks the permission, as `NAMESPACE:NAME`. */
+  readonly serviceAccount?: string;
+}
+
 export interface CisResources {
   readonly resources: readonly CisResource[];
+  /** Present if resources, Services and EndpointSlices were read only in this namespace. */
+  readonly namespace?: string;
   /** Absent if the IngressClasses were not read. */
   readonly ingressClasses?: readonly IngressClass[];
   /** The labels of each namespace. Absent if the Namespaces were not read. */
   readonly namespaceLabels?: Readonly<Record<string, Labels>>;
-  /** The kinds that could not be read, apart from those whose CRD is not installed. A reason is a phrase that follows a colon. */
-  readonly unread: readonly { readonly kind: ResourceKind; readonly reason: string }[];
+  /** The kinds that could not be read, apart from those whose CRD is not installed. */
+  readonly unread: readonly UnreadKind[];
 }
 
 /** The last error lines of each CIS Deployment, by its `NAMESPACE/NAME`. A log that was not read has no entry. */

@@ -1,8 +1,9 @@
 /** The names of the Container Ingress Services (CIS) images that F5 and Red Hat publish. */
 export const CIS_IMAGES = ['k8s-bigip-ctlr', 'cntr-ingress-svcs'] as const;
 
-export function isCisImage(image: string | undefined): boolean {
-  return CIS_IMAGES.some((name) => image?.includes(name));
+/** F5's operator, `k8s-bigip-ctlr-operator`, only installs CIS. */
+export function isCisImage(image = ''): boolean {
+  return CIS_IMAGES.some((name) => image.includes(name) && !image.includes(`${name}-operator`));
 }
 
 /** A CIS Deployment, with the command-line arguments that flannel-bigip uses. */

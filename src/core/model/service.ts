@@ -11,6 +11,8 @@ export interface KubeService {
   readonly isTrafficPolicyLocal?: true;
   /** The full path of the pool that the labels `cis.f5.com/as3-tenant`, `-app` and `-pool` name. Absent without those labels. */
   readonly labelledPool?: string;
+  /** The priority group of that pool which the Service fills. Absent if no label names one. */
+  readonly poolPriority?: string;
   /** The labels by which an IngressLink can select the Service. Absent if there are none. */
   readonly labels?: Labels;
   /** Present if the Service has the type LoadBalancer, and an annotation that asks CIS for an address. */

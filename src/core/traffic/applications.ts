@@ -15,6 +15,7 @@ import type { PodNode } from './pools/pool-memory.ts';
 import type { Member } from './pools/pools.ts';
 import type { ServicePod } from './pools/service-index.ts';
 import { toCanonicalIP } from './pools/service-index.ts';
+import { excuseUnusedBackends } from './splits.ts';
 import type { Traffic } from './traffic.ts';
 
 /** What is wrong with a whole pool. If only members have a problem, the pool has that of its worst member. */
@@ -97,7 +98,7 @@ export function evaluateApplications(traffic: Traffic): Application[] {
   const incompletePools = new Set(
     differences.filter(({ missing }) => missing.length > 0).map(({ pool }) => pool),
   );
-  return pools.map((pool) => {
+  const applications = pools.map((pool): Application => {
     const arePodsKnown = pool.service && endpoints?.areAllEndpointsPods(...pool.services);
     const pods = endpoints && arePodsKnown ? endpoints.listPods(...pool.services) : null;
     const backend = { pool, pods };
@@ -106,6 +107,7 @@ export function evaluateApplications(traffic: Traffic): Application[] {
     const isOnlyIncomplete = application.problem === null && incompletePools.has(pool.path);
     return isOnlyIncomplete ? { ...application, problem: 'missing-pods' } : application;
   });
+  return excuseUnusedBackends(applications, traffic);
 }
 
 /** Adds the faults that the checks of `doctor` have found outside the BIG-IP's routes. */
@@ -135,7 +137,9 @@ function sumUpMembers(
   const sorryServers = listActiveSorryServers(members, backend);
   const realMembers = members.filter((service) => !sorryServers.includes(service));
   const servingCount = realMembers.filter(({ isServing }) => isServing).length;
-  const ownMembers = realMembers.filter(({ member }) => member.kind !== 'foreign');
+  const ownMembers = realMembers.filter(
+    ({ member }) => member.kind !== 'foreign' || backend.pool.declaredMembers.includes(member),
+  );
   return {
     pool: backend.pool,
     pods: backend.pods,
@@ -186,7 +190,11 @@ function conclude(
       problem !== 'disabled' &&
       (isSelectable(member) || !HARMLESS_IF_DOWN.includes(problem)),
   );
-  const isIdle = !members.some(({ isServing }) => isServing);
+  // A static member does not make up for pods that exist, but do not serve.
+  const hasPods = Boolean(backend.pods?.length);
+  const isIdle = !members.some(
+    ({ member, isServing }) => isServing && !(hasPods && member.kind === 'foreign'),
+  );
   if (
     isIdle &&
     suspectMembers.length === 0 &&
@@ -210,8 +218,9 @@ function explainWhyNobodyIsServed(
   if (pods === null && members.length === 0) {
     return werePodsLost ? PODS_LOST : { problem: 'empty-without-service', loss: null };
   }
-  // A pod whose readiness is unknown counts as ready.
-  if (pods === null || pods.some(({ isReady }) => isReady)) {
+  // A pod whose readiness is unknown counts as ready, and so does a static member.
+  const hasStaticMember = members.some(({ member }) => member.kind === 'foreign');
+  if (pods === null || hasStaticMember || pods.some(({ isReady }) => isReady)) {
     const worstProblem = findWorstProblem(members);
     if (worstProblem === null) return { problem: 'empty', loss: 'all' };
     const isOutdated = ['stale', 'other-service', 'wrong-port'].includes(worstProblem);

@@ -27,6 +27,7 @@ import {
   type SubnetPath,
   type TrafficOptions,
 } from './paths/paths.ts';
+import { listIgnoredPools } from './pools/ignored-pools.ts';
 import { listPoolDifferences, type PoolDifference } from './pools/pool-differences.ts';
 import { evaluatePools, hasOnlyNodeMembers, type Member, type Pool } from './pools/pools.ts';
 import { toCanonicalIP } from './pools/service-index.ts';
@@ -72,7 +73,7 @@ export class Traffic {
     return this.earlierModel?.pools ?? this.#getPools();
   }
 
-  /** The pools with members in this cluster, except those that the site file ignores. */
+  /** The pools with members in this cluster, except ignored ones. */
   get clusterPools(): readonly Pool[] {
     return this.#getClusterPools();
   }
@@ -82,7 +83,7 @@ export class Traffic {
     return this.#getClusterMembers();
   }
 
-  /** The pools that serve this cluster, including empty, misplaced and retired ones, except those that the site file ignores. */
+  /** The pools that serve this cluster, including empty, misplaced and retired ones, but not ignored ones. */
   get ownPools(): readonly Pool[] {
     return this.pools.filter(
       ({ owner, clusterMembers, isIgnored }) =>
@@ -244,6 +245,7 @@ export class Traffic {
       this.cluster,
       this.options,
       indexPublicationsByPool(this.#getMatches()),
+      listIgnoredPools(this.options.ignoredNames ?? [], this.device, this.#getMatches()),
     ),
   );
 

@@ -142,6 +142,15 @@ export function openNodesAsLeaseSource(
   );
 }
 
+/** Returns whether `openClusterWithoutSite` has a cluster to open. */
+export function hasClusterWithoutSite(
+  flags: KubernetesFlags & { readonly nodeList?: string | undefined },
+  runtime: Runtime,
+): boolean {
+  if (flags.nodeList !== undefined || flags.kubeconfig) return true;
+  return findDefaultKubeconfig(runtime.cwd, runtime.env).exists || isRunningInPod(runtime);
+}
+
 /**
  * Opens the cluster in `--node-list` or `--kubeconfig`, or else the one that kubectl would use. The CNI plugin is not detected.
  *

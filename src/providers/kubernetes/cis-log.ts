@@ -12,7 +12,7 @@ const MAX_PODS = 20;
 /** Reads the last errors in the log of one pod of CIS. The log is only a hint, so any failure gives null. */
 export async function readCisErrorLines(
   client: KubernetesClient,
-  { namespace, podSelector }: CisDeployment,
+  { namespace, name, podSelector }: CisDeployment,
 ): Promise<string[] | null> {
   if (!namespace || !podSelector) return null;
   const podsPath = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods`;
@@ -23,7 +23,7 @@ export async function readCisErrorLines(
       limit: String(MAX_PODS),
     });
     const { items } = JSON.parse(await readBoundedReply(podList)) as V1PodList;
-    const [source] = items.flatMap(listCisContainers);
+    const [source] = items.filter((pod) => !hasOtherOwner(pod, name)).flatMap(listCisContainers);
     if (source === undefined) return null;
 
     const log = await requestOnce(client, `${podsPath}/${encodeURIComponent(source.pod)}/log`, {
@@ -36,6 +36,12 @@ export async function readCisErrorLines(
   } catch {
     return null;
   }
+}
+
+/** F5's chart gives all its releases the same pod selector. A ReplicaSet is named after its Deployment, followed by a hash. */
+function hasOtherOwner({ metadata }: V1Pod, deploymentName: string): boolean {
+  const owners = metadata?.ownerReferences ?? [];
+  return owners.some(({ name }) => name.replace(/-[^-]+$/, '') !== deploymentName);
 }
 
 function listCisContainers({ metadata, spec }: V1Pod): { pod: string; container: string }[] {

@@ -4,8 +4,14 @@
 import { readLabels, readText } from '../../core/cis/fields.ts';
 import { readIngressClass } from '../../core/cis/ingress-class.ts';
 import { findResourceKind, LISTED_KINDS, readCisResource } from '../../core/cis/registry.ts';
-import type { CisResources, Labels, ResourceKind } from '../../core/model/cis-resource.ts';
+import type {
+  CisResources,
+  Labels,
+  ResourceKind,
+  UnreadKind,
+} from '../../core/model/cis-resource.ts';
 import { withoutFullStop } from '../../util/wording.ts';
+import { restrictToNamespace } from './api-paths.ts';
 import type { KubernetesClient } from './client.ts';
 import { KubeApiError } from './errors.ts';
 import { NAMESPACES_PATH } from './ovn-gateways.ts';
@@ -16,17 +22,19 @@ const INGRESS_CLASSES_PATH = '/apis/networking.k8s.io/v1/ingressclasses';
 export async function listCisResources(
   client: KubernetesClient,
   needsNamespaces: boolean,
+  namespace?: string,
 ): Promise<CisResources> {
   const listIfPossible = <T>(path: string, parse: (object: unknown) => T | null) =>
     listParsedObjects(client, path, parse).catch(() => null);
   const [listings, ingressClasses, namespaces] = await Promise.all([
-    Promise.all(LISTED_KINDS.map(({ kind, path }) => listKind(client, kind, path))),
+    Promise.all(LISTED_KINDS.map(({ kind, path }) => listKind(client, kind, path, namespace))),
     listIfPossible(INGRESS_CLASSES_PATH, readIngressClass),
     needsNamespaces ? listIfPossible(NAMESPACES_PATH, readNamespace) : null,
   ]);
   return {
     resources: listings.flatMap(({ resources }) => resources),
     unread: listings.flatMap(({ unread }) => unread),
+    ...(namespace !== undefined && { namespace }),
     ...(ingressClasses && { ingressClasses }),
     ...(namespaces && { namespaceLabels: Object.fromEntries(namespaces) }),
   };
@@ -36,10 +44,13 @@ async function listKind(
   client: KubernetesClient,
   kind: ResourceKind,
   path: string,
+  namespace: string | undefined,
 ): Promise<CisResources> {
   try {
-    const resources = await listParsedObjects(client, path, (object) =>
-      readCisResource(kind, object),
+    const resources = await listParsedObjects(
+      client,
+      restrictToNamespace(path, namespace),
+      (object) => readCisResource(kind, object),
     );
     return { resources, unread: [] };
   } catch (error) {
@@ -49,7 +60,7 @@ async function listKind(
       status === 403 ? await client.servesCollection(path, kind).catch(() => true) : status !== 404;
     return {
       resources: [],
-      unread: isInstalled ? [{ kind, reason: explainUnreadKind(kind, error) }] : [],
+      unread: isInstalled ? [{ kind, ...explainUnreadKind(kind, error) }] : [],
     };
   }
 }
@@ -63,15 +74,23 @@ async function listParsedObjects<T>(
   return items.filter((item) => item !== null);
 }
 
-function explainUnreadKind(kind: ResourceKind, error: unknown): string {
-  if (!(error instanceof KubeApiError)) return 'the API server did not return a valid list';
-  if (error.status !== 403) return withoutFullStop(error.message);
+function explainUnreadKind(kind: ResourceKind, error: unknown): Omit<UnreadKind, 'kind'> {
+  if (!(error instanceof KubeApiError))
+    return { reason: 'the API server did not return a valid list' };
+  if (error.status !== 403) return { reason: withoutFullStop(error.message) };
 
-  const advice =
-    kind === 'Route'
-      ? 'use an account that may read Routes, which can contain private keys'
-      : 'deploy/kubernetes/reader.yaml of this flannel-bigip version has the rules';
-  return `no permission to list them (${advice})`;
+  const denial = 'no permission to list them';
+  if (kind === 'Route') {
+    return {
+      reason: `${denial} (use an account that may read Routes, which can contain private keys)`,
+    };
+  }
+  const { serviceAccount, accountOrigin } = error;
+  if (serviceAccount !== undefined && accountOrigin !== 'reader')
+    return { reason: denial, serviceAccount };
+  return {
+    reason: `${denial} (deploy/kubernetes/reader.yaml of this flannel-bigip version has the rules)`,
+  };
 }
 
 function readNamespace(object: unknown): [name: string, labels: Labels] {

@@ -12,6 +12,7 @@ import type { LoadedKubeconfig } from './kubeconfig.ts';
 import {
   type AccountOrigin,
   adviseHowToGrant,
+  findServiceAccount,
   identifyAccountOrigin,
   type PodTraits,
   suggestPermissionFix,
@@ -21,6 +22,7 @@ import { HttpStatusError } from './transport.ts';
 interface KubeApiErrorOptions extends CliErrorOptions {
   readonly retryAfterSeconds?: unknown;
   readonly accountOrigin?: AccountOrigin;
+  readonly serviceAccount?: string | undefined;
 }
 
 export class KubeApiError extends CliError {
@@ -28,15 +30,23 @@ export class KubeApiError extends CliError {
   readonly retryAfterMs: number | null;
   /** What created the account. It is known only if the API server denied the request. */
   readonly accountOrigin: AccountOrigin;
+  /** The service account whose request was denied, as `NAMESPACE:NAME`. */
+  readonly serviceAccount: string | undefined;
 
   constructor(
     message: string,
     /** The HTTP status, or null if the API server did not respond. */
     readonly status: number | null,
-    { retryAfterSeconds, accountOrigin = 'unknown', ...options }: KubeApiErrorOptions = {},
+    {
+      retryAfterSeconds,
+      accountOrigin = 'unknown',
+      serviceAccount,
+      ...options
+    }: KubeApiErrorOptions = {},
   ) {
     super(message, options);
     this.accountOrigin = accountOrigin;
+    this.serviceAccount = serviceAccount;
     const seconds = Number(retryAfterSeconds);
     this.retryAfterMs = seconds > 0 ? seconds * 1000 : null;
   }
@@ -142,5 +152,6 @@ function explainDenial(
   const permission = { verb, resource: object === 'Node' ? 'nodes' : object.toLowerCase() };
   const accountOrigin = identifyAccountOrigin(cause.body, pod);
   const fix = suggestPermissionFix(permission, accountOrigin);
-  return new KubeApiError(message, 403, { fix, cause, accountOrigin });
+  const serviceAccount = findServiceAccount(cause.body);
+  return new KubeApiError(message, 403, { fix, cause, accountOrigin, serviceAccount });
 }

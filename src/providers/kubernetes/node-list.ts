@@ -101,8 +101,11 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
     return cisDeployments;
   }
 
-  async listCisResources(): Promise<CisResources> {
-    return (await this.readCniEvidence()).cisResources;
+  async listCisResources(_needsNamespaces: boolean, namespace?: string): Promise<CisResources> {
+    const { cisResources } = await this.readCniEvidence();
+    if (namespace === undefined) return cisResources;
+    const resources = cisResources.resources.filter(({ name }) => name.startsWith(`${namespace}/`));
+    return { ...cisResources, resources, namespace };
   }
 
   /** Returns the EndpointSlices if the file also has Services. The file may be out of date, so no plan may depend on them. */

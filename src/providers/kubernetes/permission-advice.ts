@@ -39,6 +39,11 @@ export function readPodTraits(env: Readonly<Record<string, string | undefined>>)
   };
 }
 
+/** Finds the service account that a 403 response names, as `NAMESPACE:NAME`. */
+export function findServiceAccount(denial: string): string | undefined {
+  return /system:serviceaccount:([\w-]+:[\w.-]+)/.exec(denial)?.[1];
+}
+
 /**
  * @param denial the body of the API server's 403 response, which names the user
  * @param pod undefined if the credentials come from a kubeconfig
@@ -46,7 +51,7 @@ export function readPodTraits(env: Readonly<Record<string, string | undefined>>)
 export function identifyAccountOrigin(denial: string, pod: PodTraits | undefined): AccountOrigin {
   if (pod?.isMarkedByChart) return 'chart';
 
-  const [, name = ''] = /system:serviceaccount:[\w-]+:([\w.-]+)/.exec(denial) ?? [];
+  const [, name = ''] = findServiceAccount(denial)?.split(':') ?? [];
   if (name === 'flannel-bigip-reader') return 'reader';
   if (pod === undefined) return 'unknown';
   if (!pod.hasStateVolume) return name === 'flannel-bigip' ? 'deployment' : 'unknown';

@@ -12,6 +12,8 @@ export const API_SERVICE_LIST_PATH =
 /** With these labels, a Service tells CIS which pool of an AS3 declaration gets its endpoints. Their values form the pool's full path. */
 const AS3_POOL_LABELS = ['cis.f5.com/as3-tenant', 'cis.f5.com/as3-app', 'cis.f5.com/as3-pool'];
 
+const AS3_PRIORITY_LABEL = 'cis.f5.com/as3-pool-member-priorityGroup';
+
 /** Extracts the fields that flannel-bigip uses from a Service. Returns null for an ExternalName Service, which is only a DNS alias. */
 export function parseKubeService({ metadata, spec, status }: V1Service): KubeService | null {
   if (spec?.type === 'ExternalName') return null;
@@ -19,6 +21,7 @@ export function parseKubeService({ metadata, spec, status }: V1Service): KubeSer
   const ingressIPs = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip || []);
   const loadBalancerIPs = [...new Set([...ingressIPs, ...(spec?.externalIPs ?? [])])];
   const poolPathParts = AS3_POOL_LABELS.map((label) => metadata?.labels?.[label]);
+  const poolPriority = metadata?.labels?.[AS3_PRIORITY_LABEL];
   const otherLabels = Object.entries(metadata?.labels ?? {}).filter(
     ([key]) => !AS3_POOL_LABELS.includes(key),
   );
@@ -29,6 +32,7 @@ export function parseKubeService({ metadata, spec, status }: V1Service): KubeSer
     ...(loadBalancerIPs.length > 0 ? { loadBalancerIPs } : {}),
     ...(spec?.externalTrafficPolicy === 'Local' ? { isTrafficPolicyLocal: true } : {}),
     ...(poolPathParts.every(Boolean) ? { labelledPool: `/${poolPathParts.join('/')}` } : {}),
+    ...(poolPriority ? { poolPriority } : {}),
     ...(otherLabels.length > 0 ? { labels: Object.fromEntries(otherLabels) } : {}),
     ...(cisResource ? { cisResource } : {}),
   };

@@ -1,7 +1,8 @@
 import { readBoundedLines } from '../../util/bounded-reply.ts';
 import { extractHostAndPort } from '../../util/net/errors.ts';
 import { withFullStop } from '../../util/wording.ts';
-import { type KubernetesClient, toRbacResourceName } from './client.ts';
+import { toRbacResourceName } from './api-paths.ts';
+import type { KubernetesClient } from './client.ts';
 import { explainKubeRequestError, KubeApiError } from './errors.ts';
 import { WatchBackoff } from './watch-backoff.ts';
 

@@ -3,6 +3,8 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { loadAs3Tenants } from '../bigip/as3.ts';
 import { type BigIpSimulator, startBigIp } from '../bigip/device.ts';
+import type { AccountRestrictions } from '../bigip/restrictions.ts';
+import { runWithPromptsInProcess } from '../cli/built-cli.ts';
 import type { CliResult } from '../cli/process.ts';
 import { ExistingSetup } from '../existing-setup.ts';
 import { type ApiServer, startApiServer } from '../kubernetes/api-server.ts';
@@ -15,6 +17,8 @@ export interface RecordedSite {
   readonly folder: string;
   /** Runs a command, such as `doctor`, with `--bigip` and `--kubeconfig`. */
   run(...args: string[]): Promise<CliResult>;
+  /** Works like `run`, in a terminal of 80 columns. */
+  runInTerminal(...args: string[]): Promise<{ readonly code: number; readonly screen: string }>;
   /** Runs a command with only `--kubeconfig`. */
   runWithoutBigip(...args: string[]): Promise<CliResult>;
   /** Runs a command with `--bigip`, and with an export of the cluster as `--node-list`. */
@@ -46,17 +50,20 @@ const API_SERVER_SERVICE: RecordedObject = {
 };
 
 /** Starts both sides of a recording. The BIG-IP also gets a route to the pods of each node. */
-export async function startRecordedSite({
-  objects,
-  acceptedTenants,
-  logLines,
-}: Recording): Promise<RecordedSite> {
-  const device = await startBigIp({ underlay: '192.0.2.5/24' });
+export async function startRecordedSite(
+  { objects, acceptedTenants, logLines }: Recording,
+  restrictions: AccountRestrictions = {},
+): Promise<RecordedSite> {
+  const routeDomain = Number(Object.values(acceptedTenants)[0]?.['defaultRouteDomain'] ?? 0);
+  const suffix = routeDomain === 0 ? '' : `%${routeDomain}`;
+  const device = await startBigIp({ underlay: `192.0.2.5${suffix}/24`, restrictions });
+  if (routeDomain !== 0)
+    device.put('net/route-domain', { name: 'pods', id: routeDomain, vlans: ['/Common/internal'] });
   for (const node of [1, 2]) {
     device.put('net/route', {
       name: `worker-${node}`,
-      network: `10.244.${node}.0/24`,
-      gw: `192.0.2.1${node}`,
+      network: `10.244.${node}.0${suffix}/24`,
+      gw: `192.0.2.1${node}${suffix}`,
     });
   }
   loadAs3Tenants(device, acceptedTenants);
@@ -83,6 +90,11 @@ export async function connectCluster(
     api,
     folder: setup.folder,
     run: (...args) => setup.run([...args, ...setup.flags, ...kubeconfigFlags]),
+    runInTerminal: (...args) =>
+      runWithPromptsInProcess([...args, ...setup.flags, ...kubeconfigFlags], setup.folder, [], {
+        columns: 80,
+        env: setup.env,
+      }),
     runWithoutBigip: (...args) => setup.run([...args, ...kubeconfigFlags]),
     runWithExport: (...args) => setup.run([...args, ...setup.flags, '--node-list', EXPORT_FILE]),
     runOffline: (...args) => setup.run(args),

@@ -8,9 +8,10 @@ export function listDeploymentPods(
   return deployments.flatMap(({ metadata: { namespace = 'default', name } = {}, spec }) => {
     const logLines = logs.get(`${namespace}/${name}`);
     const labels = spec?.selector?.matchLabels ?? {};
+    const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: `${name}-5d8f7c`, uid: '' };
     const pod = {
       ...spec?.template,
-      metadata: { namespace, name: `${name}-0`, labels },
+      metadata: { namespace, name: `${name}-0`, labels, ownerReferences: [owner] },
       status: { phase: 'Running' },
     };
     return logLines ? [{ pod, logLines }] : [];

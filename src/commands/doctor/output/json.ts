@@ -1,6 +1,7 @@
 import { type Check, isHealthy } from '../pure/check.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
 import { toPublicationRow } from '../pure/publications/rows.ts';
+import { listIgnoredItems } from '../pure/report/ignored-items.ts';
 import { listPoolRows } from '../pure/report/pool-table.ts';
 import { describeScope } from '../pure/report/scope-summary.ts';
 
@@ -16,6 +17,7 @@ export function doctorReportToJson(diagnosis: Diagnosis): Record<string, unknown
     publications: diagnosis.publications
       .filter(({ isRelevant }) => isRelevant)
       .map(toPublicationRow),
+    ...(diagnosis.ignoredNames && { ignored: listIgnoredItems(diagnosis) }),
     checks: checks.map(checkToJson),
   };
 }

@@ -86,7 +86,7 @@ export function formatCheckDetails(
   const heading =
     status === 'fail'
       ? colour.red(colour.bold(failureTitle))
-      : colour.yellow(colour.bold('Warning'));
+      : colour.yellow(colour.bold(status === 'skip' ? 'Not checked' : 'Warning'));
   const asksToRunAgain = remediation && status === 'fail';
   return [
     `${heading}: ${id}`,

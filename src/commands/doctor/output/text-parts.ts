@@ -19,7 +19,8 @@ export function selectChecksToExplain(checks: readonly Check[]): Check[] {
   const firstFailure = findFirstFailure(checks);
   if (firstFailure) return [firstFailure];
   return checks.filter(
-    ({ status, remediation, advice }) => status === 'warn' && (remediation ?? advice),
+    ({ status, outcome, remediation, advice }) =>
+      (status === 'warn' || (status === 'skip' && !outcome)) && (remediation ?? advice),
   );
 }
 

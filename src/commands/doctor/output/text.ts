@@ -4,6 +4,7 @@ import { wrapAfterLabel, wrapLine } from '../../../io/output/terminal/width.ts';
 import { pluralize } from '../../../util/wording.ts';
 import type { NextStep } from '../pure/derived/next-step.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
+import { groupByCause } from '../pure/report/cause-groups.ts';
 import { buildPoolTable, POOL_TABLE_HEADER } from '../pure/report/pool-table.ts';
 import { describeScope, formatScopeLines } from '../pure/report/scope-summary.ts';
 import { formatBriefChecks } from './text-brief.ts';
@@ -29,11 +30,12 @@ export function formatDoctorReport(
     'not-verified': colour.yellow,
   }[verdict.traffic];
   const verdictLine = paint(wrapLine(escapeUnprintable(verdict.message), style, 2));
+  const grouped = isBrief ? groupByCause(diagnosis) : null;
   const parts = [
     formatScope(diagnosis, style),
-    formatPoolTable(diagnosis, style),
+    formatPoolTable(diagnosis, style, { omitsRows: grouped !== null }),
     isBrief
-      ? formatBriefChecks(diagnosis, style)
+      ? formatBriefChecks(diagnosis, grouped, style)
       : formatChecks(checks, style, site.bigips, nextStep),
   ];
   const body = parts.filter((part) => part !== '').join('\n\n');
@@ -48,8 +50,13 @@ export function formatScope(diagnosis: Diagnosis, style: Style): string {
     .join('\n');
 }
 
-function formatPoolTable(diagnosis: Diagnosis, style: Style): string {
-  const { rows, notes } = buildPoolTable(diagnosis);
+function formatPoolTable(
+  diagnosis: Diagnosis,
+  style: Style,
+  { omitsRows }: { readonly omitsRows: boolean },
+): string {
+  const { rows: allRows, notes } = buildPoolTable(diagnosis);
+  const rows = omitsRows ? [] : allRows;
   const shownRows = rows.slice(0, MAX_POOL_ROWS).map(({ cells }) => cells);
   const priorities = { keys: ['POOL', 'PROBLEM'], spare: ['VIRTUAL SERVER'] };
   const omittedNote = `${pluralize(rows.length - shownRows.length, 'more pool')} with a problem. Use -o json to list all pools.`;

@@ -94,7 +94,8 @@ export function listUnservedHops(request: TracedRequest, { areHopsOk, probes }: 
 
 function describeBreak(result: PublicationResult | null): string {
   if (result === null) return 'None is selected for this host and path';
-  return result.match?.gap
-    ? describeGap(result.match)
+  if (result.match?.gap) return describeGap(result.match);
+  return result.isRelevant
+    ? 'CIS cannot publish the resource'
     : 'The resource is not meant for this BIG-IP';
 }

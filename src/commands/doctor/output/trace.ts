@@ -1,10 +1,12 @@
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
-import { planProbes } from '../pure/trace/probe/probe-plan.ts';
+import type { ClusterTrace } from '../pure/trace/cluster/cluster-trace.ts';
+import { type Probe, planProbes } from '../pure/trace/probe/probe-plan.ts';
 import type { ProbeResult } from '../pure/trace/probe/probe-result.ts';
 import { listResourceProblems, type ResourceProblem } from '../pure/trace/request-wording.ts';
 import type { Trace } from '../pure/trace/trace.ts';
+import type { TraceVerdict } from '../pure/trace/trace-verdict.ts';
 import { formatScope } from './text.ts';
 import { formatCheckDetails } from './text-full.ts';
 import { formatHops } from './trace-hop.ts';
@@ -33,7 +35,36 @@ export function formatTrace(
     ...(trace.probes ?? []).map((result) => formatProbeResult(result, style)),
     ...listResourceProblems(trace.requests).map((problem) => formatResourceProblem(problem, style)),
     ...trace.causes.map((check) => formatCheckDetails(check, style, 'Failed check')),
-    [...formatRequestHint(trace, canProbe), ...trace.notes.map(formatSentence), verdict].join('\n'),
+    [
+      ...formatRequestHint(trace, canProbe ? planProbes(trace) : []),
+      ...trace.notes.map(formatSentence),
+      verdict,
+    ].join('\n'),
+  ];
+  return parts.filter((part) => part !== '').join('\n\n');
+}
+
+/** Formats the output of `doctor trace` if no BIG-IP was read. */
+export function formatClusterTrace(
+  trace: ClusterTrace & TraceVerdict & Pick<Trace, 'probes'>,
+  diagnosis: Diagnosis,
+  style: Style,
+): string {
+  const formatSentence = (text: string) => wrapLine(escapeUnprintable(text), style, 2);
+  const verdict = (trace.ok ? style.colour.green : style.colour.red)(formatSentence(trace.message));
+  const problems = listResourceProblems(
+    trace.requests.map(({ result }) => ({ result, pools: [] })),
+  );
+  const hint = formatRequestHint(trace, trace.plannedProbes);
+
+  const parts = [
+    formatScope(diagnosis, style),
+    ...trace.backends.map(({ resource, service, hops }) =>
+      formatHops(service ?? resource, hops, style),
+    ),
+    ...(trace.probes ?? []).map((result) => formatProbeResult(result, style)),
+    ...problems.map((problem) => formatResourceProblem(problem, style)),
+    [...hint, ...trace.notes.map(formatSentence), verdict].join('\n'),
   ];
   return parts.filter((part) => part !== '').join('\n\n');
 }
@@ -54,7 +85,7 @@ function formatUnservedRequests(trace: Trace, style: Style): string[] {
 
 function formatProbeResult({ probe, status, message }: ProbeResult, style: Style): string {
   const label = probe.request ? 'Request' : 'Connection';
-  const title = `From this host to ${probe.target} (${probe.virtualServer})`;
+  const title = `From this host to ${probe.target} (${probe.virtualServer ?? probe.address})`;
   return formatHops(title, [{ status, label, text: message }], style);
 }
 
@@ -66,13 +97,17 @@ function formatResourceProblem(problem: ResourceProblem, style: Style): string {
 }
 
 /** The commands are not wrapped, so that they can be copied. */
-function formatRequestHint(trace: Trace, canProbe: boolean): string[] {
-  const { curlCommands, probes } = trace;
+function formatRequestHint(
+  { curlCommands, probes }: Pick<Trace, 'curlCommands' | 'probes'>,
+  possibleProbes: readonly Probe[],
+): string[] {
   if (probes?.length === 0)
-    return ['No client request was sent, because the trace has no virtual server.'];
+    return [
+      'No client request was sent, because the trace has no virtual server with a known address.',
+    ];
   if (probes) return [];
 
-  const offersProbe = canProbe && planProbes(trace).some(({ count }) => count > 0);
+  const offersProbe = possibleProbes.some(({ count }) => count > 0);
   if (curlCommands.length === 0)
     return [
       `No client request was sent.${offersProbe ? ' To open a connection, add --probe.' : ''}`,

@@ -1,15 +1,25 @@
+import { wasNamespaceRead } from '../../../core/cis/publication.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { Site } from '../../../core/site/site.ts';
-import { getKubernetesProvider, type ProviderSet } from '../../../engine/providers.ts';
+import { getRequiredProvider, type ProviderSet } from '../../../engine/providers.ts';
 import { KubeApiError } from '../../../providers/kubernetes/errors.ts';
 import type { Observations } from '../pure/check.ts';
 import { readCisDeployments, readCisResources } from './cis.ts';
 
+interface ReadScope {
+  readonly namespace: string | undefined;
+  readonly readsPods: boolean;
+}
+
 /** Reads CIS, its resources and the Services. Nothing here depends on the CNI plugin. */
-export async function observeCisOnly(providers: ProviderSet, site: Site): Promise<Observations> {
-  const observed = await addServices(providers, tolerateDeniedNodes(await providers.read()));
+export async function observeCisOnly(
+  providers: ProviderSet,
+  site: Site,
+  scope: ReadScope,
+): Promise<Observations> {
+  const observed = await addServices(providers, tolerateDeniedNodes(await providers.read()), scope);
   const cisCalls = await readCisDeployments(providers, observed);
-  const cisResources = await readCisResources(providers, observed, cisCalls);
+  const cisResources = await readCisResources(providers, observed, cisCalls, scope.namespace);
   const takenAt = providers.runtime.clock.now().toISOString();
   return {
     site,
@@ -34,14 +44,30 @@ function tolerateDeniedNodes(observed: ObservedState): ObservedState {
 async function addServices(
   providers: ProviderSet,
   observed: ObservedState,
+  { namespace, readsPods }: ReadScope,
 ): Promise<ObservedState> {
-  const kubernetes = getKubernetesProvider(providers.access);
+  const kubernetes = getRequiredProvider(providers.access.nodes);
   if (observed.nodes.state !== 'read' || kubernetes === null) return observed;
+  if (kubernetes.isFile)
+    return selectNamespace({ ...observed, ...(await kubernetes.readExportedSlices()) }, namespace);
 
-  const services = await providers.waitWithProgress(kubernetes, kubernetes.readServices());
+  const reads = Promise.all([
+    kubernetes.readServices(namespace),
+    readsPods ? kubernetes.readEndpointSlices(observed.nodes.value, namespace) : {},
+  ]);
+  const [services, slices] = await providers.waitWithProgress(kubernetes, reads);
   return {
     ...observed,
     ...services,
+    ...slices,
     ...(kubernetes.context ? { kubeContext: kubernetes.context } : {}),
   };
+}
+
+/** A Service can be a resource itself, so an export must not contribute those of other namespaces. */
+function selectNamespace(observed: ObservedState, namespace: string | undefined): ObservedState {
+  const { services } = observed;
+  if (namespace === undefined || typeof services !== 'object') return observed;
+  const selected = services.filter(({ name }) => wasNamespaceRead({ namespace }, name));
+  return { ...observed, services: selected };
 }

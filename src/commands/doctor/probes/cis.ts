@@ -36,6 +36,7 @@ export async function readCisResources(
   providers: ProviderSet,
   observed: ObservedState,
   cisCalls: Observations['cisCalls'],
+  namespace?: string,
 ): Promise<CisResources | undefined> {
   const kubernetes = getRequiredProvider(providers.access.nodes);
   if (observed.nodes.state !== 'read' || kubernetes === null) return undefined;
@@ -44,7 +45,7 @@ export async function readCisResources(
   const needsNamespaces = listNamespaceLabelKeys(deployments).length > 0;
   const resources = await providers.waitWithProgress(
     kubernetes,
-    kubernetes.listCisResources(needsNamespaces),
+    kubernetes.listCisResources(needsNamespaces, namespace),
   );
   if (deployments.length === 0) return resources;
 

@@ -46,6 +46,7 @@ interface DoctorFlags {
   readonly onNode?: boolean | undefined;
   /** The support bundle to create. It stores the report, so the logs of CIS are then not read. */
   readonly archive?: string | undefined;
+  readonly ignore?: readonly string[] | undefined;
   /** The argument of `doctor trace`. */
   readonly target?: string | undefined;
 }
@@ -95,7 +96,7 @@ export async function diagnoseLive(
       ? await readCisResources(providers, observed, cisCalls)
       : undefined;
 
-    const readings = { site, observed, cisCalls, cisResources };
+    const readings = { site, observed, cisCalls, cisResources, ignoredNames: flags.ignore };
     const pingOutcome = await pingPodsFromBigips(
       providers,
       readings,

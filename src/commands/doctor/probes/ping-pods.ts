@@ -54,7 +54,10 @@ interface BigipProbe {
  */
 export async function pingPodsFromBigips(
   providers: ProviderSet,
-  observations: Pick<Observations, 'site' | 'observed' | 'cisCalls' | 'cisResources'>,
+  observations: Pick<
+    Observations,
+    'site' | 'observed' | 'cisCalls' | 'cisResources' | 'ignoredNames'
+  >,
   requestedTargets: readonly TraceTarget[] = [],
   traceTarget?: string,
 ): Promise<{ pings: Map<string, BigipPingResults>; trafficBeforePings: SiteTraffic }> {

@@ -35,7 +35,10 @@ export interface Assessment {
 
 interface AssessmentInput
   extends ImpactContext,
-    Pick<CheckContext, 'isSiteDerived' | 'publications' | 'applications'> {
+    Pick<
+      CheckContext,
+      'isSiteDerived' | 'publications' | 'applications' | 'cisCalls' | 'cisResources'
+    > {
   /** Selects checks and providers, as `--only` does. */
   readonly isSelected: ProviderFilter;
   readonly renderFix: FixRenderer;

@@ -166,7 +166,9 @@ function requireCisDeployments({ cisCalls }: DiagnosisBasis): Input<readonly Cis
   return { skip: { message: `Cannot read the CIS Deployments: ${cisCalls}` } };
 }
 
-function requireCisInUse({ cisCalls, publications }: DiagnosisBasis): Input<null> {
+function requireCisInUse({ cisCalls, publications, observed }: DiagnosisBasis): Input<null> {
+  if (observed.nodes.state !== 'read') return markNotApplicable('The cluster was not read');
+
   const isCisAbsent = typeof cisCalls !== 'string' && cisCalls.length === 0;
   return isCisAbsent && !publications.some(({ isRelevant }) => isRelevant)
     ? markNotApplicable('No CIS Deployment, and no resource for CIS, was found')

@@ -192,6 +192,8 @@ export interface Observations extends KnownCis {
   readonly cisResources?: CisResources | undefined;
   /** The last errors in the logs of CIS. Support bundles never store them. */
   readonly cisLogs?: CisLogs | undefined;
+  /** The pools and resources in `doctor --ignore`. */
+  readonly ignoredNames?: readonly string[] | undefined;
   /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */
   readonly pings: ReadonlyMap<string, BigipPingResults>;
   /** What earlier reads of `watch` have shown about the pools, by BIG-IP name. */

@@ -24,7 +24,7 @@ import { listDeclaredPublications } from './publications/results.ts';
 export type SiteTraffic = ReadonlyMap<string, Traffic>;
 
 interface TrafficInput
-  extends Pick<Observations, 'cisCalls' | 'cisResources' | 'trafficBeforePings'> {
+  extends Pick<Observations, 'cisCalls' | 'cisResources' | 'ignoredNames' | 'trafficBeforePings'> {
   readonly site: Site;
   readonly observed: ObservedState;
   readonly pings?: ReadonlyMap<string, BigipPingResults>;
@@ -32,7 +32,16 @@ interface TrafficInput
 }
 
 export function modelSiteTraffic(
-  { site, observed, cisCalls, cisResources, pings, poolMemories, trafficBeforePings }: TrafficInput,
+  {
+    site,
+    observed,
+    cisCalls,
+    cisResources,
+    ignoredNames,
+    pings,
+    poolMemories,
+    trafficBeforePings,
+  }: TrafficInput,
   leases: readonly Lease[] | null,
   areRoutesIrrelevant = false,
 ): SiteTraffic {
@@ -47,6 +56,7 @@ export function modelSiteTraffic(
         pings: pings?.get(bigip.name),
         ...poolMemories?.get(bigip.name),
         publications,
+        ignoredNames,
         areRoutesIrrelevant,
         hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
       };

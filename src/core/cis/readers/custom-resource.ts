@@ -15,7 +15,9 @@ export function readCustomResource({
   status,
 }: ResourceParts): Omit<ResourceFields, 'rules'> {
   // Before 2.18.1, CIS reports no failures in the status.
-  const hasFailed = readText(status, 'status')?.toUpperCase() === 'ERROR';
+  const state = readText(status, 'status')?.toUpperCase();
+  const error = readText(status, 'error');
+  const hasFailed = state === 'ERROR' || (state === 'PENDING' && error !== undefined);
   return {
     hasF5Sign: true,
     labels,
@@ -25,7 +27,7 @@ export function readCustomResource({
     partition: readText(spec, 'partition'),
     routeDomain: readInteger(spec, 'bigipRouteDomain') || undefined,
     statusAddress: readText(status, 'vsAddress'),
-    statusError: hasFailed ? (readText(status, 'error') ?? '') : undefined,
+    statusError: hasFailed ? (error ?? '') : undefined,
   };
 }
 
@@ -34,6 +36,10 @@ export function readPoolBackends(pool: unknown, namespace: string): Backend[] {
   const clusterBackends = readList(pool, 'multiClusterServices');
   const backends =
     clusterBackends.length > 0 ? clusterBackends : [pool, ...readList(pool, 'alternateBackends')];
+
+  const staticAddresses = readList(pool, 'staticPoolMembers').flatMap(
+    (member) => readText(member, 'address') ?? [],
+  );
 
   return backends.map((backend) => {
     const serviceNamespace =
@@ -44,6 +50,7 @@ export function readPoolBackends(pool: unknown, namespace: string): Backend[] {
       servicePort: readPort(backend, 'servicePort') ?? readPort(pool, 'servicePort'),
       ...readWeight(backend, backends.length),
       ...(cluster === undefined ? {} : { cluster }),
+      ...(staticAddresses.length > 0 && { staticAddresses }),
     };
   });
 }

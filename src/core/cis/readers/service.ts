@@ -32,13 +32,18 @@ export function readLoadBalancer({
 }
 
 /** Reads a Service with AS3 labels. The labels name only a pool, and the rest is in a ConfigMap that is never read. */
-export function readAs3Service({ name, labelledPool }: KubeService): CisResource | null {
+export function readAs3Service({
+  name,
+  labelledPool,
+  poolPriority,
+}: KubeService): CisResource | null {
   if (labelledPool === undefined) return null;
   return {
     kind: 'Service',
     name,
     hasF5Sign: true,
     poolPath: labelledPool,
+    poolPriority,
     partition: labelledPool.split('/')[1],
     rules: [{ ...EMPTY_RULE, service: name }],
   };

@@ -56,6 +56,8 @@ export interface NodePaths extends Destination {
 export interface TrafficOptions extends PoolMemory {
   /** What the cluster asks CIS to publish. Only `doctor` reads that, so it never ends a risk of the gate. */
   readonly publications?: readonly Publication[];
+  /** The values of `doctor --ignore`. */
+  readonly ignoredNames?: readonly string[] | undefined;
   /** The pings that the BIG-IP has sent. Only `doctor` sends any. */
   readonly pings?: BigipPingResults | undefined;
   /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */

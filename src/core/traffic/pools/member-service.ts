@@ -103,11 +103,7 @@ export class MemberEvaluator {
 
   evaluate(member: Member, backend: PoolBackend): MemberService {
     const isSelected = isSelectable(member);
-    if (member.kind === 'foreign') {
-      const isServing =
-        isSelected && this.#findEvidence(member, backend.pool).clientLoss !== 'certain';
-      return { member, problem: null, isServing, losesTraffic: false };
-    }
+    if (member.kind === 'foreign') return this.evaluateOutsideMember(member, backend.pool);
     if (member.isDisabled || member.isForcedOffline)
       return { member, problem: 'disabled', isServing: false, losesTraffic: false };
     if (member.kind === 'misplaced') {
@@ -141,6 +137,25 @@ export class MemberEvaluator {
       isServing: isSelected,
       losesTraffic: false,
     };
+  }
+
+  /** Kubernetes knows nothing about such a member, so only the BIG-IP's routes, monitors and counters count. */
+  private evaluateOutsideMember(member: Member, pool: Pool): MemberService {
+    const { answersAtAddress, clientLoss } = this.#findEvidence(member, pool);
+    // Unless the cluster declares the member, its problems are another owner's.
+    if (!pool.declaredMembers.includes(member)) {
+      const isServing = isSelectable(member) && clientLoss !== 'certain';
+      return { member, problem: null, isServing, losesTraffic: false };
+    }
+
+    const broken = { member, isServing: false, losesTraffic: true };
+    if (member.isDisabled || member.isForcedOffline)
+      return { ...broken, problem: 'disabled', losesTraffic: false };
+    if (!answersAtAddress && isUnroutable(member.address, this.#resolver, this.traffic.device))
+      return { ...broken, problem: 'no-path' };
+    if (isMarkedDown(member)) return { ...broken, problem: 'monitor-down', losesTraffic: false };
+    if (clientLoss === 'certain') return { ...broken, problem: 'one-way' };
+    return { member, problem: null, isServing: true, losesTraffic: false };
   }
 
   /** Finds a problem of a reachable member that does not prove a loss. */

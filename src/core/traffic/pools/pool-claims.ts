@@ -8,6 +8,7 @@ import type { Publication } from '../../cis/publication.ts';
 import { getPartition } from '../../model/bigip/full-paths.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import { isMarkedDown, provesPath } from '../member-state.ts';
+import { isDeclaredOutsideMember } from './outside-members.ts';
 import type { PoolClaim, PoolOwnershipRules } from './pool-ownership.ts';
 import { toCanonicalIP } from './service-index.ts';
 
@@ -27,6 +28,7 @@ export class PoolClaims {
 
   /** Returns why a pool is ours, `possible` if only a weak sign says so, or null if nothing does. */
   weigh(poolPath: string, members: readonly PoolMember[]): PoolClaim | 'possible' | null {
+    if (this.hasOnlyDeclaredMembers(poolPath, members)) return 'publication';
     if (members.some(provesPath)) return null;
     const isAllDown = members.every(isMarkedDown);
     if (isAllDown && this.isPublishedByAddress(poolPath)) return 'publication';
@@ -38,6 +40,15 @@ export class PoolClaims {
     }
     if (claim === null) return this.hasWeakSign(poolPath, members) ? 'possible' : null;
     return members.every((member) => this.isDead(member)) ? claim : 'possible';
+  }
+
+  private hasOnlyDeclaredMembers(poolPath: string, members: readonly PoolMember[]): boolean {
+    if (members.length === 0 || !this.isPublishedByAddress(poolPath)) return false;
+    const publications = this.input.publicationsByPool.get(poolPath) ?? [];
+    const services = publications.flatMap(({ service }) => service ?? []);
+    return members.every((member) =>
+      isDeclaredOutsideMember(member, publications, services, this.rules.cluster),
+    );
   }
 
   private isPublishedByAddress(poolPath: string): boolean {

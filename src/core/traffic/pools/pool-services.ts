@@ -25,7 +25,10 @@ export function findPoolServices(
     directory.get(name) !== undefined || Boolean(cluster.getEndpoints()?.listPods(name).length);
 
   const published = publications.flatMap(({ service }) => service ?? []).filter(exists);
-  const declared = [...new Set([...published, ...directory.listLabelledServices(poolPath)])];
+  const labelled = directory
+    .listLabelledServices(poolPath)
+    .filter((name) => !directory.isDisplaced(name, poolPath, members));
+  const declared = [...new Set([...published, ...labelled])];
   const inferred = directory.findServiceOfPool(poolPath, members, cluster.isNodeAddress);
   // The inferred Service is preferred, because a pool's name also identifies the Service's port.
   if (inferred && inferred.foundBy !== 'members' && declared.includes(inferred.name))

@@ -10,6 +10,7 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import type { BigIp } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { getMemberState, isMarkedDown, isSelectable, type MemberState } from '../member-state.ts';
+import { isDeclaredOutsideMember } from './outside-members.ts';
 import { PoolClaims } from './pool-claims.ts';
 import type { PoolMemory } from './pool-memory.ts';
 import { type MemberKind, type PoolOwnership, PoolOwnershipRules } from './pool-ownership.ts';
@@ -45,6 +46,8 @@ export type Pool = PoolOwnership & {
   readonly members: readonly Member[];
   /** The members in this cluster, except misplaced ones. */
   readonly clusterMembers: readonly Member[];
+  /** The foreign members that a resource or a Service of the pool names. They serve the application, but prove no path to the cluster. */
+  readonly declaredMembers: readonly Member[];
   readonly virtualServers: readonly PoolFrontend[];
   /** Null if the pool is foreign, or if its Service is unknown. */
   readonly service: PoolService | null;
@@ -60,7 +63,7 @@ export type Pool = PoolOwnership & {
   readonly mayBeOurs: boolean;
   /** True if the pool balances the API server or another service of the control plane, which says nothing about applications. */
   readonly isControlPlane: boolean;
-  /** True if `ignorePools` in the site file names the pool. */
+  /** True if `ignorePools` in the site file names the pool, or `doctor --ignore` covers it. */
   readonly isIgnored: boolean;
 };
 
@@ -83,6 +86,7 @@ export function evaluatePools(
   cluster: ClusterView,
   { rememberedPools, formerServices }: PoolMemory = {},
   publicationsByPool: ReadonlyMap<string, readonly Publication[]> = new Map(),
+  otherIgnoredPools: readonly string[] = [],
 ): Pool[] {
   const membersByPool = groupBy(device.members, ({ pool }) => pool);
   const paths = [...new Set([...membersByPool.keys(), ...(device.emptyPools ?? [])])];
@@ -109,7 +113,7 @@ export function evaluatePools(
   const claims = new PoolClaims(rules, { ownPools, rememberedPools, publicationsByPool });
   const usage = new PoolUsage(device);
   const cisPartitions = collectCisPartitions(cisDeployments);
-  const ignoredPools = new Set(cluster.site.ignorePools);
+  const ignoredPools = new Set([...(cluster.site.ignorePools ?? []), ...otherIgnoredPools]);
 
   return observedPools.map(({ path, observedMembers, byMembers }): Pool => {
     const claim = REASONS_WITHOUT_EVIDENCE.includes(byMembers.reason)
@@ -122,10 +126,16 @@ export function evaluatePools(
     );
     const clusterMembers = members.filter(({ kind }) => kind !== 'foreign' && kind !== 'misplaced');
 
+    const poolPublications = publicationsByPool.get(path) ?? [];
     const { service, services } = findPoolServices(path, members, cluster, {
-      publications: publicationsByPool.get(path) ?? [],
+      publications: poolPublications,
       formerService: formerServices?.get(path),
     });
+    const declaredMembers = members.filter(
+      (member) =>
+        member.kind === 'foreign' &&
+        isDeclaredOutsideMember(member, poolPublications, services, cluster),
+    );
     const isUnknownToCluster =
       cluster.areEndpointsCurrent && service === null && !cisPartitions.has(getPartition(path));
     return {
@@ -135,6 +145,7 @@ export function evaluatePools(
       state: determinePoolState(clusterMembers, members, cluster.getEndpoints()),
       members,
       clusterMembers,
+      declaredMembers,
       virtualServers: usage.listFrontends(path),
       service: ownership.owner === 'foreign' ? null : service,
       services: ownership.owner === 'foreign' ? [] : services,

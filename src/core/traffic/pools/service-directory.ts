@@ -57,6 +57,18 @@ export class ServiceDirectory {
     return [...(this.#byLabelledPool.get(poolPath) ?? [])];
   }
 
+  /** Of several Services with the same AS3 labels and priority group, CIS uses only one. The members show which. */
+  isDisplaced(name: string, poolPath: string, members: readonly PoolMember[]): boolean {
+    const rivals = this.listLabelledServices(poolPath).filter(
+      (other) => this.get(other)?.poolPriority === this.get(name)?.poolPriority,
+    );
+    if (rivals.length < 2 || !rivals.includes(name)) return false;
+
+    const hasMember = (service: string) =>
+      members.some((member) => this.isMemberOf(service, member));
+    return !hasMember(name) && rivals.some(hasMember);
+  }
+
   /** Returns whether CIS would give a pool's name to the pool of some Service. */
   hasCisPoolName(poolPath: string): boolean {
     return listPoolNameForms(getObjectName(poolPath)).some((form) => this.#byCisPoolName.has(form));

@@ -122,6 +122,12 @@ export class ServiceIndex {
     return this.#addressesWithoutPod.has(address);
   }
 
+  isEndpointWithoutPodOf(services: readonly string[], address: string): boolean {
+    if (!this.hasEndpointWithoutPod(address)) return false;
+    const slices = services.flatMap((service) => this.#slicesByService.get(service) ?? []);
+    return slices.some(({ withoutPod }) => withoutPod?.map(toCanonicalIP).includes(address));
+  }
+
   /** Returns whether `listPods` covers all endpoints of some Services. Otherwise, they can serve clients without a ready pod. */
   areAllEndpointsPods(...services: readonly string[]): boolean {
     const slices = services.flatMap((service) => this.#slicesByService.get(service) ?? []);

@@ -80,11 +80,7 @@ export class PublicationMatcher {
   private matchVisibleObjects(publication: Publication): PublicationMatch {
     const { poolPath, address, isAddressHidden, host, port, partition } = publication;
     const base = { ...NOTHING_FOUND, publication };
-    if (poolPath !== undefined) {
-      return this.#membersByPool.has(poolPath)
-        ? { ...base, state: 'published', pools: [poolPath] }
-        : { ...base, state: 'unpublished', gap: 'no-pool' };
-    }
+    if (poolPath !== undefined) return this.matchLabelledPool(publication, poolPath);
     if (address === null && !isAddressHidden)
       return { ...base, state: 'unpublished', gap: 'no-address' };
     if (!this.selector.areListenersKnown)
@@ -106,6 +102,17 @@ export class PublicationMatcher {
         return this.matchListeners(publication, listeners);
     }
     return this.matchWithoutAddress(publication);
+  }
+
+  private matchLabelledPool(publication: Publication, poolPath: string): PublicationMatch {
+    const base = { ...NOTHING_FOUND, publication };
+    const members = this.#membersByPool.get(poolPath);
+    if (members === undefined) return { ...base, state: 'unpublished', gap: 'no-pool' };
+
+    const directory = this.cluster.getServiceDirectory();
+    return directory.isDisplaced(publication.resource.name, poolPath, members)
+      ? { ...base, state: 'unpublished', gap: 'other-service' }
+      : { ...base, state: 'published', pools: [poolPath] };
   }
 
   /** A pool of the Service may belong to another resource, so it leaves the result open. */

@@ -2,7 +2,12 @@
 
 import { groupBy } from '../../../util/group-by.ts';
 import { once } from '../../../util/once.ts';
-import { isCisRule, isSplitDataGroup, listPoolDataGroupPaths } from '../../cis/irules.ts';
+import {
+  isCisRule,
+  isSplitDataGroup,
+  listPoolDataGroupPaths,
+  looksUpWildcardHosts,
+} from '../../cis/irules.ts';
 import {
   type DeviceState,
   findUnreadPart,
@@ -80,7 +85,7 @@ export class PoolSelector {
     );
 
     for (const { path, records } of dataGroups) {
-      const poolsByKey = new Map(records.map(({ key, pools }) => [key.replace(/\/$/, ''), pools]));
+      const poolsByKey = new Map(records.map(({ key, pools }) => [toRequestKey(key), pools]));
       this.#dataGroups.set(path, poolsByKey);
     }
   }
@@ -126,11 +131,11 @@ export class PoolSelector {
 
     // With TLS passthrough, the BIG-IP sees only the server name.
     const encryptedRequest = { host: request.host, path: null };
-    const passthrough = this.matchRecord(passthroughGroups, encryptedRequest);
+    const passthrough = this.matchRecord(listener, passthroughGroups, encryptedRequest);
     if (passthrough)
-      return (this.matchRecord(splitGroups, encryptedRequest) ?? passthrough).selection;
+      return (this.matchRecord(listener, splitGroups, encryptedRequest) ?? passthrough).selection;
 
-    const split = this.matchRecord(splitGroups, request);
+    const split = this.matchRecord(listener, splitGroups, request);
     const policy = this.matchPolicy(listener, request);
     // A rule for a longer path is meant to win, but the iRule runs after the policy and may override it.
     if (split && policy && policy.depth > split.depth)
@@ -141,9 +146,14 @@ export class PoolSelector {
     return selectDefaultPool(listener);
   }
 
-  private matchRecord(dataGroups: readonly string[], request: ClientRequest): Match | null {
+  private matchRecord(
+    listener: Listener,
+    dataGroups: readonly string[],
+    request: ClientRequest,
+  ): Match | null {
     for (const object of dataGroups) {
       for (const key of listRequestKeys(request)) {
+        if (key.startsWith('*') && !looksUpWildcardHosts(listener)) continue;
         const pools = this.#dataGroups.get(object)?.get(key);
         if (pools === undefined) continue;
         return {
@@ -222,6 +232,11 @@ export class PoolSelector {
 export function selectDefaultPool({ pool }: Listener): Selection {
   if (pool === null) return NO_SELECTION;
   return { ...NO_SELECTION, by: 'default-pool', pools: [{ path: pool }] };
+}
+
+/** In a data group, CIS writes the host `*.example.com` as `.example.com`. */
+function toRequestKey(recordKey: string): string {
+  return recordKey.replace(/^\./, '*.').replace(/\/$/, '');
 }
 
 function acceptsProtocol({ protocol = 'any' }: Listener, wanted: string | null): boolean {

@@ -72,7 +72,7 @@ describe('a pool without a member of this cluster, reached over BGP', () => {
     expect(problem).toMatchObject({
       status: 'warn',
       message: expect.stringContaining('may belong'),
-      advice: expect.stringContaining('ignorePools'),
+      advice: expect.stringContaining('--ignore'),
     });
   });
 

@@ -14,7 +14,7 @@ import { decodeObservedState, type SupportBundleRecord } from './bundle.ts';
 export function diagnoseSupportBundle(
   archivePath: string,
   record: SupportBundleRecord,
-  { site, findings }: Pick<Observations, 'site' | 'findings'>,
+  { site, findings, ignoredNames }: Pick<Observations, 'site' | 'findings' | 'ignoredNames'>,
   isSelected: ProviderFilter,
   formatCommand: (args: string) => string,
 ): Diagnosis {
@@ -31,6 +31,7 @@ export function diagnoseSupportBundle(
       cisVersion,
       cisCalls,
       cisResources,
+      ignoredNames,
     };
     return derivation
       ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)

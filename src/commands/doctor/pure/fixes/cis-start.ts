@@ -28,8 +28,12 @@ export function findContestedPartition(
 
 /** One pool is enough. Within a pool, a majority decides, because two clusters with the same pod network share some addresses by coincidence. */
 const collectForeignPartitions = oncePerObject((traffic: Traffic): ReadonlySet<string> => {
-  const isMostlyForeign = ({ members }: Pool) =>
-    members.filter((member) => mayBeInOtherCluster(member, traffic)).length * 2 > members.length;
+  const isMostlyForeign = ({ members, declaredMembers }: Pool) => {
+    const unknownMembers = members.filter(
+      (member) => mayBeInOtherCluster(member, traffic) && !declaredMembers.includes(member),
+    );
+    return unknownMembers.length * 2 > members.length;
+  };
   return new Set(traffic.pools.filter(isMostlyForeign).map(({ path }) => getPartition(path)));
 });
 

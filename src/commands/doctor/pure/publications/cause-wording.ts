@@ -168,6 +168,12 @@ function describeConflict({ over, other }: Conflict, { resource }: Publication):
       advice: 'Change the host or path in one of the two resources.',
     };
   }
+  if (over === 'pool') {
+    return {
+      message: `${names} have the same AS3 labels, for the pool ${other.poolPath}. CIS uses only the oldest such Service.`,
+      advice: 'Remove the labels from one of the Services, or give it a pool of its own.',
+    };
+  }
   if (over === 'host') {
     return {
       message: `${names} ask for different addresses for the host ${other.host}.`,
@@ -199,9 +205,13 @@ function recommendLog(publication: Publication, watchers: readonly CisDeployment
 
 /** Points to possible causes in the places that are not read. */
 function listHints(
-  { resource, address, poolPath, servicePort }: Publication,
+  { resource, address, poolPath, servicePort, scheme, host, weight }: Publication,
   watchers: readonly CisDeployment[],
 ): string[] {
+  if (scheme === 'http' && host?.startsWith('*') && weight !== undefined)
+    return [
+      "CIS's iRule for an A/B split over plain HTTP does not match wildcard hosts, so name each host.",
+    ];
   if (resource.statusError?.startsWith('TLS profile not found'))
     return [
       'Check that the TLSProfile and its Secret exist. CIS reports the same error for either.',

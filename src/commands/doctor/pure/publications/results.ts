@@ -1,9 +1,17 @@
 // The BIG-IP shows whether a publication works. If it does not work, the cluster's resources are searched for the cause.
 
-import { CauseFinder, type PublicationCause } from '../../../../core/cis/causes.ts';
+import {
+  CauseFinder,
+  type PublicationCause,
+  preventsPublication,
+} from '../../../../core/cis/causes.ts';
 import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
 import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
-import { formatResource, type Publication } from '../../../../core/cis/publication.ts';
+import {
+  formatResource,
+  isNameOfResource,
+  type Publication,
+} from '../../../../core/cis/publication.ts';
 import { type CisCluster, listPublications } from '../../../../core/cis/publications.ts';
 import { getPartition } from '../../../../core/model/bigip/full-paths.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
@@ -19,16 +27,20 @@ export interface PublicationResult {
   /** Null if no BIG-IP was read. */
   readonly bigip: string | null;
   readonly match: PublicationMatch | null;
-  /** False for a resource of another BIG-IP or of another ingress controller. Only `doctor trace` names those. */
+  /** False for a resource of another BIG-IP or of another ingress controller, which only `doctor trace` names, and for an ignored one. */
   readonly isRelevant: boolean;
+  readonly isIgnored: boolean;
   readonly isForOtherBigip: boolean;
   /** True if the publication is on the BIG-IP, but its pools have no members. */
   readonly isEmpty: boolean;
-  /** Set if the publication is unpublished or empty, or if its status reports an error. */
+  /** Set if the publication is unpublished or empty, or if its status reports an error. Unless it works, any cause in the cluster counts too. */
   readonly cause: PublicationCause | null;
 }
 
-type DeclaredInput = Pick<Observations, 'cisResources' | 'cisLogs' | 'cisCalls' | 'observed'>;
+type DeclaredInput = Pick<
+  Observations,
+  'cisResources' | 'cisLogs' | 'cisCalls' | 'observed' | 'ignoredNames'
+>;
 
 /** Lists what the cluster asks CIS to publish. The list is empty if the resources were not read, as in `watch`. */
 export function listDeclaredPublications(input: DeclaredInput): readonly Publication[] {
@@ -60,16 +72,30 @@ export function evaluatePublications(
 
   const publications = units[0]?.options.publications ?? listPublications(cluster);
   const causes = new CauseFinder(cluster, publications);
-  if (units.length > 0) return units.flatMap((traffic) => evaluateOnUnit(traffic, causes));
-  return publications.map((publication) => ({
+  const results =
+    units.length > 0
+      ? units.flatMap((traffic) => evaluateOnUnit(traffic, causes))
+      : publications.map((publication) => evaluateWithoutBigip(publication, causes));
+
+  const { ignoredNames = [] } = input;
+  return results.map((result) =>
+    ignoredNames.some((name) => isNameOfResource(name, result.publication.resource))
+      ? { ...result, isRelevant: false, isIgnored: true }
+      : result,
+  );
+}
+
+function evaluateWithoutBigip(publication: Publication, causes: CauseFinder): PublicationResult {
+  return {
     publication,
     bigip: null,
     match: null,
     isRelevant: isMeantForCis(publication),
+    isIgnored: false,
     isForOtherBigip: false,
     isEmpty: false,
     cause: causes.findWithoutBigip(publication),
-  }));
+  };
 }
 
 function evaluateOnUnit(traffic: Traffic, causes: CauseFinder): PublicationResult[] {
@@ -88,25 +114,27 @@ function evaluateOnUnit(traffic: Traffic, causes: CauseFinder): PublicationResul
     const isEmpty =
       state === 'published' && pools.length > 0 && pools.every((pool) => emptyPools.has(pool));
 
-    const unitWatchers = publication.watchers.filter(mayManageUnit);
-    const cause =
-      state === 'unpublished' || isEmpty
-        ? causes.explainFailure(
-            publication,
-            unitWatchers.length > 0 ? unitWatchers : publication.watchers,
-          )
-        : findStatusError(publication);
+    const findCause = () => {
+      if (state === 'published' && !isEmpty) return findStatusError(publication);
+      // The BIG-IP does not show that the application works, so whatever the cluster shows still holds.
+      if (state === 'not-checked' || isForOtherBigip) return causes.findWithoutBigip(publication);
+
+      const unitWatchers = publication.watchers.filter(mayManageUnit);
+      const watchers = unitWatchers.length > 0 ? unitWatchers : publication.watchers;
+      const cause = causes.explainFailure(publication, watchers);
+      return isEmpty && isExplainedByLackOfPods(cause, publication, traffic)
+        ? causes.findWithoutBigip(publication)
+        : cause;
+    };
     return {
       publication,
       bigip: traffic.bigip.name,
       match,
       isRelevant: isMeantForCis(publication) && !isForOtherBigip,
+      isIgnored: false,
       isForOtherBigip,
       isEmpty,
-      cause:
-        isEmpty && isExplainedByLackOfPods(cause, publication, traffic)
-          ? findStatusError(publication)
-          : addContestedPartition(cause, match, traffic),
+      cause: addContestedPartition(findCause(), match, traffic),
     };
   });
 }
@@ -143,8 +171,16 @@ export function isMeantForCis({ watchers, resource }: Publication): boolean {
   return watchers.length > 0 || resource.hasF5Sign;
 }
 
-export function isUnpublished({ isRelevant, match }: PublicationResult): boolean {
-  return isRelevant && match?.state === 'unpublished';
+/** If no BIG-IP shows the answer, only a cause that certainly prevents publication counts. */
+export function isUnpublished(result: PublicationResult): boolean {
+  const { isRelevant, match, cause, publication } = result;
+  if (!isRelevant) return false;
+  if (isCheckedOnBigip(result)) return match?.state === 'unpublished';
+  return cause !== null && preventsPublication(cause, publication);
+}
+
+export function isCheckedOnBigip({ match }: PublicationResult): boolean {
+  return match !== null && match.state !== 'not-checked';
 }
 
 /** Lists the distinct resources of some results, as `KIND/NAMESPACE/NAME`. */
@@ -154,8 +190,11 @@ export function listResourceNames(results: readonly PublicationResult[]): string
 
 /** Lists the instances whose log may name a cause that the resources do not show. */
 export function listCisLogsToRead(results: readonly PublicationResult[]): CisDeployment[] {
-  const needsLog = ({ isRelevant, match, cause }: PublicationResult) =>
-    isRelevant &&
-    (cause === null ? match === null : cause.id === 'unknown' || cause.id === 'status');
+  const needsLog = (result: PublicationResult) => {
+    const { isRelevant, isEmpty, cause } = result;
+    if (!isRelevant) return false;
+    if (cause === null) return isEmpty || !isCheckedOnBigip(result);
+    return cause.id === 'unknown' || cause.id === 'status';
+  };
   return [...new Set(results.filter(needsLog).flatMap(({ publication }) => publication.watchers))];
 }

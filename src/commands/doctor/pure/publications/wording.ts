@@ -1,4 +1,4 @@
-import type { Publication } from '../../../../core/cis/publication.ts';
+import { formatResource, type Publication } from '../../../../core/cis/publication.ts';
 import { appendPort, appendRouteDomain } from '../../../../core/model/bigip/addresses.ts';
 import type { PublicationMatch } from '../../../../core/traffic/requests/publication-match.ts';
 import { truncatedList } from '../../../../util/wording.ts';
@@ -43,6 +43,8 @@ export function describeGap({
         ? `Pool ${publication.poolPath} does not exist.`
         : 'No pool belongs to its Service.';
     case 'other-service':
+      if (publication.poolPath)
+        return `Pool ${publication.poolPath} has only the members of another Service.`;
       return `Requests for ${entryPoint} go to ${selectedPools}, which belongs to another Service or port.`;
     case 'foreign-pool':
       return `The members of ${selectedPools} are not in this cluster, so another cluster may serve ${entryPoint}.`;
@@ -61,4 +63,19 @@ function describeDoubt(
   return selection === null && address === null && poolPath === undefined
     ? 'The address of the virtual server is unknown.'
     : 'Some virtual servers, policies, data groups or pools were not read.';
+}
+
+/** Names the resources that a CIS with default arguments would ignore. It is only a hint, for when the arguments of CIS are unknown. */
+export function pointToMissingLabels(
+  results: readonly { readonly publication: Publication }[],
+): string[] {
+  const names = results
+    .map(({ publication }) => publication.resource)
+    .filter(({ kind }) => kind === 'VirtualServer' || kind === 'TransportServer')
+    .filter(({ labels, statusAddress }) => labels?.['f5cr'] !== 'true' && !statusAddress)
+    .map(formatResource);
+  if (names.length === 0) return [];
+  return [
+    `By default, CIS requires the label f5cr=true, which is missing on ${truncatedList([...new Set(names)])}`,
+  ];
 }

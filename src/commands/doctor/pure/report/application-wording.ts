@@ -15,6 +15,20 @@ export function nameApplication({ pool }: Pick<Application, 'pool'>): string {
   return pool.service?.name ?? pool.path;
 }
 
+/** Most clusters have a few applications that were scaled to zero or removed on purpose. */
+const PROBLEMS_OF_LEFTOVERS: readonly (PoolProblem | null)[] = [
+  'no-endpoints',
+  'empty-without-service',
+  'disabled',
+  'virtual-server-disabled',
+  'retired',
+];
+
+/** Orders problems that lose no traffic, so that leftovers cannot push an outage off a shortened list. A lower rank comes first. */
+export function rankProblem(problem: PoolProblem | null): number {
+  return problem === 'pods-not-ready' ? 0 : PROBLEMS_OF_LEFTOVERS.indexOf(problem) + 2;
+}
+
 /** Returns whether monitors mark all pods as down, so that members of lower priority get the clients. They may be a sorry server, or another site. */
 export function isServedByLowerPriority({ servingCount, members }: Application): boolean {
   return servingCount === 0 && members.some(({ isServing }) => isServing);

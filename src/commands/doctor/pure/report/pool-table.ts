@@ -12,7 +12,8 @@ import {
 import type { Diagnosis } from '../diagnose.ts';
 import { isUnpublished } from '../publications/results.ts';
 import { formatPublishedAddress } from '../publications/wording.ts';
-import { describePoolProblem } from './application-wording.ts';
+import { describePoolProblem, rankProblem } from './application-wording.ts';
+import { describeIgnoredItems, type IgnoreInput } from './ignored-items.ts';
 
 /** One pool on one BIG-IP. The JSON output has these fields, so they must not be renamed. */
 export interface PoolRow {
@@ -76,13 +77,14 @@ interface PoolTable {
   readonly rows: readonly PoolTableRow[];
   /** The pools without a problem on any BIG-IP. Their last cell is empty. */
   readonly healthyRows: readonly PoolTableRow[];
-  /** Sentences about the healthy pools, or about the lack of any pool. */
+  /** Sentences about the healthy and the ignored pools, or about the lack of any pool. */
   readonly notes: readonly string[];
 }
 
-export function buildPoolTable(diagnosis: TableInput & ClusterEvidence): PoolTable {
-  const bySeverity = (a: Pick<PoolRow, 'state'>, b: Pick<PoolRow, 'state'>) =>
-    STATES_WORST_FIRST.indexOf(a.state) - STATES_WORST_FIRST.indexOf(b.state);
+export function buildPoolTable(diagnosis: TableInput & ClusterEvidence & IgnoreInput): PoolTable {
+  const bySeverity = (a: PoolRow, b: PoolRow) =>
+    STATES_WORST_FIRST.indexOf(a.state) - STATES_WORST_FIRST.indexOf(b.state) ||
+    rankProblem(a.problem) - rankProblem(b.problem);
   const groups = [
     ...groupBy(listPoolRows(diagnosis).toSorted(bySeverity), ({ pool }) => pool).values(),
   ];
@@ -113,6 +115,7 @@ export function buildPoolTable(diagnosis: TableInput & ClusterEvidence): PoolTab
     healthyRows: allRows.filter(({ state }) => state === 'ok'),
     notes: [
       ...describeHealthyPools(healthyGroups.flat(), healthyGroups.length, rows.length > 0),
+      ...describeIgnoredItems(diagnosis),
       ...askAboutContext(diagnosis),
     ],
   };
@@ -120,7 +123,7 @@ export function buildPoolTable(diagnosis: TableInput & ClusterEvidence): PoolTab
 
 function listUnpublishedRows(diagnosis: TableInput): PoolTableRow[] {
   const groups = groupBy(
-    diagnosis.publications.filter(isUnpublished),
+    diagnosis.publications.filter((result) => result.bigip !== null && isUnpublished(result)),
     ({ publication: { resource, service } }) => `${formatResource(resource)} ${service}`,
   );
   return [...groups.values()].flatMap((results) => {

@@ -20,14 +20,18 @@ export interface DirectRequest {
   readonly isHostInvented: boolean;
 }
 
+type RequestParts = Pick<TracedRequest, 'result' | 'scheme' | 'host' | 'path'> & {
+  readonly listener: { readonly destination?: string } | null;
+};
+
 /** Covers only HTTP requests that reach a virtual server. */
-export function listCurlCommands(requests: readonly TracedRequest[]): string[] {
+export function listCurlCommands(requests: readonly RequestParts[]): string[] {
   const commands = requests.flatMap((request) => toDirectRequest(request) ?? []).map(formatCurl);
   return [...new Set(commands)].slice(0, MAX_COMMANDS);
 }
 
 /** Returns null if the request reaches no virtual server, or may not be an HTTP request. */
-export function toDirectRequest(request: TracedRequest): DirectRequest | null {
+export function toDirectRequest(request: RequestParts): DirectRequest | null {
   const destination = parseDestination(request.listener?.destination ?? '');
   const port = Number(destination?.port);
   const scheme = request.scheme ?? (request.result === null ? guessScheme(port) : null);

@@ -39,7 +39,9 @@ function describeMissingSelection({ listener, selection, host, path }: TracedReq
 }
 
 /** Lists each distinct cause once, although a resource has a publication for each port and path. */
-export function listResourceProblems(requests: readonly TracedRequest[]): ResourceProblem[] {
+export function listResourceProblems(
+  requests: readonly Pick<TracedRequest, 'result' | 'pools'>[],
+): ResourceProblem[] {
   const problems = new Map<string, ResourceProblem>();
   for (const { result, pools } of requests) {
     if (!result?.cause || result.isForOtherBigip) continue;

@@ -4,7 +4,7 @@
 import type { Listener, Selection } from '../../../../core/traffic/requests/selection.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Diagnosis } from '../diagnose.ts';
-import type { PublicationResult } from '../publications/results.ts';
+import { isUnpublished, type PublicationResult } from '../publications/results.ts';
 import type { WebTarget } from './web-target.ts';
 
 export interface TracedRequest {
@@ -58,6 +58,6 @@ function listPools(result: PublicationResult, traffic: Traffic): readonly string
 }
 
 /** A resource for another controller or BIG-IP counts as missing, unless this BIG-IP is known to serve it. */
-export function isMissingOnBigip({ match, isRelevant }: PublicationResult): boolean {
-  return isRelevant ? match?.state === 'unpublished' : match?.state !== 'published';
+export function isMissingOnBigip(result: PublicationResult): boolean {
+  return result.isRelevant ? isUnpublished(result) : result.match?.state !== 'published';
 }

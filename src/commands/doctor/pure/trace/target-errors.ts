@@ -38,6 +38,7 @@ export function createUnknownTargetError(
   pools: readonly Pool[],
   { observed, publications, cisResources }: TargetSources,
 ): CliError {
+  const isClusterOnly = observed.bigips.size === 0;
   const webTarget = parseWebTarget(target);
   const shownTarget = webTarget?.path ? formatWebTarget(webTarget) : target;
   const clusterNames = [
@@ -55,10 +56,18 @@ export function createUnknownTargetError(
       ? `Similar targets: ${formatMatches(nearMatches)}.`
       : 'Pass a URL, a host, a resource as KIND/NAMESPACE/NAME, a Service as NAMESPACE/NAME, the name of a pool, or the name or address of a virtual server.',
     ...(areServicesUnread
-      ? ['The Services were not read from Kubernetes, so only the BIG-IP was searched.']
-      : describeUnreadResources(cisResources)),
+      ? [
+          `The Services were not read from Kubernetes${isClusterOnly ? '' : ', so only the BIG-IP was searched'}.`,
+        ]
+      : []),
+    ...(areServicesUnread && !isClusterOnly ? [] : describeUnreadResources(cisResources)),
+    ...(cisResources?.namespace ? [`Only the namespace ${cisResources.namespace} was read.`] : []),
+    ...(isClusterOnly ? ['To search a BIG-IP too, pass --file or --bigip.'] : []),
   ];
-  return new CliError(`No resource, Service, pool or virtual server matches "${shownTarget}".`, {
+  const searched = isClusterOnly
+    ? 'resource or Service that was read'
+    : 'resource, Service, pool or virtual server';
+  return new CliError(`No ${searched} matches "${shownTarget}".`, {
     exit: EXIT.found,
     fix: advice.join(' '),
   });

@@ -1,6 +1,6 @@
 // Finds what the argument of `doctor trace` names. A Service, pool or virtual server takes precedence over a host with the same name.
 
-import { formatResource } from '../../../../core/cis/publication.ts';
+import { formatResource, isNameOfResource } from '../../../../core/cis/publication.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
 import { CliError } from '../../../../core/model/errors.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
@@ -76,7 +76,10 @@ function concernsSubject(
 }
 
 /** A Service that does not exist is also found if a resource names it, so that the trace can report that cause. */
-function findService(name: string, { observed, publications }: TargetSources): TraceSubject | null {
+export function findService(
+  name: string,
+  { observed, publications }: TargetSources,
+): TraceSubject | null {
   const isKnown =
     listServiceNames(observed).includes(name) ||
     publications.some(({ publication }) => publication.service === name);
@@ -84,11 +87,11 @@ function findService(name: string, { observed, publications }: TargetSources): T
 }
 
 /** As in kubectl, the case of the kind does not matter. `Service/NAMESPACE/NAME` also names a Service that publishes nothing itself. */
-function findResource(target: string, diagnosis: TargetSources): TraceSubject | null {
-  const name = diagnosis.publications
-    .map(({ publication }) => formatResource(publication.resource))
-    .find((candidate) => candidate.toLowerCase() === target.toLowerCase());
-  if (name !== undefined) return { kind: 'resource', names: [name] };
+export function findResource(target: string, diagnosis: TargetSources): TraceSubject | null {
+  const resource = diagnosis.publications
+    .map(({ publication }) => publication.resource)
+    .find((candidate) => isNameOfResource(target, candidate));
+  if (resource !== undefined) return { kind: 'resource', names: [formatResource(resource)] };
   return findService(target.replace(/^service\//i, ''), diagnosis);
 }
 

@@ -6,10 +6,10 @@ import {
 } from '../../../../core/model/bigip/device-state.ts';
 import { getPartition } from '../../../../core/model/bigip/full-paths.ts';
 import type { Application } from '../../../../core/traffic/applications.ts';
-import { isSelectable } from '../../../../core/traffic/member-state.ts';
 import type { PoolFrontend } from '../../../../core/traffic/pools/pool-usage.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import type { Listener } from '../../../../core/traffic/requests/selection.ts';
+import { isSplitServed, listWeightedPools } from '../../../../core/traffic/splits.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import type { TracedRequest } from './requests.ts';
@@ -92,28 +92,18 @@ function listPossibleServers(
   return servers.filter(({ isDisabled }) => !isDisabled);
 }
 
-/** CIS's iRule skips a pool without active members, so an empty pool loses no request even if it has a weight. */
+/** An empty pool loses no request even if it has a weight. */
 function isIdleInSplit(
-  application: Application,
-  { listener, selection, traffic, result }: TracedRequest,
+  { pool, problem, members }: Application,
+  { listener, selection, traffic }: TracedRequest,
   applications: readonly Application[],
 ): boolean {
   if (!selection?.isSplit || listener?.isDisabled) return false;
 
-  const serves = (poolPath: string) => {
-    const ownApplication = applications.find(({ pool }) => pool.path === poolPath);
-    if (ownApplication) return ownApplication.servingCount > 0;
-    return traffic.pools.some(
-      ({ path, members }) => path === poolPath && members.some(isSelectable),
-    );
-  };
-  const weightedPools = selection.pools.filter(({ share }) => share !== 0).map(({ path }) => path);
-  const isOnlyInOtherClusters =
-    application.problem === 'empty-without-service' &&
-    result?.publication.watchers.some(({ multiCluster }) => multiCluster);
+  const isEmptyOnPurpose = problem === null && members.length === 0;
   const expectsNoClients =
-    application.problem === 'no-endpoints' ||
-    isOnlyInOtherClusters ||
-    !weightedPools.includes(application.pool.path);
-  return expectsNoClients && weightedPools.some(serves);
+    problem === 'no-endpoints' ||
+    isEmptyOnPurpose ||
+    !listWeightedPools(selection).includes(pool.path);
+  return expectsNoClients && isSplitServed(selection, applications, traffic);
 }

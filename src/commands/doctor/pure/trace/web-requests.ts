@@ -36,10 +36,10 @@ export function findWebRequests(
 }
 
 /** A URL selects the most specific publications on its port. A host selects those of every path. */
-function matchDeclaredRequests(
+export function matchDeclaredRequests<Request extends Pick<DeclaredRequest, 'result'>>(
   target: WebTarget,
-  declared: readonly DeclaredRequest[],
-): DeclaredRequest[] {
+  declared: readonly Request[],
+): Request[] {
   const hostRequests = new Set(filterByHost(target, declared));
   const addresses = new Set([...hostRequests].map(({ result }) => result.publication.address));
   const takesAnyHost = ({ host, address }: Publication) =>
@@ -57,9 +57,13 @@ function matchDeclaredRequests(
   });
 }
 
-function filterByHost(target: WebTarget, declared: readonly DeclaredRequest[]): DeclaredRequest[] {
-  return declared.filter(({ host, result }) => {
-    if (host === null) return target.ip !== null && result.publication.address === target.ip;
+function filterByHost<Request extends Pick<DeclaredRequest, 'result'>>(
+  target: WebTarget,
+  declared: readonly Request[],
+): Request[] {
+  return declared.filter(({ result }) => {
+    const { host, address } = result.publication;
+    if (host === null) return target.ip !== null && address === target.ip;
     return host.startsWith('*.') ? target.host.endsWith(host.slice(1)) : host === target.host;
   });
 }
@@ -83,10 +87,10 @@ function rankHost({ host }: Publication): number {
   return host.startsWith('*.') ? host.length : Number.POSITIVE_INFINITY;
 }
 
-function selectHighest(
-  requests: readonly DeclaredRequest[],
+function selectHighest<Request extends Pick<DeclaredRequest, 'result'>>(
+  requests: readonly Request[],
   rank: (publication: Publication) => number,
-): DeclaredRequest[] {
+): Request[] {
   const highest = Math.max(...requests.map(({ result }) => rank(result.publication)));
   return requests.filter(({ result }) => rank(result.publication) === highest);
 }

@@ -14,7 +14,10 @@ import { isUnpublished, listResourceNames } from '../publications/results.ts';
 import { isServedByLowerPriority } from '../report/application-wording.ts';
 
 export interface VerdictInput
-  extends Pick<CheckContext, 'site' | 'observed' | 'trafficByBigip' | 'publications'> {
+  extends Pick<
+    CheckContext,
+    'site' | 'observed' | 'trafficByBigip' | 'publications' | 'cisCalls' | 'cisResources'
+  > {
   /** The results that `--only` selects. */
   readonly checks: readonly Check[];
   readonly allChecks: readonly Check[];
@@ -28,7 +31,9 @@ export function listUnpublishedResources(
 ): string[] {
   const results = publications.filter(isUnpublished);
   return listResourceNames(
-    results.filter((result) => units.some(({ bigip }) => bigip.name === result.bigip)),
+    results.filter(
+      (result) => result.bigip === null || units.some(({ bigip }) => bigip.name === result.bigip),
+    ),
   );
 }
 
@@ -68,8 +73,14 @@ export function hasDownMemberThatReplies({ clusterMembers, options }: Traffic): 
 }
 
 /** If any pool holds pod addresses, a node port that responds verifies nothing. */
-export function listVerifiedNodes({ needsPodPaths, nodes, clusterMembers }: Traffic): string[] {
-  if (!needsPodPaths) return clusterMembers.filter(provesPath).flatMap(({ node }) => node ?? []);
+export function listVerifiedNodes({ needsPodPaths, nodes, pools }: Traffic): string[] {
+  if (!needsPodPaths) {
+    // The working members of an ignored pool count too.
+    const members = pools.flatMap(({ isRetired, isControlPlane, clusterMembers }) =>
+      isRetired || isControlPlane ? [] : clusterMembers,
+    );
+    return members.filter(provesPath).flatMap(({ node }) => node ?? []);
+  }
   return [...nodes.values()].filter(({ state }) => state === 'verified').map(({ node }) => node);
 }
 

@@ -11,6 +11,7 @@ import {
   describeLostMembers,
   isServedByLowerPriority,
   nameApplication,
+  rankProblem,
 } from '../report/application-wording.ts';
 import {
   countServingPools,
@@ -198,7 +199,8 @@ export function describeApplications(
   clauseByProblem: Partial<Record<PoolProblem, string>>,
   applications: readonly Application[],
 ): string[] {
-  const clauses = applications.flatMap((application) => {
+  const sorted = applications.toSorted((a, b) => rankProblem(a.problem) - rankProblem(b.problem));
+  const clauses = sorted.flatMap((application) => {
     const state = application.problem && clauseByProblem[application.problem];
     return state ? `${nameApplication(application)} ${state}` : [];
   });

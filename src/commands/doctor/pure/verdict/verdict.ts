@@ -5,8 +5,9 @@ import { findUnreadPart } from '../../../../core/model/bigip/device-state.ts';
 import { hasAnsweredMonitor } from '../../../../core/traffic/member-state.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../util/wording.ts';
-import { findFirstFailure } from '../check.ts';
+import { type Check, CIS_CHECKS, findFirstFailure } from '../check.ts';
 import { mayRepliesBeForeign } from '../cluster-identity.ts';
+import { describeUnreadResources, summarizeResources } from './cis-summary.ts';
 import {
   hasDownMemberThatReplies,
   hasEvidence,
@@ -34,7 +35,7 @@ export interface Verdict {
   readonly traffic: 'verified' | 'lost' | 'not-verified';
   /** True if a failover, a reboot, an expiry, a new node or a new pod would lose traffic. */
   readonly atRisk: boolean;
-  /** The number of resources that ask CIS for something that is missing on an active unit. */
+  /** The number of resources that ask CIS for something that is missing on an active unit, or that CIS certainly cannot publish. */
   readonly unpublished: number;
   /** The verdict for the user, in complete sentences. */
   readonly message: string;
@@ -59,6 +60,8 @@ function summarizeTraffic(input: VerdictInput): Verdict {
   const unpublishedNote =
     unpublished.length > 0 ? [`Not published: ${truncatedList(unpublished)}.`] : [];
 
+  const notServingNote = describeApplications('Not serving', APPLICATION_STATES, liveApplications);
+
   const losses = liveApplications.filter(({ loss }) => loss !== null);
   // Without the pools, only the checks can show a loss.
   if (losses.length > 0 || failures.some(({ effect }) => effect === 'lost')) {
@@ -70,8 +73,10 @@ function summarizeTraffic(input: VerdictInput): Verdict {
       unpublished: unpublished.length,
       message: [
         `Traffic ${isUncertain ? 'may be' : 'is'} lost${describeLosses(losses, liveApplications, isUncertain)}.`,
+        ...notServingNote,
         ...unpublishedNote,
         ...describePossiblePools(testedUnits),
+        ...describeUnreadResources(input),
         pointToCauseOfLoss(input),
       ].join(' '),
     };
@@ -79,15 +84,26 @@ function summarizeTraffic(input: VerdictInput): Verdict {
 
   const doubt = explainMissingEvidence(testedUnits, input);
   const isVerified = doubt === null && activeUnits.length > 0;
+  if (checksOnlyCluster(input)) {
+    const sentences = [
+      ...summarizeResources(input),
+      ...describeVerification(testedUnits, doubt, input),
+      ...(firstFailure ? describeRisk(firstFailure, false, input) : []),
+    ];
+    const message = sentences.join(' ');
+    return { traffic: 'not-verified', atRisk, unpublished: unpublished.length, message };
+  }
+
   const sentences = [
     ...describeVerification(testedUnits, doubt, input),
     ...(isVerified ? describeUdpEvidence(testedUnits) : []),
     ...(isVerified ? describeUnselectedEvidence(input) : []),
     ...describeMissingPools(input),
     ...describePossiblePools(testedUnits),
+    ...notServingNote,
     ...unpublishedNote,
-    ...describeApplications('Not serving', APPLICATION_STATES, liveApplications),
     ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
+    ...describeUnreadResources(input),
     ...(firstFailure ? describeRisk(firstFailure, doubt === null, input) : []),
   ];
   return {
@@ -96,6 +112,12 @@ function summarizeTraffic(input: VerdictInput): Verdict {
     unpublished: unpublished.length,
     message: sentences.join(' '),
   };
+}
+
+function checksOnlyCluster({ checks, trafficByBigip }: VerdictInput): boolean {
+  const isAboutCis = ({ id }: Check) => CIS_CHECKS.includes(id);
+  const isAboutCluster = (check: Check) => isAboutCis(check) || check.id === 'nodes-reachable';
+  return trafficByBigip.size === 0 && checks.some(isAboutCis) && checks.every(isAboutCluster);
 }
 
 /** Explains in a clause why some BIG-IP has no evidence of working traffic. Returns null if each of them has. */

@@ -1,17 +1,20 @@
 /** Reports the resources that ask CIS for something that the BIG-IP does not do. Every cluster has leftover resources, so this check only warns. */
 
+import { listCisDeployments } from '../../../../../core/cis/known-deployments.ts';
 import { formatResource } from '../../../../../core/cis/publication.ts';
 import type { CisResources } from '../../../../../core/model/cis-resource.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
+import { suggestGrantingReads } from '../../fixes/grant-reads.ts';
 import { describeCause } from '../../publications/cause-wording.ts';
 import {
   isMeantForCis,
+  isUnpublished,
   listResourceNames,
   type PublicationResult,
 } from '../../publications/results.ts';
-import { describeGap } from '../../publications/wording.ts';
+import { describeGap, pointToMissingLabels } from '../../publications/wording.ts';
 
 const CHECK_ID = 'cis-publications';
 
@@ -19,21 +22,28 @@ const CHECK_ID = 'cis-publications';
 const MAX_WARNINGS_PER_CAUSE = 5;
 
 export function checkPublications(cisResources: CisResources, context: CheckContext): void {
-  const { publications, report } = context;
+  const { publications, cisCalls, observed, trafficByBigip, report } = context;
   const results = publications.filter(({ isRelevant }) => isRelevant);
 
   for (const [reason, unread] of groupBy(cisResources.unread, ({ reason }) => reason)) {
     const kinds = unread.map(({ kind }) => kind).join(', ');
     report.skip(CHECK_ID, {
       message: `${kinds} resources were not checked: ${reason}`,
+      advice: suggestGrantingReads(unread, cisResources, listCisDeployments(cisCalls)),
       isAside: true,
     });
   }
+  if (typeof observed.services === 'string' && trafficByBigip.size === 0) {
+    const message = `The Services were not read: ${observed.services}`;
+    report.skip(CHECK_ID, { message, isAside: true });
+  }
+
   const problems = results.filter(({ cause }) => cause !== null);
   for (const group of groupBy(problems, ({ cause }) => cause?.id).values())
     reportResultsWithSameCause(group, context);
   reportUncheckedResults(results, context);
   reportRemainingResults(results, context);
+  reportProblemsOfOtherBigips(context);
 }
 
 function reportResultsWithSameCause(
@@ -44,7 +54,7 @@ function reportResultsWithSameCause(
     ...groupBy(results, ({ publication }) => formatResource(publication.resource)).values(),
   ];
   for (const group of groups.slice(0, MAX_WARNINGS_PER_CAUSE)) {
-    const result = group.find(({ match }) => match?.state === 'unpublished') ?? group[0];
+    const result = group.find(isUnpublished) ?? group[0];
     if (!result?.cause) continue;
     const subjects = listBigipNames(
       group.filter(({ match }) => match?.state === result.match?.state),
@@ -64,13 +74,12 @@ function reportResultsWithSameCause(
   }
 }
 
-function describeEffect(
-  { publication, match, isEmpty }: PublicationResult,
-  bigipNames: readonly string[],
-): string {
+function describeEffect(result: PublicationResult, bigipNames: readonly string[]): string {
+  const { publication, match, isEmpty } = result;
   const resource = formatResource(publication.resource);
   const bigips = bigipNames.join(', ');
-  if (match === null) return `${resource}:`;
+  if (match === null || match.state === 'not-checked')
+    return isUnpublished(result) ? `${resource} cannot be published.` : `${resource}:`;
   if (match.state === 'unpublished')
     return `${resource} is not published on ${bigips}. ${describeGap(match)}`;
   return isEmpty
@@ -82,7 +91,9 @@ function reportUncheckedResults(
   results: readonly PublicationResult[],
   { report }: CheckContext,
 ): void {
-  const unchecked = results.filter(({ match }) => match?.state === 'not-checked');
+  const unchecked = results.filter(
+    (result) => result.match?.state === 'not-checked' && !isUnpublished(result),
+  );
   for (const group of groupBy(unchecked, ({ match }) => match?.selection?.doubt).values()) {
     const match = group[0]?.match;
     if (!match) continue;
@@ -106,11 +117,41 @@ function reportRemainingResults(
     const isCisVisible = typeof cisCalls !== 'string' && cisCalls.length > 0;
     if (isCisVisible)
       report.pass(CHECK_ID, `The cluster shows no problem with ${count}. No BIG-IP was compared`);
-    else report.skipIfNoResult(CHECK_ID, `Cannot tell whether a CIS watches ${count}`);
+    else {
+      const message = [
+        `Cannot tell whether a CIS watches ${count}`,
+        ...pointToMissingLabels(results),
+      ];
+      report.skip(CHECK_ID, { message: message.join('. '), isAside: true });
+    }
+  }
+}
+
+/** The host in `--bigip-url` may be an alias of a checked BIG-IP, so a cause that the cluster shows is not withheld. */
+function reportProblemsOfOtherBigips({ publications, report }: CheckContext): void {
+  const ownNames = new Set(listResourceNames(publications.filter(({ isRelevant }) => isRelevant)));
+  const results = publications.filter(
+    ({ isForOtherBigip, isIgnored, publication, cause }) =>
+      isForOtherBigip &&
+      !isIgnored &&
+      isMeantForCis(publication) &&
+      !ownNames.has(formatResource(publication.resource)) &&
+      cause !== null,
+  );
+  for (const group of groupBy(results, ({ cause }) => cause?.id).values()) {
+    const [first] = group;
+    if (!first?.cause) continue;
+    const { message } = describeCause(first.cause, first.publication);
+    report.skip(CHECK_ID, {
+      message: `The CIS of ${truncatedList(listResourceNames(group))} names another BIG-IP, but the cluster shows a problem. ${message}`,
+      isAside: true,
+    });
   }
 }
 
 function explainWhyNothingWasChecked(results: readonly PublicationResult[]): string {
+  if (results.some(({ isIgnored }) => isIgnored)) return 'Every resource is ignored';
+
   const omitted = results.filter(
     ({ isForOtherBigip, publication }) => isForOtherBigip && isMeantForCis(publication),
   );

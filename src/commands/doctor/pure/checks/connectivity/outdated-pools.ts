@@ -96,7 +96,7 @@ export function listCisOfOutdatedPools({
         ({ pool, problem }) =>
           differingPaths.has(pool.path) ||
           OUTDATED_PROBLEMS.includes(problem) ||
-          pool.members.some(({ kind }) => kind === 'foreign'),
+          pool.members.length > pool.clusterMembers.length + pool.declaredMembers.length,
       )
       .map(({ pool }) => pool);
     return listMaintainingCis(pools, traffic);

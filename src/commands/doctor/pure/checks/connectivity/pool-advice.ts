@@ -74,6 +74,7 @@ function adviseOnFailedMonitors(
   const podMembers = otherMembers.filter(({ kind }) => kind === 'pod');
   const nodeMembers = otherMembers.filter(({ kind }) => kind === 'node');
   const loadBalancerMembers = otherMembers.filter(({ kind }) => kind === 'load-balancer');
+  const outsideMembers = otherMembers.filter(({ kind }) => kind === 'foreign');
   const selectMembers = (...states: readonly Member['endpoint'][]) =>
     podMembers.filter(({ endpoint }) => states.includes(endpoint));
   const stale = selectMembers('stale');
@@ -95,6 +96,11 @@ function adviseOnFailedMonitors(
   if (unexplained.length > 0) {
     const silence = describeSilence(unexplained, traffic);
     paragraphs.push(adviseOnSilence(silence, context.report.formatCommand));
+  }
+  if (outsideMembers.length > 0) {
+    paragraphs.push(
+      `These members are outside the cluster: ${formatAddresses(outsideMembers)}. Check the servers, and the network between them and the BIG-IP.`,
+    );
   }
   if (loadBalancerMembers.length > 0) {
     paragraphs.push(

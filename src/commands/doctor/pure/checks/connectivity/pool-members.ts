@@ -187,7 +187,7 @@ function summarizeMatchingPools(
     return { status: 'skip', message: 'no pool of this cluster has members to compare' };
   if (!pools.some(({ isIgnored }) => isIgnored))
     return listCisDeployments(cisCalls).length > 0 ? NO_POOLS_FROM_CIS : NO_POOLS;
-  return { status: 'skip', message: 'no pools of this cluster, apart from those in ignorePools' };
+  return { status: 'skip', message: 'no pools of this cluster, apart from ignored ones' };
 }
 
 function suggestFixForDifferences(

@@ -50,7 +50,9 @@ export function describeProblem(
   const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
   const affectedPools = applications.map(({ pool }) => pool);
   const adviseOnOutdated = () => adviseOnOutdatedPools(affectedPools, traffic, context);
-  const downMembers = applications.flatMap(({ pool }) => pool.clusterMembers.filter(isMarkedDown));
+  const downMembers = applications
+    .flatMap(({ pool }) => [...pool.clusterMembers, ...pool.declaredMembers])
+    .filter(isMarkedDown);
   const adviseOnIdleMembers = () =>
     downMembers.length > 0
       ? suggestFixForDownMembers(downMembers, traffic, context)
@@ -250,9 +252,7 @@ function describeRetiredPools({
     };
 
   const message = `${traffic.bigip.name}: no Service, virtual server or policy uses ${formatPoolsOf(applications)}.`;
-  const alternative = context.isSiteDerived
-    ? ''
-    : ` It can also be ignored. ${suggestIgnoringPools(listPoolPaths(applications), context)}`;
+  const alternative = ` It can also be ignored. ${suggestIgnoringPools(listPoolPaths(applications), context)}`;
   if (!applications.some(({ pool }) => pool.mayBeSelectedByRule))
     return {
       message,

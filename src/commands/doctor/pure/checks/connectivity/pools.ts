@@ -154,7 +154,7 @@ function describeDownNodePorts({ clusterPools, cluster }: Traffic): string {
 
 function describeIgnoredPools({ pools }: Traffic): string {
   const ignoredPools = pools.filter(({ isIgnored }) => isIgnored).map(({ path }) => path);
-  return ignoredPools.length === 0 ? '' : `. The site file ignores ${formatPools(ignoredPools)}`;
+  return ignoredPools.length === 0 ? '' : `. Ignored: ${formatPools(ignoredPools)}`;
 }
 
 function listPoolNames({ clusterPools }: Traffic, state: PoolState): string[] {

@@ -49,7 +49,8 @@ export function suggestIgnoringPools(
   paths: readonly string[],
   { site, isSiteDerived }: CheckContext,
 ): string {
-  return isSiteDerived || paths.length > MAX_SUGGESTED_POOLS
+  if (isSiteDerived) return 'Pass its name in --ignore.';
+  return paths.length > MAX_SUGGESTED_POOLS
     ? 'List it under ignorePools in the site file.'
     : suggestIgnorePoolsEdit(paths, site);
 }

@@ -19,7 +19,8 @@ const MAX_TOTAL_REQUESTS = 50;
 export interface Probe {
   /** The URL, or the virtual server's destination if there is no request. */
   readonly target: string;
-  readonly virtualServer: string;
+  /** Null if no BIG-IP was read. */
+  readonly virtualServer: string | null;
   readonly address: string;
   readonly port: number;
   readonly routeDomain: number;
@@ -35,22 +36,31 @@ interface TracedObjects {
   readonly pools: readonly TracedPool[];
 }
 
-/** A virtual server and request, with the pools that may serve it. */
-interface EntryPoint {
-  readonly listener: Listener;
+/** A virtual server and request, with what may serve it. */
+export interface EntryPoint {
+  /** The path is null if the virtual server is only declared. */
+  readonly listener: Pick<Listener, 'destination' | 'protocol' | 'isDisabled'> & {
+    readonly path: string | null;
+  };
   readonly request: DirectRequest | null;
-  readonly pools: readonly TracedPool[];
+  /** The number of members or ready pods, by pool or Service. */
+  readonly serverCounts: ReadonlyMap<string, number>;
 }
 
 export function planProbes(trace: TracedObjects): Probe[] {
+  return planProbesOf(listEntryPoints(trace));
+}
+
+export function planProbesOf(entryPoints: readonly EntryPoint[]): Probe[] {
   const entryPointsByTarget = groupBy(
-    listEntryPoints(trace),
+    entryPoints,
     ({ listener, request }) =>
       `${listener.destination} ${listener.protocol} ${request && formatWebTarget(request)}`,
   );
-  const probes = [...entryPointsByTarget.values()].flatMap(([first, ...others]) =>
-    first ? buildProbe({ ...first, pools: [first, ...others].flatMap(({ pools }) => pools) }) : [],
-  );
+  const probes = [...entryPointsByTarget.values()].flatMap((group) => {
+    const serverCounts = new Map(group.flatMap((entryPoint) => [...entryPoint.serverCounts]));
+    return group[0] ? buildProbe({ ...group[0], serverCounts }) : [];
+  });
   return limitTotal(probes);
 }
 
@@ -58,8 +68,8 @@ export function planProbes(trace: TracedObjects): Probe[] {
 function listEntryPoints({ requests, pools }: TracedObjects): EntryPoint[] {
   const requestEntryPoints = requests.flatMap((traced): EntryPoint[] => {
     const { listener } = traced;
-    const servingPools = pools.filter((pool) => pool.requests.includes(traced));
-    return listener ? [{ listener, request: toDirectRequest(traced), pools: servingPools }] : [];
+    const serverCounts = countServers(pools.filter((pool) => pool.requests.includes(traced)));
+    return listener ? [{ listener, request: toDirectRequest(traced), serverCounts }] : [];
   });
 
   const coveredPaths = new Set(requestEntryPoints.map(({ listener }) => listener.path));
@@ -67,20 +77,20 @@ function listEntryPoints({ requests, pools }: TracedObjects): EntryPoint[] {
     const paths = pool.virtualServers.map(({ path }) => path);
     return listAllVirtualServers(pool.traffic.device)
       .filter(({ path }) => paths.includes(path) && !coveredPaths.has(path))
-      .map((listener) => ({ listener, request: null, pools: [pool] }));
+      .map((listener) => ({ listener, request: null, serverCounts: countServers([pool]) }));
   });
   return [...requestEntryPoints, ...poolEntryPoints];
 }
 
 function buildProbe(entryPoint: EntryPoint): Probe {
-  const { listener, request, pools } = entryPoint;
+  const { listener, request, serverCounts } = entryPoint;
   const destination = parseDestination(listener.destination ?? '');
   const address = destination?.ip ?? '';
   const port = Number(destination?.port) || 0;
   const skippedBecause = findReasonToSkip(entryPoint, address, port);
-  const wantedCount = request === null ? 1 : countRequests(pools);
+  const wantedCount = request === null ? 1 : countRequests(serverCounts);
   return {
-    target: request ? formatWebTarget(request) : (listener.destination ?? listener.path),
+    target: request ? formatWebTarget(request) : (listener.destination ?? listener.path ?? ''),
     virtualServer: listener.path,
     address,
     port,
@@ -107,11 +117,18 @@ function findReasonToSkip(
 }
 
 /** A node port leads to any of the pods, so a pool can have more pods than members. */
-function countRequests(pools: readonly TracedPool[]): number {
-  const serverCounts = [...new Set(pools)].map(({ application: { members, pods } }) =>
-    Math.max(members.length, pods?.filter(({ isReady }) => isReady).length ?? 0),
+function countServers(pools: readonly TracedPool[]): EntryPoint['serverCounts'] {
+  return new Map(
+    pools.map(({ application: { pool, members, pods } }) => [
+      pool.path,
+      Math.max(members.length, pods?.filter(({ isReady }) => isReady).length ?? 0),
+    ]),
   );
-  const total = serverCounts.reduce((sum, count) => sum + count, 0) * REQUESTS_PER_MEMBER;
+}
+
+function countRequests(serverCounts: EntryPoint['serverCounts']): number {
+  const total =
+    [...serverCounts.values()].reduce((sum, count) => sum + count, 0) * REQUESTS_PER_MEMBER;
   return Math.min(Math.max(total, MIN_REQUESTS), MAX_REQUESTS);
 }
 

@@ -17,7 +17,7 @@ export function addProbeResults(trace: Trace, probes: readonly ProbeResult[]): T
   return { ...trace, probes, ok: false, message };
 }
 
-function describeCaveats(probes: readonly ProbeResult[]): string[] {
+export function describeCaveats(probes: readonly ProbeResult[]): string[] {
   const describe = (wantedStatus: ProbeResult['status'], predicate: string) => {
     const results = probes.filter(({ status }) => status === wantedStatus);
     const targets = truncatedList(results.map(({ probe }) => probe.target));
@@ -26,7 +26,7 @@ function describeCaveats(probes: readonly ProbeResult[]): string[] {
   return [...describe('warn', 'has a warning'), ...describe('skip', 'was skipped')];
 }
 
-function describeFailure(failedProbes: readonly ProbeResult[]): string {
+export function describeFailure(failedProbes: readonly ProbeResult[]): string {
   const reachedProbes = failedProbes.filter(({ attempts }) => !hasNoConnection(attempts));
   if (reachedProbes.length === 0) {
     const addresses = new Set(

@@ -8,7 +8,7 @@ function plan(destination: string, hosts = ['shop.example.com'], memberCount = 1
   const requests = hosts.map((host) => ({ listener, scheme: 'https', host, path: null }));
   const pools = requests.map((request) => ({
     requests: [request],
-    application: { members: Array(memberCount).fill({}), pods: null },
+    application: { pool: { path: request.host }, members: Array(memberCount).fill({}), pods: null },
     virtualServers: [],
     possibleServers: [],
     traffic: { device: { automap: [] } },

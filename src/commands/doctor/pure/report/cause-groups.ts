@@ -1,0 +1,158 @@
+// In a cluster with many applications, a row for each pool and a warning for each resource would bury the outage. The abridged report then
+// states each cause once, with the applications that it affects and one fix.
+
+import { formatResource } from '../../../../core/cis/publication.ts';
+import type { Application } from '../../../../core/traffic/applications.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import { groupBy } from '../../../../util/group-by.ts';
+import { withFullStop } from '../../../../util/wording.ts';
+import { type Check, type CheckId, POOL_CHECKS } from '../check.ts';
+import type { Diagnosis } from '../diagnose.ts';
+import { isUnpublished, type PublicationResult } from '../publications/results.ts';
+import { findCauses } from '../trace/causes.ts';
+import { describePoolProblem, nameApplication, rankProblem } from './application-wording.ts';
+import { type AffectedPublication, describeSharedCause, identifyCause } from './resource-causes.ts';
+
+/** What a cause does to an application, worst first. */
+const EFFECTS = ['Lost', 'At risk', 'Not serving', 'Not published', 'Needs attention'] as const;
+
+export interface CauseGroup {
+  readonly checkId: CheckId;
+  readonly status: 'fail' | 'warn';
+  readonly effect: (typeof EFFECTS)[number];
+  /** Orders the groups that have the same effect. */
+  readonly rank: number;
+  readonly message: string;
+  /** The Services, pools or resources that the cause affects. */
+  readonly names: readonly string[];
+  readonly advice: string | undefined;
+}
+
+export interface GroupedReport {
+  readonly groups: readonly CauseGroup[];
+  /** Returns whether the groups already state what the result of a check says. */
+  readonly covers: (check: Check) => boolean;
+}
+
+/** Up to this many applications, the table of pools and the checks' own messages are short, and more precise. */
+const MAX_UNGROUPED_NAMES = 3;
+
+interface AffectedPool {
+  readonly application: Application;
+  readonly traffic: Traffic;
+}
+
+type AffectedResource = PublicationResult & AffectedPublication;
+
+/** Returns null if so few applications are affected that the report needs no groups. */
+export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
+  const checksResources = diagnosis.checks.some(({ id }) => id === 'cis-publications');
+  const resources = diagnosis.publications.filter(
+    (result): result is AffectedResource =>
+      checksResources && result.isRelevant && result.cause !== null,
+  );
+  const explainedPaths = new Set(
+    resources.flatMap(({ isEmpty, match }) => (isEmpty && match?.pools) || []),
+  );
+  const pools = listAffectedPools(diagnosis);
+  const unexplainedPools = pools.filter(
+    ({ application }) => !explainedPaths.has(application.pool.path),
+  );
+
+  const resourceGroups = [...groupBy(resources, identifyCause).values()].flatMap((group) =>
+    describeResources(group, pools),
+  );
+  const poolGroups = [
+    ...groupBy(
+      unexplainedPools,
+      (pool) => `${pool.application.problem} ${findEffect(pool)}`,
+    ).values(),
+  ].flatMap((group) => describePools(group, diagnosis));
+  const groups = [...resourceGroups, ...poolGroups].toSorted(
+    (a, b) => EFFECTS.indexOf(a.effect) - EFFECTS.indexOf(b.effect) || a.rank - b.rank,
+  );
+
+  const nameCount = new Set(groups.flatMap(({ names }) => names)).size;
+  const repeatsCause = resourceGroups.some(({ names }) => names.length > 1);
+  if (nameCount <= MAX_UNGROUPED_NAMES && !repeatsCause) return null;
+
+  const groupedPaths = new Set(pools.map(({ application }) => application.pool.path));
+  const covers = ({ id, status, pools: paths }: Check) => {
+    if (id === 'cis-publications') return status === 'warn';
+    // A failure keeps its own message and fix, unless the resources explain it.
+    const coveredPaths = status === 'fail' ? explainedPaths : groupedPaths;
+    const isProblem = POOL_CHECKS.includes(id) && (status === 'fail' || status === 'warn');
+    return isProblem && (paths?.every((path) => coveredPaths.has(path)) ?? false);
+  };
+  return { groups, covers };
+}
+
+function listAffectedPools({ trafficByBigip, applications }: Diagnosis): AffectedPool[] {
+  return [...trafficByBigip].flatMap(([name, traffic]) =>
+    (applications.get(name) ?? [])
+      .filter(({ problem }) => problem !== null)
+      .map((application) => ({ application, traffic })),
+  );
+}
+
+function findEffect({ application, traffic }: AffectedPool): CauseGroup['effect'] {
+  if (application.loss !== null) return traffic.isActive ? 'Lost' : 'At risk';
+  const isIdle = application.servingCount === 0 && application.problem !== 'retired';
+  return isIdle ? 'Not serving' : 'Needs attention';
+}
+
+function describeResources(
+  [first, ...others]: readonly AffectedResource[],
+  pools: readonly AffectedPool[],
+): CauseGroup[] {
+  if (first === undefined) return [];
+  const results = [first, ...others];
+  const emptyPaths = new Set(
+    results.flatMap(({ isEmpty, match }) => (isEmpty && match?.pools) || []),
+  );
+  const emptyPools = pools.filter(({ application }) => emptyPaths.has(application.pool.path));
+  const effects = new Set(emptyPools.map(findEffect));
+  if (results.some(isUnpublished)) effects.add('Not published');
+
+  const losesTraffic = emptyPools.some(({ application }) => application.loss !== null);
+  return [
+    {
+      checkId: losesTraffic ? 'bigip-pools' : 'cis-publications',
+      status: losesTraffic ? 'fail' : 'warn',
+      effect: EFFECTS.find((effect) => effects.has(effect)) ?? 'Needs attention',
+      rank: rankProblem(emptyPools[0]?.application.problem ?? null),
+      names: [...new Set(results.map(({ publication }) => formatResource(publication.resource)))],
+      ...describeSharedCause([first, ...others]),
+    },
+  ];
+}
+
+function describePools(group: readonly AffectedPool[], diagnosis: Diagnosis): CauseGroup[] {
+  const [first] = group;
+  if (first === undefined) return [];
+  const { application, traffic } = first;
+  const applications = group
+    .filter((pool) => pool.traffic === traffic)
+    .map((pool) => pool.application);
+  const combined = {
+    ...application,
+    members: applications.flatMap(({ members }) => members),
+    pods: applications.flatMap(({ pods }) => pods ?? []),
+  };
+
+  const checks = findCauses(application, traffic.bigip.name, diagnosis);
+  const failure = checks.find(({ status }) => status === 'fail');
+  const warning = checks.find(({ status, advice }) => status === 'warn' && advice);
+  const pointer = failure ? ` See the failed check ${failure.id}.` : '';
+  return [
+    {
+      checkId: warning && !failure ? warning.id : 'bigip-pools',
+      status: application.loss === null ? 'warn' : 'fail',
+      effect: findEffect(first),
+      rank: rankProblem(application.problem),
+      message: `${withFullStop(describePoolProblem(combined, traffic) ?? '')}${pointer}`,
+      names: [...new Set(group.map((pool) => nameApplication(pool.application)))],
+      advice: warning?.advice,
+    },
+  ];
+}

@@ -1,0 +1,95 @@
+/** Words the parts of the verdict that rest on the cluster alone: what its resources show, and which of them were not read. */
+
+import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
+import { mayWatchConfigMaps } from '../../../../core/cis/watchers.ts';
+import { pluralize, truncatedList } from '../../../../util/wording.ts';
+import { isCheckApplicable } from '../check.ts';
+import { isUnpublished, listResourceNames } from '../publications/results.ts';
+import type { VerdictInput } from './verdict-evidence.ts';
+
+/** Sums up the checks of CIS for a run without a BIG-IP. */
+export function summarizeResources(input: VerdictInput): string[] {
+  const { observed, checks } = input;
+  if (observed.nodes.state !== 'read')
+    return ['The cluster was not read, so no resource was checked.'];
+
+  const isCisStopped = checks.some(
+    ({ id, status }) => id === 'cis-running' && (status === 'warn' || status === 'fail'),
+  );
+  return [
+    ...(isCisStopped ? ['CIS is not running.'] : []),
+    ...countProblems(input),
+    ...formatUnreadInputs(listUnreadInputs(input)),
+  ];
+}
+
+function countProblems(input: VerdictInput): string[] {
+  const { publications, cisResources, cisCalls } = input;
+  const results = publications.filter(({ isRelevant }) => isRelevant);
+  const scope = cisResources?.namespace ? ` in the namespace ${cisResources.namespace}` : '';
+  if (results.length === 0) {
+    const isComplete = listUnreadInputs(input).length === 0 && publications.length === 0;
+    return [`No resource for CIS was ${isComplete ? 'found' : 'checked'}${scope}.`];
+  }
+
+  const total = `${pluralize(listResourceNames(results).length, 'resource')}${scope}`;
+  const blocked = listResourceNames(results.filter(isUnpublished));
+  const suspect = listResourceNames(results.filter(({ cause }) => cause !== null)).filter(
+    (name) => !blocked.includes(name),
+  );
+  const sentences: string[] = [];
+  if (blocked.length > 0)
+    sentences.push(`${blocked.length} of ${total} cannot be published: ${truncatedList(blocked)}.`);
+  if (suspect.length > 0) {
+    const subject = `${suspect.length} ${blocked.length > 0 ? 'more' : `of ${total}`}`;
+    const verb = suspect.length === 1 ? 'has' : 'have';
+    sentences.push(`${subject} ${verb} a problem: ${truncatedList(suspect)}.`);
+  }
+  if (sentences.length > 0) return sentences;
+
+  return listCisDeployments(cisCalls).length > 0
+    ? [`The cluster shows no problem with ${total}.`]
+    : [`Cannot tell whether a CIS watches ${total}, because no CIS Deployment is visible.`];
+}
+
+/** Many sites run no CIS, so beside a BIG-IP the unread resources are named only if the cluster shows that it uses CIS. */
+export function describeUnreadResources(input: VerdictInput): string[] {
+  const { checks, cisCalls, publications } = input;
+  const isChecked = checks.some(
+    (check) => check.id === 'cis-publications' && isCheckApplicable(check),
+  );
+  const usesCis =
+    listCisDeployments(cisCalls).length > 0 || publications.some(({ isRelevant }) => isRelevant);
+  return isChecked && usesCis ? formatUnreadInputs(listUnreadInputs(input)) : [];
+}
+
+function listUnreadInputs(input: VerdictInput): string[] {
+  const { cisResources, cisCalls, observed } = input;
+  if (cisResources === undefined) return [];
+
+  const kinds = cisResources.unread.map(({ kind }) => kind);
+  return [
+    ...(typeof cisCalls === 'string' ? ['the CIS Deployments'] : []),
+    ...(typeof observed.services === 'object' ? [] : ['the Services']),
+    ...(mayUseConfigMaps(input) ? ['AS3 ConfigMaps'] : []),
+    ...(kinds.length > 0 ? [`the resources of the kind ${kinds.join(', ')}`] : []),
+  ];
+}
+
+/** A CIS for Ingresses or Routes also watches ConfigMaps by default. It counts only if AS3 labels exist, or if nothing else explains it. */
+function mayUseConfigMaps({ cisCalls, publications }: VerdictInput): boolean {
+  const hasAs3Labels = publications.some(({ publication }) => publication.poolPath !== undefined);
+  const instances = listCisDeployments(cisCalls);
+  if (instances.length === 0) return hasAs3Labels;
+
+  return instances
+    .filter(mayWatchConfigMaps)
+    .some(
+      (cis) =>
+        hasAs3Labels || !publications.some(({ publication }) => publication.watchers.includes(cis)),
+    );
+}
+
+function formatUnreadInputs(inputs: readonly string[]): string[] {
+  return inputs.length > 0 ? [`Not read: ${inputs.join(', ')}.`] : [];
+}

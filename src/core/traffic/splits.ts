@@ -1,0 +1,72 @@
+// An A/B or ratio split divides requests between several pools. Its iRule skips a pool without members, so such a pool loses nothing
+// while another one serves.
+
+import { listCisPoolNames, listPoolNameForms } from '../cis/pool-names.ts';
+import type { Publication } from '../cis/publication.ts';
+import { getObjectName } from '../model/bigip/full-paths.ts';
+import { isSelectable } from './member-state.ts';
+import type { Pool } from './pools/pools.ts';
+import type { PublicationMatch } from './requests/publication-match.ts';
+import type { Selection } from './requests/selection.ts';
+import type { Traffic } from './traffic.ts';
+
+interface EvaluatedPool {
+  readonly pool: Pool;
+  readonly servingCount: number;
+  readonly problem: string | null;
+}
+
+export function listWeightedPools({ pools }: Selection): string[] {
+  return pools.filter(({ share }) => share !== 0).map(({ path }) => path);
+}
+
+export function isSplitServed(
+  selection: Selection,
+  applications: readonly EvaluatedPool[],
+  traffic: Traffic,
+): boolean {
+  return listWeightedPools(selection).some((poolPath) => {
+    const application = applications.find(({ pool }) => pool.path === poolPath);
+    if (application) return application.servingCount > 0;
+    return traffic.pools.some(
+      ({ path, members }) => path === poolPath && members.some(isSelectable),
+    );
+  });
+}
+
+/** Clears the problem of each pool that is empty on purpose: its backend has no weight, or its Service runs only in other clusters. */
+export function excuseUnusedBackends<Application extends EvaluatedPool>(
+  applications: readonly Application[],
+  traffic: Traffic,
+): Application[] {
+  const isUnusedBackend = ({ publication, selection }: PublicationMatch) => {
+    const mayBeEmpty =
+      publication.weight === 0 || publication.watchers.some(({ multiCluster }) => multiCluster);
+    return mayBeEmpty && selection?.isSplit && isSplitServed(selection, applications, traffic);
+  };
+
+  const zeroWeightMatches = traffic.publications.filter(
+    ({ publication }) => publication.weight === 0,
+  );
+  return applications.map((application) => {
+    const { pool, problem } = application;
+    if (problem !== 'no-endpoints' && problem !== 'empty-without-service') return application;
+
+    const matches =
+      pool.virtualServers.length > 0
+        ? traffic.publications.filter(({ pools }) => pools.includes(pool.path))
+        : zeroWeightMatches.filter(({ publication }) => isPoolOfBackend(pool, publication));
+    const isUnused = matches.length > 0 && matches.every(isUnusedBackend);
+    return isUnused ? { ...application, problem: null } : application;
+  });
+}
+
+/** Nothing on the BIG-IP selects the pool of a backend without weight, and its Service may be deleted. Then only the name is left. */
+function isPoolOfBackend({ path, services }: Pool, { service, servicePort }: Publication): boolean {
+  if (service === null) return false;
+  if (services.includes(service)) return true;
+
+  const port = { name: `${servicePort}`, protocol: 'TCP', port: 0, targetPort: 0 } as const;
+  const names = listCisPoolNames({ name: service, ports: [port] });
+  return listPoolNameForms(getObjectName(path)).some((form) => names.includes(form));
+}
