@@ -1,7 +1,10 @@
 // Selects the lines of an output that an example in the manual shows.
 
-export const VERDICT = /^Traffic is .*/m;
-export const matchCheckLine = (id) => new RegExp(`^  . ${id} .*`, 'm');
+/** The verdict is the last paragraph. */
+export const VERDICT = /^\S.*(\n {2}.*)*(?![\s\S])/m;
+
+/** Matches the first result of a check that has this marker, with its fix. */
+export const matchCheck = (marker, id) => new RegExp(`^${marker} ${id}: .*(\\n {2}.*)*`, 'm');
 export const matchParagraph = (start) => new RegExp(`^${start}(\\n?.)*`, 'm');
 
 /** Returns the parts of the output that the patterns match, with `...` between them. */

@@ -20,6 +20,8 @@ const API_SERVER_URL = 'https://192.0.2.10:6443';
 /** The manual's commands use kubectl's current context, so this flag is removed from the commands that doctor suggests. */
 const CLUSTER_FLAG = ' --kubeconfig config';
 
+const AS_TERMINAL = new URL('../lib/as-terminal.mjs', import.meta.url).href;
+
 const EXIT_USAGE = 64;
 
 const POOL = '/k8s/Shared/web_ui_80_shop_shop_example_test';
@@ -92,6 +94,7 @@ export async function withShop(site, work) {
       ...credentialsFor(device),
       HOME: folder,
       LC_ALL: 'C.UTF-8',
+      TERM: 'dumb',
       ETCDCTL_ENDPOINTS: 'file:store.json',
       SSL_CERT_FILE: device.ca,
     };
@@ -154,7 +157,7 @@ function startProgram(args, options) {
   const program = path.join(root, 'bin/flannel-bigip.js');
   let child;
   const result = new Promise((resolve) => {
-    child = execFile(process.execPath, [program, ...args], options, (error, stdout, stderr) =>
+    child = execFile(process.execPath, ['--import', AS_TERMINAL, program, ...args], options, (error, stdout, stderr) =>
       resolve({ status: error ? error.code : 0, stdout, stderr }),
     );
   });

@@ -1,5 +1,5 @@
 // The output of doctor and doctor trace in the guides to checking a setup, tracing, publications and permissions.
-import { excerpt, matchCheckLine, matchParagraph, VERDICT } from '../excerpt.mjs';
+import { excerpt, matchCheck, VERDICT } from '../excerpt.mjs';
 import { BIGIP_URL, runInShop, WORKER_1_ROUTE, WORKER_3 } from '../recorded-shop.mjs';
 
 const DOCTOR = `doctor --bigip ${BIGIP_URL}`;
@@ -20,30 +20,42 @@ export async function captureExamples() {
   const missingLabel = await runInShop('doctor --only cis', 0, MISSING_LABEL);
   const missingRoute = await runInShop(DOCTOR, 2, MISSING_ROUTE);
   const newNode = await runInShop(DOCTOR, 2, NEW_NODE);
-  const router = await runInShop(DOCTOR, 0, ROUTER);
+  const router = await runInShop(`${DOCTOR} --verbose`, 0, ROUTER);
   const hiddenPartition = await runInShop(DOCTOR, 2, HIDDEN_PARTITION);
   const deniedVirtualServers = await runInShop(DOCTOR, 0, DENIED_VIRTUAL_SERVERS);
   const brokenTrace = await runInShop(TRACE, 2, MISSING_ROUTE);
 
+  const livedIn = await runInShop(DOCTOR, 2, { recording: 'lived-in-crash-outage' });
+
   return {
-    'doctor-missing-label': excerpt(missingLabel, matchParagraph('Warning:'), VERDICT),
-    'doctor-missing-route': excerpt(
-      missingRoute,
-      matchParagraph('POOL'),
-      /^First failure:[\s\S]*?Impact.*/m,
+    'doctor-missing-label': excerpt(missingLabel, matchCheck('!', 'cis-publications'), VERDICT),
+    'doctor-taken-address': excerpt(
+      await runInShop(DOCTOR, 0, { recording: 'later-address-taken' }),
+      matchCheck('!', 'cis-publications'),
       VERDICT,
     ),
-    'doctor-new-node': excerpt(newNode, matchCheckLine('bigip-routes'), VERDICT),
-    'doctor-router': excerpt(router, matchCheckLine('bigip-routes'), VERDICT),
-    'doctor-hidden-partition': excerpt(hiddenPartition, matchParagraph('First failure:'), VERDICT),
+    'doctor-lived-in': excerpt(
+      livedIn,
+      /^150 other[\s\S]*?payments\/checkout\n.*/m,
+      /^! cis-publications: No CIS watches this VirtualServer.*(\n {2}.*)*/m,
+      VERDICT,
+    ),
+    'doctor-missing-route': excerpt(
+      missingRoute,
+      /^POOL[\s\S]*?Impact.*/m,
+      VERDICT,
+    ),
+    'doctor-new-node': excerpt(newNode, /^✗ bigip-routes: .*/m, VERDICT),
+    'doctor-router': excerpt(router, /^ {2}✓ bigip-routes .*(\n {4}.*)*/m, VERDICT),
+    'doctor-hidden-partition': excerpt(hiddenPartition, matchCheck('✗', 'bigip-reachable'), VERDICT),
     'doctor-denied-virtual-servers': excerpt(
       deniedVirtualServers,
-      matchCheckLine('bigip-reachable'),
-      matchCheckLine('cis-publications'),
+      matchCheck('!', 'bigip-reachable'),
+      matchCheck('–', 'cis-publications'),
       VERDICT,
     ),
     'trace-working': await runInShop(TRACE, 0, HEALTHY),
-    'trace-missing-route': excerpt(brokenTrace, /^shop\/web-ui on[\s\S]*?Impact.*/m, /.*$/),
-    'trace-missing-label': await runInShop(TRACE, 2, MISSING_LABEL),
+    'trace-missing-route': excerpt(brokenTrace, /^shop\/web-ui on[\s\S]*?Impact.*/m, VERDICT),
+    'trace-without-bigip': await runInShop('doctor trace shop/web-ui', 2),
   };
 }

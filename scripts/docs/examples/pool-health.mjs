@@ -1,5 +1,5 @@
 // The output of doctor on the page about pool health.
-import { excerpt, matchParagraph, VERDICT } from '../excerpt.mjs';
+import { excerpt, matchCheck, matchParagraph, VERDICT } from '../excerpt.mjs';
 import { BIGIP_URL, runInShop } from '../recorded-shop.mjs';
 
 const DOCTOR = `doctor --bigip ${BIGIP_URL}`;
@@ -21,8 +21,8 @@ export async function captureExamples() {
   const staleMember = await runInShop(DOCTOR, 2, STALE_MEMBER);
   const stagingPool = await runInShop(DOCTOR, 0, STAGING_POOL);
   return {
-    'pool-empty': excerpt(emptyPool, matchParagraph('First failure:'), VERDICT),
+    'pool-empty': excerpt(emptyPool, matchCheck('✗', 'bigip-pools'), VERDICT),
     'pool-stale-member': excerpt(staleMember, matchParagraph('POOL'), VERDICT),
-    'pool-maybe-ours': excerpt(stagingPool, matchParagraph('Warning: bigip-pools'), VERDICT),
+    'pool-maybe-ours': excerpt(stagingPool, matchCheck('!', 'bigip-pools'), VERDICT),
   };
 }
