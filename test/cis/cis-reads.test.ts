@@ -114,6 +114,15 @@ describe('doctor --only cis', () => {
     },
   );
 
+  it('takes the custom resources as unread if an export has none, although CIS watches them', async () => {
+    const recording = loadRecording('bad-no-f5cr-label');
+    const objects = recording.objects.filter(({ kind }) => kind !== 'VirtualServer');
+    const site = await startSite({ ...recording, objects });
+    expect(await site.runOffline(...ONLY_CIS, '--node-list', 'cluster.json')).toEndWith(0, {
+      stdout: ['Not read: the resources of the kind VirtualServer, TransportServer, IngressLink.'],
+    });
+  });
+
   it('needs no permission to list Nodes', async () => {
     const site = await startSite('bad-no-f5cr-label');
     site.api.listFailures.set('/api/v1/nodes', 403);

@@ -18,6 +18,12 @@ import { NAMESPACES_PATH } from './ovn-gateways.ts';
 
 const INGRESS_CLASSES_PATH = '/apis/networking.k8s.io/v1/ingressclasses';
 
+/** Not every cluster has these API groups, so an export often omits them. Only an object of a group shows that the group was requested. */
+const OPTIONAL_KINDS: readonly (readonly ResourceKind[])[] = [
+  ['VirtualServer', 'TransportServer', 'IngressLink'],
+  ['Route'],
+];
+
 /** Lists every kind in parallel. It never throws. */
 export async function listCisResources(
   client: KubernetesClient,
@@ -101,6 +107,7 @@ function readNamespace(object: unknown): [name: string, labels: Labels] {
 export function extractCisResources(
   items: readonly { readonly kind?: unknown }[],
   sourceName: string,
+  hasCis = false,
 ): CisResources {
   const selectKind = (wantedKind: string) => items.filter(({ kind }) => kind === wantedKind);
   const resources = items.flatMap((item) => {
@@ -114,7 +121,13 @@ export function extractCisResources(
   // manual, which requests all kinds. In other exports, only the kinds that are present count as read.
   const isComplete = namespaces.length > 0 && selectKind('Deployment').length > 0;
   const presentKinds = new Set(resources.map(({ kind }) => kind));
-  const unreadKinds = isComplete ? [] : LISTED_KINDS.filter(({ kind }) => !presentKinds.has(kind));
+  const omissibleKinds = hasCis ? OPTIONAL_KINDS : [];
+  const omittedKinds = omissibleKinds
+    .filter((kinds) => !kinds.some((kind) => presentKinds.has(kind)))
+    .flat();
+  const unreadKinds = LISTED_KINDS.filter(({ kind }) =>
+    isComplete ? omittedKinds.includes(kind) : !presentKinds.has(kind),
+  );
   return {
     resources,
     unread: unreadKinds.map(({ kind }) => ({ kind, reason: `${sourceName} contains none` })),
