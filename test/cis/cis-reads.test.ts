@@ -4,7 +4,7 @@ import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { type RecordedSite, startRecordedSite } from '../support/cis/recorded-site.ts';
-import { loadRecording, type Recording } from '../support/cis/recordings.ts';
+import { loadRecording, type Recording, vary } from '../support/cis/recordings.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { type CliResult, temporaryFolder } from '../support/cli/process.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
@@ -121,6 +121,25 @@ describe('doctor --only cis', () => {
     expect(await site.runOffline(...ONLY_CIS, '--node-list', 'cluster.json')).toEndWith(0, {
       stdout: ['Not read: the resources of the kind VirtualServer, TransportServer, IngressLink.'],
     });
+  });
+
+  it('does not rule out another CIS if it may list Deployments only in kube-system', async () => {
+    const changes = { '"--insecure=true"': '"--namespace=depot"' };
+    const site = await startSite({
+      ...vary(loadRecording('ok-vs-one-path'), changes),
+      acceptedTenants: {},
+    });
+    site.api.listFailures.set('/apis/apps/v1/deployments', 403);
+
+    const { stdout } = await site.runWithoutBigip(...ONLY_CIS, '-o', 'json');
+    expect(JSON.parse(stdout).verdict).toMatchObject({
+      unpublished: 0,
+      message: expect.stringMatching(/^Cannot tell whether a CIS watches .* kube-system/),
+    });
+    const trace = await site.runWithoutBigip('doctor', 'trace', 'shop.example.test');
+    expect(trace.stdout).toContain('has no broken hop in the cluster');
+    expect(trace.stdout).not.toContain('--namespace=shop');
+    expect((await site.run('doctor')).stdout).toContain('Another CIS may watch');
   });
 
   it('needs no permission to list Nodes', async () => {

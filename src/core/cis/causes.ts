@@ -7,6 +7,7 @@ import type { CisResource, ResourceKind } from '../model/cis-resource.ts';
 import type { KubeService, KubeServicePort } from '../model/service.ts';
 import { type Conflict, ConflictIndex } from './conflicts.ts';
 import { isUnavailable } from './deployment.ts';
+import { mayHaveUnreadCis } from './known-deployments.ts';
 import {
   collectLoggedErrors,
   MAX_QUOTED_LINES,
@@ -47,9 +48,12 @@ export interface CisStateCause {
 
 export type PublicationCause =
   | {
-      readonly id: 'not-watched' | 'service-not-watched';
+      readonly id: 'not-watched';
       readonly exclusions: readonly CisExclusion[];
+      /** False if a CIS that was not read may watch the resource. */
+      readonly isCertain: boolean;
     }
+  | { readonly id: 'service-not-watched'; readonly exclusions: readonly CisExclusion[] }
   | {
       readonly id: 'no-node-port' | 'no-address';
       readonly watchers: readonly CisDeployment[];
@@ -77,7 +81,7 @@ const KINDS_WITHOUT_AS3_STATUS: readonly ResourceKind[] = ['Ingress', 'Route', '
 export function preventsPublication(cause: PublicationCause, { resource }: Publication): boolean {
   if (cause.id === 'conflict') return cause.over === 'host';
   if (cause.id === 'service-missing') return resource.kind === 'IngressLink';
-  return cause.id === 'not-watched' || cause.id === 'no-address';
+  return cause.id === 'not-watched' ? cause.isCertain : cause.id === 'no-address';
 }
 
 export class CauseFinder {
@@ -131,10 +135,13 @@ export class CauseFinder {
     const exclusions = collectExclusions(deployments, (cis) =>
       checkWatch(cis, resource, resources),
     );
-    if (exclusions) return [{ id: 'not-watched', exclusions }];
+    const isCertain = !mayHaveUnreadCis(deployments);
+    if (exclusions && isCertain) return [{ id: 'not-watched', exclusions, isCertain }];
     if (holdsForAll(watchers, isUnavailable)) return [{ id: 'cis-unavailable', watchers }];
 
-    const causes: PublicationCause[] = [];
+    const causes: PublicationCause[] = exclusions
+      ? [{ id: 'not-watched', exclusions, isCertain }]
+      : [];
     const serviceCause = this.#findServiceCause(publication, watchers);
     if (serviceCause) causes.push(serviceCause);
 
@@ -238,6 +245,13 @@ function findPortCause(
 }
 
 function isEvidentWithoutBigip(cause: PublicationCause, resource: CisResource): boolean {
+  // A CIS that was not read is likely to require the default label too.
+  if (cause.id === 'not-watched')
+    return (
+      cause.isCertain ||
+      (resource.labels?.['f5cr'] !== 'true' &&
+        cause.exclusions.some(({ exclusion }) => exclusion.by === 'label'))
+    );
   if (cause.id === 'port-missing') return cause.isCertain;
   if (cause.id !== 'conflict') return true;
 

@@ -21,3 +21,8 @@ export function listCisDeploymentsUsingTunnel(
 export function listCisDeployments(cisCalls: KnownCis['cisCalls']): readonly CisDeployment[] {
   return typeof cisCalls === 'string' ? [] : cisCalls;
 }
+
+/** Returns whether a namespace whose Deployments were not read may have another CIS. */
+export function mayHaveUnreadCis(deployments: readonly CisDeployment[]): boolean {
+  return deployments.some(({ isFromPartialList }) => isFromPartialList);
+}

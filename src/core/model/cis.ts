@@ -38,6 +38,8 @@ export interface CisDeployment {
   readonly podSelector?: string;
   /** Present with `--multi-cluster-mode`. */
   readonly multiCluster?: { readonly localClusterName: string | null };
+  /** True if only the Deployments in kube-system could be listed, so that other namespaces may have a CIS too. */
+  readonly isFromPartialList?: true;
   /** Absent in support bundles up to 0.7. */
   readonly settings?: CisSettings;
 }

@@ -1,3 +1,4 @@
+import { FIND_CIS_COMMAND } from '../../../../core/cis/advice.ts';
 import type { CisStateCause, PublicationCause } from '../../../../core/cis/causes.ts';
 import type { Conflict } from '../../../../core/cis/conflicts.ts';
 import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
@@ -19,6 +20,7 @@ import {
 import { describeContestedPartition, guardCisStart } from '../fixes/cis-start.ts';
 import { type CauseWording, describeExclusions } from './exclusion-wording.ts';
 import { formatNamespaceCommand, formatObjectCommand } from './kubectl-command.ts';
+import { PARTIAL_CIS_LIST } from './wording.ts';
 
 /** Describes a cause in sentences that follow the name of the resource. */
 export function describeCause(cause: PublicationCause, publication: Publication): CauseWording {
@@ -30,7 +32,12 @@ export function describeCause(cause: PublicationCause, publication: Publication)
         resource,
         extractNamespace(resource.name),
       );
-      return { message: `No CIS watches this ${resource.kind}. ${message}`, advice };
+      if (cause.isCertain)
+        return { message: `No CIS watches this ${resource.kind}. ${message}`, advice };
+      return {
+        message: `${message} Another CIS may watch this ${resource.kind}, because ${PARTIAL_CIS_LIST}.`,
+        advice: `Ask an administrator whether another CIS exists:\n  ${FIND_CIS_COMMAND}\nApply the following fix only if there is none. ${advice}`,
+      };
     }
     case 'cis-unavailable':
       return describeUnavailableCis(cause);

@@ -6,7 +6,7 @@ import {
   preventsPublication,
 } from '../../../../core/cis/causes.ts';
 import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
-import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
+import { listCisDeployments, mayHaveUnreadCis } from '../../../../core/cis/known-deployments.ts';
 import {
   formatResource,
   isNameOfResource,
@@ -186,6 +186,17 @@ export function isCheckedOnBigip({ match }: PublicationResult): boolean {
 /** Lists the distinct resources of some results, as `KIND/NAMESPACE/NAME`. */
 export function listResourceNames(results: readonly PublicationResult[]): string[] {
   return [...new Set(results.map(({ publication }) => formatResource(publication.resource)))];
+}
+
+/** Lists the resources that show no problem, but that only a CIS whose Deployment was not read can watch. */
+export function listResourcesOfUnreadCis(
+  results: readonly PublicationResult[],
+  cisCalls: Observations['cisCalls'],
+): string[] {
+  if (!mayHaveUnreadCis(listCisDeployments(cisCalls))) return [];
+  return listResourceNames(
+    results.filter(({ publication, cause }) => publication.watchers.length === 0 && cause === null),
+  );
 }
 
 /** Lists the instances whose log may name a cause that the resources do not show. */

@@ -3,6 +3,8 @@ import { appendPort, appendRouteDomain } from '../../../../core/model/bigip/addr
 import type { PublicationMatch } from '../../../../core/traffic/requests/publication-match.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 
+export const PARTIAL_CIS_LIST = 'only the Deployments in kube-system could be read';
+
 /** Formats the address and port of a publication in the BIG-IP's notation. Returns null if the address is unknown. */
 export function formatPublishedAddress({ address, routeDomain, port }: Publication): string | null {
   if (address === null) return null;

@@ -51,7 +51,10 @@ export function describeSharedCause(
   if (wordings.every(({ message }) => message === example.message)) return example;
 
   const needsExample = !['service-missing', 'no-node-port'].includes(first.cause.id);
-  const summary = SUMMARIES[first.cause.id];
+  const isInDoubt = first.cause.id === 'not-watched' && !first.cause.isCertain;
+  const summary = isInDoubt
+    ? 'No CIS that was read watches these resources.'
+    : SUMMARIES[first.cause.id];
   return {
     ...example,
     message: needsExample ? `${summary} For example: ${example.message}` : summary,

@@ -4,7 +4,12 @@ import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
 import { mayWatchConfigMaps } from '../../../../core/cis/watchers.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import { isCheckApplicable } from '../check.ts';
-import { isUnpublished, listResourceNames } from '../publications/results.ts';
+import {
+  isUnpublished,
+  listResourceNames,
+  listResourcesOfUnreadCis,
+} from '../publications/results.ts';
+import { PARTIAL_CIS_LIST } from '../publications/wording.ts';
 import type { VerdictInput } from './verdict-evidence.ts';
 
 /** Sums up the checks of CIS for a run without a BIG-IP. */
@@ -45,6 +50,11 @@ function countProblems(input: VerdictInput): string[] {
     const verb = suspect.length === 1 ? 'has' : 'have';
     sentences.push(`${subject} ${verb} a problem: ${truncatedList(suspect)}.`);
   }
+  const unwatched = listResourcesOfUnreadCis(results, cisCalls);
+  if (unwatched.length > 0)
+    sentences.push(
+      `Cannot tell whether a CIS watches ${truncatedList(unwatched)}, because ${PARTIAL_CIS_LIST}.`,
+    );
   if (sentences.length > 0) return sentences;
 
   return listCisDeployments(cisCalls).length > 0

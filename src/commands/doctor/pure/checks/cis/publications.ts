@@ -12,9 +12,10 @@ import {
   isMeantForCis,
   isUnpublished,
   listResourceNames,
+  listResourcesOfUnreadCis,
   type PublicationResult,
 } from '../../publications/results.ts';
-import { describeGap, pointToMissingLabels } from '../../publications/wording.ts';
+import { describeGap, PARTIAL_CIS_LIST, pointToMissingLabels } from '../../publications/wording.ts';
 
 const CHECK_ID = 'cis-publications';
 
@@ -115,9 +116,13 @@ function reportRemainingResults(
   } else if (results.every(({ match }) => match === null)) {
     const count = pluralize(listResourceNames(results).length, 'resource');
     const isCisVisible = typeof cisCalls !== 'string' && cisCalls.length > 0;
-    if (isCisVisible)
+    const unwatched = listResourcesOfUnreadCis(results, cisCalls);
+    if (unwatched.length > 0) {
+      const message = `Cannot tell whether a CIS watches ${truncatedList(unwatched)}, because ${PARTIAL_CIS_LIST}`;
+      report.skip(CHECK_ID, { message, isAside: true });
+    } else if (isCisVisible) {
       report.pass(CHECK_ID, `The cluster shows no problem with ${count}. No BIG-IP was compared`);
-    else {
+    } else {
       const message = [
         `Cannot tell whether a CIS watches ${count}`,
         ...pointToMissingLabels(results),

@@ -2,6 +2,7 @@
 
 import { type PublicationCause, preventsPublication } from '../../../../../core/cis/causes.ts';
 import { formatDeploymentName } from '../../../../../core/cis/deployment.ts';
+import { mayHaveUnreadCis } from '../../../../../core/cis/known-deployments.ts';
 import {
   formatResource,
   type Publication,
@@ -13,7 +14,11 @@ import type { CheckStatus } from '../../check.ts';
 import type { Diagnosis } from '../../diagnose.ts';
 import { describeCause } from '../../publications/cause-wording.ts';
 import type { PublicationResult } from '../../publications/results.ts';
-import { describeEntryPoint, pointToMissingLabels } from '../../publications/wording.ts';
+import {
+  describeEntryPoint,
+  PARTIAL_CIS_LIST,
+  pointToMissingLabels,
+} from '../../publications/wording.ts';
 
 /** The JSON output has these fields, so they must not be renamed. */
 export interface ClusterHop {
@@ -29,11 +34,14 @@ export interface ClusterReadings extends Pick<Diagnosis, 'observed' | 'cisCalls'
 
 type HopResult = Omit<ClusterHop, 'label'>;
 
-/** Where each cause shows, and whether requests then fail for certain. The BIG-IP may still serve an earlier declaration despite a warning. */
+/**
+ * Where each cause shows, and whether requests then fail for certain. The BIG-IP may still serve an earlier declaration despite a warning.
+ * A cause that certainly prevents publication always fails.
+ */
 const HOP_BY_CAUSE: Record<PublicationCause['id'], Omit<ClusterHop, 'text'>> = {
   'no-address': { label: 'Resource', status: 'fail' },
   conflict: { label: 'Resource', status: 'warn' },
-  'not-watched': { label: 'CIS', status: 'fail' },
+  'not-watched': { label: 'CIS', status: 'warn' },
   'cis-unavailable': { label: 'CIS', status: 'warn' },
   status: { label: 'CIS', status: 'warn' },
   log: { label: 'CIS', status: 'warn' },
@@ -85,6 +93,8 @@ function checkWatchers(publication: Publication, { cisCalls }: ClusterReadings):
   }
   if (typeof cisCalls !== 'string' && cisCalls.length === 0)
     return { status: 'warn', text: 'This cluster has no CIS Deployment' };
+  if (typeof cisCalls !== 'string' && mayHaveUnreadCis(cisCalls))
+    return { status: 'skip', text: `Not checked: ${PARTIAL_CIS_LIST}` };
 
   const reason =
     typeof cisCalls === 'string' ? cisCalls : `nothing shows that the ${resource.kind} is for CIS`;
