@@ -115,6 +115,14 @@ describe('--ignore', () => {
     expect(verdict).toMatchObject({ traffic: 'verified', unpublished: 0 });
   });
 
+  it.each(['bad-vs-wildcard-ab', 'ok-vs-blue-green'])(
+    'takes along the pools that the BIG-IP does not select in %s',
+    async (name) => {
+      const { diagnose } = await start(loadRecording(name));
+      expect((await diagnose(...ignore(FRONT))).ignored.pools).toHaveLength(2);
+    },
+  );
+
   it('does not take along a pool that another virtual server uses', async () => {
     const { site, diagnose } = await start(loadRecording('bad-wrong-service-port'));
     const { ok, ignored } = await diagnose(...ignore(FRONT));

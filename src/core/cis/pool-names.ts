@@ -10,6 +10,7 @@
  * Both functions write a `*` for the part that the Service does not reveal, so that a pool's Service is found by lookups in an index.
  */
 
+import type { ResourceRule } from '../model/cis-resource.ts';
 import type { KubeService } from '../model/service.ts';
 
 /** The pools whose names start with one of these words contain the name of an Ingress or a ConfigMap. */
@@ -75,4 +76,11 @@ export function listPoolNameForms(poolName: string): readonly string[] {
     }
   }
   return [poolName, ...forms.toSorted((a, b) => b.length - a.length)];
+}
+
+/** Lists the names that CIS may give to the pool of a resource's backend, even if the Service does not exist. */
+export function listBackendPoolNames({ service, servicePort }: ResourceRule): readonly string[] {
+  if (service === null) return [];
+  const port = { name: `${servicePort}`, protocol: 'TCP', port: 0, targetPort: 0 } as const;
+  return listCisPoolNames({ name: service, ports: [port] });
 }

@@ -1,7 +1,7 @@
 // An A/B or ratio split divides requests between several pools. Its iRule skips a pool without members, so such a pool loses nothing
 // while another one serves.
 
-import { listCisPoolNames, listPoolNameForms } from '../cis/pool-names.ts';
+import { listBackendPoolNames, listPoolNameForms } from '../cis/pool-names.ts';
 import type { Publication } from '../cis/publication.ts';
 import { getObjectName } from '../model/bigip/full-paths.ts';
 import { isSelectable } from './member-state.ts';
@@ -62,11 +62,9 @@ export function excuseUnusedBackends<Application extends EvaluatedPool>(
 }
 
 /** Nothing on the BIG-IP selects the pool of a backend without weight, and its Service may be deleted. Then only the name is left. */
-function isPoolOfBackend({ path, services }: Pool, { service, servicePort }: Publication): boolean {
-  if (service === null) return false;
-  if (services.includes(service)) return true;
+function isPoolOfBackend({ path, services }: Pool, publication: Publication): boolean {
+  if (services.includes(publication.service ?? '')) return true;
 
-  const port = { name: `${servicePort}`, protocol: 'TCP', port: 0, targetPort: 0 } as const;
-  const names = listCisPoolNames({ name: service, ports: [port] });
+  const names = listBackendPoolNames(publication);
   return listPoolNameForms(getObjectName(path)).some((form) => names.includes(form));
 }
