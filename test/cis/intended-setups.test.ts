@@ -150,6 +150,46 @@ describe('a split', () => {
     expect(parseDoctorReport(result).causes).toEqual({});
   });
 
+  it.each([
+    ['its pods are not ready', false, [], []],
+    [
+      'its monitor is down',
+      true,
+      [{ address: '10.244.1.20', port: 8080, state: 'down' as const }],
+      ['bigip-pools'],
+    ],
+  ])('loses no traffic at a backend with weight 0 if %s', async (_, ready, members, warnedIds) => {
+    const recording = loadRecording('ok-vs-blue-green');
+    const slice = recording.objects.find(
+      ({ kind, metadata }) => kind === 'EndpointSlice' && metadata.name.startsWith('cart'),
+    );
+    const targetRef = { kind: 'Pod', namespace: 'shop', name: 'cart-1' };
+    Object.assign(slice ?? {}, {
+      endpoints: [
+        { addresses: ['10.244.1.20'], conditions: { ready }, targetRef, nodeName: 'worker-1' },
+      ],
+      ports: [{ name: 'http', protocol: 'TCP', port: 8080 }],
+    });
+    const site = await start(recording);
+    putPool(site.device, '/k8s/Shared/cart_80_shop_shop_example_test', members);
+
+    const report = await diagnose(site);
+    expect(report).toMatchObject({ code: 0, warnedIds, verdict: { traffic: 'verified' } });
+    expect(report.verdict.message).not.toContain('Not serving');
+  });
+
+  it('needs its Services if every weight is 0', async () => {
+    const recording = removeService(
+      removeService(loadRecording('ok-vs-blue-green'), 'cart'),
+      'web-ui',
+    );
+    const site = await start(vary(recording, { '"weight":100': '"weight":0' }));
+    const result = await site.runWithoutBigip('doctor', '--only', 'cis', '-o', 'json');
+    expect(parseDoctorReport(result).causes).toEqual({
+      'VirtualServer/shop/front': 'service-missing',
+    });
+  });
+
   it('is reported if none of its pools serves', async () => {
     const site = await start(removeService(loadRecording('ok-vs-blue-green'), 'web-ui'));
     putPool(site.device, WEB_POOL, []);

@@ -3,7 +3,7 @@
 import { groupBy } from '../../util/group-by.ts';
 import { once } from '../../util/once.ts';
 import type { CisDeployment } from '../model/cis.ts';
-import type { CisResource, ResourceKind } from '../model/cis-resource.ts';
+import type { CisResource, ResourceKind, ResourceRule } from '../model/cis-resource.ts';
 import type { KubeService, KubeServicePort } from '../model/service.ts';
 import { type Conflict, ConflictIndex } from './conflicts.ts';
 import { isUnavailable } from './deployment.ts';
@@ -162,9 +162,11 @@ export class CauseFinder {
     publication: Publication,
     watchers: readonly CisDeployment[],
   ): PublicationCause | null {
-    const { resource, service: serviceName, weight } = publication;
-    // A backend without weight gets no request, so it needs no Service.
-    if (weight === 0) return null;
+    const { resource, service: serviceName, weight, host, path } = publication;
+    // A backend without weight needs no Service, as long as another backend gets the requests.
+    const getsRequests = (rule: ResourceRule) =>
+      rule.host === host && rule.path === path && rule.weight !== 0;
+    if (weight === 0 && resource.rules.some(getsRequests)) return null;
 
     const areServicesKnown = this.#canProveAbsence(publication, watchers);
 

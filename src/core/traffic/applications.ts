@@ -44,6 +44,8 @@ export interface Application extends PoolBackend {
   readonly problem: PoolProblem | null;
   /** How much of the application's traffic is lost if this BIG-IP is active. A problem without a loss is a warning. */
   readonly loss: 'all' | 'some' | null;
+  /** True if the pool's backend has a weight of 0, and another pool of the split serves the clients. */
+  readonly hasZeroWeight?: true;
 }
 
 type Conclusion = Pick<Application, 'problem' | 'loss'>;
@@ -118,7 +120,7 @@ export function addObstructions(
 ): Application {
   const isAffected = ({ member, problem }: MemberService) =>
     member.kind !== 'foreign' && OBSTRUCTION_SYMPTOMS.includes(problem) && isObstructed(member);
-  if (!application.members.some(isAffected)) return application;
+  if (application.hasZeroWeight || !application.members.some(isAffected)) return application;
 
   const members = application.members.map(
     (service): MemberService =>

@@ -34,30 +34,45 @@ export function isSplitServed(
   });
 }
 
-/** Clears the problem of each pool that is empty on purpose: its backend has no weight, or its Service runs only in other clusters. */
+/**
+ * Clears the problem of each pool that is empty on purpose: its backend has no weight, or its Service runs only in other clusters. A pool
+ * without weight gets no request, so its pods need not be ready, and its other problems lose no traffic.
+ */
 export function excuseUnusedBackends<Application extends EvaluatedPool>(
   applications: readonly Application[],
   traffic: Traffic,
 ): Application[] {
-  const isUnusedBackend = ({ publication, selection }: PublicationMatch) => {
-    const mayBeEmpty =
-      publication.weight === 0 || publication.watchers.some(({ multiCluster }) => multiCluster);
-    return mayBeEmpty && selection?.isSplit && isSplitServed(selection, applications, traffic);
-  };
-
+  const areAllServed = (matches: readonly PublicationMatch[]) =>
+    matches.length > 0 &&
+    matches.every(
+      ({ selection }) => selection?.isSplit && isSplitServed(selection, applications, traffic),
+    );
   const zeroWeightMatches = traffic.publications.filter(
     ({ publication }) => publication.weight === 0,
   );
+
   return applications.map((application) => {
     const { pool, problem } = application;
-    if (problem !== 'no-endpoints' && problem !== 'empty-without-service') return application;
+    const isEmpty = problem === 'no-endpoints' || problem === 'empty-without-service';
+    const mayLackWeight = pool.virtualServers.length === 0 && zeroWeightMatches.length > 0;
+    if (!isEmpty && !mayLackWeight) return application;
 
-    const matches =
-      pool.virtualServers.length > 0
-        ? traffic.publications.filter(({ pools }) => pools.includes(pool.path))
-        : zeroWeightMatches.filter(({ publication }) => isPoolOfBackend(pool, publication));
-    const isUnused = matches.length > 0 && matches.every(isUnusedBackend);
-    return isUnused ? { ...application, problem: null } : application;
+    const matches = traffic.publications.filter(({ pools }) => pools.includes(pool.path));
+    if (pool.virtualServers.length > 0 || matches.length > 0) {
+      const mayBeEmpty = matches.every(({ publication }) =>
+        publication.watchers.some(({ multiCluster }) => multiCluster),
+      );
+      return isEmpty && mayBeEmpty && areAllServed(matches)
+        ? { ...application, problem: null }
+        : application;
+    }
+
+    const backends = zeroWeightMatches.filter(({ publication }) =>
+      isPoolOfBackend(pool, publication),
+    );
+    if (!areAllServed(backends)) return application;
+    const isQuiet = isEmpty || problem === 'pods-not-ready';
+    return { ...application, problem: isQuiet ? null : problem, loss: null, hasZeroWeight: true };
   });
 }
 

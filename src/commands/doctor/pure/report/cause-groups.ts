@@ -97,7 +97,8 @@ function listAffectedPools({ trafficByBigip, applications }: Diagnosis): Affecte
 
 function findEffect({ application, traffic }: AffectedPool): CauseGroup['effect'] {
   if (application.loss !== null) return traffic.isActive ? 'Lost' : 'At risk';
-  const isIdle = application.servingCount === 0 && application.problem !== 'retired';
+  const { servingCount, problem, hasZeroWeight } = application;
+  const isIdle = servingCount === 0 && problem !== 'retired' && !hasZeroWeight;
   return isIdle ? 'Not serving' : 'Needs attention';
 }
 

@@ -35,6 +35,7 @@ export const APPLICATION_STATES: Partial<Record<PoolProblem, string>> = {
 /** With these problems, an application still serves clients, and nothing proves that it loses any. The verdict mentions them too. */
 export const APPLICATION_WARNINGS: Partial<Record<PoolProblem, string>> = {
   'monitor-down': 'has members that are down',
+  'all-down': 'has a pool with a weight of 0 that is down',
   'served-elsewhere': 'is served only from outside this cluster',
   stale: 'has members without a known pod',
   'other-service': 'has members of another Service',

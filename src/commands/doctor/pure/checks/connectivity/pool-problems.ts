@@ -69,7 +69,7 @@ export function reportPoolProblems(
   );
   for (const group of groupBy(
     otherPools,
-    ({ problem, loss }) => `${problem} ${loss !== null}`,
+    ({ problem, loss, hasZeroWeight }) => `${problem} ${loss !== null} ${hasZeroWeight}`,
   ).values())
     reportProblem(group, traffic, context);
 }
@@ -168,8 +168,11 @@ function reportProblem(
   const id = problem === 'not-ready' ? 'bigip-pool-members' : 'bigip-pools';
   const { message, advice } = describeProblem(problem, { applications, members, traffic, context });
   const paragraphs = [advice ?? [], describeOtherReadings(applications, traffic, context)].flat();
+  const notes = first.hasZeroWeight
+    ? ['No traffic is lost, because the backend has a weight of 0.']
+    : [];
   context.report.problem(id, {
-    message,
+    message: [message, ...notes].join(' '),
     advice: paragraphs.join('\n') || undefined,
     subjects: [bigipName],
     pools: listPoolPaths(applications),

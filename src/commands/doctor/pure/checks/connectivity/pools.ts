@@ -68,14 +68,18 @@ function reportNoPools(traffic: Traffic, { site, leases, report }: CheckContext)
   else report.skip(CHECK_ID, { message, subjects: [bigipName] });
 }
 
-/** Reports the nodes whose pods are all down. If their pools are down as a whole, `reportPoolProblems` names the nodes instead. */
+/** Reports the nodes whose pods are all down. If their pools are down as a whole or have no weight, `reportPoolProblems` reports the pools instead. */
 function reportDownNodes(
   applications: readonly Application[],
   traffic: Traffic,
   context: CheckContext,
 ): void {
   const { name: bigipName } = traffic.bigip;
-  const downPools = new Set(applications.filter(isEveryMemberDown).map(({ pool }) => pool.path));
+  const downPools = new Set(
+    applications
+      .filter((application) => isEveryMemberDown(application) || application.hasZeroWeight)
+      .map(({ pool }) => pool.path),
+  );
   const reportedNodes = listDownNodes(traffic).filter(({ evidence }) =>
     evidence.members.some(({ pool }) => !downPools.has(pool)),
   );
