@@ -141,6 +141,33 @@ describe.each(['ok-vs-static-members-no-pods', 'ok-vs-external-endpoints'])('%s'
   });
 });
 
+describe('a static member', () => {
+  it('needs no Service', async () => {
+    const site = await start(
+      removeService(loadRecording('ok-vs-static-members-no-pods'), 'web-ui'),
+    );
+    const result = await site.runWithoutBigip('doctor', '--only', 'cis', '-o', 'json');
+    expect(parseDoctorReport(result).causes).toEqual({});
+
+    const { stdout } = await site.runWithoutBigip('doctor', 'trace', 'shop.example.test');
+    expect(stdout).toContain('has no broken hop in the cluster');
+  });
+
+  it('is not taken for a member of another cluster while no pod is ready', async () => {
+    const site = await start(
+      vary(loadRecording('ok-vs-one-path'), {
+        '"ready":true': '"ready":false',
+        '"service":"web-ui"':
+          '"service":"web-ui","staticPoolMembers":[{"address":"192.0.2.80","port":80}]',
+      }),
+    );
+    putPool(site.device, WEB_POOL, [{ address: '192.0.2.80', port: 80, state: 'up' }]);
+    expect(await site.run('doctor')).toEndWith(0, {
+      stdout: ['Only static members serve clients: 192.0.2.80', 'No pod of shop/web-ui is ready'],
+    });
+  });
+});
+
 describe('a split', () => {
   it('may have a backend with weight 0 whose Service was deleted', async () => {
     const site = await start(removeService(loadRecording('ok-vs-blue-green'), 'cart'));

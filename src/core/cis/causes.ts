@@ -3,7 +3,7 @@
 import { groupBy } from '../../util/group-by.ts';
 import { once } from '../../util/once.ts';
 import type { CisDeployment } from '../model/cis.ts';
-import type { CisResource, ResourceKind, ResourceRule } from '../model/cis-resource.ts';
+import type { ResourceKind, ResourceRule } from '../model/cis-resource.ts';
 import type { KubeService, KubeServicePort } from '../model/service.ts';
 import { type Conflict, ConflictIndex } from './conflicts.ts';
 import { isUnavailable } from './deployment.ts';
@@ -117,11 +117,11 @@ export class CauseFinder {
 
   /** Returns the first cause that the cluster alone shows, or null if the publication may work. */
   findWithoutBigip(publication: Publication): PublicationCause | null {
-    const { resource, watchers } = publication;
+    const { watchers } = publication;
     const { errors } = collectLoggedErrors(watchers, this.#cluster.logs);
     const lines = errors.filter((line) => mayConcern(line, publication));
     const causes = this.#listCauses(publication, watchers, lines.slice(-MAX_QUOTED_LINES));
-    return causes.find((cause) => isEvidentWithoutBigip(cause, resource)) ?? null;
+    return causes.find((cause) => isEvidentWithoutBigip(cause, publication)) ?? null;
   }
 
   /** Lists the causes that apply, in the order in which they should be fixed. */
@@ -246,7 +246,11 @@ function findPortCause(
   return isIngress && isTargetPortOnly ? { id: 'port-missing', ports, isCertain: false } : null;
 }
 
-function isEvidentWithoutBigip(cause: PublicationCause, resource: CisResource): boolean {
+function isEvidentWithoutBigip(
+  cause: PublicationCause,
+  { resource, staticAddresses }: Publication,
+): boolean {
+  if (cause.id === 'service-missing') return staticAddresses === undefined;
   // A CIS that was not read is likely to require the default label too.
   if (cause.id === 'not-watched')
     return (

@@ -36,6 +36,9 @@ interface AffectedPools {
   readonly context: CheckContext;
 }
 
+const CHECK_PODS_ADVICE =
+  'Check the application: the events, logs and readiness probes of its pods.';
+
 export function describeProblem(
   problem: PoolProblem,
   affected: AffectedPools,
@@ -124,11 +127,22 @@ export function describeProblem(
       };
     case 'retired':
       return describeRetiredPools(affected);
-    case 'served-elsewhere':
+    case 'served-elsewhere': {
+      const isStatic = applications.every(isServedByStaticMembers);
+      const servers = isStatic
+        ? 'Only static members serve clients'
+        : 'Only members outside the cluster serve clients, so another cluster may serve the pool';
+      const hasReadyPod = applications.some(
+        ({ pods }) => pods?.some(({ isReady }) => isReady) ?? true,
+      );
       return {
-        message: `${name}: no member of ${pools} in this cluster is available. Only members outside the cluster serve clients, so another cluster may serve the pool: ${truncatedList(listServingAddresses(applications))}.`,
-        advice: adviseOnIdleMembers(),
+        message: `${name}: no member of ${pools} in this cluster is available. ${servers}: ${truncatedList(listServingAddresses(applications))}.`,
+        advice:
+          isStatic && !hasReadyPod
+            ? `No pod of ${services} is ready. ${CHECK_PODS_ADVICE}`
+            : adviseOnIdleMembers(),
       };
+    }
     case 'empty':
       return {
         message: `${name} has ${noMember} in ${pools}, although ${servicesHave} ready pods.`,
@@ -154,7 +168,7 @@ export function describeProblem(
     case 'pods-not-ready':
       return {
         message: `${name}: ${poolsServeNoClient}, because the pods of ${services} are not ready.`,
-        advice: 'Check the application: the events, logs and readiness probes of its pods.',
+        advice: CHECK_PODS_ADVICE,
       };
     case 'no-endpoints':
       return {
@@ -262,6 +276,12 @@ function describeRetiredPools({
     message: `${message} An iRule may still select such a pool, which was not checked.`,
     advice: `Search the iRules for the pool's name, to find out whether the pool has clients.${alternative}`,
   };
+}
+
+function isServedByStaticMembers({ pool, members }: Application): boolean {
+  return members.every(
+    ({ member, isServing }) => !isServing || pool.declaredMembers.includes(member),
+  );
 }
 
 function listServingAddresses(applications: readonly Application[]): string[] {

@@ -103,7 +103,7 @@ function checkWatchers(publication: Publication, { cisCalls }: ClusterReadings):
 }
 
 function checkService(publication: Publication, readings: ClusterReadings): HopResult {
-  const { service, servicePort, watchers } = publication;
+  const { service, servicePort, staticAddresses, watchers } = publication;
   const { services } = readings.observed;
   const reason = explainUnreadService(publication, readings);
   if (reason !== null) return { status: 'skip', text: `Not checked: ${reason}` };
@@ -112,6 +112,8 @@ function checkService(publication: Publication, readings: ClusterReadings): HopR
 
   if (services.some(({ name }) => name === service))
     return { status: 'pass', text: `${service}${servicePort ? `, port ${servicePort}` : ''}` };
+  if (staticAddresses)
+    return { status: 'skip', text: `${service} does not exist, but the pool has static members` };
   return watchers.some(({ multiCluster }) => multiCluster)
     ? { status: 'skip', text: `${service} is not in this cluster, but may be in another one` }
     : { status: 'fail', text: `The Service ${service} does not exist` };
