@@ -240,3 +240,32 @@ describe('a split', () => {
     },
   );
 });
+
+describe('in multi-cluster mode, a Service that only another cluster has', () => {
+  const remoteMember = { address: '10.42.1.5', port: 8080 };
+
+  it('may fill the only pool', async () => {
+    const changes = {
+      '"--insecure=true"': '"--multi-cluster-mode=primary","--local-cluster-name=east"',
+    };
+    const site = await start(
+      removeService(vary(loadRecording('ok-vs-one-path'), changes), 'web-ui'),
+    );
+    putPool(site.device, WEB_POOL, [{ ...remoteMember, state: 'up' }]);
+    expect(await diagnose(site)).toMatchObject(WITHOUT_PROBLEM);
+  });
+
+  it('serves the host from a pool of its own, which is named once it is down', async () => {
+    const site = await start(removeService(loadRecording('ok-multicluster-ratio'), 'web-ui'));
+    putPool(site.device, `${WEB_POOL}_east`, []);
+    putPool(site.device, `${WEB_POOL}_west`, [{ ...remoteMember, state: 'up' }]);
+    expect(await site.run('doctor', 'trace', 'shop.example.test')).toEndWith(0, {
+      stdout: ['is served only by a pool of its split that was not traced'],
+    });
+
+    putPool(site.device, `${WEB_POOL}_west`, [{ ...remoteMember, state: 'down' }]);
+    expect((await site.run('doctor')).stdout).toContain(
+      `No member is available in pool ${WEB_POOL}_west`,
+    );
+  });
+});

@@ -34,6 +34,17 @@ export function isSplitServed(
   });
 }
 
+/** Lists the pools of other clusters that share a split with a pool, and whose members are all unavailable. No check reports them itself. */
+export function listDownPoolsOfOtherClusters({ path }: Pool, traffic: Traffic): string[] {
+  const splitPools = traffic.publications.flatMap(({ pools, selection }) =>
+    selection?.isSplit && pools.includes(path) ? listWeightedPools(selection) : [],
+  );
+  return traffic.pools
+    .filter((pool) => pool.reason === 'other-cluster' && splitPools.includes(pool.path))
+    .filter(({ members }) => members.length > 0 && !members.some(isSelectable))
+    .map((pool) => pool.path);
+}
+
 /**
  * Clears the problem of each pool that is empty on purpose: its backend has no weight, or its Service runs only in other clusters. A pool
  * without weight gets no request, so its pods need not be ready, and its other problems lose no traffic.

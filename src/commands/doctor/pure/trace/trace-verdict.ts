@@ -36,7 +36,7 @@ export function decideTraceVerdict(
 
   const failure = describeRequestFailure(findings) ?? describePoolFailure(pools);
   if (failure !== null) return { ok: false, message: `${label} ${failure}` };
-  return { ok: true, message: describeSuccess(label, pools) };
+  return { ok: true, message: describeSuccess(subject, pools) };
 }
 
 export function describeStandby(standby: Traffic, findings: TraceFindings): string {
@@ -107,10 +107,13 @@ function isExposed({ virtualServers, possibleServers }: TracedPool): boolean {
   return virtualServers.some(({ isEnabled }) => isEnabled) || possibleServers.length > 0;
 }
 
-function describeSuccess(label: string, pools: readonly TracedPool[]): string {
+function describeSuccess(subject: TraceSubject, pools: readonly TracedPool[]): string {
+  const label = nameSubject(subject);
   const servingCount = pools.reduce((sum, { application }) => sum + application.servingCount, 0);
   if (pools.every(({ isIdleInSplit }) => isIdleInSplit))
-    return `${label} gets no requests, but another pool of its A/B split serves the clients.`;
+    return subject.kind === 'service' || subject.kind === 'pool'
+      ? `${label} gets no requests, but another pool of its A/B split serves the clients.`
+      : `${label} is served only by a pool of its split that was not traced.`;
 
   const isUnchecked = pools.some(({ possibleServers }) => possibleServers.length > 0);
   const caveat = isUnchecked ? ' Whether a virtual server selects the pool was not checked.' : '';

@@ -185,6 +185,15 @@ function summarizeMatchingPools(
     pools.some(({ mayBeOurs }) => mayBeOurs)
   )
     return { status: 'skip', message: 'no pool of this cluster has members to compare' };
+  const isMultiCluster = traffic.publications.some(
+    ({ state, publication }) =>
+      state === 'published' && publication.watchers.some(({ multiCluster }) => multiCluster),
+  );
+  if (isMultiCluster)
+    return {
+      status: 'skip',
+      message: 'CIS runs in multi-cluster mode, and no pool has a member in this cluster',
+    };
   if (!pools.some(({ isIgnored }) => isIgnored))
     return listCisDeployments(cisCalls).length > 0 ? NO_POOLS_FROM_CIS : NO_POOLS;
   return { status: 'skip', message: 'no pools of this cluster, apart from ignored ones' };

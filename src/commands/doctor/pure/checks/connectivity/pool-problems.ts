@@ -9,6 +9,7 @@ import {
   isSelectable,
 } from '../../../../../core/traffic/member-state.ts';
 import type { Member } from '../../../../../core/traffic/pools/pools.ts';
+import { listDownPoolsOfOtherClusters } from '../../../../../core/traffic/splits.ts';
 import { listDownNodes, type Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
@@ -25,6 +26,7 @@ import {
 import { isServedByLowerPriority } from '../../report/application-wording.ts';
 import { describeOtherReadings } from './other-readings.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
+import { formatPools } from './pool-members.ts';
 import { describeProblem, formatPoolsOf, listPoolPaths } from './pool-problem-messages.ts';
 
 /** Only these failures can cut off some pods of a node while other pods on it are up. */
@@ -171,6 +173,13 @@ function reportProblem(
   const notes = first.hasZeroWeight
     ? ['No traffic is lost, because the backend has a weight of 0.']
     : [];
+  const downPools = new Set(
+    applications.flatMap(({ pool }) => listDownPoolsOfOtherClusters(pool, traffic)),
+  );
+  if (downPools.size > 0)
+    notes.push(
+      `No member is available in ${formatPools([...downPools])} either, which CIS fills from another cluster.`,
+    );
   context.report.problem(id, {
     message: [message, ...notes].join(' '),
     advice: paragraphs.join('\n') || undefined,
