@@ -189,3 +189,13 @@ it('apply and watch read neither the resources nor the log of CIS, unlike doctor
   await site.run(ONLY_CIS);
   expect(listCisRequests()).not.toEqual([]);
 });
+
+it('the verdict names a resource with a problem if a remote account cannot tell whether it is published', async () => {
+  const site = await startRecordedSite(loadRecording('bad-as3-configmap-json'), { isRemote: true });
+  onTestFinished(() => site.stop());
+  expect(JSON.parse((await site.run('doctor', '-o', 'json')).stdout).verdict).toMatchObject({
+    traffic: 'verified',
+    unpublished: 0,
+    message: expect.stringContaining('The cluster shows a problem with Service/shop/web-ui.'),
+  });
+});

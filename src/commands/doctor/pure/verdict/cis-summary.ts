@@ -5,6 +5,7 @@ import { mayWatchConfigMaps } from '../../../../core/cis/watchers.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import { isCheckApplicable } from '../check.ts';
 import {
+  isCheckedOnBigip,
   isUnpublished,
   listResourceNames,
   listResourcesOfUnreadCis,
@@ -60,6 +61,16 @@ function countProblems(input: VerdictInput): string[] {
   return listCisDeployments(cisCalls).length > 0
     ? [`The cluster shows no problem with ${total}.`]
     : [`Cannot tell whether a CIS watches ${total}, because no CIS Deployment is visible.`];
+}
+
+/** Names the resources that have a problem in the cluster, and of which the BIG-IP does not show whether they are published. */
+export function describeUncheckedProblems({ publications }: VerdictInput): string[] {
+  const unpublished = new Set(listResourceNames(publications.filter(isUnpublished)));
+  const results = publications.filter(
+    (result) => result.isRelevant && result.cause !== null && !isCheckedOnBigip(result),
+  );
+  const names = listResourceNames(results).filter((name) => !unpublished.has(name));
+  return names.length > 0 ? [`The cluster shows a problem with ${truncatedList(names)}.`] : [];
 }
 
 /** Many sites run no CIS, so beside a BIG-IP the unread resources are named only if the cluster shows that it uses CIS. */

@@ -7,7 +7,11 @@ import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { type Check, CIS_CHECKS, findFirstFailure } from '../check.ts';
 import { mayRepliesBeForeign } from '../cluster-identity.ts';
-import { describeUnreadResources, summarizeResources } from './cis-summary.ts';
+import {
+  describeUncheckedProblems,
+  describeUnreadResources,
+  summarizeResources,
+} from './cis-summary.ts';
 import {
   hasDownMemberThatReplies,
   hasEvidence,
@@ -75,6 +79,7 @@ function summarizeTraffic(input: VerdictInput): Verdict {
         `Traffic ${isUncertain ? 'may be' : 'is'} lost${describeLosses(losses, liveApplications, isUncertain)}.`,
         ...notServingNote,
         ...unpublishedNote,
+        ...describeUncheckedProblems(input),
         ...describePossiblePools(testedUnits),
         ...describeUnreadResources(input),
         pointToCauseOfLoss(input),
@@ -102,6 +107,7 @@ function summarizeTraffic(input: VerdictInput): Verdict {
     ...describePossiblePools(testedUnits),
     ...notServingNote,
     ...unpublishedNote,
+    ...describeUncheckedProblems(input),
     ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
     ...describeUnreadResources(input),
     ...(firstFailure ? describeRisk(firstFailure, doubt === null, input) : []),
