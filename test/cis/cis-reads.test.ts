@@ -199,3 +199,12 @@ it('the verdict names a resource with a problem if a remote account cannot tell 
     message: expect.stringContaining('The cluster shows a problem with Service/shop/web-ui.'),
   });
 });
+
+it.each(['web-ui', 'VirtualServer/front'])(
+  'trace finds %s in the namespace of -n',
+  async (target) => {
+    const site = await startSite('ok-vs-one-path');
+    const { stdout } = await site.runWithoutBigip('doctor', 'trace', target, '-n', 'shop');
+    expect(stdout).toContain('has no broken hop in the cluster');
+  },
+);

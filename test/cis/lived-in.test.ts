@@ -123,6 +123,12 @@ describe('--ignore', () => {
     },
   );
 
+  it('suggests the resource for the name of a Service, also in JUnit', async () => {
+    const { site } = await start(loadRecording('ok-vs-one-path'));
+    const { stdout } = await site.run('doctor', '-o', 'junit', ...ignore('shop/web-ui'));
+    expect(stdout).toContain(`Did you mean ${FRONT}?`);
+  });
+
   it('does not take along a pool that another virtual server uses', async () => {
     const { site, diagnose } = await start(loadRecording('bad-wrong-service-port'));
     const { ok, ignored } = await diagnose(...ignore(FRONT));

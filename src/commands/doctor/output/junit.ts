@@ -4,6 +4,7 @@ import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { CHECK_SECTIONS, type Check, listSectionCheckIds } from '../pure/check.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
 import { describeImpact } from '../pure/fixes/remediation.ts';
+import { describeIgnoredItems } from '../pure/report/ignored-items.ts';
 import { describeScope, formatScopeLines } from '../pure/report/scope-summary.ts';
 
 /** Formats the results of `doctor` as JUnit XML, with a test suite for each section and a test case for each check. */
@@ -20,9 +21,12 @@ export function formatDoctorJunit(diagnosis: Diagnosis): string {
   return `${header}${suites.join('')}</testsuites>\n`;
 }
 
-/** Names the cluster and the BIG-IPs. JUnit allows properties only inside a test suite. */
+/** Names the cluster, the BIG-IPs and what was ignored. JUnit allows properties only inside a test suite. */
 function formatProperties(diagnosis: Diagnosis): string {
-  const properties = formatScopeLines(describeScope(diagnosis)).map(
+  const notes = describeIgnoredItems(diagnosis).map(
+    (note) => ['Note', escapeUnprintable(note)] as const,
+  );
+  const properties = [...formatScopeLines(describeScope(diagnosis)), ...notes].map(
     ([name, value]) => `      <property ${formatXmlAttributes({ name, value })}/>\n`,
   );
   return properties.length > 0 ? `    <properties>\n${properties.join('')}    </properties>\n` : '';

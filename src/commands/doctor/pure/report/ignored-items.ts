@@ -1,7 +1,7 @@
 import { formatResource, isNameOfResource } from '../../../../core/cis/publication.ts';
 import { findPoolByName } from '../../../../core/traffic/pools/ignored-pools.ts';
 import { didYouMean } from '../../../../util/suggest.ts';
-import { pluralize } from '../../../../util/wording.ts';
+import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import { listResourceNames } from '../publications/results.ts';
 
@@ -49,11 +49,23 @@ function describeUnmatchedName(
   name: string,
   { publications, trafficByBigip }: IgnoreInput,
 ): string {
+  const pools = [...trafficByBigip.values()].flatMap((traffic) => traffic.pools);
   const knownNames = new Set([
     ...publications.map(({ publication }) => formatResource(publication.resource)),
-    ...[...trafficByBigip.values()].flatMap(({ pools }) => pools.map(({ path }) => path)),
+    ...pools.map(({ path }) => path),
   ]);
+  // The report names an application by its Service, whose pools may serve several resources.
+  const resources = publications.filter(
+    ({ publication }) => publication.resource.name === name || publication.service === name,
+  );
+  const servicePools = pools.filter(({ services }) => services.includes(name));
+  const matches =
+    resources.length > 0
+      ? listResourceNames(resources)
+      : [...new Set(servicePools.map(({ path }) => path))];
   const fix =
-    didYouMean(name, [...knownNames]) ?? "Pass a pool's full path, or KIND/NAMESPACE/NAME.";
+    matches.length > 0
+      ? `Did you mean ${truncatedList(matches)}?`
+      : (didYouMean(name, [...knownNames]) ?? "Pass a pool's full path, or KIND/NAMESPACE/NAME.");
   return `--ignore ${name} matches no pool or resource that was read. ${fix}`;
 }

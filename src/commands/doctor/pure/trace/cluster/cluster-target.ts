@@ -31,6 +31,7 @@ export function resolveClusterTarget(text: string, sources: TargetSources): Clus
   });
   const target =
     findNamedObject(text, declared, sources) ??
+    findNamedObject(insertNamespace(text, sources), declared, sources) ??
     findAddress(text, declared) ??
     findWebTarget(text, declared);
   if (target === null) throw createUnknownTargetError(text, [], [], sources);
@@ -38,6 +39,12 @@ export function resolveClusterTarget(text: string, sources: TargetSources): Clus
   // The resources of other controllers matter only if they are all that the target has.
   const ownRequests = target.requests.filter(({ result }) => result.isRelevant);
   return ownRequests.length > 0 ? { ...target, requests: ownRequests } : target;
+}
+
+/** As in kubectl, `--namespace` completes `NAME` and `KIND/NAME`. */
+function insertNamespace(text: string, { cisResources }: TargetSources): string {
+  const namespace = cisResources?.namespace;
+  return namespace === undefined ? text : text.replace(/[^/]+$/, `${namespace}/$&`);
 }
 
 function findNamedObject(
