@@ -102,6 +102,19 @@ describe('a second Service with the same AS3 labels', () => {
     });
   });
 
+  it('is named as the one with ready pods, and the conflict is stated once', async () => {
+    const recording = loadRecording('ok-as3-configmap');
+    const backend = ['Service', 'EndpointSlice'].map((kind) => findObject(recording, kind));
+    recording.objects.push(...vary(backend, { 'web-ui': 'web-v2', '.10"': '.40"' }));
+    findObject(recording, 'EndpointSlice')['endpoints'] = null;
+    const site = await start(recording);
+    putPool(site.device, '/retail/store/store_pool', []);
+
+    expect((await site.run('doctor')).stdout).toContain('although shop/web-v2 has ready pods');
+    const { stdout } = await site.runWithoutBigip('doctor', '--only', 'cis');
+    expect(stdout.split('have the same AS3 labels')).toHaveLength(2);
+  });
+
   it('is no conflict in another priority group', async () => {
     const site = await startWithTwin({
       '"labels":{': '"labels":{"cis.f5.com/as3-pool-member-priorityGroup":"5",',

@@ -52,7 +52,9 @@ function reportResultsWithSameCause(
   { report }: CheckContext,
 ): void {
   const groups = [
-    ...groupBy(results, ({ publication }) => formatResource(publication.resource)).values(),
+    ...groupBy(omitMirroredConflicts(results), ({ publication }) =>
+      formatResource(publication.resource),
+    ).values(),
   ];
   for (const group of groups.slice(0, MAX_WARNINGS_PER_CAUSE)) {
     const result = group.find(isUnpublished) ?? group[0];
@@ -73,6 +75,20 @@ function reportResultsWithSameCause(
     const message = `The same kind of problem affects ${truncatedList(otherNames)}. Use -o json to list all resources.`;
     report.warn(CHECK_ID, { message });
   }
+}
+
+/** The warning about one of two Services with the same AS3 labels names both, so the other needs none unless it is unpublished. */
+function omitMirroredConflicts(results: readonly PublicationResult[]): PublicationResult[] {
+  return results.filter((result) => {
+    const { cause, publication } = result;
+    if (cause?.id !== 'conflict' || cause.over !== 'pool' || isUnpublished(result)) return true;
+    const { resource } = publication;
+    const isNamedEarlier = ({ cause: otherCause, publication: other }: PublicationResult) =>
+      otherCause?.id === 'conflict' &&
+      otherCause.other.resource === resource &&
+      other.resource.name < resource.name;
+    return !results.some(isNamedEarlier);
+  });
 }
 
 function describeEffect(result: PublicationResult, bigipNames: readonly string[]): string {

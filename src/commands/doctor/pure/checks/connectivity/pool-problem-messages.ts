@@ -48,7 +48,6 @@ export function describeProblem(
   const pools = formatPoolsOf(applications);
   const serviceNames = [...new Set(applications.map(nameApplication))];
   const services = truncatedList(serviceNames);
-  const servicesHave = `${services} ${serviceNames.length === 1 ? 'has' : 'have'}`;
   const poolsServeNoClient = `${pools} ${applications.length === 1 ? 'serves' : 'serve'} no client`;
   const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
   const affectedPools = applications.map(({ pool }) => pool);
@@ -145,7 +144,7 @@ export function describeProblem(
     }
     case 'empty':
       return {
-        message: `${name} has ${noMember} in ${pools}, although ${servicesHave} ready pods.`,
+        message: `${name} has ${noMember} in ${pools}, although ${formatServicesHave(listServicesWithReadyPods(applications, traffic))} ready pods.`,
         advice:
           describeUnitWithRightMembers(affectedPools, traffic, context) ??
           adviseFromPublication(affected) ??
@@ -172,7 +171,7 @@ export function describeProblem(
       };
     case 'no-endpoints':
       return {
-        message: `${name}: ${poolsServeNoClient}, because ${servicesHave} no endpoints.`,
+        message: `${name}: ${poolsServeNoClient}, because ${formatServicesHave(serviceNames)} no endpoints.`,
         advice:
           "Unless the application is scaled to zero on purpose, check that the Service's selector matches its pods.",
       };
@@ -184,6 +183,28 @@ export function describeProblem(
         advice: adviseOnIdleMembers(),
       };
   }
+}
+
+function formatServicesHave(names: readonly string[]): string {
+  return `${truncatedList(names)} ${names.length === 1 ? 'has' : 'have'}`;
+}
+
+/** A pool can have several Services, and the one that names the application may have no pods. */
+function listServicesWithReadyPods(
+  applications: readonly Application[],
+  { cluster }: Traffic,
+): string[] {
+  const hasReadyPod = (service: string) =>
+    cluster
+      .getEndpoints()
+      ?.listPods(service)
+      .some(({ isReady }) => isReady);
+  const names = applications.map(
+    (application) =>
+      [nameApplication(application), ...application.pool.services].find(hasReadyPod) ??
+      nameApplication(application),
+  );
+  return [...new Set(names)];
 }
 
 function adviseOnMonitor(members: readonly Member[]): string {
