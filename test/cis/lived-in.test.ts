@@ -95,6 +95,37 @@ it('a terminal shows a missing route once, before the applications that it cuts 
   expect(screen.split('No correct route')).toHaveLength(2);
 });
 
+it('a terminal does not merge causes that need different fixes', async () => {
+  const recording = loadRecording('ok-vs-one-path');
+  const front = recording.objects.find(({ kind }) => kind === 'VirtualServer');
+  const specs = {
+    a: { host: 'a.test', virtualServerAddress: '198.51.100.10' },
+    b: { host: 'b.test', virtualServerAddress: '198.51.100.31' },
+    c: { host: 'b.test', virtualServerAddress: '198.51.100.32' },
+    d: { host: 'd.test' },
+    e: { host: 'e.test', ipamLabel: 'test' },
+  };
+  for (const [name, spec] of Object.entries(specs)) {
+    recording.objects.push({
+      apiVersion: 'cis.f5.com/v1',
+      kind: 'VirtualServer',
+      metadata: { ...front?.metadata, name },
+      spec: { ...spec, pools: [{ path: '/', service: 'web-ui', servicePort: 80 }] },
+    });
+  }
+  const site = await startRecordedSite(recording);
+  onTestFinished(() => site.stop());
+  const text = toOneLine((await site.runInTerminal('doctor')).screen);
+
+  for (const fix of [
+    'another address',
+    'the same address',
+    'without --ipam',
+    'has no address. Not published: VirtualServer/shop/d Set',
+  ])
+    expect(text).toContain(fix);
+});
+
 describe('--ignore', () => {
   const FRONT = 'VirtualServer/shop/front';
 

@@ -59,9 +59,9 @@ export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
     ({ application }) => !explainedPaths.has(application.pool.path),
   );
 
-  const resourceGroups = [...groupBy(resources, identifyCause).values()].flatMap((group) =>
-    describeResources(group, pools),
-  );
+  const resourceGroups = [...groupBy(resources, identifyCause).values()]
+    .flatMap((group) => splitByEffect(group, pools))
+    .flatMap((group) => describeResources(group, pools));
   const poolGroups = [
     ...groupBy(
       unexplainedPools,
@@ -102,25 +102,46 @@ function findEffect({ application, traffic }: AffectedPool): CauseGroup['effect'
   return isIdle ? 'Not serving' : 'Needs attention';
 }
 
+function listEmptyPools(
+  results: readonly AffectedResource[],
+  pools: readonly AffectedPool[],
+): AffectedPool[] {
+  const paths = new Set(results.flatMap(({ isEmpty, match }) => (isEmpty && match?.pools) || []));
+  return paths.size > 0 ? pools.filter(({ application }) => paths.has(application.pool.path)) : [];
+}
+
+function findWorstEffect(
+  results: readonly AffectedResource[],
+  pools: readonly AffectedPool[],
+): CauseGroup['effect'] {
+  const effects = new Set(listEmptyPools(results, pools).map(findEffect));
+  if (results.some(isUnpublished)) effects.add('Not published');
+  return EFFECTS.find((effect) => effects.has(effect)) ?? 'Needs attention';
+}
+
+/** One cause can affect resources differently. Each resource is listed only with the worst effect that the cause has on it. */
+function splitByEffect(
+  results: readonly AffectedResource[],
+  pools: readonly AffectedPool[],
+): AffectedResource[][] {
+  const resources = [...groupBy(results, ({ publication }) => publication.resource).values()];
+  const groups = groupBy(resources, (resource) => findWorstEffect(resource, pools));
+  return [...groups.values()].map((group) => group.flat());
+}
+
 function describeResources(
   [first, ...others]: readonly AffectedResource[],
   pools: readonly AffectedPool[],
 ): CauseGroup[] {
   if (first === undefined) return [];
   const results = [first, ...others];
-  const emptyPaths = new Set(
-    results.flatMap(({ isEmpty, match }) => (isEmpty && match?.pools) || []),
-  );
-  const emptyPools = pools.filter(({ application }) => emptyPaths.has(application.pool.path));
-  const effects = new Set(emptyPools.map(findEffect));
-  if (results.some(isUnpublished)) effects.add('Not published');
-
+  const emptyPools = listEmptyPools(results, pools);
   const losesTraffic = emptyPools.some(({ application }) => application.loss !== null);
   return [
     {
       checkId: losesTraffic ? 'bigip-pools' : 'cis-publications',
       status: losesTraffic ? 'fail' : 'warn',
-      effect: EFFECTS.find((effect) => effects.has(effect)) ?? 'Needs attention',
+      effect: findWorstEffect(results, pools),
       rank: rankProblem(emptyPools[0]?.application.problem ?? null),
       names: [...new Set(results.map(({ publication }) => formatResource(publication.resource)))],
       ...describeSharedCause([first, ...others]),

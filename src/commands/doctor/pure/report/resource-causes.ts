@@ -33,6 +33,12 @@ export function identifyCause({ cause, publication: { resource } }: AffectedPubl
     );
     return [cause.id, resource.kind, ...reasons].join(' ');
   }
+  if (cause.id === 'conflict') return `conflict ${cause.over}`;
+  if (cause.id === 'no-address') {
+    const { kind, address, ipamLabel } = resource;
+    const lacksIpam = cause.watchers.some(({ settings }) => settings?.usesIpam === false);
+    return `no-address ${kind} ${address !== undefined} ${ipamLabel !== undefined} ${lacksIpam}`;
+  }
   if (cause.id !== 'status') return cause.id;
 
   const namespace = extractNamespace(resource.name);
