@@ -38,6 +38,16 @@ describe('a cluster with 150 applications, 25 leftovers and one outage', () => {
     );
   });
 
+  it('keeps the finding of an emptied pool, and states each failure once', async () => {
+    const other = await startRecordedSite(loadRecording(LIVED_IN_RECORDING));
+    onTestFinished(() => other.stop());
+    putPool(other.device, '/k8s/Shared/app101_80_search_search_app101_example_test', []);
+    const text = toOneLine((await other.runInTerminal('doctor')).screen);
+
+    expect(text.split('although search/app101 has ready pods')).toHaveLength(2);
+    expect(text).not.toContain('[ERROR]');
+  });
+
   it('has a row for each pool and resource with --verbose', async () => {
     const { screen } = await site.runInTerminal('doctor', '--verbose');
     expect(screen.match(/^PROBLEM /gm)).toHaveLength(26);

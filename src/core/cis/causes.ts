@@ -42,6 +42,8 @@ export interface CisStateCause {
   readonly id: 'cis-unavailable' | 'unknown';
   readonly watchers: readonly CisDeployment[];
   readonly isLogRead?: boolean;
+  /** True if the log has errors, but they concern other resources. */
+  readonly hasOtherErrors?: boolean;
   /** A partition of the watchers that another cluster may serve. Only the BIG-IP can show that. */
   readonly contestedPartition?: string | null;
 }
@@ -89,10 +91,13 @@ export class CauseFinder {
   readonly #servicesByName: ReadonlyMap<string, KubeService>;
   readonly #servicesByNamespace: ReadonlyMap<string, readonly KubeService[]>;
   readonly #getConflicts: () => ConflictIndex;
+  readonly #publications: readonly Publication[];
+  readonly #namesSomeResourceByLine = new Map<string, boolean>();
 
   constructor(cluster: CisCluster, publications: readonly Publication[]) {
     const services = cluster.services ?? [];
     this.#cluster = cluster;
+    this.#publications = publications;
     this.#servicesByName = new Map(services.map((service) => [service.name, service]));
     this.#servicesByNamespace = groupBy(services, ({ name }) => extractNamespace(name));
 
@@ -106,13 +111,28 @@ export class CauseFinder {
     publication: Publication,
     watchers: readonly CisDeployment[] = publication.watchers,
   ): PublicationCause {
-    const { errors: lines, areAllRead } = collectLoggedErrors(watchers, this.#cluster.logs);
+    const { errors, areAllRead } = collectLoggedErrors(watchers, this.#cluster.logs);
+    const lines = errors.filter((line) => !this.#concernsOnlyOthers(line, publication));
     const lastLines = lines.filter(
       (line, index) =>
         index >= lines.length - MAX_QUOTED_LINES || mentionsResource(line, publication.resource),
     );
     const [cause] = this.#listCauses(publication, watchers, lastLines);
-    return cause ?? { id: 'unknown', watchers, isLogRead: areAllRead };
+    return (
+      cause ?? { id: 'unknown', watchers, isLogRead: areAllRead, hasOtherErrors: errors.length > 0 }
+    );
+  }
+
+  /** An error about one Ingress can stop CIS from publishing the others, so it concerns every Ingress. */
+  #concernsOnlyOthers(line: string, publication: Publication): boolean {
+    const isNamed = (candidate: Publication) =>
+      mentionsResource(line, candidate.resource) || mentionsService(line, candidate.service);
+    if (publication.resource.kind === 'Ingress' || mayConcern(line, publication)) return false;
+
+    const namesSomeResource =
+      this.#namesSomeResourceByLine.get(line) ?? this.#publications.some(isNamed);
+    this.#namesSomeResourceByLine.set(line, namesSomeResource);
+    return namesSomeResource;
   }
 
   /** Returns the first cause that the cluster alone shows, or null if the publication may work. */

@@ -84,10 +84,13 @@ export function describeCause(cause: PublicationCause, publication: Publication)
 }
 
 function describeUnknownCause(
-  { watchers, isLogRead, contestedPartition }: CisStateCause,
+  { watchers, isLogRead, hasOtherErrors, contestedPartition }: CisStateCause,
   publication: Publication,
 ): CauseWording {
-  const message = `The cause is unknown. ${isLogRead ? LOG_WITHOUT_ERRORS : 'The log of CIS was not read.'}`;
+  const logNote = hasOtherErrors
+    ? 'The last errors in the log of CIS concern other resources.'
+    : LOG_WITHOUT_ERRORS;
+  const message = `The cause is unknown. ${isLogRead ? logNote : 'The log of CIS was not read.'}`;
   if (contestedPartition)
     return { message, advice: describeContestedPartition(contestedPartition) };
   if (!isLogRead) return { message, advice: recommendLog(publication, watchers) };

@@ -47,14 +47,16 @@ type AffectedResource = PublicationResult & AffectedPublication;
 /** Returns null if so few applications are affected that the report needs no groups. */
 export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
   const checksResources = diagnosis.checks.some(({ id }) => id === 'cis-publications');
-  const resources = diagnosis.publications.filter(
-    (result): result is AffectedResource =>
-      checksResources && result.isRelevant && result.cause !== null,
-  );
+  const pools = listAffectedPools(diagnosis);
+  const resources = diagnosis.publications
+    .filter(
+      (result): result is AffectedResource =>
+        checksResources && result.isRelevant && result.cause !== null,
+    )
+    .filter((result) => namesCause(result) || listEmptyPools([result], pools).length === 0);
   const explainedPaths = new Set(
     resources.flatMap(({ isEmpty, match }) => (isEmpty && match?.pools) || []),
   );
-  const pools = listAffectedPools(diagnosis);
   const unexplainedPools = pools.filter(
     ({ application }) => !explainedPaths.has(application.pool.path),
   );
@@ -85,6 +87,11 @@ export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
     return isProblem && (paths?.every((path) => coveredPaths.has(path)) ?? false);
   };
   return { groups, covers };
+}
+
+/** Without a cause in the resource, the problem of its empty pool is the more precise finding. */
+function namesCause({ cause }: AffectedResource): boolean {
+  return cause.id !== 'log' && cause.id !== 'unknown';
 }
 
 function listAffectedPools({ trafficByBigip, applications }: Diagnosis): AffectedPool[] {

@@ -12,6 +12,7 @@ import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
 import { describeCause } from '../../publications/cause-wording.ts';
+import type { PublicationResult } from '../../publications/results.ts';
 import { isServedByLowerPriority, nameApplication } from '../../report/application-wording.ts';
 import {
   describeMembersWithoutNode,
@@ -230,20 +231,29 @@ function describeMisplacedPools(
   };
 }
 
-/** Returns the cause and the fix that the resource behind an empty pool shows, if any. */
-function adviseFromPublication({
-  applications,
-  traffic,
-  context,
-}: AffectedPools): string | undefined {
+/** Finds the first resource behind these pools that has a cause for an empty pool. */
+export function findResultOfEmptyPools(
+  applications: readonly Application[],
+  traffic: Traffic,
+  context: CheckContext,
+): PublicationResult | undefined {
   const paths = new Set(listPoolPaths(applications));
-  const result = context.publications.find(
+  return context.publications.find(
     ({ bigip, isEmpty, match, cause }) =>
       bigip === traffic.bigip.name &&
       isEmpty &&
       cause !== null &&
       match?.pools.some((pool) => paths.has(pool)),
   );
+}
+
+/** Returns the cause and the fix that the resource behind an empty pool shows, if any. */
+function adviseFromPublication({
+  applications,
+  traffic,
+  context,
+}: AffectedPools): string | undefined {
+  const result = findResultOfEmptyPools(applications, traffic, context);
   if (!result?.cause) return undefined;
   const { message, advice } = describeCause(result.cause, result.publication);
   return `${message} ${advice}`;

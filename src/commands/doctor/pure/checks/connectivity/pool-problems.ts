@@ -27,7 +27,12 @@ import { isServedByLowerPriority } from '../../report/application-wording.ts';
 import { describeOtherReadings } from './other-readings.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
 import { formatPools } from './pool-members.ts';
-import { describeProblem, formatPoolsOf, listPoolPaths } from './pool-problem-messages.ts';
+import {
+  describeProblem,
+  findResultOfEmptyPools,
+  formatPoolsOf,
+  listPoolPaths,
+} from './pool-problem-messages.ts';
 
 /** Only these failures can cut off some pods of a node while other pods on it are up. */
 const PER_POD_CAUSES: readonly CheckId[] = ['linux-packet-filter', 'bigip-arp', 'bigip-way-back'];
@@ -69,10 +74,14 @@ export function reportPoolProblems(
   const otherPools = applications.filter(
     (application) => !reportedPools.has(application) && needsResult(application, traffic),
   );
-  for (const group of groupBy(
-    otherPools,
-    ({ problem, loss, hasZeroWeight }) => `${problem} ${loss !== null} ${hasZeroWeight}`,
-  ).values())
+  const identifyResult = (application: Application) => {
+    const { problem, loss, hasZeroWeight } = application;
+    // The advice for an empty pool comes from the cause that its resource shows.
+    const result =
+      problem === 'empty' ? findResultOfEmptyPools([application], traffic, context) : undefined;
+    return `${problem} ${loss !== null} ${hasZeroWeight} ${result?.cause?.id}`;
+  };
+  for (const group of groupBy(otherPools, identifyResult).values())
     reportProblem(group, traffic, context);
 }
 
