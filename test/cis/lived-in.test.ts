@@ -42,10 +42,15 @@ describe('a cluster with 150 applications, 25 leftovers and one outage', () => {
     const other = await startRecordedSite(loadRecording(LIVED_IN_RECORDING));
     onTestFinished(() => other.stop());
     putPool(other.device, '/k8s/Shared/app101_80_search_search_app101_example_test', []);
+    putPool(other.device, '/k8s/Shared/app0_80_billing_billing_app0_example_test', [
+      { address: '10.244.1.10', port: 8080, state: 'down' },
+    ]);
     const text = toOneLine((await other.runInTerminal('doctor')).screen);
 
     expect(text.split('although search/app101 has ready pods')).toHaveLength(2);
     expect(text).not.toContain('[ERROR]');
+    expect(text).toMatch(/marks every member of pool \S+ as down\. Lost: billing\/app0 /);
+    expect(text).not.toMatch(/See the failed check bigip-pools|bigip-pools: not checked/);
   });
 
   it('has a row for each pool and resource with --verbose', async () => {

@@ -29,11 +29,13 @@ export function listBriefLines(
   const listedChecks = checks.filter(
     (check) => !isFolded(check) && !explainedChecks.includes(check),
   );
+  const checkedIds = new Set(checks.filter(({ status }) => status !== 'skip').map(({ id }) => id));
+  const describe = (check: Check) => describeResult(check, hasFailure, checkedIds.has(check.id));
   const checksByStatus = groupBy(listedChecks, getDisplayedStatus);
   const statusOrder = ['fail', 'warn', 'inconclusive', 'skip', 'pass'] as const;
   return [
     ...statusOrder.flatMap((status) =>
-      describeChecks(status, checksByStatus.get(status) ?? [], hasFailure),
+      describeChecks(status, checksByStatus.get(status) ?? [], describe),
     ),
     ...countPassedChecks(checks.filter(isFolded)),
   ];
@@ -49,9 +51,9 @@ function countPassedChecks(checks: readonly Check[]): BriefLine[] {
 function describeChecks(
   status: DisplayedStatus,
   checks: readonly Check[],
-  hasFailure: boolean,
+  describe: (check: Check) => string,
 ): BriefLine[] {
-  const checksByResult = groupBy(checks, (check) => describeResult(check, hasFailure));
+  const checksByResult = groupBy(checks, describe);
   return [...checksByResult].map(([result, group]) => ({
     status,
     text: `${nameChecks(group)}: ${result}`,
@@ -69,10 +71,11 @@ function nameChecks(checks: readonly Check[]): string {
 }
 
 /** While a check fails, the reasons for unrelated skips are omitted, to leave room for the fix. */
-function describeResult(check: Check, hasFailure: boolean): string {
+function describeResult(check: Check, hasFailure: boolean, hasOtherResult: boolean): string {
   const { because, message, subjects } = check;
   if (getDisplayedStatus(check) !== 'skip') return because ? `caused by ${because}` : message;
-  if (because === undefined) return hasFailure ? 'not checked' : `not checked. ${message}`;
+  if (because === undefined && !hasFailure) return `not checked. ${message}`;
+  if (because === undefined) return hasOtherResult ? 'only partly checked' : 'not checked';
 
   // A check may have been skipped on only one unit of an HA pair.
   const scope = subjects.length > 0 ? ` for ${truncatedList(subjects)}` : '';

@@ -26,6 +26,8 @@ export interface CauseGroup {
   /** The Services, pools or resources that the cause affects. */
   readonly names: readonly string[];
   readonly advice: string | undefined;
+  /** The failure of a pool check whose message and advice the group states. */
+  readonly failure?: Check;
 }
 
 export interface GroupedReport {
@@ -67,7 +69,8 @@ export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
   const poolGroups = [
     ...groupBy(
       unexplainedPools,
-      (pool) => `${pool.application.problem} ${findEffect(pool)}`,
+      (pool) =>
+        findPoolFailure(pool, diagnosis) ?? `${pool.application.problem} ${findEffect(pool)}`,
     ).values(),
   ].flatMap((group) => describePools(group, diagnosis));
   const groups = [...resourceGroups, ...poolGroups].toSorted(
@@ -81,7 +84,9 @@ export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
   const groupedPaths = new Set(pools.map(({ application }) => application.pool.path));
   const covers = ({ id, status, pools: paths }: Check) => {
     if (id === 'cis-publications') return status === 'warn';
-    // A failure keeps its own message and fix, unless the resources explain it.
+    // The report may show a copy of a result, which shares the list of pools with the original.
+    if (groups.some(({ failure }) => failure && failure.pools === paths)) return true;
+    // Any other failure keeps its own message and fix, unless the resources explain it.
     const coveredPaths = status === 'fail' ? explainedPaths : groupedPaths;
     const isProblem = POOL_CHECKS.includes(id) && (status === 'fail' || status === 'warn');
     return isProblem && (paths?.every((path) => coveredPaths.has(path)) ?? false);
@@ -156,10 +161,32 @@ function describeResources(
   ];
 }
 
+/** Finds the failure of a pool check that reports a pool's loss, unless a failure of the paths causes the loss. */
+function findPoolFailure(
+  { application, traffic }: AffectedPool,
+  diagnosis: Diagnosis,
+): Check | undefined {
+  if (application.loss === null) return undefined;
+  const checks = findCauses(application, traffic.bigip.name, diagnosis);
+  const failure = checks.find(({ status }) => status === 'fail');
+  return failure && POOL_CHECKS.includes(failure.id) ? failure : undefined;
+}
+
 function describePools(group: readonly AffectedPool[], diagnosis: Diagnosis): CauseGroup[] {
   const [first] = group;
   if (first === undefined) return [];
   const { application, traffic } = first;
+  const summary = {
+    effect: findEffect(first),
+    rank: rankProblem(application.problem),
+    names: [...new Set(group.map((pool) => nameApplication(pool.application)))],
+  };
+  const poolFailure = findPoolFailure(first, diagnosis);
+  if (poolFailure) {
+    const { id, message, advice } = poolFailure;
+    return [{ ...summary, checkId: id, status: 'fail', message, advice, failure: poolFailure }];
+  }
+
   const applications = group
     .filter((pool) => pool.traffic === traffic)
     .map((pool) => pool.application);
@@ -175,12 +202,10 @@ function describePools(group: readonly AffectedPool[], diagnosis: Diagnosis): Ca
   const pointer = failure ? ` See the failed check ${failure.id}.` : '';
   return [
     {
+      ...summary,
       checkId: warning && !failure ? warning.id : 'bigip-pools',
       status: application.loss === null ? 'warn' : 'fail',
-      effect: findEffect(first),
-      rank: rankProblem(application.problem),
       message: `${withFullStop(describePoolProblem(combined, traffic) ?? '')}${pointer}`,
-      names: [...new Set(group.map((pool) => nameApplication(pool.application)))],
       advice: warning?.advice,
     },
   ];
