@@ -176,7 +176,7 @@ describe('a static member', () => {
     );
     putPool(site.device, WEB_POOL, [{ address: '192.0.2.80', port: 80, state: 'up' }]);
     expect(await site.run('doctor')).toEndWith(0, {
-      stdout: ['Only static members serve clients: 192.0.2.80', 'No pod of shop/web-ui is ready'],
+      stdout: ['Only static members serve clients: 192.0.2.80', 'No pod is ready'],
     });
   });
 });

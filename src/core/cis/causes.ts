@@ -126,8 +126,15 @@ export class CauseFinder {
   /** An error about one Ingress can stop CIS from publishing the others, so it concerns every Ingress. */
   #concernsOnlyOthers(line: string, publication: Publication): boolean {
     const isNamed = (candidate: Publication) =>
-      mentionsResource(line, candidate.resource) || mentionsService(line, candidate.service);
-    if (publication.resource.kind === 'Ingress' || mayConcern(line, publication)) return false;
+      mentionsResource(line, candidate.resource) ||
+      mentionsService(line, candidate.service) ||
+      line.includes(`Service ${candidate.service} `);
+    if (
+      publication.resource.kind === 'Ingress' ||
+      isNamed(publication) ||
+      mayConcern(line, publication)
+    )
+      return false;
 
     const namesSomeResource =
       this.#namesSomeResourceByLine.get(line) ?? this.#publications.some(isNamed);

@@ -61,10 +61,10 @@ export function reportsRejectedDeclaration(line: string, partition: string | nul
   );
 }
 
-/** CIS logs a Service as `NAMESPACE/NAME`, or as `{NAME CLUSTER NAMESPACE}`, in which the cluster is usually empty. */
+/** CIS logs a Service as `{NAME CLUSTER NAMESPACE}`, in which the cluster is usually empty. */
 export function mentionsService(line: string, service: string | null): boolean {
   const [, name, namespace] = /service \{(\S+) \S* (\S+)\}/.exec(line) ?? [];
-  return service === `${namespace}/${name}` || line.includes(`Service ${service} `);
+  return service === `${namespace}/${name}`;
 }
 
 /** Returns whether a log line of CIS says that it cannot process some AS3 ConfigMap in a namespace. */

@@ -62,28 +62,29 @@ export function excuseUnusedBackends<Application extends EvaluatedPool>(
     ({ publication }) => publication.weight === 0,
   );
 
+  const listMatches = ({ path }: Pool) =>
+    traffic.publications.filter(({ pools }) => pools.includes(path));
+  const hasZeroWeight = (pool: Pool) =>
+    pool.virtualServers.length === 0 &&
+    areAllServed(
+      zeroWeightMatches.filter(({ publication }) => isPoolOfBackend(pool, publication)),
+    ) &&
+    listMatches(pool).length === 0;
+  const isServedByOtherCluster = (matches: readonly PublicationMatch[]) =>
+    matches.every(({ publication }) =>
+      publication.watchers.some(({ multiCluster }) => multiCluster),
+    ) && areAllServed(matches);
+
   return applications.map((application) => {
     const { pool, problem } = application;
     const isEmpty = problem === 'no-endpoints' || problem === 'empty-without-service';
-    const mayLackWeight = pool.virtualServers.length === 0 && zeroWeightMatches.length > 0;
-    if (!isEmpty && !mayLackWeight) return application;
-
-    const matches = traffic.publications.filter(({ pools }) => pools.includes(pool.path));
-    if (pool.virtualServers.length > 0 || matches.length > 0) {
-      const mayBeEmpty = matches.every(({ publication }) =>
-        publication.watchers.some(({ multiCluster }) => multiCluster),
-      );
-      return isEmpty && mayBeEmpty && areAllServed(matches)
-        ? { ...application, problem: null }
-        : application;
+    if (hasZeroWeight(pool)) {
+      const isQuiet = isEmpty || problem === 'pods-not-ready';
+      return { ...application, problem: isQuiet ? null : problem, loss: null, hasZeroWeight: true };
     }
-
-    const backends = zeroWeightMatches.filter(({ publication }) =>
-      isPoolOfBackend(pool, publication),
-    );
-    if (!areAllServed(backends)) return application;
-    const isQuiet = isEmpty || problem === 'pods-not-ready';
-    return { ...application, problem: isQuiet ? null : problem, loss: null, hasZeroWeight: true };
+    return isEmpty && isServedByOtherCluster(listMatches(pool))
+      ? { ...application, problem: null }
+      : application;
   });
 }
 

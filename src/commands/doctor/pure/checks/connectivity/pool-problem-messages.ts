@@ -127,22 +127,8 @@ export function describeProblem(
       };
     case 'retired':
       return describeRetiredPools(affected);
-    case 'served-elsewhere': {
-      const isStatic = applications.every(isServedByStaticMembers);
-      const servers = isStatic
-        ? 'Only static members serve clients'
-        : 'Only members outside the cluster serve clients, so another cluster may serve the pool';
-      const hasReadyPod = applications.some(
-        ({ pods }) => pods?.some(({ isReady }) => isReady) ?? true,
-      );
-      return {
-        message: `${name}: no member of ${pools} in this cluster is available. ${servers}: ${truncatedList(listServingAddresses(applications))}.`,
-        advice:
-          isStatic && !hasReadyPod
-            ? `No pod of ${services} is ready. ${CHECK_PODS_ADVICE}`
-            : adviseOnIdleMembers(),
-      };
-    }
+    case 'served-elsewhere':
+      return describePoolsServedElsewhere(affected, adviseOnIdleMembers);
     case 'empty':
       return {
         message: `${name} has ${noMember} in ${pools}, although ${formatServicesHave(listServicesWithReadyPods(applications, traffic))} ready pods.`,
@@ -306,6 +292,26 @@ function describeRetiredPools({
   return {
     message: `${message} An iRule may still select such a pool, which was not checked.`,
     advice: `Search the iRules for the pool's name, to find out whether the pool has clients.${alternative}`,
+  };
+}
+
+function describePoolsServedElsewhere(
+  { applications, traffic }: AffectedPools,
+  adviseOnIdleMembers: () => string,
+): Pick<CheckDetails, 'message' | 'advice'> {
+  const isStatic = applications.every(isServedByStaticMembers);
+  const servers = isStatic
+    ? 'Only static members serve clients'
+    : 'Only members outside the cluster serve clients, so another cluster may serve the pool';
+  const mayHaveReadyPod = applications.some(
+    ({ pods }) => pods?.some(({ isReady }) => isReady) ?? true,
+  );
+  return {
+    message: `${traffic.bigip.name}: no member of ${formatPoolsOf(applications)} in this cluster is available. ${servers}: ${truncatedList(listServingAddresses(applications))}.`,
+    advice:
+      isStatic && !mayHaveReadyPod
+        ? `No pod is ready. ${CHECK_PODS_ADVICE}`
+        : adviseOnIdleMembers(),
   };
 }
 
