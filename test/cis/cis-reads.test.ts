@@ -204,7 +204,15 @@ it.each(['web-ui', 'VirtualServer/front'])(
   'trace finds %s in the namespace of -n',
   async (target) => {
     const site = await startSite('ok-vs-one-path');
-    const { stdout } = await site.runWithoutBigip('doctor', 'trace', target, '-n', 'shop');
+    const { stdout } = await site.runOffline(
+      'doctor',
+      'trace',
+      target,
+      '-n',
+      'shop',
+      '--node-list',
+      'cluster.json',
+    );
     expect(stdout).toContain('has no broken hop in the cluster');
   },
 );

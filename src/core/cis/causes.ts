@@ -11,6 +11,7 @@ import { mayHaveUnreadCis } from './known-deployments.ts';
 import {
   collectLoggedErrors,
   MAX_QUOTED_LINES,
+  mayNameResource,
   mentionsResource,
   mentionsService,
   reportsInvalidConfigMap,
@@ -125,10 +126,8 @@ export class CauseFinder {
 
   /** An error about one Ingress can stop CIS from publishing the others, so it concerns every Ingress. */
   #concernsOnlyOthers(line: string, publication: Publication): boolean {
-    const isNamed = (candidate: Publication) =>
-      mentionsResource(line, candidate.resource) ||
-      mentionsService(line, candidate.service) ||
-      line.includes(`Service ${candidate.service} `);
+    const isNamed = ({ resource, service }: Publication) =>
+      mayNameResource(line, resource, service);
     if (
       publication.resource.kind === 'Ingress' ||
       isNamed(publication) ||

@@ -71,3 +71,19 @@ export function mentionsService(line: string, service: string | null): boolean {
 export function reportsInvalidConfigMap(line: string, namespace: string): boolean {
   return /processing configmap \S+ in namespace: (\S+)/.exec(line)?.[1] === namespace;
 }
+
+/** Returns whether a log line of CIS may be about a resource or its Service. This includes lines that are too vague to show a cause. */
+export function mayNameResource(
+  line: string,
+  resource: CisResource,
+  service: string | null,
+): boolean {
+  const shortName = resource.name.slice(resource.name.indexOf('/') + 1);
+  return (
+    mentionsResource(line, resource) ||
+    mentionsService(line, service) ||
+    line.includes(`Service ${service} `) ||
+    line.endsWith(`virtual server ${shortName}`) ||
+    (line.includes('TLSProfile') && resource.rules.some(({ scheme }) => scheme === 'https'))
+  );
+}
