@@ -111,8 +111,10 @@ describe('a second Service with the same AS3 labels', () => {
     putPool(site.device, '/retail/store/store_pool', []);
 
     expect((await site.run('doctor')).stdout).toContain('although shop/web-v2 has ready pods');
-    const { stdout } = await site.runWithoutBigip('doctor', '--only', 'cis');
-    expect(stdout.split('have the same AS3 labels')).toHaveLength(2);
+    const result = await site.runWithoutBigip('doctor', '--only', 'cis', '-o', 'json');
+    expect(parseDoctorReport(result).checks.filter(({ status }) => status === 'warn')).toHaveLength(
+      1,
+    );
   });
 
   it('is no conflict in another priority group', async () => {
